@@ -605,6 +605,9 @@ static int attempt(struct s3_client *c, struct s3_call *k,
     headers[n++] =
         (struct http_header){"authorization", (char *)authorization.data};
     headers[n++] = (struct http_header){"user-agent", "godwit/" GODWIT_VERSION};
+    if (k->accepts_gzip) { /* unsigned, because Google's front end edits it */
+        headers[n++] = (struct http_header){"accept-encoding", "gzip"};
+    }
     buf_str(&target, (char *)path.data);
     if (k->query.len > 0) {
         buf_printf(&target, "?%s", (char *)k->query.data);

@@ -49,6 +49,7 @@ struct s3_call {
                 size_t len, struct err *err);
     void *sink_arg;
     bool setting;         /* it reads a setting that the bucket may lack */
+    bool accepts_gzip;    /* the answer is passed on as it comes */
     bool once;            /* the caller tries again by itself */
     struct s3_peer *peer; /* is filled by each answer; or NULL */
     /* What shows success. s3_call adds the checksum of the body. */

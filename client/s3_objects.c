@@ -157,6 +157,23 @@ static bool read_info(struct s3_info *i)
     return r->has_length;
 }
 
+/* R2, Google and some proxies decompress an object that is stored with gzip,
+ * unless the request accepts gzip. Only a request that got such an answer is
+ * repeated with that header, because other proxies take it as leave to compress
+ * any object. */
+static bool seems_decompressed(const struct http_response *r)
+{
+    const char *stored =
+        http_response_text(r, "x-goog-stored-content-encoding");
+    bool weak = text_starts(http_response_text(r, "etag"), "W/");
+
+    if (http_response_header(r, "content-encoding") != NULL) {
+        return false;
+    }
+    return text_ieq(stored, "gzip") ||
+           (!r->has_length && (r->status == 200 || weak));
+}
+
 void s3_info_free(struct s3_info *i)
 {
     http_response_free(&i->response);
@@ -183,6 +200,12 @@ int s3_client_head_version(struct s3_client *c, const char *bucket,
     k.expected.object = true;
     memset(out, 0, sizeof *out);
     rc = s3_call(c, &k, &out->response, err);
+    if (rc == 0 && seems_decompressed(&out->response)) {
+        http_response_free(&out->response);
+        s3_query_given(&k, "versionId", version);
+        k.accepts_gzip = true;
+        rc = s3_call(c, &k, &out->response, err);
+    }
     if (rc == ERR_NOT_FOUND) {
         return err_set(
             err, ERR_NO_KEY,
@@ -237,7 +260,8 @@ struct reading {
     uint64_t got; /* bytes handed out */
     uint64_t due; /* bytes in all; known when begun */
     bool begun;
-    bool checked; /* a whole object with a checksum of one pass */
+    bool accepts_gzip; /* see seems_decompressed */
+    bool checked;      /* a whole object with a checksum of one pass */
     char *etag;
     enum digest_kind kind;
     struct digest digest;
@@ -281,6 +305,12 @@ static int begin_reading(struct reading *d, const struct http_response *r,
 
     if (s3_check_object(r, err) != 0) {
         return ERR_CORRUPT;
+    }
+    if (seems_decompressed(r)) {
+        d->accepts_gzip = true;
+        return err_set(err, ERR_CORRUPT,
+                       "response: Content-Length is missing, or the server has "
+                       "decompressed the object");
     }
     if (!read_info(&info)) {
         return err_set(err, ERR_CORRUPT,
@@ -361,6 +391,7 @@ static int read_some(struct s3_client *c, struct reading *d,
                         .key = g->key,
                         .sink = on_bytes,
                         .sink_arg = &a,
+                        .accepts_gzip = d->accepts_gzip,
                         .once = true};
     struct http_response r = {0};
     uint64_t first = g->offset + d->got;
@@ -414,7 +445,11 @@ int s3_client_get_object(struct s3_client *c, const struct s3_get *g,
 
     for (;;) {
         uint64_t before = d.got;
+        bool accepted_gzip = d.accepts_gzip;
         rc = read_some(c, &d, &k, err);
+        if (d.accepts_gzip != accepted_gzip) {
+            continue;
+        }
         tried = d.got > before ? 0 : tried; /* it gets on */
         if (rc == 0 ||
             !s3_again(c, &k, rc == ERR_TIMEOUT ? ERR_CLOSED : rc, tried++)) {

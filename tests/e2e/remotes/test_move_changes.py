@@ -3,6 +3,7 @@ nothing that the old store has revoked, and goes on behind empty pages.
 
 Method: the store in old_store.py changes between the steps of a move.
 """
+import gzip
 import json
 import urllib.error
 import urllib.request
@@ -155,3 +156,17 @@ def test_data_that_the_old_store_refuses_may_still_exist(stores):
     old.before = lambda method, key, query: 403 if key else None
     done = move.new.cli("explain", "--lost", "s3://photos", check=False, text=True)
     assert done.stdout.startswith("k ") and "may still exist" in done.stdout
+
+
+def test_an_object_with_gzip_and_the_default_encryption_of_aws_come_as_they_are(stores):
+    old, move = stores
+    packed = old.put("main.css", gzip.compress(b"p {}" * 99), headers={"content-encoding": "gzip"}).body
+    old.documents["encryption"] = (
+        "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256"
+        "</SSEAlgorithm></ApplyServerSideEncryptionByDefault><BlockedEncryptionTypes><EncryptionType>SSE-C"
+        "</EncryptionType></BlockedEncryptionTypes></Rule></ServerSideEncryptionConfiguration>")
+    assert move.look()["failed"] == 0
+    move.fetch()
+    got = move.s3.get_object(Bucket="photos", Key="main.css")
+    assert (got["Body"].read(), got["ContentEncoding"], got["ServerSideEncryption"]) == (packed, "gzip", "AES256")
+    assert move.prove("--bytes") == {"equal": 2}

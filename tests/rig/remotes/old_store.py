@@ -4,6 +4,7 @@ It has the one bucket "photos", checks the access key but no signature, and answ
 what a move asks. Like MinIO 2025-01-20, it has UUIDs as version ids and times in milliseconds,
 and lists all headers of a version but Expires and its checksum.
 """
+import gzip
 import hashlib
 import json
 import threading
@@ -182,6 +183,9 @@ class OldStore:
             return 206, {"x-amz-mp-parts-count": v.parts}, v.body[:len(v.body) // v.parts]
         if headers.get("If-Match", "").strip('"') not in ("", self.versions[key][-1].etag):
             return 412, {}, ""  # as SeaweedFS does, even if an older version is asked for
+        if v.headers.get("content-encoding") == "gzip" and "gzip" not in headers.get("Accept-Encoding", ""):
+            del about["content-encoding"]  # as R2 and Google do, which then also ignore a range
+            return 200, {**about, "ETag": f'W/"{v.etag}"', "Connection": "close"}, gzip.decompress(v.body)
         if "Range" not in headers:
             return 200, about, v.body
         first, last = map(int, headers["Range"].removeprefix("bytes=").split("-"))
@@ -226,7 +230,8 @@ class Handler(BaseHTTPRequestHandler):
         self.send_header("x-amz-request-id", "1")
         if self.server.store.like == "minio" and "?acl" not in self.path:  # as MinIO does
             self.send_header("Server", "MinIO")
-        for name, value in {**headers, "Content-Length": len(body)}.items():
+        length = {} if "Connection" in headers else {"Content-Length": len(body)}
+        for name, value in {**headers, **length}.items():
             self.send_header(name, str(value))
         self.end_headers()
         if self.command == "GET":
