@@ -382,6 +382,58 @@ static void delete_for_good(struct request *r, struct command_more *more)
     }
 }
 
+/* A migration keeps a version's id, but neither its site nor the milliseconds
+ * of its time. So a migrated copy and its original have different replica
+ * names. Returns true if @name and @o, which has its id, are such a pair. */
+static bool is_twin(const struct request *r, const struct command_replica *name,
+                    const struct meta_object *o)
+{
+    const char *etag = request_header(r, REPLICA_ETAG_HEADER);
+    bool foreign = name->site == REPLICA_SITE_FOREIGN;
+
+    if ((!foreign && !o->is_moved) ||
+        o->modified_ms / 1000 != name->modified_ms / 1000) {
+        return false;
+    }
+    if (foreign && o->is_replica && name->name == META_VERSION_NULL) {
+        return false; /* one of them has overwritten the other */
+    }
+    if (name->how == REPLICA_MARKER) {
+        return o->is_marker;
+    }
+    return etag == NULL || strcmp(etag, o->etag) == 0;
+}
+
+/* Replaces a @name that is unknown here by that of its twin, if it has one. */
+static int name_twin(struct request *r, struct command_replica *name,
+                     struct err *err)
+{
+    struct meta *m = r->store->meta;
+    struct meta_object o = {0};
+    struct meta_replica own;
+    bool known = true;
+    int rc;
+
+    if (name->name == 0) {
+        return 0;
+    }
+    rc = meta_version_get(m, r->bucket, r->key, name->name, false, &o, err);
+    if (rc == 0 && name->site != name->here && is_twin(r, name, &o)) {
+        rc = meta_replica_known(m, r->bucket, r->key, name, &known, err);
+    }
+    if (rc == 0 && !known) {
+        rc = meta_replica_of(m, r->bucket, r->key, o.number, o.modified_ms,
+                             &own, err);
+    }
+    if (rc == 0 && !known) {
+        name->site = own.site != 0 ? own.site : name->here;
+        name->origin = own.origin;
+        name->modified_ms = o.modified_ms;
+    }
+    meta_object_free(&o);
+    return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+}
+
 /* s3_authorize has already required s3:ReplicateObject. */
 static const struct change {
     const char *name, *action;
@@ -403,6 +455,7 @@ static const struct change {
 void s3_replica(struct request *r)
 {
     const char *name = request_param(r, REPLICA_SUBRESOURCE);
+    struct err err = {{0}};
 
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         const struct change *c = &changes[i];
@@ -412,7 +465,8 @@ void s3_replica(struct request *r)
         }
         if ((c->action == NULL ||
              s3_require(r, c->action, r->bucket, r->key)) &&
-            take_name(r, &more)) {
+            take_name(r, &more) &&
+            request_ok(r, name_twin(r, &more.replica, &err), &err)) {
             const struct command_replica *v = &more.replica;
             char id[VERSION_ID_TEXT];
             s3_values_add(s3_effect_of(r), KEY_VERSION,

@@ -82,11 +82,13 @@ static int pair_by_source(const struct link_transfer *t, struct link_pairs *p,
     if (rc != 0) {
         return rc == ERR_NO_KEY ? 0 : rc;
     }
-    source = http_response_header(&info.response, LINK_SOURCE);
-    for (size_t i = 0; i < p->here.count && source != NULL; i++) {
+    source = http_response_text(&info.response, LINK_SOURCE);
+    for (size_t i = 0; i < p->here.count; i++) {
         const struct meta_list_entry *e = &p->here.entries[i];
         if (p->replica[i] == NULL &&
-            link_plain_is_source(t, source, e->version, e->modified_ms)) {
+            (link_plain_is_source(t, source, e->version, e->modified_ms) ||
+             (e->is_replica &&
+              link_plain_is_original(&info, e->version, e->modified_ms)))) {
             link_pairs_join(p, i, j);
             break;
         }

@@ -12,6 +12,7 @@ struct buf;
 struct meta_list_entry;
 struct meta_object;
 struct meta_replica;
+struct s3_info;
 struct s3_versions;
 
 #define LINK_SOURCE "x-amz-meta-godwit-source"
@@ -99,6 +100,10 @@ int link_next_versions(const struct link_transfer *t, struct s3_versions *page,
 /* Returns true if @source, a value of LINK_SOURCE, names this version. */
 bool link_plain_is_source(const struct link_transfer *t, const char *source,
                           uint64_t name, uint64_t modified_ms);
+/* Returns true if @info describes the version from which a migration has copied
+ * the version @name. That original counts as its replica. */
+bool link_plain_is_original(const struct s3_info *info, uint64_t name,
+                            uint64_t modified_ms);
 /* Returns false if @e is not sent because it has come back from the remote. */
 bool link_plain_takes(const struct link_transfer *t,
                       const struct meta_list_entry *e);

@@ -52,6 +52,16 @@ bool link_plain_is_source(const struct link_transfer *t, const char *source,
     return strcmp(source, text) == 0;
 }
 
+bool link_plain_is_original(const struct s3_info *info, uint64_t name,
+                            uint64_t modified_ms)
+{
+    const char *id = http_response_header(&info->response, "x-amz-version-id");
+    uint64_t there =
+        id != NULL ? version_name_of(id, strlen(id)) : META_VERSION_NULL;
+
+    return there == name && info->time_ms / 1000 == modified_ms / 1000;
+}
+
 /* Was it made here, and came back from where it was sent? */
 static bool came_back(const struct link_transfer *t,
                       const struct meta_object *o)
@@ -79,6 +89,9 @@ bool link_plain_takes(const struct link_transfer *t,
 /* A search for the replicas of one version. */
 struct search {
     char source[SOURCE_MAX];
+    /* The name and time of a version that a migration may have brought from
+     * this remote, or 0. */
+    uint64_t moved_name, moved_ms;
     /* If this is not NULL, a replica counts only if it has these bytes. */
     const struct meta_object *like;
     char *id;      /* of the replica that was found; free() */
@@ -97,6 +110,13 @@ static bool is_like(const struct s3_info *info, const struct meta_object *o)
             (sealed != NULL && text_starts(sealed, "aws:kms")));
 }
 
+static bool is_original(const struct s3_info *info, const struct search *s)
+{
+    return s->moved_name != 0 &&
+           link_plain_is_original(info, s->moved_name, s->moved_ms) &&
+           (s->like == NULL || is_like(info, s->like));
+}
+
 /* Looks at the remote's version @version, or at the current one if that is
  * NULL. */
 static int look_at(const struct link_transfer *t, const char *version,
@@ -111,7 +131,8 @@ static int look_at(const struct link_transfer *t, const char *version,
         return rc == ERR_NO_KEY ? 0 : rc;
     }
     value = http_response_header(&info.response, LINK_SOURCE);
-    if (value != NULL && strcmp(value, s->source) == 0) {
+    if ((value != NULL && strcmp(value, s->source) == 0) ||
+        is_original(&info, s)) {
         char **id =
             s->like == NULL || is_like(&info, s->like) ? &s->id : &s->damaged;
         value = version != NULL
@@ -308,6 +329,10 @@ static int send_object(const struct link_transfer *t,
         return 0;
     }
     source_text(t, o->version, o->modified_ms, s.source);
+    if (o->is_moved) {
+        s.moved_name = o->version;
+        s.moved_ms = o->modified_ms;
+    }
     rc = owes(t, META_OWED_NEW) && !owes(t, META_OWED_OLDER)
              ? send_new(t, o, &s, err)
              : send_older(t, o, &s, err);
@@ -398,6 +423,10 @@ int link_plain_remove(const struct link_transfer *t,
 
     source_text(t, link_removed_name(t, &replica), t->owed->modified_ms,
                 s.source);
+    if (replica.site == REPLICA_SITE_FOREIGN) {
+        s.moved_name = link_removed_name(t, &replica);
+        s.moved_ms = t->owed->modified_ms;
+    }
     while (rc == 0 && (rc = find_there(t, &s, err)) == 0 && s.id != NULL) {
         rc = last != NULL && strcmp(last, s.id) == 0
                  ? err_set(err, ERR_MISMATCH, LINK_STILL_THERE)
