@@ -28,7 +28,7 @@ def wait_for(raw: S3, ready: Callable[[Any], bool]) -> None:
 
 
 def move_seconds(new: Server) -> tuple[float, float]:
-    """Returns the time until clients may be switched, and until all headers are here."""
+    """Returns the time until the move is ready, and until all headers are here."""
     raw, start = new.raw(), time.monotonic()
     new.cli("move", "start", "old", BUCKET)
     wait_for(raw, lambda move: move["state"] == "ready")

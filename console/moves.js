@@ -14,7 +14,7 @@ import { count, size } from "./format.js";
 function row(m) {
   const pass = m.last.done_ms ? m.last : m.pass;
   const trouble = m.read_trouble || m.pass.trouble || pass.problems || m.fetched.problems;
-  const note = trouble.split("\n")[0] || (m.state === "ready" ? "clients may be switched" : "");
+  const note = trouble.split("\n")[0] || (m.state === "ready" ? "for godwit move cutover" : "");
   return [[h("b", {}, m.bucket), h("small", {}, ` from ${m.remote}`)],
     [badge(trouble ? "bad" : m.last.done_ms ? "good" : "warn", m.state), h("small", {}, ` ${note}`)],
     count(pass.versions), size(m.away_bytes)];

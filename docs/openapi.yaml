@@ -421,7 +421,15 @@ paths:
       operationId: AdminUserPut
       tags: [users]
       summary: Make a user with a key, or (update) give one another policy
+      description: >-
+        With import, it creates or updates one item of MinIO's export in root's account. The body then
+        has the strings name, source, policy and secret_key; for a user also groups, an array of names;
+        and for a key also user and expires. That needs AdminGroupPut or AdminKeyPut too, AdminGroupJoin
+        for groups, and AdminKeyRemove to revoke a key.
       parameters:
+        - {name: import, in: query, schema: {type: string, enum: [group, user, key]}}
+        - {name: revoke, in: query, allowEmptyValue: true, description: "import: disable the user or group, or remove the key", schema: {type: string}}
+        - {name: check, in: query, allowEmptyValue: true, description: "import: change nothing", schema: {type: string}}
         - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
         - {name: unique, in: query, allowEmptyValue: true, description: Refuse an account whose name differs from another only by case, schema: {type: string}}
       requestBody: {$ref: "#/components/requestBodies/User"}
@@ -434,6 +442,7 @@ paths:
                 anyOf:
                   - {$ref: "#/components/schemas/NewKey"}
                   - {$ref: "#/components/schemas/Nothing"}
+                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}}}
                   - type: object
                     required: [warning]
                     properties:
@@ -612,6 +621,7 @@ paths:
                         state: {enum: [active, disabled, expired, unreadable], description: "unreadable: this server cannot decrypt the secret"}
                         key_policy: {type: string, description: "\"\": none"}
                         expires_ms: {type: integer, description: "0: never"}
+                        imported: {type: boolean, description: "It was a service account in MinIO"}
                         used_ms: {type: integer, description: "Up to ten minutes before the last use; 0: none is recorded"}
                         created_ms: {$ref: "#/components/schemas/Ms"}
         "404": {$ref: "#/components/responses/Error"}
@@ -1108,13 +1118,15 @@ paths:
       description: >-
         It only records the request, which the leader's jobs carry out. The bucket must exist
         in both stores. It copies no bucket settings; godwit move does that by S3 requests.
+        catch-up makes a last pass over a frozen store, and another that confirms it. Once that
+        has set caught_up, cutover switches the bucket at once.
         keep-key makes the remote's key a further key of root, which only root may do, and
         answers with access_key and added; that is false if the key works here already.
       parameters:
-        - {name: action, in: query, required: true, schema: {type: string, enum: [start, switch, prove, end, keep-key]}}
+        - {name: action, in: query, required: true, schema: {type: string, enum: [start, catch-up, cutover, switch, prove, end, keep-key]}}
         - {name: remote, in: query, required: true, schema: {type: string}}
         - {name: bucket, in: query, description: "Required, except for keep-key", schema: {type: string}}
-        - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; end: without a last pass", schema: {type: boolean}}
+        - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; prove: accept this store's side of conflicts; end: without a last pass", schema: {type: boolean}}
         - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: all, in: query, description: "start: all buckets of the remote are being moved, so a new one stops the switch", schema: {type: boolean}}
         - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied", schema: {type: string}}
@@ -1140,7 +1152,7 @@ paths:
         "200":
           description: >-
             A JSON Web Signature (Ed25519). Its payload has godwit ("move proof"), cluster, bucket,
-            old_store, began, done, bytes_compared, complete, and the members of MoveTally.
+            old_store, began, done, bytes_compared, complete, conflicts_accepted, and the members of MoveTally.
           content:
             application/jose: {schema: {type: string}}
         "404": {$ref: "#/components/responses/Error"}
@@ -2667,6 +2679,7 @@ components:
         away: {type: integer, description: "Of a proof: their bytes are still in the old store"}
         missing: {type: integer, description: "Of a proof"}
         different: {type: integer, description: "Of a proof"}
+        conflicts: {type: integer, description: "Keys that were changed in both stores"}
         failed: {type: integer, description: "Versions or whole keys that could not be read or stored"}
         problems: {type: string, description: "A line for each of the first few"}
         notes: {type: string, description: "Lines about what a pass has left out, or what a proof could not know"}
@@ -2694,7 +2707,7 @@ components:
         mirrors: {type: boolean, description: "The bucket was empty at the start, so deletions are followed until the switch"}
         rate: {type: integer, description: "The most bytes a second that it reads; 0: any"}
         first_erasure: {type: integer, description: "Passes leave out what the bucket's erasures from this id on cover"}
-        order: {type: string, enum: ["", switch, end, ending], description: "What is not yet carried out"}
+        order: {type: string, enum: ["", catch-up, confirm, switch, end, ending], description: "What is not yet carried out"}
         force: {type: boolean}
         pass: {$ref: "#/components/schemas/MoveWalk", description: "The running or next pass"}
         last: {$ref: "#/components/schemas/MoveWalk", description: "The last complete pass"}
@@ -2702,6 +2715,9 @@ components:
         left_out: {type: string, description: "A line for each setting or property that is not copied"}
         read_trouble: {type: string, description: "Why data cannot be read from the old store, or empty"}
         proof_bytes: {type: boolean}
+        caught_up: {type: boolean, description: "catch-up has succeeded, and no pass has found a change since"}
+        conflicts_accepted: {type: boolean, description: "The proof was asked for with force"}
+        conflicts_open: {type: boolean, description: "The last pass found conflicts that no proof has accepted"}
         all_buckets: {type: boolean, description: "It was started with all"}
         settings: {type: array, items: {type: integer}, description: "Digests of the old store's settings when they were copied"}
         start_url: {type: string, description: "The old store's address when the move started"}

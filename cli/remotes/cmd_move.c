@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/err.h"
@@ -24,14 +25,15 @@
 #define PROOF_MAX ((size_t)64 << 10) /* one has about 12 KiB at most */
 #define POLL_FIRST_MS 20
 #define POLL_MAX_MS 1000
-#define USAGE                                                            \
-    "start|status|switch|prove|end REMOTE [BUCKET ...] | verify FILE | " \
+#define USAGE                                                                  \
+    "start|status|cutover|switch|prove|end REMOTE [BUCKET ...] | verify FILE " \
+    "| "                                                                       \
     "--users DIR"
 
 struct options {
     struct cli_options common;
-    char *users, *key, *proofs, *rate, *remote_ca;
-    bool force, bytes, check, keep_key;
+    char *users, *source, *key, *proofs, *rate, *remote_ca;
+    bool force, bytes, check, keep_key, frozen;
 };
 
 static const struct config_row table[] = {
@@ -48,12 +50,17 @@ static const struct config_row table[] = {
              "start: first replace the CA certificates (PEM) that the servers "
              "trust for the old store, as godwit remote trust does."),
     CLI_FLAG(
+        "frozen", frozen,
+        "cutover: nothing writes to the old store any more, so do not ask."),
+    CLI_FLAG(
         "force", force,
         "With start, copy the settings again, in place of those here. With "
         "switch, proceed even if not everything could be copied. "
+        "With prove, accept this store's side of each conflict. "
         "With end, skip the final check of the old store, and do not wait "
         "until all Expires headers and checksums have been copied. Those "
-        "that have not been copied are lost."),
+        "that have not been copied are lost. With --users, disable the users "
+        "that the export lacks, even if it lacks all of them."),
     CLI_FLAG("bytes", bytes,
              "prove: also read and compare all bytes of both stores."),
     CLI_ROW(struct options, "output", STRING, proofs, ".", 0, 0, "DIR",
@@ -64,10 +71,14 @@ static const struct config_row table[] = {
     CLI_ROW_JSON(struct options),
     CLI_TEXT("users", users, "DIR",
              "Create MinIO's users, groups and access keys here. DIR is the "
-             "unzipped output of `mc admin cluster iam export`."),
+             "unzipped output of `mc admin cluster iam export`. A later import "
+             "carries over what MinIO has changed or revoked since."),
+    CLI_TEXT("source", source, "NAME",
+             "With --users: a name for this MinIO, if you import from several. "
+             "An import revokes only what came under the same name."),
     CLI_FLAG("check", check,
-             "With --users: create nothing, but list what this store still "
-             "lacks. Exits with 1 if anything is missing."),
+             "With --users: change nothing, but list what an import would "
+             "change. Exits with 1 if there is anything."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -174,13 +185,18 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
     return rc;
 }
 
+static int no_move(struct err *err)
+{
+    return err_set(err, ERR_NOT_FOUND,
+                   "the bucket is not being moved from another store");
+}
+
 static int show_status(struct run *r, const char *bucket, struct err *err)
 {
     const struct json_node *move = find_move(&r->before, bucket);
 
     if (move == NULL) {
-        return err_set(err, ERR_NOT_FOUND,
-                       "the bucket is not being moved from another store");
+        return no_move(err);
     }
     if (!r->o->common.json) {
         move_report_row(move);
@@ -199,14 +215,30 @@ static int refuse_failures(const struct json_node *move, struct err *err)
                    answer_u64(move, "last.failed"));
 }
 
-static int finish_switch(const struct run *r, const char *bucket,
-                         const struct json_node *move, struct err *err)
+/* Copies the lifecycle rules of a bucket that has been switched. */
+static int complete_switch(const struct run *r, const char *bucket,
+                           struct err *err)
 {
     struct buf left_out = {0};
     const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
     const struct json_node *before = find_move(&r->before, bucket);
-    int rc;
+    bool is_first = before != NULL && answer_u64(before, "switched_ms") == 0;
+    int rc =
+        move_lifecycle(&b, is_first ? MOVE_RULES_COPY : MOVE_RULES_REMIND, err);
 
+    move_report_left_out((char *)left_out.data);
+    if (rc == 0) {
+        result_texts(r->o->common.json,
+                     STRINGS("bucket", bucket, "state", "switched", "left_out",
+                             (char *)left_out.data));
+    }
+    buf_free(&left_out);
+    return rc;
+}
+
+static int finish_switch(const struct run *r, const char *bucket,
+                         const struct json_node *move, struct err *err)
+{
     if (answer_u64(move, "switched_ms") == 0 ||
         (answer_u64(move, "last.failed") > 0 && !r->o->force)) {
         return refuse_failures(move, err);
@@ -217,19 +249,64 @@ static int finish_switch(const struct run *r, const char *bucket,
         bucket, answer_u64(move, "last.taken"),
         answer_u64(move, "last.removed"));
     move_report_lines(move, "last.problems");
-    rc = move_lifecycle(&b,
-                        before != NULL && answer_u64(before, "switched_ms") == 0
-                            ? MOVE_RULES_COPY
-                            : MOVE_RULES_REMIND,
-                        err);
-    move_report_left_out((char *)left_out.data);
-    if (rc == 0) {
-        result_texts(r->o->common.json,
-                     STRINGS("bucket", bucket, "state", "switched", "left_out",
-                             (char *)left_out.data));
+    return complete_switch(r, bucket, err);
+}
+
+/* Shows what is known to be wrong before the operator stops any application. */
+static int preview_cutover(struct run *r, const char *bucket, struct err *err)
+{
+    const struct json_node *move = find_move(&r->before, bucket);
+
+    if (move == NULL) {
+        return no_move(err);
     }
-    buf_free(&left_out);
-    return rc;
+    move_report_row(move);
+    if (answer_u64(move, "last.done_ms") == 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "wait until godwit move status shows it as ready");
+    }
+    return 0;
+}
+
+static int finish_catch_up(const struct run *r, const char *bucket,
+                           const struct json_node *move, struct err *err)
+{
+    const char *unreadable = answer_text(move, "read_trouble");
+
+    (void)r;
+    move_report_lines(move, "last.problems");
+    if (unreadable[0] != '\0') {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "objects that are not fetched yet cannot be read: %s",
+                       unreadable);
+    }
+    if (answer_bool(move, "caught_up")) {
+        printf("%s: up to date\n", bucket);
+        return 0;
+    }
+    if (answer_u64(move, "last.failed") + answer_u64(move, "last.different") >
+        0) {
+        return err_set(err, ERR_IO,
+                       "the stores differ as shown; put that right, or accept "
+                       "it with godwit move switch --force");
+    }
+    if (answer_bool(move, "conflicts_open")) {
+        return err_set(err, ERR_PRECONDITION, MOVE_CONFLICT_ADVICE);
+    }
+    return err_set(
+        err, ERR_BUSY,
+        "something still writes to the old store; stop it, and try again");
+}
+
+static int begin_cutover(struct run *r, const char *bucket, struct err *err)
+{
+    int rc = request(r, bucket, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    printf("%s: switched\n", bucket);
+    return complete_switch(r, bucket, err);
 }
 
 static int write_proof(const char *path, const struct buf *token,
@@ -299,12 +376,17 @@ static int finish_end(const struct run *r, const char *bucket,
                       const struct json_node *move, struct err *err)
 {
     (void)bucket;
-    return answer_u64(move, "last.failed") > 0 && !r->o->force
-               ? refuse_failures(move, err)
-               : err_set(err, ERR_IO,
-                         "new versions were found in the old store; stop the "
-                         "clients that write to it, and try again once these "
-                         "versions have been fetched");
+    if (answer_u64(move, "last.failed") > 0 && !r->o->force) {
+        return refuse_failures(move, err);
+    }
+    if (answer_bool(move, "conflicts_open?") && !r->o->force) {
+        move_report_lines(move, "last.problems");
+        return err_set(err, ERR_PRECONDITION, MOVE_CONFLICT_ADVICE);
+    }
+    return err_set(err, ERR_IO,
+                   "new versions were found in the old store; stop the "
+                   "clients that write to it, and try again once these "
+                   "versions have been fetched");
 }
 
 static const struct action {
@@ -315,7 +397,7 @@ static const struct action {
 } actions[] = {
     {"start", begin_start, NULL},       {"status", show_status, NULL},
     {"switch", request, finish_switch}, {"prove", request, finish_prove},
-    {"end", begin_end, finish_end},
+    {"end", begin_end, finish_end},     {"cutover", begin_cutover, NULL},
 };
 
 static int finish(const struct run *r, const struct action *a,
@@ -358,6 +440,7 @@ static void act_on_all(struct run *r, const struct action *a,
     struct buf begun = {0};
     struct err err = {{0}};
 
+    r->action = a->name;
     for (size_t at = 0; at < names->len;) {
         const char *name = (const char *)names->data + at;
         at += strlen(name) + 1;
@@ -371,6 +454,48 @@ static void act_on_all(struct run *r, const struct action *a,
         went_well(r, name, finish(r, a, name, &err), &err);
     }
     buf_free(&begun);
+}
+
+/* Only the operator can freeze the old store: a move never writes to it, and no
+ * bucket policy would stop MinIO's users. */
+static bool is_frozen(const struct options *o)
+{
+    fflush(stdout);
+    return o->frozen ||
+           (isatty(STDIN_FILENO) == 1 &&
+            cli_confirm("Stop everything that writes to these buckets in the "
+                        "old store. Have all writes stopped?"));
+}
+
+/* No bucket is switched until all have caught up, so that after a failure the
+ * applications can go on with the old store. */
+static int cut_over(struct run *r, const struct action *cutover,
+                    const struct buf *names, struct err *err)
+{
+    static const struct action preview = {"status", preview_cutover, NULL};
+    static const struct action catch_up = {"catch-up", request,
+                                           finish_catch_up};
+
+    move_report_head();
+    act_on_all(r, &preview, names);
+    if (r->whole && !is_frozen(r->o)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "stop everything that writes to the old store, and then "
+                       "run this command with --frozen");
+    }
+    if (r->whole) {
+        act_on_all(r, &catch_up, names);
+    }
+    if (!r->whole) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "no bucket was switched; keep the clients on the old store");
+    }
+    act_on_all(r, cutover, names);
+    if (r->whole) {
+        puts("This store has every write: clients may be switched.");
+    }
+    return 0;
 }
 
 /* Finds all buckets of the old store for start, and otherwise those that are
@@ -440,7 +565,9 @@ static int run_action(struct run *r, const struct action *a, char **buckets,
     if (rc == 0 && a->begin == show_status && !r->o->common.json) {
         move_report_head();
     }
-    if (rc == 0) {
+    if (rc == 0 && a->begin == begin_cutover) {
+        rc = cut_over(r, a, &names, err);
+    } else if (rc == 0) {
         act_on_all(r, a, &names);
     }
     buf_free(&names);
@@ -508,6 +635,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
     const struct action *a = find_action(rest, argv);
+    bool cuts_over = a != NULL && a->begin == begin_cutover;
     struct run r = {.o = o, .whole = true};
     int rc;
 
@@ -521,6 +649,17 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (o->check && o->users == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--check requires --users");
     }
+    if (o->source != NULL && o->users == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--source requires --users");
+    }
+    if (o->frozen && !cuts_over) {
+        return err_set(err, ERR_BAD_INPUT, "--frozen requires cutover");
+    }
+    if (o->force && cuts_over) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--force: a cut-over cannot be forced; use godwit move "
+                       "switch --force");
+    }
     rc = read_start_options(&r, a, err);
     if (rc == 0 && o->remote_ca != NULL) {
         struct cli_options as_text = o->common;
@@ -531,10 +670,14 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = cli_open_admin(&o->common, &r.client, err);
     }
     if (rc == 0 && a == NULL) {
-        rc = move_users(o->users, r.client, o->check, o->common.json, &r.whole,
-                        err);
+        const struct move_users_options how = {
+            .folder = o->users,
+            .source = o->source != NULL ? o->source : "",
+            .check = o->check,
+            .force = o->force,
+            .json = o->common.json};
+        rc = move_users(&how, r.client, &r.whole, err);
     } else if (rc == 0) {
-        r.action = a->name;
         r.remote = rest > 1 ? argv[2] : NULL;
         rc = run_action(&r, a, argv + 3, rest > 2 ? rest - 2 : 0, err);
     }
@@ -556,17 +699,18 @@ const struct cli_command cli_move = {
     "a version's bytes, it serves that version from the old store. The server "
     "keeps checking the old store for writes and deletions; run start again to "
     "make it check at once.\n\n"
-    "status shows the progress and what is not copied, and says when clients "
-    "may be switched to this "
-    "store.\n\n"
-    "Run switch after you have pointed the clients at this store. It checks "
-    "the old store once more for changes, and copies the lifecycle rules. From "
-    "then on, deletions in the old store are no longer applied here.\n\n"
+    "status shows the progress and what is not copied.\n\n"
+    "cutover asks you to stop all writes to the old store, copies the last "
+    "ones, checks that no more follow, and says when clients may be switched "
+    "to this store. It also copies the lifecycle rules. From then on, "
+    "deletions in the old store are no longer applied here.\n\n"
+    "switch does the same with one pass and no check for further writes. Use "
+    "it if clients already use this store.\n\n"
     "prove compares both stores, fetches again what differs, and writes the "
     "result to BUCKET.proof, signed "
     "with the audit log's key. verify checks such a file without a server. "
     "Both exit with 1 if a version is missing, is still different, or could "
-    "not be compared.\n\n"
+    "not be compared, or if a key was changed in both stores.\n\n"
     "end stops following the old store. It refuses while bytes remain to be "
     "fetched.",
     table,

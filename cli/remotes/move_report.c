@@ -62,7 +62,7 @@ void move_report_row(const struct json_node *move)
     cli_size(answer_u64(pass, "failed") + answer_u64(move, "fetched.failed"),
              false, failed);
     table_cells(columns, move, STRINGS(versions, size, failed));
-    puts(answer_is(move, "state", "ready") ? ": clients may be switched" : "");
+    puts(answer_is(move, "state", "ready") ? " for godwit move cutover" : "");
     answer_print_set(move,
                      "    The move fetches at most {rate:size} a second.\n");
     answer_print_if(
@@ -95,9 +95,26 @@ static void print_proof(const struct json_node *json, const char *key)
     answer_print_set(
         json,
         "{taken:n} versions differed at first, and were fetched again.\n");
+    answer_print_set(json,
+                     "{conflicts?:n} keys were changed in both stores.\n");
+    answer_print_if(
+        json, "conflicts_accepted?",
+        "The operator has accepted this store's side of each conflict.\n");
     move_report_lines(json, "problems");
     move_report_lines(json, "notes?");
     printf("Signed by: %s\n", key);
+}
+
+static const char *why_incomplete(const struct json_node *proof)
+{
+    if (answer_u64(proof, "missing") + answer_u64(proof, "different") > 0) {
+        return "the two stores differ";
+    }
+    if (answer_u64(proof, "conflicts?") > 0 &&
+        !answer_bool(proof, "conflicts_accepted?")) {
+        return MOVE_CONFLICT_ADVICE;
+    }
+    return "not everything could be compared";
 }
 
 int move_report_proof(const struct buf *token, const char *key, bool json,
@@ -130,11 +147,7 @@ int move_report_proof(const struct buf *token, const char *key, bool json,
         print_proof(proof.root, hex);
         if (!answer_bool(proof.root, "complete")) {
             rc = err_set(err, ERR_PRECONDITION, "%s",
-                         answer_u64(proof.root, "missing") +
-                                     answer_u64(proof.root, "different") >
-                                 0
-                             ? "the two stores differ"
-                             : "not everything could be compared");
+                         why_incomplete(proof.root));
         }
     }
     answer_free(&proof);

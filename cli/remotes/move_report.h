@@ -11,6 +11,10 @@ struct buf;
 struct err;
 struct json_node;
 
+#define MOVE_CONFLICT_ADVICE                                                \
+    "keys were changed in both stores; give them the right contents here, " \
+    "and then run godwit move prove --force"
+
 /* Print the table of `godwit move status`. @move is an item of /-/moves. */
 void move_report_head(void);
 void move_report_row(const struct json_node *move);

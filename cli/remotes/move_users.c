@@ -16,25 +16,39 @@
 #include "cli/remotes/minio_export.h"
 #include "cli/remotes/name_index.h"
 #include "gateway/admin/admin.h"
+#include "store/identity/iam_record.h"
 #include "store/identity/minio_policy.h"
 
 struct mover {
-    bool json;
+    const struct move_users_options *o;
     struct minio_export from;
     struct s3_client *to;
-    bool check, whole;
+    bool whole;
     struct name_index named[MINIO_FILES];
     struct name_index groups_of; /* the export's groups, by member */
-    struct name_index
-        here; /* this store's items of the kind that is being moved */
+    /* What this store had when the import began. The groups and users are those
+     * that came from the same MinIO, by their names there. */
+    struct answer group_list, user_list, key_list;
+    struct name_index groups_here, users_here, keys_here;
     /* Of each group and user of the export, in its order: it is here as it is
      * there, or with @check it could be. */
     bool *group_good, *user_good;
 };
 
-/* What became of a group, user or key. */
+/* A group, user or key, as the server takes it. */
+struct item {
+    enum minio_file file;
+    const char *name;
+    const struct json_node *node; /* in the export; NULL to revoke it */
+    const char *user;             /* of a key */
+};
+
+static const char *const kinds[MINIO_FILES] = {
+    [MINIO_GROUPS] = "group", [MINIO_USERS] = "user", [MINIO_KEYS] = "key"};
+
+/* What became of it. */
 struct outcome {
-    bool was_here;
+    bool changed, created;
     bool dropped; /* see minio_policy_join */
     struct err err;
 };
@@ -87,75 +101,6 @@ static int policy_of(const struct mover *m, enum minio_file mappings,
     return rc;
 }
 
-/* ---- this store ---- */
-
-/* Posts the @pairs as a JSON object. */
-static int post(struct mover *m, const char *path, const char *const *pairs,
-                struct answer *out, struct err *err)
-{
-    struct buf body = {0};
-    struct json_writer w = json_write_start(&body);
-    int rc;
-
-    cli_write_texts(&w, pairs);
-    json_write_finish(&w);
-    rc = answer_post(m->to, path, NULL, &body, out, err);
-    buf_wipe(&body);
-    return rc;
-}
-
-/* ERR_NOT_FOUND: there is no such user. */
-static int has_key(struct mover *m, const char *user, const char *key,
-                   bool *has, struct err *err)
-{
-    struct answer a = {0};
-    int rc =
-        answer_ask(m->to, "GET", "/-/keys", STRINGS("user", user), &a, err);
-
-    /* The server also finds /NAME, in root's account, by this name. */
-    *has = rc == 0 && answer_find(a.root, "keys", "access_key", key) != NULL;
-    answer_free(&a);
-    return rc;
-}
-
-/* The name of @item is the access key. @policy and @expires may be "". */
-static int add_key(struct mover *m, const char *user,
-                   const struct json_node *item, const char *policy,
-                   const char *expires, struct err *err)
-{
-    const char *const pairs[] = {
-        "name",       user,         "access_key",
-        item->name,   "secret_key", minio_export_text(item, "secretKey"),
-        "key_policy", policy,       "expires",
-        expires,      NULL};
-
-    return post(m, "/-/keys", pairs, NULL, err);
-}
-
-/* ---- one of each kind ---- */
-
-static int move_group(struct mover *m, const struct json_node *group,
-                      struct outcome *o)
-{
-    const struct json_node *here = name_index_node(&m->here, group->name);
-    struct buf policy = {0};
-    int rc = policy_of(m, MINIO_GROUP_POLICIES, group->name, &policy, o);
-
-    if (rc == 0 && here != NULL) {
-        o->was_here = true;
-        if (!answer_is(here, "policy", (char *)policy.data)) {
-            rc = err_set(&o->err, ERR_EXISTS,
-                         "a group with this name already exists here, with a "
-                         "different policy");
-        }
-    } else if (rc == 0 && !m->check) {
-        rc = answer_post(m->to, "/-/groups", STRINGS("name", group->name),
-                         &policy, NULL, &o->err);
-    }
-    buf_free(&policy);
-    return rc;
-}
-
 /* A disabled group is not moved, and MinIO allows its members nothing. */
 static int judge_groups(const struct mover *m, const char *user,
                         struct err *err)
@@ -168,68 +113,6 @@ static int judge_groups(const struct mover *m, const char *user,
         }
     }
     return 0;
-}
-
-/* A new user gets a key that the store draws. Nobody learns that one, and it
- * goes when the user's own key is in place. */
-static int add_user(struct mover *m, const struct json_node *user,
-                    const char *policy, struct err *err)
-{
-    struct answer drawn = {0};
-    int rc = post(m, "/-/users", STRINGS("name", user->name, "policy", policy),
-                  &drawn, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    for (const struct name_entry *g =
-             name_index_find(&m->groups_of, user->name);
-         g != NULL && rc == 0; g = name_index_next(&m->groups_of, g)) {
-        rc = answer_ask(m->to, "POST", "/-/groups/members",
-                        STRINGS("name", g->node->name, "user", user->name),
-                        NULL, err);
-    }
-    if (rc == 0) {
-        rc = add_key(m, user->name, user, "", "", err);
-    }
-    if (rc == 0) {
-        rc = answer_ask(
-            m->to, "DELETE", "/-/keys",
-            STRINGS("access_key", answer_text(drawn.root, "access_key")), NULL,
-            err);
-    }
-    if (rc != 0) {
-        answer_ask(m->to, "DELETE", "/-/users", STRINGS("name", user->name),
-                   NULL, NULL);
-    }
-    answer_free(&drawn);
-    return rc;
-}
-
-static int move_user(struct mover *m, const struct json_node *user,
-                     struct outcome *o)
-{
-    struct buf policy = {0};
-    int rc = has_key(m, user->name, user->name, &o->was_here, &o->err);
-
-    if (rc == 0 && !o->was_here) {
-        return err_set(&o->err, ERR_EXISTS,
-                       "a user with this name already exists here, with "
-                       "different keys; if an interrupted move created that "
-                       "user, remove the user and try again");
-    }
-    if (rc != ERR_NOT_FOUND) {
-        return rc;
-    }
-    rc = judge_groups(m, user->name, &o->err);
-    if (rc == 0) {
-        rc = policy_of(m, MINIO_USER_POLICIES, user->name, &policy, o);
-    }
-    if (rc == 0 && !m->check) {
-        rc = add_user(m, user, (char *)policy.data, &o->err);
-    }
-    buf_free(&policy);
-    return rc;
 }
 
 /* Returns when @key expires, or "". MinIO writes "never" as 1970 or the year 1.
@@ -260,46 +143,138 @@ static int judge_parent(const struct mover *m, const char *parent,
                          parent);
 }
 
-/* The server also finds /NAME, in root's account, by the name @user. */
-static bool is_key_here(const struct mover *m, const char *user,
-                        const char *key)
+/* Appends the policy of an enabled @item, or says why it cannot be moved. */
+static int translate(const struct mover *m, const struct item *item,
+                     struct buf *policy, struct outcome *o)
 {
-    const char *owner =
-        json_text_or(name_index_node(&m->here, key), "user", "");
+    const struct json_node *own = json_tree_member(item->node, "sessionPolicy");
+    int rc;
 
-    return owner[0] != '\0' && strcmp(owner + (owner[0] == '/'), user) == 0;
-}
-
-static int move_key(struct mover *m, const struct json_node *key,
-                    struct outcome *o)
-{
-    const char *parent = minio_export_text(key, "parent");
-    const struct json_node *own = json_tree_member(key, "sessionPolicy");
-    struct buf policy = {0};
-    int rc = judge_parent(m, parent, &o->err);
-
+    if (item->file == MINIO_GROUPS) {
+        return policy_of(m, MINIO_GROUP_POLICIES, item->name, policy, o);
+    }
+    if (item->file == MINIO_USERS) {
+        rc = judge_groups(m, item->name, &o->err);
+        return rc == 0
+                   ? policy_of(m, MINIO_USER_POLICIES, item->name, policy, o)
+                   : rc;
+    }
+    rc = judge_parent(m, item->user, &o->err);
     if (rc == 0 && own != NULL && own->kind != JSON_NULL) {
-        rc = minio_policy_rewrite(own, &policy, &o->err);
-        misspelt_policy("a service account", policy.data, policy.len);
+        rc = minio_policy_rewrite(own, policy, &o->err);
+        misspelt_policy("a service account", policy->data, policy->len);
     }
-    o->was_here = is_key_here(m, parent, key->name);
-    if (rc == 0 && !o->was_here && !m->check) {
-        rc = add_key(m, parent, key, policy.len > 0 ? (char *)policy.data : "",
-                     expiry_of(key), &o->err);
-    }
-    buf_free(&policy);
     return rc;
 }
 
-/* ---- all of them ---- */
+/* ---- this store ---- */
+
+static struct name_index index_imported(const struct mover *m,
+                                        const struct json_node *rows)
+{
+    struct name_index index = {0};
+
+    JSON_EACH (row, rows, "") {
+        const char *name = answer_text(row, "name"),
+                   *text = answer_text(row, "policy"), *source = NULL;
+        struct iam_record record = {.path = ""};
+        if (name[0] == '/' &&
+            iam_record_read(text, strlen(text), &record, NULL) == 0) {
+            source = iam_list_find(&record.about, IAM_IMPORTED);
+        }
+        if (source != NULL && strcmp(source, m->o->source) == 0) {
+            name_index_add(&index, (struct name_entry){name + 1, row, 0});
+        }
+        iam_record_free(&record);
+    }
+    name_index_sort(&index);
+    return index;
+}
+
+static int read_store(struct mover *m, struct err *err)
+{
+    int rc = answer_ask(m->to, "GET", "/-/groups", NULL, &m->group_list, err);
+
+    if (rc == 0) {
+        rc = answer_ask(m->to, "GET", "/-/users", NULL, &m->user_list, err);
+    }
+    if (rc == 0) {
+        rc = answer_ask(m->to, "GET", "/-/keys", STRINGS("all", ""),
+                        &m->key_list, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    m->groups_here =
+        index_imported(m, answer_list(m->group_list.root, "groups"));
+    m->users_here = index_imported(m, answer_list(m->user_list.root, "users"));
+    m->keys_here =
+        name_index_of(answer_list(m->key_list.root, "keys"), "access_key");
+    return 0;
+}
+
+/* "source" is always sent, so that a server without imports refuses the request
+ * instead of creating an account. */
+static void write_item(const struct mover *m, const struct item *item,
+                       const char *policy, struct buf *body)
+{
+    struct json_writer w = json_write_start(body);
+
+    cli_write_texts(
+        &w, STRINGS("source", m->o->source, "name", item->name, "user",
+                    item->user, "policy", policy, "secret_key",
+                    minio_export_text(item->node, "secretKey"), "expires",
+                    expiry_of(item->node)));
+    if (item->file == MINIO_USERS && item->node != NULL) {
+        json_write_array(&w, "groups");
+        for (const struct name_entry *g =
+                 name_index_find(&m->groups_of, item->name);
+             g != NULL; g = name_index_next(&m->groups_of, g)) {
+            json_write_text(&w, NULL, g->node->name);
+        }
+    }
+    json_write_finish(&w);
+}
+
+static int send_item(const struct mover *m, const struct item *item,
+                     const char *policy, struct outcome *o)
+{
+    bool revokes = item->node == NULL;
+    bool is_new_key = item->file == MINIO_KEYS &&
+                      name_index_find(&m->keys_here, item->name) == NULL;
+    struct answer a = {0};
+    struct buf body = {0};
+    int rc;
+
+    if (is_new_key && (revokes || m->o->check)) { /* there may be very many */
+        o->changed = o->created = !revokes;
+        return 0;
+    }
+    write_item(m, item, policy, &body);
+    rc = answer_post(
+        m->to, "/-/users",
+        STRINGS("import", kinds[item->file], "revoke", revokes ? "" : NULL,
+                "check", m->o->check ? "" : NULL),
+        &body, &a, &o->err);
+    if (rc == 0) {
+        o->changed = !answer_is(a.root, "change", "none");
+        o->created = answer_is(a.root, "change", "created");
+    }
+    buf_wipe(&body);
+    answer_free(&a);
+    return rc;
+}
+
+/* ---- one item ---- */
 
 /* @note follows @state after @between, and may be NULL. */
-static void print_item(const struct mover *m, const char *kind,
-                       const char *name, const char *state, const char *between,
-                       const char *note)
+static void print_item(const struct mover *m, const struct item *item,
+                       const char *state, const char *between, const char *note)
 {
-    if (result_texts(m->json, STRINGS("kind", kind, "name", name, "state",
-                                      state, "note", note))) {
+    const char *kind = kinds[item->file], *name = item->name;
+
+    if (result_texts(m->o->json, STRINGS("kind", kind, "name", name, "state",
+                                         state, "note", note))) {
         printf("%-6s", kind);
         cli_print_name(name);
         printf(": %s%s", state, note != NULL ? between : "");
@@ -307,91 +282,191 @@ static void print_item(const struct mover *m, const char *kind,
     }
 }
 
-static void print_outcome(const struct mover *m, const char *kind,
-                          const char *name, int rc, const struct outcome *o)
+static int send_revocation(const struct mover *m, struct item item,
+                           struct outcome *o)
 {
-    if (rc != 0) {
-        print_item(m, kind, name, "not moved", ": ", o->err.text);
-    } else if (o->was_here) {
-        print_item(m, kind, name, "here already", "", NULL);
-    } else {
-        print_item(m, kind, name, m->check ? "missing" : "moved", ", ",
-                   o->dropped ? "without its MinIO admin permissions" : NULL);
+    item.node = NULL;
+    return send_item(m, &item, NULL, o);
+}
+
+static void revoke_item(struct mover *m, const struct item *item,
+                        const char *why)
+{
+    struct outcome o = {.changed = false};
+
+    if (send_revocation(m, *item, &o) != 0) {
+        print_item(m, item, "not revoked", ": ", o.err.text);
+        m->whole = false;
+    } else if (o.changed) {
+        print_item(m, item, m->o->check ? "to be revoked" : "revoked", ", ",
+                   why);
+        m->whole = m->whole && !m->o->check;
+    } else if (item->node != NULL) {
+        print_item(m, item, "left out", ", ", why);
     }
 }
 
+/* What an earlier import has brought may allow more than MinIO does now. */
+static void refuse_item(struct mover *m, const struct item *item,
+                        const struct err *why)
+{
+    struct outcome o = {.changed = false};
+    bool revoked =
+        !m->o->check && send_revocation(m, *item, &o) == 0 && o.changed;
+
+    print_item(m, item, revoked ? "revoked" : "not moved", ": ", why->text);
+    m->whole = false;
+}
+
+static const char *state_of(const struct outcome *o, bool check)
+{
+    if (o->created) {
+        return check ? "missing" : "moved";
+    }
+    if (o->changed) {
+        return check ? "to be updated" : "updated";
+    }
+    return "here already";
+}
+
+/* Returns true if the item is good (struct mover). */
+static bool move_item(struct mover *m, const struct item *item)
+{
+    struct outcome o = {.changed = false};
+    struct buf policy = {0};
+    int rc;
+
+    if (has_expired(item->node) || !is_enabled(item->node)) {
+        revoke_item(m, item,
+                    has_expired(item->node) ? "because it has expired"
+                                            : "because it is disabled");
+        return false;
+    }
+    rc = translate(m, item, &policy, &o);
+    if (rc == 0) {
+        rc = send_item(m, item, (char *)policy.data, &o);
+    }
+    buf_free(&policy);
+    if (rc != 0) {
+        refuse_item(m, item, &o.err);
+        return false;
+    }
+    print_item(
+        m, item, state_of(&o, m->o->check), ", ",
+        o.changed && o.dropped ? "without its MinIO admin permissions" : NULL);
+    m->whole = m->whole && !(o.changed && m->o->check);
+    return true;
+}
+
+/* ---- all of them ---- */
+
+#define WHY_GONE "because MinIO no longer has it"
+
 /* Returns for each item whether it is good; the caller frees that. */
-static bool *move_each(struct mover *m, enum minio_file file, const char *kind,
-                       int (*move)(struct mover *m, const struct json_node *n,
-                                   struct outcome *o))
+static bool *move_each(struct mover *m, enum minio_file file)
 {
     const struct json_node *all = minio_export_file(&m->from, file);
     bool *good = mem_calloc(all->count + 1, sizeof *good), *at = good;
 
-    for (const struct json_node *n = all->first; n != NULL; n = n->next, at++) {
-        if (has_expired(n)) {
-            print_item(m, kind, n->name, "left out", ", ",
-                       "because it has expired");
-        } else if (is_enabled(n)) {
-            struct outcome o = {.was_here = false};
-            int rc = move(m, n, &o);
-            print_outcome(m, kind, n->name, rc, &o);
-            *at = rc == 0;
-            m->whole = m->whole && rc == 0 && (o.was_here || !m->check);
-        } else {
-            print_item(m, kind, n->name, "left out", ", ",
-                       "because it is disabled");
-        }
+    for (const struct json_node *n = all->first; n != NULL; n = n->next) {
+        const struct item item = {file, n->name, n,
+                                  minio_export_text(n, "parent")};
+        *at++ = move_item(m, &item);
     }
     fflush(stdout);
     return good;
 }
 
-static int move_groups_and_users(struct mover *m, struct err *err)
+static void revoke_absent(struct mover *m, enum minio_file file,
+                          const struct name_index *here)
 {
-    struct answer a = {0};
-    int rc = answer_ask(m->to, "GET", "/-/groups", NULL, &a, err);
-
-    if (rc == 0) {
-        m->here = name_index_of(answer_list(a.root, "groups"), "name");
-        m->group_good = move_each(m, MINIO_GROUPS, "group", move_group);
-        name_index_free(&m->here);
-        m->user_good = move_each(m, MINIO_USERS, "user", move_user);
+    for (size_t i = 0; i < here->count; i++) {
+        const struct item item = {.file = file, .name = here->entries[i].name};
+        if (name_index_find(&m->named[file], item.name) == NULL) {
+            revoke_item(m, &item, WHY_GONE);
+        }
     }
-    answer_free(&a);
-    return rc;
 }
 
-static int move_keys(struct mover *m, struct err *err)
+/* That includes a key whose name MinIO has since given to another user. */
+static void revoke_absent_keys(struct mover *m)
 {
-    struct answer a = {0};
-    int rc = answer_ask(m->to, "GET", "/-/keys", STRINGS("all", ""), &a, err);
-
-    if (rc == 0) {
-        m->here = name_index_of(answer_list(a.root, "keys"), "access_key");
-        free(move_each(m, MINIO_KEYS, "key", move_key));
-        name_index_free(&m->here);
+    ANSWER_EACH (key, m->key_list.root, "keys") {
+        const char *row = answer_text(key, "user");
+        const struct item item = {.file = MINIO_KEYS,
+                                  .name = answer_text(key, "access_key"),
+                                  .user = row + (row[0] == '/')};
+        const struct json_node *there =
+            name_index_node(&m->named[MINIO_KEYS], item.name);
+        bool of_this_minio =
+            name_index_find(&m->users_here, item.user) != NULL ||
+            (row[0] != '/' &&
+             name_index_find(&m->named[MINIO_USERS], row) != NULL);
+        if (answer_bool(key, "imported?") && of_this_minio &&
+            !json_is_text(there, "parent", item.user)) {
+            revoke_item(m, &item, WHY_GONE);
+        }
     }
-    answer_free(&a);
-    return rc;
 }
 
-int move_users(const char *folder, struct s3_client *to, bool check, bool json,
+/* An export does not say which MinIO has made it. One with users, but with none
+ * that is known here, is no evidence that the known ones were removed. */
+static bool may_be_other_minio(const struct mover *m)
+{
+    bool any_works = false;
+
+    for (size_t i = 0; i < m->users_here.count; i++) {
+        const struct name_entry *user = &m->users_here.entries[i];
+        if (name_index_find(&m->named[MINIO_USERS], user->name) != NULL) {
+            return false;
+        }
+        any_works = any_works || answer_is(user->node, "state", "active");
+    }
+    return any_works && first(m, MINIO_USERS) != NULL;
+}
+
+static int move_all(struct mover *m, struct err *err)
+{
+    if (!m->o->force && may_be_other_minio(m)) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "the export has none of the users that were imported before. If it "
+            "is from another MinIO, name that with --source; otherwise add "
+            "--force, which disables those users");
+    }
+    revoke_absent(m, MINIO_USERS, &m->users_here);
+    revoke_absent_keys(m);
+    m->group_good = move_each(m, MINIO_GROUPS);
+    m->user_good = move_each(m, MINIO_USERS);
+    revoke_absent(m, MINIO_GROUPS, &m->groups_here);
+    free(move_each(m, MINIO_KEYS));
+    return 0;
+}
+
+int move_users(const struct move_users_options *o, struct s3_client *to,
                bool *whole, struct err *err)
 {
-    struct mover m = {.to = to, .check = check, .json = json, .whole = true};
-    int rc = minio_export_read(folder, &m.from, err);
+    struct mover m = {.o = o, .to = to, .whole = true};
+    int rc = minio_export_read(o->folder, &m.from, err);
 
     if (rc == 0) {
         index_export(&m);
-        rc = move_groups_and_users(&m, err);
-        rc = rc != 0 ? rc : move_keys(&m, err);
+        rc = read_store(&m, err);
+    }
+    if (rc == 0) {
+        rc = move_all(&m, err);
         *whole = *whole && m.whole;
     }
     for (int f = 0; f < MINIO_FILES; f++) {
         name_index_free(&m.named[f]);
     }
     name_index_free(&m.groups_of);
+    name_index_free(&m.groups_here);
+    name_index_free(&m.users_here);
+    name_index_free(&m.keys_here);
+    answer_free(&m.group_list);
+    answer_free(&m.user_list);
+    answer_free(&m.key_list);
     free(m.group_good);
     free(m.user_good);
     minio_export_close(&m.from);

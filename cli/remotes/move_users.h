@@ -1,8 +1,8 @@
 /* move_users.h: users, groups and access keys of MinIO, created in this store.
  *
  * Nobody may do more here than there. So a user is left out if one of its
- * policies or groups cannot be moved, and gets its access key last, when all
- * that restricts it is in place. What is here already is never changed.
+ * policies or groups cannot be moved, and is disabled if an earlier import has
+ * brought it. The server applies each item (gateway/import/import.h).
  *
  * Threads: one.
  */
@@ -14,10 +14,17 @@
 struct err;
 struct s3_client;
 
-/* Moves what the export in @folder has (minio_export.h) to the store @to, and
- * prints a line for each group, user and key. With @check it creates nothing.
- * Clears *@whole if one that is enabled there is not here afterwards. */
-int move_users(const char *folder, struct s3_client *to, bool check, bool json,
+struct move_users_options {
+    const char *folder; /* of the export (minio_export.h) */
+    const char *source; /* tells several MinIOs apart; may be "" */
+    bool check;         /* change nothing */
+    bool force;         /* it is the same MinIO, even if all users are new */
+    bool json;
+};
+
+/* Imports the export to the store @to, and prints a line for each group, user
+ * and key. Clears *@whole if the store does not match the export afterwards. */
+int move_users(const struct move_users_options *o, struct s3_client *to,
                bool *whole, struct err *err);
 
 #endif

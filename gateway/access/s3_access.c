@@ -451,6 +451,35 @@ bool s3_require_new(struct request *r, const char *action)
     return judge_new(r, action, NULL);
 }
 
+bool s3_sees_only_usable(struct request *r)
+{
+    static const char action[] = "s3:ListAllMyBuckets",
+                      all[] = "arn:aws:s3:::*";
+    bool is_denied;
+
+    if (r->user == NULL || !r->user->imported) {
+        return false;
+    }
+    is_denied = !judge_arn(r, DECISION_SELF, action, all).allow;
+    return !is_denied && !judge_arn(r, DECISION_ACCOUNT, action, all).allow;
+}
+
+bool s3_is_usable(struct request *r, const char *bucket)
+{
+    struct buf top = {0};
+    const struct s3_effect list = {"s3:ListBucket", bucket, NULL, &top};
+    enum audit_rule rule = r->rule;
+    bool usable;
+
+    s3_values_add(&top, KEY_PREFIX, "");
+    s3_values_add(&top, KEY_DELIMITER, "/");
+    usable = s3_may_cause(r, &list) ||
+             s3_may(r, "s3:GetBucketLocation", bucket, NULL);
+    r->rule = usable ? r->rule : rule;
+    buf_free(&top);
+    return usable;
+}
+
 /* ---- the request's own bucket ---- */
 
 /* This server's copy of the catalogue has no such bucket. In a cluster it may
@@ -625,6 +654,9 @@ bool s3_authorize(struct request *r)
             r, S3_InvalidBucketName,
             "the name " S3_MINIO_BUCKET
             " is reserved while the server runs with --minio-admin");
+    }
+    if (r->op == S3_OP_ListBuckets && s3_sees_only_usable(r)) {
+        return true; /* it is judged bucket by bucket */
     }
     if (r->bucket[0] == '\0' || r->op == S3_OP_CreateBucket) {
         return judge_new(r, action, s3_effect_open_keys(r));

@@ -57,6 +57,11 @@ bool s3_require_full_key(struct request *r);
 /* May it do @action to all buckets, or to one that is to be made? False: a
  * reply was made. */
 bool s3_require_new(struct request *r, const char *action);
+/* Without s3:ListAllMyBuckets, MinIO lists the buckets that a user may list or
+ * locate. The first returns true if ListBuckets must do so for this caller, who
+ * came from MinIO. The second judges one bucket. */
+bool s3_sees_only_usable(struct request *r);
+bool s3_is_usable(struct request *r, const char *bucket);
 /* May it do @action ("s3:GetObject") to an object (@key NULL: to the bucket)?
  * For operations that touch more than their target. */
 bool s3_may(struct request *r, const char *action, const char *bucket,

@@ -36,6 +36,7 @@ static int put_move(struct request *r, const struct meta_record *record,
         json_write_text(w, "bucket", record->bucket);
         json_write_text(w, "state", move_state_name(&s));
         json_write_u64(w, "away_bytes", away.bytes);
+        json_write_bool(w, "conflicts_open", move_state_has_open_conflicts(&s));
         move_state_members(&s, w);
         json_write_end(w);
     }

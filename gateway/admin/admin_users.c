@@ -23,6 +23,7 @@
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
+#include "gateway/import/import.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
@@ -125,6 +126,7 @@ static void put_key(const struct request *r, const struct user_key *k,
                                                                : "active");
     json_write_text(w, "key_policy", t->policy != NULL ? t->policy : "");
     json_write_u64(w, "expires_ms", t->expires_ms);
+    json_write_bool(w, "imported", import_owns_key(k));
     json_write_u64(w, "used_ms", k->row.used_ms);
     json_write_u64(w, "created_ms", k->row.created_ms);
     json_write_end(w);
@@ -501,13 +503,18 @@ static int update_user(struct request *r, struct asked *a, struct err *err)
     return rc;
 }
 
-/* A new user with a key; or, with ?update, another policy or kind. */
+/* A new user with a key; or, with ?update, another policy or kind. For ?import
+ * see import.h. */
 int admin_user_put(struct request *r, struct err *err)
 {
     bool update = request_param(r, "update") != NULL;
     struct asked a;
-    int rc = read_asked(r, update ? USER_POLICY : NEW_USER, &a, err);
+    int rc;
 
+    if (request_param(r, "import") != NULL) {
+        return admin_identity_error(r, import_request(r, err), err);
+    }
+    rc = read_asked(r, update ? USER_POLICY : NEW_USER, &a, err);
     if (rc == 0) {
         rc = update ? update_user(r, &a, err) : add_user(r, &a, err);
     }
@@ -525,8 +532,10 @@ int admin_user_remove(struct request *r, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "name: the user's name is missing");
     }
     rc = identities_find_user(r, name, row, err);
-    /* Removing the account ann twice must not remove the user /ann. */
-    if (rc == 0 && row[0] == '/' && strchr(name, '/') == NULL) {
+    /* Removing the account ann twice must not remove the user /ann. Imported
+     * users have always been removed by their bare names. */
+    if (rc == 0 && row[0] == '/' && strchr(name, '/') == NULL &&
+        !import_owns_user(r, name)) {
         rc = err_set(err, ERR_NOT_FOUND,
                      "%s: there is no such account; root's account has a user "
                      "with this name, which you can remove by specifying %s",

@@ -248,8 +248,9 @@ static void create(struct request *r, const struct wish *w)
     }
     /* In us-east-1 AWS answers 200 to the owner who makes a bucket again, and
      * sets its ACL anew, but nothing else of it; who asks for a lock must not
-     * think that an old bucket has it. */
-    if (rc == ERR_BUCKET_EXISTS && !w->locked &&
+     * think that an old bucket has it. A user from MinIO gets MinIO's answer,
+     * which needs no right to the ACL. */
+    if (rc == ERR_BUCKET_EXISTS && !w->locked && !r->user->imported &&
         strcmp(r->store->region, "us-east-1") == 0) {
         if (!s3_grants_again(r)) {
             return;

@@ -529,7 +529,7 @@ static int show_buckets(struct request *r, const char *prefix,
 {
     char *at = mem_strdup(after);
     uint64_t shown = 0;
-    bool more = true;
+    bool more = true, only_usable = s3_sees_only_usable(r);
     int rc = 0;
 
     while (more && rc == 0) {
@@ -540,7 +540,8 @@ static int show_buckets(struct request *r, const char *prefix,
         more = rc == 0 && count == PAGE_MAX;
         for (size_t i = 0; i < count; i++) {
             if (*next == NULL && text_starts(page[i].name, prefix) &&
-                s3_is_owner(r, page[i].owner)) {
+                s3_is_owner(r, page[i].owner) &&
+                (!only_usable || s3_is_usable(r, page[i].name))) {
                 if (shown == max) {
                     *next = mem_strdup(at);
                     more = false;
@@ -590,6 +591,10 @@ void s3_list_buckets(struct request *r)
         rc = show_buckets(r, prefix, after, max, &buckets, &next, &err);
     }
     if (!request_ok(r, rc, &err)) {
+        goto out;
+    }
+    if (buckets.len == 0 && s3_sees_only_usable(r)) {
+        reply_error(r, S3_AccessDenied, NULL);
         goto out;
     }
     b = reply_xml(r, 200, "ListAllMyBucketsResult");

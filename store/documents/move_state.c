@@ -14,13 +14,17 @@
 /* Between passes a move rests some times as long as the last one took. */
 #define REST_FACTOR 4
 #define REST_MIN_MS ((uint64_t)30000)
+/* Between the passes of a cut-over, so that a forgotten writer shows even in a
+ * bucket that is listed in no time. */
+#define QUIET_MS 2000
 
 static const char *const count_names[MOVE_COUNT_KINDS] = {
 #define X(name, text) text,
     MOVE_COUNTS(X)
 #undef X
 };
-static const char *const order_names[] = {"", "switch", "end", "ending"};
+static const char *const order_names[] = {"",       "catch-up", "confirm",
+                                          "switch", "end",      "ending"};
 
 /* ---- tallies ---- */
 
@@ -71,10 +75,15 @@ void move_lines_merge(char lines[MOVE_PROBLEMS_SIZE], const char *more)
     }
 }
 
+void move_tally_note(struct move_tally *t, const char *key, const char *why)
+{
+    move_lines_add(t->problems, "%.*s: %s", KEY_SHOWN, key, why);
+}
+
 void move_tally_problem(struct move_tally *t, enum move_count kind,
                         const char *key, const char *why)
 {
-    move_lines_add(t->problems, "%.*s: %s", KEY_SHOWN, key, why);
+    move_tally_note(t, key, why);
     t->count[kind]++;
 }
 
@@ -130,6 +139,8 @@ void move_state_members(const struct move_state *s, struct json_writer *w)
     json_write_u64(w, "rate", s->rate);
     json_write_text(w, "order", order_names[s->order]);
     json_write_bool(w, "force", s->force);
+    json_write_bool(w, "caught_up", s->caught_up);
+    json_write_bool(w, "conflicts_accepted", s->conflicts_accepted);
     put_walk("pass", &s->pass, w);
     put_walk("last", &s->last, w);
     put_walk("proof", &s->proof, w);
@@ -201,12 +212,14 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     out->mirrors = json_is_true(json, "mirrors");
     out->first_erasure = json_u64_or(json, "first_erasure", 0);
     out->rate = json_u64_or(json, "rate", 0);
-    for (unsigned i = MOVE_SWITCH; i <= MOVE_ENDING; i++) {
+    for (unsigned i = MOVE_CATCH_UP; i <= MOVE_ENDING; i++) {
         if (json_is_text(json, "order", order_names[i])) {
             out->order = (enum move_order)i;
         }
     }
     out->force = json_is_true(json, "force");
+    out->caught_up = json_is_true(json, "caught_up");
+    out->conflicts_accepted = json_is_true(json, "conflicts_accepted");
     take_walk(json_at(json, "pass"), &out->pass);
     take_walk(json_at(json, "last"), &out->last);
     take_walk(json_at(json, "proof"), &out->proof);
@@ -233,12 +246,29 @@ const char *move_state_name(const struct move_state *s)
     bool fails = s->last.tally.count[MOVE_FAILED] > 0 ||
                  s->pass.trouble[0] != '\0' || s->read_trouble[0] != '\0';
 
-    return s->order >= MOVE_END      ? "ending"
-           : s->order == MOVE_SWITCH ? "switching"
-           : s->switched_ms != 0     ? "switched"
-           : s->last.done_ms == 0    ? "listing"
-           : fails                   ? "incomplete"
-                                     : "ready";
+    if (s->order >= MOVE_END) {
+        return "ending";
+    }
+    if (s->order != MOVE_NO_ORDER) {
+        return "switching";
+    }
+    if (s->switched_ms != 0) {
+        return "switched";
+    }
+    if (s->last.done_ms == 0) {
+        return "listing";
+    }
+    return fails ? "incomplete" : "ready";
+}
+
+bool move_state_is_last_pass(const struct move_state *s)
+{
+    return s->order == MOVE_SWITCH || s->order == MOVE_CATCH_UP;
+}
+
+bool move_state_follows_deletions(const struct move_state *s)
+{
+    return s->mirrors && s->switched_ms == 0;
 }
 
 /* What the first pass finds here may be from a page that was interrupted. */
@@ -270,7 +300,7 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
                    : err_set(err, ERR_PRECONDITION,
                              "the bucket's move is already ending");
     }
-    if (order == MOVE_SWITCH && s->last.done_ms == 0) {
+    if (order != MOVE_END && s->last.done_ms == 0) {
         return err_set(err, ERR_PRECONDITION,
                        "the move has not finished its first pass over the old "
                        "store's objects; see godwit move status");
@@ -286,13 +316,59 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
     }
     s->order = order;
     s->force = force;
+    s->caught_up = false;
     move_walk_restart(&s->pass);
     return 0;
 }
 
+int move_state_cut_over(struct move_state *s, uint64_t now_ms, struct err *err)
+{
+    if (!s->caught_up) {
+        return err_set(err, ERR_PRECONDITION,
+                       "the move has not caught up with the old store");
+    }
+    if (s->switched_ms == 0) {
+        s->switched_ms = now_ms;
+    }
+    s->caught_up = false;
+    return 0;
+}
+
+/* A proof accepts no conflict with a version that the old store got later. */
+bool move_state_has_open_conflicts(const struct move_state *s)
+{
+    bool accepted = s->conflicts_accepted && s->proof.done_ms != 0 &&
+                    s->last.tally.newest_ms <= s->proof.tally.newest_ms;
+
+    return s->last.tally.count[MOVE_CONFLICTS] > 0 && !accepted;
+}
+
+/* Carries out or drops the order for which the pass s->last was made. */
+static void follow_order(struct move_state *s, uint64_t away, uint64_t now_ms)
+{
+    const uint64_t *count = s->last.tally.count;
+    enum move_order order = s->order;
+    bool good = s->force || count[MOVE_FAILED] == 0;
+    bool current = count[MOVE_FAILED] + count[MOVE_DIFFERENT] == 0 &&
+                   !move_state_has_open_conflicts(s);
+    bool quiet = count[MOVE_TAKEN] + count[MOVE_REMOVED] == 0;
+
+    s->order = MOVE_NO_ORDER;
+    s->caught_up = (s->caught_up || order == MOVE_CONFIRM) && current && quiet;
+    if (order == MOVE_CATCH_UP && current) {
+        s->order = MOVE_CONFIRM;
+        s->pass.due_ms = now_ms + QUIET_MS;
+    } else if (order == MOVE_SWITCH && good && s->switched_ms == 0) {
+        s->switched_ms = now_ms;
+    } else if (order == MOVE_END && good && away == 0 &&
+               (s->force || !move_state_has_open_conflicts(s))) {
+        s->order = MOVE_ENDING;
+    }
+    s->force = false;
+}
+
 void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms)
 {
-    bool good = s->force || s->pass.tally.count[MOVE_FAILED] == 0;
     bool at_once = s->last.done_ms == 0 && s->pass.tally.count[MOVE_LISTED] > 0;
     uint64_t began_ms = s->pass.began_ms;
     uint64_t rest_ms =
@@ -305,10 +381,5 @@ void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms)
     rest_ms = rest_ms < REST_MIN_MS ? REST_MIN_MS : rest_ms;
     rest_ms = rest_ms < MOVE_REST_MAX_MS ? rest_ms : MOVE_REST_MAX_MS;
     s->pass.due_ms = at_once ? 0 : now_ms + rest_ms;
-    if (s->order == MOVE_SWITCH && good && s->switched_ms == 0) {
-        s->switched_ms = now_ms;
-    }
-    s->order =
-        s->order == MOVE_END && good && away == 0 ? MOVE_ENDING : MOVE_NO_ORDER;
-    s->force = false;
+    follow_order(s, away, now_ms);
 }

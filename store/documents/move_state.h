@@ -10,8 +10,12 @@
  *     listing -> ready -> switched -> (no record)
  *
  * A move is ready once a pass has finished without a failure, for as long as
- * the old store answers. The operator may then switch the clients to this
- * store. If the bucket was empty when the move started, deletions are copied
+ * the old store answers. It still lacks what was written there since. So for a
+ * *cut-over* the operator stops those writes, a last pass copies the rest, and
+ * one more pass confirms that nothing changes. Only then may clients be
+ * switched.
+ *
+ * If the bucket was empty when the move started, deletions are copied
  * too: until the switch, each pass removes the versions that were deleted in
  * the old store. The move's state is stored as JSON in the bucket's record
  * META_RECORD_MOVE.
@@ -48,6 +52,7 @@ struct json_writer;
     X(AWAY, "away")            \
     X(MISSING, "missing")      \
     X(DIFFERENT, "different")  \
+    X(CONFLICTS, "conflicts")  \
     X(FAILED, "failed")
 
 enum move_count {
@@ -57,6 +62,7 @@ enum move_count {
         MOVE_COUNT_KINDS
 };
 
+#define MOVE_FORMAT_CUTOVER 11 /* an older leader would drop its orders */
 #define MOVE_REST_MAX_MS ((uint64_t)3600000) /* between two passes */
 /* The highest rate limit of a move, in bytes per second. A higher one would
  * cause an overflow in pace.c. */
@@ -81,6 +87,8 @@ void move_lines_add(char lines[MOVE_PROBLEMS_SIZE], const char *format, ...)
 /* Calls move_lines_add for each line of @more. */
 void move_lines_merge(char lines[MOVE_PROBLEMS_SIZE], const char *more);
 
+/* Adds a line about the object @key to @t->problems, if there is room. */
+void move_tally_note(struct move_tally *t, const char *key, const char *why);
 /* Records a problem with the object @key: increments the counter @kind, and
  * adds a line to @t->problems if there is room. */
 void move_tally_problem(struct move_tally *t, enum move_count kind,
@@ -108,8 +116,16 @@ struct move_walk {
  * is a request to record that the clients now use this store. MOVE_END is a
  * request to end the move. A request waits for one more full pass over the old
  * store, except that a forced MOVE_END does not wait. MOVE_ENDING means that
- * the request to end has been accepted, and the move is about to be removed. */
-enum move_order { MOVE_NO_ORDER, MOVE_SWITCH, MOVE_END, MOVE_ENDING };
+ * the request to end has been accepted, and the move is about to be removed.
+ * MOVE_CATCH_UP and MOVE_CONFIRM stand for the two passes of a cut-over. */
+enum move_order {
+    MOVE_NO_ORDER,
+    MOVE_CATCH_UP,
+    MOVE_CONFIRM,
+    MOVE_SWITCH,
+    MOVE_END,
+    MOVE_ENDING
+};
 
 #define MOVE_SETTINGS 7
 
@@ -130,6 +146,9 @@ struct move_state {
     uint64_t rate;
     enum move_order order;
     bool force;
+    /* A cut-over has confirmed that the old store stands still, and no later
+     * pass has found otherwise. */
+    bool caught_up;
     /* @pass is the current scan of the old store's bucket, and @last is the
      * most recent scan that finished. */
     struct move_walk pass, last;
@@ -138,6 +157,8 @@ struct move_state {
      * field is true, the proof also reads and compares the data of every
      * version. */
     bool proof_bytes;
+    /* The operator accepts this store's side of the proof's conflicts. */
+    bool conflicts_accepted;
     /* The old store's URL at the time when the proof was started. A proof is a
      * scan that compares this bucket with the old store. */
     char proof_url[META_REMOTE_URL_MAX + 1];
@@ -169,6 +190,14 @@ const char *move_state_name(const struct move_state *s);
  * the headers of each version from the old store. */
 bool move_state_lacks_headers(const struct move_state *s);
 
+/* Returns true if the running pass is the last before the switch, which also
+ * compares the tags and locks of every version. */
+bool move_state_is_last_pass(const struct move_state *s);
+/* Returns true if the move removes what the old store has deleted. */
+bool move_state_follows_deletions(const struct move_state *s);
+/* Returns true if the last pass found conflicts that no proof has accepted. */
+bool move_state_has_open_conflicts(const struct move_state *s);
+
 /* Restarts the scan @w from the first key. If a job is working on a page of the
  * listing, the results for that page are discarded. */
 void move_walk_restart(struct move_walk *w);
@@ -182,6 +211,9 @@ bool move_walk_is_due(const struct move_walk *w, uint64_t now_ms);
  * the reason, if the move is not ready for the request. */
 int move_state_order(struct move_state *s, enum move_order order, bool force,
                      uint64_t away, struct err *err);
+/* Completes a cut-over. Returns ERR_PRECONDITION unless the move has caught up.
+ */
+int move_state_cut_over(struct move_state *s, uint64_t now_ms, struct err *err);
 /* Marks the running pass over the old store as finished, and schedules the next
  * pass. @away is the number of bytes that remain to be fetched from the old
  * store.
@@ -189,8 +221,8 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
  * The function also handles the operator's pending request, if there is one. A
  * request to switch the clients takes effect if the pass had no failure or the
  * request was forced. A request to end the move has the same condition, and
- * also requires @away to be 0. A request that does not take effect is
- * dropped. */
+ * also requires that @away is 0, and that any conflicts are accepted. A request
+ * that does not take effect is dropped. */
 void move_state_passed(struct move_state *s, uint64_t away, uint64_t now_ms);
 
 #endif

@@ -503,6 +503,7 @@ static int take_member(const struct store *store, const struct meta_user *row,
     }
     u->member = true;
     u->confined = slash != row->name;
+    u->imported = iam_list_find(&record.about, IAM_IMPORTED) != NULL;
     if (rc == 0) {
         rc = take_owner(store, u, err);
     }

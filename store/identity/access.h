@@ -52,6 +52,7 @@ struct access_user {
     bool root;
     bool member; /* a user, role or person within an account */
     bool role;
+    bool imported; /* from MinIO, by godwit move --users */
     /* True for a tenant, and for the members of every account but root's. Their
      * own policies grant nothing outside that account. */
     bool confined;

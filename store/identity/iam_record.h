@@ -27,6 +27,8 @@
  *     Description         the description of a role or managed policy
  *     disabled            present while a user's keys or a group's policies
  *                         are disabled
+ *     imported            the name, often "", of the MinIO that it came from
+ *     imported-rights     a digest of the rights that its last import gave it
  *
  * For a managed policy, the list also has these entries:
  *
@@ -61,6 +63,7 @@ struct iam_text;
 #define IAM_NEWEST "newest"
 #define IAM_ORIGINAL "original:"
 #define IAM_DISABLED "disabled"
+#define IAM_IMPORTED "imported"
 #define IAM_TAG "tag:"
 #define IAM_SECONDS "MaxSessionDuration"
 #define IAM_SECONDS_DEFAULT 3600

@@ -257,7 +257,8 @@ int move_ask_remote(struct store *store, const char *remote, const char *bucket,
 
 /* ---- requests ---- */
 
-const char *const move_verbs[MOVE_VERBS] = {"start", "switch", "prove", "end"};
+const char *const move_verbs[MOVE_VERBS] = {"start", "switch",   "prove",
+                                            "end",   "catch-up", "cutover"};
 
 struct asked {
     const struct move_request *request;
@@ -282,6 +283,12 @@ static int apply_request(const struct asked *a, struct move_state *s,
         return err_set(err, ERR_PRECONDITION,
                        "the bucket's move is already ending");
     }
+    if (r->verb == MOVE_DO_CATCH_UP) {
+        return move_state_order(s, MOVE_CATCH_UP, false, a->away, err);
+    }
+    if (r->verb == MOVE_DO_CUT_OVER) {
+        return move_state_cut_over(s, clock_real_ms(), err);
+    }
     if (r->verb == MOVE_DO_START) {
         if (r->force) { /* the settings were copied again */
             memcpy(s->settings, a->settings, sizeof s->settings);
@@ -304,6 +311,7 @@ static int apply_request(const struct asked *a, struct move_state *s,
     s->proof.due_ms = 0;
     s->proof.trouble[0] = '\0';
     s->proof_bytes = r->bytes;
+    s->conflicts_accepted = r->force;
     return 0;
 }
 
@@ -393,6 +401,11 @@ int move_request(struct store *store, const struct move_request *r,
 
     snprintf(note, sizeof note, "move/%.64s/%s%s", r->remote,
              move_verbs[r->verb], r->force ? "/force" : "");
+    if (r->verb == MOVE_DO_CATCH_UP &&
+        meta_format(store->meta) < MOVE_FORMAT_CUTOVER) {
+        return err_set(err, ERR_PRECONDITION,
+                       "upgrade all servers first, or use godwit move switch");
+    }
     if (rc == 0 && r->verb == MOVE_DO_START) {
         rc = prepare_start(store, &a, err);
     }

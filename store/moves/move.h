@@ -68,6 +68,8 @@ enum move_verb {
     MOVE_DO_SWITCH,
     MOVE_DO_PROVE,
     MOVE_DO_END,
+    MOVE_DO_CATCH_UP, /* the passes of a cut-over */
+    MOVE_DO_CUT_OVER, /* its switch, once all buckets have caught up */
     MOVE_VERBS
 };
 /* The name of each value of enum move_verb. */
@@ -77,7 +79,8 @@ struct move_request {
     enum move_verb verb;
     const char *bucket, *remote;
     /* For MOVE_DO_SWITCH and MOVE_DO_END: proceed even if some versions could
-     * not be migrated. For MOVE_DO_START: the settings were copied again. */
+     * not be migrated. For MOVE_DO_START: the settings were copied again.
+     * For MOVE_DO_PROVE: accept this store's side of all conflicts. */
     bool force;
     /* For MOVE_DO_PROVE: read all bytes of the objects too. */
     bool bytes;

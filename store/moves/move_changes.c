@@ -3,58 +3,45 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "crypto/digest.h"
+#include "base/check.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "store/identity/access.h"
+#include "store/moves/move_digest.h"
 #include "store/moves/move_freeze.h"
 #include "store/moves/move_page.h"
 #include "store/store.h"
 
-#define DEPTH_MAX 16
-#define DIGEST_BITS 52
-#define DIGEST_MARK 4
-#define POLICY 0                /* its place among the settings */
-enum { UNKNOWN, NONE, HIDDEN }; /* in place of a digest */
+#define POLICY 0 /* its place among the settings */
 
 /* The state of a move has them in this order. */
 static const char *const names[MOVE_SETTINGS] = {
     "policy",  "versioning", "object-lock", "cors",
     "tagging", "website",    "encryption"};
 
-static uint64_t mix(uint64_t n)
+/* ---- the old store's settings ---- */
+
+/* Some stores answer 500 for a setting that they do not implement. For the
+ * policy that stays an error, because public access depends on it. */
+static bool is_refusal(int rc, size_t setting)
 {
-    return crc64nvme(0, &n, sizeof n) * (n | 1);
+    return move_source_refuses(rc) || (rc == ERR_IO && setting != POLICY);
 }
 
-/* Hashes JSON or XML up to the end of the element at *@p. The order of siblings
- * does not count, because MinIO changes it from answer to answer. */
-static uint64_t digest(const char **p, unsigned depth)
+static int read_setting(struct s3_client *c, const char *bucket, size_t setting,
+                        uint64_t *out, struct err *err)
 {
-    uint64_t sum = 0, word = 0;
+    char *text = NULL;
+    int rc = move_get_document(c, bucket, names[setting], &text, err);
 
-    for (char c; (c = **p) != '\0';) {
-        ++*p;
-        if (depth > 0 && (c == '}' || c == ']' || (c == '<' && **p == '/'))) {
-            *p += c == '<' ? strcspn(*p, ">\"") : 0;
-            break;
-        }
-        if (c == ',' || (strchr("{[<", c) != NULL && depth < DEPTH_MAX)) {
-            uint64_t inner = c != ',' ? digest(p, depth + 1) : 0;
-            sum += c == '<' ? mix(inner) : mix(word + inner);
-            word = c == '<' ? word : 0;
-        } else if (word != 0 || (unsigned char)c > ' ') {
-            word = crc64nvme(word, &c, 1);
-        }
+    if (rc == 0 && text[0] != '\0') {
+        *out = move_digest(text);
+    } else if (rc == 0 || rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED) {
+        *out = MOVE_SETTING_ABSENT;
     }
-    return mix(sum + mix(word));
-}
-
-/* It fits a number of JSON, and differs from the three names above. */
-static uint64_t digest_of_setting(const char *text)
-{
-    return digest(&text, 0) >> (64 - DIGEST_BITS) | DIGEST_MARK;
+    free(text);
+    return is_refusal(rc, setting) ? 0 : rc;
 }
 
 int move_read_settings(struct s3_client *c, const char *bucket,
@@ -63,45 +50,26 @@ int move_read_settings(struct s3_client *c, const char *bucket,
     int rc = 0;
 
     for (size_t i = 0; i < MOVE_SETTINGS; i++) {
-        char *text = NULL;
-        int got =
-            rc != 0 ? rc : move_get_document(c, bucket, names[i], &text, err);
-        bool none = got == 0 || got == ERR_NOT_FOUND || got == ERR_UNSUPPORTED;
-        bool hidden = move_source_refuses(got) || (got == ERR_IO && i > 0);
-        if (got == 0 && text[0] != '\0') {
-            out[i] = digest_of_setting(text);
-        } else {
-            out[i] = none ? NONE : HIDDEN;
-        }
-        rc = hidden ? 0 : got;
-        free(text);
+        out[i] = MOVE_SETTING_UNREADABLE;
+    }
+    for (size_t i = 0; i < MOVE_SETTINGS && rc == 0; i++) {
+        rc = read_setting(c, bucket, i, &out[i], err);
     }
     return rc;
 }
 
-static uint64_t digest_without_layout(const char *json, size_t len)
+static bool has_changed(uint64_t recorded, uint64_t now)
 {
-    struct buf tight = {0};
-    bool quoted = false, escaped = false;
-    uint64_t sum;
-
-    for (size_t i = 0; i < len; i++) {
-        quoted ^= json[i] == '"' && !escaped;
-        escaped = json[i] == '\\' && !escaped;
-        if (quoted || (unsigned char)json[i] > ' ') {
-            buf_char(&tight, json[i]);
-        }
-    }
-    buf_char(&tight, '\0');
-    sum = digest_of_setting((const char *)tight.data);
-    buf_free(&tight);
-    return sum;
+    return recorded != MOVE_SETTING_UNKNOWN && recorded != now;
 }
 
+/* ---- a policy that freezes the bucket ---- */
+
+/* Two digests of the policy that was copied. The first is needed if the policy
+ * was translated, and the second if a script has changed its layout since. */
 struct copied_policy {
-    uint64_t
-        recorded;  /* of the old store's text, which may have been translated */
-    uint64_t here; /* without layout, which a script that edits it changes */
+    uint64_t recorded; /* of the old store's text */
+    uint64_t here;     /* of this store's text, compacted */
 };
 
 static bool is_copied_policy(void *copied_policy, const char *text)
@@ -109,10 +77,10 @@ static bool is_copied_policy(void *copied_policy, const char *text)
     const struct copied_policy *c = copied_policy;
 
     if (text == NULL) {
-        return c->recorded == NONE;
+        return c->recorded == MOVE_SETTING_ABSENT;
     }
-    return digest_of_setting(text) == c->recorded ||
-           digest_without_layout(text, strlen(text)) == c->here;
+    return move_digest(text) == c->recorded ||
+           move_digest_compact(text, strlen(text)) == c->here;
 }
 
 /* Returns true if the old store's policy has only gained Denies of writes. */
@@ -129,7 +97,7 @@ static bool is_only_frozen(const struct move_page *p)
                         &err) == 0) {
         struct copied_policy c = {
             p->state->settings[POLICY],
-            digest_without_layout((const char *)here.data, here.len)};
+            move_digest_compact((const char *)here.data, here.len)};
         frozen = move_freeze_explains(there, is_copied_policy, &c);
     }
     buf_free(&here);
@@ -137,57 +105,96 @@ static bool is_only_frozen(const struct move_page *p)
     return frozen;
 }
 
-/* The policy stays, because it may also deny. */
-static int guard_access(const struct move_page *p, bool doubt,
-                        struct move_tally *t, struct err *err)
+/* ---- public access ---- */
+
+/* Sets *@revoked if the old store may no longer grant the public access that
+ * was copied. @policy is the digest of its present policy. */
+static int ask_revoked(const struct move_page *p, uint64_t policy,
+                       bool *revoked, struct err *err)
 {
-    static const char all[] =
-        "<PublicAccessBlockConfiguration><BlockPublicAcls>%s</BlockPublicAcls>"
-        "<IgnorePublicAcls>%s</IgnorePublicAcls><BlockPublicPolicy>%s"
-        "</BlockPublicPolicy><RestrictPublicBuckets>true"
-        "</RestrictPublicBuckets></PublicAccessBlockConfiguration>";
-    struct buf value = {0};
+    uint64_t recorded = p->state->settings[POLICY];
+    char *block = NULL;
+    int rc;
+
+    *revoked =
+        has_changed(recorded, policy) ||
+        (recorded == MOVE_SETTING_UNKNOWN && policy == MOVE_SETTING_ABSENT);
+    if (*revoked) {
+        return 0;
+    }
+    rc = move_get_document(p->source.client, p->bucket, "publicAccessBlock",
+                           &block, err);
+    if (rc == 0) {
+        *revoked =
+            (access_block_of(block, strlen(block)) & ACCESS_RESTRICT) != 0;
+    }
+    free(block);
+    return move_source_refuses(rc) ? 0 : rc;
+}
+
+static void put_flag(struct buf *xml, const char *name, bool on)
+{
+    buf_printf(xml, "<%s>%s</%s>", name, on ? "true" : "false", name);
+}
+
+/* Adds RestrictPublicBuckets to the bucket's flags @block. The policy itself
+ * stays, because it may also deny. */
+static int restrict_bucket(const struct move_page *p, unsigned block,
+                           struct err *err)
+{
+    struct buf xml = {0};
+    int rc;
+
+    if ((block & ACCESS_RESTRICT) != 0) {
+        return 0;
+    }
+    buf_str(&xml, "<PublicAccessBlockConfiguration>");
+    put_flag(&xml, "BlockPublicAcls", block & ACCESS_BLOCK_ACLS);
+    put_flag(&xml, "IgnorePublicAcls", block & ACCESS_IGNORE_ACLS);
+    put_flag(&xml, "BlockPublicPolicy", block & ACCESS_BLOCK_POLICY);
+    put_flag(&xml, "RestrictPublicBuckets", true);
+    buf_str(&xml, "</PublicAccessBlockConfiguration>");
+    rc = PROPOSE(
+        p->store->meta, err, BUCKET_CONFIG, .bucket = bytes_of(p->bucket),
+        .kind = META_CONFIG_PUBLIC_ACCESS, .value = bytes_of_buf(&xml));
+    buf_free(&xml);
+    return rc;
+}
+
+static int guard_public_access(const struct move_page *p, uint64_t policy,
+                               struct move_tally *t, struct err *err)
+{
     struct access_bucket *b = NULL;
-    char *there = NULL;
+    bool revoked = false;
     int rc = access_bucket_read(p->store, p->bucket, &b, err);
 
-    if (rc == 0 && b->policy_public && !doubt) {
-        rc = move_get_document(p->source.client, p->bucket, "publicAccessBlock",
-                               &there, err);
-        doubt =
-            rc == 0 && access_block_of(there, strlen(there)) & ACCESS_RESTRICT;
-        rc = move_source_refuses(rc) ? 0 : rc;
+    CHECK(p->state->switched_ms == 0);
+    if (rc == 0 && b->policy_public) {
+        rc = ask_revoked(p, policy, &revoked, err);
     }
-    if (rc == 0 && b->policy_public && doubt) {
+    if (revoked) {
         move_lines_add(t->notes,
                        "public access: the old store may no longer grant it, "
                        "so RestrictPublicBuckets was set here");
-        buf_printf(&value, all, b->block & ACCESS_BLOCK_ACLS ? "true" : "false",
-                   b->block & ACCESS_IGNORE_ACLS ? "true" : "false",
-                   b->block & ACCESS_BLOCK_POLICY ? "true" : "false");
-        rc = b->block & ACCESS_RESTRICT
-                 ? 0
-                 : PROPOSE(p->store->meta, err, BUCKET_CONFIG,
-                           .bucket = bytes_of(p->bucket),
-                           .kind = META_CONFIG_PUBLIC_ACCESS,
-                           .value = bytes_of_buf(&value));
+        rc = restrict_bucket(p, b->block, err);
     }
     access_bucket_free(b);
-    buf_free(&value);
-    free(there);
     return rc;
 }
+
+/* ---- the report ---- */
 
 /* After the switch the old store's settings are no longer the clients'. */
 static void report(const struct move_page *p, struct move_tally *t,
                    const char *what, const char *name, const char *advice)
 {
-    bool open = p->state->switched_ms == 0;
-
-    t->count[p->is_proof ? MOVE_DIFFERENT : MOVE_FAILED] += open;
-    move_lines_add(open ? t->problems : t->notes,
-                   "the old store has %s \"%.64s\"%s", what, name,
-                   open ? advice : "");
+    if (p->state->switched_ms != 0) {
+        move_lines_add(t->notes, "the old store has %s \"%.64s\"", what, name);
+        return;
+    }
+    t->count[p->is_proof ? MOVE_DIFFERENT : MOVE_FAILED]++;
+    move_lines_add(t->problems, "the old store has %s \"%.64s\"; %s", what,
+                   name, advice);
 }
 
 static int find_buckets(const struct move_page *p, struct move_tally *t,
@@ -202,7 +209,7 @@ static int find_buckets(const struct move_page *p, struct move_tally *t,
                         &moved, NULL);
         if (moved.len == 0) {
             report(p, t, "the unmoved bucket", all.items[i].name,
-                   "; run godwit move start again");
+                   "run godwit move start again");
         }
         buf_free(&moved);
     }
@@ -214,28 +221,30 @@ int move_find_changes(const struct move_page *p, struct move_tally *t,
                       struct err *err)
 {
     const struct move_state *s = p->state;
-    uint64_t now[MOVE_SETTINGS], was = s->settings[POLICY];
+    uint64_t now[MOVE_SETTINGS];
     int rc = move_read_settings(p->source.client, p->bucket, now, err);
 
-    if (rc == 0 && was != UNKNOWN && was != now[POLICY] && is_only_frozen(p)) {
+    if (rc != 0) {
+        return rc;
+    }
+    if (has_changed(s->settings[POLICY], now[POLICY]) && is_only_frozen(p)) {
         move_lines_add(t->notes,
                        "policy: the old store has a new Deny of writes, which "
                        "was not copied");
-        now[POLICY] = was;
+        now[POLICY] = s->settings[POLICY];
     }
-    for (size_t i = 0; i < MOVE_SETTINGS && rc == 0; i++) {
-        if (s->settings[i] != UNKNOWN && s->settings[i] != now[i]) {
+    for (size_t i = 0; i < MOVE_SETTINGS; i++) {
+        if (has_changed(s->settings[i], now[i])) {
             report(p, t, "changed the setting", names[i],
-                   "; godwit move start --force copies it again");
+                   "godwit move start --force copies it again");
         }
     }
-    /* A move that an older release has started has recorded no policy. */
-    if (rc == 0 && s->switched_ms == 0) {
-        rc = guard_access(
-            p, was != UNKNOWN ? was != now[POLICY] : now[POLICY] == NONE, t,
-            err);
+    if (s->switched_ms == 0) {
+        rc = guard_public_access(p, now[POLICY], t, err);
     }
-    return rc == 0 && s->all_buckets && (p->is_proof || s->order == MOVE_SWITCH)
-               ? find_buckets(p, t, err)
-               : rc;
+    if (rc == 0 && s->all_buckets &&
+        (p->is_proof || move_state_is_last_pass(s))) {
+        rc = find_buckets(p, t, err);
+    }
+    return rc;
 }

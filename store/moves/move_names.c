@@ -85,6 +85,14 @@ static void note_left_out(const struct move_key *k, const struct move_facts *f,
     }
 }
 
+static void note_change(const struct move_key *k, struct move_tally *t)
+{
+    if (k->page->state->order == MOVE_CONFIRM) {
+        move_tally_note(t, k->name,
+                        "changed in the old store after the last pass");
+    }
+}
+
 static int take(const struct move_key *k, const struct move_pair *pair,
                 const struct move_version *v, struct move_tally *t,
                 struct err *err)
@@ -101,6 +109,7 @@ static int take(const struct move_key *k, const struct move_pair *pair,
     if (rc == 0) {
         metric_add(((struct names *)k->page->job)->versions, 1);
         t->count[MOVE_TAKEN]++;
+        note_change(k, t);
     } else if (rc == ERR_EXISTS) { /* a client has come first */
         t->count[MOVE_CHANGED]++;
     }
@@ -157,7 +166,7 @@ static int may_replace(const struct move_key *k, const struct meta_object *o,
     rc = rc == 0 ? move_is_away(p->store, o, &away, err) : rc;
     *may = rc == 0 && o->is_moved && changed == 0 &&
            !s3_attrs_has_acl(o->attrs, o->attrs_len) &&
-           (away || p->others != MOVE_NO_OTHERS) && !p->is_linked &&
+           (away || move_state_follows_deletions(p->state)) && !p->is_linked &&
            move_why_keep(p) == NULL;
     return rc;
 }
@@ -182,7 +191,8 @@ static int replace(const struct move_key *k, const struct move_pair *pair,
         rc = move_remove(k, pair->here, err);
     }
     if (rc == ERR_RETAINED || (rc == 0 && !may)) {
-        t->count[MOVE_DIFFERENT]++;
+        move_tally_problem(t, MOVE_DIFFERENT, k->name,
+                           "its size or ETag differs");
         return 0;
     }
     absent.here = NULL;
@@ -219,10 +229,11 @@ static enum look how_to_look(const struct move_page *p,
                    ? LOOK_AT_LISTING
                    : LOOK_BY_REQUEST;
     }
-    if (move_state_lacks_headers(s) || (s->order == MOVE_SWITCH && !listed)) {
+    if (move_state_lacks_headers(s) ||
+        (move_state_is_last_pass(s) && !listed)) {
         return LOOK_BY_REQUEST;
     }
-    return listed && (s->order == MOVE_SWITCH || s->switched_ms == 0)
+    return listed && (move_state_is_last_pass(s) || s->switched_ms == 0)
                ? LOOK_AT_LISTING
                : LOOK_NOT;
 }
@@ -271,6 +282,51 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
     return rc == ERR_NO_KEY ? 0 : rc; /* it was deleted meanwhile */
 }
 
+/* Removes @e, which the old store has deleted. Returns ERR_RETAINED if it must
+ * stay. */
+static int follow_deletion(const struct move_key *k,
+                           const struct meta_list_entry *e,
+                           struct move_tally *t, struct err *err)
+{
+    const char *why = move_why_keep(k->page);
+    int rc;
+
+    if (!move_state_follows_deletions(k->page->state)) {
+        return ERR_RETAINED;
+    }
+    if (why != NULL) {
+        move_lines_add(t->notes, "deletions in the old store, because %s", why);
+        return ERR_RETAINED;
+    }
+    rc = move_remove(k, e, err);
+    if (rc == 0) {
+        note_change(k, t);
+    }
+    return rc;
+}
+
+static bool is_cutting_over(const struct move_state *s)
+{
+    return s->order == MOVE_CATCH_UP || s->order == MOVE_CONFIRM;
+}
+
+/* Returns true if clients read the key differently here because @e stays. */
+static bool would_mislead(const struct move_key *k,
+                          const struct meta_list_entry *e)
+{
+    const struct move_pair *newest =
+        k->count > 0 ? &k->pairs[k->count - 1] : NULL;
+
+    if (!e->is_latest) {
+        return false;
+    }
+    if (newest == NULL) {
+        return !e->is_marker;
+    }
+    return newest->time_ms <= e->modified_ms &&
+           !move_is_alike(newest->there, e);
+}
+
 /* A listing that omits a version is not enough to remove it. */
 static int remove_if_deleted(const struct move_key *k,
                              const struct meta_list_entry *e,
@@ -278,7 +334,6 @@ static int remove_if_deleted(const struct move_key *k,
 {
     struct meta_object o = {0};
     char id[VERSION_ID_TEXT];
-    const char *why;
     bool lacks = false;
     int rc = move_key_read(k, e, false, &o, err);
 
@@ -287,12 +342,15 @@ static int remove_if_deleted(const struct move_key *k,
                                version_id_shown(e->version, e->id, id), &lacks,
                                err);
     }
-    if (rc == 0 && lacks && (why = move_why_keep(k->page)) != NULL) {
-        t->count[MOVE_ONLY_HERE]++;
-        move_lines_add(t->notes, "deletions in the old store, because %s", why);
-    } else if (rc == 0 && lacks) {
-        rc = move_remove(k, e, err);
+    if (rc == 0 && lacks) {
+        rc = follow_deletion(k, e, t, err);
         t->count[rc == 0 ? MOVE_REMOVED : MOVE_ONLY_HERE]++;
+    }
+    if (rc == ERR_RETAINED && is_cutting_over(k->page->state) &&
+        would_mislead(k, e)) {
+        move_tally_problem(
+            t, MOVE_DIFFERENT, k->name,
+            "the old store has deleted the version that is current here");
     }
     meta_object_free(&o);
     return rc == ERR_NO_KEY || rc == ERR_RETAINED ? 0 : rc;
@@ -420,14 +478,15 @@ static void share_read_trouble(struct move_job *j, const char *bucket,
 static bool step(struct move_job *j, const char *bucket,
                  const struct move_state *s)
 {
-    struct move_page page = {.job = j,
-                             .bucket = bucket,
-                             .state = s,
-                             .others = s->mirrors && s->switched_ms == 0
-                                           ? MOVE_OTHER_REPLICAS
-                                           : MOVE_NO_OTHERS,
-                             .threads = THREADS,
-                             .visit = visit_key};
+    bool seeks_deletions =
+        move_state_follows_deletions(s) || is_cutting_over(s);
+    struct move_page page = {
+        .job = j,
+        .bucket = bucket,
+        .state = s,
+        .others = seeks_deletions ? MOVE_OTHER_REPLICAS : MOVE_NO_OTHERS,
+        .threads = THREADS,
+        .visit = visit_key};
     struct err err = {{0}};
     int rc;
 

@@ -82,6 +82,9 @@ static int visit_key(const struct batch *b, const struct item *item,
         }
     }
     if (rc == 0) {
+        rc = move_find_conflict(&key, t, err);
+    }
+    if (rc == 0) {
         rc = b->page->visit(&key, t, err);
     }
     /* The next pass must ask for what this one could not complete. */
@@ -325,6 +328,9 @@ static int visit_skipped(struct move_page *p, const struct move_tally *walk,
         more.count[MOVE_DIFFERENT] = found[MOVE_DIFFERENT];
         more.count[MOVE_FAILED] = found[MOVE_FAILED];
         strcpy(more.problems, second.tally.problems);
+    }
+    if (walk->count[MOVE_CONFLICTS] == 0) {
+        more.count[MOVE_CONFLICTS] = found[MOVE_CONFLICTS];
     }
     move_tally_add(&r->tally, &more);
     return 0;

@@ -128,6 +128,12 @@ int move_ask_erased(const struct move_key *k, const struct move_pair *pair,
 int move_judge_marker(const struct move_key *k, const struct move_pair *pair,
                       char current[META_ETAG_MAX + 1], struct err *err);
 
+/* ---- move_conflict.c ---- */
+
+/* Counts and names the key in @t if clients have changed it in both stores. */
+int move_find_conflict(const struct move_key *k, struct move_tally *t,
+                       struct err *err);
+
 /* ---- move_take.c ---- */
 
 /* Fills the zeroed @out with the place of all bytes of @there, which @v

@@ -325,6 +325,7 @@ static void put_proof(const struct store *store, const char *bucket,
                       const struct move_state *s, struct json_writer *w)
 {
     const uint64_t *count = s->proof.tally.count;
+    uint64_t open_conflicts = s->conflicts_accepted ? 0 : count[MOVE_CONFLICTS];
     char text[2 * sizeof store->cluster_id + TEXT_TIME_MAX];
 
     json_write_object(w, NULL);
@@ -338,9 +339,11 @@ static void put_proof(const struct store *store, const char *bucket,
     json_write_text(w, "done", text_iso8601(s->proof.done_ms, text));
     json_write_bool(w, "bytes_compared",
                     s->proof_bytes && count[MOVE_AWAY] == 0);
-    json_write_bool(
-        w, "complete",
-        count[MOVE_MISSING] + count[MOVE_DIFFERENT] + count[MOVE_FAILED] == 0);
+    json_write_bool(w, "complete",
+                    count[MOVE_MISSING] + count[MOVE_DIFFERENT] +
+                            count[MOVE_FAILED] + open_conflicts ==
+                        0);
+    json_write_bool(w, "conflicts_accepted", s->conflicts_accepted);
     move_tally_members(&s->proof.tally, w);
     json_write_end(w);
 }

@@ -39,14 +39,6 @@ EXPECTED = [
           "a receipt confirms the replicas, but that of a deleted version|"
           "an erasure makes a hidden version current at the replica", "; (delete_version|bypass_retention).*; erase"),
 
-    # Migration.
-    Entry("Clients are invited to switch before their last writes are copied.",
-          "the application misses a write at the stage CLIENTS_SWITCHED", "; start_move.*; write_as_app.*; switch_clients$"),
-    Entry("A second import of users keeps their old secrets and states.",
-          "a secret that the old store refuses|an imported user can no longer list",
-          "; import_users.*; (set_old_password|disable_old_user).*; import_users"),
-    Entry("Imported users do not see the moved buckets.", "an imported user can no longer see", "; import_users"),
-
     # Sites.
     Entry("A site that joins again serves what was erased or deleted in its absence.",
           "a synced site serves .*erased version|.* erased version is served|"

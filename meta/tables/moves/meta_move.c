@@ -54,3 +54,27 @@ int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
     meta_read_end(one, db);
     return rc;
 }
+
+int meta_move_last_copy(struct meta *m, const char *bucket, const char *key,
+                        struct meta_move_copy *out, struct err *err)
+{
+    struct meta *one = meta_at_key(m, bucket, key);
+    struct meta_db *db;
+    struct query q;
+    uint64_t id, hash = command_replica_key(key, strlen(key));
+    int rc = meta_read_begin_in(one, false, bucket, &db, &id, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    *out = (struct meta_move_copy){.found = false};
+    q = sql_open(db, err,
+                 SQL("SELECT modified, removed FROM replica WHERE bucket = ?1"
+                     " AND key = ?2 AND site = ?3 AND origin = ?4"
+                     " ORDER BY modified DESC",
+                     U64(id), U64(hash), U64(REPLICA_SITE_FOREIGN),
+                     U64(META_VERSION_NULL)));
+    rc = QUERY_ROW(q, &out->found, TO(out->modified_ms), TO(out->removed_ms));
+    meta_read_end(one, db);
+    return rc;
+}

@@ -25,4 +25,15 @@ int meta_move_is_gone(struct meta *m, const char *bucket, const char *key,
                       uint64_t which, uint64_t modified_ms, bool *gone,
                       struct err *err);
 
+/* The newest null version of a key that has come from another store. The
+ * catalogue remembers one that was overwritten, but may forget one
+ * META_REMEMBER_MS after it was removed. */
+struct meta_move_copy {
+    bool found;
+    uint64_t modified_ms;
+    uint64_t removed_ms; /* 0: it is here, or was overwritten */
+};
+int meta_move_last_copy(struct meta *m, const char *bucket, const char *key,
+                        struct meta_move_copy *out, struct err *err);
+
 #endif

@@ -18,6 +18,11 @@
 
 #define NUMBERS_PER_COMMAND 1024
 
+static inline bool version_is_late(uint64_t number)
+{
+    return number % NUMBERS_PER_COMMAND >= META_DELETE_MAX;
+}
+
 /* Returns true if the version @number was certainly stored before its
  * partition's log reached the position @place. @body is the id of the version's
  * data, or 0 for a delete marker.
@@ -28,7 +33,7 @@
 static inline bool version_came_before(uint64_t number, uint64_t body,
                                        uint64_t place)
 {
-    if (number % NUMBERS_PER_COMMAND < META_DELETE_MAX) {
+    if (!version_is_late(number)) {
         return number < place;
     }
     /* The version was replicated after a newer version of its key, so its

@@ -70,7 +70,8 @@ drive ls | drive label hdd 1 | drive unlabel 1 | drive drain 1 | drive resume 1 
 remote add far --url {far.endpoint} {keys} | remote ls | remote trust far --system-ca | remote accept far
 link add kept far | link ls | ~link check kept | link rm kept
 class add COLD --remote far --bucket cold | class ls | class check COLD | class empty COLD | ~class rm COLD
-move start far old | move status | ~move switch far old | move prove far old | move verify old.proof
+move start far old | move status | ~move cutover far old --frozen
+~move switch far old | move prove far old | move verify old.proof
 ~move end far old | !move --users export
 catalogue follow far/cold/copy | catalogue follow | catalogue follow --stop | remote rm far
 catalogue rehearse | kms root confirm

@@ -773,7 +773,7 @@ def test_a_remote_is_added_and_its_link_is_shown(page, store, make_server, tmp_p
     store.cli("remote", "add", "dr", "--url", far.endpoint, "--access-key", far.credentials[0],
               "--secret-file", str(tmp_path / "secret"))
     store.cli("move", "start", "dr", "moved")
-    page.sees("clients may be switched", "table")
+    page.sees("for godwit move cutover", "table")
     store.cli("move", "end", "dr", "moved", "--force")
     store.cli("class", "add", "VAULT", "--remote", "dr", "--bucket", "vault")
     page.sees("in dr/vault", "table")

@@ -1,4 +1,4 @@
-"""Goal: once a move says that clients may be switched, this store shows all that the old
+"""Goal: once a move has made a pass, this store shows all that the old
 one has, whatever happens to either. What is deleted here never returns, a kill costs one
 page, and a proof notices every difference.
 
@@ -112,7 +112,7 @@ def test_a_bucket_is_whole_before_its_bytes_are_here(from_godwit):
     assert move.new.cli("move", "start", "old").stdout == b"photos: started\n"
     state = move.wait(lambda s: s["state"] == "ready")
     assert state["away_bytes"] == state["last"]["bytes"] == sum(row[5] or 0 for row in wanted)
-    assert "clients may be switched" in move("status")
+    assert "ready for godwit move cutover" in move("status")
     assert contents(new) == wanted
     assert read(new, "parts", PartNumber=3) == blob(90000, 3)
     assert read(new, "sealed parts", Range="bytes=69999-70001") == (
@@ -173,8 +173,8 @@ def test_late_changes_come_and_changes_here_stay(from_godwit):
     assert new.head_object(**PHOTOS, Key="retyped")["ContentType"] == "text/x"
     assert (tags(new, "retagged"), tags(new, "tagged here")) == (["there"], ["here"])
     move.fetch()
-    assert move.prove("--bytes") == {"equal": 5, "changed_here": 2, "deleted_here": 3,
-                                     "only_here": 2}
+    assert move.prove("--bytes", "--force") == {"equal": 5, "changed_here": 2, "deleted_here": 3,
+                                                "only_here": 2}
 
 
 def test_locks_come_as_they_are(from_godwit):

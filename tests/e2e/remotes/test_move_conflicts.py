@@ -55,7 +55,8 @@ def test_a_delete_marker_hides_nothing_that_was_written_here(old, move, switched
     with refused(404):
         read(move, "untouched")
     move.fetch()
-    assert move.prove() == {"equal": 3, "changed_here": 2, "only_here": 2}
+    assert move.prove(ok=False) == {"equal": 3, "changed_here": 2, "only_here": 2}
+    assert move.state()["proof"]["conflicts"] == 2
 
     move.s3.delete_object(**PHOTOS, Key="written", VersionId=here)
     move.look()

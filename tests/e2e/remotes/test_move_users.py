@@ -7,11 +7,13 @@ RELEASE.2025-01-20 with made-up users. ON_MINIO is what that server let them do.
 import json
 import os
 import shutil
+from pathlib import Path
 
 import pytest
 from botocore.exceptions import ClientError
 
 from rig import ROOT
+from rig.s3.s3http import S3
 
 EXPORT = os.path.join(ROOT, "tests/rig/access/minio-export")
 READS = "get get-version list list-versions"
@@ -156,6 +158,80 @@ def test_a_second_move_adds_what_is_new_and_changes_nothing(make_server, export)
     move(server, folder, "--check", status=0)
 
 
+def sees(server, name, secret=None):
+    """The names of the buckets that a key is shown, or why it is refused."""
+    reply = S3("127.0.0.1", server.port, name, secret or f"secret-of-{name}").request("GET", path="/")
+    return reply.xml.findtext("Code") or [name.text for name in reply.xml.iter("Name")]
+
+
+def write_export(folder, users, policies=(), members=(), keys=()):
+    """@users and @keys have what differs from an enabled one with its usual secret."""
+    def complete(items):
+        return {name: {"status": "enabled", "secretKey": f"secret-of-{name}", **more}
+                for name, more in dict(items).items()}
+    files = {"users": complete(users), "svcaccts": complete(keys),
+             "policies": {"all": statement(Effect="Allow", Action="s3:*"),
+                          "logs": statement(Effect="Allow", Action="s3:*", Resource="arn:aws:s3:::logs/*")},
+             "user_mappings": {name: {"policy": policy} for name, policy in dict(policies).items()},
+             "groups": {"staff": {"status": "enabled", "members": list(members)}},
+             "group_mappings": {"staff": {"policy": "all"}}}
+    for name, content in files.items():
+        Path(folder, f"{name}.json").write_text(json.dumps(content))
+
+
+def test_a_second_move_carries_over_what_was_revoked(make_server, tmp):
+    server = make_server()
+    both, unknown = ["logs", "photos"], "InvalidAccessKeyId"
+    for bucket in both:
+        server.cli("mb", bucket)
+    later = {"disabled": unknown, "removed": unknown, "rotated": "SignatureDoesNotMatch", "left": "AccessDenied",
+             "narrowed": ["logs"], "same": both, "GONE": unknown, "OFF": unknown, "LIMITED": "AccessDenied"}
+    people = {name: {} for name in later if name.islower()}
+    key = {"parent": "same"}
+    first = people, {"narrowed": "all"}, set(people) - {"narrowed"}, {name: key for name in later if name.isupper()}
+    write_export(tmp, *first)
+    move(server, tmp, status=0)
+    server.cli("key", "add", "same", "--access-key", "OWN", "--secret-key", "secret-of-OWN")
+
+    changed = {**people, "disabled": {"status": "disabled"}, "rotated": {"secretKey": "another-secret"}}
+    del changed["removed"]
+    write_export(tmp, changed, {"narrowed": "logs"}, ["disabled", "rotated", "same"], {
+        "OFF": {**key, "status": "off"},
+        "LIMITED": {**key, "sessionPolicy": statement(Effect="Allow", Action="s3:GetObject")}})
+    assert {name for name, said in move(server, tmp, "--check").items() if "to be" in said} == set(later) - {"same"}
+    assert all(sees(server, name) == both for name in later)
+    move(server, tmp, status=0)
+    assert {name: sees(server, name) for name in later} == later
+    assert sees(server, "rotated", "another-secret") == sees(server, "OWN") == both
+    move(server, tmp, "--check", status=0)
+
+    write_export(tmp, *first)
+    move(server, tmp, status=0)
+    assert all(sees(server, name) == both for name in later)
+    write_export(tmp, people, {"same": "not-in-the-export"}, people)
+    assert move(server, tmp)["same"].startswith("revoked: policy") and sees(server, "OWN") == unknown
+
+    write_export(tmp, {"stranger": {}}, {"stranger": "all"})
+    assert move(server, tmp) == {}
+    move(server, tmp, "--source", "second", status=0)
+    assert sees(server, "stranger") == sees(server, "left") == both
+
+
+def test_an_account_from_an_earlier_release_is_compared(make_server, tmp):
+    server = make_server()
+    write_export(tmp, {"ann": {}}, {"ann": "all"})
+    move(server, tmp, status=0)
+    record = json.loads(json.loads(server.cli("user", "ls", "--json").stdout)["users"][0]["policy"])
+    Path(tmp, "policy").write_text(record["policies"]["default"])
+    server.cli("user", "rm", "ann")
+    server.cli("user", "add", "ann", "--access-key", "ann", "--secret-key", "secret-of-ann", "--policy", f"{tmp}/policy")
+    assert move(server, tmp, status=0)["ann"] == "here already"
+    for user, policy in ({}, "logs"), ({"status": "disabled"}, "all"), ({"secretKey": "another-secret"}, "all"):
+        write_export(tmp, {"ann": user}, {"ann": policy})
+        assert "godwit user rm ann" in move(server, tmp)["ann"]
+    assert users(server) == ["ann"]
+
+
 def statement(**members):
     return {"Version": "2012-10-17", "Statement": [
         {"Resource": ["arn:aws:s3:::*"], **members}]}
@@ -182,7 +258,7 @@ def test_nobody_is_moved_without_what_restricts_them(make_server, export):
     assert "policy ops: the policy uses NotAction" in said["carol"]
     assert "policy gone: the policy is missing from MinIO's export" in said["frank"]
     assert "secret key" in said["heidi"]
-    assert users(server) == ["alice", "grace"]
+    assert users(server) == ["/grace", "alice"]
     assert may(server.client("grace", "secret-of-grace").create_bucket, Bucket="hers")
     assert server.cli("user", "list", check=False, env={
         "AWS_ACCESS_KEY_ID": "grace",

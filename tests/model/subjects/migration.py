@@ -9,7 +9,7 @@ from model.rules import Fault, Rule, begin, check, need, step, wait_for
 
 APP = "app"
 NAMES = ("x", "y")
-Stage = enum.IntEnum("Stage", "BEFORE COPYING CLIENTS_SWITCHED SWITCHED ENDED")
+Stage = enum.IntEnum("Stage", "BEFORE COPYING SWITCHED ENDED")
 
 
 @dataclasses.dataclass
@@ -35,7 +35,7 @@ def reach(w, *stages):
 
 @step(weight=5, name=NAMES)
 def write_as_app(w, name):
-    switched = w.migration.stage >= Stage.CLIENTS_SWITCHED
+    switched = w.migration.stage >= Stage.SWITCHED
     need(switched or not w.migration.frozen)
     content = w.ledger.content(20_000)
     (w.store if switched else w.remotes.peer).send("PUT", f"{APP}/{name}", body=content)
@@ -57,7 +57,7 @@ def allow_anonymous_uploads(w):
 
 @step(weight=0.7)
 def freeze_old_bucket(w):
-    reach(w, Stage.COPYING, Stage.CLIENTS_SWITCHED)
+    reach(w, Stage.COPYING, Stage.SWITCHED)
     need(not w.migration.takes_uploads)
     set_old_policy(w, "Deny")
     w.migration.frozen = True
@@ -70,19 +70,19 @@ def start_move(w):
     w.migration.stage = Stage.COPYING
 
 
-@step(weight=4)
+@step("move cutover", weight=4)
 def switch_clients(w):
     reach(w, Stage.COPYING)
-    if not wait_for(lambda: "clients may be switched" in w.store.ask("move status").out):
-        raise Fault(Rule.CALM, "a move never invites the switch", w.store.ask("move status").said, ends_history=True)
-    w.migration.stage = Stage.CLIENTS_SWITCHED
-
-
-@step("move switch", weight=4)
-def switch_move(w):
-    reach(w, Stage.CLIENTS_SWITCHED)
-    w.store.order(f"move switch far {APP}")
+    if not wait_for(lambda: "ready for godwit move cutover" in w.store.ask("move status").out):
+        raise Fault(Rule.CALM, "a move never gets ready", w.store.ask("move status").said, ends_history=True)
+    w.store.order(f"move cutover far {APP} --frozen")
     w.migration.stage = Stage.SWITCHED
+
+
+@step("move switch")
+def switch_move(w):
+    reach(w, Stage.SWITCHED)
+    w.store.order(f"move switch far {APP}")
 
 
 def await_bytes(w):
@@ -130,12 +130,13 @@ def import_users(w):
     folder = w.ledger.name("export")
     peers.mc(w.remotes.peer, f"admin cluster iam export peer --output {folder}.zip")
     w.shell.must(f"python3 -m zipfile -e {folder}.zip {folder}")
-    w.migration.imported = w.store.order(f"move --users {folder}/iam-assets", may_fail=True).ok
+    w.store.order(f"move --users {folder}/iam-assets")
+    w.migration.imported = True
 
 
 @check
 def the_application_reads_its_writes(w):
-    if w.migration.stage < Stage.CLIENTS_SWITCHED or w.troubles:
+    if w.migration.stage < Stage.SWITCHED or w.troubles:
         return
     for name, content in w.migration.objects.items():
         if (reply := w.store.get(f"{APP}/{name}")).body != bytes(content):
@@ -163,7 +164,7 @@ def users_get_the_old_answers(w):
 
 @step(weight=2)
 def upload_anonymously(w):
-    reach(w, Stage.CLIENTS_SWITCHED, Stage.SWITCHED, Stage.ENDED)
+    reach(w, Stage.SWITCHED, Stage.ENDED)
     need(w.migration.takes_uploads and w.setting["peer"] == "minio")
     path = f"{APP}/{w.ledger.name('letter')}"
     w.store.send("PUT", path, body="private", keys=ANONYMOUS)

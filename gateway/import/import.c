@@ -1,0 +1,142 @@
+#include "gateway/import/import.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
+#include "base/text.h"
+#include "crypto/digest.h"
+#include "gateway/access/iam_call.h"
+#include "gateway/access/s3_access.h"
+#include "gateway/http/request.h"
+#include "gateway/import/import_item.h"
+#include "policy/iam_check.h"
+
+#define COUNT(a) (sizeof(a) / sizeof(a)[0])
+#define SOURCE_MAX 64 /* like other names */
+
+static const struct kind {
+    const char *name;
+    const char *right; /* which it needs besides that of the route */
+    bool has_secret;
+    int (*import)(struct import_item *item, struct err *err);
+} kinds[] = {
+    {"group", "godwit:AdminGroupPut", false, import_group},
+    {"user", "godwit:AdminKeyPut", true, import_user},
+    {"key", "godwit:AdminKeyPut", true, import_key},
+};
+
+static int take_member(struct import_item *item, const struct json_node *m,
+                       struct err *err)
+{
+    const struct {
+        const char *name, **text;
+    } texts[] = {{"name", &item->name},     {"source", &item->source},
+                 {"policy", &item->policy}, {"secret_key", &item->secret_key},
+                 {"user", &item->user},     {"expires", &item->expires}};
+
+    for (size_t i = 0; i < COUNT(texts); i++) {
+        if (strcmp(m->name, texts[i].name) == 0 && m->kind == JSON_STRING) {
+            *texts[i].text = m->text;
+            return 0;
+        }
+    }
+    if (strcmp(m->name, "groups") == 0 && m->kind == JSON_ARRAY) {
+        item->groups = m;
+        return 0;
+    }
+    return err_set(err, ERR_BAD_INPUT,
+                   "body: %.64s is not known, or has the wrong type", m->name);
+}
+
+static int read_item(struct import_item *item, const struct kind *kind,
+                     struct err *err)
+{
+    item->name = item->source = item->policy = "";
+    item->secret_key = item->user = item->expires = "";
+    for (const struct json_node *m = item->r->body->first; m != NULL;
+         m = m->next) {
+        if (take_member(item, m, err) != 0) {
+            return ERR_BAD_INPUT;
+        }
+    }
+    if (item->name[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "name: is missing");
+    }
+    if (item->source[0] != '\0' &&
+        !iam_call_is_name(item->source, SOURCE_MAX)) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "source: must have up to %d letters, digits and any of _+=,.@-",
+            SOURCE_MAX);
+    }
+    if (kind->has_secret && !item->revoked && item->secret_key[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "secret_key: is missing");
+    }
+    if (item->policy[0] != '\0' &&
+        iam_check_arns(item->policy, strlen(item->policy), err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "policy");
+    }
+    return 0;
+}
+
+static void digest_rights(struct import_item *item)
+{
+    uint8_t sum[DIGEST_MAX];
+    struct buf rights = {0};
+
+    buf_printf(&rights, "%s\n%s", item->policy, item->expires);
+    JSON_EACH (group, item->groups, "") {
+        buf_printf(&rights, "\n%s", group->text);
+    }
+    digest_of(DIGEST_SHA256, rights.data, rights.len, sum);
+    text_hex(sum, IMPORT_DIGEST_BYTES, item->digest);
+    buf_free(&rights);
+}
+
+static int require(struct request *r, const char *right, struct err *err)
+{
+    return s3_may_administer(r, right)
+               ? 0
+               : err_set(err, ERR_DENIED, "this import needs the right %s",
+                         right);
+}
+
+static int import_as(struct request *r, const struct kind *kind,
+                     struct err *err)
+{
+    static const char *const changes[] = {"none", "created", "updated",
+                                          "revoked"};
+    struct import_item item = {.r = r,
+                               .revoked = request_param(r, "revoke") != NULL,
+                               .check = request_param(r, "check") != NULL};
+    int rc = read_item(&item, kind, err);
+
+    if (rc == 0) {
+        rc = require(r, kind->right, err);
+    }
+    if (rc == 0 && item.revoked && kind->import == import_key) {
+        rc = require(r, "godwit:AdminKeyRemove", err);
+    }
+    if (rc == 0 && json_tree_first(item.groups) != NULL) {
+        rc = require(r, "godwit:AdminGroupJoin", err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    digest_rights(&item);
+    rc = kind->import(&item, err);
+    json_write_text(r->json, "change", changes[item.change]);
+    return rc;
+}
+
+int import_request(struct request *r, struct err *err)
+{
+    for (size_t i = 0; i < COUNT(kinds); i++) {
+        if (strcmp(request_param_text(r, "import"), kinds[i].name) == 0) {
+            return import_as(r, &kinds[i], err);
+        }
+    }
+    return err_set(err, ERR_BAD_INPUT, "import: must be group, user or key");
+}

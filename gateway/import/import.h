@@ -1,0 +1,32 @@
+/* import.h: brings one group, user or access key from MinIO's export into
+ * root's account, for POST /-/users?import (docs/openapi.yaml).
+ *
+ * An import marks what it creates, with a digest of the rights that it gave. A
+ * later import replaces those rights only if MinIO has changed them, and
+ * enables only what an import has disabled. So restrictions that were made here
+ * stay. A secret always becomes MinIO's, because a digest would expose it to
+ * guessing.
+ *
+ * What has no mark is never changed, but only compared: a difference is an
+ * error. That includes the accounts that releases up to 0.4.0 made of users.
+ *
+ * Threads: as request.h; on a worker.
+ */
+#ifndef GODWIT_GATEWAY_IMPORT_H
+#define GODWIT_GATEWAY_IMPORT_H
+
+#include <stdbool.h>
+
+struct err;
+struct request;
+struct user_key;
+
+/* Imports the item in r->body, and writes the member "change" to r->json. It
+ * returns the errors of identities.h. */
+int import_request(struct request *r, struct err *err);
+/* Returns true if an import has created the user @name of root's account. */
+bool import_owns_user(struct request *r, const char *name);
+/* Returns true if @key is a service account that an import has created. */
+bool import_owns_key(const struct user_key *key);
+
+#endif

@@ -1,0 +1,46 @@
+/* import_item.h: what the files behind import.h share.
+ *
+ * Threads: as request.h; on a worker.
+ */
+#ifndef GODWIT_GATEWAY_IMPORT_ITEM_H
+#define GODWIT_GATEWAY_IMPORT_ITEM_H
+
+#include <stdbool.h>
+
+#include "gateway/import/import.h"
+
+struct json_node;
+
+#define IMPORT_DIGEST_BYTES 16
+
+enum import_change {
+    IMPORT_NONE,
+    IMPORT_CREATED,
+    IMPORT_UPDATED,
+    IMPORT_REVOKED
+};
+
+/* A text that the request omits is "". */
+struct import_item {
+    struct request *r;
+    const char *name, *source, *policy, *secret_key;
+    const char *user, *expires;     /* of a key */
+    const struct json_node *groups; /* of a user: an array of names, or NULL */
+    bool revoked;                   /* it must not work here */
+    bool check;                     /* only find out what would change */
+    char digest[2 * IMPORT_DIGEST_BYTES + 1]; /* of policy, groups and expiry */
+    enum import_change change;                /* the result */
+};
+
+/* import_user.c */
+int import_group(struct import_item *item, struct err *err);
+int import_user(struct import_item *item, struct err *err);
+
+/* import_key.c */
+int import_key(struct import_item *item, struct err *err);
+/* Sets *@same to whether @key has the item's secret. */
+int import_compare_secret(const struct import_item *item,
+                          const struct user_key *key, bool *same,
+                          struct err *err);
+
+#endif

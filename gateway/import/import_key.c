@@ -1,0 +1,184 @@
+/* Imports MinIO's service accounts as access keys (import.h). */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "gateway/access/user_keys.h"
+#include "gateway/http/request.h"
+#include "gateway/import/import_item.h"
+#include "store/identity/user_names.h"
+#include "store/keys/secret.h"
+
+/* The mark is in the key's description, because older servers refuse a key
+ * whose terms have a member that they do not know. It stands between the access
+ * key, because a rotation copies descriptions, and the digest. */
+#define MARK " came from MinIO: "
+
+bool import_owns_key(const struct user_key *key)
+{
+    char mark[sizeof MARK + META_ACCESS_KEY_MAX];
+
+    snprintf(mark, sizeof mark, "%s" MARK, key->row.access_key);
+    return key->terms.description != NULL &&
+           text_starts(key->terms.description, mark);
+}
+
+int import_compare_secret(const struct import_item *item,
+                          const struct user_key *key, bool *same,
+                          struct err *err)
+{
+    struct secret here;
+    int rc =
+        secret_read(item->r->store, META_SECRET_OF_KEY, key->row.access_key,
+                    key->row.stored_secret, &here, err);
+
+    *same = rc == 0 && strcmp(here.text, item->secret_key) == 0;
+    mem_wipe(&here, sizeof here);
+    return rc;
+}
+
+static int set_terms(const struct import_item *item, struct key_terms *terms,
+                     struct err *err)
+{
+    char mark[META_ACCESS_KEY_MAX + sizeof MARK + sizeof item->digest];
+    bool is_rotated_out = terms->lifetime_ms != 0;
+    uint64_t end_ms = 0;
+
+    if (item->expires[0] != '\0' &&
+        !text_parse_day_or_time(item->expires, &end_ms)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "expires: must be a time such as 2030-06-01T00:00:00Z");
+    }
+    if (!is_rotated_out || key_has_expired(end_ms, terms->expires_ms)) {
+        terms->expires_ms = end_ms;
+    }
+    snprintf(mark, sizeof mark, "%.*s" MARK "%s", META_ACCESS_KEY_MAX,
+             item->name, item->digest);
+    key_terms_set(&terms->description, mark);
+    key_terms_set(&terms->policy, item->policy);
+    key_terms_set(&terms->original, NULL);
+    return 0;
+}
+
+/* The key's user may be /NAME, or the account NAME. */
+static bool is_of_user(const struct import_item *item,
+                       const struct user_key *key)
+{
+    const char *row = key->row.user;
+
+    return item->user[0] != '\0' &&
+           strcmp(row + (row[0] == '/'), item->user) == 0;
+}
+
+static int create(struct import_item *item, struct err *err)
+{
+    struct user_key key = {.inactive = false};
+    struct user_name user;
+    int rc;
+
+    item->change = IMPORT_CREATED;
+    if (item->check) {
+        return 0;
+    }
+    rc = user_names_resolve(item->r->store, item->user, USER_NAMES_USER_FIRST,
+                            &user, err);
+    if (rc == 0 && strcmp(user.row, META_ROOT_USER) == 0) {
+        rc = err_set(err, ERR_BAD_INPUT, "user: root's keys are not imported");
+    }
+    if (rc == 0) {
+        rc = set_terms(item, &key.terms, err);
+    }
+    if (rc == 0) {
+        rc = user_keys_add(item->r, user.row, item->name, item->secret_key,
+                           &key, err);
+    }
+    user_key_free(&key);
+    return rc;
+}
+
+static int update(struct import_item *item, struct user_key *key,
+                  struct err *err)
+{
+    bool same_terms = text_ends(key->terms.description, item->digest);
+    bool same_secret;
+    int rc = import_compare_secret(item, key, &same_secret, err);
+
+    if (rc != 0 || (same_secret && same_terms)) {
+        return rc;
+    }
+    item->change = IMPORT_UPDATED;
+    if (!same_terms) {
+        rc = set_terms(item, &key->terms, err);
+    }
+    if (rc != 0 || item->check) {
+        return rc;
+    }
+    return user_keys_change(item->r, key, same_secret ? "" : item->secret_key,
+                            err);
+}
+
+static int revoke_key(struct import_item *item, const struct user_key *key,
+                      struct err *err)
+{
+    CHECK(import_owns_key(key) && is_of_user(item, key));
+    item->change = IMPORT_REVOKED;
+    return item->check ? 0 : user_keys_remove(item->r, key, err);
+}
+
+static bool is_same_policy(const char *a, const char *b)
+{
+    return a != NULL && b != NULL ? strcmp(a, b) == 0 : a == b;
+}
+
+static int compare_unmarked(const struct import_item *item,
+                            const struct user_key *key, struct err *err)
+{
+    struct key_terms wanted = {.policy = NULL};
+    bool same = false;
+    int rc = set_terms(item, &wanted, err);
+
+    if (item->revoked) {
+        same = key->inactive || key->user_disabled ||
+               key_has_expired(key->terms.expires_ms, item->r->time_ms);
+    } else if (rc == 0 && wanted.expires_ms == key->terms.expires_ms &&
+               is_same_policy(wanted.policy, key->terms.policy)) {
+        rc = import_compare_secret(item, key, &same, err);
+    }
+    key_terms_free(&wanted);
+    if (rc != 0 || same) {
+        return rc;
+    }
+    return err_set(err, ERR_EXISTS,
+                   "the key here differs from MinIO's, and is not marked as "
+                   "imported; remove it, and import again");
+}
+
+static int import_over(struct import_item *item, struct user_key *key,
+                       struct err *err)
+{
+    if (!is_of_user(item, key)) {
+        return item->revoked ? 0
+                             : err_set(err, ERR_EXISTS, "access key: is taken");
+    }
+    if (!import_owns_key(key)) {
+        return compare_unmarked(item, key, err);
+    }
+    return item->revoked ? revoke_key(item, key, err) : update(item, key, err);
+}
+
+int import_key(struct import_item *item, struct err *err)
+{
+    struct user_key key;
+    int rc = user_keys_get(item->r, item->name, &key, err);
+
+    if (rc == 0) {
+        rc = import_over(item, &key, err);
+    } else if (rc == ERR_NOT_FOUND) {
+        rc = item->revoked ? 0 : create(item, err);
+    }
+    user_key_free(&key);
+    return rc;
+}

@@ -1,0 +1,410 @@
+/* Imports MinIO's users and groups (import.h). */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json_tree.h"
+#include "gateway/access/identities.h"
+#include "gateway/access/user_keys.h"
+#include "gateway/access/user_policies.h"
+#include "gateway/http/request.h"
+#include "gateway/import/import_item.h"
+#include "meta/tables/users/command_user.h"
+#include "meta/tables/users/meta_group.h"
+#include "store/identity/user_names.h"
+#include "store/store.h"
+
+#define RIGHTS                                                         \
+    "imported-rights"      /* in a record, once its import is complete \
+                            */
+#define BY_IMPORT "import" /* the text of IAM_DISABLED */
+
+/* ---- what users and groups share ---- */
+
+struct entity {
+    struct import_item *item;
+    const struct iam_sort *sort;
+    char row[META_USER_MAX + 1];
+    bool exists;
+    struct iam_record record; /* as it was before this request */
+};
+
+static bool says(const struct iam_list *list, const char *name,
+                 const char *text)
+{
+    const char *found = iam_list_find(list, name);
+
+    return found != NULL && strcmp(found, text) == 0;
+}
+
+static bool is_imported(const struct entity *e)
+{
+    return iam_list_find(&e->record.about, IAM_IMPORTED) != NULL;
+}
+
+static bool is_of_source(const struct entity *e)
+{
+    return says(&e->record.about, IAM_IMPORTED, e->item->source);
+}
+
+static bool has_rights(const struct entity *e)
+{
+    return says(&e->record.about, RIGHTS, e->item->digest);
+}
+
+static bool is_current(const struct entity *e)
+{
+    return is_of_source(e) && has_rights(e) &&
+           !says(&e->record.about, IAM_DISABLED, BY_IMPORT);
+}
+
+/* Free the record even after a failure. */
+static int read_entity(struct import_item *item, const struct iam_sort *sort,
+                       const char *name, struct entity *out, struct err *err)
+{
+    struct meta_user found;
+    int rc;
+
+    *out = (struct entity){.item = item, .sort = sort};
+    if (identities_row(sort, "", name, out->row, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    rc = identities_read(item->r, sort, out->row, &found, &out->record, err);
+    meta_user_free(&found);
+    out->exists = rc == 0;
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int note(struct iam_record *record, const char *name, const char *text,
+                struct err *err)
+{
+    return iam_list_put(&record->about, name, text)
+               ? 0
+               : err_set(err, ERR_LIMIT, "it has too many tags");
+}
+
+static int disable(struct iam_record *record, void *unused, struct err *err)
+{
+    (void)unused;
+    return iam_record_is_disabled(record)
+               ? 0
+               : note(record, IAM_DISABLED, BY_IMPORT, err);
+}
+
+static int complete(struct iam_record *record, void *import_item,
+                    struct err *err)
+{
+    const struct import_item *item = import_item;
+    int rc;
+
+    if (says(&record->about, IAM_DISABLED, BY_IMPORT)) {
+        iam_list_remove(&record->about, IAM_DISABLED);
+    }
+    if (says(&record->about, RIGHTS, item->digest)) {
+        return 0;
+    }
+    rc = user_policies_set_own(record, (void *)item->policy, err);
+    return rc == 0 ? note(record, RIGHTS, item->digest, err) : rc;
+}
+
+/* Edits the entity's record, and creates it first if need be. */
+static int store_with(struct entity *e,
+                      int (*edit)(struct iam_record *, void *, struct err *),
+                      struct err *err)
+{
+    struct iam_record record = {.path = ""};
+    int rc;
+
+    if (e->exists) {
+        return identities_change(e->item->r, e->sort, e->row, edit, e->item,
+                                 err);
+    }
+    iam_list_put(&record.about, IAM_IMPORTED, e->item->source);
+    rc = edit(&record, e->item, err);
+    if (rc == 0) {
+        rc = identities_create(e->item->r, e->sort, e->row, &record, err);
+    }
+    e->exists = rc == 0;
+    iam_record_free(&record);
+    return rc;
+}
+
+/* It is kept, so that an import of the wrong export can be undone. */
+static int revoke_entity(struct entity *e, struct err *err)
+{
+    if (!is_of_source(e) || iam_record_is_disabled(&e->record)) {
+        return 0;
+    }
+    e->item->change = IMPORT_REVOKED;
+    return e->item->check ? 0 : store_with(e, disable, err);
+}
+
+/* ---- groups ---- */
+
+static int put_group(struct entity *group, struct err *err)
+{
+    struct import_item *item = group->item;
+
+    if (group->exists && !is_of_source(group) && !has_rights(group)) {
+        return err_set(err, ERR_EXISTS,
+                       "a group with this name already exists here, with a "
+                       "different policy");
+    }
+    if (is_current(group) || (group->exists && !is_of_source(group))) {
+        return 0;
+    }
+    item->change = group->exists ? IMPORT_UPDATED : IMPORT_CREATED;
+    return item->check ? 0 : store_with(group, complete, err);
+}
+
+int import_group(struct import_item *item, struct err *err)
+{
+    struct entity group;
+    int rc = read_entity(item, &iam_groups, item->name, &group, err);
+
+    if (rc == 0) {
+        rc =
+            item->revoked ? revoke_entity(&group, err) : put_group(&group, err);
+    }
+    iam_record_free(&group.record);
+    return rc;
+}
+
+static bool is_member(const struct import_item *user, const char *name)
+{
+    JSON_EACH (group, user->groups, "") {
+        if (strcmp(group->text, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The user stays in a group that was made here. */
+static int set_member(const struct entity *user, const char *name, bool in,
+                      struct err *err)
+{
+    struct request *r = user->item->r;
+    struct entity group;
+    int rc = read_entity(user->item, &iam_groups, name, &group, err);
+
+    if (rc == 0 && is_imported(&group)) {
+        COMMAND(&r->command, GROUP_MEMBER, .group = bytes_of(group.row),
+                .user = bytes_of(user->row), .in = in);
+        rc = identities_propose(r, err);
+    } else if (rc == 0 && in) {
+        rc = err_set(err, ERR_NOT_FOUND, "groups: %s is not imported", name);
+    }
+    if (rc == ERR_LIMIT) {
+        err_set(err, rc, "groups: a user can be in at most %d",
+                META_GROUPS_OF_USER_MAX);
+    }
+    iam_record_free(&group.record);
+    return rc;
+}
+
+static int set_groups(const struct entity *user, struct err *err)
+{
+    struct meta_user *groups = NULL;
+    size_t count = 0;
+    int rc = meta_groups_of(user->item->r->store->meta, user->row, false,
+                            &groups, &count, err);
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        const char *row = groups[i].name;
+        if (row[0] == '/' && !is_member(user->item, row + 1)) {
+            rc = set_member(user, row + 1, false, err);
+        }
+    }
+    iam_call_free_rows(groups, count);
+    for (const struct json_node *g = json_tree_first(user->item->groups);
+         g != NULL && rc == 0; g = g->next) {
+        rc = set_member(user, g->text, true, err);
+    }
+    return rc;
+}
+
+/* ---- users ---- */
+
+bool import_owns_user(struct request *r, const char *name)
+{
+    struct import_item item = {.r = r};
+    struct entity user;
+    bool owns = read_entity(&item, &iam_users, name, &user, NULL) == 0 &&
+                is_imported(&user);
+
+    iam_record_free(&user.record);
+    return owns;
+}
+
+/* The access key that has the user's name. */
+struct main_key {
+    bool exists, same_secret;
+    struct user_key key;
+};
+
+static int read_main_key(const struct import_item *item, const char *row,
+                         struct main_key *out, struct err *err)
+{
+    int rc = user_keys_get(item->r, item->name, &out->key, err);
+
+    out->exists = rc == 0 && strcmp(out->key.row.user, row) == 0;
+    if (out->exists && !item->revoked) {
+        return import_compare_secret(item, &out->key, &out->same_secret, err);
+    }
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int add_main_key(const struct entity *user, struct err *err)
+{
+    const struct import_item *item = user->item;
+    struct user_key key = {.inactive = false};
+    int rc = user_keys_add(item->r, user->row, item->name, item->secret_key,
+                           &key, err);
+
+    identities_warn_of_namesake(item->r, user->row);
+    user_key_free(&key);
+    return rc;
+}
+
+/* The user is disabled while its rights change, because half of them may allow
+ * more than all. A key that was removed here does not come back. */
+static int put_user(struct entity *user, const struct main_key *own,
+                    struct err *err)
+{
+    struct import_item *item = user->item;
+    bool is_new = iam_list_find(&user->record.about, RIGHTS) == NULL;
+    bool needs_key = is_new && !own->exists;
+    bool needs_secret = own->exists && !own->same_secret;
+    int rc = 0;
+
+    if (is_current(user) && !needs_secret) {
+        return 0;
+    }
+    item->change = is_new ? IMPORT_CREATED : IMPORT_UPDATED;
+    if (needs_key) {
+        rc = user_keys_check(item->r, item->name, item->secret_key, err);
+    }
+    if (rc != 0 || item->check) {
+        return rc;
+    }
+    if (!has_rights(user) && (rc = store_with(user, disable, err)) == 0) {
+        rc = set_groups(user, err);
+    }
+    if (rc == 0 && needs_key) {
+        rc = add_main_key(user, err);
+    } else if (rc == 0 && needs_secret) {
+        rc = user_keys_change(item->r, &own->key, item->secret_key, err);
+    }
+    return rc == 0 ? store_with(user, complete, err) : rc;
+}
+
+/* Returns true if the account's @old group has the policy that was imported for
+ * the group of that name. */
+static bool is_like_imported(struct import_item *item,
+                             const struct meta_user *old)
+{
+    struct entity group;
+    bool like = read_entity(item, &iam_groups, old->name, &group, NULL) == 0 &&
+                old->policy != NULL &&
+                says(&group.record.policies, USER_POLICIES_OWN, old->policy);
+
+    iam_record_free(&group.record);
+    return like;
+}
+
+static int compare_account(struct import_item *item, bool *same,
+                           struct err *err)
+{
+    struct meta *m = item->r->store->meta;
+    struct meta_user account = {.policy = NULL}, *groups = NULL;
+    size_t count = 0, wanted = item->groups != NULL ? item->groups->count : 0;
+    int rc = meta_user_get(m, item->name, &account, err);
+
+    if (rc == 0) {
+        rc = meta_groups_of(m, item->name, false, &groups, &count, err);
+    }
+    *same = rc == 0 && count == wanted && account.policy != NULL &&
+            strcmp(account.policy, item->policy) == 0;
+    for (size_t i = 0; i < count && *same; i++) {
+        *same = is_member(item, groups[i].name) &&
+                is_like_imported(item, &groups[i]);
+    }
+    iam_call_free_rows(groups, count);
+    meta_user_free(&account);
+    return rc;
+}
+
+static int compare_unmarked(struct import_item *item, const char *row,
+                            const struct main_key *own, struct err *err)
+{
+    bool works = own->exists && !own->key.inactive && !own->key.user_disabled;
+    bool same = !item->revoked;
+    int rc = 0;
+
+    if (item->revoked && !works) {
+        return 0;
+    }
+    if (!item->revoked && !own->same_secret) {
+        return err_set(
+            err, ERR_EXISTS,
+            "a user with this name already exists here, with different keys; "
+            "to replace it, run godwit user rm %s, and import again",
+            row);
+    }
+    if (same && row[0] != '/') {
+        rc = compare_account(item, &same, err);
+    }
+    if (rc != 0 || same) {
+        return rc;
+    }
+    return err_set(
+        err, ERR_EXISTS,
+        "the user here has other rights than in MinIO, and is not marked as "
+        "imported; run godwit user rm %s, and import again",
+        row);
+}
+
+/* @row is who has the name here, or NULL. */
+static int import_onto(struct import_item *item, const char *row,
+                       struct err *err)
+{
+    struct entity user = {.item = item};
+    struct main_key own = {.exists = false};
+    int rc = 0;
+
+    if (row == NULL || row[0] == '/') {
+        rc = read_entity(item, &iam_users, item->name, &user, err);
+    }
+    if (rc == 0 && row != NULL) {
+        rc = read_main_key(item, row, &own, err);
+    }
+    if (rc != 0) {
+        goto out;
+    }
+    if (item->revoked && is_imported(&user)) {
+        rc = revoke_entity(&user, err);
+    } else if (row == NULL || is_of_source(&user)) {
+        rc = put_user(&user, &own, err);
+    } else {
+        rc = compare_unmarked(item, row, &own, err);
+    }
+
+out:
+    user_key_free(&own.key);
+    iam_record_free(&user.record);
+    return rc;
+}
+
+int import_user(struct import_item *item, struct err *err)
+{
+    struct user_name found;
+    int rc = user_names_resolve(item->r->store, item->name,
+                                USER_NAMES_USER_FIRST, &found, err);
+
+    if (rc == 0 && strcmp(found.row, META_ROOT_USER) != 0) {
+        rc = import_onto(item, found.row, err);
+    } else if (rc == 0 || rc == ERR_NOT_FOUND) {
+        rc = item->revoked ? 0 : import_onto(item, NULL, err);
+    }
+    return rc;
+}
