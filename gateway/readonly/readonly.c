@@ -22,9 +22,7 @@
 
 #define READONLY_MAGIC 0x47524f31u
 #define CONNECTION_MEMORY ((size_t)64 << 10) /* the longest headers fit */
-#define IDLE_S 30u
-#define PAUSE_S \
-    3600u /* within an answer: a player that is paused reads nothing */
+#define IDLE_S 1800u /* a player that is paused reads nothing */
 /* Otherwise the kernel would take megabytes that a player never reads. */
 #define UNSENT_MAX (32 << 10)
 
@@ -96,7 +94,6 @@ static enum MHD_Result answer(struct readonly_options *o,
     r->method = method;
     if (http_message_parse(r) &&
         s3_authenticate_key(r, o->access_key, o->secret_key)) {
-        MHD_set_connection_option(c, MHD_CONNECTION_OPTION_TIMEOUT, PAUSE_S);
         readonly_s3_answer(r, &o->source);
     }
     CHECK(r->status != 0);
@@ -127,16 +124,6 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *c,
         return MHD_YES;
     }
     return answer(&e->options, c, method);
-}
-
-static void on_completed(void *arg, struct MHD_Connection *c, void **seen,
-                         enum MHD_RequestTerminationCode code)
-{
-    (void)arg;
-    (void)seen;
-    if (code == MHD_REQUEST_TERMINATED_COMPLETED_OK) {
-        MHD_set_connection_option(c, MHD_CONNECTION_OPTION_TIMEOUT, IDLE_S);
-    }
 }
 
 /* ---- start and stop ---- */
@@ -207,9 +194,8 @@ static int start_daemon(struct readonly *e, struct err *err)
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY,
         MHD_OPTION_CONNECTION_LIMIT, READONLY_CONNECTIONS_MAX,
         MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, MHD_OPTION_STRICT_FOR_CLIENT, 1,
-        MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL, MHD_OPTION_NOTIFY_COMPLETED,
-        on_completed, NULL, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
-        MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+        MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL, MHD_OPTION_NOTIFY_CONNECTION,
+        on_connection, NULL, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
     if (e->daemon == NULL) {
         return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
     }
