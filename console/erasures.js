@@ -111,8 +111,8 @@ erasures.reverse().map((e) => [e.id,
   state(e), count(e.versions), [time(e.created_ms), h("small", {}, ` ${e.by}`)],
   e.state === "done" && e.clean
     ? small("Receipt", `of ${e.id}`, () => receipt(e.id).catch(told))
-    : ["running", "blocked"].includes(e.state) &&
-      small("Cancel", e.id, () => cancel(e.id))]));
+    : [e.interim > 0 && small("Interim receipt", `of ${e.id}`, () => receipt(e.interim).catch(told)),
+      ["running", "blocked"].includes(e.state) && small("Cancel", e.id, () => cancel(e.id))]]));
 
 export async function show([bucket], signal) {
   const body = h("div", {});

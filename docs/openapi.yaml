@@ -1523,7 +1523,7 @@ paths:
       summary: What was asked to be erased for ever, and how far it is
       parameters:
         - {name: id, in: query, schema: {type: integer}}
-        - {name: left, in: query, description: "With the id of a subject's erasure: say what it has not reached. The value all scans the bucket", schema: {enum: [devices, all]}}
+        - {name: left, in: query, description: "With an id: say what it has not reached. The value all scans the bucket", schema: {enum: [devices, all]}}
         - {name: replicas, in: query, description: "With the id of a finished erasure: ask the bucket's remotes, as for a receipt", schema: {type: string}}
         - {name: after, in: query, schema: {type: integer}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}
@@ -1543,6 +1543,12 @@ paths:
                   replicas_passed_on_by: {type: array, items: {type: string}}
                   old_store: {type: string, description: "As in the receipt"}
                   gathered_lines_may_remain: {type: boolean, description: "With left, and in the receipt: the erased keys are under a gather rule, whose objects may hold their content too"}
+                  locked:
+                    type: object
+                    description: With left, and in an interim receipt. Without s3:ListBucketVersions, only the receipt names versions.
+                    required: [held, retained, versions]
+                    properties:
+                      versions: {type: array, maxItems: 1000, items: {type: object, required: [key, version, legal_hold, until_ms]}}
                   left:
                     type: object
                     required: [devices, device_names]
@@ -1553,6 +1559,8 @@ paths:
                       later_versions: {type: integer, description: "Versions of the subject that arrived after the request"}
                       unsorted_versions: {type: integer, description: "Objects of gathered readings that are not sorted by the field"}
                       unsorted_key: {type: string, description: "The first of them"}
+                      joint_versions: {type: integer, description: "Versions whose field has the value among others, between commas"}
+                      joint_key: {type: string, description: "The first of them"}
                       scan_cut_short: {type: boolean, description: "The scan ended after 20 seconds, so the counts may be too low"}
     post:
       operationId: AdminErase
@@ -1564,6 +1572,7 @@ paths:
         - {name: bucket, in: query, schema: {type: string}}
         - {name: key, in: query, schema: {type: string}}
         - {name: version, in: query, schema: {type: string}}
+        - {name: hide-older, in: query, allowEmptyValue: true, description: "With version: let no older version become current", schema: {type: string}}
         - {name: prefix, in: query, schema: {type: string}}
         - {name: field, in: query, description: "a name of metadata", schema: {type: string}}
         - {name: value, in: query, schema: {type: string}}
@@ -1615,7 +1624,7 @@ paths:
             was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
             "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
             docs/operate/LINKS.md explains its members that begin with replicas, and
-            docs/operate/ERASE.md its member catalogue_copies_may_remain. The receipt for a subject has the
+            docs/operate/ERASE.md its member catalogue_copies_may_remain. The receipt for a subject or a device has the
             member left, as in AdminErasures but without names.
           content:
             application/jose: {}
@@ -2791,6 +2800,8 @@ components:
         state: {enum: [running, blocked, done, cancelled]}
         shared: {type: integer, description: "When asked by id: how many of the first 10,000 were shared with a copy, which then still had key and bytes"}
         drives: {enum: [pending, wiped, not wiped], description: "Whether the bytes are gone from all drives. Not wiped: it was cancelled, or finished before all servers were upgraded from release 0.2.0"}
+        interim: {type: integer, description: "The id of its newest interim receipt, which is not listed, but can be asked for like a finished erasure"}
+        interim_of: {type: integer, description: "Of an interim receipt: the id of its erasure"}
         start_ms: {type: integer, description: "In a large store: when the removal of a finished erasure's traces will start; 0 if it does not wait for a time"}
         waiting: {type: string, description: "What keeps a finished erasure's bytes or traces from being wiped; or empty"}
         clean: {type: boolean, description: "On every server: there is a receipt"}

@@ -184,7 +184,7 @@ struct making {
     struct era_used used[META_PARTITIONS_MAX];
     uint64_t applied[META_PARTITIONS_MAX];
     bool passed[META_PARTITIONS_MAX]; /* as in replay_source */
-    bool has_later;                   /* as in struct era_start */
+    bool has_later, has_erasures;     /* as in struct era_start */
     struct undone undone;
 };
 
@@ -233,6 +233,7 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
         .server = r->member ? r->server : 0,
         .recovered = !is_backup(r),
         .has_later = m->has_later,
+        .has_erasures = m->has_erasures,
         .supersedes = r->source != NULL && r->until_ms == 0};
     struct meta_db db;
     struct meta_apply apply;
@@ -361,11 +362,18 @@ static int keep_erasures(const char *dir, struct survey *s, struct err *err)
     const char *slash = strrchr(dir, '/');
     char *data = slash != NULL ? mem_strndup(dir, (size_t)(slash - dir))
                                : mem_strdup(".");
-    int rc = 0;
+    struct lost_erasures *all = &s->erasures;
+    size_t surveyed = all->count;
+    int rc = lost_erasures_load(data, all, err);
 
-    if (s->erasures.count > 0) {
-        rc = lost_erasures_load(data, &s->erasures, err);
-        rc = rc == 0 ? lost_erasures_save(data, &s->erasures, err) : rc;
+    /* Those that were waiting descend from a catalogue that is replaced now. */
+    for (size_t i = surveyed; i < all->count; i++) {
+        if (all->items[i].evidence == LOST_DESCENDS) {
+            all->items[i].evidence = LOST_IN_FULL;
+        }
+    }
+    if (rc == 0 && lost_erasures_any(all)) {
+        rc = lost_erasures_save(data, all, err);
     }
     free(data);
     return rc;
@@ -647,7 +655,7 @@ static int go_back(const struct meta_rebuild *r, const struct survey *s,
     stage_begin("carrying later locks and erasures over");
     g->made = s->made;
     g->partitions = r->partitions;
-    if (rc == 0) {
+    if (rc == 0 && s->newest != NULL) {
         rc = going_back_add(g, s->newest, true, err);
     }
     if (rc == 0) {
@@ -733,8 +741,8 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
                   struct err *err)
 {
     struct newest *n = mem_alloc(sizeof *n);
-    struct going_back g = {0};
     bool back = r->until_ms != 0;
+    struct going_back g = {.is_choice = back};
     int rc = back ? fill_newest(r, n, err) : 0;
 
     if (!back && r->mirror != NULL) {
@@ -749,8 +757,8 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
         }
     }
     s->newest = back || r->mirror_read ? n->making.dir : NULL;
-    if (rc == 0 && back) {
-        g.cut_short = is_cut_short(r, m, &n->making);
+    if (rc == 0 && r->from != NULL) {
+        g.cut_short = back && is_cut_short(r, m, &n->making);
         rc = go_back(r, s, &g, err);
         m->has_later = g.added > 0;
     }
@@ -761,9 +769,8 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
     free_newest(n);
     if (rc == 0) {
         int refusal;
-        if (back) {
-            going_back_print(&g, &s->report);
-        }
+        m->has_erasures = lost_erasures_any(&s->erasures);
+        going_back_print(&g, &s->report);
         buf_str(&s->report, "");
         if (r->confirm != NULL) {
             rc = r->confirm(r, (const char *)s->report.data, err);
@@ -777,11 +784,8 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
 
 static int build(struct meta_rebuild *r, struct making *m, struct err *err)
 {
-    struct survey s = {.made = m->dir,
-                       .goes_back = r->until_ms != 0,
-                       .keys = r->keys,
-                       .used = m->used,
-                       .undone = &m->undone};
+    struct survey s = {
+        .made = m->dir, .keys = r->keys, .used = m->used, .undone = &m->undone};
     int rc = fill(r, m, err);
 
     s.partitions = r->partitions;

@@ -31,16 +31,21 @@
     "still used it"
 #define SHARED "shared with a copy" /* how a version was erased */
 #define DIGEST 32
+#define LOCKED_SHOWN_MAX 20
 
 struct options {
     struct cli_options common;
     char *version, *subject, *device, *reason, *key;
-    bool recursive, dry_run, wait, wait_for_devices;
+    bool hide_older, recursive, dry_run, wait, wait_for_devices;
 };
 
 static const struct config_row table[] = {
     CLI_ROW(struct options, "version-id", STRING, version, NULL, 0, 1, "ID",
             "Erase only this version of the key. Default: all versions."),
+    CLI_FLAG(
+        "hide-older", hide_older,
+        "With --version-id: leave a delete marker if an older version would "
+        "become the current one. All other erasures do that anyway."),
     CLI_FLAG(
         "recursive", recursive,
         "Erase all keys with this prefix: ann also takes anna/, and ann/ does "
@@ -63,11 +68,11 @@ static const struct config_row table[] = {
         "Remove the traces at once, even in a large store, and wait until "
         "every server has finished; fail if a hold or retention blocks the "
         "erasure."),
-    CLI_FLAG(
-        "wait-for-devices", wait_for_devices,
-        "Like --wait, with --subject. Then wait until the bucket's devices "
-        "have delivered what they held, and erase the subject again if "
-        "more of its objects have arrived."),
+    CLI_FLAG("wait-for-devices", wait_for_devices,
+             "Like --wait, with --subject or --device. Then wait until the "
+             "bucket's devices "
+             "have delivered what they held, and erase again if "
+             "more objects have arrived."),
     CLI_ADMIN_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -101,9 +106,9 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     if (o->subject != NULL && (*o->subject == '=' || *o->subject == '\0')) {
         return err_set(err, ERR_BAD_INPUT, "--subject: [FIELD=]VALUE");
     }
-    if (o->wait_for_devices && o->subject == NULL) {
+    if (o->wait_for_devices && o->subject == NULL && o->device == NULL) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--wait-for-devices: requires --subject");
+                       "--wait-for-devices: requires --subject or --device");
     }
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
@@ -185,6 +190,8 @@ static void print_state(const struct json_node *e)
     } else if (done) {
         print_clean(e);
     }
+    answer_print_if(e, "interim?", "; interim receipt {interim:n}");
+    answer_print_if(e, "interim_of?", "; a part of erasure {interim_of:n}");
 }
 
 static void format_replicas(const struct json_node *json, struct buf *b)
@@ -229,13 +236,51 @@ static void format_devices(const struct json_node *json, struct buf *b)
     }
 }
 
+static void format_locked(const struct json_node *json, struct buf *b)
+{
+    size_t shown = 0;
+
+    if (answer_at(json, "locked?") == NULL) {
+        return;
+    }
+    answer_format(json,
+                  "Not erased yet: {locked.held:n} versions under legal hold, "
+                  "and {locked.retained:n} under retention\n",
+                  b);
+    ANSWER_EACH (v, json, "locked.versions") {
+        if (shown++ == LOCKED_SHOWN_MAX) {
+            buf_str(b, "  and more, which --json shows\n");
+            break;
+        }
+        buf_str(b, "  ");
+        json_write_quoted(b, answer_text(v, "key"));
+        answer_format(v, ", version {version}", b);
+        if (answer_bool(v, "legal_hold")) {
+            buf_str(b, ", under legal hold");
+        }
+        if (answer_u64(v, "until_ms") != 0) {
+            answer_format(v, ", retained until {until_ms:time}", b);
+        }
+        buf_char(b, '\n');
+    }
+}
+
+static void end_with_example(const char *key, struct buf *b)
+{
+    if (*key != '\0') {
+        buf_str(b, ", such as ");
+        json_write_quoted(b, key);
+    }
+    buf_char(b, '\n');
+}
+
 /* Says what an erasure has not reached. Keys are quoted, so that
  * they stay text. */
 static void print_left(const struct json_node *json, FILE *to)
 {
-    const char *key = answer_text(json, "left.unsorted_key?");
     struct buf b = {0};
 
+    format_locked(json, &b);
     format_replicas(json, &b);
     if (answer_is(json, "old_store?", "not erased")) {
         buf_str(
@@ -253,7 +298,7 @@ static void print_left(const struct json_node *json, FILE *to)
     if (answer_u64(json, "left.later_versions?") > 0) {
         answer_format(json,
                       "Not erased: {left.later_versions:n} versions of this "
-                      "person that arrived after the request\n",
+                      "person or device that arrived after the request\n",
                       &b);
     }
     if (answer_u64(json, "left.unsorted_versions?") > 0) {
@@ -263,11 +308,15 @@ static void print_left(const struct json_node *json, FILE *to)
             "gathered readings that are not sorted by this field, and "
             "may hold readings of this person",
             &b);
-        if (*key != '\0') {
-            buf_str(&b, ", such as ");
-            json_write_quoted(&b, key);
-        }
-        buf_char(&b, '\n');
+        end_with_example(answer_text(json, "left.unsorted_key?"), &b);
+    }
+    if (answer_u64(json, "left.joint_versions?") > 0) {
+        answer_format(
+            json,
+            "Not erased: {left.joint_versions:n} versions whose field "
+            "has this value among others",
+            &b);
+        end_with_example(answer_text(json, "left.joint_key?"), &b);
     }
     if (answer_bool(json, "left.scan_cut_short?")) {
         buf_str(&b,
@@ -329,7 +378,9 @@ static int start_now(const struct options *o, const char *id, struct err *err)
     return rc == ERR_BAD_INPUT ? 0 : rc;
 }
 
-static int await(const struct options *o, const char *text, struct err *err)
+/* Sets *@interim to the interim receipt of a blocked erasure, or to 0. */
+static int await_one(const struct options *o, const char *text,
+                     uint64_t *interim, struct err *err)
 {
     struct answer a = {0};
     uint64_t shown = UINT64_MAX, began_ms = clock_mono_ms();
@@ -357,6 +408,7 @@ static int await(const struct options *o, const char *text, struct err *err)
             }
             if (strcmp(state, "blocked") == 0 ||
                 strcmp(state, "cancelled") == 0) {
+                *interim = answer_u64(e, "interim?");
                 rc = err_set(err, ERR_RETAINED,
                              "erasure %s is %s; see godwit erase show %s", text,
                              state, text);
@@ -407,6 +459,27 @@ static void warn_of_left(const struct options *o, uint64_t id)
         fprintf(stderr, "could not check what is not erased: %s\n", err.text);
     }
     answer_free(&a);
+}
+
+/* What a blocked erasure could erase is waited for all the same. */
+static int await(const struct options *o, const char *text, struct err *err)
+{
+    uint64_t interim = 0, none = 0;
+    struct err why = {{0}};
+    int rc = await_one(o, text, &interim, err);
+
+    if (interim == 0) {
+        return rc;
+    }
+    if (await_one(o, DECIMAL(interim), &none, &why) != 0) {
+        fprintf(stderr, "%s\n", why.text);
+        return rc;
+    }
+    warn_of_left(o, interim);
+    fprintf(stderr,
+            "For what is erased so far, run `godwit receipt get %llu`\n",
+            (unsigned long long)interim);
+    return rc;
 }
 
 /* Sets *@again to whether more of the subject may have arrived by the end. */
@@ -495,7 +568,8 @@ static int erase_selected(const struct options *o, const char *target,
                 by_name ? t->key : NULL, "field", field,
                 field != NULL ? "value" : "subject",
                 field != NULL ? equals + 1 : o->subject, "device", o->device,
-                "version", o->version, "reason", o->reason);
+                "version", o->version, "reason", o->reason,
+                META_ERASE_HIDE_OLDER, o->hide_older ? "" : NULL);
     const struct erase_selection s = {&o->common, pairs,        target,
                                       t->key,     o->recursive, field};
     int rc = o->dry_run ? erase_preview(&s, err) : erase_look_first(&s, err);
@@ -563,7 +637,8 @@ const struct cli_command cli_erase = {
     "object, its encryption key is destroyed, so its bytes become unreadable "
     "wherever they are. A version under legal hold or Object Lock "
     "retention is kept until the hold or retention ends, and is then erased "
-    "automatically. Afterwards every server wipes the traces from its "
+    "automatically; the rest gets an interim receipt at once. Afterwards every "
+    "server wipes the traces from its "
     "catalogue, and all deleted data from its drives. In a large store, that "
     "begins within the servers' --erase-interval, or at once with --wait or "
     "`godwit erase start "
@@ -657,6 +732,8 @@ static void print_receipt(const struct json_node *json, const char *key)
 {
     size_t shared = count_shared(json);
 
+    answer_print_if(json, "interim_of?",
+                    "Interim receipt of erasure {interim_of:n}\n");
     answer_print(json, "Erased: {versions:n} versions, {bytes:size}, of ");
     print_target(json);
     answer_print(json,

@@ -10,7 +10,7 @@
 struct cli_options;
 struct err;
 
-#define ERASE_PAIRS_MAX 16 /* names and values, and the NULL after them */
+#define ERASE_PAIRS_MAX 24 /* names and values, and the NULL after them */
 
 struct erase_selection {
     const struct cli_options *options;

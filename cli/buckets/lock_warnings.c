@@ -84,6 +84,20 @@ void lock_warnings_enabled(struct s3_client *c, const struct store_policy *new,
     free(document);
 }
 
+void lock_warnings_erasing(const struct store_policy *new, struct buf *lines)
+{
+    for (size_t i = 0; new != NULL &&i < new->count; i++) {
+        if (new->rules[i].at_end == STORE_END_ERASE) {
+            buf_str(lines, "whenever the rule ");
+            json_write_quoted(lines, new->rules[i].name);
+            buf_str(lines,
+                    " erases, it wipes the deleted data of all buckets, and "
+                    "point-in-time recovery cannot go back before that; "
+                    "\"at_end\": \"delete\" keeps both\n");
+        }
+    }
+}
+
 void lock_warnings_link(struct s3_client *c, const struct store_policy *new,
                         struct buf *lines)
 {

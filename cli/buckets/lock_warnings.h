@@ -1,4 +1,4 @@
-/* lock_warnings.h: what a command says before it begins or ends locks.
+/* lock_warnings.h: what a command says before it changes what is kept.
  *
  * Each function appends whole lines to @lines. Threads: one.
  */
@@ -16,6 +16,8 @@ void lock_warnings_ended(struct s3_client *c, const char *bucket,
 /* Says if @new enables Object Lock. */
 void lock_warnings_enabled(struct s3_client *c, const struct store_policy *new,
                            struct buf *lines);
+/* Says if a rule of @new erases, which ends the whole store's history. */
+void lock_warnings_erasing(const struct store_policy *new, struct buf *lines);
 /* Says if @new has locks, and its bucket's link cannot replicate them. */
 void lock_warnings_link(struct s3_client *c, const struct store_policy *new,
                         struct buf *lines);

@@ -13,7 +13,7 @@
 
 /* Slices begin small and double, so that progress shows at once. */
 #define FIRST_VERSIONS 1000
-#define PAIRS_MAX 24
+#define PAIRS_MAX 32
 #define COUNTS_MAX 12
 
 struct sums {

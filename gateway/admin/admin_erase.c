@@ -20,6 +20,7 @@
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "policy/metadata.h"
 #include "store/documents/bucket_policy.h"
@@ -80,6 +81,9 @@ static void asked_json(struct json_writer *w, const struct meta_erase *e)
     char version[VERSION_ID_TEXT], digest[2 * META_ERASE_DIGEST + 1];
 
     json_write_u64(w, "id", e->id);
+    if (e->interim_of != 0) {
+        json_write_u64(w, "interim_of", e->interim_of);
+    }
     json_write_text(w, "bucket", e->bucket);
     json_write_text(w, "selector", selectors[e->selector]);
     json_write_text(w, "key", e->key);
@@ -122,7 +126,7 @@ static void put_start(const struct meta_erase *e, uint64_t start_ms,
 /* @shared: how many versions were shared with a copy. */
 static void erase_json(struct json_writer *w, const struct meta_erase *e,
                        const struct cleanness *c, uint64_t start_ms,
-                       uint64_t shared)
+                       uint64_t shared, uint64_t interim)
 {
     bool done = e->state == META_ERASE_DONE;
     struct buf waiting = {0};
@@ -141,6 +145,9 @@ static void erase_json(struct json_writer *w, const struct meta_erase *e,
     json_write_u64(w, "retained", e->retained);
     json_write_u64(w, "until_ms", e->until_ms);
     json_write_u64(w, "shared", shared);
+    if (interim != 0) {
+        json_write_u64(w, "interim", interim);
+    }
     json_write_bool(w, "in_backups", c->root_entry <= e->entry);
     json_write_text(w, "drives", drives[drives_of(e, c)]);
     json_write_u64(w, "start_ms", start_ms);
@@ -180,15 +187,67 @@ static int show_error(struct request *r, int rc, struct err *err)
     return admin_show_error(r, rc, err);
 }
 
-/* Writes what @e has not reached; for a subject, as "left". The devices come
- * first: what one delivers meanwhile is then counted twice rather than never.
- */
+/* The right to erase does not include the right to learn names. */
+static bool may_see_names(struct request *r, const struct meta_erase *asked)
+{
+    enum audit_rule rule = r->rule;
+    struct buf values = {0};
+    bool may;
+
+    s3_values_add(&values, KEY_PREFIX,
+                  asked->selector == META_ERASE_PREFIX ? asked->key : NULL);
+    may = s3_may_cause(r, &(struct s3_effect){"s3:ListBucketVersions",
+                                              asked->bucket, NULL, &values});
+    buf_free(&values);
+    r->rule = rule;
+    return may;
+}
+
+/* Writes the locked versions for which @e waits, if there are any. */
+static int put_locked(struct request *r, const struct meta_erase *e,
+                      bool for_receipt, struct json_writer *w, struct err *err)
+{
+    struct meta_waiting list = {.items = NULL};
+    int rc = 0;
+
+    if (e->held + e->retained == 0 || e->state == META_ERASE_CANCELLED) {
+        return 0;
+    }
+    if (for_receipt || may_see_names(r, e)) {
+        rc = meta_waiting_list(r->store->meta, e->id, &list, err);
+    }
+    json_write_object(w, "locked");
+    json_write_u64(w, "held", e->held);
+    json_write_u64(w, "retained", e->retained);
+    json_write_array(w, "versions");
+    for (size_t i = 0; i < list.count; i++) {
+        const struct command_waiting *v = &list.items[i];
+        char version[VERSION_ID_TEXT];
+        json_write_object(w, NULL);
+        json_write_text(w, "key", (const char *)v->key.p);
+        json_write_text(w, "version", version_id_text(v->version, version));
+        json_write_bool(w, "legal_hold", v->held);
+        json_write_u64(w, "until_ms", v->until_ms);
+        json_write_end(w);
+    }
+    json_write_end(w);
+    json_write_end(w);
+    meta_waiting_free(&list);
+    return rc;
+}
+
+/* Writes what @e has not reached; for a subject or a device, as "left". The
+ * devices come first: what one delivers meanwhile is then counted twice rather
+ * than never. */
 static int put_left(struct request *r, const struct meta_erase *e, bool scan,
                     bool named, struct json_writer *w, struct err *err)
 {
-    int rc;
+    int rc = put_locked(r, e, !named, w, err);
 
-    if (e->selector != META_ERASE_SUBJECT) {
+    if (rc != 0) {
+        return rc;
+    }
+    if (e->selector != META_ERASE_SUBJECT && e->selector != META_ERASE_DEVICE) {
         return subject_put_lines(r->store, e, w, err);
     }
     json_write_object(w, "left");
@@ -197,6 +256,32 @@ static int put_left(struct request *r, const struct meta_erase *e, bool scan,
         rc = subject_put_versions(r->store, e, named, w, err);
     }
     json_write_end(w);
+    return rc;
+}
+
+/* Between the end of a pass and its interim receipt, the request is shown as
+ * running. So whoever sees it blocked also sees that receipt. */
+static int put_erasure(struct request *r, const struct meta_erase *e,
+                       const struct cleanness *c, uint64_t start_ms,
+                       struct err *err)
+{
+    struct meta *m = r->store->meta;
+    struct meta_erase shown = *e;
+    uint64_t shared = 0, interim = 0, counted = 0;
+    bool unreceipted = false;
+    int rc = meta_erased_shared(m, e->id, &shared, err);
+
+    if (rc == 0) {
+        rc = meta_erase_interim(m, e->id, &interim, &counted, err);
+    }
+    if (rc == 0 && e->state == META_ERASE_BLOCKED && interim == 0 &&
+        e->versions > 0) {
+        rc = meta_waiting_any(m, e->id, &unreceipted, err);
+    }
+    if (unreceipted) {
+        shown.state = META_ERASE_RUNNING;
+    }
+    erase_json(r->json, &shown, c, start_ms, shared, interim);
     return rc;
 }
 
@@ -270,15 +355,10 @@ int admin_erasures(struct request *r, struct err *err)
         rc = put_replicas(r, list, err);
     }
     json_write_array(r->json, "erasures");
-    for (size_t i = 0; i < count; i++) {
-        uint64_t shared = 0;
-        rc = rc != 0
-                 ? rc
-                 : meta_erased_shared(r->store->meta, list[i].id, &shared, err);
-        erase_json(r->json, &list[i], &c, start_of(&list[i], &pace), shared);
-        meta_erase_free(&list[i]);
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        rc = put_erasure(r, &list[i], &c, start_of(&list[i], &pace), err);
     }
-    free(list);
+    meta_erase_free_all(list, count);
     cleanness_free(&c);
     return show_error(r, rc, err);
 }
@@ -351,6 +431,9 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
             return err_set(err, ERR_BAD_INPUT, "version: requires key");
         }
         e->selector = META_ERASE_VERSION;
+        if (request_param(r, META_ERASE_HIDE_OLDER) != NULL) {
+            e->value = META_ERASE_HIDE_OLDER;
+        }
         if (!version_id_parse(version, &e->version, &why)) {
             return err_set(err, ERR_BAD_INPUT, "%s", why);
         }
@@ -437,22 +520,6 @@ static int count_upload(const struct erase_walk *w,
     return 0;
 }
 
-/* The right to erase does not include the right to learn names. */
-static bool may_see_names(struct request *r, const struct meta_erase *asked)
-{
-    enum audit_rule rule = r->rule;
-    struct buf values = {0};
-    bool may;
-
-    s3_values_add(&values, KEY_PREFIX,
-                  asked->selector == META_ERASE_PREFIX ? asked->key : NULL);
-    may = s3_may_cause(r, &(struct s3_effect){"s3:ListBucketVersions",
-                                              asked->bucket, NULL, &values});
-    buf_free(&values);
-    r->rule = rule;
-    return may;
-}
-
 static int dry_run(struct request *r, const struct meta_erase *asked,
                    struct err *err)
 {
@@ -521,13 +588,26 @@ static int take_place(struct request *r, struct meta_erase *e, struct err *err)
     int rc;
 
     if (e->selector == META_ERASE_VERSION) {
-        return 0;
+        return erase_reveals(e) || meta_keeps_ledger(r->store->meta)
+                   ? 0
+                   : err_set(err, ERR_BAD_INPUT,
+                             META_ERASE_HIDE_OLDER
+                             ": upgrade all servers first");
     }
     rc = erase_walk(
         &(struct erase_walk){
             .store = r->store, .erase = e, .upload = erase_upload},
         err);
     return rc != 0 ? rc : meta_position(r->store->meta, &e->version, err);
+}
+
+/* Returns the number of the newest interim receipt that is known, or 0. */
+static uint64_t interim_of(struct request *r, const struct meta_erase *e)
+{
+    uint64_t id = 0, versions;
+
+    meta_erase_interim(r->store->meta, e->id, &id, &versions, NULL);
+    return id;
 }
 
 /* It belongs to the route that erases, because --wait needs both. */
@@ -544,7 +624,7 @@ static int start_now(struct request *r, struct err *err)
     if (rc != 0) {
         return admin_show_error(r, rc, err);
     }
-    rc = e.state == META_ERASE_DONE
+    rc = e.state == META_ERASE_DONE || interim_of(r, &e) != 0
              ? erase_pace_hurry(r->store, err)
              : admin_refuse(r, S3_PreconditionFailed,
                             "start: erasure %llu is %s, and not done",
@@ -577,11 +657,12 @@ int admin_erase(struct request *r, struct err *err)
     }
     rc = rc == 0 ? take_place(r, &e, err) : rc;
     if (rc == 0) {
-        COMMAND(&r->command, ERASE_BEGIN,
-                .erase = {bytes_of(e.bucket), e.selector, bytes_of(e.key),
-                          e.version, bytes_of(e.field), bytes_of(e.value),
-                          bytes_of(e.reason), bytes_of(e.by)},
-                .time_ms = store_date_ms(r->store));
+        const struct command_erase asked = {
+            bytes_of(e.bucket), e.selector,        bytes_of(e.key),
+            e.version,          bytes_of(e.field), bytes_of(e.value),
+            bytes_of(e.reason), bytes_of(e.by)};
+        meta_erase_request(r->store->meta, &asked, store_date_ms(r->store),
+                           &r->command);
         rc = request_propose_wait(r, &r->proposal, err);
     }
     if (rc == ERR_LIMIT) {
@@ -676,6 +757,24 @@ static int receipt_seed(struct request *r, uint8_t seed[JWS_KEY])
     return 0;
 }
 
+static int refuse_receipt(struct request *r, const struct meta_erase *e)
+{
+    unsigned long long id = e->id, interim = interim_of(r, e);
+    const char *why = e->state == META_ERASE_CANCELLED
+                          ? "was cancelled, and gets no receipt"
+                          : "has not yet finished on all servers; "
+                            "`godwit erase show` says why";
+
+    if (interim == 0) {
+        return admin_refuse(r, S3_PreconditionFailed, "id: erasure %llu %s", id,
+                            why);
+    }
+    return admin_refuse(r, S3_PreconditionFailed,
+                        "id: erasure %llu %s; `godwit receipt get %llu` gives "
+                        "its interim receipt",
+                        id, why, interim);
+}
+
 static int reply_receipt(struct request *r, const struct meta_erase *e,
                          const struct cleanness *c, struct err *err)
 {
@@ -689,12 +788,7 @@ static int reply_receipt(struct request *r, const struct meta_erase *e,
 
     if (e->state != META_ERASE_DONE || cleanness_waits(c, e->entry, NULL) ||
         !cleanness_all(c, e->entry, e->shares)) {
-        return admin_refuse(r, S3_PreconditionFailed, "id: erasure %llu %s",
-                            (unsigned long long)e->id,
-                            e->state == META_ERASE_CANCELLED
-                                ? "was cancelled, and gets no receipt"
-                                : "has not yet finished on all servers; "
-                                  "`godwit erase show` says why");
+        return refuse_receipt(r, e);
     }
     rc = link_receipt_of(r->store, e, &links, err);
     if (rc == 0) {

@@ -64,9 +64,9 @@ bool subject_is_unsorted(const struct meta_list_entry *e, const char *field)
 }
 
 struct scan {
-    const char *field;
-    uint64_t until_ms, later, unsorted;
-    char *example;
+    const struct meta_erase *erase;
+    uint64_t until_ms, later, unsorted, joint;
+    char *example, *joint_example;
 };
 
 static bool scan_stops(void *arg)
@@ -78,17 +78,24 @@ static void see_other(void *arg, const struct meta_list_entry *e, bool selected)
 {
     struct scan *s = arg;
 
-    if (selected) {
-        s->later++;
-    } else if (subject_is_unsorted(e, s->field) && s->unsorted++ == 0) {
+    s->later += selected;
+    if (selected || s->erase->selector != META_ERASE_SUBJECT) {
+        return;
+    }
+    if (subject_is_unsorted(e, s->erase->field) && s->unsorted++ == 0) {
         s->example = mem_strdup(e->name);
+    }
+    if (erase_match(e, s->erase->field, s->erase->value) ==
+            ERASE_MATCH_AMONG_OTHERS &&
+        s->joint++ == 0) {
+        s->joint_example = mem_strdup(e->name);
     }
 }
 
 int subject_put_versions(struct store *store, const struct meta_erase *e,
                          bool named, struct json_writer *w, struct err *err)
 {
-    struct scan s = {.field = e->field, .until_ms = clock_mono_ms() + SCAN_MS};
+    struct scan s = {.erase = e, .until_ms = clock_mono_ms() + SCAN_MS};
     int rc = erase_walk(&(struct erase_walk){.store = store,
                                              .erase = e,
                                              .stopping = scan_stops,
@@ -101,7 +108,14 @@ int subject_put_versions(struct store *store, const struct meta_erase *e,
     if (named && s.example != NULL) {
         json_write_text(w, "unsorted_key", s.example);
     }
+    if (s.joint > 0) {
+        json_write_u64(w, "joint_versions", s.joint);
+    }
+    if (named && s.joint_example != NULL) {
+        json_write_text(w, "joint_key", s.joint_example);
+    }
     json_write_bool(w, "scan_cut_short", rc == ERR_BUSY);
+    free(s.joint_example);
     free(s.example);
     return rc == ERR_BUSY ? 0 : rc;
 }
@@ -166,6 +180,8 @@ uint64_t subject_delivered_until(const char *settings, const char *report,
 static bool may_hold(const struct meta_device *d, const struct meta_erase *e)
 {
     return d->state != META_DEVICE_NEW &&
+           (e->selector != META_ERASE_DEVICE ||
+            strcmp(d->name, e->value) == 0) &&
            device_setting_is(d, "bucket", e->bucket) &&
            subject_delivered_until(d->settings, d->report, d->seen_ms) <=
                e->created_ms;
@@ -270,9 +286,9 @@ int subject_put_lines(struct store *store, const struct meta_erase *e,
     bool found = false;
     int rc;
 
-    CHECK(e->selector != META_ERASE_SUBJECT);
-    if (e->selector == META_ERASE_DEVICE ||
-        readings_name_parse(e->key, &name)) {
+    CHECK(e->selector != META_ERASE_SUBJECT &&
+          e->selector != META_ERASE_DEVICE);
+    if (readings_name_parse(e->key, &name)) {
         return 0;
     }
     walk = device_walk(store->meta, err);

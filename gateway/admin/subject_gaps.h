@@ -29,13 +29,13 @@ uint64_t subject_delivered_until(const char *settings, const char *report,
                                  uint64_t seen_ms);
 
 /* Both write members of "left" (docs/openapi.yaml) about the erasure @e of a
- * subject. @named adds examples, which a receipt must not have. */
+ * subject or a device. @named adds examples, which a receipt must not have. */
 int subject_put_devices(struct store *store, const struct meta_erase *e,
                         bool named, struct json_writer *w, struct err *err);
 int subject_put_versions(struct store *store, const struct meta_erase *e,
                          bool named, struct json_writer *w, struct err *err);
-/* Writes the member "gathered_lines_may_remain" if @e, which is not about a
- * subject, erases keys whose content an agent may also have gathered. */
+/* Writes the member "gathered_lines_may_remain" if @e, which is about
+ * neither, erases keys whose content an agent may also have gathered. */
 int subject_put_lines(struct store *store, const struct meta_erase *e,
                       struct json_writer *w, struct err *err);
 

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_replica.h"
+#include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/replication/command_mend.h"
 #include "policy/store_policy.h"
 #include "store/documents/replica_name.h"
@@ -65,6 +66,7 @@ void s3_replica_fate(struct request *r, struct command_more *more)
     v.is_latest = v.since_ms == 0;
     v.newer = (size_t)(newer - (newer > 0));
     q.version = &v;
+    q.wants_proof = request_param(r, "proof") != NULL;
     if (request_param(r, "since") != NULL && r->target != NULL) {
         q.policy = r->target->demands;
     }
@@ -92,7 +94,15 @@ static int mark(struct request *r, const struct command_more *more,
 void s3_replica_erased(struct request *r, const struct command_more *more)
 {
     struct err err = {{0}};
-    int rc = mark(r, more, MARK_ERASED, &err);
+    const struct meta_identity v = {.bucket = r->bucket,
+                                    .key = r->key,
+                                    .version = more->replica.name,
+                                    .modified_ms = more->replica.modified_ms};
+    /* The sender has hidden what must not become current. */
+    int rc = v.version != 0 && meta_keeps_ledger(r->store->meta)
+                 ? meta_ledger_erase(r->store->meta, &v, LEDGER_ELSEWHERE, true,
+                                     &err)
+                 : mark(r, more, MARK_ERASED, &err);
 
     if (rc != 0) {
         buf_clear(&r->reply_body);

@@ -213,6 +213,11 @@ int version_make_room(struct step *s, uint64_t bucket,
 int version_delete_newest(struct step *s, uint64_t bucket,
                           const struct command_bytes *key,
                           const struct version_row *v, uint32_t i);
+/* Puts a delete marker, the @i-th of the command, right above the current
+ * version @v, which it updates. That replaces nothing, and records no event. */
+int version_hide(struct step *s, uint64_t bucket,
+                 const struct command_bytes *key, struct version_row *v,
+                 uint32_t i);
 /* Delete one version for good; what is newest then is what the key names. */
 int version_remove(struct step *s, uint64_t bucket,
                    const struct command_bytes *key,

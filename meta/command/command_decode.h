@@ -15,6 +15,7 @@
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/erasures/command_erase.h"
+#include "meta/tables/erasures/command_ledger.h"
 #include "meta/tables/erasures/command_purge.h"
 #include "meta/tables/events/command_event.h"
 #include "meta/tables/events/command_refused.h"

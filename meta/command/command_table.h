@@ -177,6 +177,14 @@ enum command_route {
     X(EVENT_REQUEUE, 206, 9, event_requeue, event_requeue, UPKEEP, FITS, ONE) \
     X(EVENT_RETRY, 207, 9, event_retry, event_retry, AUDITED, FITS, ALL) \
     X(EVENT_DROP, 208, 9, event_retry, event_drop, AUDITED, FITS, ALL) \
+    X(ERASE_REQUEST, 210, 11, erase_begin, erase_begin, AUDITED, FITS, ERASURE) \
+    X(ERASE_RESERVE, 211, 11, erase_reserve, erase_reserve, CHANGE, FITS, ONE) \
+    X(ERASE_INTERIM, 212, 11, erase_interim, erase_interim, CHANGE, FITS, FIRST_LAST) \
+    X(LEDGER_ADD, 213, 11, ledger_add, ledger_add, CHANGE, FITS, ONE) \
+    X(LEDGER_ERASE, 214, 11, ledger_erase, ledger_erase, CHANGE, FITS, SPLIT) \
+    X(RECEIPT_ERASED, 215, 11, receipt_erased, receipt_erased, CHANGE, FITS, ONE) \
+    X(RECEIPT_WAITING, 216, 11, receipt_waiting, receipt_waiting, CHANGE, FITS, ONE) \
+    X(RECEIPT_RESULT, 217, 11, receipt_result, receipt_result, CHANGE, FITS, ONE) \
     X(REMOTE_PUT_CA, 220, 9, remote_put_ca, remote_put_ca, AUDITED, FITS, ONE) \
     X(REMOTE_IDENTITY, 221, 10, remote_identity, remote_identity, AUDITED, FITS, ONE) \
     X(SERVER_RETURN, 230, 9, server_return, server_return, AUDITED, FITS, ONE) \

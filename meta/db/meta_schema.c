@@ -560,6 +560,22 @@ static const char *const revocations =
     "CREATE TABLE revocation (name TEXT PRIMARY KEY, stamp INTEGER NOT NULL,"
     " revoked INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
 
+/* Format 15. What was erased (meta/tables/erasures/command_ledger.h), and the
+ * versions for which each request waits. Until: the end of the retention. */
+static const char *const ledger =
+    "CREATE TABLE ledger ("
+    " id BLOB PRIMARY KEY, request INTEGER NOT NULL, reveals INTEGER NOT NULL)"
+    " STRICT, WITHOUT ROWID;"
+    "CREATE TABLE erase_waiting ("
+    " request INTEGER NOT NULL, key BLOB NOT NULL, seq INTEGER NOT NULL,"
+    " version INTEGER NOT NULL, modified INTEGER NOT NULL,"
+    " size INTEGER NOT NULL, until INTEGER NOT NULL, how INTEGER NOT NULL,"
+    " held INTEGER NOT NULL, PRIMARY KEY (request, key, seq))"
+    " STRICT, WITHOUT ROWID;"
+    "CREATE INDEX waiting_by_name ON erase_waiting (request, key, version);"
+    "CREATE INDEX erasure_running ON erasure (id) WHERE state = 1;"
+    "CREATE INDEX erasure_interim ON erasure (version) WHERE selector = 7;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -578,7 +594,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
      &refused, &secrets, &retention_stamps, &remote_cas, &server_keys, &follows,
      &recovered},
     {&erasure_work, &erased_keys, &remote_marks, &undone},
-    {&revocations, &rule_locks}};
+    {&revocations, &rule_locks, &ledger}};
 
 const char *meta_sql_step(int format, int n)
 {

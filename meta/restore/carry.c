@@ -2,8 +2,11 @@
 
 #include <stdlib.h>
 
+#include "base/json_tree.h"
 #include "base/mem.h"
+#include "meta/read/meta_internal.h"
 #include "meta/tables/objects/command_bundle.h"
+#include "policy/kept_locks.h"
 
 /* Runs @insert in @to for each row of @select, which it frees. */
 static int copy_rows(struct step *from, struct step *to, char *select,
@@ -46,6 +49,102 @@ int carry_buckets(struct survivor *later, struct survivor *made,
     }
     made->apply.state.buckets += *count - before;
     return rc;
+}
+
+/* What the bucket refuses stays as it is, and its versions are reported. */
+static int configure(struct step *s, enum meta_config_kind kind,
+                     const struct buf *value)
+{
+    const struct command_bucket_config c = {
+        .bucket = s->c->bucket, .kind = kind, .value = bytes_of_buf(value)};
+    int rc = apply_bucket_config(s, &c);
+
+    buf_free(&s->audit.detail);
+    return rc;
+}
+
+static int carry_setting(struct meta_db *later, struct step *s, uint64_t bucket,
+                         enum meta_config_kind kind)
+{
+    struct buf value = {0};
+    int rc = meta_config_append(later, bucket, kind, &value, s->err);
+
+    if (rc == 0) {
+        rc = configure(s, kind, &value);
+    }
+    buf_free(&value);
+    return rc;
+}
+
+static int carry_rules(struct meta_db *later, struct step *s, uint64_t bucket,
+                       uint64_t *count)
+{
+    const enum meta_config_kind kind = META_CONFIG_STORE_POLICY;
+    struct buf now = {0}, then = {0}, merged = {0}, added = {0};
+    int rc = meta_config_append(later, bucket, kind, &now, s->err);
+
+    if (rc == 0) {
+        rc = meta_config_append(s->db, bucket, kind, &then, s->err);
+    }
+    if (then.len == 0) {
+        buf_printf(&then, "{\"version\":1,\"bucket\":\"%.*s\"}",
+                   (int)s->c->bucket.len, s->c->bucket.p);
+    }
+    if (rc == 0 && now.len > 0) {
+        struct json_tree *tree = json_tree_of((const char *)then.data);
+        kept_locks_add((const char *)now.data, json_tree_root(tree), &merged,
+                       &added);
+        json_tree_free(tree);
+    }
+    if (added.len > 0) {
+        rc = configure(s, kind, &merged);
+        *count += s->status == 0;
+    }
+    buf_free(&now);
+    buf_free(&then);
+    buf_free(&merged);
+    buf_free(&added);
+    return rc;
+}
+
+static int carry_locks_of(struct meta_db *later, struct step *s,
+                          uint64_t bucket, uint64_t *count)
+{
+    uint64_t namesake = 0;
+    int rc = step_bucket(s, &s->c->bucket, &namesake);
+    bool was_locked = (s->bucket_flags & BUCKET_LOCKED) != 0;
+
+    if (rc != 0 || namesake != bucket) {
+        return rc;
+    }
+    if (!was_locked) {
+        rc = carry_setting(later, s, bucket, META_CONFIG_VERSIONING);
+    }
+    if (rc == 0 && !was_locked) {
+        rc = carry_setting(later, s, bucket, META_CONFIG_OBJECT_LOCK);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return carry_rules(later, s, bucket, count);
+}
+
+int carry_bucket_locks(struct survivor *later, struct survivor *made,
+                       uint64_t *count, struct err *err)
+{
+    struct query q =
+        sql_open(&later->db, err,
+                 SQL("SELECT name, id FROM bucket WHERE flags & ?1",
+                     U64(BUCKET_LOCKED)));
+
+    while (query_next(&q)) {
+        const struct command c = {.type = COMMAND_BUCKET_CONFIG,
+                                  .bucket = column_bytes(q.row, 0)};
+        struct step s = {
+            .a = &made->apply, .db = &made->db, .c = &c, .err = err};
+        q.status = carry_locks_of(&later->db, &s, column_u64(q.row, 1), count);
+    }
+    return query_close(&q);
 }
 
 int carry_master_keys(struct survivor *later, struct survivor *made,

@@ -21,6 +21,10 @@ struct side {
  * grant or send anything, and counts them in *@count. */
 int carry_buckets(struct survivor *later, struct survivor *made,
                   uint64_t *count, struct err *err);
+/* Enables Object Lock where it was enabled later, and adds the later holds and
+ * minimums to each bucket's policy. Counts those policies in *@count. */
+int carry_bucket_locks(struct survivor *later, struct survivor *made,
+                       uint64_t *count, struct err *err);
 /* Adds the new master keys. Sets *@lacking instead if there are some, and
  * another root key wraps them. */
 int carry_master_keys(struct survivor *later, struct survivor *made,

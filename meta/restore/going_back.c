@@ -169,11 +169,9 @@ _Static_assert(META_ERASE_DONE == 3 && META_AWAY_DOOMED == 4 &&
                    META_ERASE_POLICY == 6 && META_ERASE_LISTED_MAX == 10000,
                "they are in the queries below");
 
-/* The start erases these versions again (lost_erasures.h), but not one that the
- * earlier state still protects. That it was erased proves that this had ended.
- */
-static int keep_erased(struct going_back *g, struct survivor *later,
-                       struct survivor *made, struct err *err)
+/* Counts the listed versions that the start will erase again. */
+static int count_erased(struct going_back *g, struct survivor *later,
+                        struct survivor *made, struct err *err)
 {
     struct query q = sql_open(
         &later->db, err,
@@ -184,13 +182,10 @@ static int keep_erased(struct going_back *g, struct survivor *later,
     while (query_next(&q)) {
         const struct command c = {.bucket = column_bytes(q.row, 0),
                                   .key = column_bytes(q.row, 1)};
-        struct step s = {.a = &made->apply,
-                         .db = &made->db,
-                         .c = &c,
-                         .err = err,
-                         .erases = true};
+        struct step s = {
+            .a = &made->apply, .db = &made->db, .c = &c, .err = err};
         struct version_row v;
-        uint64_t bucket, until_ms;
+        uint64_t bucket;
         if ((q.status = step_bucket(&s, &c.bucket, &bucket)) == 0 &&
             s.status != ERR_NO_BUCKET &&
             (q.status = version_find(&s, bucket, &c.key, column_u64(q.row, 2),
@@ -199,17 +194,12 @@ static int keep_erased(struct going_back *g, struct survivor *later,
             column_is(q.row, 4,
                       &(struct command_bytes){(uint8_t *)v.etag, v.etag_len})) {
             g->erased++;
-            number_step(g, &s);
-            s.bucket_flags &= ~(uint64_t)BUCKET_TELLS;
-            q.status = version_kept(&s, &v, false, &until_ms) != VERSION_FREE
-                           ? version_remove(&s, bucket, &c.key, &v)
-                           : 0;
         }
     }
     return query_close(&q);
 }
 
-/* An erasure that is not run again as a whole has only its list. The first
+/* An erasure from before the ledger may have nothing but its list. The first
  * partition has the requests, and each has its own share of the lists. */
 static int find_unlisted(struct going_back *g, struct survivor *later,
                          struct survivor *made, struct err *err)
@@ -223,21 +213,20 @@ static int find_unlisted(struct going_back *g, struct survivor *later,
                            &made->db, lacks, survivor_count, &g->partial, err);
 
     return rc == 0 && g->partial > 0
-               ? survivor_join(&later->db,
-                               "SELECT id, id, versions, state FROM erasure"
-                               " WHERE versions > 10000 AND (state <> 3 OR "
-                               "selector IN (0, 6))",
-                               &made->db, lacks, take_number, &g->erasure, err)
+               ? survivor_join(
+                     &later->db,
+                     "SELECT id, id, versions, state FROM erasure"
+                     " WHERE versions > 10000 AND (state <> 3 OR "
+                     "selector IN (0, 6)) AND NOT EXISTS"
+                     " (SELECT 1 FROM ledger WHERE request = erasure.id)",
+                     &made->db, lacks, take_number, &g->erasure, err)
                : rc;
 }
 
 /* A run has a row until its shards are deleted. */
-static int find_collected(struct going_back *g, struct meta_db *later,
-                          struct meta_db *made, uint64_t *count,
-                          struct err *err)
+static int find_collected(struct meta_db *later, struct meta_db *made,
+                          uint64_t *count, struct err *err)
 {
-    const struct sql epoch = SQL("SELECT max(epoch) FROM layout");
-    uint64_t then = 0, now = 0;
     int rc =
         survivor_join(made, "SELECT 0, hi, lo FROM run WHERE refs > 0", later,
                       "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM run"
@@ -251,8 +240,19 @@ static int find_collected(struct going_back *g, struct meta_db *later,
                            " WHERE place = ?1 AND id = ?2 AND state <> 4)",
                            survivor_count, count, err);
     }
-    rc = rc == 0 ? sql_number(made, err, &then, epoch) : rc;
-    rc = rc == 0 ? sql_number(later, err, &now, epoch) : rc;
+    return rc;
+}
+
+static int find_moved(struct going_back *g, struct meta_db *later,
+                      struct meta_db *made, struct err *err)
+{
+    const struct sql epoch = SQL("SELECT max(epoch) FROM layout");
+    uint64_t then = 0, now = 0;
+    int rc = sql_number(made, err, &then, epoch);
+
+    if (rc == 0) {
+        rc = sql_number(later, err, &now, epoch);
+    }
     g->moved = g->moved || then != now;
     return rc;
 }
@@ -265,35 +265,80 @@ struct visit {
     uint64_t collected;
 };
 
+static int find_obstacles(struct going_back *g, struct visit *v, bool continues,
+                          struct survivor *later, struct survivor *made,
+                          struct err *err)
+{
+    int rc = find_unlisted(g, later, made, err);
+
+    if (rc == 0) {
+        rc = count_erased(g, later, made, err);
+    }
+    if (rc != 0 || !continues) {
+        return rc;
+    }
+    return find_collected(&later->db, &made->db, &v->collected, err);
+}
+
+/* With @adds, later buckets and versions are carried over, too. */
+static int carry_over(struct going_back *g, bool adds, unsigned partition,
+                      struct survivor *later, struct survivor *made,
+                      struct err *err)
+{
+    uint64_t shadows = 0;
+    bool readable;
+    int rc = 0;
+
+    if (adds) {
+        rc = carry_buckets(later, made, partition == 0 ? &g->buckets : &shadows,
+                           err);
+    }
+    /* A choice is refused instead, so that it changes no rules unasked. */
+    if (rc == 0 && adds && !g->is_choice) {
+        rc = carry_bucket_locks(later, made,
+                                partition == 0 ? &g->policies : &shadows, err);
+    }
+    if (rc == 0 && adds) {
+        rc = carry_master_keys(later, made, &g->keyless, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    /* If they are not, going_back_judge refuses a choice. */
+    readable = !g->moved && !g->keyless;
+    return keep_locks(g, adds && (readable || g->is_choice), later, made, err);
+}
+
 static int compare(struct going_back *g, struct visit *v, unsigned partition,
                    struct survivor *later, struct survivor *made,
                    struct err *err)
 {
     bool continues = survivor_continues(later, &made->db);
-    bool adds = continues && v->is_present;
-    int rc;
+    int rc = 0;
 
     v->foreign = partition == 0 && !survivor_is_related(later, &made->db);
     v->continues = v->continues && continues && !v->foreign;
-    if (v->foreign || !(continues || v->is_present)) {
+    if (v->foreign || !(continues || (v->is_present && g->is_choice))) {
         return 0;
     }
     /* survivor_open may have left a transaction open. */
-    rc = sqlite3_get_autocommit(made->db.sqlite)
-             ? meta_apply_begin(&made->apply, err)
-             : 0;
-    rc = rc == 0 ? find_unlisted(g, later, made, err) : rc;
-    rc = rc == 0 ? keep_erased(g, later, made, err) : rc;
+    if (sqlite3_get_autocommit(made->db.sqlite)) {
+        rc = meta_apply_begin(&made->apply, err);
+    }
     if (rc == 0 && continues) {
-        rc = find_collected(g, &later->db, &made->db, &v->collected, err);
+        rc = find_moved(g, &later->db, &made->db, err);
     }
-    if (rc == 0 && adds) {
-        rc = carry_buckets(later, made,
-                           partition == 0 ? &g->buckets : &(uint64_t){0}, err);
-        rc = rc == 0 ? carry_master_keys(later, made, &g->keyless, err) : rc;
+    if (rc == 0 && g->is_choice) {
+        rc = find_obstacles(g, v, continues, later, made, err);
     }
-    rc = rc == 0 ? keep_locks(g, adds, later, made, err) : rc;
-    return rc == 0 ? meta_apply_commit(&made->apply, err) : rc;
+    if (rc == 0) {
+        rc = carry_over(g, continues && v->is_present, partition, later, made,
+                        err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return meta_apply_commit(&made->apply, err);
 }
 
 static int visit_partition(struct going_back *g, struct visit *v,
@@ -357,6 +402,7 @@ void going_back_print(const struct going_back *g, struct buf *out)
         out,
         "Later buckets that stay, because they have Object Lock or a policy",
         g->buckets);
+    print_count(out, "Policies that keep a later hold or minimum", g->policies);
     print_count(out, "Versions that stay erased", g->erased);
     if (g->unlocked > 0) {
         buf_printf(out,
@@ -364,6 +410,9 @@ void going_back_print(const struct going_back *g, struct buf *out)
                    "%llu (%s)\n",
                    (unsigned long long)g->unlocked,
                    (const char *)g->names.data);
+    }
+    if (!g->is_choice) {
+        return;
     }
     print_count(out,
                 "Objects, parts or shared chunks of that time whose data has "

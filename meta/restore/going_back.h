@@ -1,10 +1,11 @@
-/* going_back.h: judges a restore to an earlier moment, by the catalogues that
- * know what came later.
+/* going_back.h: carries later locks over to the earlier state that a restore
+ * has made, and judges that state by the catalogues that know what came later.
  *
- * Such a restore is a choice, and not the last resort that a backup is. So it
- * must not end a retention or a legal hold, and must not undo an erasure. Locks
- * and protected versions are carried over (carry.h), and erasures are repeated
- * (lost_erasures.h). What cannot be is a reason to refuse.
+ * A restore must not end a retention or a legal hold, and must not undo an
+ * erasure. Locks and protected versions are carried over (carry.h), and
+ * erasures are merged (lost_erasures.h). What cannot be is reported. A restore
+ * to a moment is a choice, and not the last resort that a backup is, so there
+ * it is a reason to refuse.
  *
  * Threads: one.
  */
@@ -21,12 +22,14 @@ struct err;
 struct going_back {
     const char *made; /* the folder of the earlier state, which may change */
     unsigned partitions;
+    bool is_choice;
     bool cut_short; /* the source may lack changes from before the moment */
     /* The results, which start zeroed: */
     uint64_t added, buckets; /* later ones that were carried over */
     uint64_t erased;   /* versions of the earlier state that stay erased */
     bool keyless;      /* later master keys could not be carried over */
     uint64_t carried;  /* versions that got a later lock */
+    uint64_t policies; /* of buckets, likewise */
     uint64_t unlocked; /* versions that would lose their protection */
     struct buf names;  /* of the first few of those */
     uint64_t erasure;  /* the number of one that would be undone, or 0 */
@@ -38,8 +41,9 @@ struct going_back {
     bool was_refused;
 };
 
-/* Compares with the catalogue in @dir. Unless it @is_present, it counts only if
- * it continues the earlier state. Returns ERR_NOT_FOUND if it cannot be opened.
+/* Compares with the catalogue in @dir. It counts if it continues the earlier
+ * state, or if it @is_present and the restore is a choice. Returns
+ * ERR_NOT_FOUND if it cannot be opened.
  */
 int going_back_add(struct going_back *g, const char *dir, bool is_present,
                    struct err *err);

@@ -5,209 +5,123 @@
 
 #include "base/array.h"
 #include "base/buf.h"
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
-#include "meta/read/meta_internal.h"
-#include "meta/restore/survivor.h"
-#include "meta/tables/erasures/command_erase.h"
 
-#define MAGIC 0x31414547u /* "GEA1" */
-#define FILE_MAX ((size_t)1 << 31)
+#define MAGIC 0x32414547u          /* "GEA2" */
+#define MAGIC_REQUESTS 0x31414547u /* "GEA1", up to release 0.4.0 */
+#define FILE_MAX (SIZE_MAX / 2)    /* it was in memory when it was written */
 
-bool lost_erasure_is_whole(const struct lost_erasure *e)
+#define APPEND(items, count)                              \
+    ((items) = array_grow(items, count, sizeof *(items)), \
+     memset(&(items)[(count)++], 0, sizeof *(items)))
+
+struct lost_catalogue *lost_add_catalogue(struct lost_erasures *l)
 {
-    return e->request.state == META_ERASE_DONE &&
-           e->request.selector != META_ERASE_VERSION &&
-           e->request.selector != META_ERASE_POLICY;
+    return APPEND(l->items, l->count);
 }
 
-static struct lost_erasure *add_request(struct lost_erasures *l)
+struct lost_erasure *lost_add_request(struct lost_catalogue *c)
 {
-    l->items = array_grow(l->items, l->count, sizeof *l->items);
-    l->items[l->count] = (struct lost_erasure){.era = 0};
-    return &l->items[l->count++];
+    return APPEND(c->requests, c->request_count);
 }
 
-static struct meta_erased *add_version(struct lost_erasure *e)
+struct meta_erased *lost_add_erased(struct lost_erasure *e)
 {
-    e->erased = array_grow(e->erased, e->erased_count, sizeof *e->erased);
-    e->erased[e->erased_count] = (struct meta_erased){.key = NULL};
-    return &e->erased[e->erased_count++];
+    return APPEND(e->erased, e->erased_count);
+}
+
+struct lost_fact *lost_add_fact(struct lost_catalogue *c)
+{
+    return APPEND(c->facts, c->fact_count);
+}
+
+struct ledger_id *lost_add_kept(struct lost_catalogue *c)
+{
+    return APPEND(c->kept, c->kept_count);
+}
+
+static void free_catalogue(struct lost_catalogue *c)
+{
+    for (size_t i = 0; i < c->request_count; i++) {
+        meta_erase_free(&c->requests[i].request);
+        meta_erased_free(c->requests[i].erased, c->requests[i].erased_count);
+        buf_free(&c->requests[i].receipt);
+    }
+    free(c->requests);
+    free(c->facts);
+    free(c->kept);
 }
 
 void lost_erasures_free(struct lost_erasures *l)
 {
     for (size_t i = 0; i < l->count; i++) {
-        meta_erase_free(&l->items[i].request);
-        meta_erased_free(l->items[i].erased, l->items[i].erased_count);
+        free_catalogue(&l->items[i]);
     }
     free(l->items);
     *l = (struct lost_erasures){0};
 }
 
-/* ---- from a database ---- */
+/* ---- questions ---- */
 
-struct finding {
-    struct lost_erasures *list;
-    uint64_t era, *by_policy;
-};
-
-static bool take_request(void *arg, sqlite3_stmt *row)
+bool lost_erasures_any(const struct lost_erasures *l)
 {
-    const struct finding *f = arg;
-    struct lost_erasure *e;
-    uint64_t unused;
-
-    if (column_u64(row, 4) == META_ERASE_POLICY && f->by_policy != NULL) {
-        ++*f->by_policy;
-        return true;
-    }
-    e = add_request(f->list);
-    e->era = f->era;
-    READ_ROW(row, TO(unused), TO(e->request.id), TO(e->request.created_ms),
-             TO(e->request.state), TO(e->request.selector),
-             TO(e->request.version), TO(e->request.bucket), TO(e->request.key),
-             TO(e->request.field), TO(e->request.value), TO(e->request.reason),
-             TO(e->request.by));
-    return true;
-}
-
-int lost_erasures_find(struct lost_erasures *l, struct meta_db *survivor,
-                       uint64_t era, struct meta_db *replacement,
-                       uint64_t *by_policy, struct err *err)
-{
-    struct finding f = {l, era, by_policy};
-
-    /* The states 3 and 4 are the ended ones. */
-    return survivor_join(
-        survivor,
-        "SELECT 0, id, created, state, selector, version, bucket, key, field,"
-        " value, reason, who FROM erasure ORDER BY id",
-        replacement != NULL ? replacement : survivor,
-        replacement != NULL
-            ? "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM erasure WHERE id = ?1"
-              " AND created = ?2 AND (state >= 3 OR state = ?3))"
-            : "SELECT 1",
-        take_request, &f, err);
-}
-
-int lost_erasures_list(struct lost_erasures *l, size_t first,
-                       struct meta_db *survivor, struct err *err)
-{
-    int rc = 0;
-
-    for (size_t i = first; i < l->count && rc == 0; i++) {
-        struct lost_erasure *e = &l->items[i];
-        struct query q =
-            sql_open(survivor, err,
-                     SQL("SELECT key, version, size, etag, how FROM erased"
-                         " WHERE request = ?1",
-                         U64(e->request.id)));
-        while (query_next(&q)) {
-            struct meta_erased *v = add_version(e);
-            READ_ROW(q.row, TO(v->key), TO(v->version), TO(v->size_bytes),
-                     TO(v->etag), TO(v->how));
+    for (size_t i = 0; i < l->count; i++) {
+        if (l->items[i].request_count + l->items[i].fact_count > 0) {
+            return true;
         }
-        rc = query_close(&q);
     }
-    return rc;
+    return false;
 }
 
-/* ---- locked versions that were deleted before the erasure ---- */
-
-/* Each one costs the next start a command or two. */
-#define LIFTED_MAX (2 * META_ERASE_LISTED_MAX)
-
-#define LOCKED(table)                                                       \
-    "SELECT key, seq, modified, flags, name, size, etag,"                   \
-    " EXISTS (SELECT 1 FROM erasure WHERE id = ?6) FROM " table             \
-    " WHERE bucket = (SELECT id FROM bucket WHERE name = ?1) AND key >= ?2" \
-    " AND key < ?3 AND (flags & ?4 OR (lock <> 0 AND retain > ?5))"
-#define HAS(table)                                                         \
-    "SELECT 1 FROM " table                                                 \
-    " WHERE bucket = (SELECT id FROM bucket WHERE name = ?1) AND key = ?2" \
-    " AND (seq = ?3 OR modified = ?4) UNION ALL "
-
-/* @row is one of LOCKED. */
-static int see_locked(struct lost_erasure *e, sqlite3_stmt *row, bool proves,
-                      struct meta_db *survivor, uint64_t *doubtful,
-                      struct err *err)
+bool lost_erasure_selects(const struct lost_erasure *e)
 {
-    const struct command_bytes key = column_bytes(row, 0);
-    uint64_t seq = column_u64(row, 1), modified_ms = column_u64(row, 2);
-    uint64_t name =
-        version_name_in_row(column_u64(row, 3), seq, column_u64(row, 4));
-    /* A lock must not be lifted unless the start will erase its version. */
-    bool covered =
-        modified_ms <= e->request.created_ms && column_u64(row, 7) == 0;
-    bool known = false;
-    int rc = sql_has(
-        survivor, err, &known,
-        SQL(HAS("version") HAS("history") "SELECT 1 FROM erased WHERE key = ?2"
-                                          " AND version = ?5 AND request = ?6",
-            STRING(e->request.bucket), BLOB(key), U64(seq), U64(modified_ms),
-            U64(name), U64(e->request.id)));
-
-    if (rc != 0 || known) {
-        return rc;
-    }
-    if (proves && covered && e->erased_count < LIFTED_MAX) {
-        struct meta_erased *v = add_version(e);
-        *v = (struct meta_erased){.key = meta_column_text(row, 0),
-                                  .version = name,
-                                  .size_bytes = column_u64(row, 5),
-                                  .how = META_ERASED_BYTES};
-        column_text(row, 6, v->etag, META_ETAG_MAX);
-    } else {
-        ++*doubtful;
-    }
-    return 0;
+    return e->request.state != META_ERASE_CANCELLED &&
+           e->request.selector >= META_ERASE_KEY &&
+           e->request.selector <= META_ERASE_DEVICE;
 }
 
-bool lost_erasure_is_by_name(const struct lost_erasure *e)
+static const void *search(struct ledger_id id, const void *items, size_t count,
+                          size_t size)
 {
-    return e->request.selector == META_ERASE_KEY ||
-           e->request.selector == META_ERASE_PREFIX;
+    return count > 0 ? bsearch(&id, items, count, size, ledger_id_compare)
+                     : NULL;
 }
 
-int lost_erasure_add_deleted(struct lost_erasure *e, struct meta_db *survivor,
-                             struct meta_db *replacement, bool descends,
-                             uint64_t *doubtful, struct err *err)
+const struct lost_fact *lost_fact_of(const struct lost_catalogue *c,
+                                     const struct meta_identity *v)
 {
-    const struct meta_erase *r = &e->request;
-    bool exact = r->selector == META_ERASE_KEY;
-    bool by_name = lost_erasure_is_by_name(e);
-    const char *from = by_name ? r->key : "";
-    char *to = mem_printf("%s%s", from, exact ? "\x01" : "\xff");
-    struct query q =
-        sql_open(replacement, err,
-                 SQL(LOCKED("version") " UNION ALL " LOCKED("history"),
-                     STRING(r->bucket), STRING_BLOB(from), STRING_BLOB(to),
-                     U64(VERSION_HELD), U64(clock_real_ms()), U64(r->id)));
-    int rc;
+    const struct lost_fact *fact =
+        search(meta_identity_id(v), c->facts, c->fact_count, sizeof *fact);
 
-    while (query_next(&q)) {
-        q.status =
-            see_locked(e, q.row, descends && by_name, survivor, doubtful, err);
+    if (fact != NULL || v->body == 0) {
+        return fact;
     }
-    rc = query_close(&q);
-    free(to);
-    return rc;
+    return search(ledger_id_of_body(bytes_of(""), v->body), c->facts,
+                  c->fact_count, sizeof *fact);
+}
+
+/* Only a null version is replaced by its copy. */
+bool lost_keeps(const struct lost_catalogue *c, const struct meta_identity *v)
+{
+    return search(meta_identity_id(v), c->kept, c->kept_count,
+                  sizeof *c->kept) != NULL ||
+           (v->version == META_VERSION_NULL &&
+            search(ledger_id_of_body(bytes_of(v->key), v->body), c->kept,
+                   c->kept_count, sizeof *c->kept) != NULL);
 }
 
 /* ---- the file ---- */
 
-static void encode(struct buf *out, const struct lost_erasure *e)
+static void encode_request(struct buf *out, const struct lost_erasure *e)
 {
     const struct meta_erase *r = &e->request;
     const char *texts[] = {r->bucket, r->key,    r->field,
                            r->value,  r->reason, r->by};
 
-    put_u64(out, e->era);
     put_u64(out, r->id);
     put_u64(out, r->created_ms);
     put_u8(out, (uint8_t)r->state);
@@ -226,6 +140,28 @@ static void encode(struct buf *out, const struct lost_erasure *e)
     }
 }
 
+static void encode_catalogue(struct buf *out, const struct lost_catalogue *c)
+{
+    put_u64(out, c->era);
+    put_u8(out, (uint8_t)c->evidence);
+    put_u64(out, c->request_count);
+    for (size_t i = 0; i < c->request_count; i++) {
+        const struct lost_erasure *e = &c->requests[i];
+        encode_request(out, e);
+        put_u64(out, e->request.versions);
+        put_blob(out, e->receipt.data, e->receipt.len);
+    }
+    put_u64(out, c->fact_count);
+    for (size_t i = 0; i < c->fact_count; i++) {
+        buf_append(out, c->facts[i].id.bytes, LEDGER_ID_BYTES);
+        put_u64(out, c->facts[i].request);
+        put_u16(out, c->facts[i].partition);
+        put_u8(out, c->facts[i].reveals);
+    }
+    put_u64(out, c->kept_count);
+    buf_append(out, c->kept, c->kept_count * sizeof *c->kept);
+}
+
 static char *take_text(struct wire_reader *in, size_t max)
 {
     char *text = get_text(in, max);
@@ -236,13 +172,12 @@ static char *take_text(struct wire_reader *in, size_t max)
     return text;
 }
 
-static void decode(struct wire_reader *in, struct lost_erasure *e)
+static void decode_request(struct wire_reader *in, struct lost_erasure *e)
 {
     struct meta_erase *r = &e->request;
     char **texts[] = {&r->bucket, &r->key,    &r->field,
                       &r->value,  &r->reason, &r->by};
 
-    e->era = get_u64(in);
     r->id = get_u64(in);
     r->created_ms = get_u64(in);
     r->state = (enum meta_erase_state)get_u8(in);
@@ -252,7 +187,7 @@ static void decode(struct wire_reader *in, struct lost_erasure *e)
         *texts[i] = take_text(in, META_KEY_MAX);
     }
     for (uint32_t left = get_u32(in); left > 0 && wire_ok(in); left--) {
-        struct meta_erased *v = add_version(e);
+        struct meta_erased *v = lost_add_erased(e);
         char *etag;
         v->key = take_text(in, META_KEY_MAX);
         v->version = get_u64(in);
@@ -262,6 +197,52 @@ static void decode(struct wire_reader *in, struct lost_erasure *e)
         free(etag);
         v->how = (enum meta_erased_how)get_u8(in);
     }
+}
+
+static void decode_id(struct wire_reader *in, struct ledger_id *id)
+{
+    for (size_t i = 0; i < sizeof id->bytes; i++) {
+        id->bytes[i] = get_u8(in);
+    }
+}
+
+static void sort_ids(void *items, size_t count, size_t size)
+{
+    if (count > 0) {
+        qsort(items, count, size, ledger_id_compare);
+    }
+}
+
+static void decode_catalogue(struct wire_reader *in, uint32_t magic,
+                             struct lost_catalogue *c)
+{
+    c->era = get_u64(in);
+    if (magic == MAGIC_REQUESTS) {
+        decode_request(in, lost_add_request(c));
+        return;
+    }
+    c->evidence = (enum lost_evidence)get_u8(in);
+    for (uint64_t left = get_u64(in); left > 0 && wire_ok(in); left--) {
+        struct lost_erasure *e = lost_add_request(c);
+        const uint8_t *commands;
+        size_t len = 0;
+        decode_request(in, e);
+        e->request.versions = get_u64(in);
+        commands = get_blob(in, UINT32_MAX, &len);
+        buf_append(&e->receipt, commands, len);
+    }
+    for (uint64_t left = get_u64(in); left > 0 && wire_ok(in); left--) {
+        struct lost_fact *fact = lost_add_fact(c);
+        decode_id(in, &fact->id);
+        fact->request = get_u64(in);
+        fact->partition = get_u16(in);
+        fact->reveals = get_u8(in) != 0;
+    }
+    for (uint64_t left = get_u64(in); left > 0 && wire_ok(in); left--) {
+        decode_id(in, lost_add_kept(c));
+    }
+    sort_ids(c->facts, c->fact_count, sizeof *c->facts);
+    sort_ids(c->kept, c->kept_count, sizeof *c->kept);
 }
 
 static char *path_of(const char *data)
@@ -277,14 +258,16 @@ int lost_erasures_load(const char *data, struct lost_erasures *l,
     struct wire_reader in;
     int rc = fs_read(path, FILE_MAX, &file, err);
     size_t len = file.len >= 4 ? file.len - 4 : 0;
+    uint32_t magic;
 
     wire_init(&in, file.data, len);
-    if (get_u32(&in) != MAGIC ||
+    magic = get_u32(&in);
+    if ((magic != MAGIC && magic != MAGIC_REQUESTS) ||
         load_u32(file.data + len) != crc32c(0, file.data, len)) {
         wire_fail(&in);
     }
     while (wire_ok(&in) && in.left > 0) {
-        decode(&in, add_request(l));
+        decode_catalogue(&in, magic, lost_add_catalogue(l));
     }
     if (rc == 0 && !wire_ok(&in)) {
         rc = err_set(
@@ -307,7 +290,7 @@ int lost_erasures_save(const char *data, const struct lost_erasures *l,
 
     put_u32(&file, MAGIC);
     for (size_t i = 0; i < l->count; i++) {
-        encode(&file, &l->items[i]);
+        encode_catalogue(&file, &l->items[i]);
     }
     put_u32(&file, crc32c(0, file.data, file.len));
     rc = l->count > 0 ? fs_write(path, file.data, file.len, 0600, err)

@@ -1,8 +1,8 @@
-/* lost_erasures.h: carries the erasures of an abandoned catalogue over to the
- * one that replaces it.
+/* lost_erasures.h: what abandoned catalogues know of erasures, for the one that
+ * replaces them.
  *
- * They are collected when the catalogue is set aside, and wait in a file for
- * the server's next start (store/erase/erase_again.h). So they survive if the
+ * It is collected when a catalogue is set aside, and waits in a file for the
+ * server's next start (store/erase/erase_again.h). So it survives if the
  * operator removes the old catalogue first. docs/internals/DISK.md has the
  * file's bytes.
  *
@@ -15,56 +15,86 @@
 #include <stdint.h>
 
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/erasures/meta_ledger.h"
 
 struct meta_db;
 
 struct lost_erasure {
-    uint64_t era; /* of the catalogue that had it */
-    /* Its number, state, time, and the fields of struct command_erase. */
+    /* Its number, state, time, count of versions, and the fields of struct
+     * command_erase. */
     struct meta_erase request;
-    /* The versions that it had erased, as far as it lists them, and those of
-     * lost_erasure_add_deleted. */
+    /* What it lists. Before format 11, these versions got no facts. */
     struct meta_erased *erased;
     size_t erased_count;
+    /* The commands that write its receipt again, in their order: for each a u16
+     * partition and a blob. */
+    struct buf receipt;
+};
+
+struct lost_fact {
+    struct ledger_id id;
+    uint64_t request;
+    uint16_t partition;
+    bool reveals;
+};
+
+/* What it proves that an abandoned catalogue lacks a version. */
+enum lost_evidence {
+    LOST_IN_PART,  /* nothing: it was not read in full, or by an old release */
+    LOST_IN_FULL,  /* that its erasures have not spared the version */
+    LOST_DESCENDS, /* also that the version was deleted, so no lock was left */
+};
+
+struct lost_catalogue {
+    uint64_t era;
+    enum lost_evidence evidence;
+    struct lost_erasure *requests;
+    size_t request_count;
+    struct lost_fact *facts;
+    size_t fact_count;
+    /* The ids of its versions that one of @requests might take for its own. */
+    struct ledger_id *kept;
+    size_t kept_count;
 };
 
 /* A list that starts zeroed. */
 struct lost_erasures {
-    struct lost_erasure *items;
+    struct lost_catalogue *items;
     size_t count;
 };
-
-/* Returns true if the request may be run again as a whole, because it has
- * finished. An unfinished one may have been blocked by a lock that is lost too.
- * A request for one version names a null version that may be a new one. */
-bool lost_erasure_is_whole(const struct lost_erasure *e);
-/* Returns true if the request selects a key or a prefix. */
-bool lost_erasure_is_by_name(const struct lost_erasure *e);
-
-/* Adds the requests of the first partition @survivor, unless they have ended in
- * @replacement, which may be NULL. Those that a bucket's policy made are left
- * to that policy, and only counted in *@by_policy, unless that is NULL. */
-int lost_erasures_find(struct lost_erasures *l, struct meta_db *survivor,
-                       uint64_t era, struct meta_db *replacement,
-                       uint64_t *by_policy, struct err *err);
-/* Adds the versions that the requests from @first on have erased in the
- * partition @survivor. */
-int lost_erasures_list(struct lost_erasures *l, size_t first,
-                       struct meta_db *survivor, struct err *err);
-/* Finds the locked versions in a partition of @replacement that the whole
- * erasure @e may cover, and that @survivor neither has nor lists. If @survivor
- * @descends from @replacement, they were deleted, so their locks had been
- * lifted. Those that @e is sure to cover then join its list. The others are
- * added to *@doubtful. */
-int lost_erasure_add_deleted(struct lost_erasure *e, struct meta_db *survivor,
-                             struct meta_db *replacement, bool descends,
-                             uint64_t *doubtful, struct err *err);
 void lost_erasures_free(struct lost_erasures *l);
 
-/* Adds the erasures that wait in the folder @data. A missing file has none. */
+/* These append a zeroed item, which stays valid until the next one. */
+struct lost_catalogue *lost_add_catalogue(struct lost_erasures *l);
+struct lost_erasure *lost_add_request(struct lost_catalogue *c);
+struct meta_erased *lost_add_erased(struct lost_erasure *e);
+struct lost_fact *lost_add_fact(struct lost_catalogue *c);
+struct ledger_id *lost_add_kept(struct lost_catalogue *c);
+
+/* Returns true if any catalogue has a request or a fact. */
+bool lost_erasures_any(const struct lost_erasures *l);
+/* Returns true if the selector of @e may cover versions that were deleted
+ * before it. A version's id or a policy covers none. */
+bool lost_erasure_selects(const struct lost_erasure *e);
+
+/* These two need a catalogue from lost_erasures_load. */
+
+/* Returns the fact that @v or its data is erased, or NULL. */
+const struct lost_fact *lost_fact_of(const struct lost_catalogue *c,
+                                     const struct meta_identity *v);
+/* Returns true if @c still had @v, perhaps with corrected metadata. */
+bool lost_keeps(const struct lost_catalogue *c, const struct meta_identity *v);
+
+/* Adds what a @partition of @survivor has, and that of @replacement lacks,
+ * which may be NULL. Begin with the first partition (lost_erasures_find.c). */
+int lost_erasures_find(struct lost_catalogue *c, unsigned partition,
+                       struct meta_db *survivor, struct meta_db *replacement,
+                       struct err *err);
+
+/* Adds what waits in the folder @data. A missing file has nothing. */
 int lost_erasures_load(const char *data, struct lost_erasures *l,
                        struct err *err);
-/* Replaces the erasures that wait in @data. With none, the file is wiped. */
+/* Replaces what waits in @data. With nothing, the file is wiped. */
 int lost_erasures_save(const char *data, const struct lost_erasures *l,
                        struct err *err);
 

@@ -101,8 +101,8 @@ static int record_recovery(struct meta_apply *a, uint64_t era, struct err *err)
         SQL("INSERT OR REPLACE INTO recovered VALUES (1, ?1)", U64(era)));
 }
 
-/* Servers of older releases would delete what must be kept, so the registry
- * shuts them out. */
+/* Servers of older releases would delete what must be kept, or could not merge
+ * the erasures, so the registry shuts them out. */
 static int renew_registry(struct meta_apply *a, const struct era_start *s,
                           struct err *err)
 {
@@ -114,9 +114,10 @@ static int renew_registry(struct meta_apply *a, const struct era_start *s,
     if (rc != 0) {
         return rc;
     }
-    return sql_run(a->db, err,
-                   SQL("UPDATE server SET format = max(format, ?1)",
-                       U64(META_FORMAT_DOUBTS)));
+    return sql_run(
+        a->db, err,
+        SQL("UPDATE server SET format = max(format, ?1)",
+            U64(s->has_erasures ? META_FORMAT_LEDGER : META_FORMAT_DOUBTS)));
 }
 
 static int audit_restore(struct meta_apply *a, const struct era_start *s,

@@ -49,8 +49,9 @@ struct era_start {
     const struct undone *undone;
     uint32_t server;
     bool recovered;
-    bool has_later;  /* versions from after @as_of_ms were carried over */
-    bool supersedes; /* it is meant to have all that earlier eras had */
+    bool has_later;    /* versions from after @as_of_ms were carried over */
+    bool has_erasures; /* the start has to merge some (lost_erasures.h) */
+    bool supersedes;   /* it is meant to have all that earlier eras had */
 };
 
 /* Begins the new era in the open transaction of @apply. The first partition

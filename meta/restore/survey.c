@@ -14,8 +14,7 @@
 /* What one survivor has shown so far. */
 struct visit {
     const char *dir, *name;
-    size_t first_erasure;
-    uint64_t by_policy, still_locked;
+    struct lost_catalogue *lost;
     struct losses losses;
     bool foreign, empty, continues;
     struct err trouble; /* the first */
@@ -26,42 +25,18 @@ static void note(struct visit *v, int rc, const struct err *err)
     if (rc != 0 && v->trouble.text[0] == '\0') {
         v->trouble = *err;
     }
-}
-
-/* An erasure by subject or device has the whole bucket searched, for which the
- * first one of each bucket will do. */
-static bool is_searched(const struct lost_erasure *first,
-                        const struct lost_erasure *e)
-{
-    for (; first < e && !lost_erasure_is_by_name(e); first++) {
-        if (lost_erasure_is_whole(first) && !lost_erasure_is_by_name(first) &&
-            strcmp(first->request.bucket, e->request.bucket) == 0) {
-            return true;
-        }
+    if (rc != 0) {
+        v->lost->evidence = LOST_IN_PART;
     }
-    return false;
 }
 
-static void find_deleted(struct survey *s, struct visit *v, struct meta_db *old,
-                         struct meta_db *made, bool continues)
+/* Without a timeline, as in an older release, survivor_continues guesses. */
+static bool surely_descends(struct survivor *old, struct meta_db *made)
 {
     struct meta_state state = {0};
-    struct err err = {{0}};
-    /* Without a timeline, as in an older release, @continues is a guess. */
-    bool descends = continues && !s->goes_back &&
-                    meta_state_get(made, &state, NULL) == 0 &&
-                    state.timeline != 0;
 
-    for (size_t i = v->first_erasure; i < s->erasures.count; i++) {
-        struct lost_erasure *e = &s->erasures.items[i];
-        if (lost_erasure_is_whole(e) &&
-            !is_searched(&s->erasures.items[v->first_erasure], e)) {
-            note(v,
-                 lost_erasure_add_deleted(e, old, made, descends,
-                                          &v->still_locked, &err),
-                 &err);
-        }
-    }
+    return made != NULL && meta_state_get(made, &state, NULL) == 0 &&
+           state.timeline != 0 && survivor_continues(old, made);
 }
 
 /* @made is NULL if there is no new catalogue. */
@@ -79,19 +54,18 @@ static void compare(struct survey *s, struct visit *v, unsigned partition,
         return;
     }
     if (partition == 0) {
-        note(v,
-             lost_erasures_find(&s->erasures, &old->db, old->era, made,
-                                s->newest == NULL ? &v->by_policy : NULL, &err),
-             &err);
+        v->lost->era = old->era;
+        v->lost->evidence = LOST_DESCENDS;
     }
-    note(v, lost_erasures_list(&s->erasures, v->first_erasure, &old->db, &err),
-         &err);
+    if (v->lost->evidence == LOST_DESCENDS && !surely_descends(old, made)) {
+        v->lost->evidence = LOST_IN_FULL;
+    }
+    note(v, lost_erasures_find(v->lost, partition, &old->db, made, &err), &err);
     if (made == NULL) {
         return;
     }
     era_used_add(&s->used[partition], &old->db);
     continues = survivor_continues(old, made);
-    find_deleted(s, v, &old->db, made, continues);
     note(v, undone_add(s->undone, &old->db, made, continues, &err), &err);
     if (continues) {
         v->continues = true;
@@ -128,43 +102,32 @@ static void visit_partition(struct survey *s, struct visit *v,
     free(dir);
 }
 
-static void print_erasures(const struct survey *s, const struct visit *v,
-                           struct buf *out)
+static void print_erasures(const struct lost_catalogue *lost, struct buf *out)
 {
-    size_t count = s->erasures.count - v->first_erasure;
+    struct buf numbers = {0};
+    size_t count = 0;
 
-    for (size_t i = 0; i < count && i < ERASURES_NAMED; i++) {
-        if (i == 0) {
-            buf_printf(out,
-                       "  erasures that are applied again at the start: %zu (",
-                       count);
+    for (size_t i = 0; i < lost->request_count; i++) {
+        const struct meta_erase *r = &lost->requests[i].request;
+        if (r->selector != META_ERASE_INTERIM && count++ < ERASURES_NAMED) {
+            buf_printf(&numbers, "%snumber %llu", count > 1 ? ", " : "",
+                       (unsigned long long)r->id);
         }
-        buf_printf(out, "%snumber %llu", i > 0 ? ", " : "",
-                   (unsigned long long)s->erasures.items[v->first_erasure + i]
-                       .request.id);
     }
     if (count > 0) {
-        buf_str(out, count > ERASURES_NAMED ? " and more)\n" : ")\n");
+        buf_printf(
+            out, "  erasures that are applied again at the start: %zu (%s%s)\n",
+            count, (const char *)numbers.data,
+            count > ERASURES_NAMED ? " and more" : "");
     }
-    if (v->still_locked > 0) {
-        buf_printf(out,
-                   "  locked versions that may come back and be readable, "
-                   "although their erasure had finished: %llu\n",
-                   (unsigned long long)v->still_locked);
-    }
-    if (v->by_policy > 0) {
-        buf_printf(out,
-                   "  erasures by a bucket's policy, which that policy repeats "
-                   "when deletion resumes: %llu\n",
-                   (unsigned long long)v->by_policy);
-    }
+    buf_free(&numbers);
 }
 
 static void report(struct survey *s, const struct visit *v)
 {
     struct buf lines = {0};
 
-    print_erasures(s, v, &lines);
+    print_erasures(v->lost, &lines);
     losses_print(&v->losses, &lines);
     if (lines.len > 0 &&
         (v->dir != s->newest || s->report.len == 0 ||
@@ -188,7 +151,7 @@ static void add(struct survey *s, const char *dir, const char *name)
 {
     struct visit v = {.dir = dir,
                       .name = name,
-                      .first_erasure = s->erasures.count,
+                      .lost = lost_add_catalogue(&s->erasures),
                       .losses.keys = s->keys};
 
     for (unsigned i = 0; i < s->partitions && !v.foreign; i++) {

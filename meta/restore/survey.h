@@ -18,7 +18,6 @@ struct survey {
     const char *made;
     const char *newest; /* the folder for survey_add_newest, or NULL */
     unsigned partitions;
-    bool goes_back; /* in time, which must end no lock */
     struct meta_rebuild_keys keys;
     /* The results, which start zeroed: */
     struct era_used *used; /* the caller's, one for each partition */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -12,7 +13,7 @@
 #include "meta/restore/lost_erasures.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/history/meta_timeline.h"
-#include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "store/erase/erase_walk.h"
 #include "store/store.h"
 #include "store/upkeep/witness.h"
@@ -21,17 +22,64 @@
  * number is taken gets the next one at this distance. */
 #define NUMBERS_APART ((uint64_t)1 << 32)
 
-/* Sets *@id to the request's number here. *@state is 0 if it is not there. */
-static int find_request(struct meta *m, const struct meta_erase *lost,
-                        uint64_t *id, enum meta_erase_state *state,
-                        struct err *err)
+/* A version that must go. It owns its texts. */
+struct doomed {
+    char *bucket;
+    uint64_t number;
+    struct command_doomed item;
+};
+
+/* A lost request, as this catalogue has it. */
+struct request {
+    struct merge *merge;
+    const struct lost_erasure *lost;
+    uint64_t id;
+    enum meta_erase_state state; /* before the merge; 0: it was not there */
+    uint64_t versions;
+};
+
+struct merge {
+    struct store *store;
+    const struct lost_catalogue *lost;
+    struct request *requests;
+    struct doomed *doomed;
+    size_t doomed_count;
+};
+
+/* ---- requests ---- */
+
+static bool has_ended(enum meta_erase_state state)
 {
-    for (*id = lost->id;; *id += NUMBERS_APART) {
+    return state == META_ERASE_DONE || state == META_ERASE_CANCELLED;
+}
+
+static bool is_interim(const struct request *r)
+{
+    return r->lost->request.selector == META_ERASE_INTERIM;
+}
+
+/* Otherwise the request is carried out again, and counts what it finds. */
+static bool keeps_receipt(const struct request *r)
+{
+    return r->merge->lost->evidence != LOST_IN_PART &&
+           r->id == r->lost->request.id &&
+           meta_keeps_ledger(r->merge->store->meta);
+}
+
+static int find_request(struct request *r, struct err *err)
+{
+    const struct meta_erase *lost = &r->lost->request;
+
+    for (r->id = lost->id;; r->id += NUMBERS_APART) {
         struct meta_erase e = {.id = 0};
-        int rc = meta_erase_get(m, *id, &e, err);
-        bool same = rc == 0 && e.created_ms == lost->created_ms &&
-                    strcmp(e.bucket, lost->bucket) == 0;
-        *state = same ? e.state : 0;
+        int rc = meta_erase_get(r->merge->store->meta, r->id, &e, err);
+        bool same =
+            rc == 0 && (is_interim(r) || (e.created_ms == lost->created_ms &&
+                                          strcmp(e.bucket, lost->bucket) == 0));
+        if (same) {
+            r->state = e.state;
+            r->versions = e.versions;
+        }
         meta_erase_free(&e);
         if (rc != 0 || same) {
             return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -55,149 +103,342 @@ static int abort_uploads(struct store *store, const struct meta_erase *lost,
                             err);
 }
 
-static int add_request(struct store *store, const struct lost_erasure *lost,
-                       uint64_t id, struct err *err)
+static enum erase_again_mode mode_of(const struct request *r)
 {
-    const struct meta_erase *r = &lost->request;
-    const struct command_erase e = {bytes_of(r->bucket), r->selector,
-                                    bytes_of(r->key),    r->version,
-                                    bytes_of(r->field),  bytes_of(r->value),
-                                    bytes_of(r->reason), bytes_of(r->by)};
-    enum erase_again_mode mode =
-        lost_erasure_is_whole(lost) ? ERASE_AGAIN_RUN
-        : r->state == META_ERASE_DONE || r->state == META_ERASE_CANCELLED
-            ? ERASE_AGAIN_LISTED
-            : ERASE_AGAIN_BLOCKED;
-    int rc = abort_uploads(store, r, err);
+    if (!has_ended(r->lost->request.state)) {
+        return ERASE_AGAIN_BLOCKED;
+    }
+    if (!keeps_receipt(r) && lost_erasure_selects(r->lost)) {
+        return ERASE_AGAIN_RUN;
+    }
+    return ERASE_AGAIN_LISTED;
+}
 
-    for (unsigned i = meta_partitions(store->meta); i-- > 0 && rc == 0;) {
-        rc = PROPOSE(meta_partition(store->meta, i), err, ERASE_AGAIN,
-                     .request = id, .mode = mode, .erase = e,
-                     .created_ms = r->created_ms);
+static int add_request(const struct request *r, struct err *err)
+{
+    const struct meta_erase *lost = &r->lost->request;
+    const struct command_erase e = {
+        bytes_of(lost->bucket), lost->selector,        bytes_of(lost->key),
+        lost->version,          bytes_of(lost->field), bytes_of(lost->value),
+        bytes_of(lost->reason), bytes_of(lost->by)};
+    struct meta *m = r->merge->store->meta;
+    int rc = abort_uploads(r->merge->store, lost, err);
+
+    log_errf(LOG_INFO, "an erasure from before the restore is applied again",
+             "number %llu", (unsigned long long)r->id);
+    for (unsigned i = meta_partitions(m); i-- > 0 && rc == 0;) {
+        rc = PROPOSE(meta_partition(m, i), err, ERASE_AGAIN, .request = r->id,
+                     .mode = mode_of(r), .erase = e,
+                     .created_ms = lost->created_ms);
     }
     return rc;
 }
 
-/* Gets the version @v. Returns ERR_NOT_FOUND if the catalogue lacks it. */
-static int get_version(struct meta *m, const char *bucket,
-                       const struct meta_erased *v, struct meta_object *o,
-                       struct err *err)
-{
-    int rc = meta_version_get(m, bucket, v->key, v->version, false, o, err);
-    bool other = rc == 0 && (o->size_bytes != v->size_bytes ||
-                             strcmp(o->etag, v->etag) != 0);
+/* ---- finding what must go ---- */
 
-    return other || rc == ERR_NO_BUCKET || rc == ERR_NO_KEY ||
-                   rc == ERR_NO_VERSION
-               ? ERR_NOT_FOUND
-               : rc;
+static void doom(struct merge *g, const struct meta_identity *v,
+                 uint64_t request, bool reveals, bool unlocked)
+{
+    g->doomed = array_grow(g->doomed, g->doomed_count, sizeof *g->doomed);
+    g->doomed[g->doomed_count++] =
+        (struct doomed){mem_strdup(v->bucket),
+                        v->number,
+                        {bytes_of(mem_strdup(v->key)), v->version,
+                         v->modified_ms, request, reveals, unlocked}};
 }
 
-/* Adds the version @v to @items, if the catalogue has it. */
-static int find_version(struct meta *m, const char *bucket,
-                        const struct meta_erased *v,
-                        struct command_erased *items, size_t *count,
-                        struct err *err)
+static void see_identity(void *merge, const struct meta_identity *v)
 {
-    struct meta_object o = {0};
-    int rc = get_version(m, bucket, v, &o, err);
+    struct merge *g = merge;
+    const struct lost_fact *fact = lost_fact_of(g->lost, v);
 
-    if (rc == 0) {
-        items[(*count)++] = (struct command_erased){
-            bytes_of(v->key), v->version, o.modified_ms, o.size_bytes,
-            v->how == META_ERASED_SHARED ? META_ERASED_BYTES : v->how};
+    if (fact != NULL) {
+        doom(g, v, fact->request, fact->reveals, true);
+    }
+}
+
+static bool is_absent(int rc)
+{
+    return rc == ERR_NO_BUCKET || rc == ERR_NO_KEY || rc == ERR_NO_VERSION;
+}
+
+/* An erasure from before the ledger has only its list, which has no times. */
+static int see_listed(const struct request *r, const struct meta_erased *listed,
+                      struct err *err)
+{
+    const struct meta_erase *lost = &r->lost->request;
+    struct meta *m = r->merge->store->meta;
+    struct meta_object o = {0};
+    int rc = meta_version_get(m, lost->bucket, listed->key, listed->version,
+                              false, &o, err);
+    const struct meta_identity v = {lost->bucket,  listed->key, listed->version,
+                                    o.modified_ms, o.number,    o.body};
+    const struct command_erased item = {
+        bytes_of(v.key), v.version, v.modified_ms, o.size_bytes,
+        listed->how == META_ERASED_SHARED ? META_ERASED_BYTES : listed->how};
+    bool same =
+        rc == 0 && o.size_bytes == listed->size_bytes &&
+        strcmp(o.etag, listed->etag) == 0 &&
+        (v.version != META_VERSION_NULL || v.modified_ms <= lost->created_ms);
+
+    meta_object_free(&o);
+    if (!same) {
+        return is_absent(rc) ? 0 : rc;
+    }
+    if (lost_fact_of(r->merge->lost, &v) == NULL) {
+        doom(r->merge, &v, r->id, erase_reveals(lost), true);
+    }
+    if (keeps_receipt(r)) {
+        return 0;
+    }
+    return PROPOSE(m, err, ERASE_SOME, .request = r->id,
+                   .flags = ERASE_SEES_COPIES, .items = COMMAND_LIST(&item, 1),
+                   .time_ms = clock_real_ms());
+}
+
+static int see_selected(void *request, const struct meta_list_entry *e,
+                        enum meta_erased_how how, struct err *err)
+{
+    const struct request *r = request;
+    const char *bucket = r->lost->request.bucket;
+    struct merge *g = r->merge;
+    struct meta_object o = {0};
+    int rc = meta_listed_get(g->store->meta, bucket, e, false, &o, err);
+    const struct meta_identity v = {bucket,         e->name,  e->version,
+                                    e->modified_ms, e->order, o.body};
+
+    (void)how;
+    if (rc == 0 && !lost_keeps(g->lost, &v) &&
+        lost_fact_of(g->lost, &v) == NULL) {
+        doom(g, &v, r->id, false, g->lost->evidence == LOST_DESCENDS);
     }
     meta_object_free(&o);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return is_absent(rc) ? 0 : rc;
 }
 
-static int lift(struct meta *m, enum command_type type, const char *bucket,
-                const struct meta_erased *v, struct err *err)
+static int find_deleted(struct request *r, struct err *err)
 {
-    const struct command_more more = {.version = v->version, .bypass = true};
-    struct buf command = {0};
+    struct meta_erase here = {.id = 0};
+    int rc = meta_erase_get(r->merge->store->meta, r->id, &here, err);
 
-    command_object_set(&command, type, bucket, v->key, &more, clock_real_ms());
-    return propose_and_free(m, &command, err);
-}
-
-/* That a version was erased or deleted proves that its legal hold and its
- * governance retention had been lifted, even if the backup still has them. */
-static int unlock_listed(struct meta *m, const struct lost_erasure *lost,
-                         struct err *err)
-{
-    const char *bucket = lost->request.bucket;
-    int rc = 0;
-
-    for (size_t i = 0; i < lost->erased_count && rc == 0; i++) {
-        const struct meta_erased *v = &lost->erased[i];
-        struct meta_object o = {0};
-        rc = get_version(m, bucket, v, &o, err);
-        if (rc == 0 && o.hold) {
-            rc = lift(m, COMMAND_OBJECT_HOLD, bucket, v, err);
-        }
-        if (rc == 0 && o.lock == META_LOCK_GOVERNANCE) {
-            rc = lift(m, COMMAND_OBJECT_RETAIN, bucket, v, err);
-        }
-        rc = rc == ERR_NOT_FOUND || rc == ERR_RETAINED ? 0 : rc;
-        meta_object_free(&o);
+    if (rc == 0) {
+        rc = erase_walk(&(struct erase_walk){.store = r->merge->store,
+                                             .erase = &here,
+                                             .version = see_selected,
+                                             .arg = r},
+                        err);
     }
+    meta_erase_free(&here);
     return rc;
 }
 
-/* Erases the versions that the request had erased, and ends it if it had ended.
- */
-static int erase_listed(struct meta *m, const struct lost_erasure *lost,
-                        uint64_t id, struct err *err)
+static int begin_request(struct request *r, struct err *err)
 {
-    struct command_erased *items = mem_calloc(META_DELETE_MAX, sizeof *items);
-    size_t next = 0;
-    int rc = 0;
+    int rc = find_request(r, err);
 
-    do {
-        size_t count = 0;
-        bool end;
-        while (rc == 0 && next < lost->erased_count &&
-               count < META_DELETE_MAX) {
-            rc = find_version(m, lost->request.bucket, &lost->erased[next++],
-                              items, &count, err);
-        }
-        end = next == lost->erased_count &&
-              lost->request.state == META_ERASE_DONE;
-        if (rc == 0 && (count > 0 || end)) {
-            rc = PROPOSE(m, err, ERASE_SOME, .request = id,
-                         .flags = command_erase_flags(false, end),
-                         .items = COMMAND_LIST(items, count),
-                         .time_ms = clock_real_ms());
-        }
-    } while (rc == 0 && next < lost->erased_count);
-    if (rc == 0 && lost->request.state == META_ERASE_CANCELLED) {
-        rc = PROPOSE(m, err, ERASE_CANCEL, .request = id);
-    }
-    free(items);
-    return rc;
-}
-
-static int repeat(struct store *store, const struct lost_erasure *lost,
-                  struct err *err)
-{
-    enum meta_erase_state state = 0;
-    uint64_t id = 0;
-    int rc = find_request(store->meta, &lost->request, &id, &state, err);
-
-    if (rc != 0 || state == META_ERASE_DONE || state == META_ERASE_CANCELLED) {
+    if (rc != 0 || has_ended(r->state) || is_interim(r)) {
         return rc;
     }
-    rc = unlock_listed(store->meta, lost, err);
-    if (rc == 0 && state == 0 &&
-        (rc = add_request(store, lost, id, err)) == 0) {
-        log_errf(LOG_INFO,
-                 "an erasure from before the restore is applied again",
-                 "number %llu", (unsigned long long)id);
+    if (r->state == 0) {
+        rc = add_request(r, err);
     }
-    return rc != 0 || lost_erasure_is_whole(lost)
-               ? rc
-               : erase_listed(store->meta, lost, id, err);
+    for (size_t i = 0; i < r->lost->erased_count && rc == 0; i++) {
+        rc = see_listed(r, &r->lost->erased[i], err);
+    }
+    if (rc != 0 || !keeps_receipt(r) || !lost_erasure_selects(r->lost)) {
+        return rc;
+    }
+    return find_deleted(r, err);
+}
+
+/* ---- erasing ---- */
+
+/* Puts the older versions of each key first. */
+static int compare_doomed(const void *a, const void *b)
+{
+    const struct doomed *x = a, *y = b;
+    int order = strcmp(x->bucket, y->bucket);
+
+    return order != 0 ? order
+                      : (x->number > y->number) - (x->number < y->number);
+}
+
+/* Nothing has shown that this version's lock had ended. The receipt of its
+ * erasure must not change, so a new request waits for it. */
+static int await_if_locked(struct store *store, const struct doomed *d,
+                           struct err *err)
+{
+    struct meta_object o = {0};
+    struct buf reason = {0}, command = {0};
+    int rc =
+        meta_version_get(store->meta, d->bucket, (const char *)d->item.key.p,
+                         d->item.version, false, &o, err);
+    bool stays =
+        rc == 0 && !o.is_marker && o.modified_ms == d->item.modified_ms;
+
+    meta_object_free(&o);
+    if (!stays) {
+        return is_absent(rc) ? 0 : rc;
+    }
+    buf_printf(&reason, "a restore has brought back a version of erasure %llu",
+               (unsigned long long)d->item.request);
+    log_errf(LOG_WARN, "a new erasure waits for a lock", "%s",
+             (const char *)reason.data);
+    meta_erase_request(
+        store->meta,
+        &(struct command_erase){.bucket = bytes_of(d->bucket),
+                                .selector = META_ERASE_VERSION,
+                                .key = d->item.key,
+                                .version = d->item.version,
+                                .field = bytes_of(""),
+                                .value = bytes_of(META_ERASE_HIDE_OLDER),
+                                .reason = bytes_of_buf(&reason),
+                                .by = bytes_of("")},
+        clock_real_ms(), &command);
+    buf_free(&reason);
+    rc = propose_and_free(store->meta, &command, err);
+    return rc == ERR_LIMIT ? 0 : rc; /* or the server could never start */
+}
+
+static int erase_doomed(struct merge *g, struct err *err)
+{
+    struct command_doomed *items = mem_calloc(META_DELETE_MAX, sizeof *items);
+    int rc = 0;
+
+    qsort(g->doomed, g->doomed_count, sizeof *g->doomed, compare_doomed);
+    for (size_t next = 0; next < g->doomed_count && rc == 0;) {
+        const char *bucket = g->doomed[next].bucket;
+        size_t count = 0;
+        while (next < g->doomed_count && count < META_DELETE_MAX &&
+               strcmp(g->doomed[next].bucket, bucket) == 0) {
+            items[count++] = g->doomed[next++].item;
+        }
+        rc = PROPOSE(g->store->meta, err, LEDGER_ERASE,
+                     .bucket = bytes_of(bucket), .time_ms = clock_real_ms(),
+                     .items = COMMAND_LIST(items, count));
+    }
+    free(items);
+    for (size_t i = 0; i < g->doomed_count && rc == 0; i++) {
+        if (!g->doomed[i].item.unlocked) {
+            rc = await_if_locked(g->store, &g->doomed[i], err);
+        }
+    }
+    return rc;
+}
+
+static int add_facts(const struct merge *g, unsigned partition, struct err *err)
+{
+    struct command_fact items[META_DELETE_MAX];
+    size_t count = 0;
+    int rc = 0;
+
+    for (size_t i = 0; i < g->lost->fact_count && rc == 0; i++) {
+        const struct lost_fact *f = &g->lost->facts[i];
+        if (f->partition == partition) {
+            items[count++] =
+                (struct command_fact){f->id.bytes, f->request, f->reveals};
+        }
+        if (count == META_DELETE_MAX || i + 1 == g->lost->fact_count) {
+            rc = PROPOSE(meta_partition(g->store->meta, partition), err,
+                         LEDGER_ADD, .items = COMMAND_LIST(items, count));
+            count = 0;
+        }
+    }
+    return rc;
+}
+
+/* The facts go in last. So a ledger never has a version that is still here. */
+static int merge_ledger(struct merge *g, struct err *err)
+{
+    struct meta *m = g->store->meta;
+    int rc = 0;
+
+    if (g->lost->fact_count > 0) {
+        rc = meta_identities_each(m, see_identity, g, err);
+    }
+    if (rc == 0 && g->doomed_count > 0) {
+        rc = erase_doomed(g, err);
+    }
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        rc = add_facts(g, i, err);
+    }
+    return rc;
+}
+
+/* ---- receipts ---- */
+
+static int copy_receipt(struct meta *m, const struct buf *commands,
+                        struct err *err)
+{
+    struct wire_reader in;
+    int rc = 0;
+
+    wire_init(&in, commands->data, commands->len);
+    while (rc == 0 && in.left > 0) {
+        unsigned partition = get_u16(&in);
+        struct buf command = {0};
+        size_t len = 0;
+        const uint8_t *bytes = get_blob(&in, META_COMMAND_MAX, &len);
+        if (!wire_ok(&in) || partition >= meta_partitions(m)) {
+            return err_set(err, ERR_CORRUPT, "a receipt is damaged");
+        }
+        buf_append(&command, bytes, len);
+        rc = propose_and_free(meta_partition(m, partition), &command, err);
+    }
+    return rc;
+}
+
+static int end_request(const struct request *r, struct err *err)
+{
+    const struct meta_erase *lost = &r->lost->request;
+    struct meta *m = r->merge->store->meta;
+    bool is_stale = !has_ended(lost->state) && lost->versions < r->versions;
+
+    if (has_ended(r->state) || is_stale) {
+        return 0;
+    }
+    if (keeps_receipt(r)) {
+        return copy_receipt(m, &r->lost->receipt, err);
+    }
+    if (is_interim(r) || !has_ended(lost->state)) {
+        return 0;
+    }
+    if (lost->state == META_ERASE_CANCELLED) {
+        return PROPOSE(m, err, ERASE_CANCEL, .request = r->id);
+    }
+    /* With the ledger, no lock has kept what it lists. */
+    return PROPOSE(m, err, ERASE_SOME, .request = r->id,
+                   .flags = command_erase_flags(meta_keeps_ledger(m),
+                                                !lost_erasure_selects(r->lost)),
+                   .time_ms = clock_real_ms());
+}
+
+/* A request ends last, so that a merge which was cut off is repeated. */
+static int merge_catalogue(struct store *store,
+                           const struct lost_catalogue *lost, struct err *err)
+{
+    struct merge g = {.store = store, .lost = lost};
+    int rc = 0;
+
+    g.requests = mem_calloc(lost->request_count + 1, sizeof *g.requests);
+    for (size_t i = 0; i < lost->request_count && rc == 0; i++) {
+        g.requests[i] =
+            (struct request){.merge = &g, .lost = &lost->requests[i]};
+        rc = begin_request(&g.requests[i], err);
+    }
+    if (rc == 0 && meta_keeps_ledger(store->meta)) {
+        rc = merge_ledger(&g, err);
+    }
+    for (size_t i = 0; i < lost->request_count && rc == 0; i++) {
+        rc = end_request(&g.requests[i], err);
+    }
+    for (size_t i = 0; i < g.doomed_count; i++) {
+        free(g.doomed[i].bucket);
+        free((void *)g.doomed[i].item.key.p);
+    }
+    free(g.doomed);
+    free(g.requests);
+    return rc;
 }
 
 int erase_again(struct store *store, struct err *err)
@@ -210,7 +451,9 @@ int erase_again(struct store *store, struct err *err)
 
     for (size_t i = 0; i < all.count && rc == 0; i++) {
         /* In the same era, the catalogue has lost nothing. */
-        rc = all.items[i].era != era ? repeat(store, &all.items[i], err) : 0;
+        rc = all.items[i].era != era
+                 ? merge_catalogue(store, &all.items[i], err)
+                 : 0;
     }
     lost_erasures_free(&all);
     if (rc == 0 && any) {
@@ -231,11 +474,10 @@ bool erase_again_lasts(struct store *store)
         return false;
     }
     /* The era is the time of the restore. */
-    lasts = meta_erase_pending(store->meta, 0, META_ERASE_OPEN_MAX, &list,
+    lasts = meta_erase_running(store->meta, 0, META_ERASE_OPEN_MAX, &list,
                                &count, NULL) != 0;
     for (size_t i = 0; i < count; i++) {
-        lasts = lasts || (list[i].state == META_ERASE_RUNNING &&
-                          list[i].selector != META_ERASE_POLICY &&
+        lasts = lasts || (list[i].selector != META_ERASE_POLICY &&
                           list[i].created_ms < era);
         meta_erase_free(&list[i]);
     }

@@ -1,5 +1,9 @@
-/* erase_again.h: repeats the erasures that a restore or recovery has undone
- * (meta/restore/lost_erasures.h).
+/* erase_again.h: merges the erasures of abandoned catalogues into this one
+ * (meta/restore/lost_erasures.h), before the server answers requests.
+ *
+ * A version goes if the other ledger has it, whatever locks it has here. A
+ * selector decides only about versions that the other catalogue no longer had,
+ * and so could not judge. Receipts are copied, and not made again.
  *
  * Threads: the thread that starts the server.
  */

@@ -20,15 +20,55 @@
 #include "store/objects/upload_abort.h"
 #include "store/store.h"
 
-/* Does the metadata field have the value? */
+/* A header that was repeated is stored as one, with commas. */
+static enum erase_match match_list(const char *list, const char *value)
+{
+    size_t len = strlen(value);
+    bool found = false, others = false;
+
+    for (const char *at = list; at != NULL;) {
+        at += strspn(at, " ");
+        if (strncmp(at, value, len) == 0 &&
+            (at[len] == ',' || at[len] == '\0')) {
+            found = true;
+            at += len;
+        } else {
+            others = true;
+        }
+        at = strchr(at, ',');
+        at = at != NULL ? at + 1 : NULL;
+    }
+    if (!found) {
+        return ERASE_MATCH_NONE;
+    }
+    return others ? ERASE_MATCH_AMONG_OTHERS : ERASE_MATCH_WHOLE;
+}
+
+enum erase_match erase_match(const struct meta_list_entry *e, const char *field,
+                             const char *value)
+{
+    char *name = mem_printf(METADATA_HEADER "%s", field);
+    char *stored = s3_attrs_get(e->attrs, e->attrs_len, name);
+    enum erase_match match = ERASE_MATCH_WHOLE;
+
+    if (stored == NULL || strcmp(stored, value) != 0) {
+        match = match_list(stored, value);
+    }
+    free(stored);
+    free(name);
+    return match;
+}
+
 static bool has(const struct meta_list_entry *e, const char *field,
                 const char *value)
 {
-    char *name = mem_printf(METADATA_HEADER "%s", field);
-    bool same = s3_attrs_has(e->attrs, e->attrs_len, name, value);
+    return erase_match(e, field, value) == ERASE_MATCH_WHOLE;
+}
 
-    free(name);
-    return same;
+bool erase_reveals(const struct meta_erase *e)
+{
+    return e->selector == META_ERASE_VERSION &&
+           strcmp(e->value, META_ERASE_HIDE_OLDER) != 0;
 }
 
 static bool was_there(const struct erase_walk *w,

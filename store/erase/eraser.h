@@ -2,9 +2,9 @@
  *
  * The job runs on the leader. It finds the versions that each unfinished
  * request covers, and proposes commands that erase them. If a legal hold or a
- * retention period blocks a request, the job tries again when the hold or
- * retention may have ended. meta/tables/erasures/apply_erase.c decides what may
- * be erased.
+ * retention period blocks a request, the job watches the locked versions, and
+ * erases each when it is free. meta/tables/erasures/apply_erase.c decides what
+ * may be erased.
  *
  * Threads: any.
  */

@@ -156,6 +156,8 @@ int link_ask_fate(struct link_comparison *c, const struct meta_object *o,
 {
     const char *pairs[] = {REPLICA_SUBRESOURCE,
                            "fate",
+                           "proof",
+                           "1",
                            "since",
                            DECIMAL(place != NULL ? place->since_ms : 0),
                            "newer",
@@ -168,7 +170,7 @@ int link_ask_fate(struct link_comparison *c, const struct meta_object *o,
 
     if (c->remote.kind == REMOTE_GODWIT) {
         if (place == NULL) {
-            pairs[2] = NULL;
+            pairs[4] = NULL; /* from "since" on */
         }
         return ask_godwit(c, o, pairs, out, err);
     }

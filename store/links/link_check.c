@@ -39,6 +39,7 @@ static void link_check_encode(const struct link_check *c, struct buf *out)
         put_u64(out, c->counts[i]);
         put_u64(out, c->found[i]);
     }
+    put_u64(out, c->resolved_ms);
 }
 
 static bool decode(const void *p, size_t len, struct link_check *c)
@@ -67,6 +68,7 @@ static bool decode(const void *p, size_t len, struct link_check *c)
         c->counts[i] = in.left > 0 ? get_u64(&in) : 0;
         c->found[i] = in.left > 0 ? get_u64(&in) : 0;
     }
+    c->resolved_ms = in.left > 0 ? get_u64(&in) : 0;
     snprintf(c->trouble, sizeof c->trouble, "%s",
              trouble != NULL ? trouble : "");
     free(trouble);
@@ -83,9 +85,8 @@ void link_check_decode(const void *p, size_t len, uint64_t since_ms,
     }
 }
 
-static int link_check_get(struct store *store, const char *bucket,
-                          uint64_t since_ms, struct link_check *out,
-                          struct err *err)
+int link_check_get(struct store *store, const char *bucket, uint64_t since_ms,
+                   struct link_check *out, struct err *err)
 {
     struct buf value = {0};
     int rc =

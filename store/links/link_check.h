@@ -84,12 +84,17 @@ struct link_check {
     uint64_t ended_ms;
     uint64_t found[LINK_COUNT_KINDS];
     uint8_t kind; /* enum remote_kind */
+    /* The erasures that had ended by then are resolved at the remote. */
+    uint64_t resolved_ms;
 };
 
 /* Decodes the record of the link that was made at @since_ms. Without such a
  * record, @out says that no check has run. */
 void link_check_decode(const void *p, size_t len, uint64_t since_ms,
                        struct link_check *out);
+/* Reads that record of @bucket. */
+int link_check_get(struct store *store, const char *bucket, uint64_t since_ms,
+                   struct link_check *out, struct err *err);
 /* Returns the number of differences that the last check has left. */
 uint64_t link_check_unmended(const struct link_check *c);
 

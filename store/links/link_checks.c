@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "cluster/survey.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/replication/command_mend.h"
 #include "meta/tables/replication/meta_link.h"
@@ -126,6 +127,9 @@ static void finish(struct turn *t)
     s->ended_ms = clock_real_ms();
     s->kind = (uint8_t)t->comparison.remote.kind;
     memcpy(s->found, s->counts, sizeof s->found);
+    if (s->found[LINK_DIFFERENT] == 0) {
+        s->resolved_ms = s->began_ms;
+    }
     if (s->found[LINK_WITHHELD] == 0) {
         s->settled_era = s->era;
     }
@@ -255,7 +259,15 @@ static int compare(struct turn *t, struct err *err)
     c->mends = s->stage == LINK_COMPARING;
     c->counts = s->counts;
     rc = link_ask_lifecycle(c, err);
-    rc = rc == 0 ? link_compare(c, &t->place->after, &end, err) : rc;
+    if (rc == 0) {
+        rc = meta_erase_of_bucket(t->checker->store->meta, t->link->bucket,
+                                  s->force ? 0 : s->resolved_ms, &c->erasures,
+                                  &c->erasure_count, err);
+    }
+    if (rc == 0) {
+        rc = link_compare(c, &t->place->after, &end, err);
+    }
+    meta_erase_free_all(c->erasures, c->erasure_count);
     if (!end) {
         return rc;
     }

@@ -15,6 +15,7 @@
 #include "store/links/link_transfer.h"
 
 struct job;
+struct meta_erase;
 
 struct link_comparison {
     /* Its owed change names the version that is being examined. */
@@ -25,6 +26,9 @@ struct link_comparison {
     bool lifecycle_unknown;
     /* Versions from before this time may be back only because of a restore. */
     uint64_t restored_ms;
+    /* The requests that no check has yet resolved at the remote. */
+    struct meta_erase *erasures;
+    size_t erasure_count;
     bool force;
     bool heals;       /* it asks the drives for each version's shards */
     bool mends;       /* false: what it would send counts as different */
@@ -41,7 +45,8 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
 int link_examine(struct link_comparison *c, struct link_pairs *p,
                  struct err *err);
 
-/* Deletes those of the remote's unpaired versions that an erasure here lists.
+/* Deletes those of the remote's unpaired versions that an erasure here covers
+ * (link_leftover.h).
  */
 int link_erase_left(struct link_comparison *c, const struct link_pairs *p,
                     struct err *err);

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "meta/propose.h"
+#include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/command_mend.h"
 #include "meta/tables/replication/meta_link.h"
@@ -138,6 +139,38 @@ static bool has_expired(const struct examination *x, size_t i,
     return has;
 }
 
+/* Returns the index of the remote's newest version, or the count of all. */
+static size_t newest_there(const struct link_pairs *p)
+{
+    size_t j = 0;
+
+    while (j < p->there.count && !p->there.items[j].is_latest) {
+        j++;
+    }
+    return j;
+}
+
+/* The other side of a two-way link has erased @o while this one was not
+ * linked, or before a restore here. A lock keeps it, as a difference. */
+static int erase_here(struct examination *x, size_t i,
+                      const struct meta_object *o, struct err *err)
+{
+    const struct link_transfer *t = &x->c->transfer;
+    const struct meta_identity v = {.bucket = t->bucket,
+                                    .key = x->key,
+                                    .version = o->version,
+                                    .modified_ms = o->modified_ms};
+    size_t newest = newest_there(x->p);
+    bool is_served_there =
+        newest < x->p->there.count && !x->p->there.items[newest].is_marker;
+
+    /* If it goes, look_again takes this finding back. */
+    conclude(&x->findings[i], o->is_marker ? LINK_ENDED : LINK_DIFFERENT,
+             "another site has erased it");
+    return meta_ledger_erase(t->store->meta, &v, LEDGER_ELSEWHERE,
+                             is_served_there, err);
+}
+
 static int judge_absent(struct examination *x, size_t i,
                         const struct meta_object *o, struct err *err)
 {
@@ -156,6 +189,13 @@ static int judge_absent(struct examination *x, size_t i,
 
     if (rc == 0 && !has_expired(x, i, o, place)) {
         rc = link_ask_fate(c, o, hides ? NULL : &place, &a.fate, err);
+    }
+    if (a.fate == META_FATE_SURELY_ERASED) {
+        if (c->transfer.rules->options.both &&
+            meta_keeps_ledger(c->transfer.store->meta)) {
+            return erase_here(x, i, o, err);
+        }
+        a.fate = META_FATE_ERASED;
     }
     if (a.fate == META_FATE_PRESENT) {
         link_pairs_join_twin(x->p, i);
@@ -278,17 +318,6 @@ static bool is_plainly_equal(const struct examination *x, size_t i)
     return v != NULL &&
            (e->is_marker || (!has_details(&x->findings[i].traits) &&
                              link_same_content(e, v->size, v->etag)));
-}
-
-/* Returns the index of the remote's newest version, or the count of all. */
-static size_t newest_there(const struct link_pairs *p)
-{
-    size_t j = 0;
-
-    while (j < p->there.count && !p->there.items[j].is_latest) {
-        j++;
-    }
-    return j;
 }
 
 /* On a plain store a delete marker is missing only if it must hide a replica.

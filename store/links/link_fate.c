@@ -3,20 +3,24 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "crypto/sigv4.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/erasures/meta_ledger.h"
 #include "policy/store_policy.h"
 #include "store/erase/erase_walk.h"
 #include "store/store.h"
 
-#define PAGE 1000
-
 static const char *const texts[META_FATES] = {
-    [META_FATE_PRESENT] = "present\n",     [META_FATE_MISSING] = "missing\n",
-    [META_FATE_FORGOTTEN] = "forgotten\n", [META_FATE_REMOVED] = "removed\n",
-    [META_FATE_REMOVING] = "removing\n",   [META_FATE_ERASED] = "erased\n",
+    [META_FATE_PRESENT] = "present\n",
+    [META_FATE_MISSING] = "missing\n",
+    [META_FATE_FORGOTTEN] = "forgotten\n",
+    [META_FATE_REMOVED] = "removed\n",
+    [META_FATE_REMOVING] = "removing\n",
+    [META_FATE_ERASED] = "erased\n",
+    [META_FATE_SURELY_ERASED] = "surely erased\n",
     [META_FATE_EXPIRED] = "expired\n"};
 
 const char *link_fate_text(enum meta_fate fate)
@@ -35,41 +39,57 @@ bool link_fate_parse(const void *p, size_t len, enum meta_fate *out)
     return false;
 }
 
-/* A version that may have been here may also have had a time from a clock that
- * is ahead. */
-static int is_erased(struct store *store, const struct link_question *q,
-                     enum meta_fate fate, bool *erased, struct err *err)
+/* Judges a version that the ledger lacks: it was deleted before the request,
+ * has not arrived, or was erased by an earlier release. One that may have been
+ * here may also have had a time from a clock that is ahead. */
+static enum meta_fate fate_under(const struct meta_erase *e,
+                                 const struct link_question *q,
+                                 enum meta_fate fate)
 {
-    uint64_t skew_ms = fate != META_FATE_MISSING ? SIGV4_SKEW_MAX_MS : 0;
-    uint64_t made_ms =
-        fate != META_FATE_MISSING ? q->replica->modified_ms : q->made_ms;
     const struct meta_list_entry entry = {.name = (char *)q->key,
                                           .version = q->replica->name,
                                           .attrs = (uint8_t *)q->attrs,
                                           .attrs_len = q->attrs_len};
-    uint64_t after = 0;
-    size_t count = PAGE;
-    int rc = 0;
+    bool was_here = fate == META_FATE_REMOVED || fate == META_FATE_REMOVING;
 
-    *erased = false;
-    while (rc == 0 && count == PAGE && !*erased) {
-        struct meta_erase *list = NULL;
-        count = 0;
-        /* The other partitions have only what was done. */
-        rc = meta_erase_list(meta_partition(store->meta, 0), after, PAGE, &list,
-                             &count, err);
-        for (size_t i = 0; i < count; i++) {
-            struct meta_erase *e = &list[i];
-            *erased = *erased || (e->selector != META_ERASE_POLICY &&
-                                  e->state != META_ERASE_CANCELLED &&
-                                  strcmp(e->bucket, q->bucket) == 0 &&
-                                  made_ms <= e->created_ms + skew_ms &&
-                                  erase_selects(e, &entry));
-            after = e->id;
-            meta_erase_free(e);
-        }
-        free(list);
+    if (!erase_selects(e, &entry)) {
+        return fate;
     }
+    if (q->made_ms <= e->created_ms) {
+        return was_here ? META_FATE_SURELY_ERASED : META_FATE_ERASED;
+    }
+    if (fate != META_FATE_MISSING &&
+        q->replica->modified_ms <= e->created_ms + SIGV4_SKEW_MAX_MS) {
+        return META_FATE_ERASED;
+    }
+    return fate;
+}
+
+static int heed_erasures(struct store *store, const struct link_question *q,
+                         enum meta_fate *fate, struct err *err)
+{
+    const struct meta_identity v = {.bucket = q->bucket,
+                                    .key = q->key,
+                                    .version = q->replica->name,
+                                    .modified_ms = q->replica->modified_ms};
+    const enum meta_fate without = *fate;
+    struct meta_erase *list = NULL;
+    uint64_t request;
+    size_t count = 0;
+    int rc = meta_ledger_find(store->meta, &v, &request, err);
+
+    if (rc != ERR_NOT_FOUND) {
+        *fate = META_FATE_SURELY_ERASED;
+        return rc;
+    }
+    /* The other partitions have only what was done. */
+    rc = meta_erase_of_bucket(meta_partition(store->meta, 0), q->bucket, 0,
+                              &list, &count, err);
+    for (size_t i = 0; i < count; i++) {
+        enum meta_fate under = fate_under(&list[i], q, without);
+        *fate = under > *fate ? under : *fate;
+    }
+    meta_erase_free_all(list, count);
     return rc;
 }
 
@@ -91,18 +111,19 @@ int link_fate(struct store *store, const struct link_question *q,
               enum meta_fate *out, struct err *err)
 {
     enum meta_fate fate;
-    bool erased;
     int rc =
         meta_fate_of(store->meta, q->bucket, q->key, q->replica, &fate, err);
 
-    if (rc == 0 && fate != META_FATE_PRESENT && fate != META_FATE_ERASED) {
-        rc = is_erased(store, q, fate, &erased, err);
-        fate = erased                  ? META_FATE_ERASED
-               : has_expired(store, q) ? META_FATE_EXPIRED
-                                       : fate;
+    if (rc == 0 && fate != META_FATE_PRESENT && fate < META_FATE_ERASED) {
+        rc = heed_erasures(store, q, &fate, err);
+        if (fate < META_FATE_ERASED && has_expired(store, q)) {
+            fate = META_FATE_EXPIRED;
+        }
     }
-    if (rc == 0) {
-        *out = fate;
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    *out = fate == META_FATE_SURELY_ERASED && !q->wants_proof ? META_FATE_ERASED
+                                                              : fate;
+    return 0;
 }

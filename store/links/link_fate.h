@@ -25,6 +25,7 @@ struct link_question {
     /* The bucket's policy, or NULL, and the version as that would see it. */
     const struct store_policy *policy;
     const struct store_version *version;
+    bool wants_proof; /* the asker knows META_FATE_SURELY_ERASED */
 };
 int link_fate(struct store *store, const struct link_question *q,
               enum meta_fate *out, struct err *err);

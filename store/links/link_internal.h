@@ -104,6 +104,10 @@ bool link_plain_is_source(const struct link_transfer *t, const char *source,
  * the version @name. That original counts as its replica. */
 bool link_plain_is_original(const struct s3_info *info, uint64_t name,
                             uint64_t modified_ms);
+/* Returns true if @source, which may be NULL, names a version of this store,
+ * and then gets its name and time. */
+bool link_plain_read_source(const struct store *store, const char *source,
+                            uint64_t *name, uint64_t *modified_ms);
 /* Returns false if @e is not sent because it has come back from the remote. */
 bool link_plain_takes(const struct link_transfer *t,
                       const struct meta_list_entry *e);

@@ -21,6 +21,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
+#include "store/links/link_hide.h"
 #include "store/links/link_internal.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
@@ -60,6 +61,27 @@ bool link_plain_is_original(const struct s3_info *info, uint64_t name,
         id != NULL ? version_name_of(id, strlen(id)) : META_VERSION_NULL;
 
     return there == name && info->time_ms / 1000 == modified_ms / 1000;
+}
+
+bool link_plain_read_source(const struct store *store, const char *source,
+                            uint64_t *name, uint64_t *modified_ms)
+{
+    char cluster[CLUSTER_TEXT];
+    const char *id, *time;
+
+    cluster_text(store, cluster);
+    if (source == NULL || !text_starts(source, cluster) ||
+        source[CLUSTER_TEXT - 1] != '/') {
+        return false;
+    }
+    id = source + CLUSTER_TEXT;
+    time = strrchr(id, '/');
+    if (time == NULL || version_name_of(id, (size_t)(time - id)) == 0 ||
+        !text_u64(time + 1, modified_ms)) {
+        return false;
+    }
+    *name = version_name_of(id, (size_t)(time - id));
+    return true;
 }
 
 /* Was it made here, and came back from where it was sent? */
@@ -399,8 +421,13 @@ int link_plain_drop(const struct link_transfer *t,
     const struct s3_put p = about(t, id, true);
     struct http_response response = {0};
     int rc = what->lift ? send_hold(t, false, id, err) : 0;
+    bool stays;
 
     if (!what->remove) {
+        return rc;
+    }
+    rc = link_hide_for_removal(t, false, id, &stays, err);
+    if (rc != 0 || stays) {
         return rc;
     }
     if (!what->bypass) {

@@ -17,7 +17,9 @@
 #include "store/documents/s3_replication.h"
 #include "store/erase/erase_walk.h"
 #include "store/keys/remote.h"
+#include "store/links/link_check.h"
 #include "store/links/link_erasure.h"
+#include "store/links/link_leftover.h"
 #include "store/store.h"
 
 #define DATE_STEP_MS 1000 /* of the header Date */
@@ -40,6 +42,7 @@ struct inquiry {
     struct store *store;
     const struct meta_erase *e;
     struct s3_replication rules; /* zeroed if the bucket is not linked */
+    uint64_t own_site;
     struct site sites[META_QUEUES];
     size_t count;
     bool receives;    /* another site replicates to the bucket */
@@ -137,42 +140,115 @@ static bool may_have_keys(const struct inquiry *q)
     return may;
 }
 
-static bool is_left(const struct inquiry *q, const struct s3_version *v)
+/* A check of the link deletes what is left, and has no limit of time. Returns
+ * PENDING until one has run since the erasure, and starts it. Then it returns
+ * @if_resolved, or @otherwise if the check has left a difference. */
+static enum verdict leave_to_check(const struct inquiry *q,
+                                   enum verdict if_resolved,
+                                   enum verdict otherwise)
 {
-    const struct meta_list_entry entry = {.name = v->key};
+    const struct link_check_order order = {.bucket = q->e->bucket,
+                                           .since_ms = q->rules.since_ms,
+                                           .and_back = true};
+    struct link_check check;
 
-    return !v->is_marker && v->time_ms <= q->e->created_ms &&
-           erase_selects(q->e, &entry) &&
-           s3_replication_removes(&q->rules, v->key, true);
+    if (q->rules.disabled ||
+        link_check_get(q->store, order.bucket, order.since_ms, &check, NULL) !=
+            0) {
+        return otherwise;
+    }
+    if (check.resolved_ms > ended_ms(q->e)) {
+        return if_resolved;
+    }
+    if (check.stage != LINK_IDLE) {
+        return check.trouble[0] == '\0' ? PENDING : otherwise;
+    }
+    if (check.began_ms > ended_ms(q->e) ||
+        link_check_start(q->store, &order, NULL, NULL) != 0) {
+        return otherwise;
+    }
+    return PENDING;
 }
 
-/* Looks for a version that is older than the request. */
+/* Returns NONE if @v is nothing that the erasure has left. */
+static enum verdict judge_listed(const struct inquiry *q, const struct site *s,
+                                 const struct s3_version *v)
+{
+    const struct meta_erase *e = q->e;
+    const struct link_search search = {.store = q->store,
+                                       .client = s->client,
+                                       .bucket = e->bucket,
+                                       .remote_bucket = q->rules.bucket,
+                                       .own_site = q->own_site,
+                                       .requests = e,
+                                       .request_count = 1};
+    struct link_leftover left;
+    struct err err = {{0}};
+
+    if (!link_leftover_may_be(e, v) ||
+        !s3_replication_removes(&q->rules, v->key, true)) {
+        return NONE;
+    }
+    if (link_leftover_judge(&search, v, &left, &err) != 0 ||
+        left.kind == LEFTOVER_UNKNOWN) {
+        return UNKNOWN;
+    }
+    if (left.kind == LEFTOVER_NONE) {
+        return NONE;
+    }
+    /* In a two-way link, the other side's check erases what it has made. */
+    if (left.kind == LEFTOVER_FOREIGN && !q->rules.options.both) {
+        return INCOMPLETE;
+    }
+    return leave_to_check(q, INCOMPLETE, INCOMPLETE);
+}
+
+/* A check knows nothing of a later restore. */
+static enum verdict judge_too_large(const struct inquiry *q,
+                                    const struct site *s)
+{
+    return s->restored ? UNKNOWN : leave_to_check(q, CONFIRMED, UNKNOWN);
+}
+
+static bool is_last_page(const struct meta_erase *e,
+                         const struct s3_versions *page)
+{
+    if (e->selector == META_ERASE_KEY || e->selector == META_ERASE_VERSION) {
+        return !s3_versions_go_on(page, e->key);
+    }
+    return page->next_key == NULL;
+}
+
+/* Looks through the remote's versions for one that the erasure has left. */
 static enum verdict search(const struct inquiry *q, const struct site *s)
 {
     uint64_t end_ms = clock_mono_ms() + LIST_MS;
     struct s3_versions page = {.count = 0};
     enum verdict verdict = NONE;
+    size_t next = 0;
 
-    while (verdict == NONE) {
+    if (has_keys(q->e) && !may_have_keys(q)) {
+        return CONFIRMED;
+    }
+    for (bool listed = false; verdict == NONE; listed = true) {
         const struct s3_list_versions l = {.bucket = q->rules.bucket,
                                            .prefix = q->e->key,
                                            .after_key = page.next_key,
                                            .after_version = page.next_version};
-        struct s3_versions next;
+        struct s3_versions more;
         struct err err = {{0}};
-        if (clock_mono_ms() >= end_ms ||
-            s3_client_list_versions(s->client, &l, &next, &err) != 0) {
-            verdict = UNKNOWN;
-            break;
-        }
-        s3_versions_free(&page);
-        page = next;
-        if (page.next_key == NULL || (q->e->selector == META_ERASE_KEY &&
-                                      strcmp(page.next_key, q->e->key) != 0)) {
+        if (listed && next == page.count && is_last_page(q->e, &page)) {
             verdict = CONFIRMED;
-        }
-        for (size_t i = 0; i < page.count; i++) {
-            verdict = is_left(q, &page.items[i]) ? INCOMPLETE : verdict;
+        } else if (clock_mono_ms() >= end_ms) {
+            verdict = judge_too_large(q, s);
+        } else if (next < page.count) {
+            verdict = judge_listed(q, s, &page.items[next++]);
+        } else if (s3_client_list_versions(s->client, &l, &more, &err) != 0) {
+            verdict = UNKNOWN;
+        } else {
+            s3_versions_free(&page);
+            page = more;
+            next = 0;
         }
     }
     s3_versions_free(&page);
@@ -238,29 +314,29 @@ static int open_site(struct inquiry *q, const char *name, struct err *err)
 static int judge_sites(struct inquiry *q, struct err *err)
 {
     const struct meta_erase *e = q->e;
-    uint64_t restored_ms = meta_point_now(q->store->meta, 0).era;
-    bool spans = e->created_ms < restored_ms && e->done_ms >= restored_ms;
+    bool restored = e->created_ms < meta_point_now(q->store->meta, 0).era;
+    /* These cover nothing but what they have found here. */
+    bool is_exact =
+        e->selector == META_ERASE_VERSION || e->selector == META_ERASE_POLICY;
     bool owes = false, left = false;
-    enum verdict all;
     int rc = 0;
 
     for (size_t i = 0; i < q->count; i++) {
         ask(q, &q->sites[i]);
     }
-    if (q->receives) {
+    if (q->receives && e->interim_of == 0) {
         rc = find_left(q, &left, err);
     }
     if (rc == 0) {
         rc = meta_owes_erasure(q->store->meta, e->bucket, &owes, err);
     }
-    all = owes ? PENDING : left ? INCOMPLETE : spans ? UNKNOWN : CONFIRMED;
     for (size_t i = 0; i < q->count && rc == 0; i++) {
         struct site *s = &q->sites[i];
-        s->verdict = worse(s->verdict, all);
-        if (s->verdict == CONFIRMED) {
-            s->verdict = !has_keys(e) ? (s->restored ? UNKNOWN : CONFIRMED)
-                         : may_have_keys(q) ? search(q, s)
-                                            : CONFIRMED;
+        if (owes || left) {
+            s->verdict = worse(s->verdict, owes ? PENDING : INCOMPLETE);
+        }
+        if (s->verdict == CONFIRMED && (!is_exact || restored || s->restored)) {
+            s->verdict = search(q, s);
         }
     }
     return rc;
@@ -274,13 +350,13 @@ static int judge_later_link(struct inquiry *q, struct err *err)
     bool left = false;
     int rc = open_site(q, q->rules.remote, err);
 
-    if (rc == 0 && !has_keys(q->e)) {
+    if (rc == 0 && q->e->interim_of == 0) {
         rc = find_left(q, &left, err);
-        s->verdict = left                                     ? INCOMPLETE
-                     : q->e->versions > META_ERASE_LISTED_MAX ? UNKNOWN
-                                                              : NONE;
+    }
+    if (left) {
+        s->verdict = INCOMPLETE;
     } else if (rc == 0 && s->client != NULL) {
-        s->verdict = may_have_keys(q) ? search(q, s) : NONE;
+        s->verdict = search(q, s);
     }
     if (rc == 0 && s->verdict <= CONFIRMED) {
         s3_client_free(s->client);
@@ -357,6 +433,7 @@ int link_receipt_of(struct store *store, const struct meta_erase *e,
     /* A later bucket of that name tells nothing about the erased one. */
     if (rc == 0 && bucket.created_ms <= e->created_ms) {
         s3_replication_read(c->value, c->len, &q.rules);
+        q.own_site = replica_site(store->cluster_id, &bucket);
         rc = judge_link(&q, err);
         rc = rc == 0 ? judge_earlier(&q, out, &verdict, err) : rc;
     }

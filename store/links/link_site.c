@@ -13,6 +13,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
+#include "store/links/link_hide.h"
 #include "store/links/link_internal.h"
 #include "store/links/link_ring.h"
 #include "store/store.h"
@@ -312,6 +313,7 @@ int link_site_remove(const struct link_transfer *t,
                      const struct link_removal *what, struct err *err)
 {
     bool erased = (t->owed->what & META_OWED_ERASED) != 0, known = true;
+    bool stays = false;
     const char *pairs[] = {REPLICA_SUBRESOURCE, erased ? "erase" : "remove",
                            what->bypass ? "bypass" : NULL, "1", NULL};
     struct named n;
@@ -332,5 +334,8 @@ int link_site_remove(const struct link_transfer *t,
     if (rc == 0 && !known) {
         rc = link_plain_remove(t, what, err);
     }
-    return rc == 0 ? post(&n, pairs, NULL, NULL, err) : rc;
+    if (rc == 0) {
+        rc = link_hide_for_removal(t, true, n.id, &stays, err);
+    }
+    return rc == 0 && !stays ? post(&n, pairs, NULL, NULL, err) : rc;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "meta/tables/erasures/command_erase.h"
+#include "meta/tables/erasures/meta_ledger.h"
 #include "store/erase/erase_walk.h"
 
 int move_erasures_read(struct meta *m, const char *bucket, uint64_t first,
@@ -20,7 +21,10 @@ int move_erasures_read(struct meta *m, const char *bucket, uint64_t first,
         return rc;
     }
     *out = (struct move_erasures){
-        .list = list, .next = (count > 0 ? list[count - 1].id : after) + 1};
+        .meta = m,
+        .bucket = bucket,
+        .list = list,
+        .next = (count > 0 ? list[count - 1].id : after) + 1};
     for (size_t i = 0; i < count; i++) {
         if (list[i].selector != META_ERASE_POLICY &&
             list[i].state != META_ERASE_CANCELLED &&
@@ -65,8 +69,17 @@ uint64_t move_erasures_find(const struct move_erasures *e, const char *key,
 {
     struct meta_list_entry entry = {.name = (char *)key, .version = name};
     struct buf attrs = {0};
+    const struct meta_identity v = {.bucket = e->bucket,
+                                    .key = key,
+                                    .version = name,
+                                    .modified_ms = time_ms};
     uint64_t id = 0;
 
+    /* If the ledger cannot be read now, the catalogue still refuses it. */
+    if (e->meta != NULL && meta_ledger_find(e->meta, &v, &id, NULL) == 0 &&
+        id != LEDGER_ELSEWHERE) {
+        return id;
+    }
     if (e->count > 0 && facts != NULL) {
         move_facts_attrs(facts, &attrs);
         entry.attrs = attrs.data;

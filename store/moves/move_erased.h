@@ -5,6 +5,8 @@
  * that have not arrived yet. Passes leave these out, for every erasure that was
  * unfinished at the start of the move or is requested later.
  *
+ * Whatever the ledger has stays out, too, however long ago it was erased.
+ *
  * A page reads the erasures once. The catalogue refuses its versions if the
  * bucket has got another erasure since (meta/tables/moves/command_move.h).
  *
@@ -17,6 +19,8 @@
 #include "store/moves/move_facts.h"
 
 struct move_erasures {
+    struct meta *meta;
+    const char *bucket; /* borrowed */
     /* Those of the bucket, without cancelled ones, and without those of its
      * policy, which repeat for whatever becomes due. */
     struct meta_erase *list;

@@ -14,35 +14,7 @@ class Entry:
 REJOINED = "; leave_site.*; join_site"
 
 EXPECTED = [
-    # Erasures, locks and restores.
-    Entry("One locked version withholds the receipt for all that was erased.",
-          "a blocked erasure gets no receipt", "; (hold|retain|add_rule).*; erase"),
-    Entry("An erasure goes on waiting for a retention that has been removed.",
-          "an erasure leaves versions that nothing locks: .*'blocked'.*'retained': [1-9]",
-          "; erase.*; (bypass_retention|drop_rule|remove_policy|apply_file|restart|rename_data_folder)[^;]*$"),
-    Entry("Erasing the newer version makes a locked older one current.",
-          "an erasure makes a hidden version current", "; (hold|retain|add_rule).*; erase[^;]*$"),
-    Entry("An erasure by subject leaves the delete markers, with their names.",
-          "the name of an erased object is still listed: person", "; delete .*; erase by=person[^;]*$"),
-    Entry("A restore rewrites receipts.", "a receipt changes", "; fetch_receipt.*; restore"),
-    Entry("A restore brings an erased version back with its old lock.",
-          "(an|a deleted and then) erased version is served", "; (hold|retain|add_rule).*; backup.*; restore[^;]*$"),
-    Entry("A restore blocks a finished erasure again.",
-          "(a finished erasure gets no receipt|godwit erase start is refused): .*blocked",
-          "; (hold|retain|add_rule).*; backup.*; restore"),
-    Entry("A restore repeats an erasure by subject on the old metadata.",
-          ".* erased version is served|an acknowledged version is gone",
-          "; backup.*; correct_person.*; erase by=person.*; restore[^;]*$"),
-
-    # Remotes and replication.
-    Entry("An erasure misses the replicas of versions that were deleted earlier.",
-          "a receipt confirms the replicas, but that of a deleted version|"
-          "an erasure makes a hidden version current at the replica", "; (delete_version|bypass_retention).*; erase"),
-
     # Sites.
-    Entry("A site that joins again serves what was erased or deleted in its absence.",
-          "a synced site serves .*erased version|.* erased version is served|"
-          "an erasure makes a hidden version current at the site|status fails on a sound store, with link-differs", REJOINED),
     Entry("A site that joins again is called synced before its buckets are checked.",
           "godwit site leave is refused: .*not all sites are synced", "; erase.*; join_site.*; leave_site$"),
     Entry("A site that joins again brings revoked keys back.", "a revoked key works again", REJOINED),
@@ -59,8 +31,6 @@ EXPECTED = [
           "acknowledged readings are lost without an alarm", "card=small full=oldest.*; film"),
     Entry("A message that cannot be redacted is dropped without an alarm.",
           "acknowledged readings are lost without an alarm", "source=mqtt.*name=redact.*; measure value=NaN"),
-    Entry("The erasure of a device says nothing of its backlog.",
-          "readings from before a device's erasure arrive after it", "; measure.*; erase_device"),
     Entry("godwit readings skips what arrived without a gather rule.",
           "godwit readings leaves readings out in silence", "name=gather"),
 ]

@@ -14,8 +14,8 @@
 #include "base/err.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
-#include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
+#include "meta/tables/erasures/apply_ledger.h"
 
 struct row {
     uint64_t id;
@@ -98,7 +98,10 @@ static int judge_begin(struct step *s)
 {
     uint64_t bucket, pending;
     int rc = step_number(
-        s, &pending, SQL("SELECT count(*) FROM erasure WHERE state IN (1, 2)"));
+        s, &pending,
+        s->c->type == COMMAND_ERASE_REQUEST
+            ? SQL("SELECT count(*) FROM erasure WHERE state = 1")
+            : SQL("SELECT count(*) FROM erasure WHERE state IN (1, 2)"));
 
     if (pending >= META_ERASE_OPEN_MAX) {
         s->status = ERR_LIMIT;
@@ -112,6 +115,7 @@ int apply_erase_begin(struct step *s, const struct command_erase_begin *c)
     static const uint8_t zeros[META_ERASE_DIGEST];
     int rc = judge_begin(s);
 
+    s->audit.as = COMMAND_ERASE_BEGIN;
     if (rc != 0 || s->status != 0) {
         return rc;
     }
@@ -120,14 +124,19 @@ int apply_erase_begin(struct step *s, const struct command_erase_begin *c)
         SQL("INSERT INTO erasure (id, bucket, selector, key, version,"
             " field, value, reason, who, created, state, versions, keys,"
             " bytes, held, retained, until, digest, done, entry)"
-            " VALUES ((SELECT max(ifnull(max(id), 0),"
-            " (SELECT ifnull(max(erasures), 0) FROM restored)) + 1"
-            " FROM erasure), ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, 1, 0, 0,"
+            " VALUES (" SQL_NEXT_ERASURE
+            ", ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, 1, 0, 0,"
             " 0, 0, 0, 0, ?10, 0, 0) RETURNING id",
             TEXT(s->c->bucket), U64(c->erase.selector), BLOB(s->c->key),
             U64(c->erase.version), TEXT(c->erase.field), TEXT(c->erase.value),
             TEXT(c->erase.reason), TEXT(c->erase.by), U64(c->time_ms),
             BLOB_OF(zeros, sizeof zeros)));
+}
+
+static int stop_waiting(struct step *s, uint64_t request)
+{
+    return step_run(
+        s, SQL("DELETE FROM erase_waiting WHERE request = ?1", U64(request)));
 }
 
 int apply_erase_cancel(struct step *s, const struct command_erase_cancel *c)
@@ -136,6 +145,10 @@ int apply_erase_cancel(struct step *s, const struct command_erase_cancel *c)
     int rc = open_row(s, false, c->request, &r);
 
     if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    rc = stop_waiting(s, r.id);
+    if (rc != 0) {
         return rc;
     }
     r.state = META_ERASE_CANCELLED;
@@ -152,13 +165,21 @@ int apply_erase_clean(struct step *s, const struct command_erase_clean *c)
 
 /* ---- a pass ---- */
 
-/* A version that was resealed since the walk saw it is still the same one. */
-static bool is_seen(const struct version_row *v,
-                    const struct command_erased *item)
+static bool has_flag(const struct command_erase_share *c, unsigned flag)
 {
-    return v->there && v->modified_ms == item->modified_ms &&
-           (v->size_bytes == item->size_bytes ||
-            (v->flags & VERSION_IS_RESEALED) != 0);
+    return (c->some.flags & flag) != 0;
+}
+
+/* A version that was resealed since the walk saw it is still the same one. */
+int erase_find(struct step *s, uint64_t bucket,
+               const struct command_erased *item, struct version_row *v)
+{
+    int rc = version_find(s, bucket, &item->key, item->version, v);
+
+    v->there = rc == 0 && v->there && v->modified_ms == item->modified_ms &&
+               (v->size_bytes == item->size_bytes ||
+                (v->flags & VERSION_IS_RESEALED) != 0);
+    return rc;
 }
 
 /* Does something keep it? Counts what does. */
@@ -249,26 +270,155 @@ static int remove_erased(struct step *s, const struct command_erase_share *c,
     return rc;
 }
 
+/* Removes @v, and adds it to the request's receipt. */
+static int erase_and_count(struct step *s, const struct command_erase_share *c,
+                           uint64_t bucket, struct command_erased *item,
+                           const struct version_row *v, struct row *r)
+{
+    int rc = remove_erased(s, c, bucket, item, v);
+
+    if (rc == 0 && r->versions < META_ERASE_LISTED_MAX) {
+        rc = list_it(s, r, item, v);
+    }
+    erase_link(r->digest, item, v->size_bytes, v->etag, v->etag_len);
+    r->versions++;
+    r->keys += item->how == META_ERASED_KEY;
+    r->bytes += v->size_bytes;
+    r->entry = step_entry(s);
+    return rc;
+}
+
+/* ---- with ERASE_KEEPS_LEDGER ---- */
+
+int erase_wait_for(struct step *s, uint64_t request,
+                   const struct command_waiting *w)
+{
+    return step_run(
+        s, SQL("INSERT OR REPLACE INTO erase_waiting"
+               " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+               U64(request), BLOB(w->key), U64(w->number), U64(w->version),
+               U64(w->modified_ms), U64(w->size_bytes), U64(w->until_ms),
+               U64(w->how), U64(w->held)));
+}
+
+/* Delete markers that hide nothing would only keep the name in listings. They
+ * may be too many for this command. */
+static int take_lone_markers(struct step *s, uint64_t bucket,
+                             const struct command_bytes *key, uint64_t request)
+{
+    bool has_object = false;
+    int rc = step_has(
+        s, &has_object,
+        SQL("SELECT 1 FROM version WHERE bucket = ?1 AND key = ?2 UNION ALL"
+            " SELECT 1 FROM (SELECT 1 FROM history WHERE bucket = ?1"
+            " AND key = ?2 AND NOT flags & ?3 ORDER BY seq LIMIT 1)",
+            U64(bucket), BLOB(*key), U64(VERSION_IS_MARKER)));
+
+    if (rc != 0 || has_object) {
+        return rc;
+    }
+    return step_run(
+        s, SQL("INSERT OR IGNORE INTO erase_waiting SELECT ?3, key, seq,"
+               " CASE WHEN flags & ?4 THEN ?5 WHEN name <> 0 THEN name"
+               " ELSE seq END, modified, 0, 0, ?6, 0 FROM history"
+               " WHERE bucket = ?1 AND key = ?2",
+               U64(bucket), BLOB(*key), U64(request), U64(VERSION_IS_NULL),
+               U64(META_VERSION_NULL), U64(META_ERASED_MARKER)));
+}
+
+/* @v is not locked. If it has gone in another way, it is erased all the same.
+ */
+static int erase_into_ledger(struct step *s,
+                             const struct command_erase_share *c,
+                             uint64_t bucket, struct command_erased *item,
+                             struct version_row *v, uint32_t i, struct row *r)
+{
+    const struct command_doomed doomed = {
+        .key = item->key,
+        .version = item->version,
+        .modified_ms = item->modified_ms,
+        .request = r->id,
+        .reveals = has_flag(c, ERASE_REVEALS)};
+    bool stays = false;
+    int rc = 0;
+
+    if (v->there && !doomed.reveals) {
+        rc = ledger_hide_older(s, bucket, &item->key, v, i, &stays);
+    }
+    if (rc != 0 || stays) {
+        return rc;
+    }
+    if (v->there) {
+        rc = erase_and_count(s, c, bucket, item, v, r);
+    }
+    if (rc == 0) {
+        rc = ledger_note(s, bucket, &doomed, v->there ? v : NULL);
+    }
+    if (rc != 0 || doomed.reveals || item->how == META_ERASED_MARKER) {
+        return rc;
+    }
+    return take_lone_markers(s, bucket, &item->key, r->id);
+}
+
+static int erase_or_wait(struct step *s, const struct command_erase_share *c,
+                         uint64_t bucket, struct command_erased *item,
+                         struct version_row *v, uint32_t i, struct row *r)
+{
+    enum version_kept kept = VERSION_FREE;
+    uint64_t until_ms = 0;
+    int rc =
+        step_run(s, SQL("DELETE FROM erase_waiting INDEXED BY waiting_by_name"
+                        " WHERE request = ?1 AND key = ?2 AND version = ?3",
+                        U64(r->id), BLOB(item->key), U64(item->version)));
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (v->there) {
+        kept = version_kept(s, v, false, &until_ms);
+    }
+    if (kept == VERSION_FREE) {
+        return erase_into_ledger(s, c, bucket, item, v, i, r);
+    }
+    return erase_wait_for(
+        s, r->id,
+        &(struct command_waiting){item->key, v->seq, item->version,
+                                  v->modified_ms, v->size_bytes, until_ms,
+                                  item->how, kept == VERSION_ON_HOLD});
+}
+
+/* Sets the counts of @r, and @s->body to the number of all that are left. */
+static int count_waiting(struct step *s, struct row *r)
+{
+    struct query q = step_query(
+        s, SQL("SELECT count(*), sum(held), sum(until > 0 AND NOT held),"
+               " min(CASE WHEN until > 0 AND NOT held THEN until END)"
+               " FROM erase_waiting WHERE request = ?1",
+               U64(r->id)));
+
+    return QUERY_ROW(q, NULL, TO(s->body), TO(r->held), TO(r->retained),
+                     TO(r->until));
+}
+
+/* ---- the command ---- */
+
 static int erase_one(struct step *s, const struct command_erase_share *c,
-                     uint64_t bucket, struct command_erased *item,
+                     uint64_t bucket, struct command_erased *item, uint32_t i,
                      struct row *r)
 {
     struct version_row v;
-    int rc = version_find(s, bucket, &item->key, item->version, &v);
+    int rc = erase_find(s, bucket, item, &v);
 
-    if (rc != 0 || !is_seen(&v, item) || is_kept(s, &v, r)) {
+    if (rc != 0) {
         return rc;
     }
-    rc = remove_erased(s, c, bucket, item, &v);
-    if (rc == 0 && r->versions < META_ERASE_LISTED_MAX) {
-        rc = list_it(s, r, item, &v);
+    if (has_flag(c, ERASE_KEEPS_LEDGER)) {
+        return erase_or_wait(s, c, bucket, item, &v, i, r);
     }
-    erase_link(r->digest, item, v.size_bytes, v.etag, v.etag_len);
-    r->versions++;
-    r->keys += item->how == META_ERASED_KEY;
-    r->bytes += v.size_bytes;
-    r->entry = step_entry(s);
-    return rc;
+    if (!v.there || is_kept(s, &v, r)) {
+        return 0;
+    }
+    return erase_and_count(s, c, bucket, item, &v, r);
 }
 
 static int erase_all(struct step *s, const struct command_erase_share *c,
@@ -280,46 +430,61 @@ static int erase_all(struct step *s, const struct command_erase_share *c,
     struct command_erased item;
     int rc = step_bucket(s, &name, &bucket);
 
-    if (rc != 0 || s->status != 0) {
-        s->status = 0; /* the bucket is gone, with all that it had */
+    if (rc != 0) {
         return rc;
     }
-    while (rc == 0 && COMMAND_NEXT(&rest, &item)) {
-        rc = erase_one(s, c, bucket, &item, r);
+    if (s->status != 0) {
+        s->status = 0; /* the bucket is gone, with all that it had */
+        return stop_waiting(s, r->id);
+    }
+    for (uint32_t i = 0; rc == 0 && COMMAND_NEXT(&rest, &item); i++) {
+        rc = erase_one(s, c, bucket, &item, i, r);
     }
     s->version = 0;
     return rc;
 }
 
+static int end_pass(struct step *s, const struct command_erase_share *c,
+                    struct row *r)
+{
+    uint64_t clock_ms = s->a->state.clock_ms;
+    int rc = has_flag(c, ERASE_KEEPS_LEDGER) ? count_waiting(s, r) : 0;
+
+    r->state = s->body > 0 || c->kept ? META_ERASE_BLOCKED : META_ERASE_DONE;
+    if (r->state == META_ERASE_DONE) {
+        r->done = clock_ms > s->c->time_ms ? clock_ms : s->c->time_ms;
+    }
+    /* Even without a version: uploads were aborted by commands of their own,
+     * and other partitions have had their share. */
+    r->entry = s->a->erased = step_entry(s);
+    return rc;
+}
+
 int apply_erase_share(struct step *s, const struct command_erase_share *c)
 {
+    bool reopens = has_flag(c, ERASE_BEGINS | ERASE_KEEPS_LEDGER);
     struct row r;
-    int rc =
-        open_row(s, ((c->some.flags & ERASE_BEGINS) != 0), c->some.request, &r);
+    int rc = open_row(s, reopens, c->some.request, &r);
 
     if (rc != 0 || s->status != 0) {
         return rc;
     }
-    if (((c->some.flags & ERASE_BEGINS) != 0)) {
+    if (has_flag(c, ERASE_BEGINS)) {
         r.state = META_ERASE_RUNNING;
         r.held = r.retained = r.until = 0;
     }
-    rc = erase_all(s, c, &r);
-    if (rc != 0) {
-        return rc;
+    if (has_flag(c, ERASE_KEEPS_LEDGER)) {
+        rc = meta_db_require_format(s->db, DB_FORMAT_LEDGER, s->err);
+    }
+    if (rc == 0) {
+        rc = erase_all(s, c, &r);
     }
     s->body = r.held + r.retained;
-    if (((c->some.flags & ERASE_ENDS) != 0) && (s->body > 0 || c->kept)) {
-        r.state = META_ERASE_BLOCKED;
-    } else if (((c->some.flags & ERASE_ENDS) != 0)) {
-        r.state = META_ERASE_DONE;
-        r.done = s->a->state.clock_ms > s->c->time_ms ? s->a->state.clock_ms
-                                                      : s->c->time_ms;
+    if (rc == 0 && has_flag(c, ERASE_ENDS)) {
+        rc = end_pass(s, c, &r);
     }
-    if (((c->some.flags & ERASE_ENDS) !=
-         0)) { /* uploads were aborted before, by commands of their own,
-and other partitions had their share */
-        r.entry = s->a->erased = step_entry(s);
+    if (rc != 0) {
+        return rc;
     }
     return set_row(s, &r);
 }

@@ -7,6 +7,10 @@
 
 #include "meta/command/command.h"
 
+#define META_FORMAT_LEDGER 11 /* of the program: command_ledger.h */
+/* An interim receipt names this many of the versions that are kept. */
+#define META_ERASE_NAMED_MAX 1000
+
 /* Selects what an erasure request erases in a bucket. */
 enum meta_erase_selector {
     META_ERASE_VERSION = 1, /* one version of a key */
@@ -17,8 +21,12 @@ enum meta_erase_selector {
     /* Selects the versions that have expired according to the bucket's store
      * policy (policy/store_policy.h). */
     META_ERASE_POLICY,
-    META_ERASE_SELECTORS
+    META_ERASE_SELECTORS,
+    /* Only in rows: this one is an interim receipt, and no request. */
+    META_ERASE_INTERIM = META_ERASE_SELECTORS
 };
+/* As the @value of META_ERASE_VERSION: no older version becomes current. */
+#define META_ERASE_HIDE_OLDER "hide-older"
 struct command_erase {
     struct command_bytes bucket;
     enum meta_erase_selector selector;
@@ -76,7 +84,7 @@ FIELD_LIST(erased, FIELD_TEXT(key, 1, META_KEY_MAX),
 
 /* Creates an erasure request, and returns its number in the answer's @body.
  * Fails with ERR_NO_BUCKET, or with ERR_LIMIT if too many requests are
- * unfinished. */
+ * unfinished. ERASE_REQUEST does not count the blocked ones. */
 struct command_erase_begin {
     struct command_erase erase;
     uint64_t time_ms;
@@ -88,6 +96,20 @@ FIELD_LIST(erase_begin, FIELD_STRUCT(erase, erase), FIELD_TIME(time_ms))
 /* The erasure checks whether a copy still shares the erased bytes
  * (META_ERASED_SHARED). Only commands of older releases lack this flag. */
 #define ERASE_SEES_COPIES 4
+/* Erased versions enter the ledger, and none makes an older one current, so
+ * list a key's newest version last. Kept versions enter the table
+ * erase_waiting, and so do the delete markers that are left alone. The request
+ * is complete once later commands have emptied that table. */
+#define ERASE_KEEPS_LEDGER 8
+/* With that flag: as by DeleteObject, only the listed versions change, and an
+ * older one may become current. */
+#define ERASE_REVEALS 16
+#define ERASE_ALL_FLAGS (2 * ERASE_REVEALS - 1)
+static inline uint32_t command_erase_format(const void *flags)
+{
+    return *(const unsigned *)flags >= ERASE_KEEPS_LEDGER ? META_FORMAT_LEDGER
+                                                          : 0;
+}
 static inline unsigned command_erase_flags(bool begin, bool end)
 {
     return ERASE_SEES_COPIES | (begin ? ERASE_BEGINS : 0) |
@@ -110,7 +132,7 @@ struct command_erase_some {
     struct command_list items; /* of struct command_erased */
 };
 FIELD_LIST(erase_some, FIELD_U64(request, FIELD_ANY),
-           FIELD_U8(flags, 0, ERASE_BEGINS | ERASE_ENDS | ERASE_SEES_COPIES),
+           FIELD_U8(flags, 0, ERASE_ALL_FLAGS, .format = command_erase_format),
            FIELD_TIME(time_ms), FIELD_ITEMS(items, erased, 0, META_DELETE_MAX))
 
 /* One partition's part of an ERASE_SOME that lists versions from several
@@ -138,6 +160,21 @@ struct command_erase_place {
     uint64_t request;
 };
 FIELD_LIST(erase_place, FIELD_BUCKET(bucket), FIELD_U64(request, FIELD_ANY))
+
+/* Returns a number for ERASE_INTERIM in the answer's @body. */
+struct command_erase_reserve {
+    uint64_t request, time_ms;
+};
+FIELD_LIST(erase_reserve, FIELD_U64(request, 1, INT64_MAX), FIELD_TIME(time_ms))
+
+/* Makes the interim receipt @id of what the blocked @request has erased and
+ * kept so far. It has a number of its own, because a receipt never changes, and
+ * because that of the request means that all is erased. */
+struct command_erase_interim {
+    uint64_t id, request, time_ms;
+};
+FIELD_LIST(erase_interim, FIELD_U64(id, 1, INT64_MAX),
+           FIELD_U64(request, 1, INT64_MAX), FIELD_TIME(time_ms))
 
 /* Cancels an erasure request; versions that it has not erased yet are kept.
  * Fails with the same errors as ERASE_SOME. */

@@ -8,6 +8,7 @@
 #include "crypto/digest.h"
 #include "meta/apply/apply_step.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/erasures/meta_ledger.h"
 
 /* ---- requests ---- */
 
@@ -57,23 +58,19 @@ static void drop_erase(void *row)
     meta_erase_free(row);
 }
 
-int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
-                   struct err *err)
+void meta_erase_free_all(struct meta_erase *list, size_t count)
 {
-    struct meta_erase *list = NULL;
-    size_t count = 0;
-    int rc = id == 0 ? 0 : meta_erase_list(m, id - 1, 1, &list, &count, err);
-
-    if (rc == 0 && (count == 0 || list[0].id != id)) {
-        rc = err_set(err, ERR_NOT_FOUND, "there is no erasure %llu",
-                     (unsigned long long)id);
-    }
-    if (rc == 0) {
-        *out = list[0];
-        count = 0;
-    }
     ROWS_FREE(list, count, drop_erase);
-    return rc;
+}
+
+void meta_erase_request(struct meta *m, const struct command_erase *e,
+                        uint64_t time_ms, struct buf *out)
+{
+    if (meta_keeps_ledger(m)) {
+        COMMAND(out, ERASE_REQUEST, .erase = *e, .time_ms = time_ms);
+    } else {
+        COMMAND(out, ERASE_BEGIN, .erase = *e, .time_ms = time_ms);
+    }
 }
 
 /* ---- shares of other partitions ---- */
@@ -169,20 +166,20 @@ static int add_shares(struct meta *m, bool digests, struct meta_erase *list,
     return rc;
 }
 
-static int list_of(struct meta *m, bool all, uint64_t after, size_t max,
+#define WITH_DIGESTS true
+
+_Static_assert(META_ERASE_RUNNING == 1 && META_ERASE_BLOCKED == 2 &&
+                   META_ERASE_DONE == 3 && META_ERASE_INTERIM == 7,
+               "a partial index needs them in the statements below");
+
+static int list_of(struct meta *m, bool digests, struct sql sql,
                    struct meta_erase **out, size_t *count, struct err *err)
 {
-    struct query q =
-        meta_query(m, err,
-                   all ? SQL(ERASURES " WHERE id > ?1 ORDER BY id LIMIT ?2",
-                             U64(after), U64(max))
-                       : SQL(ERASURES " WHERE state IN (1, 2) AND id > ?1"
-                                      " ORDER BY id LIMIT ?2",
-                             U64(after), U64(max)));
-    int rc = QUERY_ROWS(q, erase_row, drop_erase, out, count);
+    int rc =
+        QUERY_ROWS(meta_query(m, err, sql), erase_row, drop_erase, out, count);
 
-    if (rc == 0 && (rc = add_shares(m, all, *out, *count, err)) != 0) {
-        ROWS_FREE(*out, *count, drop_erase);
+    if (rc == 0 && (rc = add_shares(m, digests, *out, *count, err)) != 0) {
+        meta_erase_free_all(*out, *count);
         *out = NULL;
         *count = 0;
     }
@@ -192,16 +189,131 @@ static int list_of(struct meta *m, bool all, uint64_t after, size_t max,
 int meta_erase_list(struct meta *m, uint64_t after, size_t max,
                     struct meta_erase **out, size_t *count, struct err *err)
 {
-    return list_of(m, true, after, max, out, count, err);
+    return list_of(m, WITH_DIGESTS,
+                   SQL(ERASURES " WHERE id > ?1 AND selector <> 7"
+                                " ORDER BY id LIMIT ?2",
+                       U64(after), U64(max)),
+                   out, count, err);
 }
 
 int meta_erase_pending(struct meta *m, uint64_t after, size_t max,
                        struct meta_erase **out, size_t *count, struct err *err)
 {
-    return list_of(m, false, after, max, out, count, err);
+    return list_of(m, !WITH_DIGESTS,
+                   SQL(ERASURES " WHERE state IN (1, 2) AND id > ?1"
+                                " ORDER BY id LIMIT ?2",
+                       U64(after), U64(max)),
+                   out, count, err);
+}
+
+int meta_erase_running(struct meta *m, uint64_t after, size_t max,
+                       struct meta_erase **out, size_t *count, struct err *err)
+{
+    return list_of(m, !WITH_DIGESTS,
+                   SQL(ERASURES " INDEXED BY erasure_running WHERE state = 1"
+                                " AND id > ?1 ORDER BY id LIMIT ?2",
+                       U64(after), U64(max)),
+                   out, count, err);
+}
+
+int meta_erase_of_bucket(struct meta *m, const char *bucket, uint64_t since_ms,
+                         struct meta_erase **out, size_t *count,
+                         struct err *err)
+{
+    return list_of(m, !WITH_DIGESTS,
+                   SQL(ERASURES " WHERE bucket = ?1 AND selector <> ?2"
+                                " AND state <= 3 AND max(created, done) >= ?3",
+                       STRING(bucket), U64(META_ERASE_POLICY), U64(since_ms)),
+                   out, count, err);
+}
+
+static int get_row(struct meta *m, uint64_t id, struct meta_erase *out,
+                   struct err *err)
+{
+    struct meta_erase *list = NULL;
+    size_t count = 0;
+    int rc = list_of(m, WITH_DIGESTS,
+                     SQL(ERASURES " WHERE id = ?1 AND state > 0", U64(id)),
+                     &list, &count, err);
+
+    if (rc == 0 && count == 0) {
+        rc = err_set(err, ERR_NOT_FOUND, "there is no erasure %llu",
+                     (unsigned long long)id);
+    }
+    if (rc == 0) {
+        *out = list[0];
+    }
+    free(list);
+    return rc;
+}
+
+/* Turns @request into its interim receipt, whose row is @result. */
+static void take_result(struct meta_erase *request, struct meta_erase *result)
+{
+    uint64_t *shares = request->shares;
+
+    request->interim_of = request->id;
+    request->id = result->id;
+    request->state = result->state;
+    request->versions = result->versions;
+    request->keys = result->keys;
+    request->bytes = result->bytes;
+    request->held = result->held;
+    request->retained = result->retained;
+    request->until_ms = result->until_ms;
+    memcpy(request->digest, result->digest, sizeof request->digest);
+    request->done_ms = result->done_ms;
+    request->entry = result->entry;
+    request->shares = result->shares;
+    result->shares = shares;
+}
+
+int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
+                   struct err *err)
+{
+    struct meta_erase row = {.id = 0};
+    int rc = get_row(m, id, &row, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (row.selector != META_ERASE_INTERIM) {
+        *out = row;
+        return 0;
+    }
+    rc = get_row(m, row.version, out, err);
+    if (rc == 0) {
+        take_result(out, &row);
+    }
+    meta_erase_free(&row);
+    return rc;
+}
+
+int meta_erase_interim(struct meta *m, uint64_t request, uint64_t *id,
+                       uint64_t *versions, struct err *err)
+{
+    int rc = query_number(
+        meta_query(m, err,
+                   SQL("SELECT max(id) FROM erasure INDEXED BY erasure_interim"
+                       " WHERE selector = 7 AND version = ?1 AND state = 3",
+                       U64(request))),
+        id);
+
+    *versions = 0;
+    if (rc != 0 || *id == 0) {
+        return rc;
+    }
+    return meta_sum(
+        m, false, err, versions,
+        SQL("SELECT versions FROM erasure WHERE id = ?1", U64(*id)));
 }
 
 /* ---- what was erased ---- */
+
+/* An interim receipt lists the beginning of its request's list. */
+#define LISTED_BY                                                         \
+    " FROM erasure r CROSS JOIN erased d WHERE r.id = ?1 AND d.request =" \
+    " iif(r.selector = 7, r.version, r.id) AND d.n < r.versions"
 
 static void erased_row(sqlite3_stmt *s, void *row)
 {
@@ -241,8 +353,8 @@ int meta_erased_list(struct meta *m, uint64_t id, struct meta_erased **out,
     for (unsigned i = 0; i < partitions && rc == 0; i++) {
         struct query q =
             meta_query(meta_partition(m, i), err,
-                       SQL("SELECT key, version, size, etag, how FROM erased"
-                           " WHERE request = ?1 ORDER BY n",
+                       SQL("SELECT d.key, d.version, size, etag, how" LISTED_BY
+                           " ORDER BY n",
                            U64(id)));
 
         rc = QUERY_MORE_ROWS(q, erased_row, drop_erased, &list, &n);
@@ -290,10 +402,9 @@ int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
 int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
                        struct err *err)
 {
-    return meta_sum(
-        m, false, err, out,
-        SQL("SELECT count(*) FROM erased WHERE request = ?1 AND how = ?2",
-            U64(id), U64(META_ERASED_SHARED)));
+    return meta_sum(m, false, err, out,
+                    SQL("SELECT count(*)" LISTED_BY " AND how = ?2", U64(id),
+                        U64(META_ERASED_SHARED)));
 }
 
 /* ---- who is clean ---- */

@@ -3,11 +3,11 @@
  * An erasure request makes selected object versions permanently unrecoverable.
  * It scans its bucket in passes (command_erase_some), a thousand versions at a
  * time, so that no command blocks the catalogue for long. A version under legal
- * hold or retention blocks the request, and the next pass checks that version
- * again. After a pass, each server removes all traces of the erased versions
- * from its Raft log (including the spare segment files) and from its database.
- * The server then records, in the table erase_clean, the log index up to which
- * it has removed the traces.
+ * hold or retention blocks the request, which then waits for that version
+ * (meta_ledger.h). After a pass, each server removes all traces of the erased
+ * versions from its Raft log (including the spare segment files) and from its
+ * database. The server then records, in the table erase_clean, the log index up
+ * to which it has removed the traces.
  *
  * In a partitioned catalogue each partition erases its own keys. These
  * functions return the combined result.
@@ -29,6 +29,9 @@ struct meta;
 
 struct meta_erase {
     uint64_t id; /* 1, 2, ... */
+    /* Unless 0, this is an interim receipt of that request. The members that
+     * say what was asked for are then the request's. */
+    uint64_t interim_of;
     char *bucket;
     enum meta_erase_selector selector;
     /* @key is the key or prefix to erase, or "". For META_ERASE_VERSION,
@@ -91,8 +94,7 @@ void meta_erase_free(struct meta_erase *e);
 uint64_t meta_erase_place(struct meta *m, const struct meta_erase *e,
                           const char *key);
 
-/* Gets the erasure request @id. Returns ERR_NOT_FOUND if there is no such
- * request. */
+/* Gets the request or interim receipt @id, or returns ERR_NOT_FOUND. */
 int meta_erase_get(struct meta *m, uint64_t id, struct meta_erase *out,
                    struct err *err);
 /* Lists up to @max requests with ids above @after, in order. Call
@@ -104,6 +106,24 @@ int meta_erase_list(struct meta *m, uint64_t after, size_t max,
  * catalogue has several partitions, the field @digest is not valid. */
 int meta_erase_pending(struct meta *m, uint64_t after, size_t max,
                        struct meta_erase **out, size_t *count, struct err *err);
+
+/* The same, without the blocked ones. */
+int meta_erase_running(struct meta *m, uint64_t after, size_t max,
+                       struct meta_erase **out, size_t *count, struct err *err);
+/* Lists the requests that people have made in @bucket, unless they were
+ * cancelled, or had finished before @since_ms. @digest is not valid. */
+int meta_erase_of_bucket(struct meta *m, const char *bucket, uint64_t since_ms,
+                         struct meta_erase **out, size_t *count,
+                         struct err *err);
+void meta_erase_free_all(struct meta_erase *list, size_t count);
+
+/* Gets the number of the newest interim receipt of @request, and how many
+ * versions that counts. Both are 0 if there is none. */
+int meta_erase_interim(struct meta *m, uint64_t request, uint64_t *id,
+                       uint64_t *versions, struct err *err);
+/* Appends the command that makes a request, as this cluster can apply it. */
+void meta_erase_request(struct meta *m, const struct command_erase *e,
+                        uint64_t time_ms, struct buf *out);
 
 struct meta_erased {
     char *key;

@@ -8,6 +8,7 @@
  * Versioning", "Adding objects to versioning-suspended buckets", "Deleting
  * object versions", "Locking objects with Object Lock".
  */
+#include "base/check.h"
 #include "base/err.h"
 #include "base/units.h"
 #include "base/wire.h"
@@ -446,6 +447,31 @@ int version_delete_newest(struct step *s, uint64_t bucket,
         rc = due_note(s, bucket, key, true);
     }
     return rc == 0 ? event_note_removed(s, bucket, key, s->version, true) : rc;
+}
+
+/* The marker is dated as early as it can be, so that it hides no later write
+ * of another site, and prolongs the life of no older version. */
+int version_hide(struct step *s, uint64_t bucket,
+                 const struct command_bytes *key, struct version_row *v,
+                 uint32_t i)
+{
+    int rc = retire(s, bucket, key);
+
+    CHECK(v->there && !v->in_history);
+    CHECK(i < META_DELETE_MAX);
+    v->in_history = true;
+    s->place.number = s->place.name = version_number(s, i);
+    if (s->bucket_shared != 0) {
+        s->place.name = version_name_shared(s->bucket_shared, s->place.number);
+    }
+    s->place.modified_ms = v->modified_ms + 1;
+    if (rc == 0) {
+        rc = put_marker(s, bucket, key);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return usage_note(s, bucket, key, USAGE_MARKER, 1, 0);
 }
 
 /* What a version is called in answers and events. @v must stay valid until its

@@ -42,4 +42,10 @@ static inline bool version_came_before(uint64_t number, uint64_t body,
     return body != 0 && partition_unmark(body) * NUMBERS_PER_COMMAND < place;
 }
 
+/* Returns false if the version @number has no data, or has brought its own. */
+static inline bool version_may_be_copy(uint64_t number, uint64_t body)
+{
+    return body != 0 && partition_unmark(body) != number / NUMBERS_PER_COMMAND;
+}
+
 #endif

@@ -281,6 +281,7 @@ static uint64_t what_of_removal(const struct step *s,
 {
     bool erased = s->c->type == COMMAND_ERASE_SOME ||
                   s->c->type == COMMAND_ERASE_SHARE ||
+                  s->c->type == COMMAND_LEDGER_ERASE ||
                   s->c->more.replica.how == REPLICA_ERASE;
     bool brought = v->name != version_number_of(v) &&
                    v->name != version_name_shared(s->bucket_shared, v->seq);

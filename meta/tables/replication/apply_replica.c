@@ -11,6 +11,7 @@
  */
 #include "base/err.h"
 #include "crypto/digest.h"
+#include "meta/tables/erasures/apply_ledger.h"
 #include "meta/tables/moves/apply_move.h"
 #include "meta/tables/moves/command_move.h"
 #include "meta/tables/replication/rule_lock.h"
@@ -300,6 +301,9 @@ static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
 
     if (rc == 0) {
         rc = move_is_gone(s, bucket, &gone);
+    }
+    if (rc == 0 && !gone) {
+        rc = ledger_has_replica(s, &gone);
     }
     if (!bucket_takes_replica(s)) {
         s->status = ERR_BUCKET_STATE;

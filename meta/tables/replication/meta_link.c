@@ -366,6 +366,37 @@ int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
     return rc;
 }
 
+#define OWED_OF_KEY                                                     \
+    " FROM bucket b CROSS JOIN owed o WHERE b.name = ?1 AND o.key = ?2" \
+    " AND o.bucket IN (b.id, b.id + (1 << 62))"
+
+int meta_owes_erasure_of(struct meta *m, const char *bucket, const char *key,
+                         bool *owes, struct err *err)
+{
+    return query_has(
+        meta_query(meta_at_key(m, bucket, key), err,
+                   SQL("SELECT 1" OWED_OF_KEY " AND what & ?3", STRING(bucket),
+                       STRING_BLOB(key), U64(META_OWED_ERASED))),
+        owes);
+}
+
+/* An erased marker waits for @row itself (meta_owed). */
+int meta_owes_beside(struct meta *m, const char *bucket,
+                     const struct meta_owed *row, bool *owes, struct err *err)
+{
+    return query_has(
+        meta_query(
+            meta_at_key(m, bucket, row->key), err,
+            SQL("SELECT 1" OWED_OF_KEY " AND version = ?3 AND number = ?4"
+                " AND EXISTS (SELECT 1 FROM owed WHERE bucket = o.bucket"
+                " AND key = ?2 AND version <> ?3 AND trouble = ''"
+                " AND +next < ?5 AND what & ?6 <> ?6)",
+                STRING(bucket), STRING_BLOB(row->key), U64(row->version),
+                U64(row->number), U64(META_OWED_PARKED),
+                U64(META_OWED_ERASED | META_OWED_MARKER))),
+        owes);
+}
+
 static int partition_owes_versions(struct meta *one, const char *bucket,
                                    uint64_t time_ms, uint64_t walk, bool *owes,
                                    struct err *err)

@@ -125,6 +125,13 @@ enum meta_owed_state meta_owed_of(struct meta *m, const char *bucket,
  * remote store that the bucket is replicated to. */
 int meta_owes_erasure(struct meta *m, const char *bucket, bool *owes,
                       struct err *err);
+/* The same for one key. */
+int meta_owes_erasure_of(struct meta *m, const char *bucket, const char *key,
+                         bool *owes, struct err *err);
+/* Sets *@owes to whether the queue of @row has another change of its key that
+ * can be sent, and has not failed. */
+int meta_owes_beside(struct meta *m, const char *bucket,
+                     const struct meta_owed *row, bool *owes, struct err *err);
 
 /* Sets *@owes to whether @bucket may have yet to send a version that it had at
  * @time_ms. @walk is the id of the walk that its rules need, or 0. */

@@ -106,7 +106,7 @@ static enum meta_fate fate_by(const struct evidence *e,
                               const struct command_replica *r, uint64_t now_ms)
 {
     if (e->removed_ms == META_REMOVED_FOR_EVER) {
-        return META_FATE_ERASED;
+        return META_FATE_SURELY_ERASED;
     }
     if (e->arrived && e->removed_ms == 0) {
         return META_FATE_PRESENT;

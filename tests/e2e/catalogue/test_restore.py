@@ -214,7 +214,7 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
     for line in (f"applied again at the start: 1 (number {number})",
                  "users that come back: 1 (eve)", "work as before: 1 (EVEKEY)",
                  "work again: 1 (payroll)", "settings back: 1 (bkt)",
-                 "legal hold is lost: 2 (", "locked/held", "locked/retained",
+                 "keep a later retention or legal hold: 2\n",
                  "new versions that are lost: 2\n", "listed again: 1\n"):
         assert line in said, said
     assert "touched" not in said and "person-0" not in said
@@ -293,7 +293,8 @@ def test_erasures_are_applied_again(partitioned):
     assert [v["VersionId"] for v in left] == [ids[3], ids[1]]
     assert [erasures(s)[n]["state"] for n in numbers] == ["done"] * 3 + ["blocked"]
     assert not os.path.exists(s.data + "/erase-again")
-    # The hold is lost with the restore. The operator has time to set it again.
+    assert s.s3.head_object(Bucket="locked", Key="case/held")["ObjectLockLegalHoldStatus"] == "ON"
+    s.s3.put_object_legal_hold(Bucket="locked", Key="case/held", LegalHold={"Status": "OFF"})
     let_jobs_run(s.restart(), ("eraser",))
     assert code(s.s3.head_object, Bucket="locked", Key="case/held") == "OK"
     later = fill(s, "ann/", 1, size=100)
@@ -412,25 +413,25 @@ def test_a_locked_version_that_was_deleted_before_an_erasure_stays_erased(make_s
     s.s3.put_object(Bucket="locked", Key="k", Body=b"new")
     numbers = [erase(s, "s3://locked/k"), erase(s, "s3://locked/p/", "--recursive"),
                erase(s, "s3://locked/q/", "--recursive")]
-    assert "locked versions" not in restore(s, "--dry-run")
-    erase(s.start(), "s3://locked", "--subject", "person=bob")
-    assert "locked versions that may come back" in restore(s, "--force")
-    s.start()
-    assert_only_locked(s, ["k2", "q/deleted", "q/stays", "r"])
+    erase(s, "s3://locked", "--subject", "person=bob")
+    restore(s, "--force")
+    assert_only_locked(s.start(), ["k2", "q/stays"])
     assert [erasures(s)[n]["state"] for n in numbers] == ["done", "done", "blocked"]
 
 
 def test_an_erasure_of_another_history_lifts_no_lock(store, tmp):
     store.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
     back_up(store)
-    lock(store, "k")
+    version = lock(store, "k")
     store.cli("catalogue", "backup", "--output", tmp + "/later")
+    delete_locked(store, "k", version)
     restore(store, "--force")
     number = erase(store.start(), "s3://locked/k", "--recursive")
     store.backup = tmp + "/later"
-    assert "although their erasure had finished: 1\n" in restore(store, "--force")
+    restore(store, "--force")
     assert_only_locked(store.start(), ["k"])
-    assert erasures(store)[number]["state"] == "blocked"
+    eventually(lambda: [e["state"] for e in erasures(store).values()] == ["done", "blocked"])
+    assert list(erasures(store).values())[1]["reason"].endswith(f"erasure {number}")
 
 
 def test_a_receipt_does_not_confirm_replicas_that_a_restore_has_forgotten(store, make_server, tmp):

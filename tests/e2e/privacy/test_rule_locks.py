@@ -152,7 +152,7 @@ def test_a_hold_reaches_the_other_site(set_rules, tmp_path):
         eventually(lambda: not lock(sites.far, version)[0], timeout=60)
 
 
-def test_no_restart_ends_a_lock_and_a_restore_says_that_it_would(set_rules, tmp_path):
+def test_no_restart_or_restore_ends_a_lock(set_rules, tmp_path):
     file, backup = tmp_path / "store.json", str(tmp_path / "backup")
     file.write_text(json.dumps({"buckets": {name: {"policy": document(name)} for name in ("held", "free")}}))
     with contextlib.closing(Server(flags=["--apply", str(file)])) as server:
@@ -163,5 +163,6 @@ def test_no_restart_ends_a_lock_and_a_restore_says_that_it_would(set_rules, tmp_
         assert again.stdout == b"no difference\n" and b"the hold of rule court stays" in again.stderr
         assert json.loads(server.cli("policy", "show", "held").stdout)["rules"] == [HOLD, YEAR]
         server.stop()
-        said = run_godwit("catalogue", "restore", "--data", server.data, "--from", backup, "--dry-run")
-        assert "loses a hold or a minimum, until you apply it again: 1 (held)" in said.stdout + said.stderr
+        said = run_godwit("catalogue", "restore", "--data", server.data, "--from", backup, "--force")
+        assert "Policies that keep a later hold or minimum: 1" in said.stdout
+        assert json.loads(server.start().cli("policy", "show", "held").stdout)["rules"] == [HOLD, YEAR]

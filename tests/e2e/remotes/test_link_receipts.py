@@ -3,13 +3,16 @@ may still hold replicas.
 
 Method: two stores. Links are removed or led elsewhere, and the remote is restored.
 """
+import glob
 import os
 import re
+import shutil
 import time
 
 import pytest
 
 from rig.remotes.link_ends import Ends, restore
+from rig.util import eventually
 
 LEFT = "replicas_may_remain"
 
@@ -83,7 +86,7 @@ def test_an_erasure_reaches_what_an_earlier_link_has_sent_to_the_same_bucket(end
 
 
 @pytest.mark.parametrize("remote", ["godwit", "plain"])
-def test_a_receipt_finds_the_replica_of_a_deleted_version(ends, remote):
+def test_a_receipt_waits_for_the_replica_of_a_deleted_version(ends, remote):
     here, there = ends.new_bucket()
     here.link(remote)
     deleted = here.put("ann/1")
@@ -92,10 +95,9 @@ def test_a_receipt_finds_the_replica_of_a_deleted_version(ends, remote):
     here.drain()
     here.s3.delete_object(**deleted)
     assert erase(here, "ann/") == ("confirmed", [])
-    for what in ("ann/1",), ("ann/", "--recursive"):
-        assert erase(here, *what) == ("incomplete", [place_of(there, remote)])
-    there.s3.delete_object(**{**deleted, "VersionId": there.rows()[0]["VersionId"]})
-    assert erase(here, "ann/", "--recursive") == ("confirmed", [])
+    receipt = here.erase(f"s3://{here.bucket['Bucket']}/ann/1")
+    eventually(lambda: receipt() == "confirmed", timeout=120, every=0.2)
+    assert there.keys() == ["ann/10"]
 
 
 def test_a_receipt_notices_that_the_remote_was_restored(ends, tmp_path):
@@ -116,11 +118,16 @@ def test_a_receipt_notices_that_the_remote_was_restored(ends, tmp_path):
     finally:
         there.lines["godwit"].down = False
     restore(there.server, tmp_path / "backup")
+    assert (there.keys(), by_key(), by_subject()) == ([], "confirmed", "confirmed")
+
+    there.server.stop()  # and loses every copy of its ledger
+    for folder in f"{there.server.data}/meta", *glob.glob(f"{there.server.data}/drives/*/catalogue"):
+        shutil.rmtree(folder)
+    restore(there.server, tmp_path / "backup")
     assert there.keys() == ["ann", "bob"]
-    assert (by_key(), by_subject()) == ("incomplete", "unknown")
-    assert by_key(LEFT) == by_subject(LEFT) == [place_of(there)]
-    there.erase(f"s3://{name}/ann")
-    assert by_key() == "confirmed"
+    assert by_subject(LEFT) == [place_of(there)]
+    eventually(lambda: by_key() == by_subject() == "confirmed", timeout=120, every=0.2)
+    assert there.keys() == []
 
 
 def test_a_receipt_allows_for_a_lead_that_the_date_does_not_show(ends, monkeypatch):

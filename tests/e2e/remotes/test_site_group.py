@@ -229,7 +229,7 @@ def test_only_root_changes_the_remote_of_a_site(sites, tmp_path):
     a.cli("remote", "rm", "site-b", env=passing)
 
 
-def test_what_was_erased_while_a_site_was_out_is_deleted_there_or_reported(sites):
+def test_what_was_erased_while_a_site_was_out_is_erased_there(sites):
     """The ring has a random order. One of the two sites sends to the third, and one hears from it."""
     a, b, c = sites
     erasers = {"erased-at-a": a, "erased-at-b": b}
@@ -247,8 +247,7 @@ def test_what_was_erased_while_a_site_was_out_is_deleted_there_or_reported(sites
         site.cli("erase", f"s3://shared/{key}", "--wait")
     settle(a, b)
     c.join(a)
-    eventually(lambda: len(left()) == 1 and "link-differs" in alarms(c.server), timeout=300, every=0.2)
-    c.cli("erase", f"s3://shared/{left()[0]}", "--wait")
+    eventually(lambda: not left(), timeout=300, every=0.2)
     settle(*sites)
 
 

@@ -19,14 +19,18 @@ def backup(w):
 
 
 def go_back(ledger, then, report):
-    """The operator gives up the changes since the backup, but no erasure, and no revocation of
+    """The operator gives up the changes since the backup, but no erasure, no lock, and no revocation of
     which the restore says nothing."""
     for version, old in zip(ledger.versions, then.versions):
-        version.held, version.retained, version.person = old.held, old.retained, old.person
+        stays = version.fate is Fate.KEPT
+        version.held = old.held or stays and version.held
+        version.retained = old.retained or stays and version.retained
+        if not (stays and ledger.is_locked(version)):
+            version.person = old.person
         if version.fate is Fate.DELETED and old.fate is not Fate.DELETED:
             version.fate = Fate.OPEN
     for version in ledger.versions[len(then.versions):]:
-        if version.fate is not Fate.ERASED:
+        if version.fate is not Fate.ERASED and not ledger.is_locked(version):
             ledger.delete(version)
     known = {erasure.number for erasure in ledger.erasures}
     for cancelled in [erasure for erasure in then.erasures if erasure.number not in known]:

@@ -12,8 +12,8 @@ def states(w):
     return {row["id"]: row for row in w.store.admin("erasures")["erasures"]}
 
 
-def receipt_of(w, erasure):
-    signed = re.search(r"^ey[\w-]+\.([\w-]+)", w.store.ask(f"receipt get {erasure.number}").out, re.M)
+def receipt_of(w, number):
+    signed = re.search(r"^ey[\w-]+\.([\w-]+)", w.store.ask(f"receipt get {number}").out, re.M)
     return signed and json.loads(base64.urlsafe_b64decode(signed[1] + "=="))
 
 
@@ -62,17 +62,18 @@ def fetch_receipt(w):
 
 
 def await_receipt(w, erasure):
-    receipt = wait_for(lambda: receipt_of(w, erasure))
+    number = erasure.number if erasure.done else states(w)[erasure.number].get("interim", erasure.number)
+    receipt = wait_for(lambda: receipt_of(w, number))
     if not receipt:
         return Fault(Rule.CALM, f"a {'finished' if erasure.done else 'blocked'} erasure gets no receipt",
                      w.store.ask(f"erase show {erasure.number}").said, ends_history=True)
     erasure.receipt = erasure.receipt or receipt
-    if changed := [name for name in ("versions", "done") if receipt[name] != erasure.receipt[name]]:
+    if changed := [name for name in ("versions", "done", "sha256", "erased") if receipt[name] != erasure.receipt[name]]:
         return Fault(Rule.TRUE, "a receipt changes", {name: (erasure.receipt[name], receipt[name]) for name in changed})
     for store in w.copies.values() if receipt["replicas"] == "confirmed" else ():
         there = store.contents(BUCKET)
         for version in erasure.covers:
-            if bytes(version.content) in there:
+            if version.fate is Fate.ERASED and bytes(version.content) in there:
                 kind = "a deleted version" if version.was_deleted else "a version"
                 return Fault(Rule.TRUE, f"a receipt confirms the replicas, but that of {kind} is served",
                              f"{version}, erased by {erasure.selector}")
@@ -90,8 +91,7 @@ def erasures_take_all_but_the_locked(w):
             yield Fault(Rule.CALM, "an erasure leaves versions that nothing locks", row, ends_history=True)
             continue
         for version in free:
-            if erasure.done or version.fate is Fate.KEPT:
-                version.fate = Fate.ERASED
+            version.fate = Fate.ERASED
 
 
 @check
@@ -100,14 +100,17 @@ def an_erasure_reveals_nothing(w):
     if before is None:
         return
     erasure = w.ledger.erasures[-1]
-    covered = {bytes(version.content): version for version in erasure.covers}
+    # As with DeleteObject, the erasure of one version may uncover another.
+    covered = {bytes(v.content): v for v in (erasure.covers if erasure.selector == "version" else w.ledger.versions)}
     for (place, key), body in current(w).items():
         if body in covered and body != before.get((place, key)):
             yield Fault(Rule.FINAL, f"an erasure makes a hidden version current at the {place}", covered[body])
     if erasure.done and erasure.selector != "version":
         spared = {v.key for v in w.ledger.versions if v.fate is not Fate.ERASED}
         listed = {key for key, _ in w.store.listing(BUCKET)}
-        if names := listed & {v.key for v in erasure.covers} - spared:
+        # Nothing ties a delete marker to a person once its versions are deleted.
+        erased = {v.key for v in erasure.covers if erasure.selector != "person" or not v.was_deleted}
+        if names := listed & erased - spared:
             yield Fault(Rule.FINAL, "the name of an erased object is still listed", names, erasure.selector)
 
 

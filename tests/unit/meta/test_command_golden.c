@@ -49,7 +49,7 @@ static const struct meta_content small = {.size_bytes = 6,
                                           .inline_bytes = "inline"};
 static const struct meta_content large = {U64(1), NULL, BLOB(MANIFEST)};
 static const struct meta_content slice = {U64(1), NULL, BLOB(SLICE)};
-static const struct command_actor actor = {U32(1), "request", "user",
+static const struct command_actor actor = {U32(1),       "request", "user",
                                            "access-key", "address", NULL};
 
 static void buckets(void)
@@ -567,6 +567,44 @@ static void locks(void)
     sample();
 }
 
+static void ledger(void)
+{
+    static const uint8_t id[META_ERASE_DIGEST] = "the id of a version";
+    const struct command_bytes key = bytes_of("key"), none = bytes_of("");
+    const struct command_fact fact = {id, 3, true};
+    const struct command_doomed doomed = {key, 4, TIME, 3, false, true};
+    const struct command_listed listed = {key, bytes_of("etag"),  5, 4,
+                                          6,   META_ERASED_SHARED};
+    const struct command_waiting waiting = {
+        key, 7, 4, TIME, 6, 8, META_ERASED_BYTES, true};
+
+    COMMAND(out, ERASE_REQUEST, .time_ms = TIME,
+            .erase = {bytes_of("bucket"), META_ERASE_KEY, key, 4, none, none,
+                      none, none});
+    sample();
+    COMMAND(out, ERASE_SOME, .request = 3, .flags = ERASE_ALL_FLAGS,
+            .time_ms = TIME);
+    sample();
+    COMMAND(out, ERASE_RESERVE, .request = 3, .time_ms = TIME);
+    sample();
+    COMMAND(out, ERASE_INTERIM, .id = 9, .request = 3, .time_ms = TIME);
+    sample();
+    COMMAND(out, LEDGER_ADD, .items = COMMAND_LIST(&fact, 1));
+    sample();
+    COMMAND(out, LEDGER_ERASE, .bucket = bytes_of("bucket"), .time_ms = TIME,
+            .items = COMMAND_LIST(&doomed, 1));
+    sample();
+    COMMAND(out, RECEIPT_ERASED, .request = 3,
+            .items = COMMAND_LIST(&listed, 1));
+    sample();
+    COMMAND(out, RECEIPT_WAITING, .request = 3,
+            .items = COMMAND_LIST(&waiting, 1));
+    sample();
+    COMMAND(out, RECEIPT_RESULT, 3, true, META_ERASE_DONE, 4, TIME, TIME + 1, 5,
+            6, 7, 8, 9, 10, id);
+    sample();
+}
+
 static void the_samples_are_those_of_the_golden_file(void **state)
 {
     (void)state;
@@ -586,6 +624,7 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     put_with(&(struct command_more){.replica = {REPLICA}, .ordered = true});
     sample();
     locks();
+    ledger();
     assert_samples(GOLDEN);
 }
 

@@ -1,0 +1,72 @@
+/* meta_ledger.h: reads which versions are erased (command_ledger.h), and for
+ * which ones a request waits.
+ *
+ * Threads: any that may wait for the catalogue.
+ */
+#ifndef GODWIT_META_META_LEDGER_H
+#define GODWIT_META_META_LEDGER_H
+
+#include "meta/tables/erasures/command_ledger.h"
+
+struct err;
+struct meta;
+
+/* Returns true if all servers keep the ledger. */
+bool meta_keeps_ledger(struct meta *m);
+
+/* A version, as far as its ids depend on it. The texts are borrowed. */
+struct meta_identity {
+    const char *bucket, *key;
+    uint64_t version, modified_ms;
+    uint64_t number, body; /* only of a version that is here */
+};
+struct ledger_id meta_identity_id(const struct meta_identity *v);
+
+/* Gets the number of the @request that has erased @v, or LEDGER_ELSEWHERE.
+ * Returns ERR_NOT_FOUND, without a message, if it is not erased. */
+int meta_ledger_find(struct meta *m, const struct meta_identity *v,
+                     uint64_t *request, struct err *err);
+/* Erases @v unless it is locked, as LEDGER_ERASE does. */
+int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
+                      uint64_t request, bool reveals, struct err *err);
+
+/* Calls @fn for every version of every bucket. It must not use @m. */
+int meta_identities_each(struct meta *m,
+                         void (*fn)(void *arg, const struct meta_identity *v),
+                         void *arg, struct err *err);
+
+/* Versions for which a request waits, by key and then oldest first. */
+struct meta_waiting {
+    struct command_waiting *items; /* their keys end with a NUL */
+    size_t count;
+};
+void meta_waiting_free(struct meta_waiting *w);
+
+/* Gets the first META_ERASE_NAMED_MAX of a request or an interim receipt. */
+int meta_waiting_list(struct meta *m, uint64_t id, struct meta_waiting *out,
+                      struct err *err);
+/* Replaces @page, which starts zeroed, by the next META_DELETE_MAX of the
+ * partition @one. Sets @changed[i] unless that version is still there, and
+ * locked as the row says. */
+int meta_waiting_next(struct meta *one, uint64_t id, const char *bucket,
+                      struct meta_waiting *page, bool changed[META_DELETE_MAX],
+                      struct err *err);
+/* Sets *@any to whether the request waits for a version. */
+int meta_waiting_any(struct meta *m, uint64_t id, bool *any, struct err *err);
+
+/* ---- for readers of other databases ---- */
+
+struct meta_db;
+struct sqlite3_stmt;
+
+#define SQL_IDENTITIES(table)                                       \
+    "SELECT b.name, key, v.flags, seq, v.name, modified, body FROM" \
+    " bucket b CROSS JOIN " table " v ON v.bucket = b.id"
+/* Reads a row of SQL_IDENTITIES, to which the texts belong. */
+struct meta_identity meta_identity_of(struct sqlite3_stmt *row);
+
+/* Gets all for which the request or interim receipt @id waits in @db. */
+int meta_waiting_read(struct meta_db *db, uint64_t id, struct meta_waiting *out,
+                      struct err *err);
+
+#endif

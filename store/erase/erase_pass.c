@@ -1,0 +1,309 @@
+#include "store/erase/erase_pass.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "meta/meta.h"
+#include "meta/propose.h"
+#include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/erasures/meta_ledger.h"
+#include "store/erase/erase_walk.h"
+#include "store/jobs/job.h"
+#include "store/store.h"
+
+struct pass {
+    struct store *store;
+    struct job *job;
+    struct metric *selected;
+    const struct meta_erase *erase;
+    unsigned flags; /* of the next command */
+    struct command_erased items[META_DELETE_MAX];
+    size_t count;
+    uint64_t proposed; /* items, so far */
+    /* The newest selected version of the key that the walk has reached. It goes
+     * last, so that no older one is current in between. */
+    struct command_erased newest;
+    /* Without the ledger, the catalogue would remove any delete marker. */
+    bool marker_hides; /* @newest is one, with an object below it */
+    bool left_marker;  /* the walk has left such a marker */
+};
+
+/* ---- proposing ---- */
+
+static void drop_items(struct pass *p)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        free((char *)p->items[i].key.p);
+    }
+    p->count = 0;
+}
+
+static int propose(struct pass *p, unsigned more_flags, struct err *err)
+{
+    int rc = PROPOSE(p->store->meta, err, ERASE_SOME, .request = p->erase->id,
+                     .flags = p->flags | more_flags,
+                     .items = COMMAND_LIST(p->items, p->count),
+                     .time_ms = clock_real_ms());
+
+    if (rc == 0) {
+        metric_add(p->selected, p->count);
+    }
+    p->flags &= ~(unsigned)ERASE_BEGINS;
+    p->proposed += p->count;
+    drop_items(p);
+    return rc;
+}
+
+static int flush(struct pass *p, struct err *err)
+{
+    return p->count > 0 ? propose(p, 0, err) : 0;
+}
+
+/* Takes the key of @item. */
+static int add_item(struct pass *p, struct command_erased item, struct err *err)
+{
+    CHECK(p->count < META_DELETE_MAX);
+    p->items[p->count++] = item;
+    return p->count == META_DELETE_MAX ? flush(p, err) : 0;
+}
+
+/* ---- resolving the selector ---- */
+
+static int end_key(struct pass *p, struct err *err)
+{
+    struct command_erased newest = p->newest;
+
+    p->newest.key.p = NULL;
+    if (newest.key.p == NULL) {
+        return 0;
+    }
+    if (p->marker_hides && (p->flags & ERASE_KEEPS_LEDGER) == 0) {
+        p->left_marker = true;
+        free((char *)newest.key.p);
+        return 0;
+    }
+    return add_item(p, newest, err);
+}
+
+static int add_version(void *arg, const struct meta_list_entry *e,
+                       enum meta_erased_how how, struct err *err)
+{
+    struct pass *p = arg;
+    const char *key = (const char *)p->newest.key.p;
+    const struct command_erased item = {bytes_of(mem_strdup(e->name)),
+                                        e->version, e->modified_ms,
+                                        e->size_bytes, how};
+    bool same_key = key != NULL && strcmp(key, e->name) == 0;
+    bool under_marker = same_key && p->newest.how == META_ERASED_MARKER;
+    /* Without the ledger, only a marker that is there can hide what is kept. */
+    bool takes_over =
+        (p->flags & ERASE_KEEPS_LEDGER) == 0 && e->is_marker && !under_marker;
+    int rc;
+
+    if (same_key && !takes_over) {
+        p->marker_hides |= under_marker && !e->is_marker;
+        return add_item(p, item, err);
+    }
+    rc = end_key(p, err);
+    p->newest = item;
+    p->marker_hides = false;
+    return rc;
+}
+
+static bool pass_stops(void *arg)
+{
+    const struct pass *p = arg;
+
+    return !job_goes_on(p->job);
+}
+
+static int resolve(struct pass *p, struct err *err)
+{
+    int rc;
+
+    p->flags |= ERASE_BEGINS;
+    p->left_marker = false;
+    rc = erase_walk(&(struct erase_walk){.store = p->store,
+                                         .erase = p->erase,
+                                         .stopping = pass_stops,
+                                         .version = add_version,
+                                         .upload = erase_upload,
+                                         .arg = p},
+                    err);
+    if (rc == 0) {
+        rc = end_key(p, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return flush(p, err);
+}
+
+/* ---- the versions for which it waits ---- */
+
+static int add_changed(struct pass *p, struct meta *one, struct err *err)
+{
+    struct meta_waiting page = {.items = NULL};
+    bool changed[META_DELETE_MAX];
+    int rc;
+
+    do {
+        rc = meta_waiting_next(one, p->erase->id, p->erase->bucket, &page,
+                               changed, err);
+        for (size_t i = 0; i < page.count && rc == 0; i++) {
+            struct command_erased item = command_erased_of(&page.items[i]);
+            if (changed[i]) {
+                item.key = bytes_of(mem_strdup((const char *)item.key.p));
+                rc = add_item(p, item, err);
+            }
+        }
+        if (rc == 0 && pass_stops(p)) {
+            rc = err_set(err, ERR_BUSY, "the pass was stopped");
+        }
+    } while (rc == 0 && page.count == META_DELETE_MAX);
+    meta_waiting_free(&page);
+    return rc;
+}
+
+/* The erasure of a key's last object adds its delete markers to the list. */
+static int erase_freed(struct pass *p, struct err *err)
+{
+    struct meta *m = p->store->meta;
+    uint64_t before;
+    int rc = 0;
+
+    do {
+        before = p->proposed;
+        for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+            rc = add_changed(p, meta_partition(m, i), err);
+        }
+        if (rc == 0) {
+            rc = flush(p, err);
+        }
+    } while (rc == 0 && p->proposed > before);
+    return rc;
+}
+
+/* ---- the end of a pass ---- */
+
+/* Sets *@lacks if @e is blocked, and has erased what no receipt counts. */
+static int lacks_receipt(struct meta *m, const struct meta_erase *e,
+                         bool *lacks, struct err *err)
+{
+    uint64_t id, counted = 0;
+    int rc;
+
+    *lacks = false;
+    if (e->state != META_ERASE_BLOCKED || e->versions == 0) {
+        return 0;
+    }
+    rc = meta_erase_interim(m, e->id, &id, &counted, err);
+    *lacks = rc == 0 && counted < e->versions;
+    return rc;
+}
+
+static int make_interim(struct store *store, uint64_t request, struct err *err)
+{
+    uint64_t now_ms = store_date_ms(store);
+    struct meta_proposal answer = {0};
+    struct buf command = {0};
+    int rc;
+
+    COMMAND(&command, ERASE_RESERVE, .request = request, .time_ms = now_ms);
+    rc = meta_propose_wait(store->meta, &command, &answer, err);
+    buf_free(&command);
+    if (rc != 0) {
+        return rc;
+    }
+    return PROPOSE(store->meta, err, ERASE_INTERIM, .id = answer.body,
+                   .request = request, .time_ms = now_ms);
+}
+
+static int end_pass(struct pass *p, struct err *err)
+{
+    struct meta_erase now = {.id = 0};
+    bool lacks = false;
+    int rc = propose(p, ERASE_ENDS, err);
+
+    if (rc == 0) {
+        rc = meta_erase_get(p->store->meta, p->erase->id, &now, err);
+    }
+    if (rc == 0) {
+        rc = lacks_receipt(p->store->meta, &now, &lacks, err);
+    }
+    meta_erase_free(&now);
+    return lacks ? make_interim(p->store, p->erase->id, err) : rc;
+}
+
+static int pass_with_ledger(struct pass *p, struct err *err)
+{
+    const struct meta_erase *e = p->erase;
+    bool blocked = e->state == META_ERASE_BLOCKED;
+    bool resolved = false, lacks = false;
+    int rc = 0;
+
+    /* A request that an earlier release has blocked has no list. */
+    if (blocked) {
+        rc = meta_waiting_any(p->store->meta, e->id, &resolved, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (blocked && !resolved && e->held + e->retained + e->until_ms == 0) {
+        return 0; /* ERASE_AGAIN_LISTED: another server is merging it */
+    }
+    p->flags |= ERASE_KEEPS_LEDGER | (erase_reveals(e) ? ERASE_REVEALS : 0);
+    rc = resolved ? lacks_receipt(p->store->meta, e, &lacks, err)
+                  : resolve(p, err);
+    if (rc == 0) {
+        rc = erase_freed(p, err);
+    }
+    if (rc != 0 || (resolved && !lacks && p->proposed == 0)) {
+        return rc;
+    }
+    return end_pass(p, err);
+}
+
+/* While a server of format 10 is left, each pass resolves the selector again.
+ * A second walk finds what is still below a marker that the first has left. If
+ * nothing is kept then, that marker goes in the next pass. */
+static int pass_without_ledger(struct pass *p, struct err *err)
+{
+    struct meta_erase now = {.id = 0};
+    bool ends;
+    int rc = resolve(p, err);
+
+    if (rc == 0 && p->left_marker) {
+        rc = resolve(p, err);
+    }
+    if (rc == 0 && p->left_marker) {
+        rc = meta_erase_get(p->store->meta, p->erase->id, &now, err);
+    }
+    ends = rc == 0 && (!p->left_marker || now.held + now.retained > 0);
+    meta_erase_free(&now);
+    return ends ? propose(p, ERASE_ENDS, err) : rc;
+}
+
+int erase_pass(struct store *store, struct job *job, struct metric *selected,
+               const struct meta_erase *erase, struct err *err)
+{
+    struct pass *p = mem_alloc(sizeof *p);
+    int rc;
+
+    CHECK(erase->interim_of == 0);
+    p->store = store;
+    p->job = job;
+    p->selected = selected;
+    p->erase = erase;
+    p->flags = ERASE_SEES_COPIES;
+    rc = meta_keeps_ledger(store->meta) ? pass_with_ledger(p, err)
+                                        : pass_without_ledger(p, err);
+    drop_items(p);
+    free((char *)p->newest.key.p);
+    free(p);
+    return rc;
+}

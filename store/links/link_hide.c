@@ -1,0 +1,98 @@
+#include "store/links/link_hide.h"
+
+#include <string.h>
+
+#include "base/err.h"
+#include "client/s3_client.h"
+#include "meta/meta.h"
+#include "meta/tables/replication/meta_link.h"
+#include "store/documents/replica_name.h"
+#include "store/documents/s3_replication.h"
+#include "store/links/link_internal.h"
+#include "store/store.h"
+
+/* A marker with its own time hides no write that is still on its way. */
+static int put_dated_marker(const struct link_transfer *t, const char *key,
+                            uint64_t time_ms, struct err *err)
+{
+    const struct command_replica name = {
+        .site = t->shared->own_site, .origin = time_ms, .modified_ms = time_ms};
+    char text[REPLICA_NAME_MAX];
+    const struct http_header headers[] = {
+        {REPLICA_HEADER, replica_name_text(&name, text)},
+        {REPLICA_LINK_HEADER, t->shared->header}};
+    const struct s3_put p = {.bucket = t->rules->bucket,
+                             .key = key,
+                             .headers = headers,
+                             .header_count = t->rules->options.both ? 2 : 1,
+                             .body.data = ""};
+    const char *const pairs[] = {REPLICA_SUBRESOURCE, "marker", NULL};
+    struct buf answer = {0};
+    int rc = s3_client_post(t->client, &p, pairs, &answer, err);
+
+    buf_free(&answer);
+    return rc;
+}
+
+int link_hide_below(const struct link_transfer *t, bool is_godwit,
+                    const struct s3_version *v, uint64_t made_ms, bool *stays,
+                    struct err *err)
+{
+    struct meta_object o = {0};
+    int rc = meta_version_get(t->store->meta, t->bucket, v->key,
+                              META_VERSION_CURRENT, false, &o, err);
+    bool is_deleted = rc == ERR_NO_KEY || (rc == 0 && o.is_marker);
+
+    meta_object_free(&o);
+    *stays = is_deleted && v->is_marker;
+    if (!is_deleted) {
+        return rc;
+    }
+    if (*stays) {
+        return 0;
+    }
+    if (is_godwit) {
+        return put_dated_marker(t, v->key, made_ms + 1, err);
+    }
+    return s3_client_delete_object(t->client, t->rules->bucket, v->key, err);
+}
+
+/* @page is the first one with @key as its prefix. */
+static bool would_reveal(const struct s3_versions *page, const char *key,
+                         const char *id)
+{
+    const struct s3_version *v = page->items;
+
+    return page->count > 1 && strcmp(v[1].key, key) == 0 && !v[1].is_marker &&
+           v[0].version != NULL && strcmp(v[0].version, id) == 0;
+}
+
+int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
+                          const char *id, bool *stays, struct err *err)
+{
+    struct s3_versions page = {.count = 0};
+    bool more, others = false;
+    int rc;
+
+    *stays = false;
+    if ((t->owed->what & META_OWED_ERASED) == 0) {
+        return 0;
+    }
+    /* In this order, the listing shows all that is no longer owed. */
+    rc = meta_owes_beside(t->store->meta, t->bucket, t->owed, &others, err);
+    if (rc == 0) {
+        rc = link_next_versions(t, &page, &more, err);
+    }
+    if (rc != 0) {
+        /* A key that may not list must still be able to erase. */
+        return rc == ERR_DENIED ? 0 : rc;
+    }
+    s3_versions_interleave(&page);
+    if (would_reveal(&page, t->owed->key, id)) {
+        rc = others ? LINK_LATER
+                    : link_hide_below(t, is_godwit, &page.items[0],
+                                      t->owed->modified_ms, stays, err);
+    }
+    s3_versions_free(&page);
+    return rc;
+}

@@ -1,0 +1,26 @@
+/* link_hide.h: keeps an erasure from making an older version current at a
+ * remote, which may have versions that are long gone here.
+ *
+ * Threads: as link_transfer.h.
+ */
+#ifndef GODWIT_STORE_LINK_HIDE_H
+#define GODWIT_STORE_LINK_HIDE_H
+
+#include "store/links/link_transfer.h"
+
+struct s3_version;
+
+/* Call it before the remote's newest version @v is erased, if an object is next
+ * below it. Unless the key has a current version here, the remote gets a delete
+ * marker. If @v is one itself, *@stays is set instead. @v was made by @made_ms.
+ */
+int link_hide_below(const struct link_transfer *t, bool is_godwit,
+                    const struct s3_version *v, uint64_t made_ms, bool *stays,
+                    struct err *err);
+
+/* Does that for the owed removal of the remote's version @id, if it is needed.
+ * Returns LINK_LATER while other changes of the key may make it needless. */
+int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
+                          const char *id, bool *stays, struct err *err);
+
+#endif

@@ -1,0 +1,209 @@
+#include "store/links/link_leftover.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "client/s3_client.h"
+#include "meta/tables/erasures/meta_erase.h"
+#include "policy/metadata.h"
+#include "store/documents/s3_attrs.h"
+#include "store/erase/erase_walk.h"
+#include "store/links/link_internal.h"
+#include "store/links/link_pairs.h"
+#include "store/store.h"
+
+/* ---- by its identity ---- */
+
+/* An id that is only a number may be that of another version elsewhere. */
+static bool is_listed_as(const struct meta_erased *e, uint64_t asked_ms,
+                         const struct s3_version *v)
+{
+    struct meta_list_entry entry = {.size_bytes = e->size_bytes};
+    bool unique = e->version >= META_VERSION_SHARED;
+
+    if (v->is_marker) {
+        return unique && e->how == META_ERASED_MARKER;
+    }
+    memcpy(entry.etag, e->etag, sizeof entry.etag);
+    return (unique || v->time_ms <= asked_ms) &&
+           link_same_content(&entry, v->size, v->etag);
+}
+
+/* Only a receipt knows what was erased before the ledger, and a null version
+ * whose exact time the listing hides. */
+static int find_in_receipts(const struct link_search *s,
+                            const struct s3_version *v, struct link_leftover *l,
+                            struct err *err)
+{
+    struct meta_erased e = {.key = v->key, .version = l->identity.version};
+    struct meta_erase request = {.id = 0};
+    int rc = meta_erased_find(s->store->meta, s->bucket, &e, &l->request, err);
+
+    if (rc == 0) {
+        rc = meta_erase_get(s->store->meta, l->request, &request, err);
+    }
+    if (rc == 0 && !is_listed_as(&e, request.created_ms, v)) {
+        rc = ERR_NOT_FOUND;
+    }
+    meta_erase_free(&request);
+    return rc;
+}
+
+static int is_here(const struct link_search *s, const struct meta_identity *id,
+                   bool *is, struct err *err)
+{
+    struct meta_object o = {0};
+    int rc = meta_version_get(s->store->meta, s->bucket, id->key, id->version,
+                              false, &o, err);
+
+    *is = rc == 0 &&
+          o.modified_ms / LISTED_STEP_MS == id->modified_ms / LISTED_STEP_MS;
+    meta_object_free(&o);
+    return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
+}
+
+/* Sets *@settled if this store has erased the version, or still has it. */
+static int judge_identity(const struct link_search *s,
+                          const struct s3_version *v, struct link_leftover *l,
+                          bool *settled, struct err *err)
+{
+    int rc;
+
+    if (l->identity.version == 0) {
+        return 0; /* no Godwit has given it that id */
+    }
+    rc = is_here(s, &l->identity, settled, err);
+    if (rc != 0 || *settled) {
+        return rc;
+    }
+    rc = meta_ledger_find(s->store->meta, &l->identity, &l->request, err);
+    if (rc == ERR_NOT_FOUND) {
+        rc = find_in_receipts(s, v, l, err);
+    }
+    if (rc == 0) {
+        l->kind = LEFTOVER_ERASED;
+        *settled = true;
+    }
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* ---- by the selectors ---- */
+
+bool link_leftover_may_be(const struct meta_erase *e,
+                          const struct s3_version *v)
+{
+    bool exact =
+        e->selector == META_ERASE_KEY || e->selector == META_ERASE_VERSION;
+
+    return !v->is_marker && v->time_ms <= e->created_ms &&
+           strncmp(v->key, e->key, strlen(e->key) + exact) == 0;
+}
+
+static bool selects(const struct meta_erase *e, const struct meta_identity *id,
+                    const struct http_response *head)
+{
+    const char *field =
+        e->selector == META_ERASE_DEVICE ? METADATA_OWN "device" : e->field;
+    char *name = mem_printf(METADATA_HEADER "%s", field);
+    const char *value = http_response_header(head, name);
+    struct buf attrs = {0};
+    bool is;
+
+    s3_attrs_begin(&attrs);
+    if (value != NULL) {
+        s3_attrs_add(&attrs, name, value);
+    }
+    is = e->selector != META_ERASE_POLICY &&
+         erase_selects(e, &(struct meta_list_entry){.name = (char *)id->key,
+                                                    .version = id->version,
+                                                    .attrs = attrs.data,
+                                                    .attrs_len = attrs.len});
+    buf_free(&attrs);
+    free(name);
+    return is;
+}
+
+/* Other sources may replicate to the same bucket. The id of a version from here
+ * contains its place in this log, so no clock is needed. @signed_here: its
+ * metadata names this store, and gives its exact time. */
+static bool was_here_before(const struct link_search *s,
+                            const struct meta_erase *e,
+                            const struct meta_identity *id, bool signed_here)
+{
+    if (signed_here) {
+        return id->modified_ms < e->created_ms;
+    }
+    return e->selector != META_ERASE_VERSION &&
+           id->version >= META_VERSION_SHARED &&
+           !version_name_is_hashed(id->version) &&
+           version_name_number(s->own_site, id->version) <
+               meta_erase_place(s->store->meta, e, id->key);
+}
+
+static int judge_metadata(const struct link_search *s,
+                          const struct s3_version *v,
+                          const struct http_response *head,
+                          struct link_leftover *l, struct err *err)
+{
+    struct meta_identity *id = &l->identity;
+    bool settled = false;
+    bool signed_here = link_plain_read_source(
+        s->store, http_response_header(head, LINK_SOURCE), &id->version,
+        &id->modified_ms);
+    int rc = signed_here ? judge_identity(s, v, l, &settled, err) : 0;
+
+    for (size_t i = 0; i < s->request_count && rc == 0 && !settled; i++) {
+        const struct meta_erase *e = &s->requests[i];
+        if (link_leftover_may_be(e, v) && selects(e, id, head)) {
+            settled = was_here_before(s, e, id, signed_here);
+            l->kind = settled ? LEFTOVER_SELECTED : LEFTOVER_FOREIGN;
+            l->request = e->id;
+        }
+    }
+    return rc;
+}
+
+static bool is_candidate(const struct link_search *s,
+                         const struct s3_version *v)
+{
+    for (size_t i = 0; i < s->request_count; i++) {
+        if (link_leftover_may_be(&s->requests[i], v)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int link_leftover_judge(const struct link_search *s, const struct s3_version *v,
+                        struct link_leftover *out, struct err *err)
+{
+    static const struct http_response no_metadata;
+    const char *id = v->version != NULL ? v->version : "null";
+    bool settled = false;
+    struct s3_info info;
+    int rc;
+
+    *out = (struct link_leftover){
+        .identity = {.bucket = s->bucket,
+                     .key = v->key,
+                     .version = version_name_of(id, strlen(id)),
+                     .modified_ms = v->time_ms}};
+    rc = judge_identity(s, v, out, &settled, err);
+    if (rc != 0 || settled || !is_candidate(s, v)) {
+        return rc;
+    }
+    rc = s3_client_head_version(s->client, s->remote_bucket, v->key, v->version,
+                                &info, err);
+    if (rc == ERR_DENIED || rc == ERR_BAD_INPUT) { /* as for SSE-C */
+        out->kind = LEFTOVER_UNKNOWN;
+        return judge_metadata(s, v, &no_metadata, out, err);
+    }
+    if (rc != 0) {
+        return rc == ERR_NO_KEY ? 0 : rc;
+    }
+    rc = judge_metadata(s, v, &info.response, out, err);
+    s3_info_free(&info);
+    return rc;
+}

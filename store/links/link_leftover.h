@@ -1,0 +1,52 @@
+/* link_leftover.h: judges whether a version that a remote lists should have
+ * gone with an erasure here. A check deletes by this judgement, and a receipt
+ * confirms by it.
+ *
+ * The link's queue carries only what an erasure has found here, and only while
+ * the link exists. So a remote can be left with the replicas of versions that
+ * had been deleted here before, and with all that it has missed or restored.
+ *
+ * Threads: any that is allowed to block.
+ */
+#ifndef GODWIT_STORE_LINK_LEFTOVER_H
+#define GODWIT_STORE_LINK_LEFTOVER_H
+
+#include "meta/tables/erasures/meta_ledger.h"
+
+struct meta_erase;
+struct s3_client;
+struct s3_version;
+struct store;
+
+struct link_search {
+    struct store *store;
+    struct s3_client *client;
+    const char *bucket, *remote_bucket;
+    uint64_t own_site; /* replica_site */
+    /* The requests whose selectors are to be resolved at the remote. */
+    const struct meta_erase *requests;
+    size_t request_count;
+};
+
+struct link_leftover {
+    enum {
+        LEFTOVER_NONE,
+        LEFTOVER_UNKNOWN, /* the remote does not show its metadata */
+        /* A request selects it, but nothing shows that it has come from here.
+         */
+        LEFTOVER_FOREIGN,
+        LEFTOVER_SELECTED, /* and it was made here before that request */
+        LEFTOVER_ERASED    /* it was erased here */
+    } kind;
+    uint64_t request;
+    struct meta_identity identity; /* of the last two kinds */
+};
+
+/* Returns false if the listing is enough to see that @e does not select @v. */
+bool link_leftover_may_be(const struct meta_erase *e,
+                          const struct s3_version *v);
+/* @out borrows the key of @v. It may ask the remote for the metadata of @v. */
+int link_leftover_judge(const struct link_search *s, const struct s3_version *v,
+                        struct link_leftover *out, struct err *err);
+
+#endif

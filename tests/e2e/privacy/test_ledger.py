@@ -1,0 +1,150 @@
+"""Goal: an erasure covers exactly the versions that it has selected, for ever: through locks,
+restores and links. It uncovers no older version, and its receipts never change.
+
+Method: two stores, of which the second has two partitions.
+"""
+import base64
+import json
+
+import pytest
+
+from rig.remotes.link_ends import Ends, restore
+from rig.util import eventually
+
+ANN = {"Metadata": {"person": "ann"}}
+HELD = {"ObjectLockLegalHoldStatus": "ON"}
+RETAINED = {"ObjectLockMode": "GOVERNANCE", "ObjectLockRetainUntilDate": "2999-01-01T00:00:00Z"}
+RETAINED_MS = 32472144000000
+OF_ANN = ("--subject", "person=ann")
+
+
+@pytest.fixture(scope="module")
+def ends():
+    made = Ends()
+    yield made
+    made.close()
+
+
+def url(end, key=""):
+    return f"s3://{end.bucket['Bucket']}/{key}"
+
+
+def newest_erasure(end):
+    return json.loads(end.cli("erase", "ls", "--json").stdout)["erasures"][-1]
+
+
+def receipt(end, number):
+    """Returns all but what tells of the time at which it is issued."""
+    signed = eventually(lambda: end.cli("receipt", "get", str(number), check=False).stdout, timeout=120, every=0.3)
+    said = json.loads(base64.urlsafe_b64decode(signed.split(b".")[1] + b"=="))
+    return {name: value for name, value in said.items() if name not in ("issued", "left")}
+
+
+def current(end, key):
+    reply = end.server.raw().get(end.bucket["Bucket"], key)
+    return reply.body if reply.status == 200 else reply.status
+
+
+def test_a_blocked_erasure_has_an_interim_receipt_that_outlasts_a_restore(ends, tmp_path):
+    _, s = ends.new_bucket()
+    invoice, held = s.put("invoice", **ANN, **RETAINED), s.put("letter", **ANN, **HELD)
+    s.put("letter", **ANN)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.put("profile", **ANN)
+    s.s3.delete_object(**s.bucket, Key="profile")
+    said = s.cli("erase", url(s), *OF_ANN, "--wait", check=False)
+    asked = newest_erasure(s)
+    assert said.returncode == 1 and f"receipt get {asked['interim']}".encode() in said.stderr
+    first = receipt(s, asked["interim"])
+    assert (first["interim_of"], first["drives"]) == (asked["id"], "wiped")
+    assert [row["key"] for row in first["erased"]] == ["letter", "profile", "profile"]
+    assert sorted((v["key"], v["legal_hold"], v["until_ms"]) for v in first["locked"]["versions"]) == [
+        ("invoice", False, RETAINED_MS), ("letter", True, 0)]
+    assert current(s, "letter") == 404
+
+    restore(s.server, tmp_path / "backup")
+    assert (s.keys(), current(s, "letter")) == (["invoice", "letter"], 404)
+    s.s3.put_object_retention(**invoice, Retention={}, BypassGovernanceRetention=True)
+    s.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    s.s3.delete_object(**held)
+    final = receipt(s, asked["id"])
+    assert s.keys() == s.keys("DeleteMarkers") == [] and "locked" not in final
+
+    restore(s.server, tmp_path / "backup")
+    assert s.keys() == []
+    assert (receipt(s, asked["interim"]), receipt(s, asked["id"])) == (first, final)
+    (tmp_path / "receipt").write_bytes(s.cli("receipt", "get", str(asked["interim"])).stdout)
+    assert b"retained until 2999" in s.cli("receipt", "verify", str(tmp_path / "receipt")).stdout
+
+
+def test_a_restore_heeds_corrected_subjects_and_renamed_objects(ends, tmp_path):
+    s = ends.here
+    s.bucket = {"Bucket": "unversioned"}
+    s.s3.create_bucket(**s.bucket)
+    for key, person in {"hers": "bob", "his": "ann", "deleted": "ann", "old name": "cy"}.items():
+        s.s3.put_object(**s.bucket, Key=key, Body=key.encode(), Metadata={"person": person})
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    for source, key, person in ("hers", "hers", "ann"), ("his", "his", "bob"), ("old name", "new", "ann"):
+        s.s3.copy_object(**s.bucket, Key=key, CopySource=f"unversioned/{source}",
+                         Metadata={"person": person}, MetadataDirective="REPLACE")
+    for key in "deleted", "old name":
+        s.s3.delete_object(**s.bucket, Key=key)
+    s.erase(url(s), *OF_ANN)
+    for _ in range(2):
+        restore(s.server, tmp_path / "backup")
+        assert s.keys() == ["his"]
+
+
+def test_repeated_values_are_erased_and_joint_ones_are_named(ends):
+    s, _ = ends.new_bucket()
+    for key, person in {"twice": "ann,ann", "joint": "bob, ann", "other": "anna,joann"}.items():
+        s.put(key, Metadata={"person": person})
+    said = s.cli("erase", url(s), *OF_ANN, "--wait").stderr
+    assert s.keys() == ["joint", "other"]
+    assert b'1 versions whose field has this value among others, such as "joint"' in said
+
+
+def test_one_version_uncovers_the_next_unless_that_is_forbidden(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    ids = [here.put("k", body)["VersionId"] for body in (b"1", b"2", b"3")]
+    for flags, served in ((), b"2"), (("--hide-older",), 404):
+        here.drain()
+        here.erase(url(here, "k"), "--version-id", ids.pop(), *flags)
+        here.drain()
+        assert current(here, "k") == current(there, "k") == served
+    assert here.keys("DeleteMarkers") == there.keys("DeleteMarkers") == ["k"]
+
+
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_the_replicas_of_deleted_versions_stay_hidden_until_they_are_erased(ends, remote):
+    here, there = ends.new_bucket()
+    here.link(remote)
+    old = [here.put(key, b"old", **ANN) for key in ("overwritten", "deleted")] + [here.put("his")]
+    here.put("overwritten", **ANN)
+    here.put("deleted", **ANN)
+    here.s3.delete_object(**here.bucket, Key="deleted")
+    here.drain()
+    for version in old:
+        here.s3.delete_object(**version)
+    here.cli("job", "pause", "link_checks")
+    replicas = here.erase(url(here), *OF_ANN)
+    here.drain()
+    assert (current(there, "overwritten"), current(there, "deleted"), replicas()) == (404, 404, "pending")
+    here.cli("job", "resume", "link_checks")
+    eventually(lambda: here.state()["check"]["state"] == "idle", timeout=120)
+    assert (there.keys(), there.keys("DeleteMarkers"), replicas()) == (["his"], [], "confirmed")
+
+
+def test_a_check_leaves_what_was_not_replicated_from_here(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    here.put("ours", **ANN)
+    here.drain()
+    there.put("theirs", **ANN)
+    replicas = here.erase(url(here), *OF_ANN)
+    later = here.put("later", **ANN)
+    here.drain()
+    here.s3.delete_object(**later)
+    here.cli("link", "check", here.bucket["Bucket"])
+    assert (there.keys(), replicas()) == (["later", "theirs"], "incomplete")
