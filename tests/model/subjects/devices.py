@@ -170,7 +170,7 @@ def clear_device_policy(w, target):
 
 
 @step("edge move", weight=0.3)
-def leave_group(w):
+def take_device_out_of_group(w):
     w.store.order("edge move dev")
 
 
