@@ -72,7 +72,8 @@ def completed_means_replicated(w):
     for version in w.ledger.kept():
         status = w.store.request("HEAD", version.path, version.query).headers.get("x-amz-replication-status")
         replica = there.get(bytes(version.content))
+        held = version.held or "hold" in w.ledger.rules
         if not replica and (status == "COMPLETED" or keeps_all):
             yield Fault(Rule.TRUE, "an idle link has not replicated a version", f"{version} is {status}")
-        elif status == "COMPLETED" and version.held != (replica.headers.get("x-amz-object-lock-legal-hold") == "ON"):
+        elif status == "COMPLETED" and held != (replica.headers.get("x-amz-object-lock-legal-hold") == "ON"):
             yield Fault(Rule.TRUE, "a version is COMPLETED, but its replica has another legal hold", version)
