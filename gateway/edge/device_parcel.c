@@ -111,13 +111,18 @@ const struct parcel_offer *device_parcel_for(const struct parcel_offers *all,
 
 /* ---- the objects ---- */
 
+char *device_parcel_key(const struct parcel_offer *o, const char *sha256)
+{
+    return mem_printf("%s%s", o->prefix, sha256);
+}
+
 /* Gets the object of this digest, which must have @min to @max bytes. The
  * caller frees @out in any case. */
 static int find_object(struct store *store, const struct parcel_offer *o,
                        const char *sha256, uint64_t min, uint64_t max,
                        struct meta_object *out, struct err *err)
 {
-    char *key = mem_printf("%s%s", o->prefix, sha256);
+    char *key = device_parcel_key(o, sha256);
     int rc = meta_object_get(store->meta, o->bucket, key, true, out, err);
     struct sse_how how;
 

@@ -67,6 +67,8 @@ int device_parcel_load(struct store *store, const struct parcel_offer *o,
 /* Checks that each file of @p has an object of its size. */
 int device_parcel_check_files(struct store *store, const struct parcel_offer *o,
                               const struct parcel *p, struct err *err);
+/* Returns the key of the object with this digest, which the caller frees. */
+char *device_parcel_key(const struct parcel_offer *o, const char *sha256);
 /* Appends @len bytes from @offset of the parcel or file with this digest.
  * Returns ERR_RANGE unless they are within it, and at most PARCEL_PIECE_MAX. */
 int device_parcel_fetch(struct store *store, const struct parcel_offer *o,

@@ -1,6 +1,7 @@
 /* What devices say of themselves and are told: POST /-/edge/v1/report and GET
  * /-/edge/v1/settings, /-/edge/v1/update and /-/edge/v1/parcel.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -8,11 +9,13 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "fleet/habit.h"
+#include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_update.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/access_line.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/identity/access.h"
@@ -170,6 +173,17 @@ void edge_settings(struct request *r)
     meta_device_free(&d);
 }
 
+static void log_piece(struct request *r, const char *bucket, const char *key)
+{
+    const struct access_line_object o = {.operation = "REST.GET.OBJECT",
+                                         .bucket = bucket,
+                                         .key = key,
+                                         .status = 206};
+
+    audit_key(r, "GetObject", bucket, key, META_VERSION_CURRENT, false);
+    access_line_object(r, &o);
+}
+
 /* The piece is in r->reply_body. */
 static void reply_piece(struct request *r, int rc, const struct err *err)
 {
@@ -223,6 +237,9 @@ void edge_update(struct request *r)
     if (rc == 0) {
         rc = read_piece(r, &o, &r->reply_body, &err);
     }
+    if (rc == 0) {
+        log_piece(r, o.bucket, o.key);
+    }
     reply_piece(r, rc, &err);
     device_offer_free(&o);
     meta_device_free(&d);
@@ -246,6 +263,11 @@ void edge_parcel(struct request *r)
                              offset, bytes, &r->reply_body, &err)
                        : err_set(&err, ERR_NOT_FOUND,
                                  "no parcel is offered to this device");
+        if (o != NULL && rc == 0) {
+            char *key = device_parcel_key(o, request_param_text(r, "sha256"));
+            log_piece(r, o->bucket, key);
+            free(key);
+        }
     }
     reply_piece(r, rc, &err);
     device_parcels_free(&all);

@@ -101,10 +101,13 @@ def test_a_group_gets_files_and_recipients(store, owner, tmp_path):
 
     try:
         opens_with("identity")
+        store.cli("audit", "level", "all", "--ca", store.tls_ca)
         first = send(store, "cams", "--key", owner.path, "--store", "s3://releases/cams",
                      "--folder", folder_of(tmp_path / "1", FIRST), "--recipient", new)["parcel"]
         state_is("current")
         assert files_in(tmp_path / "in/current") == FIRST
+        wait(lambda: digest(FIRST["model.bin"]) in store.cli(
+            "audit", "ls", "--user", "device/cam1", "--bucket", "releases", "--ca", store.tls_ca).stdout.decode())
         opens_with("new.key")
         assert f"{first['serial']}, current" in edge(store, "show", "cam1")
         assert re.search(f"cam1 +current +{first['serial']}", edge(store, "send", "--group", "cams"))
