@@ -1280,7 +1280,7 @@ paths:
         - {name: alone, in: query, description: "Report only on this cluster", schema: {type: boolean}}
       responses:
         "200":
-          description: "docs/operate/LINKS.md"
+          description: "docs/operate/SITES.md"
           content:
             application/json:
               schema:
@@ -1291,6 +1291,7 @@ paths:
                   digest: {type: integer, description: "Equal at sites that know the same changes"}
                   can_block_sse_c: {type: boolean, description: "False while a server of this site is too old to enforce BlockedEncryptionTypes"}
                   owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
+                  unchecked: {type: integer, description: "Buckets whose link to the other sites is yet to be made or checked"}
                   trouble: {type: string}
                   sites:
                     type: array
@@ -1307,7 +1308,9 @@ paths:
     post:
       operationId: AdminSiteJoin
       tags: [buckets]
-      summary: Join the site group of another cluster; only root may
+      summary: Join the site group of another cluster, or change this site's address; only root may
+      parameters:
+        - {name: report, in: query, description: "Without it, the answer has no members", schema: {type: boolean}}
       requestBody:
         required: true
         content:
@@ -1324,7 +1327,15 @@ paths:
                 ca: {type: string, description: "The CA certificates for url, as PEM. Default: the system's"}
                 own_ca: {type: string, description: "The same for own_url. Default: the CA of --tls auto if it fits, or else the system's"}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: "docs/operate/SITES.md"
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  revoked: {type: array, items: {type: string}, description: "What one side had revoked, and the other now loses"}
+                  address: {type: string, description: "The new address of a site that was in the group already"}
         "400": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
@@ -1337,6 +1348,14 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "400": {$ref: "#/components/responses/Error"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/site/rotate:
+    post:
+      operationId: AdminSiteRotate
+      tags: [buckets]
+      summary: Have all sites replace the secrets with which they sign; only root may
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
   /-/site/items:
     get:

@@ -33,6 +33,7 @@
 #include "meta/read/meta_internal.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/replay.h"
+#include "meta/restore/revoked.h"
 #include "meta/restore/source.h"
 #include "meta/restore/survey.h"
 #include "meta/tables/history/meta_last_backup.h"
@@ -761,6 +762,9 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
         g.cut_short = back && is_cut_short(r, m, &n->making);
         rc = go_back(r, s, &g, err);
         m->has_later = g.added > 0;
+    }
+    if (rc == 0) {
+        rc = revoked_carry(r, s->made, &s->report, err);
     }
     if (rc == 0) {
         rc = survey_all(s->newest != NULL ? &n->rebuild : r, s, err);

@@ -73,6 +73,29 @@ static void print_sites(const struct json_node *json)
     }
 }
 
+static void print_joined(const struct json_node *json)
+{
+    if (json_at(json, "address") != NULL) {
+        answer_print(json, "This site's address is now {address}.\n");
+        return;
+    }
+    JSON_EACH (item, json, "revoked") {
+        printf("Revoked while the sites were apart, and now at all sites: %s\n",
+               item->text);
+    }
+    puts(
+        "This cluster has joined. godwit site ls shows when all sites are "
+        "synced.");
+}
+
+static void print_rotating(const struct json_node *json)
+{
+    (void)json;
+    puts(
+        "The sites are replacing their keys. The old keys have ended when "
+        "godwit site ls shows all sites as synced.");
+}
+
 static int join(const struct options *o, const char *url, struct err *err)
 {
     struct buf secret = {0}, body = {0};
@@ -94,12 +117,8 @@ static int join(const struct options *o, const char *url, struct err *err)
                         o->access_key, "secret", (const char *)secret.data,
                         "own_url", o->own_url != NULL ? o->own_url : endpoint));
         json_write_finish(&w);
-        rc = cli_show_post(&o->common, SITE_PATH, NULL, &body, NULL, err);
-    }
-    if (rc == 0 && !o->common.json) {
-        puts(
-            "This cluster has joined. godwit site ls shows when all sites are "
-            "synced.");
+        rc = cli_show_post(&o->common, SITE_PATH, STRINGS("report", "true"),
+                           &body, print_joined, err);
     }
     buf_wipe(&secret);
     buf_wipe(&body);
@@ -117,19 +136,24 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (rest == 2 && strcmp(argv[1], "join") == 0) {
         return join(o, argv[2], err);
     }
+    if (rest == 1 && strcmp(argv[1], "rotate") == 0) {
+        return cli_show(&o->common, "POST", SITE_ROTATE_PATH, NULL,
+                        print_rotating, err);
+    }
     if (strcmp(argv[1], "leave") == 0) {
         return cli_show(&o->common, "DELETE", SITE_PATH,
                         STRINGS("id", rest == 2 ? argv[2] : NULL, "force",
                                 o->force ? "true" : NULL),
                         NULL, err);
     }
-    return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, join URL --access-key KEY, or leave [SITE]");
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "expected ls, join URL --access-key KEY, rotate, or leave [SITE]");
 }
 
 const struct cli_command cli_site = {
     "site",
-    "ls | join URL --access-key KEY | leave [SITE]",
+    "ls | join URL --access-key KEY | rotate | leave [SITE]",
     "keep users, buckets and objects in sync across several clusters",
     "A site group consists of up to three clusters, called sites. They share "
     "their buckets, objects, bucket settings, users, groups, policies and "
@@ -137,7 +161,10 @@ const struct cli_command cli_site = {
     "join adds this cluster to the group that the cluster at URL belongs to, "
     "or forms a new group with that cluster. It enables versioning in all "
     "buckets. If a bucket has different owners in the two clusters, join fails "
-    "and changes nothing.\n\n"
+    "and changes nothing. Repeat it with another --own-url to change this "
+    "site's address.\n\n"
+    "rotate replaces the secret keys with which the sites sign their requests "
+    "to each other.\n\n"
     "ls shows each site, how many changes it has yet to send or apply, and one "
     "reason for a failure. A star marks this cluster.\n\n"
     "leave removes this cluster, or the one with the id SITE, from the group. "

@@ -21,6 +21,7 @@
 #include "meta/tables/users/command_user.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/identity/iam_merge.h"
 #include "store/store.h"
 
 #define API_VERSION "2010-05-08"
@@ -376,7 +377,7 @@ static int write_user(struct iam_call *c)
     struct err err = {{0}};
     int rc;
 
-    iam_record_write(&c->record, &text);
+    iam_merge_write(&c->record, c->found.policy, c->r->time_ms, &text);
     if (text.len > META_USER_POLICY_MAX) {
         reply_error(c->r, S3_LimitExceeded,
                     "Maximum policy size exceeded for %s %s", c->kind->type,

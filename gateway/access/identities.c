@@ -14,6 +14,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "store/identity/accounts.h"
+#include "store/identity/iam_merge.h"
 #include "store/identity/ready_policies.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
@@ -57,10 +58,8 @@ static const char *short_name(const struct iam_sort *kind, const char *row)
     return slash != NULL ? slash + 1 + strlen(kind->row) : row;
 }
 
-static int write_record(const struct iam_record *record, struct buf *text,
-                        struct err *err)
+static int check_size(const struct buf *text, struct err *err)
 {
-    iam_record_write(record, text);
     return text->len <= META_USER_POLICY_MAX
                ? 0
                : err_set(err, ERR_LIMIT,
@@ -85,7 +84,8 @@ int identities_create(struct request *r, const struct iam_sort *kind,
     for (size_t i = 0; i < IAM_ID; i++) {
         record->id[i] = i >= 4 ? letters[draw[i] % 32] : kind->id[i];
     }
-    rc = write_record(record, &text, err);
+    iam_record_write(record, &text);
+    rc = check_size(&text, err);
     if (rc == 0) {
         command_encode(&r->command, kind->put,
                        &(struct command_user_put){.name = bytes_of(row),
@@ -138,7 +138,8 @@ int identities_change(struct request *r, const struct iam_sort *kind,
             rc = change(&record, arg, err);
         }
         if (rc == 0) {
-            rc = write_record(&record, &text, err);
+            iam_merge_write(&record, found.policy, r->time_ms, &text);
+            rc = check_size(&text, err);
         }
         if (rc == 0) {
             command_encode(&r->command, kind->put,

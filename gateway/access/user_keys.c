@@ -16,6 +16,7 @@
 #include "store/identity/person_keys.h"
 #include "store/identity/session.h"
 #include "store/keys/secret.h"
+#include "store/sites/site_group.h"
 
 const char *user_keys_caller(const struct request *r,
                              char out[META_USER_MAX + 1])
@@ -390,6 +391,11 @@ int user_keys_change(struct request *r, const struct user_key *key,
     if (rc == 0) {
         rc = check_secret(secret_key, err);
     }
+    if (rc == 0 && secret_key[0] != '\0' &&
+        (rc = site_guard_key(r->store, row->access_key, err)) != 0) {
+        buf_free(&terms);
+        return rc;
+    }
     if (rc == 0 && secret_key[0] != '\0' && person_keys_is_row(row->user)) {
         rc = check_person(r, row->user, err);
     }
@@ -451,6 +457,9 @@ int user_keys_remove(struct request *r, const struct user_key *key,
             "server; first remove it from the file DATA/credentials and the "
             "environment variables of every server",
             key->row.access_key);
+    }
+    if (rc == 0) {
+        rc = site_guard_key(r->store, key->row.access_key, err);
     }
     if (rc == 0) {
         COMMAND(&r->command, KEY_REMOVE,

@@ -119,6 +119,11 @@ static int save(struct request *r, const struct meta_remote *remote,
     int rc = meta_remote_get(r->store->meta, remote->name, &old, NULL);
     bool same_url = rc != 0 || http_endpoint_same(old.url, remote->url);
 
+    if (!same_url && site_is_remote_name(remote->name) &&
+        site_move(r->store, remote, err) != 0) {
+        meta_remote_free(&old);
+        return err_wrap(err, ERR_BAD_INPUT, "%s: url", remote->name);
+    }
     remote_put_command(remote, r->time_ms, &r->command);
     rc = request_propose_wait(r, NULL, err);
     if (rc == 0 && !site_owns_remote(remote) &&

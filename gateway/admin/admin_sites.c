@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_write.h"
 #include "base/text.h"
 #include "cluster/ca_cert.h"
 #include "gateway/admin/admin.h"
@@ -37,7 +38,11 @@ int admin_site(struct request *r, struct err *err)
 /* Replaces the CAs in @j by their checked bundles, and joins. */
 static int join(struct request *r, struct site_join j, struct err *err)
 {
-    struct buf ca = {0}, own_ca = {0};
+    struct buf ca = {0}, own_ca = {0}, unasked = {0};
+    /* Release 0.3.0 has promised an answer without members. */
+    struct json_writer nowhere = json_write_start(&unasked);
+    struct json_writer *report =
+        admin_param_is_true(r, "report") ? r->json : &nowhere;
     int rc = remote_read_ca(r->store, "ca", j.ca, j.url, &ca, err);
 
     rc = rc == 0 ? remote_read_ca(r->store, "own_ca", j.own_ca, j.own_url,
@@ -51,7 +56,8 @@ static int join(struct request *r, struct site_join j, struct err *err)
     }
     j.ca = (const char *)ca.data;
     j.own_ca = (const char *)own_ca.data;
-    rc = rc == 0 ? site_join(r->store, &j, err) : rc;
+    rc = rc == 0 ? site_join(r->store, &j, report, err) : rc;
+    buf_free(&unasked);
     buf_free(&ca);
     buf_free(&own_ca);
     return rc;
@@ -92,6 +98,11 @@ int admin_site_leave(struct request *r, struct err *err)
                         admin_param_is_true(r, "force"), err);
 
     return after_change(r, rc, err);
+}
+
+int admin_site_rotate(struct request *r, struct err *err)
+{
+    return after_change(r, site_rotate(r->store, err), err);
 }
 
 int admin_site_offer(struct request *r, struct err *err)

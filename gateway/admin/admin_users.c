@@ -30,6 +30,7 @@
 #include "store/identity/person_keys.h"
 #include "store/identity/principals.h"
 #include "store/identity/user_names.h"
+#include "store/sites/site_group.h"
 #include "store/store.h"
 
 #define OLD_FOR "7d" /* how long a rotated key lasts by default */
@@ -643,6 +644,9 @@ static int rotate_key(struct request *r, const struct asked *a,
     if (rc == 0) {
         rc = user_keys_get_any(r, a->rotate, old, err);
         rc = hide_others(r, a->rotate, old, rc, err);
+    }
+    if (rc == 0) {
+        rc = site_guard_key(r->store, a->rotate, err);
     }
     if (rc == 0 && old->inactive) {
         rc = err_set(err, ERR_PRECONDITION, "%s: is disabled", a->rotate);

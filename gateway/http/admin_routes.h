@@ -118,6 +118,8 @@ enum route_flag {
     X(POST, "/-/site", AdminSiteJoin, admin_site_join,                         \
       ROUTE_ROOT_KEY | ROUTE_JSON)                                             \
     X(DELETE, "/-/site", AdminSiteLeave, admin_site_leave, ROUTE_ROOT_KEY)     \
+    X(POST, "/-/site/rotate", AdminSiteRotate, admin_site_rotate,              \
+      ROUTE_ROOT_KEY)                                                          \
     X(GET, "/-/site/items", AdminSiteOffer, admin_site_offer, ROUTE_ROOT_KEY)  \
     X(POST, "/-/site/items", AdminSiteTake, admin_site_take,                   \
       ROUTE_ROOT_KEY | ROUTE_BODY)                                             \

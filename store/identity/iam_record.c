@@ -145,6 +145,9 @@ int iam_record_read(const void *p, size_t len, struct iam_record *out,
     if (rc == 0) {
         rc = read_list(root, "about", &out->about, err);
     }
+    if (rc == 0 && json_tree_member(root, "changed") != NULL) {
+        rc = read_list(root, "changed", &out->changed, err);
+    }
     json_tree_free(tree);
     return rc;
 }
@@ -169,6 +172,9 @@ void iam_record_write(const struct iam_record *u, struct buf *out)
     write_list("attached", &u->attached, &w);
     write_list("inactive", &u->inactive, &w);
     write_list("about", &u->about, &w);
+    if (u->changed.count > 0) {
+        write_list("changed", &u->changed, &w);
+    }
     json_write_finish(&w);
 }
 
@@ -178,6 +184,7 @@ void iam_record_free(struct iam_record *u)
     iam_list_free(&u->attached);
     iam_list_free(&u->inactive);
     iam_list_free(&u->about);
+    iam_list_free(&u->changed);
 }
 
 /* ---- what it may ---- */

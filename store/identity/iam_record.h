@@ -18,6 +18,7 @@
  *     attached     the ARNs of attached managed policies, as keys with value ""
  *     inactive     its inactive access keys, as keys with value ""
  *     about        further settings by name, as listed below
+ *     changed      optional: when its fields were changed (iam_merge.h)
  *
  * The list "about" can have these entries:
  *
@@ -82,7 +83,7 @@ struct iam_list {
 struct iam_record {
     char path[IAM_PATH_MAX + 1];
     char id[IAM_ID_MAX + 1];
-    struct iam_list policies, attached, inactive, about;
+    struct iam_list policies, attached, inactive, about, changed;
 };
 
 /* Parses a record, or returns ERR_BAD_INPUT. Call iam_record_free even after a

@@ -322,10 +322,11 @@ static void target_free(struct target *t)
     meta_remote_free(&t->next_site);
 }
 
-/* Every remote add seals the secret with a new nonce. Only the CA can change
- * without that. */
+/* Every remote add seals the secret with a new nonce. Only the CA and a site's
+ * URL can change without that. */
 static uint64_t add_remote(uint64_t digest, const struct meta_remote *r)
 {
+    digest = crc64nvme(digest, r->url, strlen(r->url));
     return crc64nvme(crc64nvme(digest, r->secret, r->secret_len), r->ca,
                      strlen(r->ca));
 }

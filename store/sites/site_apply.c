@@ -11,9 +11,11 @@
 #include "meta/tables/replication/meta_link.h"
 #include "meta/tables/users/command_account.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/revocation.h"
 #include "store/documents/replica_name.h"
 #include "store/expiry/lifecycle.h"
 #include "store/identity/access.h"
+#include "store/identity/iam_merge.h"
 #include "store/keys/remote.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
@@ -33,15 +35,14 @@ struct change {
     struct buf value;  /* with its '+' */
     const void *bytes; /* without it */
     size_t len;
-    bool wanted, present;
+    bool wanted;
+    const struct site_item *present; /* or NULL */
     uint64_t now_ms;
     struct buf command;
     struct err *err;
 };
 
-/* Proposes and wipes the command. The audit log names the group as its actor.
- */
-static int propose(struct store *store, struct buf *command, struct err *err)
+int site_propose(struct store *store, struct buf *command, struct err *err)
 {
     const struct command_actor actor = {.user = "site group"};
     struct command decoded;
@@ -57,8 +58,14 @@ static int propose(struct store *store, struct buf *command, struct err *err)
 
 static int run(struct change *c)
 {
-    int rc = propose(c->store, &c->command, c->err);
+    int rc;
 
+    /* An upgraded site sends its own facts. The others need a witness. */
+    if (site_not_upgraded(c->state) != NULL) {
+        revocation_add_option(&c->command, meta_format(c->store->meta),
+                              c->now_ms);
+    }
+    rc = site_propose(c->store, &c->command, c->err);
     return !c->wanted && (rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET) ? 0 : rc;
 }
 
@@ -78,11 +85,29 @@ int site_store(struct store *store, const struct site_items *items,
                                  &encoded, err);
         if (rc == 0) {
             COMMAND(&command, SITE_ITEMS, .encoded = bytes_of_buf(&encoded));
-            rc = propose(store, &command, err);
+            rc = site_propose(store, &command, err);
         }
         buf_wipe(&encoded);
         first = i + 1;
         bytes = 0;
+    }
+    return rc;
+}
+
+int site_merge_facts(struct store *store, const struct site_items *facts,
+                     struct err *err)
+{
+    struct buf encoded = {0}, command = {0};
+    int rc = 0;
+
+    for (size_t i = 0; i < facts->count && rc == 0; i++) {
+        site_item_encode(&facts->list[i], &encoded);
+        if (encoded.len >= BATCH_BYTES || i + 1 == facts->count) {
+            COMMAND(&command, REVOCATIONS_MERGE,
+                    .encoded = bytes_of_buf(&encoded));
+            rc = site_propose(store, &command, err);
+            buf_free(&encoded);
+        }
     }
     return rc;
 }
@@ -113,31 +138,51 @@ static int apply_account(struct change *c)
     return run(c);
 }
 
+/* Fields that have changed later here stay. The next comparison then finds a
+ * local change, which goes to the other sites. */
+static int put_principal(struct change *c, enum command_type type)
+{
+    struct command_user_put put = {.name = bytes_of(c->name.at[0]),
+                                   .mode = command_put_mode(c->present == NULL),
+                                   .policy = bytes_at(c->bytes, c->len),
+                                   .time_ms = c->now_ms};
+    struct buf own = {0}, merged = {0};
+
+    if (c->present != NULL) {
+        site_import(c->store, c->present, &own);
+        put.mode = COMMAND_PUT_REPLACE;
+        put.read = bytes_at(own.data + 1, own.len - 1);
+        if (iam_merge((const char *)put.read.p, c->bytes, &merged)) {
+            put.policy = bytes_of_buf(&merged);
+        }
+    }
+    command_encode(&c->command, type, &put);
+    buf_free(&own);
+    buf_free(&merged);
+    return run(c);
+}
+
 static int apply_user(struct change *c)
 {
+    int rc;
+
     if (c->wanted) {
-        COMMAND(&c->command, USER_PUT, .name = bytes_of(c->name.at[0]),
-                .mode = command_put_mode(!c->present),
-                .policy = bytes_at(c->bytes, c->len), .time_ms = c->now_ms);
-    } else {
-        int rc = grantees_follow(c->store, c->name.at[0], NULL, c->err);
-        if (rc != 0) {
-            return rc;
-        }
-        COMMAND(&c->command, USER_REMOVE, .name = bytes_of(c->name.at[0]));
+        return put_principal(c, COMMAND_USER_PUT);
     }
+    rc = grantees_follow(c->store, c->name.at[0], NULL, c->err);
+    if (rc != 0) {
+        return rc;
+    }
+    COMMAND(&c->command, USER_REMOVE, .name = bytes_of(c->name.at[0]));
     return run(c);
 }
 
 static int apply_group(struct change *c)
 {
     if (c->wanted) {
-        COMMAND(&c->command, GROUP_PUT, .name = bytes_of(c->name.at[0]),
-                .mode = command_put_mode(!c->present),
-                .policy = bytes_at(c->bytes, c->len), .time_ms = c->now_ms);
-    } else {
-        COMMAND(&c->command, GROUP_REMOVE, .name = bytes_of(c->name.at[0]));
+        return put_principal(c, COMMAND_GROUP_PUT);
     }
+    COMMAND(&c->command, GROUP_REMOVE, .name = bytes_of(c->name.at[0]));
     return run(c);
 }
 
@@ -370,7 +415,7 @@ int site_apply(struct store *store, const struct site_state *s,
                        .state = s,
                        .bytes = "",
                        .wanted = item->value.len > 0,
-                       .present = site_find(&s->present, item->name) != NULL,
+                       .present = site_find(&s->present, item->name),
                        .now_ms = store_date_ms(store),
                        .err = err};
     int rc;
@@ -389,35 +434,59 @@ int site_apply(struct store *store, const struct site_state *s,
 
 /* ---- the other sites ---- */
 
+static bool has_secret(struct store *store, const struct meta_key *key,
+                       const char *secret)
+{
+    struct secret plain;
+    bool same = secret_read(store, META_SECRET_OF_KEY, key->access_key,
+                            key->stored_secret, &plain, NULL) == 0 &&
+                strcmp(plain.text, secret) == 0;
+
+    mem_wipe(&plain, sizeof plain);
+    return same;
+}
+
+/* A key keeps the terms of its @old row, which is NULL for a new one. */
+static int put_site_key(struct store *store, const char *id, const char *secret,
+                        const struct meta_key *old, struct err *err)
+{
+    const char *terms = old != NULL
+                            ? old->terms
+                            : "{\"description\":\"a site of the site group\"}";
+    struct buf command = {0};
+    struct secret stored;
+    int rc = secret_store(store, META_SECRET_OF_KEY, id, secret, &stored, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    COMMAND(&command, KEY_SET, .user = bytes_of(META_ROOT_USER),
+            .access_key = bytes_of(id), .create = old == NULL,
+            .secret = bytes_of(stored.text), .terms = bytes_of(terms),
+            .read = bytes_of(terms), .time_ms = store_date_ms(store));
+    mem_wipe(&stored, sizeof stored);
+    return site_propose(store, &command, err);
+}
+
 int site_set_key(struct store *store, const struct site *site, bool valid,
                  struct err *err)
 {
     char *id = mem_printf(SITE_KEY_PREFIX "%s", site->id);
     struct meta_key key = {.terms = NULL};
-    struct buf command = {0}, terms = {0};
     int rc = meta_key_get(store->meta, id, &key, err);
 
     if (rc == ERR_NOT_FOUND && valid) {
-        struct secret secret;
-        buf_str(&terms, "{\"description\":\"a site of the site group\"}");
-        rc = secret_store(store, META_SECRET_OF_KEY, id, site->secret, &secret,
-                          err);
-        if (rc == 0) {
-            COMMAND(&command, KEY_SET, .user = bytes_of(META_ROOT_USER),
-                    .access_key = bytes_of(id), .create = true,
-                    .secret = bytes_of(secret.text),
-                    .terms = bytes_of_buf(&terms),
-                    .time_ms = store_date_ms(store));
-        }
-        mem_wipe(&secret, sizeof secret);
+        rc = put_site_key(store, id, site->secret, NULL, err);
     } else if (rc == 0 && !valid) {
+        struct buf command = {0};
         COMMAND(&command, KEY_REMOVE, .access_key = bytes_of(id));
-    }
-    if (command.len > 0) {
-        rc = propose(store, &command, err);
+        revocation_add_option(&command, meta_format(store->meta),
+                              store_date_ms(store));
+        rc = site_propose(store, &command, err);
+    } else if (rc == 0 && !has_secret(store, &key, site->secret)) {
+        rc = put_site_key(store, id, site->secret, &key, err);
     }
     meta_key_free(&key);
-    buf_free(&terms);
     free(id);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -450,6 +519,24 @@ static int put_new_remote(struct store *store, const struct site *own,
     return rc;
 }
 
+/* Without a note, a remote keeps what an operator may have given it. */
+static void update_remote(struct store *store, const struct meta_remote *old,
+                          const struct site *site, const struct site_item *ca,
+                          struct buf *command)
+{
+    struct meta_remote remote = *old;
+
+    if (site->moved) {
+        remote.url = (char *)site->url;
+    }
+    if (ca != NULL) {
+        remote.ca = (char *)site_text(ca);
+    }
+    if (strcmp(remote.url, old->url) != 0 || strcmp(remote.ca, old->ca) != 0) {
+        remote_put_command(&remote, store_date_ms(store), command);
+    }
+}
+
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err)
 {
@@ -467,13 +554,11 @@ int site_set_remote(struct store *store, const struct site *own,
                             err);
     } else if (rc == 0 && own == NULL) {
         COMMAND(&command, REMOTE_REMOVE, .name = bytes_of(name));
-    } else if (rc == 0 && ca != NULL && strcmp(remote.ca, site_text(ca)) != 0) {
-        free(remote.ca);
-        remote.ca = mem_strdup(site_text(ca));
-        remote_put_command(&remote, store_date_ms(store), &command);
+    } else if (rc == 0) {
+        update_remote(store, &remote, site, ca, &command);
     }
     if (command.len > 0) {
-        rc = propose(store, &command, err);
+        rc = site_propose(store, &command, err);
     }
     if (rc == 0 && own != NULL &&
         text_unhex(site->cluster, strlen(site->cluster), id, sizeof id)) {

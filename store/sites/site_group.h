@@ -28,6 +28,7 @@ struct buf;
 struct err;
 struct json_writer;
 struct json_tree;
+struct meta_remote;
 struct s3_client;
 struct site;
 struct store;
@@ -35,6 +36,7 @@ struct store;
 #define SITE_PATH "/-/site"
 #define SITE_ITEMS_PATH SITE_PATH "/items"
 #define SITE_INVITE_PATH SITE_PATH "/invite"
+#define SITE_ROTATE_PATH SITE_PATH "/rotate"
 
 struct site_join {
     const char *url, *region; /* of the other cluster */
@@ -48,9 +50,11 @@ struct site_join {
      * may answer at @own_url, so the system's CAs are tried too. */
     bool own_ca_guessed;
 };
-/* Joins the group of another cluster, or forms a new group with that
- * cluster. */
-int site_join(struct store *store, const struct site_join *j, struct err *err);
+/* Joins the group of another cluster, or forms a new group with that cluster.
+ * If both are in one group already, all sites get @j->own_url as this site's
+ * address. It writes the members of the answer to @w. */
+int site_join(struct store *store, const struct site_join *j,
+              struct json_writer *w, struct err *err);
 /* Appends this cluster's users, buckets and other shared items (site_state.h)
  * in encoded form. A cluster that wants to join checks these items for
  * conflicts with its own items. Fails if this cluster cannot accept another
@@ -73,6 +77,17 @@ int site_take(struct store *store, const void *p, size_t len, struct err *err);
  * they connect to the site @id. */
 int site_trust(struct store *store, const char *id, const char *ca,
                struct err *err);
+
+/* Makes all sites use the URL and the CA of @remote, which is the changed
+ * remote of a site, if that site answers there. */
+int site_move(struct store *store, const struct meta_remote *remote,
+              struct err *err);
+/* Has all sites replace their secret keys (site_rotation.h). */
+int site_rotate(struct store *store, struct err *err);
+/* Refuses if @access_key is that of a site, which only the group may remove or
+ * give another secret. */
+int site_guard_key(struct store *store, const char *access_key,
+                   struct err *err);
 
 /* Removes the site @id from the group. If @id is NULL, this cluster itself
  * leaves the group. Unless @force is set, the call fails while any site is not

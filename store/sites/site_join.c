@@ -1,10 +1,13 @@
-/* How a cluster joins a site group, on both sides (site_group.h). */
+/* How a cluster joins a site group, on both sides, and how a site gets another
+ * address (site_group.h). */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json_tree.h"
+#include "base/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "client/http_client.h"
 #include "client/s3_client.h"
@@ -12,9 +15,12 @@
 #include "meta/meta.h"
 #include "meta/tables/replication/command_site.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/users/revocation.h"
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_ledger.h"
+#include "store/sites/site_rotation.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
@@ -59,6 +65,21 @@ static int ask_cluster(struct s3_client *client, char **cluster,
         rc = err_set(err, ERR_BAD_INPUT,
                      "it does not answer like a Godwit server");
     }
+    return rc;
+}
+
+static int expect_site(struct s3_client *client, const struct site *site,
+                       struct err *err)
+{
+    char *cluster;
+    int rc = ask_cluster(client, &cluster, err);
+
+    if (rc == 0 && strcmp(cluster, site->cluster) != 0) {
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "the cluster that answers at this URL is not the expected one");
+    }
+    free(cluster);
     return rc;
 }
 
@@ -123,7 +144,7 @@ int site_offer(struct store *store, struct buf *out, struct err *err)
 static int reach(struct store *store, const struct site *site, const char *ca,
                  struct err *err)
 {
-    char *key = mem_printf(SITE_KEY_PREFIX "%s", site->id), *cluster = NULL;
+    char *key = mem_printf(SITE_KEY_PREFIX "%s", site->id);
     const struct site_join j = {.url = site->url,
                                 .region = site->region,
                                 .access_key = key,
@@ -133,15 +154,9 @@ static int reach(struct store *store, const struct site *site, const char *ca,
     int rc = open_client(store, &j, "with --own-ca", ASK_MS, &client, err);
 
     if (rc == 0) {
-        rc = ask_cluster(client, &cluster, err);
-    }
-    if (rc == 0 && strcmp(cluster, site->cluster) != 0) {
-        rc = err_set(
-            err, ERR_BAD_INPUT,
-            "the cluster that answers at this URL is not the expected one");
+        rc = expect_site(client, site, err);
     }
     s3_client_free(client);
-    free(cluster);
     free(key);
     if (rc != 0 && strstr(err->text, HTTP_BAD_CERTIFICATE) != NULL) {
         return ERR_PRECONDITION; /* the message has the URL already */
@@ -239,19 +254,22 @@ int site_take(struct store *store, const void *p, size_t len, struct err *err)
 
 struct joining {
     struct store *store;
-    const struct site_join *asked;
+    struct site_join asked;
     struct s3_client *client;
     char *cluster; /* the other one's id */
     struct site_state here;
     struct site_items there;
     struct site_items first; /* to be stored; plan ends it with this site */
+    /* The two have been in one group, so equal names mean the same user. */
+    bool returns;
+    struct json_writer *answer;
 };
 
 static int fetch(struct joining *j, struct err *err)
 {
     char own[SITE_CLUSTER_TEXT];
     struct buf body = {0};
-    int rc = open_client(j->store, j->asked, REMOTE_CA_OPTION, JOIN_MS,
+    int rc = open_client(j->store, &j->asked, REMOTE_CA_OPTION, JOIN_MS,
                          &j->client, err);
 
     site_own_cluster(j->store, own);
@@ -264,14 +282,31 @@ static int fetch(struct joining *j, struct err *err)
             "the URL leads to this cluster; give the other cluster's URL");
     }
     if (rc == 0) {
-        rc = s3_client_ask(j->client, "GET", SITE_ITEMS_PATH, NULL, &body, err);
+        rc = s3_client_ask(
+            j->client, "GET", SITE_ITEMS_PATH,
+            j->here.own != NULL ? STRINGS("stored", "true") : NULL, &body, err);
     }
     if (rc == 0) {
         rc = site_decode(body.data, body.len, &j->there, err);
         site_sort(&j->there);
     }
     buf_wipe(&body);
-    return rc == 0 ? 0 : err_wrap(err, ERR_PRECONDITION, "%s", j->asked->url);
+    return rc == 0 ? 0 : err_wrap(err, ERR_PRECONDITION, "%s", j->asked.url);
+}
+
+/* Returns true if the join will remove the item @name from this cluster. */
+static bool ends_here(const struct joining *j, const char *name)
+{
+    const struct site_items *here = &j->here.present;
+
+    return j->returns && site_ledger_revocation(site_find(here, name), here,
+                                                &j->there) != NULL;
+}
+
+static bool ends_there(const struct joining *j, const struct site_item *item)
+{
+    return j->returns &&
+           site_ledger_revocation(item, &j->there, &j->here.present) != NULL;
 }
 
 static const char *setting_name(uint64_t kind)
@@ -303,7 +338,8 @@ static int judge_item(const struct joining *j, const struct site_item *item,
         rc = err_set(err, ERR_PRECONDITION,
                      "bucket %s has different owners in the two clusters",
                      name.at[0]);
-    } else if (kind == SITE_KEY && own != NULL) {
+    } else if (kind == SITE_KEY && own != NULL && !ends_here(j, item->name) &&
+               !ends_there(j, item)) {
         site_split_value(&item->value, 3, &value);
         site_split_value(&own->value, 3, &own_value);
         if (strcmp(value.at[0], own_value.at[0]) != 0) {
@@ -320,23 +356,112 @@ static int judge_item(const struct joining *j, const struct site_item *item,
     return rc;
 }
 
-/* A user or a key that the group has removed must not return unnoticed. */
-static int judge_deleted(const struct joining *j, const struct site_item *item,
-                         struct err *err)
+/* Returns words such as "member ann of staff", which the caller frees. */
+static char *describe(const struct site_item *item)
 {
     struct site_fields name;
+    char *text;
+
+    site_split_name(item->name, &name);
+    text =
+        mem_printf("%.*s %s%s%s", (int)strcspn(item->name, "\n"), item->name,
+                   name.at[1], name.at[1][0] != '\0' ? " of " : "", name.at[0]);
+    site_fields_free(&name);
+    return text;
+}
+
+/* Names a revoked @item of the list @side in the answer. The owner of a bucket
+ * cannot be removed. */
+static int announce_removal(struct joining *j, const struct site_item *item,
+                            const struct site_items *side, struct err *err)
+{
+    bool is_user = site_kind_of(item->name) == SITE_USER;
+    char *text = describe(item);
+
+    json_write_text(j->answer, NULL, text);
+    free(text);
+    for (size_t i = 0; is_user && i < side->count; i++) {
+        const struct site_item *bucket = &side->list[i];
+        if (site_kind_of(bucket->name) == SITE_BUCKET && site_exists(bucket) &&
+            strcmp(strrchr(bucket->name, '\n') + 1, site_subject(item)) == 0) {
+            return err_set(
+                err, ERR_PRECONDITION,
+                "the user %s was removed in one cluster, but owns the bucket "
+                "%.*s in the other; delete that bucket, or add the user again",
+                site_subject(item), (int)strcspn(site_subject(bucket), "\n"),
+                site_subject(bucket));
+        }
+    }
+    return 0;
+}
+
+/* What the group has removed must not return. At a first join, an equal name
+ * may be a coincidence, so the operator has to decide. */
+static int judge_own(struct joining *j, const struct site_item *item,
+                     struct err *err)
+{
+    const struct site_item *theirs = site_find(&j->there, item->name);
+    bool deleted = theirs != NULL && !site_exists(theirs) &&
+                   site_kind_of(item->name) <= SITE_KEY;
+    char *text;
+
+    if (ends_here(j, item->name)) {
+        return announce_removal(j, item, &j->here.present, err);
+    }
+    if (!deleted &&
+        site_ledger_revocation(item, &j->here.present, &j->there) == NULL) {
+        return 0;
+    }
+    text = describe(item);
+    err_set(err, ERR_PRECONDITION,
+            "the site group has deleted the %s; delete it from this cluster "
+            "too before joining",
+            text);
+    free(text);
+    return ERR_PRECONDITION;
+}
+
+/* A first join removes nothing from the group. */
+static int judge_theirs(struct joining *j, const struct site_item *item,
+                        struct err *err)
+{
+    const struct site_item *fact =
+        site_ledger_revocation(item, &j->there, &j->here.present);
+
+    if (ends_there(j, item)) {
+        return announce_removal(j, item, &j->there, err);
+    }
+    if (fact != NULL && !revocation_revokes(site_find(&j->there, fact->name))) {
+        revocation_make(fact->name, fact->stamp + 1, false, &j->first);
+    }
+    return 0;
+}
+
+/* The facts that revoke something here are stored with the list of sites, so
+ * this cluster never sends it. The other facts follow with the group's items.
+ */
+static int merge_ledgers(struct joining *j, struct err *err)
+{
+    const struct site_items *here = &j->here.present;
+    char own[SITE_CLUSTER_TEXT];
     int rc = 0;
 
-    if (site_kind_of(item->name) <= SITE_KEY &&
-        site_find(&j->here.present, item->name) != NULL) {
-        site_split_name(item->name, &name);
-        rc = err_set(err, ERR_PRECONDITION,
-                     "the site group has deleted the %.*s %s%s%s; delete it "
-                     "from this cluster too before joining",
-                     (int)strcspn(item->name, "\n"), item->name, name.at[1],
-                     name.at[1][0] != '\0' ? " of " : "", name.at[0]);
-        site_fields_free(&name);
+    site_own_cluster(j->store, own);
+    j->returns = j->here.has_ledger && (site_ledger_knows(&j->there, own) ||
+                                        site_ledger_knows(here, j->cluster));
+    json_write_array(j->answer, "revoked");
+    for (size_t i = 0; i < here->count && rc == 0; i++) {
+        const struct site_item *fact =
+            site_ledger_revocation(&here->list[i], here, &j->there);
+        if (fact != NULL) {
+            site_copy(fact, &j->first);
+        }
+        rc = judge_own(j, &here->list[i], err);
     }
+    for (size_t i = 0; i < j->there.count && rc == 0; i++) {
+        rc = judge_theirs(j, &j->there.list[i], err);
+    }
+    json_write_end(j->answer);
     return rc;
 }
 
@@ -375,20 +500,35 @@ static int judge_settings(const struct joining *j, const struct site_items *of,
     return rc;
 }
 
-/* Where both have an item, the group's value wins. A bucket that the group has
- * deleted and this cluster has counts as new. The group sends all other items
- * later. */
+/* Where both have an item, the group's value wins, unless this cluster returns
+ * with a later change. A bucket that the group has deleted and this cluster has
+ * counts as new. The group sends all other items later. */
 static void take_item(struct joining *j, const struct site_item *item)
 {
-    const struct site_item *own = site_find(&j->here.present, item->name);
+    const struct site_items *here = &j->here.present;
+    const struct site_item *own = site_find(here, item->name), *change;
     struct site_item *copy;
 
-    if (own != NULL && site_digest(own) != site_digest(item)) {
+    if (site_kind_of(item->name) == SITE_ADDRESS ||
+        site_kind_of(item->name) == SITE_ABLE ||
+        site_kind_of(item->name) == SITE_ROTATION) {
+        site_copy(item, &j->first);
+    }
+    if (own == NULL || site_digest(own) == site_digest(item)) {
+        return;
+    }
+    change = site_ledger_later_change(own, here, here, &j->there);
+    if (j->returns && change != NULL && !ends_here(j, own->name) &&
+        !site_secret_is_locked(own)) {
+        site_copy(change, &j->first);
+        copy = site_copy(own, &j->first);
+        copy->stamp = item->stamp + 1;
+    } else {
         copy = site_copy(item, &j->first);
-        copy->local = true;
-        copy->seen = item->value.len > 0
-                         ? site_seen(site_digest(own), site_digest(own))
-                         : 0;
+    }
+    copy->local = true;
+    if (site_exists(copy)) {
+        copy->seen = site_seen(site_digest(own), site_digest(own));
     }
 }
 
@@ -396,15 +536,16 @@ static void take_item(struct joining *j, const struct site_item *item)
  * has for the site stays. */
 static void take_ca(struct joining *j, const struct site *site, uint64_t now_ms)
 {
-    const struct site_item *known = site_find_ca(&j->there, site->id);
+    const struct site_item *known =
+        site_find_note(&j->there, SITE_CA, site->id);
 
     if (site_text(known)[0] != '\0') {
         site_copy(known, &j->first);
-    } else if (j->asked->ca[0] != '\0' &&
+    } else if (j->asked.ca[0] != '\0' &&
                strcmp(site->cluster, j->cluster) == 0 &&
-               strcmp(site->url, j->asked->url) == 0) {
-        site_make_ca(site->id, j->asked->ca,
-                     known != NULL ? known->stamp + 1 : now_ms, &j->first);
+               strcmp(site->url, j->asked.url) == 0) {
+        site_make_note(SITE_CA, site->id, j->asked.ca,
+                       known != NULL ? known->stamp + 1 : now_ms, &j->first);
     }
 }
 
@@ -413,7 +554,7 @@ static int plan(struct joining *j, struct err *err)
     uint64_t now_ms = store_date_ms(j->store);
     char own[SITE_CLUSTER_TEXT];
     size_t members = 0;
-    int rc = 0;
+    int rc = merge_ledgers(j, err);
 
     site_own_cluster(j->store, own);
     for (size_t i = 0; i < j->there.count && rc == 0; i++) {
@@ -432,8 +573,7 @@ static int plan(struct joining *j, struct err *err)
             take_ca(j, &site, now_ms);
             site_fields_free(&site.fields);
         } else {
-            rc = item->value.len > 0 ? judge_item(j, item, err)
-                                     : judge_deleted(j, item, err);
+            rc = site_exists(item) ? judge_item(j, item, err) : 0;
             take_item(j, item);
         }
     }
@@ -441,19 +581,19 @@ static int plan(struct joining *j, struct err *err)
     rc = rc == 0 ? judge_settings(j, &j->there, err) : rc;
     if (members == 0) {
         struct site site;
-        site_make(j->cluster, j->asked->url, j->asked->region, now_ms,
-                  &j->first);
+        site_make(j->cluster, j->asked.url, j->asked.region, now_ms, &j->first);
         if (site_read(&j->first.list[j->first.count - 1], &site)) {
             take_ca(j, &site, now_ms);
             site_fields_free(&site.fields);
         }
     }
-    site_make(own, j->asked->own_url, j->store->region, now_ms, &j->first);
+    site_make(own, j->asked.own_url, j->store->region, now_ms, &j->first);
     return rc;
 }
 
-/* Sends the @count items from number @at on. */
-static int invite(struct joining *j, size_t at, size_t count, struct err *err)
+/* Posts the @count items from number @at on. */
+static int tell(struct joining *j, const char *path, size_t at, size_t count,
+                struct err *err)
 {
     struct buf body = {0}, answer = {0};
     int rc;
@@ -461,8 +601,8 @@ static int invite(struct joining *j, size_t at, size_t count, struct err *err)
     for (size_t i = 0; i < count; i++) {
         site_item_encode(&j->first.list[at + i], &body);
     }
-    rc = s3_client_tell(j->client, SITE_INVITE_PATH, NULL, body.data, body.len,
-                        &answer, err);
+    rc = s3_client_tell(j->client, path, NULL, body.data, body.len, &answer,
+                        err);
     buf_wipe(&body);
     buf_free(&answer);
     return rc;
@@ -477,17 +617,18 @@ static int introduce(struct joining *j, const struct site *own, struct err *err)
     bool too_old;
     int rc;
 
-    if (j->asked->own_ca[0] == '\0') {
-        return invite(j, at, 1, err);
+    if (j->asked.own_ca[0] == '\0') {
+        return tell(j, SITE_INVITE_PATH, at, 1, err);
     }
-    site_make_ca(own->id, j->asked->own_ca, j->first.list[at].stamp, &j->first);
-    rc = invite(j, at, 2, err);
+    site_make_note(SITE_CA, own->id, j->asked.own_ca, j->first.list[at].stamp,
+                   &j->first);
+    rc = tell(j, SITE_INVITE_PATH, at, 2, err);
     too_old = rc != 0 && strstr(err->text, NOT_ONE_SITE) != NULL;
-    if (rc == 0 || !(too_old || j->asked->own_ca_guessed)) {
+    if (rc == 0 || !(too_old || j->asked.own_ca_guessed)) {
         return rc;
     }
-    rc = invite(j, at, 1, &plain);
-    if (rc == 0 && j->asked->own_ca_guessed) {
+    rc = tell(j, SITE_INVITE_PATH, at, 1, &plain);
+    if (rc == 0 && j->asked.own_ca_guessed) {
         buf_free(&j->first.list[at + 1].value);
     } else if (rc != 0 && too_old) {
         err_set(err, rc, "%s",
@@ -510,8 +651,11 @@ static int enter(struct joining *j, struct err *err)
     }
     rc = site_set_key(j->store, &own, true, err);
     if (rc == 0 && introduce(j, &own, err) != 0) {
-        rc = err_wrap(err, ERR_PRECONDITION, "%s", j->asked->url);
+        rc = err_wrap(err, ERR_PRECONDITION, "%s", j->asked.url);
         site_set_key(j->store, &own, false, NULL);
+    }
+    if (j->here.has_ledger) {
+        site_rotation_mark(&j->there, own.id, own.stamp, &j->first);
     }
     if (rc == 0) {
         rc = store_at_once(j->store, &j->first, err);
@@ -520,24 +664,160 @@ static int enter(struct joining *j, struct err *err)
     return rc;
 }
 
-int site_join(struct store *store, const struct site_join *asked,
-              struct err *err)
+static int join_group(struct joining *j, struct err *err)
 {
-    struct joining j = {.store = store, .asked = asked};
+    int rc = plan(j, err);
+
+    return rc == 0 ? enter(j, err) : rc;
+}
+
+/* ---- a site that repeats its join ---- */
+
+static int judge_repetition(const struct joining *j, struct err *err)
+{
+    const struct site *own = j->here.own, *old = site_not_upgraded(&j->here);
+
+    if (!site_exists(site_find_note(&j->there, SITE_SITE, own->id))) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "this cluster is in a site group already; run the command "
+            "on the cluster that you want to add, or first run godwit site "
+            "leave here");
+    }
+    if (old != NULL) {
+        return err_set(err, ERR_PRECONDITION,
+                       "this cluster is in a site group already, and cannot "
+                       "change its address until the site at %s is upgraded",
+                       old->url);
+    }
+    return 0;
+}
+
+/* Has the other site reach this one at its new address, and leaves the notes
+ * that describe that address in @j->first. */
+static int try_address(struct joining *j, struct err *err)
+{
+    const struct site_items *stored = &j->here.stored;
+    uint64_t now_ms = store_date_ms(j->store);
+    struct site own = *j->here.own;
+    struct site_items tried;
+    int rc;
+
+    if (site_exists(own.ca) && text_starts(j->asked.own_url, "https:") &&
+        (j->asked.own_ca[0] == '\0' || j->asked.own_ca_guessed)) {
+        j->asked.own_ca = site_text(own.ca);
+        j->asked.own_ca_guessed = true;
+    }
+    own.url = j->asked.own_url;
+    site_write(&own, &j->first);
+    rc = introduce(j, &own, err);
+    tried = j->first;
+    j->first = (struct site_items){.count = 0};
+    site_sort(&tried);
+    site_make_note(SITE_CA, own.id,
+                   site_text(site_find_note(&tried, SITE_CA, own.id)),
+                   site_stamp_after(own.ca, now_ms), &j->first);
+    site_make_note(
+        SITE_ADDRESS, own.id, own.url,
+        site_stamp_after(site_find_note(stored, SITE_ADDRESS, own.id), now_ms),
+        &j->first);
+    site_items_free(&tried);
+    return rc;
+}
+
+static int read_again(struct joining *j, struct err *err)
+{
+    int rc;
+
+    site_state_free(&j->here);
+    j->here = (struct site_state){.own = NULL};
+    rc = site_state_read(j->store, false, &j->here, err);
+    if (rc != 0) {
+        return rc;
+    }
+    if (j->here.own == NULL) {
+        return err_set(err, ERR_PRECONDITION, SITE_NO_GROUP);
+    }
+    return site_set_key(j->store, j->here.own, true, err);
+}
+
+/* The items go both ways with the operator's key and URL. So this also works if
+ * both sites have moved, or if a restore has brought back old secrets. */
+static int repeat_join(struct joining *j, struct err *err)
+{
+    int rc = judge_repetition(j, err);
+
+    if (rc == 0) {
+        rc = site_store(j->store, &j->there, err);
+    }
+    if (rc == 0) {
+        rc = read_again(j, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (try_address(j, err) != 0 ||
+        tell(j, SITE_ITEMS_PATH, 0, j->first.count, err) != 0) {
+        return err_wrap(err, ERR_PRECONDITION, "%s", j->asked.url);
+    }
+    json_write_text(j->answer, "address", j->asked.own_url);
+    return store_at_once(j->store, &j->first, err);
+}
+
+int site_join(struct store *store, const struct site_join *asked,
+              struct json_writer *w, struct err *err)
+{
+    struct joining j = {.store = store, .asked = *asked, .answer = w};
     int rc = read_fit(store, &j.here, err);
 
-    if (rc == 0 && j.here.own != NULL) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "this cluster is in a site group already; run the command "
-                     "on the cluster that you want to add");
+    if (rc == 0) {
+        rc = fetch(&j, err);
     }
-    rc = rc == 0 ? fetch(&j, err) : rc;
-    rc = rc == 0 ? plan(&j, err) : rc;
-    rc = rc == 0 ? enter(&j, err) : rc;
+    if (rc == 0) {
+        rc = j.here.own != NULL ? repeat_join(&j, err) : join_group(&j, err);
+    }
     s3_client_free(j.client);
     free(j.cluster);
     site_state_free(&j.here);
     site_items_free(&j.there);
     site_items_free(&j.first);
+    return rc;
+}
+
+/* ---- a new address, given at another site ---- */
+
+static int move(struct store *store, const struct site *site,
+                const struct meta_remote *remote, struct err *err)
+{
+    struct s3_client *client = NULL;
+    int rc = remote_client_to_try(store, remote, REMOTE_CA_OPTION, ASK_MS,
+                                  &client, err);
+
+    if (rc == 0) {
+        rc = expect_site(client, site, err);
+    }
+    s3_client_free(client);
+    if (rc == 0) {
+        rc = site_trust(store, site->id, remote->ca, err);
+    }
+    if (rc == 0) {
+        rc = site_set_note(store, SITE_ADDRESS, site->id, remote->url, err);
+    }
+    return rc;
+}
+
+int site_move(struct store *store, const struct meta_remote *remote,
+              struct err *err)
+{
+    const char *id = remote->name + strlen(SITE_REMOTE_PREFIX);
+    struct site_state s = {.own = NULL};
+    int rc = site_state_read(store, false, &s, err);
+
+    for (size_t i = 0; i < s.site_count && rc == 0; i++) {
+        if (s.sites[i].member && strcmp(s.sites[i].id, id) == 0) {
+            rc = move(store, &s.sites[i], remote, err);
+        }
+    }
+    site_state_free(&s);
     return rc;
 }

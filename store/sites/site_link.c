@@ -7,6 +7,7 @@
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/command_mend.h"
@@ -245,9 +246,28 @@ static int add_link(struct store *store, const struct meta_link *link,
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
-static int add_unlinked(struct store *store, const char *item,
-                        const struct site_state *group,
-                        struct site_backlog *out, struct err *err)
+/* Only the check with which a link begins counts, not the daily one. */
+static int add_first_check(struct store *store, const struct linked *l,
+                           struct site_backlog *out, struct err *err)
+{
+    struct link_check check;
+    struct buf value = {0};
+    int rc = meta_record_get(store->meta, l->bucket.name, META_RECORD_CHECK,
+                             &value, err);
+
+    link_check_decode(value.data, value.len, l->rules.since_ms, &check);
+    buf_free(&value);
+    if (check.stage != LINK_IDLE && check.ended_ms == 0 &&
+        (check.and_back || check.token != 0)) {
+        out->owed++;
+        out->unchecked++;
+    }
+    return rc;
+}
+
+static int add_bucket(struct store *store, const char *item,
+                      const struct site_state *group, struct site_backlog *out,
+                      struct err *err)
 {
     struct site_fields name;
     struct err why = {{0}};
@@ -260,7 +280,11 @@ static int add_unlinked(struct store *store, const char *item,
         out->owed++;
         if (judge(&l, &why) != 0) {
             snprintf(out->trouble, sizeof out->trouble, "%.300s", why.text);
+        } else {
+            out->unchecked++;
         }
+    } else if (rc == 0) {
+        rc = add_first_check(store, &l, out, err);
     }
     linked_free(&l);
     site_fields_free(&name);
@@ -277,7 +301,7 @@ int site_backlog(struct store *store, const struct site_state *s,
          i++) {
         const char *name = s->present.list[i].name;
         if (site_kind_of(name) == SITE_BUCKET) {
-            rc = add_unlinked(store, name, s, out, err);
+            rc = add_bucket(store, name, s, out, err);
         }
     }
     for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {

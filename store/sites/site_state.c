@@ -7,8 +7,11 @@
 #include "base/rng.h"
 #include "base/text.h"
 #include "crypto/digest.h"
+#include "meta/meta.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_site.h"
+#include "meta/tables/users/revocation.h"
+#include "store/sites/site_ledger.h"
 #include "store/sites/site_secret.h"
 #include "store/store.h"
 
@@ -16,11 +19,12 @@
 
 /* ---- names and values ---- */
 
+static const char *const prefixes[SITE_KINDS] = {
+    "account\n", "user\n", "group\n", "member\n",  "key\n",  "bucket\n",
+    "setting\n", "site\n", "ca\n",    "address\n", "able\n", "rotation\n"};
+
 enum site_kind site_kind_of(const char *name)
 {
-    static const char *const prefixes[SITE_KINDS] = {
-        "account\n", "user\n",    "group\n", "member\n", "key\n",
-        "bucket\n",  "setting\n", "site\n",  "ca\n"};
     int kind = 0;
 
     while (kind < SITE_KINDS && !text_starts(name, prefixes[kind])) {
@@ -93,6 +97,7 @@ bool site_read(const struct site_item *item, struct site *out)
     if (site_kind_of(item->name) != SITE_SITE || !is_id(id)) {
         return false;
     }
+    *out = (struct site){.stamp = item->stamp};
     memcpy(out->id, id, SITE_ID_TEXT);
     site_split_value(&item->value, SITE_FIELDS_MAX, &out->fields);
     out->member = item->value.len > 0;
@@ -100,7 +105,6 @@ bool site_read(const struct site_item *item, struct site *out)
     out->url = out->fields.at[1];
     out->region = out->fields.at[2];
     out->secret = out->fields.at[3];
-    out->ca = NULL;
     if (out->member &&
         !(fits(out->url, 1, META_REMOTE_URL_MAX) &&
           fits(out->region, 1, META_REMOTE_REGION_MAX) &&
@@ -111,53 +115,88 @@ bool site_read(const struct site_item *item, struct site *out)
     return true;
 }
 
-void site_make(const char *cluster, const char *url, const char *region,
-               uint64_t stamp, struct site_items *out)
+static struct site_item *add_item(enum site_kind kind, const char *id,
+                                  uint64_t stamp, struct site_items *out)
 {
-    uint8_t random[SECRET_BYTES];
-    char text[2 * SECRET_BYTES + 1];
-    struct site_item *item;
-    char *name;
-
-    rng_bytes(random, sizeof random);
-    name =
-        mem_printf("site\n%s", text_hex(random, (SITE_ID_TEXT - 1) / 2, text));
-    item = site_items_add(out, name);
-    item->stamp = stamp;
-    rng_bytes(random, sizeof random);
-    buf_printf(&item->value, "+%s\n%s\n%s\n%s", cluster, url, region,
-               text_hex(random, sizeof random, text));
-    mem_wipe(random, sizeof random);
-    mem_wipe(text, sizeof text);
-    free(name);
-}
-
-void site_make_ca(const char *id, const char *ca, uint64_t stamp,
-                  struct site_items *out)
-{
-    char *name = mem_printf("ca\n%s", id);
+    char *name = mem_printf("%s%s", prefixes[kind], id);
     struct site_item *item = site_items_add(out, name);
 
     item->stamp = stamp;
-    if (ca[0] != '\0') {
-        buf_printf(&item->value, "+%s", ca);
-    }
     free(name);
+    return item;
 }
 
-const struct site_item *site_find_ca(const struct site_items *items,
-                                     const char *id)
+void site_write(const struct site *site, struct site_items *out)
 {
-    char *name = mem_printf("ca\n%s", id);
+    struct site_item *item = add_item(SITE_SITE, site->id, site->stamp, out);
+    const char *secret = site->secret;
+    uint8_t random[SECRET_BYTES];
+    char text[2 * SECRET_BYTES + 1];
+
+    if (secret == NULL) {
+        rng_bytes(random, sizeof random);
+        secret = text_hex(random, sizeof random, text);
+    }
+    buf_printf(&item->value, "+%s\n%s\n%s\n%s", site->cluster, site->url,
+               site->region, secret);
+    mem_wipe(random, sizeof random);
+    mem_wipe(text, sizeof text);
+}
+
+void site_make(const char *cluster, const char *url, const char *region,
+               uint64_t stamp, struct site_items *out)
+{
+    struct site site = {
+        .cluster = cluster, .url = url, .region = region, .stamp = stamp};
+    uint8_t id[(SITE_ID_TEXT - 1) / 2];
+
+    rng_bytes(id, sizeof id);
+    text_hex(id, sizeof id, site.id);
+    site_write(&site, out);
+}
+
+void site_make_note(enum site_kind kind, const char *id, const char *text,
+                    uint64_t stamp, struct site_items *out)
+{
+    struct site_item *item = add_item(kind, id, stamp, out);
+
+    if (text[0] != '\0') {
+        buf_printf(&item->value, "+%s", text);
+    }
+}
+
+const struct site_item *site_find_note(const struct site_items *items,
+                                       enum site_kind kind, const char *id)
+{
+    char *name = mem_printf("%s%s", prefixes[kind], id);
     const struct site_item *item = site_find(items, name);
 
     free(name);
     return item;
 }
 
+uint64_t site_stamp_after(const struct site_item *old, uint64_t now_ms)
+{
+    return old != NULL && old->stamp >= now_ms ? old->stamp + 1 : now_ms;
+}
+
 void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT])
 {
     text_hex(store->cluster_id, sizeof store->cluster_id, out);
+}
+
+static void read_notes(const struct site_items *items, struct site *site)
+{
+    const char *address =
+        site_text(site_find_note(items, SITE_ADDRESS, site->id));
+
+    site->ca = site_find_note(items, SITE_CA, site->id);
+    site->upgraded = site_find_note(items, SITE_ABLE, site->id) != NULL;
+    site->moved = site->member && fits(address, 1, META_REMOTE_URL_MAX) &&
+                  !text_has_control(address, strlen(address));
+    if (site->moved) {
+        site->url = address;
+    }
 }
 
 static void read_sites(const struct store *store, struct site_state *s)
@@ -168,7 +207,7 @@ static void read_sites(const struct store *store, struct site_state *s)
     site_own_cluster(store, cluster);
     for (size_t i = 0; i < s->stored.count; i++) {
         if (site_read(&s->stored.list[i], &site)) {
-            site.ca = site_find_ca(&s->stored, site.id);
+            read_notes(&s->stored, &site);
             s->sites =
                 mem_realloc(s->sites, (s->site_count + 1) * sizeof *s->sites);
             s->sites[s->site_count++] = site;
@@ -180,6 +219,7 @@ static void read_sites(const struct store *store, struct site_state *s)
             continue;
         }
         s->own = &s->sites[i];
+        s->sites[i].upgraded = s->has_ledger;
         for (size_t n = 1; n < s->site_count; n++) {
             const struct site *other = &s->sites[(i + n) % s->site_count];
             if (other->member) {
@@ -197,6 +237,7 @@ int site_state_read(struct store *store, bool always, struct site_state *out,
     if (rc == 0 && (always || out->stored.count > 0)) {
         rc = meta_site_present(store->meta, &out->present, err);
     }
+    out->has_ledger = meta_format(store->meta) >= META_FORMAT_REVOCATIONS;
     site_secrets_unlock(store, out);
     read_sites(store, out);
     site_export(store, &out->present);
@@ -212,6 +253,16 @@ void site_state_free(struct site_state *s)
     free(s->sites);
     site_items_free(&s->stored);
     site_items_free(&s->present);
+}
+
+const struct site *site_not_upgraded(const struct site_state *s)
+{
+    for (size_t i = 0; i < s->site_count; i++) {
+        if (s->sites[i].member && !s->sites[i].upgraded) {
+            return &s->sites[i];
+        }
+    }
+    return NULL;
 }
 
 /* ---- comparing ---- */
@@ -245,40 +296,83 @@ static void record_change(const char *name, const struct site_item *present,
     change->seen = site_seen(site_digest(present), site_digest(present));
 }
 
+/* The next comparison finds that @present is to be removed. */
+static void record_revocation(const char *name, const struct site_item *present,
+                              uint64_t stamp, struct site_items *record)
+{
+    record_change(name, NULL, stamp, record);
+    record->list[record->count - 1].seen = site_seen(site_digest(present), 0);
+}
+
+static bool is_local_change(const struct site_item *stored,
+                            const struct site_item *present,
+                            enum site_verdict verdict)
+{
+    if (site_secret_is_locked(present)) {
+        return false;
+    }
+    if (verdict != SITE_NO_VERDICT) {
+        return verdict == SITE_PRESENT_WINS;
+    }
+    return !was_seen(stored->seen, site_digest(present));
+}
+
+static void compare_stored(const struct site_state *s,
+                           const struct site_item *item, uint64_t now_ms,
+                           struct site_items *record, struct site_items *wanted)
+{
+    const struct site_item *present = site_find(&s->present, item->name);
+    uint64_t digest = site_digest(present), revoked_ms = 0;
+    uint64_t seen = site_seen(digest, site_digest(item));
+    enum site_verdict verdict =
+        site_ledger_judge(s, item, present, &revoked_ms);
+
+    if (verdict == SITE_REVOKED && site_exists(item)) {
+        record_revocation(item->name, present,
+                          site_stamp_after(item, revoked_ms), record);
+    } else if (digest == site_digest(item)) {
+        if (seen != item->seen) {
+            record_change(item->name, present, item->stamp, record);
+        }
+    } else if (is_local_change(item, present, verdict)) {
+        record_change(item->name, present, site_stamp_after(item, now_ms),
+                      record);
+    } else {
+        site_copy(item, wanted)->seen = seen;
+        if (seen != item->seen) {
+            record_change(item->name, item, item->stamp, record);
+            record->list[record->count - 1].seen = seen;
+        }
+    }
+}
+
+static void compare_new(const struct site_state *s,
+                        const struct site_item *present, uint64_t now_ms,
+                        struct site_items *record)
+{
+    uint64_t revoked_ms = 0;
+
+    if (site_ledger_judge(s, NULL, present, &revoked_ms) == SITE_REVOKED) {
+        record_revocation(present->name, present, revoked_ms, record);
+    } else if (!site_secret_is_locked(present)) {
+        record_change(present->name, present, now_ms, record);
+    }
+}
+
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted)
 {
+    site_ledger_news(&s->present, &s->stored, record);
     for (size_t i = 0; i < s->stored.count; i++) {
-        const struct site_item *item = &s->stored.list[i];
-        const struct site_item *present = site_find(&s->present, item->name);
-        uint64_t digest = site_digest(present);
-        uint64_t seen = site_seen(digest, site_digest(item));
-        if (site_kind_of(item->name) >= SITE_SITE) {
-            continue;
-        }
-        if (digest == site_digest(item)) {
-            if (seen != item->seen) {
-                record_change(item->name, present, item->stamp, record);
-            }
-        } else if (!was_seen(item->seen, digest) &&
-                   !site_secret_is_locked(present)) {
-            /* It follows the stored change, even if this clock is slow. */
-            record_change(item->name, present,
-                          now_ms > item->stamp ? now_ms : item->stamp + 1,
-                          record);
-        } else {
-            site_copy(item, wanted)->seen = seen;
-            if (seen != item->seen) {
-                record_change(item->name, item, item->stamp, record);
-                record->list[record->count - 1].seen = seen;
-            }
+        if (site_kind_of(s->stored.list[i].name) < SITE_SITE) {
+            compare_stored(s, &s->stored.list[i], now_ms, record, wanted);
         }
     }
     for (size_t i = 0; i < s->present.count; i++) {
         const struct site_item *present = &s->present.list[i];
-        if (site_find(&s->stored, present->name) == NULL &&
-            !site_secret_is_locked(present)) {
-            record_change(present->name, present, now_ms, record);
+        if (site_kind_of(present->name) < SITE_SITE &&
+            site_find(&s->stored, present->name) == NULL) {
+            compare_new(s, present, now_ms, record);
         }
     }
 }

@@ -6,9 +6,8 @@
  * (meta/tables/replication/command_site.h; meta/tables/replication/meta_site.h
  * lists the names). Each site is represented by an item too. That item's name
  * has the fields "site" and ID, and its value is '+' followed by the fields
- * CLUSTER, URL, REGION and SECRET. If a site's certificate has a private CA,
- * the item with the fields "ca" and ID has '+' followed by that CA
- * (crypto/ca_bundle.h).
+ * CLUSTER, URL, REGION and SECRET. Further items about a site, its *notes*,
+ * are named by their kind and ID, and have '+' followed by one text.
  *
  * The *stored* items describe the desired state, and the sites send them to
  * each other. The job "sites" compares them with the *present* items, which
@@ -53,6 +52,7 @@ struct store;
  * site's id. */
 #define SITE_REMOTE_PREFIX "site-"
 #define SITE_FIELDS_MAX 4
+#define SITE_NO_GROUP "this cluster is in no site group"
 
 /* The kinds of item that the sites share. They are listed in order of
  * dependency, so a site can create items in this order. */
@@ -65,7 +65,10 @@ enum site_kind {
     SITE_BUCKET,
     SITE_SETTING,
     SITE_SITE,
-    SITE_CA,
+    SITE_CA,       /* a note: its private CA (crypto/ca_bundle.h) */
+    SITE_ADDRESS,  /* a note: the URL that replaces its first one */
+    SITE_ABLE,     /* a note of each upgraded site (site_rotation.h) */
+    SITE_ROTATION, /* a note without an ID: the last order to rotate */
     /* The number of kinds. This value also stands for any kind that this
      * release does not know. An item of such a kind is passed on to other
      * sites, but has no effect here. */
@@ -95,7 +98,11 @@ struct site {
     bool member;
     struct site_fields fields;
     const char *cluster, *url, *region, *secret;
-    const struct site_item *ca; /* in the site's state; NULL if there is none */
+    uint64_t stamp; /* when it joined, or last replaced its secret */
+    /* The rest is known only in a site_state. */
+    const struct site_item *ca; /* NULL if there is none */
+    bool moved;                 /* @url comes from a note */
+    bool upgraded; /* all its servers have release 0.5.0 or later */
 };
 /* Parses an item that describes a site. Returns false if it is not valid; @out
  * then needs no freeing. */
@@ -108,12 +115,17 @@ bool site_owns_remote(const struct meta_remote *r);
  * random id and a random secret for the site. */
 void site_make(const char *cluster, const char *url, const char *region,
                uint64_t stamp, struct site_items *out);
-/* Appends to @out the item with the bundle @ca, or "", of the site @id. */
-void site_make_ca(const char *id, const char *ca, uint64_t stamp,
-                  struct site_items *out);
-/* Finds the item with the CA of the site @id, like site_find. */
-const struct site_item *site_find_ca(const struct site_items *items,
-                                     const char *id);
+/* Appends the item of @site to @out, with a random secret if it has none. */
+void site_write(const struct site *site, struct site_items *out);
+/* Appends to @out a note about the site @id. The @text "" deletes it. */
+void site_make_note(enum site_kind kind, const char *id, const char *text,
+                    uint64_t stamp, struct site_items *out);
+/* Finds a note about the site @id, or its own item, like site_find. */
+const struct site_item *site_find_note(const struct site_items *items,
+                                       enum site_kind kind, const char *id);
+/* Returns the stamp for a change that follows @old, even if this clock is slow.
+ * @old may be NULL. */
+uint64_t site_stamp_after(const struct site_item *old, uint64_t now_ms);
 void site_own_cluster(const struct store *store, char out[SITE_CLUSTER_TEXT]);
 
 struct site_state {
@@ -134,6 +146,7 @@ struct site_state {
     /* This server cannot decrypt a stored item (site_secret.h), so it must not
      * compare, apply or send any. */
     bool locked;
+    bool has_ledger; /* all servers here keep it (site_ledger.h) */
 };
 /* Reads into @out what this cluster knows about its site group. Zero @out
  * before the call, and free it afterwards, even after a failure. If this
@@ -142,6 +155,8 @@ struct site_state {
 int site_state_read(struct store *store, bool always, struct site_state *out,
                     struct err *err);
 void site_state_free(struct site_state *s);
+/* Returns a member that is not known to be upgraded, or NULL. */
+const struct site *site_not_upgraded(const struct site_state *s);
 
 /* ---- comparing: pure ---- */
 
@@ -168,7 +183,7 @@ uint64_t site_seen(uint64_t present, uint64_t applying);
  *   date.
  *
  * A key whose secret cannot be decrypted is never recorded. It gets the group's
- * value, if there is one. */
+ * value, if there is one. The ledger overrules all this (site_ledger.h). */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
 
@@ -193,6 +208,11 @@ bool site_item_blocks_sse_c(const struct site_item *item);
 
 /* ---- site_apply.c ---- */
 
+/* Proposes and wipes @command. The audit log names the group as its actor. */
+int site_propose(struct store *store, struct buf *command, struct err *err);
+/* Merges @facts into this cluster's ledger of revocations. */
+int site_merge_facts(struct store *store, const struct site_items *facts,
+                     struct err *err);
 /* Writes @items to the catalogue, using several commands if they do not fit
  * into one. */
 int site_store(struct store *store, const struct site_items *items,
@@ -200,19 +220,22 @@ int site_store(struct store *store, const struct site_items *items,
 /* Changes this cluster's actual state to match @item. */
 int site_apply(struct store *store, const struct site_state *s,
                const struct site_item *item, struct err *err);
-/* Creates the access key of @site in this cluster, or removes the key if @valid
- * is false. */
+/* Creates or updates the access key of @site in this cluster, or removes the
+ * key if @valid is false. */
 int site_set_key(struct store *store, const struct site *site, bool valid,
                  struct err *err);
 /* Creates a remote (the stored address and credentials of another S3 store) so
- * that this cluster can connect to @site, and updates its CA. @own is this
- * cluster's own site. If
+ * that this cluster can connect to @site, and updates its URL and CA. @own is
+ * this cluster's own site. If
  * @own is NULL, the function removes the remote instead. */
 int site_set_remote(struct store *store, const struct site *own,
                     const struct site *site, struct err *err);
 
 /* ---- site_join.c and site_status.c ---- */
 
+/* Changes a note for all sites. Outside a group it does nothing. */
+int site_set_note(struct store *store, enum site_kind kind, const char *id,
+                  const char *text, struct err *err);
 /* Decodes and checks the items that another site has sent. */
 int site_decode(const void *p, size_t len, struct site_items *out,
                 struct err *err);
@@ -241,8 +264,12 @@ int site_judge_bucket(struct store *store, const char *bucket, struct err *err);
 struct site_backlog {
     /* The amount of replication work that is left. It is the sum of three
      * counts: the changes that are not sent yet, the bucket scans that are not
-     * finished, and the buckets whose replication is not set up yet. */
+     * finished, and the buckets whose replication is not set up and checked
+     * yet. */
     uint64_t owed;
+    /* The buckets that are not linked yet, or whose new link is being checked.
+     * Any site may still differ in those. */
+    uint64_t unchecked;
     char trouble[320];
 };
 /* Adds up, over all buckets, the replication work that this cluster still has

@@ -10,9 +10,12 @@
 #include "base/wire.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
+#include "meta/tables/replication/command_link.h"
 #include "store/keys/remote.h"
 #include "store/objects/sse.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_ledger.h"
+#include "store/sites/site_rotation.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
@@ -74,10 +77,12 @@ static int report_own(struct store *store, const struct site_state *s,
     int rc = site_backlog(store, s, &out->backlog, err);
 
     site_compare(s, 0, &record, &wanted);
+    site_ledger_unmerged(s, &record);
     out->reached = true;
     out->can_block_sse_c = can_block_sse_c(store);
     out->digest = digest_of_items(&s->stored);
-    out->backlog.owed += record.count + wanted.count;
+    out->backlog.owed +=
+        record.count + wanted.count + site_rotation_owed(store, s);
     /* A bucket comes first, and its trouble explains that of its settings. */
     for (size_t i = wanted.count; i-- > 0;) {
         const struct site_item *item =
@@ -123,6 +128,8 @@ static void report_other(struct store *store, const struct site *site,
         .digest = json_u64_or(json_tree_root(status), "digest", 0),
         .can_block_sse_c =
             json_is_true(json_tree_root(status), "can_block_sse_c"),
+        .backlog.unchecked =
+            json_u64_or(json_tree_root(status), "unchecked", 0),
         .backlog.owed = json_u64_or(json_tree_root(status), "owed", 0)};
     snprintf(out->backlog.trouble, sizeof out->backlog.trouble, "%.300s",
              rc == 0 ? json_text_or(json_tree_root(status), "trouble", "")
@@ -152,12 +159,21 @@ static void note_unenforced_block(const struct site_state *s, struct report *r)
     }
 }
 
-static const char *state_of(const struct report *r, const struct report *own)
+/* The check of a site's buckets runs at another site, so @unchecked is the
+ * sum over all sites. */
+static const char *state_of(const struct report *r, const struct report *own,
+                            uint64_t unchecked)
 {
-    return !r->reached                                       ? "unreachable"
-           : r->backlog.trouble[0] != '\0'                   ? "failing"
-           : r->backlog.owed > 0 || r->digest != own->digest ? "syncing"
-                                                             : "synced";
+    if (!r->reached) {
+        return "unreachable";
+    }
+    if (r->backlog.trouble[0] != '\0') {
+        return "failing";
+    }
+    if (r->backlog.owed > 0 || r->digest != own->digest || unchecked > 0) {
+        return "syncing";
+    }
+    return "synced";
 }
 
 static void put_backlog(struct json_writer *w, const struct report *r)
@@ -170,27 +186,36 @@ static void put_backlog(struct json_writer *w, const struct report *r)
 static bool put_sites(struct store *store, const struct site_state *s,
                       const struct report *own, struct json_writer *w)
 {
+    struct report *reports = mem_calloc(s->site_count, sizeof *reports);
+    uint64_t unchecked = 0;
     bool synced = true;
 
     for (size_t i = 0; i < s->site_count; i++) {
+        if (&s->sites[i] == s->own) {
+            reports[i] = *own;
+        } else if (s->sites[i].member) {
+            report_other(store, &s->sites[i], &reports[i]);
+        }
+        unchecked += reports[i].backlog.unchecked;
+    }
+    for (size_t i = 0; i < s->site_count; i++) {
         const struct site *site = &s->sites[i];
-        struct report r = *own;
+        const char *state;
         if (!site->member) {
             continue;
         }
-        if (site != s->own) {
-            report_other(store, site, &r);
-        }
-        note_unenforced_block(s, &r);
-        synced = synced && strcmp(state_of(&r, own), "synced") == 0;
+        note_unenforced_block(s, &reports[i]);
+        state = state_of(&reports[i], own, unchecked);
+        synced = synced && strcmp(state, "synced") == 0;
         json_write_object(w, NULL);
         json_write_text(w, "id", site->id);
         json_write_text(w, "url", site->url);
         json_write_bool(w, "own", site == s->own);
-        json_write_text(w, "state", state_of(&r, own));
-        put_backlog(w, &r);
+        json_write_text(w, "state", state);
+        put_backlog(w, &reports[i]);
         json_write_end(w);
     }
+    free(reports);
     return synced;
 }
 
@@ -209,6 +234,7 @@ int site_status(struct store *store, bool alone, struct json_writer *w,
     json_write_text(w, "cluster", cluster);
     json_write_u64(w, "digest", own.digest);
     json_write_bool(w, "can_block_sse_c", can_block_sse_c(store));
+    json_write_u64(w, "unchecked", own.backlog.unchecked);
     put_backlog(w, &own);
     json_write_array(w, "sites");
     if (rc == 0 && !alone && s.own != NULL) {
@@ -219,25 +245,28 @@ int site_status(struct store *store, bool alone, struct json_writer *w,
     return rc;
 }
 
-int site_trust(struct store *store, const char *id, const char *ca,
-               struct err *err)
+int site_set_note(struct store *store, enum site_kind kind, const char *id,
+                  const char *text, struct err *err)
 {
     struct site_items change = {.count = 0};
     struct site_state s = {.own = NULL};
     int rc = site_state_read(store, false, &s, err);
 
     if (rc == 0 && s.own != NULL) {
-        const struct site_item *old = site_find_ca(&s.stored, id);
-        uint64_t now_ms = store_date_ms(store);
-        site_make_ca(
-            id, ca,
-            old != NULL && old->stamp >= now_ms ? old->stamp + 1 : now_ms,
-            &change);
+        const struct site_item *old = site_find_note(&s.stored, kind, id);
+        site_make_note(kind, id, text,
+                       site_stamp_after(old, store_date_ms(store)), &change);
         rc = site_store(store, &change, err);
     }
     site_items_free(&change);
     site_state_free(&s);
     return rc;
+}
+
+int site_trust(struct store *store, const char *id, const char *ca,
+               struct err *err)
+{
+    return site_set_note(store, SITE_CA, id, ca, err);
 }
 
 /* ---- catching up ---- */
@@ -321,7 +350,7 @@ int site_leave(struct store *store, const char *id, bool force, struct err *err)
     int rc = site_state_read(store, false, &s, err);
 
     if (rc == 0 && s.own == NULL) {
-        rc = err_set(err, ERR_PRECONDITION, "this cluster is in no site group");
+        rc = err_set(err, ERR_PRECONDITION, SITE_NO_GROUP);
     }
     if (rc == 0) {
         char *name = mem_printf("site\n%s", id != NULL ? id : s.own->id);
@@ -335,7 +364,8 @@ int site_leave(struct store *store, const char *id, bool force, struct err *err)
         rc = judge_synced(store, &s, err);
     }
     if (rc == 0 && item != NULL) {
-        site_items_add(&gone, item->name)->stamp = item->stamp + 1;
+        /* No new secret of that site may undo this. */
+        site_items_add(&gone, item->name)->stamp = REPLICA_TIME_MAX;
         rc = site_store(store, &gone, err);
     }
     site_items_free(&gone);

@@ -31,6 +31,8 @@
 #include "meta/tables/users/meta_user.h"
 #include "store/jobs/jobs.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_ledger.h"
+#include "store/sites/site_rotation.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
@@ -59,6 +61,12 @@ static const struct alarm_kind silent_alarm = {
     "Bring it back, or remove it from the group (godwit site ls). Until then, "
     "keys that you remove here still work there."};
 
+static const struct alarm_kind keys_alarm = {
+    "site-keys-not-rotated",
+    "A site has left the group, and still knows the root keys with which the "
+    "other sites sign.",
+    "Upgrade all sites. They then rotate these keys by themselves."};
+
 /* What is known of another site, until this server stops. */
 struct peer {
     char id[SITE_ID_TEXT];
@@ -84,16 +92,19 @@ struct sites {
 
 /* ---- sending ---- */
 
-/* Each request lists all sites, so that a cluster never sees half a group. */
+/* Each request lists all sites, so that a cluster never sees half a group. A
+ * site that has left is told only that, and learns no new secret. */
 static int post(struct s3_client *client, const struct site_state *state,
-                struct buf *body, struct err *err)
+                const struct site *to, struct buf *body, struct err *err)
 {
     struct buf answer = {0};
     int rc;
 
     for (size_t i = 0; i < state->stored.count; i++) {
-        if (site_kind_of(state->stored.list[i].name) == SITE_SITE) {
-            site_item_encode(&state->stored.list[i], body);
+        const struct site_item *item = &state->stored.list[i];
+        if (site_kind_of(item->name) == SITE_SITE &&
+            (to->member || !site_exists(item))) {
+            site_item_encode(item, body);
         }
     }
     rc = s3_client_tell(client, SITE_ITEMS_PATH, NULL, body->data, body->len,
@@ -124,7 +135,7 @@ static int send_items(struct sites *s, const struct site_state *state,
             site_item_encode(item, &body);
         }
         if (body.len >= SEND_BYTES || i + 1 == state->stored.count) {
-            rc = post(client, state, &body, err);
+            rc = post(client, state, to, &body, err);
         }
     }
     job_use_client(s->job, NULL);
@@ -143,11 +154,45 @@ static struct peer *peer_of(struct sites *s, size_t i, const struct site *site)
     return p;
 }
 
-/* Returns how many sites have not taken all items. */
+static int fetch_from(struct sites *s, const struct site_state *state,
+                      const struct site *site, struct err *err)
+{
+    struct s3_client *client = NULL;
+    int rc = site_client(s->store, site, &client, err);
+
+    job_use_client(s->job, client);
+    rc = rc == 0 ? site_catch_up(s->store, state, client, err) : rc;
+    job_use_client(s->job, NULL);
+    s3_client_free(client);
+    return rc;
+}
+
+/* Returns true while a rotation between this site and @site is under way. Its
+ * steps fail until the other site has taken its own, which is no fault. */
+static bool follow_rotation(struct sites *s, const struct site_state *state,
+                            const struct site *site, bool may_ask)
+{
+    bool open = site_rotation_is_open(s->store, state, site);
+    bool awaited =
+        site_not_upgraded(state) == NULL && site_rotation_is_due(state, site);
+    struct err err = {{0}};
+
+    if (may_ask && open) {
+        open = site_rotation_end(s->store, s->job, state, site, &err) != 0;
+    }
+    /* If this site has just joined, the other one has no old secret for it. */
+    if (may_ask && awaited) {
+        fetch_from(s, state, site, &err);
+    }
+    return open || awaited;
+}
+
+/* Returns how many sites have not taken all items, or else how many are
+ * rotating their keys. */
 static size_t send_all(struct sites *s, const struct site_state *state)
 {
     uint64_t newest = 0;
-    size_t behind = 0, n = 0;
+    size_t behind = 0, rotating = 0, n = 0;
 
     for (size_t i = 0; i < state->stored.count; i++) {
         uint64_t number = state->stored.list[i].number;
@@ -161,6 +206,8 @@ static size_t send_all(struct sites *s, const struct site_state *state)
             continue;
         }
         p = peer_of(s, n++, site);
+        rotating +=
+            follow_rotation(s, state, site, clock_mono_ms() >= p->next_ms);
         if (clock_mono_ms() >= p->next_ms &&
             (p->sent < newest || clock_mono_ms() >= p->ask_ms)) {
             if (send_items(s, state, site, p->sent, p->sent >= newest, &err) ==
@@ -185,7 +232,7 @@ static size_t send_all(struct sites *s, const struct site_state *state)
     if (behind == 0) {
         alarm_clear(&silent_alarm, 0);
     }
-    return behind;
+    return behind > 0 ? behind : rotating;
 }
 
 /* ---- catching up ---- */
@@ -193,20 +240,8 @@ static size_t send_all(struct sites *s, const struct site_state *state)
 void site_clear_alarm(void)
 {
     alarm_clear(&behind_alarm, 0);
+    alarm_clear(&keys_alarm, 0);
     alarm_clear(&silent_alarm, 0);
-}
-
-static int fetch_from(struct sites *s, const struct site_state *state,
-                      const struct site *site, struct err *err)
-{
-    struct s3_client *client = NULL;
-    int rc = site_client(s->store, site, &client, err);
-
-    job_use_client(s->job, client);
-    rc = rc == 0 ? site_catch_up(s->store, state, client, err) : rc;
-    job_use_client(s->job, NULL);
-    s3_client_free(client);
-    return rc;
 }
 
 /* Fetches the items of each site once. @unapplied items have failed in this
@@ -315,7 +350,32 @@ static size_t link_all(struct sites *s, const struct site_state *state,
     return failed;
 }
 
+static int merge_ledger(struct sites *s, const struct site_state *state,
+                        struct err *err)
+{
+    struct site_items facts = {.count = 0};
+    int rc;
+
+    site_ledger_unmerged(state, &facts);
+    rc = site_merge_facts(s->store, &facts, err);
+    site_items_free(&facts);
+    return rc;
+}
+
 /* ---- joining and leaving ---- */
+
+static int rotate(struct sites *s, const struct site_state *state,
+                  struct err *err)
+{
+    const struct site *old = site_not_upgraded(state);
+
+    if (old != NULL && site_rotation_is_due(state, state->own)) {
+        alarm_raise(&keys_alarm, 0, "%s runs an earlier release.", old->url);
+    } else {
+        alarm_clear(&keys_alarm, 0);
+    }
+    return site_rotation_begin(s->store, state, err);
+}
 
 static int admit_members(struct sites *s, const struct site_state *state,
                          struct err *err)
@@ -361,6 +421,9 @@ static int dissolve(struct sites *s, const struct site_state *state,
                            "a bucket is still linked to another site");
 
     if (rc == 0) {
+        rc = merge_ledger(s, state, err);
+    }
+    if (rc == 0) {
         rc = PROPOSE(s->store->meta, err, SITE_ITEMS, .clear = true,
                      .encoded = bytes_of_buf(&none));
     }
@@ -378,7 +441,13 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
 
     site_compare(state, store_date_ms(s->store), &record, &wanted);
     if (rc == 0) {
+        rc = rotate(s, state, err);
+    }
+    if (rc == 0) {
         rc = site_store(s->store, &record, err);
+    }
+    if (rc == 0) {
+        rc = merge_ledger(s, state, err);
     }
     if (rc == 0) {
         size_t unapplied = apply_all(s, state, &wanted);

@@ -11,18 +11,8 @@ class Entry:
     history: str  # a pattern that is found in the history's lines up to the fault, joined by "; "
 
 
-REJOINED = "; leave_site.*; join_site"
 
 EXPECTED = [
-    # Sites.
-    Entry("A site that joins again is called synced before its buckets are checked.",
-          "godwit site leave is refused: .*not all sites are synced", "; erase.*; join_site.*; leave_site$"),
-    Entry("A site that joins again brings revoked keys back.", "a revoked key works again", REJOINED),
-    Entry("Tagging a user at one site undoes a change of rights at the other.",
-          "a revoked right works again|a granted right is gone", "; cut_off_site.*; tag_user_at_other_site.*; mend$"),
-    Entry("No command changes a site's address.", "a site cannot change its address", "; give_site_new_address$"),
-    Entry("A site's key comes back after key rm.", "a site's revoked key is active again", "; remove_key_of_lost_site"),
-
     # Devices.
     Entry("A flush does not wait for watched files.", "a flush succeeds while watched files wait", "; film"),
     Entry("A file that does not fit on the card twice stays there without an alarm.",

@@ -14,8 +14,8 @@ static void take_row(sqlite3_stmt *s, bool stored, struct site_items *out)
     if (value != NULL) {
         buf_append(&item->value, value, (size_t)sqlite3_column_bytes(s, 1));
     }
+    item->stamp = column_u64(s, 2);
     if (stored) {
-        item->stamp = column_u64(s, 2);
         item->number = column_u64(s, 3);
         item->seen = column_u64(s, 4);
         item->trouble =
@@ -31,31 +31,40 @@ static int read_items(struct query q, bool stored, struct site_items *out)
     return query_close(&q);
 }
 
+#define STORED                                                            \
+    SQL("SELECT name, value, stamp, number, seen, trouble FROM site_item" \
+        " ORDER BY name")
+#define PRESENT                                                                \
+    SQL("SELECT name, revoked || '', stamp FROM revocation"                    \
+        " UNION ALL SELECT 'account\n' || name, kind || '\n' || epoch, 0"      \
+        " FROM account_terms"                                                  \
+        " UNION ALL SELECT 'bucket\n' || name, owner, 0 FROM bucket"           \
+        " UNION ALL SELECT 'group\n' || name, policy, 0 FROM user_group"       \
+        " UNION ALL SELECT 'key\n' || id, user || '\n' || secret || '\n' ||"   \
+        " ifnull(terms, ''), 0 FROM access_key LEFT JOIN key_terms USING (id)" \
+        " UNION ALL SELECT 'member\n' || user_group || '\n' || user, '', 0"    \
+        " FROM group_member"                                                   \
+        " UNION ALL SELECT 'setting\n' || name || '\n' || owner || '\n' ||"    \
+        " kind, value, 0 FROM bucket_config JOIN bucket b ON b.id = bucket"    \
+        " UNION ALL SELECT 'user\n' || name, policy, 0 FROM user ORDER BY 1")
+
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err)
 {
-    struct query q =
-        meta_query(meta_first(m), err,
-                   SQL("SELECT name, value, stamp, number, seen, trouble"
-                       " FROM site_item ORDER BY name"));
-
-    return read_items(q, true, out);
+    return read_items(meta_query(meta_first(m), err, STORED), true, out);
 }
 
 int meta_site_present(struct meta *m, struct site_items *out, struct err *err)
 {
-    struct query q = meta_query(
-        meta_first(m), err,
-        SQL("SELECT 'account\n' || name, kind || '\n' || epoch"
-            " FROM account_terms"
-            " UNION ALL SELECT 'bucket\n' || name, owner FROM bucket"
-            " UNION ALL SELECT 'group\n' || name, policy FROM user_group"
-            " UNION ALL SELECT 'key\n' || id, user || '\n' || secret || '\n' ||"
-            " ifnull(terms, '') FROM access_key LEFT JOIN key_terms USING (id)"
-            " UNION ALL SELECT 'member\n' || user_group || '\n' || user, ''"
-            " FROM group_member"
-            " UNION ALL SELECT 'setting\n' || name || '\n' || owner || '\n' ||"
-            " kind, value FROM bucket_config JOIN bucket b ON b.id = bucket"
-            " UNION ALL SELECT 'user\n' || name, policy FROM user ORDER BY 1"));
+    return read_items(meta_query(meta_first(m), err, PRESENT), false, out);
+}
 
-    return read_items(q, false, out);
+int meta_site_read(struct meta_db *db, struct site_items *stored,
+                   struct site_items *present, struct err *err)
+{
+    int rc = read_items(sql_open(db, err, STORED), true, stored);
+
+    if (rc != 0) {
+        return rc;
+    }
+    return read_items(sql_open(db, err, PRESENT), false, present);
 }

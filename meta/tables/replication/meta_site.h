@@ -1,6 +1,6 @@
 /* meta_site.h: reads the users, buckets and settings that sites keep in sync.
  *
- * Each of these is described by an *item*, which is a name and a value. Both
+ * Each of these is described by an *item*, which is a name and a value. The
  * functions fill an empty list with items in name order. Free the list even
  * after a failure.
  *
@@ -13,6 +13,7 @@
 
 struct err;
 struct meta;
+struct meta_db;
 
 /* Reads the items that the catalogue stores for synchronizing users, buckets
  * and settings with other sites (command_site.h). */
@@ -24,6 +25,8 @@ int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
  * value begins with '+':
  *
  *     name                       value
+ *     access HASH                + REVOKED (meta/tables/users/revocation.h)
+ *     account NAME               + KIND EPOCH
  *     bucket BUCKET              + OWNER
  *     group GROUP                + POLICY
  *     key ACCESS-KEY             + USER SECRET TERMS
@@ -32,5 +35,9 @@ int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
  *     user USER                  + POLICY
  */
 int meta_site_present(struct meta *m, struct site_items *out, struct err *err);
+
+/* Reads both lists from the first partition of a stopped catalogue. */
+int meta_site_read(struct meta_db *db, struct site_items *stored,
+                   struct site_items *present, struct err *err);
 
 #endif

@@ -122,14 +122,14 @@ def test_going_back_undoes_a_deletion_and_keeps_later_locks(followed, far, tmp):
     s.restart()  # so the newest base is later than the moment
     await_copy(s)
     s.stop()
-    assert restore(s.data, far, "--until", before, "--dry-run").count("removed users") == 1
+    assert restore(s.data, far, "--until", before, "--dry-run").count("listed again") == 1
     key = lose_data(s, tmp)
     assert "goes back only to" in restore(s.data, far, *key, "--until", "1d ago", ok=False)
     said = restore(s.data, far, *key, "--until", too_early, "--dry-run")
     assert "under retention or legal hold: 2" in said
     assert not [name for name in os.listdir(s.data) if name.startswith("meta")]
     said = restore(s.data, far, *key, "--until", before)
-    assert "listed again: 9" in said and "removed users that come back: 1 (ann)" in said
+    assert "listed again: 9" in said and "stay removed: 1 (ann)" in said
     assert "keep a later retention or legal hold: 2" in said
     start_again(s, tmp)
     assert_has(s, bodies)

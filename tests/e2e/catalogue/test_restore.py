@@ -212,7 +212,7 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
     before = sorted(os.listdir(s.data)), sorted(os.listdir(s.data + "/meta"))
     said = restore(s, "--dry-run")
     for line in (f"applied again at the start: 1 (number {number})",
-                 "users that come back: 1 (eve)", "work as before: 1 (EVEKEY)",
+                 "stay removed: 1 (eve)", "stay removed: 1 (EVEKEY)",
                  "work again: 1 (payroll)", "settings back: 1 (bkt)",
                  "keep a later retention or legal hold: 2\n",
                  "new versions that are lost: 2\n", "listed again: 1\n"):
@@ -250,7 +250,7 @@ def test_it_names_the_rights_that_come_back(tmp):
         s.stop()
         said = run_godwit("catalogue", "restore", "--data", s.data, "--from", f"{tmp}/backup",
                           "--dry-run").stdout
-    for line in ("old kind back: 1 (col)", "old rights back: 1 (dev)", "work again: 2 (dev, cams)",
+    for line in ("later settings: 1 (col)", "old rights back: 1 (dev)", "work again: 2 (dev, cams)",
                  "event targets that are as before: 1 (hook)", "limits that are lost or as before: 1",
                  "audit settings that are as before", "ACL or tags back: 1 (bkt/public)"):
         assert line in said, said
@@ -263,7 +263,7 @@ def test_the_log_tells_what_a_lost_database_had(store):
     store.kill9()
     for name in ("catalogue.db", "catalogue.db-wal"):
         os.remove(f"{store.data}/meta/{name}")
-    assert "users that come back: 1 (eve)" in restore(store)
+    assert "stay removed: 1 (eve)" in restore(store)
 
 
 def test_erasures_are_applied_again(partitioned):

@@ -264,7 +264,6 @@ def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):
     assert c.content() == before and c.admin("GET", "links")["links"] == []
     assert b"no site group" in c.cli("site", "ls").stdout
     assert b"GODWITSITE" not in c.cli("key", "ls").stdout
-    eventually(lambda: b"group has deleted the key BOBKEY" in c.join(a, check=False).stderr)
 
 
 def test_a_stamp_in_the_future_stops_no_later_change(sites):

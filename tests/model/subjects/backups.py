@@ -18,9 +18,8 @@ def backup(w):
     w.backups.append((path, copy.deepcopy(w.ledger)))
 
 
-def go_back(ledger, then, report):
-    """The operator gives up the changes since the backup, but no erasure, no lock, and no revocation of
-    which the restore says nothing."""
+def go_back(ledger, then):
+    """The operator gives up the changes since the backup, but no erasure, no lock, and no revocation."""
     for version, old in zip(ledger.versions, then.versions):
         stays = version.fate is Fate.KEPT
         version.held = old.held or stays and version.held
@@ -36,8 +35,7 @@ def go_back(ledger, then, report):
     for cancelled in [erasure for erasure in then.erasures if erasure.number not in known]:
         for old in cancelled.covers:
             ledger.versions[then.versions.index(old)].fate = Fate.OPEN
-    ledger.secrets = [secret for secret in ledger.secrets
-                      if secret.revoked and secret.keys[0] not in report and secret.user not in report]
+    ledger.secrets = [secret for secret in ledger.secrets if secret.revoked]
 
 
 @step("catalogue restore", "catalogue resume", changes=["*"], weight=2, which=("newest", "oldest"))
@@ -48,9 +46,9 @@ def restore(w, which):
     server, (path, then) = w.store, w.backups[-1]
     server.stop()
     try:
-        report = server.order(f"catalogue restore {server.folders} --from {path} --force").said
+        server.order(f"catalogue restore {server.folders} --from {path} --force")
     finally:
         server.start()
-    go_back(w.ledger, then, report)
+    go_back(w.ledger, then)
     server.order("catalogue resume --yes")
     w.shell.must("rm -rf " + " ".join(glob.glob(f"{server.data}/meta.aside-*")))

@@ -70,6 +70,12 @@ def give_site_new_address(w):
     w.sites.there.down, w.sites.there = True, line
 
 
+@step("site rotate", weight=0.5)
+def rotate_site_keys(w):
+    need("site" in w.copies)
+    w.store.order("site rotate")
+
+
 def active_site_keys(w):
     return [word for line in w.store.ask("key ls").out.splitlines() if " active " in line
             for word in line.split() if word.endswith(w.sites.id)]

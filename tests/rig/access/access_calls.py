@@ -635,7 +635,7 @@ ADMIN = ["Status"] + ["Admin" + name for name in """
     ProviderRemove ProviderMap ProviderTest Remotes RemotePut RemoteRemove Links LinkCheck
     RemoteAccept RemoteTrust RemoteBucket Moves Move MoveProof MoveSource
     Classes ClassPut ClassRemove ClassEmpty ClassCheck Site SiteJoin
-    SiteLeave SiteOffer SiteTake SiteInvite Usage LimitSet Audit AuditSet Policy PolicyPut
+    SiteLeave SiteRotate SiteOffer SiteTake SiteInvite Usage LimitSet Audit AuditSet Policy PolicyPut
     PolicyRemove Subject Apply
     Erasures Erase EraseCancel EraseReceipt Devices DevicePut DeviceRemove
     DeviceRevoke DevicePolicy DeviceMove DeviceGroups DeviceGroupPut DeviceGroupRemove

@@ -1,0 +1,26 @@
+/* revoked.h: keeps a restore or a recovery from undoing a revocation.
+ *
+ * The new catalogue gets the ledgers (meta/tables/users/revocation.h) of all
+ * surviving ones, and loses what they revoke. A survivor that descends from it
+ * is evidence too, so this also works for releases without a ledger. What stays
+ * gets its later policies, terms and secret, unless those only grant more
+ * (rights.h). Later users and keys are lost, like all other additions.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_REVOKED_H
+#define GODWIT_META_REVOKED_H
+
+struct buf;
+struct err;
+struct meta_rebuild;
+
+/* Changes the new catalogue in the folder @made, and appends lines for the
+ * operator to @report. The survivors are in @rebuild->dir and the folders
+ * beside it, which include the newest state of a mirror or a followed copy. It
+ * passes over one that is unreadable or of another store, which the survey
+ * reports. */
+int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
+                  struct buf *report, struct err *err);
+
+#endif

@@ -1,0 +1,25 @@
+/* rights.h: tells a later change that only grants from one that may revoke.
+ *
+ * Users and groups are items (meta/tables/replication/meta_site.h). @all is the
+ * list that has the later item. In doubt, a change counts as a revocation.
+ *
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_META_RIGHTS_H
+#define GODWIT_META_RIGHTS_H
+
+#include "meta/tables/replication/command_site.h"
+
+/* Appends to @out the managed policies that are attached to @holder. */
+void rights_attached(const struct site_item *holder,
+                     const struct site_items *all, struct site_items *out);
+/* Returns true if a policy of @holder may have a statement that denies. */
+bool rights_may_deny(const struct site_item *holder,
+                     const struct site_items *all);
+/* Returns true if the IAM record @later is @earlier with more policies, none of
+ * which denies. */
+bool rights_only_grow(const struct site_item *earlier,
+                      const struct site_item *later,
+                      const struct site_items *all);
+
+#endif

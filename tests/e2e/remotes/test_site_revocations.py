@@ -1,0 +1,220 @@
+"""Goal: what one site revokes stays revoked at all sites, through outages, leaving and restores;
+and the sites' own addresses and keys can change.
+
+Method: three stores, each behind a line that can go down. The tests build on each other.
+"""
+import contextlib
+import re
+
+import pytest
+
+from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
+from rig.cut_line import CutLine
+from rig.releases.release import V0_4
+from rig.remotes.link_ends import restore
+from rig.remotes.site_group import Site, wait_until_synced
+from rig.server import Server
+from rig.storage.mistakes import alarms
+from rig.util import eventually
+
+
+@pytest.fixture(scope="module")
+def sites():
+    made = [Site(Server()) for _ in range(3)]
+    made[0].s3.create_bucket(Bucket="bkt")
+    yield made
+    for site in made:
+        site.line.close()
+        site.server.close()
+
+
+def answers(name, *sites):
+    return {answer(site.server, keys_of(name)) for site in sites}
+
+
+def site_keys(site):
+    items = site.server.raw().request("GET", path="/-/site/items", query={"stored": "true"}).body
+    found = re.findall(r"site\n(\w{16}).{12}\+\w+\n\S+\n\S+\n(\w{40})", items.decode("latin-1"), re.S)
+    return {("GODWITSITE" + name, secret) for name, secret in found}
+
+
+def leave(site, *alone_then):
+    site.cli("site", "leave")
+    for one in (site, *alone_then):
+        eventually(lambda: one.admin("GET", "site")["digest"] == 0, timeout=120)
+
+
+@contextlib.contextmanager
+def apart(*sites):
+    for site in sites:
+        site.line.down = True
+    yield
+    for site in sites:
+        site.line.down = False
+    wait_until_synced(*sites)
+
+
+def test_a_first_join_takes_no_name_for_proof(sites):
+    a, b, _ = sites
+    for name, remover in (("theirs", b), ("ours", a)):
+        for site in (a, b):
+            add_user(site.server, name)
+        remover.cli("user", "rm", name)
+    assert b"group has deleted the key OURS" in b.join(a, check=False).stderr
+    b.cli("user", "rm", "ours")
+    b.join(a)
+    wait_until_synced(a, b)
+    assert answers("theirs", a, b) == {"OK"}
+
+
+def test_a_later_edit_undoes_no_revocation(sites):
+    a, b, _ = sites
+    for name in ("/narrowed", "/removed", "/again"):
+        add_user(a.server, name)
+    wait_until_synced(a, b)
+    with apart(a, b):
+        a.cli("user", "policy", "/narrowed", "--detach", "readwrite")
+        a.cli("user", "rm", "/removed")
+        a.cli("user", "rm", "/again")
+        add_user(a.server, "/again")
+        eventually(lambda: a.admin("GET", "site", {"alone": "true"})["owed"] == 0)
+        for name in ("narrowed", "removed"):
+            iam(b.server).tag_user(UserName=name, Tags=[{"Key": "room", "Value": "12"}])
+    assert (answers("narrowed", a, b), answers("again", a, b)) == ({DENIED}, {"OK"})
+    assert iam(a.server).list_user_tags(UserName="narrowed")["Tags"] == [{"Key": "room", "Value": "12"}]
+    assert "/removed" not in {**a.content(), **b.content()}
+
+
+def test_a_site_that_returns_merges_what_both_sides_revoked(sites):
+    a, b, _ = sites
+    sides = {"a": a, "b": b}
+    a.cli("group", "add", "staff", "--policy", "readwrite")
+    for side in sides:
+        for name in ("user", "key", "policy", "back", "/right"):
+            add_user(a.server, name + side)
+        add_user(a.server, "member" + side, granted=False)
+        a.cli("group", "add", "staff", "member" + side)
+    wait_until_synced(a, b)
+    leave(b, a)
+    for side, site in sides.items():
+        site.cli("user", "rm", "user" + side)
+        site.cli("key", "rm", keys_of("key" + side)[0])
+        site.cli("user", "policy", "policy" + side, "--clear")
+        site.cli("user", "policy", "/right" + side, "--detach", "readwrite")
+        site.cli("group", "rm", "staff", "member" + side)
+        site.cli("user", "rm", "back" + side)
+        add_user(site.server, "back" + side)
+    said = b.join(a).stdout.decode()
+    wait_until_synced(a, b)
+    expected = {"user": GONE, "key": GONE, "policy": DENIED, "right": DENIED, "member": DENIED, "back": "OK"}
+    for side in sides:
+        assert f"user user{side}\n" in said and f"member member{side} of staff\n" in said
+        for name, result in expected.items():
+            assert answers(name + side, a, b) == {result}, name + side
+
+
+def test_a_site_is_not_synced_before_its_buckets_are_checked(sites):
+    a, b, c = sites
+    a.s3.put_object(Bucket="bkt", Key="erased", Body=b"x")
+    a.cli("erase", "s3://bkt/erased", "--wait")
+    a.cli("job", "pause", "link_checks")
+    c.join(a)
+
+    def only_checks_are_left():
+        reports = [site.admin("GET", "site", {"alone": "true"}) for site in sites]
+        return len({r["digest"] for r in reports}) == 1 and all(r["owed"] == r["unchecked"] for r in reports)
+
+    eventually(only_checks_are_left, timeout=120)
+    assert {site["state"] for site in c.sites()} == {"syncing"}
+    a.cli("job", "resume", "link_checks")
+    wait_until_synced(*sites)
+
+
+def test_a_new_address_is_tested_and_reaches_all_sites(sites):
+    a, b, c = sites
+    b.url = c.url
+    assert b"cannot reach" in b.join(a, check=False).stderr
+    old, b.line = b.line, CutLine(b.server.port)
+    old.close()
+    b.url = f"http://127.0.0.1:{b.line.port}"
+    assert b.url in b.join(a).stdout.decode()
+    c.s3.put_object(Bucket="bkt", Key="moved", Body=b"x")
+    wait_until_synced(*sites)
+    assert {site["url"] for site in c.sites()} == {site.url for site in sites}
+    assert b.s3.get_object(Bucket="bkt", Key="moved")["Body"].read() == b"x"
+
+    remote = "site-" + next(site["id"] for site in b.sites() if site["own"])
+    assert b"not the expected" in c.cli("remote", "add", remote, "--url", a.url, check=False).stderr
+    for url in (b.server.endpoint, b.url):
+        c.cli("remote", "add", remote, "--url", url)
+        wait_until_synced(*sites)
+        assert url in {row["url"] for row in a.admin("GET", "remotes")["remotes"]}
+
+
+def test_the_keys_are_rotated_even_if_a_site_is_down(sites):
+    a, _, c = sites
+    old = site_keys(a)
+    for verb in ("rm", "rotate"):
+        assert b"godwit site rotate" in a.cli("key", verb, min(old)[0], check=False).stderr
+    assert [answer(a.server, keys) for keys in old] == ["OK"] * 3
+    c.server.stop()
+    a.cli("site", "rotate")
+    eventually(lambda: len(site_keys(a) - old) == 2, timeout=120)
+    c.server.start()
+    wait_until_synced(*sites)
+    assert {answer(site.server, keys) for site in sites for keys in old} == {"SignatureDoesNotMatch"}
+
+
+def test_a_site_that_has_left_knows_no_key_that_works_even_after_a_restore(sites, tmp_path):
+    a, b, c = sites
+    known = site_keys(c)
+    b.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    leave(c)
+    a.cli("user", "policy", "theirs", "--clear")
+    wait_until_synced(a, b)
+    with apart(a, b):
+        a.cli("user", "policy", "theirs", "--policy", "readwrite")
+        restore(b.server, tmp_path / "backup")
+        assert "OK" not in {answer(site.server, keys) for site in (a, b) for keys in known}
+        assert answers("theirs", b) == {DENIED}
+    assert answers("theirs", a, b) == {"OK"}
+
+
+class ReleasedServer(Server):
+    upgraded = False
+
+    def command(self, *more):
+        present, *arguments = super().command(*more)
+        return [present if self.upgraded else V0_4.program(), *arguments]
+
+
+@pytest.mark.skipif(bool(V0_4.why_not()), reason="release 0.4.0 cannot be built")
+def test_a_site_of_release_0_4_replicates_and_gains_the_rest_by_its_upgrade(sites, tmp_path):
+    a, b, _ = sites
+    with contextlib.closing(ReleasedServer()) as server:
+        old = Site(server)
+        add_user(server, "keya")  # a copy of what the group has revoked
+        leave(b, a)
+        old.join(a)
+        wait_until_synced(a, old)
+        assert answers("keya", a, old) == {GONE}
+        b.join(a)
+        for site, option, result in ((a, "--attach", "OK"), (old, "--detach", DENIED)):
+            site.cli("user", "policy", "/righta", option, "readwrite")
+            wait_until_synced(a, b, old)
+            assert answers("righta", a, b, old) == {result}
+        known = site_keys(b)
+        leave(b)
+        eventually(lambda: "site-keys-not-rotated" in alarms(a.server), timeout=120)
+        old.cli("group", "add", "staff", "membera")
+        wait_until_synced(a, old)
+        assert answers("membera", a, old) == {"OK"}
+
+        old.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+        with apart(a, old):
+            old.cli("key", "rm", "BACKA")
+            server.upgraded = True
+            restore(server, tmp_path / "backup")
+        assert answers("backa", a, old) == {GONE}
+        assert "OK" not in {answer(site.server, keys) for site in (a, old) for keys in known}
+        old.line.close()
