@@ -28,9 +28,9 @@
 #include "meta/db/stage.h"
 #include "meta/meta_aside.h"
 #include "meta/meta_groups.h"
-#include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/first_log.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/revoked.h"
@@ -39,7 +39,6 @@
 #include "meta/tables/history/meta_last_backup.h"
 #include "meta/tables/history/meta_timeline.h"
 
-#define TERM 1 /* of a new era, so it may begin again */
 /* Folders with these names never become the catalogue. */
 #define DRY_RUN_END ".dry-run"
 #define NEWEST_END ".newest"
@@ -255,51 +254,6 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
         rc = meta_last_backup_restored(&db, start.as_of_ms, err);
     }
     return finish(&db, rc, err); /* the WAL goes into the file */
-}
-
-static int write_snapshot(uint32_t server, uint64_t index, const char *dir,
-                          const char *address, struct err *err)
-{
-    char *path = mem_printf("%s/" SNAPSHOT_FILE, dir);
-    struct raft_base b = {.index = index, .term = TERM, .servers_index = index};
-    struct buf file = {0};
-    int rc;
-
-    store_u64(b.data, DB_FORMAT);
-    store_u64(b.data + 8, index);
-    raft_servers_add(&b.servers, server, address, RAFT_VOTER);
-    raft_snapshot_encode(&b, &file);
-    rc = fs_write(path, file.data, file.len, 0600, err);
-    raft_base_close(&b);
-    buf_free(&file);
-    free(path);
-    return rc;
-}
-
-static int no_entry(void *arg, const struct raft_log_entry *e, struct err *err)
-{
-    (void)arg;
-    (void)e;
-    return err_set(err, ERR_CORRUPT,
-                   "the newly created Raft log is unexpectedly not empty");
-}
-
-/* An empty log that goes on after the snapshot, in its term. */
-static int write_log(uint64_t index, const char *dir, struct err *err)
-{
-    struct raft_log_options o = {.dir = dir};
-    struct raft_vote vote = {.term = TERM};
-    struct raft_log *log;
-    int rc = raft_log_open(&o, no_entry, NULL, &log, err);
-
-    if (rc == 0) {
-        rc = raft_log_cut(log, index, err);
-        if (rc == 0) {
-            rc = raft_vote_store(log, &vote, err);
-        }
-        raft_log_close(log);
-    }
-    return rc;
 }
 
 /* ---- folders ---- */
@@ -723,9 +677,8 @@ static int complete(const struct meta_rebuild *r, const struct making *m,
         uint64_t index = 0;
         if ((rc = begin_era(r, m, i, path, &index, err)) == 0 &&
             (rc = db_files_sync(path, err)) == 0 &&
-            (rc = write_snapshot(r->server, index, dir, m->address, err)) ==
-                0 &&
-            (rc = write_log(index, dir, err)) == 0) {
+            (rc = first_log_write(dir, index, r->server, m->address, err)) ==
+                0) {
             rc = fs_sync_dir(dir, err);
         }
         free(path);
