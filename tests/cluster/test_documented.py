@@ -244,7 +244,7 @@ def test_edge(machines, tmp_path):
     os.rename(os.path.join(m.folder, "E"), os.path.join(m.folder, "E-old"))
     keys = secrets(m, "S/credentials")
     m.here["/etc/godwit/edge.keys"] = "keys"
-    m.run(DEVICES, "printf", {"ACCESSKEY": keys["aws_access_key_id"],
+    m.run(DEVICES, "printf '%s", {"ACCESSKEY": keys["aws_access_key_id"],
                                 "SECRETKEY": keys["aws_secret_access_key"]})
     os.chmod(os.path.join(m.folder, "keys"), 0o600)
     command = m.text(DEVICES, "godwit-edge run --recipient",
