@@ -196,16 +196,20 @@ static int make_patched_row(struct store *store, const struct asked *a,
                             struct device_row *row, struct err *err)
 {
     char *terms = device_terms_of(old->policy, old->settings);
-    struct asked whole = {.name = a->name, .has_terms = true};
+    struct json_tree *settings = json_tree_of(old->settings);
+    const struct json_node *kept = json_tree_root(settings);
+    struct device_terms merged;
     struct json_tree *tree = NULL;
-    int rc = device_terms_merge(terms, a->patch, &tree, &whole.terms, err);
+    int rc = device_terms_merge(terms, a->patch, &tree, &merged, err);
 
     if (rc == 0) {
-        rc = device_terms_check(store, &whole.terms, err);
+        rc = device_terms_check(store, &merged, err);
     }
     if (rc == 0) {
-        rc = make_row(store, &whole, NULL, old->settings, row, err);
+        rc = device_row_make(store, &merged, json_text_or(kept, "group", ""),
+                             json_at(kept, "policy"), row, err);
     }
+    json_tree_free(settings);
     json_tree_free(tree);
     free(terms);
     return rc;
