@@ -611,7 +611,8 @@ static int go_back(const struct meta_rebuild *r, const struct survey *s,
     g->made = s->made;
     g->partitions = r->partitions;
     if (rc == 0 && s->newest != NULL) {
-        rc = going_back_add(g, s->newest, true, err);
+        int of_newest = going_back_add(g, s->newest, true, err);
+        rc = g->is_choice ? of_newest : 0; /* the survey names what is lost */
     }
     if (rc == 0) {
         going_back_add(g, r->dir, true, NULL);

@@ -26,6 +26,9 @@
 #define LOOK_MS 500
 #define DEVICES_LOOK_MAX_MS 60000 /* a device may stay away for days */
 #define USUAL_MS 5000
+/* Scripts count on the failure of a blocked erasure, even if a server is down.
+ */
+#define INTERIM_WAIT_MS 30000
 #define KEPT_FOR_COPIES                                                      \
     "data of {shared:n} versions was kept, because copies of these objects " \
     "still used it"
@@ -385,7 +388,7 @@ static int await_one(const struct options *o, const char *text,
     struct answer a = {0};
     uint64_t shown = UINT64_MAX, began_ms = clock_mono_ms();
     char *waiting = NULL;
-    bool ended = false;
+    bool ended = false, is_interim = false;
     int rc = 0;
 
     while (rc == 0 && !ended) {
@@ -396,6 +399,7 @@ static int await_one(const struct options *o, const char *text,
             const char *aside = answer_text(e, "aside");
             uint64_t versions = answer_u64(e, "versions");
             ended = answer_bool(e, "clean");
+            is_interim = answer_u64(e, "interim_of?") != 0;
             if (versions != shown) {
                 fprintf(stderr, "%llu versions erased\n",
                         (unsigned long long)versions);
@@ -418,6 +422,13 @@ static int await_one(const struct options *o, const char *text,
                              "still contains the data: remove that folder",
                              text, aside);
             }
+        }
+        if (rc == 0 && !ended && is_interim &&
+            clock_mono_ms() - began_ms > INTERIM_WAIT_MS) {
+            rc = err_set(err, ERR_BUSY,
+                         "the interim receipt is not ready yet; see godwit "
+                         "erase show %s",
+                         text);
         }
         if (rc == 0 && !ended) {
             clock_sleep_ms(LOOK_MS);

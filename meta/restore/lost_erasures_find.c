@@ -197,20 +197,18 @@ static int find_receipt(const struct finding *f, struct lost_erasure *e)
     " WHERE b.name = ?1 AND key >= ?2 AND key < ?3" \
     " AND (length(?4) = 0 OR instr(attrs, ?4))"
 
-/* It may find more than the selector does, which does no harm. */
+/* It finds the versions with any value of the field, which does no harm. So one
+ * scan serves all the subjects of a bucket. */
 static int find_kept(const struct finding *f, const struct meta_erase *r)
 {
     char *end = mem_printf("%s%s", r->key,
                            r->selector == META_ERASE_KEY ? "\x01" : "\xff");
-    bool by_value =
-        r->selector != META_ERASE_KEY && r->selector != META_ERASE_PREFIX;
-    const char *value = by_value ? r->value : "";
     struct query q =
         sql_open(f->survivor, f->err,
                  SQL(SQL_IDENTITIES("version") MAY_BE_SELECTED
                      " UNION ALL " SQL_IDENTITIES("history") MAY_BE_SELECTED,
                      STRING(r->bucket), STRING_BLOB(r->key), STRING_BLOB(end),
-                     STRING_BLOB(value)));
+                     STRING_BLOB(r->field)));
     int rc;
 
     while (query_next(&q)) {
@@ -220,6 +218,21 @@ static int find_kept(const struct finding *f, const struct meta_erase *r)
     rc = query_close(&q);
     free(end);
     return rc;
+}
+
+static bool is_scanned(const struct lost_catalogue *c, size_t request)
+{
+    const struct meta_erase *r = &c->requests[request].request;
+
+    for (size_t i = 0; i < request && r->key[0] == '\0'; i++) {
+        const struct meta_erase *earlier = &c->requests[i].request;
+        if (lost_erasure_selects(&c->requests[i]) && earlier->key[0] == '\0' &&
+            strcmp(earlier->bucket, r->bucket) == 0 &&
+            strcmp(earlier->field, r->field) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Metadata is corrected by copying an object onto itself. */
@@ -257,7 +270,7 @@ int lost_erasures_find(struct lost_catalogue *c, unsigned partition,
     }
     for (size_t i = 0; i < c->request_count && rc == 0; i++) {
         const struct lost_erasure *e = &c->requests[i];
-        if (lost_erasure_selects(e)) {
+        if (lost_erasure_selects(e) && !is_scanned(c, i)) {
             by_subject |= e->request.selector == META_ERASE_SUBJECT;
             rc = find_kept(&f, &e->request);
         }

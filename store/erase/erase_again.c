@@ -14,6 +14,7 @@
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_cursor.h"
+#include "store/erase/erase_pass.h"
 #include "store/erase/erase_walk.h"
 #include "store/store.h"
 #include "store/upkeep/witness.h"
@@ -192,10 +193,25 @@ static int see_listed(const struct request *r, const struct meta_erased *listed,
         return 0;
     }
     return PROPOSE(m, err, ERASE_SOME, .request = r->id,
-                   .flags = ERASE_SEES_COPIES, .items = COMMAND_LIST(&item, 1),
-                   .time_ms = clock_real_ms());
+                   .flags = erase_pass_flags(m, lost),
+                   .items = COMMAND_LIST(&item, 1), .time_ms = clock_real_ms());
 }
 
+/* The walk has just passed the newer versions of @v's key. */
+static void keep_hidden(struct merge *g, const struct meta_identity *v)
+{
+    for (size_t i = g->doomed_count; i-- > 0;) {
+        struct command_doomed *newer = &g->doomed[i].item;
+        if (!newer->reveals ||
+            strcmp((const char *)newer->key.p, v->key) != 0) {
+            return;
+        }
+        newer->reveals = false;
+    }
+}
+
+/* A version that was deleted goes as it did then, and uncovers the next one,
+ * unless the erasure covers that too. */
 static int see_selected(void *request, const struct meta_list_entry *e,
                         enum meta_erased_how how, struct err *err)
 {
@@ -208,9 +224,10 @@ static int see_selected(void *request, const struct meta_list_entry *e,
                                     e->modified_ms, e->order, o.body};
 
     (void)how;
-    if (rc == 0 && !lost_keeps(g->lost, &v) &&
-        lost_fact_of(g->lost, &v) == NULL) {
-        doom(g, &v, r->id, false, g->lost->evidence == LOST_DESCENDS);
+    if (rc == 0 && lost_keeps(g->lost, &v)) {
+        keep_hidden(g, &v);
+    } else if (rc == 0 && lost_fact_of(g->lost, &v) == NULL) {
+        doom(g, &v, r->id, true, g->lost->evidence == LOST_DESCENDS);
     }
     meta_object_free(&o);
     return is_absent(rc) ? 0 : rc;
@@ -300,11 +317,31 @@ static int await_if_locked(struct store *store, const struct doomed *d,
     return rc == ERR_LIMIT ? 0 : rc; /* or the server could never start */
 }
 
+/* Only time ends a retention in compliance mode. So if a version still has one,
+ * it was erased in a history that had lost it. */
+static int heed_compliance(struct meta *m, struct doomed *d, struct err *err)
+{
+    struct meta_object o = {0};
+    int rc = meta_version_get(m, d->bucket, (const char *)d->item.key.p,
+                              d->item.version, false, &o, err);
+
+    if (o.lock == META_LOCK_COMPLIANCE && o.retain_ms > clock_real_ms()) {
+        d->item.unlocked = false;
+    }
+    meta_object_free(&o);
+    return is_absent(rc) ? 0 : rc;
+}
+
 static int erase_doomed(struct merge *g, struct err *err)
 {
     struct command_doomed *items = mem_calloc(META_DELETE_MAX, sizeof *items);
     int rc = 0;
 
+    for (size_t i = 0; i < g->doomed_count && rc == 0; i++) {
+        if (g->lost->evidence != LOST_DESCENDS) {
+            rc = heed_compliance(g->store->meta, &g->doomed[i], err);
+        }
+    }
     qsort(g->doomed, g->doomed_count, sizeof *g->doomed, compare_doomed);
     for (size_t next = 0; next < g->doomed_count && rc == 0;) {
         const char *bucket = g->doomed[next].bucket;
@@ -347,7 +384,7 @@ static int add_facts(const struct merge *g, unsigned partition, struct err *err)
     return rc;
 }
 
-/* The facts go in last. So a ledger never has a version that is still here. */
+/* The facts go in last, because a backup that has one is taken to obey it. */
 static int merge_ledger(struct merge *g, struct err *err)
 {
     struct meta *m = g->store->meta;
@@ -447,16 +484,21 @@ int erase_again(struct store *store, struct err *err)
     uint64_t era = meta_point_now(store->meta, 0).era;
     struct lost_erasures all = {0};
     int rc = lost_erasures_load(data, &all, err);
-    bool any = all.count > 0;
+    bool any = all.count > 0, has_ledger = meta_keeps_ledger(store->meta);
+    bool facts_wait = false;
 
     for (size_t i = 0; i < all.count && rc == 0; i++) {
+        facts_wait |= !has_ledger && all.items[i].fact_count > 0;
         /* In the same era, the catalogue has lost nothing. */
         rc = all.items[i].era != era
                  ? merge_catalogue(store, &all.items[i], err)
                  : 0;
     }
     lost_erasures_free(&all);
-    if (rc == 0 && any) {
+    if (facts_wait) {
+        log_errf(LOG_WARN, "some erased versions may be readable",
+                 "upgrade or remove the other servers, and restart this one");
+    } else if (rc == 0 && any) {
         rc = lost_erasures_save(data, &all, err);
     }
     return rc == 0 ? 0 : err_wrap(err, rc, "erasures from before the restore");

@@ -190,10 +190,24 @@ static int erase_freed(struct pass *p, struct err *err)
 
 /* ---- the end of a pass ---- */
 
-/* Sets *@lacks if @e is blocked, and has erased what no receipt counts. */
-static int lacks_receipt(struct meta *m, const struct meta_erase *e,
+/* Each receipt wipes the whole store, and retentions may end one by one for
+ * years. So the pauses between receipts double, up to --erase-interval. */
+static bool is_next_due(struct store *store, const struct meta_erase *last)
+{
+    uint64_t pause_ms = last->done_ms - last->created_ms;
+    uint64_t most_ms = store->options->erase_interval_ms;
+
+    return last->done_ms < last->created_ms ||
+           store_date_ms(store) >=
+               last->done_ms + (pause_ms < most_ms ? pause_ms : most_ms);
+}
+
+/* Sets *@lacks if @e is blocked, and it is time for a receipt of what it has
+ * erased since its last one. */
+static int lacks_receipt(struct store *store, const struct meta_erase *e,
                          bool *lacks, struct err *err)
 {
+    struct meta_erase last = {.id = 0};
     uint64_t id, counted = 0;
     int rc;
 
@@ -201,8 +215,15 @@ static int lacks_receipt(struct meta *m, const struct meta_erase *e,
     if (e->state != META_ERASE_BLOCKED || e->versions == 0) {
         return 0;
     }
-    rc = meta_erase_interim(m, e->id, &id, &counted, err);
-    *lacks = rc == 0 && counted < e->versions;
+    rc = meta_erase_interim(store->meta, e->id, &id, &counted, err);
+    if (rc != 0 || counted >= e->versions) {
+        return rc;
+    }
+    if (id != 0) {
+        rc = meta_erase_get(store->meta, id, &last, err);
+    }
+    *lacks = rc == 0 && (id == 0 || is_next_due(store, &last));
+    meta_erase_free(&last);
     return rc;
 }
 
@@ -233,7 +254,7 @@ static int end_pass(struct pass *p, struct err *err)
         rc = meta_erase_get(p->store->meta, p->erase->id, &now, err);
     }
     if (rc == 0) {
-        rc = lacks_receipt(p->store->meta, &now, &lacks, err);
+        rc = lacks_receipt(p->store, &now, &lacks, err);
     }
     meta_erase_free(&now);
     return lacks ? make_interim(p->store, p->erase->id, err) : rc;
@@ -256,9 +277,7 @@ static int pass_with_ledger(struct pass *p, struct err *err)
     if (blocked && !resolved && e->held + e->retained + e->until_ms == 0) {
         return 0; /* ERASE_AGAIN_LISTED: another server is merging it */
     }
-    p->flags |= ERASE_KEEPS_LEDGER | (erase_reveals(e) ? ERASE_REVEALS : 0);
-    rc = resolved ? lacks_receipt(p->store->meta, e, &lacks, err)
-                  : resolve(p, err);
+    rc = resolved ? lacks_receipt(p->store, e, &lacks, err) : resolve(p, err);
     if (rc == 0) {
         rc = erase_freed(p, err);
     }
@@ -299,11 +318,20 @@ int erase_pass(struct store *store, struct job *job, struct metric *selected,
     p->job = job;
     p->selected = selected;
     p->erase = erase;
-    p->flags = ERASE_SEES_COPIES;
-    rc = meta_keeps_ledger(store->meta) ? pass_with_ledger(p, err)
-                                        : pass_without_ledger(p, err);
+    p->flags = erase_pass_flags(store->meta, erase);
+    rc = (p->flags & ERASE_KEEPS_LEDGER) != 0 ? pass_with_ledger(p, err)
+                                              : pass_without_ledger(p, err);
     drop_items(p);
     free((char *)p->newest.key.p);
     free(p);
     return rc;
+}
+
+unsigned erase_pass_flags(struct meta *m, const struct meta_erase *erase)
+{
+    if (!meta_keeps_ledger(m)) {
+        return ERASE_SEES_COPIES;
+    }
+    return ERASE_SEES_COPIES | ERASE_KEEPS_LEDGER |
+           (erase_reveals(erase) ? ERASE_REVEALS : 0);
 }

@@ -40,6 +40,7 @@ static void link_check_encode(const struct link_check *c, struct buf *out)
         put_u64(out, c->found[i]);
     }
     put_u64(out, c->resolved_ms);
+    put_u64(out, c->doubted_ms);
 }
 
 static bool decode(const void *p, size_t len, struct link_check *c)
@@ -69,6 +70,7 @@ static bool decode(const void *p, size_t len, struct link_check *c)
         c->found[i] = in.left > 0 ? get_u64(&in) : 0;
     }
     c->resolved_ms = in.left > 0 ? get_u64(&in) : 0;
+    c->doubted_ms = in.left > 0 ? get_u64(&in) : 0;
     snprintf(c->trouble, sizeof c->trouble, "%s",
              trouble != NULL ? trouble : "");
     free(trouble);
@@ -144,6 +146,9 @@ static int start(void *arg, const struct buf *old, struct buf *out,
         c->token = o->token != 0 ? o->token : c->token;
         c->began_ms = joins ? c->began_ms : clock_real_ms();
         c->era = s->era > c->era ? s->era : c->era;
+        if (o->force) { /* it resolves all erasures again */
+            c->resolved_ms = c->doubted_ms = 0;
+        }
         c->number++;
         c->step++;
         c->stage = LINK_COMPARING;

@@ -86,6 +86,8 @@ struct link_check {
     uint8_t kind; /* enum remote_kind */
     /* The erasures that had ended by then are resolved at the remote. */
     uint64_t resolved_ms;
+    /* When a check last left a version there that an erasure may cover. */
+    uint64_t doubted_ms;
 };
 
 /* Decodes the record of the link that was made at @since_ms. Without such a

@@ -261,13 +261,16 @@ static int compare(struct turn *t, struct err *err)
     rc = link_ask_lifecycle(c, err);
     if (rc == 0) {
         rc = meta_erase_of_bucket(t->checker->store->meta, t->link->bucket,
-                                  s->force ? 0 : s->resolved_ms, &c->erasures,
+                                  s->resolved_ms, &c->erasures,
                                   &c->erasure_count, err);
     }
     if (rc == 0) {
         rc = link_compare(c, &t->place->after, &end, err);
     }
     meta_erase_free_all(c->erasures, c->erasure_count);
+    if (c->doubts) {
+        s->doubted_ms = clock_real_ms();
+    }
     if (!end) {
         return rc;
     }

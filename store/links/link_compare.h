@@ -29,6 +29,7 @@ struct link_comparison {
     /* The requests that no check has yet resolved at the remote. */
     struct meta_erase *erasures;
     size_t erasure_count;
+    bool doubts; /* Output: it has left a version that one of them may cover. */
     bool force;
     bool heals;       /* it asks the drives for each version's shards */
     bool mends;       /* false: what it would send counts as different */

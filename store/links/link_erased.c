@@ -85,6 +85,8 @@ static int is_left(const struct sweep *s, const struct s3_version *v, bool *is,
     if (rc == 0 && left.kind == LEFTOVER_SELECTED && meta_keeps_ledger(m)) {
         rc = meta_ledger_erase(m, &left.identity, left.request, false, err);
     }
+    s->c->doubts |=
+        left.kind == LEFTOVER_UNKNOWN || left.kind == LEFTOVER_FOREIGN;
     *is = rc == 0 && !owed && left.kind >= LEFTOVER_SELECTED;
     return rc;
 }

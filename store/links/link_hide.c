@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/tables/replication/meta_link.h"
@@ -51,10 +52,18 @@ int link_hide_below(const struct link_transfer *t, bool is_godwit,
     if (*stays) {
         return 0;
     }
-    if (is_godwit) {
-        return put_dated_marker(t, v->key, made_ms + 1, err);
+    rc = is_godwit ? put_dated_marker(t, v->key, made_ms + 1, err)
+                   : s3_client_delete_object(t->client, t->rules->bucket,
+                                             v->key, err);
+    if (rc != ERR_DENIED) {
+        return rc;
     }
-    return s3_client_delete_object(t->client, t->rules->bucket, v->key, err);
+    /* To go on serving the erased version would be worse. */
+    log_errf(LOG_WARN,
+             "an erasure makes an older version current at the remote",
+             "%s/%s: its delete marker was refused: %s", t->bucket, v->key,
+             err->text);
+    return 0;
 }
 
 /* @page is the first one with @key as its prefix. */

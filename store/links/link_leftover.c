@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
+#include "crypto/sigv4.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
@@ -91,13 +92,18 @@ static int judge_identity(const struct link_search *s,
 
 /* ---- by the selectors ---- */
 
+static const struct http_response no_metadata;
+
 bool link_leftover_may_be(const struct meta_erase *e,
                           const struct s3_version *v)
 {
     bool exact =
         e->selector == META_ERASE_KEY || e->selector == META_ERASE_VERSION;
+    /* A plain store dates a replica at its arrival, and by its own clock. */
+    bool is_later =
+        e->done_ms != 0 && v->time_ms > e->done_ms + SIGV4_SKEW_MAX_MS;
 
-    return !v->is_marker && v->time_ms <= e->created_ms &&
+    return !v->is_marker && !is_later &&
            strncmp(v->key, e->key, strlen(e->key) + exact) == 0;
 }
 
@@ -156,7 +162,13 @@ static int judge_metadata(const struct link_search *s,
 
     for (size_t i = 0; i < s->request_count && rc == 0 && !settled; i++) {
         const struct meta_erase *e = &s->requests[i];
-        if (link_leftover_may_be(e, v) && selects(e, id, head)) {
+        if (!link_leftover_may_be(e, v) || id->modified_ms > e->created_ms) {
+            continue;
+        }
+        if (head == &no_metadata && l->kind == LEFTOVER_NONE) {
+            l->kind = LEFTOVER_UNKNOWN;
+        }
+        if (selects(e, id, head)) {
             settled = was_here_before(s, e, id, signed_here);
             l->kind = settled ? LEFTOVER_SELECTED : LEFTOVER_FOREIGN;
             l->request = e->id;
@@ -179,7 +191,6 @@ static bool is_candidate(const struct link_search *s,
 int link_leftover_judge(const struct link_search *s, const struct s3_version *v,
                         struct link_leftover *out, struct err *err)
 {
-    static const struct http_response no_metadata;
     const char *id = v->version != NULL ? v->version : "null";
     bool settled = false;
     struct s3_info info;
@@ -197,7 +208,6 @@ int link_leftover_judge(const struct link_search *s, const struct s3_version *v,
     rc = s3_client_head_version(s->client, s->remote_bucket, v->key, v->version,
                                 &info, err);
     if (rc == ERR_DENIED || rc == ERR_BAD_INPUT) { /* as for SSE-C */
-        out->kind = LEFTOVER_UNKNOWN;
         return judge_metadata(s, v, &no_metadata, out, err);
     }
     if (rc != 0) {

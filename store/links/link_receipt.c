@@ -142,7 +142,7 @@ static bool may_have_keys(const struct inquiry *q)
 
 /* A check of the link deletes what is left, and has no limit of time. Returns
  * PENDING until one has run since the erasure, and starts it. Then it returns
- * @if_resolved, or @otherwise if the check has left a difference. */
+ * @if_resolved, or @otherwise if the check has left something. */
 static enum verdict leave_to_check(const struct inquiry *q,
                                    enum verdict if_resolved,
                                    enum verdict otherwise)
@@ -158,7 +158,7 @@ static enum verdict leave_to_check(const struct inquiry *q,
         return otherwise;
     }
     if (check.resolved_ms > ended_ms(q->e)) {
-        return if_resolved;
+        return check.doubted_ms > ended_ms(q->e) ? otherwise : if_resolved;
     }
     if (check.stage != LINK_IDLE) {
         return check.trouble[0] == '\0' ? PENDING : otherwise;
@@ -315,9 +315,8 @@ static int judge_sites(struct inquiry *q, struct err *err)
 {
     const struct meta_erase *e = q->e;
     bool restored = e->created_ms < meta_point_now(q->store->meta, 0).era;
-    /* These cover nothing but what they have found here. */
-    bool is_exact =
-        e->selector == META_ERASE_VERSION || e->selector == META_ERASE_POLICY;
+    /* A rule covers only what it has found here, and waits for no lock. */
+    bool is_exact = e->selector == META_ERASE_POLICY;
     bool owes = false, left = false;
     int rc = 0;
 

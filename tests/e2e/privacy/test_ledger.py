@@ -148,3 +148,40 @@ def test_a_check_leaves_what_was_not_replicated_from_here(ends):
     here.s3.delete_object(**later)
     here.cli("link", "check", here.bucket["Bucket"])
     assert (there.keys(), replicas()) == (["later", "theirs"], "incomplete")
+
+
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_a_blocked_version_that_is_deleted_by_hand_is_erased_at_the_remote(ends, remote):
+    here, there = ends.new_bucket()
+    here.link(remote)
+    with here.backlog():
+        held = here.put("k", **HELD)
+        here.cli("erase", url(here, "k"), "--version-id", held["VersionId"], "--wait", check=False)
+    here.cli("job", "pause", "eraser")
+    here.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    here.drain()
+    here.s3.delete_object(**held)
+    here.cli("job", "resume", "eraser")
+    number = newest_erasure(here)["id"]
+    eventually(lambda: receipt(here, number)["replicas"] == "confirmed", timeout=120)
+    assert there.keys() == []
+
+
+def test_a_restore_hides_nothing_that_a_deletion_had_uncovered(ends, tmp_path):
+    s, _ = ends.new_bucket()
+    s.put("k", b"his")
+    hers = s.put("k", **ANN)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.s3.delete_object(**hers)
+    s.erase(url(s), *OF_ANN)
+    restore(s.server, tmp_path / "backup")
+    assert current(s, "k") == b"his"
+
+
+def test_a_rule_that_erases_warns_of_the_end_of_history(ends, tmp_path):
+    s, _ = ends.new_bucket()
+    for at_end in "erase", "delete":
+        (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": s.bucket["Bucket"], "rules": [
+            {"name": "month", "retention": {"maximum": "30d", "at_end": at_end}}]}))
+        said = s.cli("policy", "apply", str(tmp_path / "policy")).stderr
+        assert (b"point-in-time recovery" in said) == (at_end == "erase")
