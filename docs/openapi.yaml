@@ -2874,6 +2874,7 @@ components:
         shed: {$ref: "#/components/schemas/Count"}
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}
+        discarded: {type: integer, description: "Rejected messages and lines that are lost, since the agent's start"}
         unredacted: {$ref: "#/components/schemas/Count"}
         recipients: {type: array, items: {type: string}, description: "The public keys that the device seals to"}
         delivery_failures: {$ref: "#/components/schemas/Count"}

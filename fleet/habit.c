@@ -15,7 +15,9 @@
 void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms)
 {
     if (h->since_ms == 0 || h->since_ms > now_ms) {
-        *h = (struct habit){.since_ms = now_ms};
+        *h = (struct habit){.since_ms = now_ms,
+                            .lost_ms = h->lost_ms,
+                            .rejected_ms = h->rejected_ms};
         return;
     }
     if (now_ms <= seen_ms) { /* the clocks of two servers differ */
@@ -26,6 +28,29 @@ void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms)
         h->gap_ms = 0;
     }
     h->gap_ms = larger_u64(h->gap_ms, now_ms - seen_ms);
+}
+
+static bool has_grown(const struct json_node *before,
+                      const struct json_node *report, const char *counter)
+{
+    return json_u64_or(report, counter, 0) > json_u64_or(before, counter, 0);
+}
+
+void habit_note_losses(struct habit *h, const struct json_node *before,
+                       const struct json_node *report, uint64_t now_ms)
+{
+    /* These are among the rejected ones. Each start counts them from 0. */
+    uint64_t discarded = json_u64_or(report, "discarded", 0);
+    bool discards =
+        discarded > 0 && discarded != json_u64_or(before, "discarded", 0);
+
+    if (discards || has_grown(before, report, "shed") ||
+        has_grown(before, report, "damaged")) {
+        h->lost_ms = now_ms;
+    }
+    if (!discards && has_grown(before, report, "rejected")) {
+        h->rejected_ms = now_ms;
+    }
 }
 
 uint64_t habit_limit_ms(const struct habit *h, uint64_t seen_ms)
@@ -51,6 +76,10 @@ void habit_put(const struct habit *h, const char *report, size_t len,
     json_write_u64(&w, "since_ms", h->since_ms);
     json_write_u64(&w, "gap_ms", h->gap_ms);
     json_write_u64(&w, "earlier_gap_ms", h->earlier_gap_ms);
+    if (h->lost_ms != 0 || h->rejected_ms != 0) {
+        json_write_u64(&w, "lost_ms", h->lost_ms);
+        json_write_u64(&w, "rejected_ms", h->rejected_ms);
+    }
     json_write_finish(&w);
     /* Only an empty object has no quote. */
     buf_str(out, memchr(members, '"', rest) != NULL ? "," : "");
@@ -73,7 +102,9 @@ void habit_read(const char *stored, struct habit *out)
     *out = (struct habit){
         .since_ms = json_u64_or(habit, "since_ms", 0),
         .gap_ms = json_u64_or(habit, "gap_ms", 0),
-        .earlier_gap_ms = json_u64_or(habit, "earlier_gap_ms", 0)};
+        .earlier_gap_ms = json_u64_or(habit, "earlier_gap_ms", 0),
+        .lost_ms = json_u64_or(habit, "lost_ms", 0),
+        .rejected_ms = json_u64_or(habit, "rejected_ms", 0)};
     json_tree_free(tree);
 }
 

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 struct buf;
+struct json_node;
 
 #define HABIT_DAY_MS ((uint64_t)86400 * 1000)
 #define HABIT_LIMIT_MIN_MS ((uint64_t)10 * 60 * 1000)
@@ -29,11 +30,17 @@ struct habit {
     /* The longest gap between two reports during the week before the one that
      * @gap_ms covers. */
     uint64_t earlier_gap_ms;
+    /* When a report last told of more lost, or rejected, objects; or 0. */
+    uint64_t lost_ms, rejected_ms;
 };
 
 /* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the
  * device's previous report. */
 void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms);
+/* Notes which counters of @report have grown since @before, which may be NULL.
+ */
+void habit_note_losses(struct habit *h, const struct json_node *before,
+                       const struct json_node *report, uint64_t now_ms);
 /* Returns how long a device may be silent before it is overdue. @seen_ms is the
  * time of its last report. */
 uint64_t habit_limit_ms(const struct habit *h, uint64_t seen_ms);

@@ -117,6 +117,7 @@ static void make_command(struct request *r, const struct json_node *parsed)
     const struct buf *report = &r->document;
     struct buf stored = {0};
     struct err err = {{0}};
+    struct json_tree *before;
     struct habit habit;
 
     if (meta_device_local(r->store->meta, r->user->device, &d, NULL) == 0 &&
@@ -126,6 +127,9 @@ static void make_command(struct request *r, const struct json_node *parsed)
     }
     habit_read(d.report, &habit);
     habit_note(&habit, d.seen_ms, r->time_ms);
+    before = json_tree_of(d.report);
+    habit_note_losses(&habit, json_tree_root(before), parsed, r->time_ms);
+    json_tree_free(before);
     habit_put(&habit, (const char *)report->data, report->len, &stored);
     if (stored.len <= META_DEVICE_REPORT_MAX) {
         report = &stored;

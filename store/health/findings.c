@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "base/typed.h"
 #include "base/units.h"
@@ -28,9 +29,11 @@
 /* A punctual scrub ends two intervals after the previous one began. */
 #define SCRUB_LATE_INTERVALS 3
 
-/* The one alarm that is only advice on tuning. It is known by its name, because
- * servers of release 0.4.0 raise it too. */
-static const char tuning_alarm[] = "device-gathers-nothing";
+/* The alarms that are only advice. They are known by their names, because
+ * servers of release 0.4.0 send no severity. */
+static const char *const advice_alarms[] = {"device-gathers-nothing",
+                                            "device-objects-rejected",
+                                            "device-clock-wrong", NULL};
 
 const char *severity_name(enum severity s)
 {
@@ -420,7 +423,7 @@ static void judge_alarm(const struct alarm *a, struct findings *f)
                            .is_private = true,
                            .is_alarm = true};
 
-    if (strcmp(a->name, tuning_alarm) == 0) {
+    if (names_have(advice_alarms, a->name)) {
         kind.severity = SEVERITY_ADVICE;
         kind.check = HEALTH_NO_CHECK;
     }

@@ -1,10 +1,15 @@
 /* devices.c: raises an alarm for each kind of trouble that devices report. */
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/alarm.h"
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/json_tree.h"
 #include "base/names.h"
+#include "base/number.h"
+#include "base/units.h"
+#include "fleet/habit.h"
 #include "fleet/obedience.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -15,64 +20,172 @@
 #define PAUSE_PER_DEVICE_MS 5 /* a round reads every device */
 #define DEVICES_NAMED 3       /* more do not fit into an alarm */
 #define REASON_MAX 120
+#define LOSS_SHOWN_MS DAY_MS /* whoever looks once a day sees each loss */
+#define CLOCK_ERROR_MAX_MS (5 * MINUTE_MS) /* no report travels so long */
+
+/* A device, and its last report. */
+struct reported {
+    const struct meta_device *device;
+    const struct json_node *report;
+    struct habit habit;
+};
+
+static uint64_t figure(const struct reported *r, const char *name)
+{
+    return json_u64_or(r->report, name, 0);
+}
+
+static bool is_recent(uint64_t time_ms)
+{
+    return time_ms != 0 && clock_real_ms() < time_ms + LOSS_SHOWN_MS;
+}
+
+static bool has_lost(const struct reported *r, struct buf *why)
+{
+    buf_printf(why,
+               "in all %" PRIu64 " shed, %" PRIu64 " rejected, %" PRIu64
+               " damaged",
+               figure(r, "shed"), figure(r, "rejected"), figure(r, "damaged"));
+    return is_recent(r->habit.lost_ms);
+}
+
+static bool has_rejected(const struct reported *r, struct buf *why)
+{
+    buf_printf(why, "%" PRIu64 " in all", figure(r, "rejected"));
+    return is_recent(r->habit.rejected_ms);
+}
+
+static bool has_wrong_clock(const struct reported *r, struct buf *why)
+{
+    uint64_t ours = r->device->seen_ms;
+    uint64_t theirs = json_u64_or(r->report, "time_ms", ours);
+    uint64_t error_ms = larger_u64(ours, theirs) - smaller_u64(ours, theirs);
+
+    buf_printf(why, "%" PRIu64 " minutes %s", (uint64_t)(error_ms / MINUTE_MS),
+               theirs > ours ? "ahead" : "behind");
+    return error_ms > CLOCK_ERROR_MAX_MS;
+}
+
+/* The reserve of a data budget is closed to ordinary objects. */
+static bool has_spent_budget(const struct reported *r, struct buf *why)
+{
+    uint64_t flash = figure(r, "flash_budget_bytes");
+
+    if (json_at(r->report, "data_budget") != NULL) {
+        buf_str(why, "data_budget");
+        return true;
+    }
+    buf_str(why, "flash_budget");
+    return flash > 0 && figure(r, "flash_today_bytes") >= flash;
+}
+
+static bool has_foreign_policy(const struct reported *r, struct buf *why)
+{
+    struct json_tree *settings;
+    bool foreign;
+
+    (void)why;
+    if (figure(r, "policy_version") == 0) {
+        return false;
+    }
+    settings = json_tree_of(r->device->settings);
+    foreign = obedience_of(json_at(json_tree_root(settings), "policy"),
+                           r->report) == OBEDIENCE_FOREIGN;
+    json_tree_free(settings);
+    return foreign;
+}
 
 static const struct trouble {
-    /* Members of the report: a number that is above 0, and its reason. Without
-     * them, the trouble is a foreign policy (fleet/obedience.h). */
+    /* Members of the report: a number that is above 0, and its reason. */
     const char *count, *reason;
+    /* Or else a test, which may append a reason to @why. */
+    bool (*test)(const struct reported *r, struct buf *why);
     struct alarm_kind alarm;
 } troubles[] = {
-    {"sources_down",
-     "source_error",
-     {"device-source-down", "A device reports that one of its sources is down.",
-      "Run godwit edge ls and godwit edge show DEVICE. Repair the source, or "
-      "remove it from the agent's options."}},
-    {"set_aside_objects",
-     "set_aside_reason",
-     {"device-objects-refused",
-      "A device holds objects that the store has refused.",
-      "Correct the policy or setting that refuses them. On the device, "
-      "godwit-edge refused lists, retries, exports or drops them."}},
-    {"sparse_objects",
-     "sparse_reason",
-     {"device-gathers-nothing",
-      "A device stores nearly every reading as an object, despite its gather "
-      "rule.",
-      "Give the rule a longer wait, such as 1h, with godwit edge policy. If "
-      "each "
-      "reading must arrive at once, set its count to 1."}},
-    {"delivery_failures",
-     "delivery_error",
-     {"device-cannot-deliver",
-      "A device reaches the store, but cannot deliver its objects.",
-      "Run godwit edge ls for the reasons, and remove their cause. The device "
-      "keeps its objects and tries again."}},
-    {NULL,
-     NULL,
-     {"device-policy-unknown",
-      "A device follows a policy that the store does not have, probably "
-      "because the catalogue was restored.",
-      "Check the policy with godwit edge policy DEVICE show, and set it "
-      "again."}},
-    {"policy_unsaved",
-     "policy_unsaved_error",
-     {"device-policy-unsaved",
-      "A device cannot save its policy, and a restart would bring back the "
-      "previous one.",
-      "Make room on the device's disk, or repair it."}},
-    {"settings_ignored",
-     "settings_error",
-     {"device-settings-ignored",
-      "A device ignores settings that were changed after its enrolment.",
-      "Enrol the device with the new code, or repeat godwit edge enroll with "
-      "its old settings. If nobody changed them, check the audit log."}},
-    {"parcel_failed",
-     "parcel_error",
-     {"device-parcel-failed",
-      "A device has refused a parcel, or cannot store its files.",
-      "Run godwit edge send --group NAME for the reasons. Remove the cause, "
-      "and "
-      "repeat the offer with --share."}},
+    {.test = has_lost,
+     .alarm = {"device-data-lost",
+               "A device has reported in the last day that it lost data.",
+               "The agent's log names the objects and the reasons. Give the "
+               "spool more space, correct the sensor or the redact rule, or "
+               "replace a failing card."}},
+    {.test = has_rejected,
+     .alarm =
+         {"device-objects-rejected",
+          "A device has reported in the last day that it rejected objects.",
+          "The agent's log names the objects and the reasons. Check that their "
+          "sender tries again."}},
+    {.test = has_wrong_clock,
+     .alarm =
+         {"device-clock-wrong",
+          "A device's clock is wrong, and so are the times of its readings.",
+          "Set the device's clock, and let NTP keep it right."}},
+    {.test = has_spent_budget,
+     .alarm = {"device-budget-spent",
+               "A device has spent its data or flash budget, and holds back or "
+               "refuses objects.",
+               "Raise the budget with godwit edge policy, or wait for the next "
+               "day or month."}},
+    {.count = "sources_down",
+     .reason = "source_error",
+     .alarm = {"device-source-down",
+               "A device reports that one of its sources is down.",
+               "Run godwit edge ls and godwit edge show DEVICE. Repair the "
+               "source, or "
+               "remove it from the agent's options."}},
+    {.count = "set_aside_objects",
+     .reason = "set_aside_reason",
+     .alarm =
+         {"device-objects-refused",
+          "A device holds objects that the store has refused.",
+          "Correct the policy or setting that refuses them. On the device, "
+          "godwit-edge refused lists, retries, exports or drops them."}},
+    {.count = "sparse_objects",
+     .reason = "sparse_reason",
+     .alarm = {"device-gathers-nothing",
+               "A device stores nearly every reading as an object, despite its "
+               "gather "
+               "rule.",
+               "Give the rule a longer wait, such as 1h, with godwit edge "
+               "policy. If "
+               "each "
+               "reading must arrive at once, set its count to 1."}},
+    {.count = "delivery_failures",
+     .reason = "delivery_error",
+     .alarm = {"device-cannot-deliver",
+               "A device reaches the store, but cannot deliver its objects.",
+               "Run godwit edge ls for the reasons, and remove their cause. "
+               "The device "
+               "keeps its objects and tries again."}},
+    {.test = has_foreign_policy,
+     .alarm =
+         {"device-policy-unknown",
+          "A device follows a policy that the store does not have, probably "
+          "because the catalogue was restored.",
+          "Check the policy with godwit edge policy DEVICE show, and set it "
+          "again."}},
+    {.count = "policy_unsaved",
+     .reason = "policy_unsaved_error",
+     .alarm =
+         {"device-policy-unsaved",
+          "A device cannot save its policy, and a restart would bring back the "
+          "previous one.",
+          "Make room on the device's disk, or repair it."}},
+    {.count = "settings_ignored",
+     .reason = "settings_error",
+     .alarm =
+         {"device-settings-ignored",
+          "A device ignores settings that were changed after its enrolment.",
+          "Enrol the device with the new code, or repeat godwit edge enroll "
+          "with "
+          "its old settings. If nobody changed them, check the audit log."}},
+    {.count = "parcel_failed",
+     .reason = "parcel_error",
+     .alarm = {"device-parcel-failed",
+               "A device has refused a parcel, or cannot store its files.",
+               "Run godwit edge send --group NAME for the reasons. Remove the "
+               "cause, "
+               "and "
+               "repeat the offer with --share."}},
 };
 
 #define TROUBLES (sizeof troubles / sizeof troubles[0])
@@ -83,37 +196,35 @@ struct affected {
     struct buf text;
 };
 
-static bool has_trouble(const struct trouble *t, const struct meta_device *d,
-                        const struct json_node *report)
-{
-    struct json_tree *settings;
-    bool foreign;
-
-    if (t->count != NULL || json_u64_or(report, "policy_version", 0) == 0) {
-        return t->count != NULL && json_u64_or(report, t->count, 0) > 0;
-    }
-    settings = json_tree_of(d->settings);
-    foreign = obedience_of(json_at(json_tree_root(settings), "policy"),
-                           report) == OBEDIENCE_FOREIGN;
-    json_tree_free(settings);
-    return foreign;
-}
-
-static void note_device(const struct trouble *t, const struct meta_device *d,
-                        const struct json_node *report, struct affected *a)
+static bool has_trouble(const struct trouble *t, const struct reported *r,
+                        struct buf *why)
 {
     char reason[REASON_MAX + 1];
 
-    if (!has_trouble(t, d, report) || ++a->count > DEVICES_NAMED) {
-        return;
+    if (t->test != NULL) {
+        return t->test(r, why);
     }
-    buf_printf(&a->text, "%s%s", a->count > 1 ? ", " : "", d->name);
-    if (t->reason == NULL) {
-        return;
+    if (figure(r, t->count) == 0) {
+        return false;
     }
-    json_copy_text(report, t->reason, reason, sizeof reason);
+    json_copy_text(r->report, t->reason, reason, sizeof reason);
     name_make_printable(reason); /* a device may send any bytes */
-    buf_printf(&a->text, " (%s)", reason);
+    buf_str(why, reason);
+    return true;
+}
+
+static void note_device(const struct trouble *t, const struct reported *r,
+                        struct affected *a)
+{
+    struct buf why = {0};
+
+    if (has_trouble(t, r, &why) && ++a->count <= DEVICES_NAMED) {
+        buf_printf(&a->text, "%s%s", a->count > 1 ? ", " : "", r->device->name);
+        if (why.len > 0) {
+            buf_printf(&a->text, " (%s)", (const char *)why.data);
+        }
+    }
+    buf_free(&why);
 }
 
 /* Adds the number of devices to *@total. */
@@ -127,8 +238,10 @@ static int read_reports(struct store *store, struct affected *affected,
     for (; (d = device_walk_next(&walk)) != NULL; ++*total) {
         struct json_tree *report =
             json_tree_of(d->state == META_DEVICE_ENROLLED ? d->report : NULL);
-        for (size_t t = 0; t < TROUBLES; t++) {
-            note_device(&troubles[t], d, json_tree_root(report), &affected[t]);
+        struct reported r = {.device = d, .report = json_tree_root(report)};
+        habit_read(d->report, &r.habit);
+        for (size_t t = 0; report != NULL && t < TROUBLES; t++) {
+            note_device(&troubles[t], &r, &affected[t]);
         }
         json_tree_free(report);
     }

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "base/json_tree.h"
 #include "fleet/habit.h"
 
 #define MINUTE ((uint64_t)60000)
@@ -65,7 +66,7 @@ static void a_report_comes_back_as_it_was_sent(void **state)
 {
     static const char *const reports[] = {
         "{}", "{\"a\":{}}", "{\"godwit_habit\":{\"gap_ms\":9},\"b\":1}"};
-    const struct habit habit = {1, 2, 3};
+    const struct habit habit = {1, 2, 3, 4, 5};
 
     (void)state;
     for (size_t i = 0; i < sizeof reports / sizeof reports[0]; i++) {
@@ -81,12 +82,42 @@ static void a_report_comes_back_as_it_was_sent(void **state)
     }
 }
 
+static void only_new_losses_are_noted(void **state)
+{
+    static const struct {
+        const char *report;
+        uint64_t lost_ms, rejected_ms;
+    } steps[] = {
+        {"{\"shed\":2}", 1, 0},
+        {"{\"shed\":2,\"rejected\":1}", 1, 2},
+        {"{\"rejected\":4,\"discarded\":3}", 3, 2},
+        {"{\"rejected\":5,\"discarded\":1}", 4, 2}, /* after a restart */
+        {"{\"rejected\":5}", 4, 2},
+        {"{\"damaged\":1}", 6, 2},
+    };
+    struct json_tree *before = NULL;
+    struct habit h = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        struct json_tree *report = json_tree_of(steps[i].report);
+        habit_note_losses(&h, json_tree_root(before), json_tree_root(report),
+                          i + 1);
+        assert_int_equal(h.lost_ms, steps[i].lost_ms);
+        assert_int_equal(h.rejected_ms, steps[i].rejected_ms);
+        json_tree_free(before);
+        before = report;
+    }
+    json_tree_free(before);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_device_has_its_own_limit),
         cmocka_unit_test(an_outage_counts_for_one_to_two_weeks),
         cmocka_unit_test(a_report_comes_back_as_it_was_sent),
+        cmocka_unit_test(only_new_losses_are_noted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
