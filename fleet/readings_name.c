@@ -7,6 +7,8 @@
 
 #define SUFFIX ".jsonl"
 #define TIME_LEN 16 /* 20261226T090000Z */
+#define MS_DIGITS 3
+#define MESSAGE_DIGITS 12 /* hexadecimal */
 #define NUMBER_DIGITS 10
 #define SPAN_DIGITS 5
 #define RANDOM_DIGITS 18
@@ -51,5 +53,29 @@ bool readings_name_parse(const char *name, struct readings_name *out)
         out->end_ms = time_ms + (span + 1) * 1000;
         text_u64_n(dash + 1 + digits - RANDOM_DIGITS, RANDOM_DIGITS, &out->tag);
     }
+    return true;
+}
+
+bool readings_name_parse_message(const char *name, struct readings_name *out)
+{
+    const char *slash = strrchr(name, '/');
+    const char *dot = slash != NULL ? strchr(slash, '.') : NULL;
+    const char *zone = dot != NULL ? strstr(dot, "Z-") : NULL;
+    char time[TIME_LEN + 1] = "";
+    uint64_t time_ms, ms;
+
+    if (zone == NULL || dot - slash != TIME_LEN ||
+        zone - dot != 1 + MS_DIGITS ||
+        strspn(zone + strlen("Z-"), "0123456789abcdef") != MESSAGE_DIGITS) {
+        return false;
+    }
+    memcpy(time, slash + 1, TIME_LEN - 1);
+    time[TIME_LEN - 1] = 'Z';
+    if (!text_parse_basic8601(time, &time_ms) ||
+        !text_u64_n(dot + 1, MS_DIGITS, &ms)) {
+        return false;
+    }
+    *out = (struct readings_name){(size_t)(slash - name), time_ms + ms,
+                                  time_ms + ms + 1, 0};
     return true;
 }

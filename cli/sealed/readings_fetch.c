@@ -9,6 +9,7 @@
 #include "base/latch.h"
 #include "base/mem.h"
 #include "base/workers.h"
+#include "cli/sealed/readings_single.h"
 #include "cli/transfer/unseal.h"
 #include "cli/transfer/unseal_many.h"
 #include "client/s3_client.h"
@@ -31,6 +32,7 @@ struct slot {
     struct buf bytes;
     char *device;
     bool is_log;
+    struct readings_single single;
 };
 
 struct readings_fetcher {
@@ -57,8 +59,11 @@ static int take_headers(void *arg, const struct s3_info *info, struct err *err)
                        READINGS_OBJECT_MAX);
     }
     s->device = device != NULL ? mem_strdup(device) : NULL;
+    if (s->object->kind != READINGS_LINES) {
+        readings_single_describe(&info->response, &s->single);
+    }
     s->is_log =
-        device != NULL &&
+        device != NULL && s->object->kind == READINGS_LINES &&
         http_response_header(&info->response, "x-amz-meta-readings") == NULL;
     return 0;
 }
@@ -95,6 +100,7 @@ static void await(struct slot *s)
 static void empty(struct slot *s)
 {
     buf_free(&s->bytes);
+    buf_free(&s->single.meta);
     free(s->device);
     s->device = NULL;
 }
@@ -139,13 +145,25 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
         .end_ms = s->object->end_ms,
         .received_ms = s->object->received_ms};
     const struct buf *text = NULL;
-    enum readings_outcome outcome = open_slot(f, s, &text, err);
+    bool single = s->object->kind != READINGS_LINES;
+    enum readings_outcome outcome;
+    struct buf line = {0};
     int rc = 0;
 
+    if (single && s->rc == 0 &&
+        !readings_single_counts(&s->single, s->object)) {
+        return v->object(v->arg, s->object, READINGS_READ, err);
+    }
+    outcome = open_slot(f, s, &text, err);
+    if (single && outcome == READINGS_READ) {
+        readings_single_line(&s->single, s->object, s->device, text, &line);
+        text = &line;
+    }
     if (outcome == READINGS_READ) {
         rc = readings_parse(&origin, text->data, text->len, v->reading, v->arg,
                             err);
     }
+    buf_wipe(&line);
     return rc != 0 ? rc : v->object(v->arg, s->object, outcome, err);
 }
 

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/sealed/readings_single.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "crypto/seal_name.h"
@@ -31,6 +32,8 @@ struct sighting {
 
 struct listing {
     struct readings_plan plan;
+    struct readings_plan singles; /* only its objects, which are candidates */
+    struct readings_stems stems;
     struct sighting *seen;
     size_t count;
 };
@@ -131,7 +134,8 @@ static void find_strays(struct listing *l)
 /* ---- listing ---- */
 
 static void add(struct readings_plan *p, const struct s3_object *listed,
-                const char *name, const struct readings_name *n)
+                const char *name, const struct readings_name *n,
+                enum readings_kind kind)
 {
     const char *etag = listed->etag != NULL ? listed->etag : "";
     struct readings_object o = {.key = mem_strdup(listed->key),
@@ -139,7 +143,8 @@ static void add(struct readings_plan *p, const struct s3_object *listed,
                                 .end_ms = reach_end(n, listed->time_ms),
                                 .received_ms = listed->time_ms,
                                 .size = listed->size,
-                                .tag = n->tag};
+                                .tag = n->tag,
+                                .kind = kind};
 
     o.name = name == listed->key ? o.key : mem_strdup(name);
     digest_of(DIGEST_XXHASH128, etag, strlen(etag), o.etag);
@@ -155,6 +160,21 @@ static bool is_selected(const struct readings_source *s,
         s->whole_hours ? hour_ms + READINGS_HOUR_MS : reach_end(n, received_ms);
 
     return hour_ms < s->until_ms && end_ms > s->since_ms;
+}
+
+static void take_single(struct listing *l, const struct readings_source *s,
+                        const struct s3_object *listed, const char *name)
+{
+    struct readings_name n = {.time_ms = listed->time_ms,
+                              .end_ms = listed->time_ms + 1};
+    bool is_message = readings_name_parse_message(name, &n);
+
+    if ((is_message || readings_single_may_have(listed->size)) &&
+        is_selected(s, &n, listed->time_ms) &&
+        l->singles.count < SIGHTINGS_MAX) {
+        add(&l->singles, listed, name, &n,
+            is_message ? READINGS_MESSAGE : READINGS_PUT);
+    }
 }
 
 static void take(struct listing *l, const struct readings_source *s,
@@ -176,9 +196,11 @@ static void take(struct listing *l, const struct readings_source *s,
         see(l, (struct sighting){mem_strndup(name, n.stem_len),
                                  old ? UINT64_MAX : n.time_ms, true, old});
         if (is_selected(s, &n, listed->time_ms)) {
-            add(p, listed, name, &n);
+            add(p, listed, name, &n, READINGS_LINES);
         }
+        readings_stems_add(&l->stems, name, &n, listed->time_ms);
     } else {
+        take_single(l, s, listed, name);
         p->others++;
         p->other_sealed += name == listed->key && seal_name_formed(name, len);
         if (listed->size > 0 && listed->time_ms >= s->since_ms &&
@@ -295,12 +317,31 @@ static void drop_repeats(struct readings_plan *p)
     p->count = kept;
 }
 
+/* Moves the candidates that may be readings to the plan, and frees the rest. */
+static void add_singles(struct listing *l)
+{
+    struct readings_plan *p = &l->plan;
+
+    readings_stems_sort(&l->stems);
+    for (size_t i = 0; i < l->singles.count; i++) {
+        struct readings_object *o = &l->singles.objects[i];
+        if (readings_stems_admit(&l->stems, o)) {
+            p->objects = array_grow(p->objects, p->count, sizeof *o);
+            p->objects[p->count++] = *o;
+            p->puts += o->kind == READINGS_PUT;
+        } else {
+            free_object(o);
+        }
+    }
+    free(l->singles.objects);
+    readings_stems_free(&l->stems);
+}
+
 static void group(struct readings_plan *p)
 {
     struct readings_hour *hour = NULL;
 
     if (p->count > 0) {
-        drop_repeats(p);
         qsort(p->objects, p->count, sizeof *p->objects, by_hour_and_name);
     }
     for (size_t i = 0; i < p->count; i++) {
@@ -322,6 +363,10 @@ int readings_plan_make(struct s3_client *c, const struct readings_source *s,
     int rc = list(c, s, &l, err);
 
     find_strays(&l);
+    if (l.plan.count > 0) {
+        drop_repeats(&l.plan);
+    }
+    add_singles(&l);
     if (rc != 0) {
         readings_plan_free(&l.plan);
         return err_wrap(err, rc, "list s3://%s", s->bucket);

@@ -36,12 +36,25 @@ struct readings_source {
     bool whole_hours;
 };
 
+enum readings_kind {
+    READINGS_LINES,
+    /* One reading, which no rule has gathered (readings_single.h). */
+    READINGS_MESSAGE,
+    READINGS_PUT, /* its name has no time, so it belongs to its arrival's hour
+                   */
+};
+
 struct readings_object {
     char *key;  /* as the store knows it */
     char *name; /* the plain key; it is @key unless names are sealed */
     uint64_t time_ms, received_ms, size, tag;
     uint64_t end_ms;  /* of its reach, which begins with its hour */
     uint8_t etag[16]; /* a hash of the ETag */
+    enum readings_kind kind;
+    struct {
+        uint64_t first_ms;
+        size_t stem_len;
+    } rule; /* of a single reading: the gathered objects beside it */
 };
 
 struct readings_hour {
@@ -56,6 +69,8 @@ struct readings_plan {
     size_t count;
     struct readings_hour *hours; /* oldest first; none is empty */
     size_t hour_count;
+    size_t
+        puts; /* objects of READINGS_PUT, which may prove to be no readings */
     uint64_t others;       /* listed objects that have other names */
     uint64_t other_sealed; /* those of them whose names look sealed */
     /* Those of them that arrived in the period, beside the gathered objects of

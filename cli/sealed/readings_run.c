@@ -626,8 +626,8 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
     if (rc == 0 && run.failed > 0) {
         rc = err_set(err, ERR_IO, "%" PRIu64 " of %zu hours failed", run.failed,
                      run.plan.hour_count);
-    } else if (rc == 0 && run.omitted.objects > 0 &&
-               run.omitted.objects == run.plan.count) {
+    } else if (rc == 0 && run.omitted.objects > 0 && run.readings == 0 &&
+               run.omitted.objects + run.plan.puts >= run.plan.count) {
         rc = err_set(err, ERR_IO,
                      "no object could be opened: is this the right key?");
     } else if (rc == 0 && !job->skip_unreadable &&

@@ -151,7 +151,7 @@ bool gather_needs_object(struct gather_reading *r)
     bool fits = put_metadata(&meta, &r->meta);
 
     buf_wipe(&meta);
-    if (r->text != NULL && r->size > INTAKE_SMALL && !is_json(r->text)) {
+    if (r->text != NULL && r->size > GATHER_OTHER_MAX && !is_json(r->text)) {
         r->text = NULL;
     }
     return is_large || !fits || r->meta.header_count > 0;

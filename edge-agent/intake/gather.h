@@ -17,15 +17,8 @@
 
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/intake/subject.h"
+#include "fleet/reading_line.h"
 
-/* A larger reading may be a file, so it keeps its key too. */
-#define GATHER_SMALL 4096U
-/* Of a reading in JSON; each large upload may hold so much in memory. Another
- * reading fits into a line up to INTAKE_SMALL. */
-#define GATHER_JSON_MAX (256U * 1024)
-/* A reading's metadata, as JSON, must leave room for the object's own. */
-#define GATHER_META_BYTES_MAX 1024
-#define GATHER_META_MAX 24
 /* Groups that wait for more readings. Each needs a lane, and half of the lanes
  * are left to pieces that wait for their delivery. */
 #define GATHER_GROUPS_MAX 64

@@ -21,8 +21,6 @@ EXPECTED = [
           "acknowledged readings are lost without an alarm", "card=small full=oldest.*; film"),
     Entry("A message that cannot be redacted is dropped without an alarm.",
           "acknowledged readings are lost without an alarm", "source=mqtt.*name=redact.*; measure value=NaN"),
-    Entry("godwit readings skips what arrived without a gather rule.",
-          "godwit readings leaves readings out in silence", "name=gather"),
 ]
 
 

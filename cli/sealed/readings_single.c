@@ -1,0 +1,262 @@
+#include "cli/sealed/readings_single.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/array.h"
+#include "base/json_tree.h"
+#include "base/json_write.h"
+#include "base/mem.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "cli/sealed/readings_plan.h"
+#include "client/s3_client.h"
+#include "fleet/edge_policy.h"
+#include "fleet/reading_line.h"
+#include "fleet/readings_name.h"
+#include "policy/metadata.h"
+
+#define SEAL_BYTES 2048 /* that sealing adds to a reading, at most */
+#define NAME_STEP_MS \
+    1000 /* the time in a gathered object's name is rounded down */
+/* A reading's line is timed after the sync of its own object. */
+#define LINE_LAG_MS 2000
+/* A gathered object may overtake the older backlog of its device. */
+#define OVERTAKE_MS READINGS_HOUR_MS
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+struct readings_stem {
+    char *name;                     /* first, for text_order */
+    uint64_t first_ms, received_ms; /* the earliest of its objects */
+    bool old; /* an agent up to 0.3.0 wrote it: see struct readings_plan */
+};
+
+/* ---- by the listing ---- */
+
+/* Takes @stem, for which @s has room. */
+static void append(struct readings_stems *s, struct readings_stem stem)
+{
+    struct readings_stem *last = s->count > 0 ? &s->items[s->count - 1] : NULL;
+
+    if (last == NULL || strcmp(last->name, stem.name) != 0) {
+        s->items[s->count++] = stem;
+        return;
+    }
+    last->first_ms = smaller_u64(last->first_ms, stem.first_ms);
+    last->received_ms = smaller_u64(last->received_ms, stem.received_ms);
+    last->old |= stem.old;
+    free(stem.name);
+}
+
+void readings_stems_add(struct readings_stems *s, const char *name,
+                        const struct readings_name *n, uint64_t received_ms)
+{
+    s->items = array_grow(s->items, s->count, sizeof *s->items);
+    append(s, (struct readings_stem){mem_strndup(name, n->stem_len), n->time_ms,
+                                     received_ms, n->end_ms == 0});
+}
+
+void readings_stems_sort(struct readings_stems *s)
+{
+    size_t count = s->count;
+
+    if (count > 0) {
+        qsort(s->items, count, sizeof *s->items, text_order);
+    }
+    s->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        append(s, s->items[i]);
+    }
+}
+
+/* Returns the earliest of the stems that @name begins with, or NULL. */
+static const struct readings_stem *stem_of(const struct readings_stems *s,
+                                           const char *name)
+{
+    const struct readings_stem *best = NULL;
+    char *head = mem_strdup(name);
+
+    for (size_t len = strlen(name) + 1; s->count > 0 && len-- > 0;) {
+        const struct readings_stem *found;
+        head[len] = '\0';
+        found = bsearch(&head, s->items, s->count, sizeof *found, text_order);
+        if (found != NULL &&
+            (best == NULL || found->first_ms < best->first_ms)) {
+            best = found;
+        }
+    }
+    free(head);
+    return best;
+}
+
+bool readings_stems_admit(const struct readings_stems *s,
+                          struct readings_object *o)
+{
+    const struct readings_stem *stem = stem_of(s, o->name);
+
+    if (stem == NULL || stem->old) {
+        return false;
+    }
+    o->rule.first_ms = stem->first_ms;
+    o->rule.stem_len = strlen(stem->name);
+    if (o->kind == READINGS_MESSAGE) {
+        return o->time_ms < stem->first_ms ||
+               o->size <= GATHER_SMALL + SEAL_BYTES;
+    }
+    return o->received_ms <= stem->received_ms + OVERTAKE_MS;
+}
+
+void readings_stems_free(struct readings_stems *s)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        free(s->items[i].name);
+    }
+    free(s->items);
+}
+
+bool readings_single_may_have(uint64_t stored_bytes)
+{
+    return stored_bytes > 0 && stored_bytes <= GATHER_JSON_MAX + SEAL_BYTES;
+}
+
+/* ---- by the object ---- */
+
+static bool begins(const char *name, const char *head)
+{
+    return strncasecmp(name, head, strlen(head)) == 0;
+}
+
+void readings_single_describe(const struct http_response *r,
+                              struct readings_single *out)
+{
+    static const char *const kept[] = {"Cache-Control", "Expires",
+                                       "Content-Disposition",
+                                       "Content-Encoding", "Content-Language"};
+    const char *time =
+        http_response_header(r, METADATA_HEADER METADATA_OWN "device-time");
+    struct json_writer w;
+    size_t fields = 0;
+
+    buf_clear(&out->meta);
+    w = json_write_start(&out->meta);
+    if (time == NULL || !text_parse_rfc3339(time, &out->time_ms)) {
+        out->time_ms = 0;
+    }
+    for (size_t i = 0; i < r->header_count; i++) {
+        const struct http_header *h = &r->headers[i];
+        if (begins(h->name, METADATA_HEADER) &&
+            !begins(h->name, METADATA_HEADER METADATA_OWN)) {
+            json_write_text(&w, h->name + strlen(METADATA_HEADER), h->value);
+            fields++;
+        }
+    }
+    json_write_finish(&w);
+    out->keeps_key =
+        fields > GATHER_META_MAX || out->meta.len > GATHER_META_BYTES_MAX;
+    if (fields == 0 || out->keeps_key) {
+        buf_clear(&out->meta);
+    }
+    for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
+        out->keeps_key |= http_response_header(r, kept[i]) != NULL;
+    }
+}
+
+/* Under a rule, a small object without a line is a watched file. */
+bool readings_single_counts(const struct readings_single *s,
+                            const struct readings_object *o)
+{
+    return o->kind == READINGS_MESSAGE ||
+           (s->time_ms != 0 && s->time_ms < o->rule.first_ms + NAME_STEP_MS);
+}
+
+/* A line's key lacks the device's prefix, which the store does not tell. It
+ * usually ends in the device's name; otherwise the rule is taken to name one
+ * folder. The caller frees the key. */
+static char *key_of(const struct readings_object *o, const char *device)
+{
+    struct readings_name n = {.stem_len = strlen(o->name)};
+    size_t from = 0;
+
+    (void)readings_name_parse_message(o->name, &n);
+    for (size_t at = 0, len; at < o->rule.stem_len; at += len + 1) {
+        len = strcspn(o->name + at, "/");
+        from = at;
+        if (device != NULL && len == strlen(device) &&
+            text_starts(o->name + at, device)) {
+            from += len + 1;
+            break;
+        }
+    }
+    from = smaller_u64(from, n.stem_len);
+    return mem_strndup(o->name + from, n.stem_len - from);
+}
+
+/* Returns false, and appends nothing, unless @text is JSON. */
+static bool put_value(const char *text, struct buf *out)
+{
+    struct json_tree *tree;
+
+    text += text_starts(text, BYTE_ORDER_MARK) ? strlen(BYTE_ORDER_MARK) : 0;
+    if (json_tree_read_large(text, strlen(text), JSON_TREE_NODES_MAX, &tree,
+                             NULL) != 0) {
+        return false;
+    }
+    json_tree_free(tree);
+    buf_str(out, ",\"value\":");
+    for (; *text != '\0'; text++) {
+        buf_char(out, *text == '\n' ? ' ' : *text);
+    }
+    return true;
+}
+
+/* Returns false if the content is more likely a file than a reading. */
+static bool put_content(const struct buf *content, struct buf *out)
+{
+    char *text = mem_strndup(
+        content->len > 0 ? (const char *)content->data : "", content->len);
+    bool is_text =
+        strlen(text) == content->len && text_utf8(text, content->len);
+    bool is_json =
+        is_text && content->len <= GATHER_JSON_MAX && put_value(text, out);
+
+    if (!is_json && content->len > GATHER_OTHER_MAX) {
+        buf_printf(out, ",\"" EDGE_LEFT_OUT "\":%zu", content->len);
+    } else if (!is_text) {
+        text = mem_realloc(text, TEXT_BASE64_MAX(content->len));
+        buf_printf(out, ",\"base64\":\"%s\"",
+                   text_base64(content->data, content->len, text));
+    } else if (!is_json) {
+        buf_str(out, ",\"text\":");
+        json_write_quoted(out, text);
+    }
+    free(text);
+    return is_json || content->len <= GATHER_SMALL;
+}
+
+void readings_single_line(const struct readings_single *s,
+                          const struct readings_object *o, const char *device,
+                          const struct buf *text, struct buf *out)
+{
+    uint64_t time_ms = o->kind == READINGS_MESSAGE ? o->time_ms : s->time_ms;
+    bool may_have_line = s->keeps_key || text->len > GATHER_SMALL;
+    char time[TEXT_TIME_MAX];
+    struct buf content = {0};
+
+    if (may_have_line && time_ms + LINE_LAG_MS >= o->rule.first_ms) {
+        return;
+    }
+    if (put_content(text, &content) || o->kind == READINGS_MESSAGE) {
+        char *key = key_of(o, device);
+        buf_printf(out,
+                   "{\"time\":\"%s\",\"key\":", text_iso8601(time_ms, time));
+        json_write_quoted(out, key);
+        buf_append(out, content.data, content.len);
+        if (s->meta.len > 0) {
+            buf_printf(out, ",\"meta\":%s", (const char *)s->meta.data);
+        }
+        buf_char(out, '}');
+        free(key);
+    }
+    buf_wipe(&content);
+}
