@@ -469,7 +469,7 @@ static int open_sources(struct agent *a, struct err *err)
 
     free(place);
     if (code == 0) {
-        code = watch_new(a->loop, a->intake, c, &a->watch, err);
+        code = watch_new(a->loop, a->intake, a->sync, c, &a->watch, err);
     }
     if (code == 0 && c->mqtt != NULL) {
         code = mqtt_new(a->loop, a->intake, c, &a->mqtt, err);
@@ -477,10 +477,29 @@ static int open_sources(struct agent *a, struct err *err)
     return code;
 }
 
-static void on_collect(void *arg)
+static struct unspooled find_unspooled(void *arg)
+{
+    const struct agent *a = arg;
+    struct unspooled sum = watch_backlog(a->watch);
+
+    sources_backlog(a->sources, &sum);
+    return sum;
+}
+
+static struct unspooled_debt on_collect(void *arg)
+{
+    struct agent *a = arg;
+    struct unspooled_debt debt = watch_debt(a->watch);
+
+    sources_collect(a->sources, &debt);
+    return debt;
+}
+
+static void on_flush(void *arg)
 {
     struct agent *a = arg;
 
+    watch_flush(a->watch);
     sources_flush(a->sources);
     intake_flush(a->intake);
 }
@@ -626,6 +645,8 @@ static int start_sync(struct agent *a, struct err *err)
         .settings = on_settings,
         .report = on_report,
         .has_news = has_news,
+        .unspooled = find_unspooled,
+        .collect = on_collect,
         .arg = a,
     };
     int code = 0;
@@ -685,8 +706,10 @@ static void on_key_changed(void *arg, const char *key, size_t len)
 static int start(struct agent *a, const struct agent_config *given,
                  struct err *err)
 {
-    struct local_s3_options options = {
-        .status = on_status, .collect = on_collect, .arg = a};
+    struct local_s3_options options = {.status = on_status,
+                                       .flush = on_flush,
+                                       .unspooled = find_unspooled,
+                                       .arg = a};
     const struct agent_config *c = &a->c;
     struct http_handler handler;
     char *lock = agent_path(given->data, "lock");

@@ -269,6 +269,9 @@ void intake_status(struct intake *in, struct json_writer *w)
     json_write_u64(w, "flash_today_bytes", today);
     json_write_u64(w, "flash_budget_bytes", in->budget.per_day);
     json_write_u64(w, "budget_refused_objects", in->budget.refused);
+    if (in->discarded > 0) {
+        json_write_u64(w, "discarded", in->discarded);
+    }
     gather_status(in->gather, w);
 }
 
@@ -281,6 +284,20 @@ void intake_rejected(struct intake *in, const char *key, size_t key_len,
         in->counted_ms = clock_mono_ms();
         (void)spool_save(in->spool, NULL); /* the next save tries again */
     }
+}
+
+void intake_discarded(struct intake *in, const char *key, size_t key_len,
+                      const char *why)
+{
+    in->discarded++;
+    intake_rejected(in, key, key_len, why);
+}
+
+void intake_shed_file(struct intake *in, const char *name, uint64_t bytes)
+{
+    spool_count(in->spool, SPOOL_SHED, bytes);
+    tally_add(&in->tallies[INTAKE_SHED], name, strlen(name),
+              "a watched file on a full disk");
 }
 
 static void shorten(int *timeout_ms, uint64_t ms)

@@ -110,6 +110,10 @@ struct intake_what {
     /* If not 0, it is kept with a gathered reading, for intake_marks: a number
      * of 16 bits that mostly counts up, above a checksum of 32 bits. */
     uint64_t mark;
+    uint64_t time_ms; /* when it was made; 0: now */
+    /* Its key's extension gives its content type, unless names are sealed. */
+    bool typed_by_key;
+    bool direct; /* it bypasses the spool: see intake_put_drain */
 };
 
 struct intake_put;
@@ -140,6 +144,17 @@ int intake_put_whole(struct intake *in, const struct intake_what *what,
                      const void *bytes, intake_done done, void *arg,
                      struct err *err);
 
+/* Returns the most bytes that @size bytes take when they are sealed. */
+uint64_t intake_sealed_max(uint64_t size);
+
+/* A direct put writes nothing to the disk. This appends the bytes that it has
+ * sealed so far to @out, and with @last ends them. It fails as
+ * intake_put_finish does. Release the put with intake_put_abort. */
+int intake_put_drain(struct intake_put *p, bool last, struct buf *out,
+                     struct err *err);
+/* Returns its key, time and metadata, which are borrowed from @p. */
+struct spool_object intake_put_object(const struct intake_put *p);
+
 /* Applies the rules for redaction to a text that will be a part of an object,
  * and appends the result to @out. With @as_json it counts as declared to be
  * JSON. A text that passes unchecked is counted and logged under @name. Returns
@@ -168,6 +183,11 @@ void intake_flush(struct intake *in);
  * offered again unless its sender repeats it. */
 void intake_rejected(struct intake *in, const char *key, size_t key_len,
                      const char *why);
+/* The same for an object that is lost, because its sender is not told. */
+void intake_discarded(struct intake *in, const char *key, size_t key_len,
+                      const char *why);
+/* Counts and logs a file that was dropped by the rule for a full spool. */
+void intake_shed_file(struct intake *in, const char *name, uint64_t bytes);
 
 /* Call before the loop waits and before intake_commit. Logs the summaries and
  * stores the gathered readings that are due, and shortens *@timeout_ms (-1:

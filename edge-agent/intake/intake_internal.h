@@ -45,6 +45,7 @@ struct intake {
     void *changed_arg;
     struct budget budget;
     struct tally tallies[INTAKE_EVENTS];
+    uint64_t discarded;  /* since the start */
     uint64_t counted_ms; /* when counters were last saved for their own sake */
     struct shrink *shrink; /* for small texts; NULL: none yet */
     unsigned streams;      /* large texts that are shrunk now */
@@ -53,6 +54,9 @@ struct intake {
 /* Both ignore case. @names may be NULL. */
 bool intake_is_listed(const struct config_list *names, const char *name);
 bool intake_is_dropped(const struct intake_rules *r, const char *metadata_name);
+/* Appends what intake_meta_read reads. ERR_LIMIT, ERR_BAD_INPUT. */
+int intake_meta_write(struct buf *b, const struct intake_what *what,
+                      const struct intake_rules *rules, struct err *err);
 /* In place of *@to. */
 int intake_fresh_segment(struct intake *in, struct seal_segment **to,
                          struct err *err);

@@ -1,23 +1,21 @@
 /* Putting: an object is judged, shrunk, sealed and spooled as it comes. */
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/config.h"
 #include "base/err.h"
+#include "base/media_type.h"
 #include "base/mem.h"
-#include "base/text.h"
-#include "base/wire.h"
 #include "crypto/age.h"
 #include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "fleet/edge_policy.h"
-#include "policy/metadata.h"
 
 #define PART INTAKE_SMALL
+#define CHUNK_OVERHEAD 32 /* its tag, and the head of a block of zstd */
 
 _Static_assert(INTAKE_SMALL + SEAL_SALT + PRIM_TAG <= SPOOL_PAYLOAD_MAX,
                "a small object is one record");
@@ -30,7 +28,9 @@ struct intake_put {
     uint8_t class_id, lane;
     size_t name_len; /* 0: it is never gathered */
     uint64_t mark;
-    uint64_t size;
+    uint64_t size, declared_size;
+    uint64_t time_ms;
+    bool direct;
     struct prim_hash md5;
     uint8_t digest[PRIM_MD5];
     bool digested;
@@ -48,134 +48,6 @@ struct intake_put {
 };
 
 /* ---- beginning ---- */
-
-/* Give the name in small letters; NULL: the cluster would not take it. */
-static char *meta_name(const char *name)
-{
-    char *out = mem_strdup(name);
-
-    text_lower(out);
-    if (!metadata_name_ok(out)) {
-        free(out);
-        return NULL;
-    }
-    return out;
-}
-
-static int put_pair(struct buf *b, const char *name, const char *value,
-                    struct err *err)
-{
-    char *small = meta_name(name);
-
-    if (small == NULL || !metadata_value_ok(value)) {
-        free(small);
-        return err_set(err, ERR_BAD_INPUT,
-                       "metadata: a name may only have a-z, 0-9, '-', '_' and "
-                       "'.', and must not begin with " METADATA_OWN
-                       "; a value must be UTF-8 without control characters");
-    }
-    put_text(b, small);
-    put_text(b, value);
-    free(small);
-    return 0;
-}
-
-bool intake_is_listed(const struct config_list *names, const char *name)
-{
-    for (size_t i = 0; names != NULL && i < names->count; i++) {
-        if (text_ieq(names->items[i], name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A field must not leak because it was named as a header, or in a list such as
- * "serial, owner". No field has a comma or a blank in its name. */
-static bool redacts(const struct config_list *names, const char *name)
-{
-    size_t len = strlen(name), head = strlen(METADATA_HEADER);
-
-    for (size_t i = 0; names != NULL && i < names->count; i++) {
-        for (const char *p = names->items[i]; *p != '\0';
-             p += strspn(p, ", ")) {
-            size_t n = strcspn(p, ", ");
-            if ((n == len || (n == head + len &&
-                              strncasecmp(p, METADATA_HEADER, head) == 0)) &&
-                strncasecmp(p + n - len, name, len) == 0) {
-                return true;
-            }
-            p += n;
-        }
-    }
-    return false;
-}
-
-bool intake_is_dropped(const struct intake_rules *r, const char *name)
-{
-    return redacts(r->drop_metadata, name) || redacts(r->never_metadata, name);
-}
-
-static int put_header(struct buf *b, const char *name, const char *value,
-                      struct err *err)
-{
-    char *marked;
-
-    if (!metadata_value_ok(value) || strlen(value) > INTAKE_HEADER_BYTES_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s must be UTF-8 of at most %d bytes", name,
-                       INTAKE_HEADER_BYTES_MAX);
-    }
-    marked = mem_printf("%c%s", INTAKE_HEADER_MARK, name);
-    put_text(b, marked);
-    put_text(b, value);
-    free(marked);
-    return 0;
-}
-
-static int put_meta(struct buf *b, const struct intake_what *what,
-                    const struct intake_rules *rules, struct err *err)
-{
-    size_t bytes = 0, count = 0;
-    int code = 0;
-
-    if (what->meta_count > INTAKE_META_MAX) {
-        return err_set(err, ERR_LIMIT,
-                       "the object has more than %d metadata fields",
-                       INTAKE_META_MAX);
-    }
-    if (what->content_type != NULL && !metadata_value_ok(what->content_type)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "the content type is not valid UTF-8");
-    }
-    put_text(b, what->content_type);
-    for (size_t i = 0; i < what->meta_count; i++) {
-        count += intake_is_dropped(rules, what->meta[2 * i]) ? 0 : 1;
-    }
-    for (size_t i = 0; i < what->header_count; i++) {
-        count += intake_is_dropped(rules, what->headers[2 * i]) ? 0 : 1;
-    }
-    put_u16(b, (uint16_t)count);
-    for (size_t i = 0; code == 0 && i < what->header_count; i++) {
-        if (!intake_is_dropped(rules, what->headers[2 * i])) {
-            code = put_header(b, what->headers[2 * i], what->headers[2 * i + 1],
-                              err);
-        }
-    }
-    for (size_t i = 0; code == 0 && i < what->meta_count; i++) {
-        const char *name = what->meta[2 * i];
-        const char *value = what->meta[2 * i + 1];
-        if (intake_is_dropped(rules, name)) {
-            continue;
-        }
-        bytes += strlen(name) + strlen(value);
-        code = put_pair(b, name, value, err);
-    }
-    if (code == 0 && (bytes > METADATA_BYTES_MAX || b->len > SPOOL_META_MAX)) {
-        code = err_set(err, ERR_LIMIT, "the metadata is too long");
-    }
-    return code;
-}
 
 int intake_judge_large(const struct intake *in, struct err *err)
 {
@@ -201,6 +73,23 @@ int intake_judge_budget(struct intake *in, uint8_t class_id, struct err *err)
                    (unsigned long long)in->budget.per_day);
 }
 
+uint64_t intake_sealed_max(uint64_t size)
+{
+    return size + size / PART * CHUNK_OVERHEAD + SPOOL_BLOCK;
+}
+
+static int describe(struct intake_put *p, struct intake_what what,
+                    struct err *err)
+{
+    /* The type is not sealed, so it would give away a part of the name. */
+    if (what.typed_by_key && !p->in->names) {
+        char *key = mem_strndup(what.key, what.key_len);
+        what.content_type = media_type_of(key);
+        free(key);
+    }
+    return intake_meta_write(&p->meta, &what, &p->in->rules, err);
+}
+
 int intake_put_open(struct intake *in, const struct intake_what *what,
                     struct intake_put **out, struct err *err)
 {
@@ -214,22 +103,25 @@ int intake_put_open(struct intake *in, const struct intake_what *what,
         return err_set(err, ERR_BAD_INPUT, "the class must be 0 to %d",
                        SPOOL_CLASSES - 1);
     }
-    if (what->size > spool_object_max(in->spool)) {
+    if (!what->direct && what->size > spool_object_max(in->spool)) {
         /* Before others are shed for it in vain. */
         return err_set(err, ERR_FULL, "the object is larger than the spool");
     }
-    code = intake_judge_budget(in, what->class_id, err);
+    code = what->direct ? 0 : intake_judge_budget(in, what->class_id, err);
     if (code != 0) {
         return code;
     }
     p = mem_alloc(sizeof *p);
-    code = put_meta(&p->meta, what, &in->rules, err);
+    p->in = in;
+    code = describe(p, *what, err);
     if (code != 0) {
         buf_free(&p->meta);
         free(p);
         return code;
     }
-    p->in = in;
+    p->declared_size = what->size;
+    p->time_ms = what->time_ms;
+    p->direct = what->direct;
     p->key = mem_dup(what->key, what->key_len);
     p->key_len = what->key_len;
     p->class_id = what->class_id;
@@ -285,7 +177,7 @@ static int spool_parts_of(struct intake_put *p, bool rest, struct err *err)
     size_t at = 0;
     int code = 0;
 
-    while (code == 0 &&
+    while (code == 0 && !p->direct &&
            (p->sealed.len - at >= PART || (rest && p->sealed.len > at))) {
         size_t len = p->sealed.len - at < PART ? p->sealed.len - at : PART;
         uint8_t *payload;
@@ -426,11 +318,11 @@ static int begin_sealing(struct intake_put *p, struct err *err)
                       : begin_envelope(p, err);
 }
 
-static struct spool_object object_of(struct intake_put *p)
+struct spool_object intake_put_object(const struct intake_put *p)
 {
     struct spool_object o = {
         .kind = SPOOL_OBJECT,
-        .time_ms = clock_real_ms(),
+        .time_ms = p->time_ms != 0 ? p->time_ms : clock_real_ms(),
         .plain_size = p->size,
         .class_id = p->class_id,
         .lane = p->lane,
@@ -462,7 +354,7 @@ static int add_subject(struct intake_put *p, const struct gather_reading *r,
 
     memcpy(pairs + 2, r->meta.pairs, sizeof r->meta.pairs);
     buf_clear(&p->meta);
-    return put_meta(&p->meta, &what, &p->in->rules, err);
+    return intake_meta_write(&p->meta, &what, &p->in->rules, err);
 }
 
 static const struct edge_gather *rule_of(const struct intake_put *p)
@@ -481,6 +373,22 @@ static void hold_reading(struct intake_put *p, const uint8_t *bytes, size_t len)
     }
 }
 
+static int reserve(struct intake_put *p, struct err *err)
+{
+    int code;
+
+    if (p->direct || p->upload.unsized) {
+        return 0;
+    }
+    code = spool_reserve(p->in->spool, &p->upload,
+                         intake_sealed_max(p->declared_size), p->class_id, err);
+    if (code == ERR_FULL && p->stream != NULL) {
+        p->upload.unsized = true; /* it may fit once it is compressed */
+        return 0;
+    }
+    return code;
+}
+
 /* More than a record holds: from here on an envelope, or a file of age, in
  * parts. */
 static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
@@ -493,7 +401,10 @@ static int become_large(struct intake_put *p, const uint8_t *bytes, size_t len,
         return code;
     }
     choose_stream(p, bytes, len);
-    code = begin_sealing(p, err);
+    code = reserve(p, err);
+    if (code == 0) {
+        code = begin_sealing(p, err);
+    }
     if (code != 0) {
         return code;
     }
@@ -588,7 +499,7 @@ static void end_sealing(struct intake_put *p)
 static int finish_small_age(struct intake_put *p, struct err *err)
 {
     struct intake *in = p->in;
-    struct spool_object o = object_of(p);
+    struct spool_object o = intake_put_object(p);
     uint8_t *payload;
     size_t sealed = 0;
     uint64_t id;
@@ -617,7 +528,7 @@ static int finish_small_age(struct intake_put *p, struct err *err)
 static int finish_small(struct intake_put *p, struct err *err)
 {
     struct intake *in = p->in;
-    struct spool_object o = object_of(p);
+    struct spool_object o = intake_put_object(p);
     const struct buf *text = &p->text;
     struct seal_key key;
     uint8_t *payload;
@@ -643,20 +554,29 @@ static int finish_small(struct intake_put *p, struct err *err)
     return 0;
 }
 
-static int finish_large(struct intake_put *p, struct err *err)
+static int seal_rest(struct intake_put *p, struct err *err)
 {
-    struct spool_object o = object_of(p);
-    uint64_t id;
     int code = 0;
 
     if (p->stream != NULL) {
         shrink_final(p->stream, &p->shrunk);
         code = seal_more(p, p->shrunk.data, p->shrunk.len, err);
     }
+    if (code == 0) {
+        end_sealing(p);
+    }
+    return code;
+}
+
+static int finish_large(struct intake_put *p, struct err *err)
+{
+    struct spool_object o = intake_put_object(p);
+    uint64_t id;
+    int code = seal_rest(p, err);
+
     if (code != 0) {
         return code;
     }
-    end_sealing(p);
     code = spool_parts_of(p, true, err);
     if (code == 0) {
         intake_mask_md5(p->in, spool_coming_id(p->in->spool), p->digest,
@@ -697,7 +617,7 @@ static int finish_reading(struct intake_put *p, intake_done done, void *arg,
                           struct err *err)
 {
     struct intake *in = p->in;
-    const struct spool_object o = object_of(p);
+    const struct spool_object o = intake_put_object(p);
     struct gather_reading r = {.rule = rule_of(p),
                                .key = p->key,
                                .name_len = p->name_len,
@@ -786,6 +706,7 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
     uint8_t digest[PRIM_MD5];
     int code;
 
+    CHECK(!p->direct);
     intake_put_md5(p, digest);
     code = p->redact != NULL ? end_redaction(p, err) : 0;
     if (code == 0) {
@@ -798,6 +719,38 @@ int intake_put_finish(struct intake_put *p, intake_done done, void *arg,
     note_unredacted(p->in, p->redact, p->key, p->key_len);
     put_free(p);
     return 0;
+}
+
+static int end_direct(struct intake_put *p, struct err *err)
+{
+    struct intake *in = p->in;
+    int code = p->redact != NULL ? end_redaction(p, err) : 0;
+
+    if (code == 0 && !p->large) {
+        code = become_large(p, NULL, 0, err);
+    }
+    if (code != 0) {
+        return code;
+    }
+    note_unredacted(in, p->redact, p->key, p->key_len);
+    if (in->changed != NULL) {
+        in->changed(in->changed_arg, p->key, p->key_len);
+    }
+    return seal_rest(p, err);
+}
+
+int intake_put_drain(struct intake_put *p, bool last, struct buf *out,
+                     struct err *err)
+{
+    int code;
+
+    CHECK(p->direct);
+    code = last ? end_direct(p, err) : 0;
+    if (code == 0 && p->sealed.len > 0) {
+        buf_append(out, p->sealed.data, p->sealed.len);
+        buf_clear(&p->sealed);
+    }
+    return code;
 }
 
 /* Releases @p, also on failure. */

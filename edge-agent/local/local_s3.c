@@ -309,18 +309,23 @@ static void put_figures(struct local_s3 *s, struct buf *out,
     struct spool_status st;
     const struct spool_cursor *c = &st.counters;
     uint64_t now = clock_real_ms();
+    struct unspooled backlog = s->options.unspooled(s->options.arg);
 
     spool_status(intake_spool(s->intake), &st);
+    unspooled_add(&backlog,
+                  (struct unspooled){st.objects, st.bytes, st.oldest_time_ms});
     const struct {
         const char *name;
         uint64_t value;
     } rows[] = {
+        {"backlog_objects", backlog.objects},
+        {"backlog_bytes", backlog.bytes},
         {"objects", st.objects},
         {"bytes", st.bytes},
         {"oldest_id", st.oldest_id},
         {"newest_id", st.newest_id},
-        {"oldest_age_ms", st.oldest_time_ms > 0 && now > st.oldest_time_ms
-                              ? now - st.oldest_time_ms
+        {"oldest_age_ms", backlog.oldest_ms > 0 && now > backlog.oldest_ms
+                              ? now - backlog.oldest_ms
                               : 0},
         {"segments", st.segments},
         {"segments_free", st.segments_free},
@@ -372,7 +377,7 @@ static void flush(struct request *r)
         return;
     }
     r->flushing = true;
-    o->collect(o->arg);
+    o->flush(o->arg);
     sync_flush(o->sync, on_settled, r);
 }
 

@@ -21,6 +21,8 @@
 #ifndef GODWIT_EDGE_LOCAL_S3_H
 #define GODWIT_EDGE_LOCAL_S3_H
 
+#include "edge-agent/intake/unspooled.h"
+
 struct fetch;
 struct http_handler;
 struct intake;
@@ -36,9 +38,9 @@ struct local_s3_options {
     const char *token; /* for other machines; NULL: none may. Kept. */
     /* Writes the members that /-/status shows beside the spool. */
     void (*status)(void *arg, struct json_writer *w);
-    struct sync *sync; /* kept; NULL if the agent delivers nowhere */
-    /* Before a flush: stores what the sources have collected. */
-    void (*collect)(void *arg);
+    struct sync *sync;        /* kept; NULL if the agent delivers nowhere */
+    void (*flush)(void *arg); /* tells the sources that one begins */
+    struct unspooled (*unspooled)(void *arg);
     struct fetch *fetch; /* what is not held comes from there; or NULL. Kept */
     /* Keys below "BUCKET/PREFIX" alone; NULL: all. Kept. */
     const char *below;

@@ -409,7 +409,7 @@ static int keep(struct mqtt *m, const struct buf *name, const uint8_t *bytes,
 /* It will never be an object: the broker is to keep it no longer. */
 static void refuse(struct mqtt *m, const struct mqtt_packet *p, const char *why)
 {
-    intake_rejected(m->intake, p->topic, p->topic_len, why);
+    intake_discarded(m->intake, p->topic, p->topic_len, why);
     m->refused++;
     acknowledge(m, p->id);
 }

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
@@ -16,57 +18,47 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/number.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "base/whole_file.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_keys.h"
 #include "edge-agent/local/watch_name.h"
+#include "edge-agent/local/watch_queue.h"
 #include "edge-agent/local/watch_tree.h"
 #include "edge-agent/source/outage.h"
+#include "edge-agent/sync/sync.h"
 
 #define READ_SIZE (64U * 1024)
 #define TURN (1024U * 1024) /* bytes read in one turn of the loop */
 #define TICK_MS 250
-#define REFUSALS 3          /* then the spool is taken to be full */
+#define CANNOT_STORE "a file cannot be stored; see the agent's log"
 #define TELL_MS (60 * 1000) /* between two lines of the log of one kind */
 
-enum state { WAITING, READING, FINISHED };
-
-struct watched {
-    struct list_node node;
-    struct watch *watch;
-    unsigned root;
-    char *name; /* below the root, as it is there now */
-    enum state state;
-    uint64_t due_ms;
-    uint64_t changed_ms; /* when we saw that it had changed */
-    struct stat seen;    /* as it was then, or when it was opened */
-    bool closed;       /* it was renamed to its name, or its writer closed it */
-    bool delivered;    /* as it is in @seen: only its deletion is left */
-    const char *stuck; /* why it stays, unless the spool is just full */
-    int fd;
-    struct intake_put *put;
-};
+/* What is to become of a file, if it is complete and unchanged. */
+enum aim { AIM_SPOOL, AIM_SPOOL_OR_DROP, AIM_STORE };
 
 struct watch {
     struct loop *loop;
     struct intake *intake;
-    char *place; /* "BUCKET/PREFIX" */
+    struct sync *sync; /* or NULL */
+    char *place;       /* "BUCKET/PREFIX" */
     const struct config_list *followed;
     struct watch_tree *tree;
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
     bool below;   /* takes files in subfolders, too */
     int old_keys; /* see watch_keys_open */
     struct loop_timer tick;
-    struct list_node files;
-    size_t count, open;
-    bool missed;           /* a scan found more than fit */
-    unsigned without_room; /* files refused for that since one was taken */
-    uint64_t rest_ms; /* the spool has no room: no file is read until then */
-    uint64_t tell_ms; /* no line about files that wait until then ... */
-    uint64_t untold;  /* ... but a count of them */
+    struct watch_queue queue;
+    size_t open;
+    /* Into the spool, and to the store: one file at a time, or NULL. */
+    struct watched *reading, *sending;
+    uint64_t flush_ms; /* the time of the newest file that a flush waits for */
+    uint64_t tell_ms;  /* no line about files that wait until then ... */
+    uint64_t untold;   /* ... but a count of them */
     uint8_t *run;
     struct watch_status status;
 };
@@ -78,77 +70,51 @@ static void soon(struct watch *w)
     loop_timer_set(w->loop, &w->tick, 0);
 }
 
-static void wait_again(struct watched *f, uint64_t ms)
+/* Closes what is open, and looks at the file again in @ms. */
+static void wait_as(struct watched *f, enum watched_state state, uint64_t ms)
 {
-    if (f->state != WAITING) {
-        f->watch->open--;
-    }
+    struct watch *w = f->watch;
+
+    CHECK(f != w->sending);
+    w->open -= f->state == WATCHED_OPEN;
+    w->reading = w->reading == f ? NULL : w->reading;
     intake_put_abort(f->put);
     f->put = NULL;
     if (f->fd >= 0) {
         close(f->fd);
         f->fd = -1;
     }
-    f->state = WAITING;
+    f->state = state;
     f->due_ms = clock_mono_ms() + ms;
 }
 
-static void let_go(struct watched *f)
+static void has_changed(struct watched *f, const struct stat *now,
+                        enum watched_state state)
 {
-    wait_again(f, 0); /* which closes what is open */
-    list_remove(&f->node);
-    f->watch->count--;
-    free(f->name);
-    free(f);
-}
-
-/* How the file is now; false: it is no plain file, or gone. */
-static bool look(const struct watched *f, struct stat *out)
-{
-    const char *last;
-    int dir = watch_file_folder(watch_tree_dir(f->watch->tree, f->root),
-                                f->name, &last);
-    bool ok = dir >= 0 && fstatat(dir, last, out, AT_SYMLINK_NOFOLLOW) == 0 &&
-              S_ISREG(out->st_mode);
-
-    if (dir >= 0) {
-        close(dir);
-    }
-    return ok;
-}
-
-static void has_changed(struct watched *f, const struct stat *now)
-{
-    f->seen = *now;
+    watch_queue_update(&f->watch->queue, f, now);
     f->closed = false;
-    f->delivered = false;
     f->changed_ms = clock_mono_ms();
-    wait_again(f, WATCH_STABLE_MS);
+    wait_as(f, state, WATCH_STABLE_MS);
 }
 
-static struct watched *find(const struct watch *w, unsigned root,
-                            const char *name)
+/* Gives a file that waits its next turn as soon as it has proved unchanged. */
+static void try_again(struct watched *f)
 {
-    LIST_EACH (node, &w->files) {
-        struct watched *f = LIST_OF(node, struct watched, node);
-        if (f->root == root && strcmp(f->name, name) == 0) {
-            return f;
+    f->state = WATCHED_NEW;
+    f->due_ms = f->changed_ms + WATCH_STABLE_MS;
+    soon(f->watch);
+}
+
+static bool is_followed(const struct watch *w, const struct stat *st)
+{
+    for (size_t i = 0; i < w->followed->count; i++) {
+        struct stat log;
+        if (stat(strchr(w->followed->items[i], '=') + 1, &log) == 0 &&
+            log.st_dev == st->st_dev && log.st_ino == st->st_ino) {
+            return true;
         }
     }
-    return NULL;
-}
-
-static struct watched *add(struct watch *w, unsigned root, const char *name)
-{
-    struct watched *f = mem_alloc(sizeof *f);
-
-    f->watch = w;
-    f->root = root;
-    f->name = mem_strdup(name);
-    f->fd = -1;
-    list_push(&w->files, &f->node);
-    w->count++;
-    return f;
+    return false;
 }
 
 static bool wanted(const char *name, const struct stat *st, bool *delivered)
@@ -161,37 +127,44 @@ static bool wanted(const char *name, const struct stat *st, bool *delivered)
                      !whole_file_is_part(last);
 }
 
-/* watch_tree_found */
-static bool know(void *arg, unsigned root, const char *name, bool renamed,
-                 bool closed)
+static void on_found(void *arg, unsigned root, const char *name,
+                     const struct stat *st, enum watch_event event)
 {
     struct watch *w = arg;
-    struct watched *f = find(w, root, name);
-    bool delivered = false;
-    struct stat st;
+    bool stored = false;
+    struct watched *f;
 
-    if (f != NULL && (f->state != WAITING || (!renamed && !closed))) {
-        return true; /* what is open is compared before it is deleted */
-    }
-    if (f == NULL && w->count == WATCH_FILES_MAX) {
-        w->missed = true;
-        return false;
-    }
-    f = f != NULL ? f : add(w, root, name);
-    if (!look(f, &st) || !wanted(name, &st, &delivered)) {
-        let_go(f);
-        return true;
-    }
-    if (!watch_file_same(&st, &f->seen)) {
-        has_changed(f, &st);
-        f->delivered = delivered;
-    }
-    f->closed = renamed || closed;
-    if (renamed && !f->delivered) {
-        f->due_ms = 0;
+    if (!wanted(name, st, &stored) || is_followed(w, st)) {
+        return;
     }
     soon(w);
-    return true;
+    f = watch_queue_note(&w->queue, root, name, st);
+    if (f == NULL || f->state == WATCHED_OPEN) {
+        return; /* what is open is compared before it is deleted */
+    }
+    if (f->watch == NULL || !watch_file_same(st, &f->seen)) {
+        f->watch = w;
+        f->late = event != WATCH_LISTED;
+        has_changed(f, st, stored ? WATCHED_STORED : WATCHED_NEW);
+    }
+    f->closed |= event != WATCH_LISTED;
+    if (event == WATCH_RENAMED && f->state != WATCHED_STORED) {
+        f->due_ms = 0;
+    }
+}
+
+static void on_scan_begins(void *arg)
+{
+    struct watch *w = arg;
+
+    watch_queue_begin_scan(&w->queue);
+}
+
+static void on_scan_ends(void *arg)
+{
+    struct watch *w = arg;
+
+    watch_queue_end_scan(&w->queue);
 }
 
 /* ---- what cannot be taken now ---- */
@@ -214,26 +187,85 @@ static void tell(struct watched *f, const char *what, const char *code,
     w->tell_ms = clock_mono_ms() + TELL_MS;
 }
 
-/* When the spool has no room for several files, all wait. One that is too large
- * for it must not hold up the others, so it goes behind them. */
-static void refused(struct watched *f, int code, const char *why)
+static void count_refusal(struct watched *f, int code, const char *why)
 {
-    struct watch *w = f->watch;
-    bool room = code == ERR_FULL || code == ERR_BUSY;
-    bool fits =
-        (uint64_t)f->seen.st_size <= spool_object_max(intake_spool(w->intake));
-
-    w->status.refused++;
-    f->stuck =
-        room && fits ? NULL : "a file cannot be stored; see the agent's log";
+    f->watch->status.refused++;
     tell(f, "could not accept a watched file; trying again later",
          err_name(code), why);
-    wait_again(f, room ? WATCH_RETRY_MS : WATCH_RESCAN_MS);
-    list_remove(&f->node);
-    list_push(&w->files, &f->node);
-    w->without_room += room;
-    if (w->without_room >= REFUSALS) {
-        w->rest_ms = clock_mono_ms() + WATCH_RETRY_MS;
+}
+
+/* An attempt has failed. One that got as far as reading the file may have cost
+ * flash or traffic, so the pauses then grow. */
+static void refused(struct watched *f, int code, const char *why)
+{
+    unsigned costly = f->put != NULL ? f->failures++ : 0;
+
+    count_refusal(f, code, why);
+    if (err_is_no_room(code) || code == ERR_BUSY) {
+        f->retry_ms =
+            clock_mono_ms() + backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS);
+        f->stuck = code == ERR_READ_ONLY ? CANNOT_STORE : NULL;
+        wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
+    } else {
+        f->stuck = CANNOT_STORE;
+        wait_as(f, WATCHED_STUCK, backoff_ms(costly, WATCH_RESCAN_MS, HOUR_MS));
+    }
+}
+
+static bool is_delivering(const struct watch *w)
+{
+    return w->sync != NULL && sync_is_delivering(w->sync);
+}
+
+static bool may_drop_for(const struct watched *f)
+{
+    const struct watch *w = f->watch;
+
+    if (!spool_sheds(intake_spool(w->intake)) ||
+        (w->sync != NULL && sync_is_flushing(w->sync))) {
+        return false;
+    }
+    return !is_delivering(w) ||
+           clock_mono_ms() - f->changed_ms >= WATCH_GRACE_MS;
+}
+
+static enum spool_fit fit_of(const struct watched *f)
+{
+    enum spool_fit fit = spool_fit(intake_spool(f->watch->intake),
+                                   intake_sealed_max((uint64_t)f->seen.st_size),
+                                   INTAKE_CLASS, may_drop_for(f));
+
+    return fit == SPOOL_FITS && clock_mono_ms() < f->retry_ms ? SPOOL_FITS_LATER
+                                                              : fit;
+}
+
+/* Returns true if the recorder has gone on, and the disk of the folder @dir
+ * lacks the space for a file like its latest and for that file's sealed copy.
+ */
+static bool crowds_disk(const struct watched *f, int dir)
+{
+    const struct watched *latest = watch_queue_successor(&f->watch->queue, f);
+
+    return latest != NULL &&
+           spool_disk_free_bytes(dir) <
+               2 * (uint64_t)latest->seen.st_size + SPOOL_SEGMENT;
+}
+
+static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)
+{
+    const struct watch *w = f->watch;
+
+    count_refusal(f, ERR_FULL, "the spool has no room for it");
+    f->stuck = NULL;
+    if (!is_delivering(w) && spool_disk_free_bytes(dir) < SPOOL_SEGMENT) {
+        f->stuck = "its disk is full, and its files are not being delivered";
+    } else if (w->sync == NULL && fit == SPOOL_FITS_NEVER) {
+        f->stuck = CANNOT_STORE;
+    }
+    if (fit == SPOOL_FITS_NEVER) {
+        wait_as(f, WATCHED_NEEDS_LINK, WATCH_RESCAN_MS);
+    } else {
+        wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
     }
 }
 
@@ -257,27 +289,32 @@ static bool set_aside(struct watched *f, int dir, const char *last)
 }
 
 /* The next step of deleting the file, which nobody writes as far as is known.
- * @last is a part of its name. */
-static void delete_step(struct watched *f, int dir, const char *last,
+ * @last is a part of its name. Returns true if the file is gone. */
+static bool delete_step(struct watched *f, int dir, const char *last,
                         enum watch_writer writer)
 {
     bool same;
     bool aside = watch_file_was(last, &f->seen, &same) != NULL;
 
     if (!aside && set_aside(f, dir, last)) {
-        wait_again(f, writer == WATCH_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
-    } else if ((aside || errno == ENAMETOOLONG) &&
+        wait_as(f, WATCHED_STORED,
+                writer == WATCH_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
+    } else if ((aside || errno == ENAMETOOLONG || errno == ENOSPC ||
+                errno == EDQUOT) &&
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
-        let_go(f);
+        return true;
     } else {
         f->stuck = "a file cannot be deleted; see the agent's log";
         tell(f, "cannot delete a watched file after storing it", "",
              strerror(errno));
-        wait_again(f, WATCH_RESCAN_MS);
+        wait_as(f, WATCHED_STORED, WATCH_RESCAN_MS);
     }
+    return false;
 }
 
 /* ---- taking files ---- */
+
+static bool advance(struct watched *f, enum aim aim);
 
 static void on_done(void *arg, int code, const char *why)
 {
@@ -288,10 +325,10 @@ static void on_done(void *arg, int code, const char *why)
         refused(f, code, why);
     } else {
         w->status.taken++;
-        w->without_room = 0;
-        f->delivered = true;
         f->stuck = NULL;
-        wait_again(f, 0);
+        wait_as(f, WATCHED_STORED, 0);
+        /* At once, so that a flush sees a file that has taken its name. */
+        (void)advance(f, AIM_SPOOL);
     }
     soon(w);
 }
@@ -320,16 +357,20 @@ static char *key_of(const struct watched *f, bool *claimed)
     return key;
 }
 
-static int open_object(struct watched *f, struct err *err)
+static int open_object(struct watched *f, bool direct, struct err *err)
 {
     struct watch *w = f->watch;
     bool claimed;
     char *below = key_of(f, &claimed);
     char *key = mem_printf("%s%s", w->place, below);
-    const struct intake_what what = {.key = key,
-                                     .key_len = strlen(key),
-                                     .class_id = INTAKE_CLASS,
-                                     .size = (uint64_t)f->seen.st_size};
+    const struct intake_what what = {
+        .key = key,
+        .key_len = strlen(key),
+        .class_id = INTAKE_CLASS,
+        .size = (uint64_t)f->seen.st_size,
+        .time_ms = smaller_u64(watch_file_time_ms(&f->seen), clock_real_ms()),
+        .typed_by_key = true,
+        .direct = direct};
     int code =
         watch_name_owns(w->names, watch_tree_count(w->tree),
                         claimed ? 0 : f->root, below)
@@ -343,161 +384,313 @@ static int open_object(struct watched *f, struct err *err)
     return code;
 }
 
-/* Begin to read the file, which is open as @fd. */
-static void take(struct watched *f, int fd)
+/* Begins to read the file, which is open. */
+static void take(struct watched *f, bool direct)
 {
     struct watch *w = f->watch;
     struct err err;
-    int code = open_object(f, &err);
+    int code = open_object(f, direct, &err);
 
-    f->fd = fd;
-    f->state = READING;
-    w->open++;
     if (code != 0) {
         refused(f, code, err.text);
+        return;
+    }
+    f->state = WATCHED_OPEN;
+    w->open++;
+    if (!direct) {
+        CHECK(w->reading == NULL);
+        w->reading = f;
     }
 }
 
-/* Read some; @budget goes down by what was read. */
-static void read_file(struct watched *f, size_t *budget)
+/* Passes the next *@len bytes to the put; 0 at the file's end. Returns
+ * ERR_UNAVAILABLE if the file has changed. */
+static int read_run(struct watched *f, size_t *len, struct err *err)
 {
-    struct watch *w = f->watch;
+    ssize_t n = read(f->fd, f->watch->run, READ_SIZE);
+    struct stat st;
+
+    if (n < 0 || fstat(f->fd, &st) != 0) {
+        return err_errno(err, "read %s", f->name);
+    }
+    if (!watch_file_same(&st, &f->seen)) {
+        return err_set(err, ERR_UNAVAILABLE, "the file is being written");
+    }
+    *len = (size_t)n;
+    return n > 0 ? intake_put_update(f->put, f->watch->run, *len, err) : 0;
+}
+
+/* Goes on with w->reading; @budget goes down by what was read. */
+static void read_file(struct watch *w, size_t *budget)
+{
+    struct watched *f = w->reading;
     struct err err;
     int code = 0;
 
-    while (*budget > 0 && code == 0) {
-        ssize_t n = read(f->fd, w->run, READ_SIZE);
-        if (n > 0) {
-            *budget -= *budget < (size_t)n ? *budget : (size_t)n;
-            code = intake_put_update(f->put, w->run, (size_t)n, &err);
-        } else if (n < 0 && errno != EINTR) {
-            code = err_errno(&err, "read %s", f->name);
-        } else if (n == 0) {
-            struct stat st;
-            if (fstat(f->fd, &st) == 0 && !watch_file_same(&st, &f->seen)) {
-                has_changed(f, &st); /* it is being written */
-                return;
-            }
-            code = intake_put_finish(f->put, on_done, f, &err);
-            if (code == 0) {
-                f->put = NULL;
-                f->state = FINISHED;
-                close(f->fd);
-                f->fd = -1;
-                return;
-            }
+    while (w->reading != NULL && *budget > 0 && code == 0) {
+        size_t len = 0;
+        code = read_run(f, &len, &err);
+        *budget -= (size_t)smaller_u64(*budget, len);
+        if (code == 0 && len == 0 &&
+            (code = intake_put_finish(f->put, on_done, f, &err)) == 0) {
+            f->put = NULL;
+            w->reading = NULL;
         }
     }
-    if (code != 0) {
+    if (code == ERR_UNAVAILABLE) {
+        wait_as(f, WATCHED_NEW, 0);
+    } else if (code != 0) {
         refused(f, code, err.text);
     }
 }
 
-/* It is as it was for a while: read it, or delete it, or wait for its writer.
- */
-static void step(struct watched *f, int dir, const char *last)
+/* The file is complete and open. Returns true if it was dropped. */
+static bool place(struct watched *f, enum aim aim, int dir, const char *last)
 {
-    int fd = openat(dir, last, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    uint64_t quiet_ms = clock_mono_ms() - f->changed_ms;
-    enum watch_writer writer;
+    enum spool_fit fit;
 
-    if (fd < 0) {
-        refused(f, ERR_IO, strerror(errno));
-        return;
+    if ((uint64_t)f->seen.st_size > INTAKE_OBJECT_MAX) {
+        refused(f, ERR_LIMIT, "an object may have at most 5 GiB");
+        return false;
     }
-    writer = watch_file_writer(fd);
-    if (writer == WATCH_WRITER_NONE ||
-        (writer == WATCH_WRITER_UNKNOWN &&
-         (f->closed || f->delivered || quiet_ms >= WATCH_QUIET_MS))) {
-        if (!f->delivered) {
-            take(f, fd);
-            return;
-        }
-        delete_step(f, dir, last, writer);
-    } else {
-        wait_again(f, WATCH_STABLE_MS);
+    if (aim == AIM_STORE || (fit = fit_of(f)) == SPOOL_FITS) {
+        take(f, aim == AIM_STORE);
+        return false;
     }
-    close(fd);
+    if (aim == AIM_SPOOL_OR_DROP && may_drop_for(f) && crowds_disk(f, dir) &&
+        unlinkat(dir, last, 0) == 0) {
+        intake_shed_file(f->watch->intake, f->name, (uint64_t)f->seen.st_size);
+        return true;
+    }
+    wait_for_room(f, fit, dir);
+    return false;
 }
 
-static bool is_followed(const struct watch *w, const struct stat *st)
+/* It is as it was for a while: read it, or delete it, or wait for its writer.
+ * Returns true if it is gone. */
+static bool step(struct watched *f, enum aim aim, int dir, const char *last)
 {
-    for (size_t i = 0; i < w->followed->count; i++) {
-        struct stat log;
-        if (stat(strchr(w->followed->items[i], '=') + 1, &log) == 0 &&
-            log.st_dev == st->st_dev && log.st_ino == st->st_ino) {
+    bool stored = f->state == WATCHED_STORED;
+    enum watch_writer writer;
+
+    f->fd = openat(dir, last, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (f->fd < 0) {
+        refused(f, ERR_IO, strerror(errno));
+        f->state = stored ? WATCHED_STORED : f->state;
+        return false;
+    }
+    writer = watch_file_writer(f->fd);
+    if (writer == WATCH_WRITER_OPEN) {
+        wait_as(f, stored ? WATCHED_STORED : WATCHED_WRITTEN, WATCH_STABLE_MS);
+        return false;
+    }
+    if (stored) {
+        return delete_step(f, dir, last, writer);
+    }
+    if (writer == WATCH_WRITER_UNKNOWN && !f->closed &&
+        clock_mono_ms() - f->changed_ms < WATCH_QUIET_MS) {
+        wait_as(f, f->state, WATCH_STABLE_MS);
+        return false;
+    }
+    return place(f, aim, dir, last);
+}
+
+static void let_go(struct watched *f)
+{
+    wait_as(f, WATCHED_NEW, 0); /* which closes what is open */
+    watch_queue_remove(&f->watch->queue, f);
+}
+
+/* Takes the file one step further. Returns false if it is gone, and @f freed.
+ */
+static bool advance(struct watched *f, enum aim aim)
+{
+    const char *last;
+    int dir = watch_file_folder(watch_tree_dir(f->watch->tree, f->root),
+                                f->name, &last);
+    struct stat st;
+    bool gone = dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+                !S_ISREG(st.st_mode) || is_followed(f->watch, &st);
+
+    CHECK(f->state != WATCHED_OPEN);
+    if (!gone && !watch_file_same(&st, &f->seen)) {
+        has_changed(
+            f, &st,
+            st.st_ino == f->seen.st_ino ? WATCHED_WRITTEN : WATCHED_NEW);
+    } else if (!gone) {
+        gone = step(f, aim, dir, last);
+    }
+    if (dir >= 0) {
+        close(dir);
+    }
+    if (gone) {
+        let_go(f);
+    }
+    return !gone;
+}
+
+/* What a walk through the queue has found among the older files. */
+struct walk {
+    uint64_t now_ms, next_ms;
+    uint64_t settling_ms; /* the earliest change of one that is yet to settle */
+    bool blocked, held_up;
+};
+
+static bool has_turn(const struct watched *f, const struct walk *walk)
+{
+    const struct watch *w = f->watch;
+    /* Files that were found together keep their order. A renamed one is due at
+     * 0. */
+    bool outruns = walk->settling_ms < f->due_ms;
+
+    if (f->state == WATCHED_STORED) {
+        return f->due_ms <= walk->now_ms;
+    }
+    if (f->state == WATCHED_OPEN || walk->held_up || w->reading != NULL ||
+        w->open >= WATCH_OPEN_MAX || outruns) {
+        return false;
+    }
+    return f->due_ms <= walk->now_ms ||
+           (watched_is_blocked(f) && !walk->blocked);
+}
+
+static void pass(const struct watched *f, struct walk *walk)
+{
+    if (f->state == WATCHED_STORED ||
+        (f->state != WATCHED_OPEN && !walk->held_up)) {
+        walk->next_ms = smaller_u64(walk->next_ms, f->due_ms);
+    }
+    if (f->state == WATCHED_NEW &&
+        walk->now_ms < f->changed_ms + WATCH_STABLE_MS) {
+        walk->settling_ms = smaller_u64(walk->settling_ms, f->changed_ms);
+    }
+    walk->blocked |= watched_is_blocked(f);
+    walk->held_up |= f->state == WATCHED_NEEDS_ROOM;
+}
+
+static void on_tick(struct loop_timer *t)
+{
+    struct watch *w = LIST_OF(t, struct watch, tick);
+    struct walk walk = {.now_ms = clock_mono_ms(),
+                        .next_ms = UINT64_MAX,
+                        .settling_ms = UINT64_MAX};
+    size_t budget = TURN;
+
+    read_file(w, &budget);
+    LIST_EACH_SAFE (node, &w->queue.files) {
+        struct watched *f = LIST_OF(node, struct watched, node);
+        if (!has_turn(f, &walk) ||
+            advance(f, walk.blocked ? AIM_SPOOL : AIM_SPOOL_OR_DROP)) {
+            read_file(w, &budget);
+            pass(f, &walk);
+        }
+    }
+    if (walk.blocked) {
+        walk.next_ms = smaller_u64(walk.next_ms, walk.now_ms + WATCH_RETRY_MS);
+    }
+    if (walk.blocked && w->sync != NULL) {
+        sync_wake(w->sync);
+    }
+    if (w->queue.beyond.objects > 0 && w->queue.count < WATCH_FILES_MAX / 2) {
+        watch_tree_scan(w->tree);
+        soon(w);
+    } else if (w->reading != NULL) {
+        soon(w);
+    } else if (walk.next_ms < UINT64_MAX) {
+        loop_timer_set(
+            w->loop, &w->tick,
+            larger_u64(walk.next_ms, walk.now_ms + TICK_MS) - walk.now_ms);
+    }
+}
+
+/* ---- straight to the store: struct sync_files ---- */
+
+static void retry_blocked(struct watch *w)
+{
+    LIST_EACH (node, &w->queue.files) {
+        struct watched *f = LIST_OF(node, struct watched, node);
+        if (watched_is_blocked(f)) {
+            wait_as(f, WATCHED_NEW, 0);
+        }
+    }
+    soon(w);
+}
+
+static bool begin_sending(struct watched *f, struct spool_object *out)
+{
+    struct watch *w = f->watch;
+    uint64_t held = 0;
+
+    if (!advance(f, AIM_STORE) || f->state != WATCHED_OPEN) {
+        return false;
+    }
+    *out = intake_put_object(f->put);
+    out->stored_size = intake_sealed_max((uint64_t)f->seen.st_size);
+    /* An earlier version of the key must arrive first. */
+    if (spool_find(intake_spool(w->intake), out->key, out->key_len, &held,
+                   NULL) != ERR_NO_KEY ||
+        held != 0) {
+        wait_as(f, WATCHED_NEEDS_LINK, WATCH_RETRY_MS);
+        return false;
+    }
+    w->sending = f;
+    soon(w); /* younger files may pass it now */
+    return true;
+}
+
+static bool on_send_open(void *arg, uint64_t rival_ms, struct spool_object *out)
+{
+    struct watch *w = arg;
+
+    CHECK(w->sending == NULL);
+    LIST_EACH_SAFE (node, &w->queue.files) {
+        struct watched *f = LIST_OF(node, struct watched, node);
+        if (!watched_is_blocked(f)) {
+            continue;
+        }
+        if (fit_of(f) == SPOOL_FITS) {
+            retry_blocked(w);
+            return false;
+        }
+        /* The spool is the safer way, so a file waits while deliveries can make
+         * room for it. */
+        if (watch_file_time_ms(&f->seen) >= rival_ms ||
+            (f->state == WATCHED_NEEDS_ROOM &&
+             (rival_ms != SYNC_NO_RIVAL || w->open > 0))) {
+            return false;
+        }
+        if (begin_sending(f, out)) {
             return true;
         }
     }
     return false;
 }
 
-static void begin_file(struct watched *f)
+static int on_send_read(void *arg, struct buf *out, bool *more, struct err *err)
 {
-    const char *last;
-    int dir = watch_file_folder(watch_tree_dir(f->watch->tree, f->root),
-                                f->name, &last);
-    struct stat st;
+    struct watch *w = arg;
+    size_t len = 0;
+    int code = read_run(w->sending, &len, err);
 
-    if (dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
-        !S_ISREG(st.st_mode) || is_followed(f->watch, &st)) {
-        let_go(f);
-    } else if (!watch_file_same(&st, &f->seen)) {
-        has_changed(f, &st);
-    } else {
-        step(f, dir, last);
+    if (code != 0) {
+        return code;
     }
-    if (dir >= 0) {
-        close(dir);
-    }
+    *more = len > 0;
+    return intake_put_drain(w->sending->put, !*more, out, err);
 }
 
-/* When there is something to do again: UINT64_MAX: when a file comes. */
-static uint64_t next_due(const struct watch *w, uint64_t now)
+static void on_send_close(void *arg, int code, const char *why)
 {
-    uint64_t next = UINT64_MAX;
+    struct watch *w = arg;
+    struct watched *f = w->sending;
 
-    LIST_EACH (node, &w->files) {
-        const struct watched *f = LIST_OF(node, struct watched, node);
-        if (f->state == WAITING) {
-            uint64_t due =
-                f->delivered || f->due_ms > w->rest_ms ? f->due_ms : w->rest_ms;
-            next = due < next ? due : next;
-        }
-    }
-    return next < now + TICK_MS ? now + TICK_MS : next;
-}
-
-static void on_tick(struct loop_timer *t)
-{
-    struct watch *w = LIST_OF(t, struct watch, tick);
-    uint64_t now = clock_mono_ms(), next;
-    size_t budget = TURN;
-    bool reading = false;
-
-    LIST_EACH_SAFE (node, &w->files) {
-        struct watched *f = LIST_OF(node, struct watched, node);
-        if (f->state == WAITING && f->due_ms <= now &&
-            (f->delivered || (w->rest_ms <= now && w->open < WATCH_OPEN_MAX))) {
-            begin_file(f); /* may free it */
-        }
-    }
-    LIST_EACH_SAFE (node, &w->files) {
-        struct watched *f = LIST_OF(node, struct watched, node);
-        if (f->state == READING) {
-            read_file(f, &budget);
-            reading = reading || budget == 0;
-        }
-    }
-    if (w->missed && w->count < WATCH_FILES_MAX / 2) {
-        w->missed = false;
-        watch_tree_scan(w->tree);
-    }
-    next = next_due(w, now);
-    if (reading) {
+    CHECK(f != NULL);
+    w->sending = NULL;
+    if (code == ERR_UNAVAILABLE || code == ERR_BUSY) {
+        wait_as(f, WATCHED_NEW, code == ERR_BUSY ? WATCH_RETRY_MS : 0);
         soon(w);
-    } else if (next < UINT64_MAX) {
-        loop_timer_set(w->loop, &w->tick, next - now);
+    } else {
+        on_done(f, code, why);
     }
 }
 
@@ -551,7 +744,7 @@ static int spare(const struct watch *w, const char *path, struct err *err)
     return code;
 }
 
-int watch_new(struct loop *loop, struct intake *in,
+int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
               const struct agent_config *c, struct watch **out, struct err *err)
 {
     struct watch *w = mem_alloc(sizeof *w);
@@ -574,11 +767,14 @@ int watch_new(struct loop *loop, struct intake *in,
     w->intake = in;
     w->place = mem_printf("%s/%s", c->bucket, c->prefix);
     w->below = c->watch_subfolders;
-    w->tree = watch_tree_new(loop, w->below, know, w);
+    w->sync = sync;
+    w->tree = watch_tree_new(
+        loop, w->below,
+        &(struct watch_tree_calls){on_found, on_scan_begins, on_scan_ends, w});
     w->followed = &c->sources.tail;
     w->old_keys = -1;
     w->run = mem_alloc(READ_SIZE);
-    list_init(&w->files);
+    list_init(&w->queue.files);
     loop_timer_init(&w->tick, on_tick);
     for (size_t i = 0; code == 0 && i < c->watch.count; i++) {
         code = add_folder(w, c->watch.items[i], err);
@@ -594,6 +790,11 @@ int watch_new(struct loop *loop, struct intake *in,
     }
     w->old_keys =
         watch_keys_open(c->data, w->place, w->names, watch_tree_count(w->tree));
+    if (sync != NULL) {
+        sync_set_files(sync, &(struct sync_files){on_send_open, on_send_read,
+                                                  on_send_close, w});
+    }
+    watch_tree_scan(w->tree);
     *out = w;
     return 0;
 }
@@ -601,14 +802,39 @@ int watch_new(struct loop *loop, struct intake *in,
 void watch_status(const struct watch *w, struct watch_status *out)
 {
     *out = w->status;
-    out->waiting = w->count;
+    out->waiting = w->queue.count + w->queue.beyond.objects;
+}
+
+struct unspooled watch_backlog(const struct watch *w)
+{
+    return watch_queue_backlog(&w->queue);
+}
+
+void watch_flush(struct watch *w)
+{
+    watch_tree_scan(w->tree);
+    w->flush_ms = w->queue.newest_ms;
+    LIST_EACH (node, &w->queue.files) {
+        struct watched *f = LIST_OF(node, struct watched, node);
+        f->late = false;
+        /* A file that is open may have lost its name. */
+        w->flush_ms = larger_u64(w->flush_ms, watch_file_time_ms(&f->seen));
+        if (f->state == WATCHED_WRITTEN || f->state == WATCHED_STUCK) {
+            try_again(f);
+        }
+    }
+}
+
+struct unspooled_debt watch_debt(const struct watch *w)
+{
+    return watch_queue_debt(&w->queue, w->flush_ms);
 }
 
 void watch_outages(const struct watch *w, struct outages *out)
 {
     const char *stuck[WATCH_DIRS_MAX] = {NULL};
 
-    LIST_EACH (node, &w->files) {
+    LIST_EACH (node, &w->queue.files) {
         const struct watched *f = LIST_OF(node, struct watched, node);
         stuck[f->root] = f->stuck != NULL ? f->stuck : stuck[f->root];
     }
@@ -624,8 +850,9 @@ void watch_free(struct watch *w)
     if (w == NULL) {
         return;
     }
-    while (!list_empty(&w->files)) {
-        struct watched *f = LIST_OF(w->files.next, struct watched, node);
+    w->sending = NULL;
+    while (!list_empty(&w->queue.files)) {
+        struct watched *f = LIST_OF(w->queue.files.next, struct watched, node);
         intake_forget(w->intake, f);
         let_go(f);
     }

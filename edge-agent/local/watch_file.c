@@ -60,6 +60,11 @@ static uint64_t time_of(const struct stat *st)
            (uint64_t)st->st_mtim.tv_nsec;
 }
 
+uint64_t watch_file_time_ms(const struct stat *st)
+{
+    return st->st_mtim.tv_sec > 0 ? time_of(st) / 1000000 : 1;
+}
+
 char *watch_file_aside(const char *last, const struct stat *st)
 {
     return mem_printf(ASIDE "%" PRIx64 ".%" PRIx64 ".%s", (uint64_t)st->st_size,

@@ -14,6 +14,7 @@
 #define GODWIT_EDGE_WATCH_FILE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/stat.h>
 
 /* Open the folder that has @name, a path below @root. *@last is the file's name
@@ -21,6 +22,8 @@
 int watch_file_folder(const char *root, const char *name, const char **last);
 
 bool watch_file_same(const struct stat *a, const struct stat *b);
+/* Returns when it was last written, but at least 1. */
+uint64_t watch_file_time_ms(const struct stat *st);
 
 /* Does a process have the file open for writing? The kernel tells only the
  * file's owner and who has CAP_LEASE, and not on network file systems. */

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -17,15 +18,22 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/number.h"
+#include "edge-agent/local/watch_file.h"
 
 #define SOON_MS 250
+#define NO_WATCH (-1)
+#define ROOT_RANK INT64_MAX
 #define EVENTS                                                   \
     (IN_CLOSE_WRITE | IN_CREATE | IN_MOVED_TO | IN_DELETE_SELF | \
      IN_MOVE_SELF | IN_ONLYDIR)
 
 /* A folder that tells of files. */
 struct branch {
-    int descriptor; /* inotify's */
+    int descriptor; /* inotify's, or NO_WATCH */
+    dev_t device;
+    ino_t inode;
+    int64_t rank; /* when it changed; the lowest gives way first */
     unsigned root;
     unsigned scan; /* that found it last */
     char *path;    /* below the root, with a slash at its end; or "" */
@@ -38,8 +46,7 @@ struct root {
 
 struct watch_tree {
     struct loop *loop;
-    watch_tree_found found;
-    void *arg;
+    struct watch_tree_calls calls;
     bool below;
     struct root roots[WATCH_DIRS_MAX];
     unsigned root_count;
@@ -48,6 +55,10 @@ struct watch_tree {
     struct branch *branches;
     size_t branch_count;
     unsigned scans;
+    bool scanning;       /* all folders, and not only a new one */
+    bool repeats;        /* the next scan makes up for late watches */
+    int64_t rank_min;    /* in this scan, a lower rank gets no branch */
+    uint64_t entries;    /* that this scan has read */
     char path[PATH_MAX]; /* where the scan is, below its root */
 };
 
@@ -65,109 +76,163 @@ static struct branch *find_branch(struct watch_tree *t, int descriptor)
 
 static void drop_branch(struct watch_tree *t, struct branch *b)
 {
+    if (b->descriptor != NO_WATCH) {
+        inotify_rm_watch(t->events.fd, b->descriptor);
+    }
     free(b->path);
     *b = t->branches[--t->branch_count];
 }
 
-/* Have the folder at t->path tell of its files. Its watch stays if it is there
- * already. Without one, the next scan finds them. */
-static bool listen_to(struct watch_tree *t, unsigned root)
+static bool add_watch(struct watch_tree *t, struct branch *b)
 {
-    char *path = mem_printf("%s/%s", t->roots[root].dir, t->path);
-    int descriptor = inotify_add_watch(t->events.fd, path, EVENTS);
-    struct branch *b = descriptor < 0 ? NULL : find_branch(t, descriptor);
+    char *path = mem_printf("%s/%s", t->roots[b->root].dir, b->path);
 
+    b->descriptor = inotify_add_watch(t->events.fd, path, EVENTS);
     free(path);
-    if (descriptor >= 0 && b == NULL) {
-        if (t->branch_count == WATCH_BRANCHES_MAX) {
-            inotify_rm_watch(t->events.fd, descriptor);
-            return true;
-        }
-        t->branches = mem_realloc(t->branches,
-                                  (t->branch_count + 1) * sizeof *t->branches);
-        b = &t->branches[t->branch_count++];
-        *b = (struct branch){.descriptor = descriptor};
-    }
-    if (b != NULL) {
-        free(b->path);
-        b->path = mem_strdup(t->path);
-        b->root = root;
-        b->scan = t->scans;
-    }
-    return descriptor >= 0;
+    return b->descriptor != NO_WATCH;
 }
 
-/* Folders that the last scan did not find are no longer where they were. */
-static void forget_lost(struct watch_tree *t)
+/* Returns the branch of the folder @st, or NULL if all are taken by folders of
+ * a higher rank. Sets *@displaced if another folder has lost its branch. */
+static struct branch *branch_for(struct watch_tree *t, const struct stat *st,
+                                 int64_t rank, bool *displaced)
 {
+    size_t lowest = 0;
+
+    if (t->scanning && rank < t->rank_min) {
+        return NULL;
+    }
+    for (size_t i = 0; i < t->branch_count; i++) {
+        struct branch *b = &t->branches[i];
+        if (b->inode == st->st_ino && b->device == st->st_dev) {
+            return b;
+        }
+        lowest = b->rank < t->branches[lowest].rank ? i : lowest;
+    }
+    if (t->branch_count == WATCH_BRANCHES_MAX) {
+        t->rank_min = t->branches[lowest].rank;
+        if (t->scanning && rank <= t->rank_min) {
+            return NULL;
+        }
+        drop_branch(t, &t->branches[lowest]);
+        *displaced = true;
+    } else {
+        t->branches = mem_realloc(t->branches,
+                                  (t->branch_count + 1) * sizeof *t->branches);
+    }
+    t->branches[t->branch_count] = (struct branch){
+        .descriptor = NO_WATCH, .device = st->st_dev, .inode = st->st_ino};
+    return &t->branches[t->branch_count++];
+}
+
+/* Has the folder @fd, at t->path, tell of its files. Without a watch, the next
+ * scan finds them. */
+static void listen_to(struct watch_tree *t, unsigned root, int fd)
+{
+    bool displaced = false;
+    struct branch *b;
+    struct stat st;
+    int64_t rank;
+
+    if (fstat(fd, &st) != 0) {
+        return;
+    }
+    rank = t->path[0] == '\0' ? ROOT_RANK : (int64_t)watch_file_time_ms(&st);
+    b = branch_for(t, &st, rank, &displaced);
+    if (b == NULL) {
+        return;
+    }
+    free(b->path);
+    b->path = mem_strdup(t->path);
+    b->root = root;
+    b->rank = rank;
+    b->scan = t->scans;
+    /* The scan may displace it in turn. Each watch that ends is an event, and
+     * thousands of those would overflow the queue and cause another scan. */
+    if (!displaced || !t->scanning) {
+        (void)add_watch(t, b);
+    }
+}
+
+/* Forgets the folders that the scan did not find, and adds the watches that it
+ * has put off. Returns true if there were such, which may have missed a file.
+ */
+static bool settle_branches(struct watch_tree *t)
+{
+    bool late = false;
+
     for (size_t i = t->branch_count; i-- > 0;) {
-        if (t->branches[i].scan != t->scans) {
-            inotify_rm_watch(t->events.fd, t->branches[i].descriptor);
-            drop_branch(t, &t->branches[i]);
+        struct branch *b = &t->branches[i];
+        if (b->scan != t->scans) {
+            drop_branch(t, b);
+        } else if (b->descriptor == NO_WATCH) {
+            late |= add_watch(t, b);
         }
     }
+    return late;
 }
 
 /* ---- reading folders ---- */
 
-static bool scan_folder(struct watch_tree *t, unsigned root, int fd,
-                        unsigned depth);
+static void scan_folder(struct watch_tree *t, unsigned root, int fd);
 
-static bool is_folder(int fd, const struct dirent *e)
+static bool may_descend(const struct watch_tree *t, const char *name)
 {
-    struct stat st;
+    unsigned depth = 0;
 
-    if (e->d_type != DT_UNKNOWN) {
-        return e->d_type == DT_DIR;
+    for (const char *c = t->path; *c != '\0'; c++) {
+        depth += *c == '/';
     }
-    return fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-           S_ISDIR(st.st_mode);
+    return t->below && name[0] != '.' && depth < WATCH_DEPTH_MAX;
 }
 
-/* One entry of the folder at t->path. */
-static bool scan_entry(struct watch_tree *t, unsigned root, int fd,
-                       const struct dirent *e, unsigned depth)
+/* Looks at the entry @name of the folder @fd, which is at t->path. @type is
+ * that of a struct dirent. */
+static void scan_entry(struct watch_tree *t, unsigned root, int fd,
+                       const char *name, unsigned char type,
+                       enum watch_event event)
 {
-    size_t len = strlen(t->path), add = strlen(e->d_name);
-    bool folder = is_folder(fd, e), more = true;
-    int below;
+    size_t len = strlen(t->path), add = strlen(name);
+    struct stat st = {.st_mode = S_IFDIR};
 
-    if (len + add + 2 > sizeof t->path || (folder && e->d_name[0] == '.')) {
-        return true;
+    if (len + add + sizeof "/" > sizeof t->path ||
+        (type != DT_DIR && fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)) {
+        return;
     }
-    memcpy(t->path + len, e->d_name, add + 1);
-    if (!folder) {
-        more = t->found(t->arg, root, t->path, false, false);
-    } else if (t->below && depth < WATCH_DEPTH_MAX) {
-        memcpy(t->path + len + add, "/", 2);
-        below = openat(fd, e->d_name,
-                       O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-        more = below < 0 || scan_folder(t, root, below, depth + 1);
+    t->entries += name[0] != '.';
+    memcpy(t->path + len, name, add + 1);
+    if (S_ISREG(st.st_mode)) {
+        t->calls.found(t->calls.arg, root, t->path, &st, event);
+    } else if (S_ISDIR(st.st_mode) && may_descend(t, name)) {
+        memcpy(t->path + len + add, "/", sizeof "/");
+        scan_folder(
+            t, root,
+            openat(fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     }
     t->path[len] = '\0';
-    return more;
 }
 
-/* Takes @fd. */
-static bool scan_folder(struct watch_tree *t, unsigned root, int fd,
-                        unsigned depth)
+/* Takes @fd, which may be -1. */
+static void scan_folder(struct watch_tree *t, unsigned root, int fd)
 {
-    DIR *d = fdopendir(fd);
-    bool more = true;
+    DIR *d;
 
+    if (fd < 0) {
+        return;
+    }
+    d = fdopendir(fd);
     if (d == NULL) {
         close(fd);
-        return true;
+        return;
     }
-    listen_to(t, root); /* first, so that nothing comes unseen */
-    for (struct dirent *e; more && (e = readdir(d)) != NULL;) {
-        more = scan_entry(t, root, fd, e, depth);
+    listen_to(t, root, fd); /* first, so that nothing comes unseen */
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        scan_entry(t, root, fd, e->d_name, e->d_type, WATCH_LISTED);
     }
     closedir(d);
-    return more;
 }
 
-static bool scan_root(struct watch_tree *t, unsigned i)
+static void scan_root(struct watch_tree *t, unsigned i)
 {
     struct root *r = &t->roots[i];
     int fd = open(r->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -182,21 +247,28 @@ static bool scan_root(struct watch_tree *t, unsigned i)
     }
     r->error = error;
     t->path[0] = '\0';
-    return fd < 0 || scan_folder(t, i, fd, 0);
+    scan_folder(t, i, fd);
 }
 
 void watch_tree_scan(struct watch_tree *t)
 {
-    bool more = true;
-
     t->scans++;
-    for (unsigned i = 0; more && i < t->root_count; i++) {
-        more = scan_root(t, i);
+    t->entries = 0;
+    t->rank_min = 0;
+    t->scanning = true;
+    t->calls.scan_begins(t->calls.arg);
+    for (unsigned i = 0; i < t->root_count; i++) {
+        scan_root(t, i);
     }
-    if (more) {
-        forget_lost(t);
+    t->calls.scan_ends(t->calls.arg);
+    t->scanning = false;
+    t->repeats = settle_branches(t) && !t->repeats;
+    if (t->root_count > 0) {
+        loop_timer_set(t->loop, &t->rescan,
+                       t->repeats ? SOON_MS
+                                  : larger_u64(WATCH_RESCAN_MS,
+                                               t->entries * WATCH_ENTRY_MS));
     }
-    loop_timer_set(t->loop, &t->rescan, WATCH_RESCAN_MS);
 }
 
 /* Read all in @ms at the latest. */
@@ -214,27 +286,46 @@ static void on_rescan(struct loop_timer *timer)
 
 /* ---- events ---- */
 
+/* Looks at the file or the new folder that @e names in @b. */
+static void visit(struct watch_tree *t, const struct branch *b,
+                  const struct inotify_event *e)
+{
+    const char *last;
+    int fd = watch_file_folder(t->roots[b->root].dir, b->path, &last);
+
+    if (fd >= 0) {
+        snprintf(t->path, sizeof t->path, "%s", b->path);
+        scan_entry(t, b->root, fd, e->name, DT_UNKNOWN,
+                   (e->mask & IN_MOVED_TO) != 0 ? WATCH_RENAMED : WATCH_CLOSED);
+        close(fd);
+    }
+}
+
 static void on_event(struct watch_tree *t, const struct inotify_event *e)
 {
-    struct branch *b = find_branch(t, e->wd);
-    char *name;
+    struct branch *b;
 
     if ((e->mask & IN_Q_OVERFLOW) != 0) {
         log_line(LOG_WARN,
                  "missed some changes in watched folders; scanning them again",
                  NULL);
         rescan(t, 0);
-    } else if (b != NULL && (e->mask & IN_IGNORED) != 0) {
-        drop_branch(t, b); /* it was deleted, or unmounted */
+        return;
+    }
+    b = find_branch(t, e->wd);
+    if (b == NULL) {
+        return;
+    }
+    if ((e->mask & IN_IGNORED) != 0) { /* it was deleted, or unmounted */
+        if (b->rank == ROOT_RANK) {
+            rescan(t, SOON_MS);
+        }
+        drop_branch(t, b);
+    } else if ((e->mask & (IN_MOVE_SELF | IN_UNMOUNT)) != 0) {
         rescan(t, SOON_MS);
-    } else if ((e->mask & (IN_ISDIR | IN_DELETE_SELF | IN_MOVE_SELF)) != 0) {
-        rescan(t, SOON_MS);
-    } else if (b != NULL && e->len > 0 &&
-               (e->mask & (IN_CLOSE_WRITE | IN_MOVED_TO)) != 0) {
-        name = mem_printf("%s%s", b->path, e->name);
-        t->found(t->arg, b->root, name, (e->mask & IN_MOVED_TO) != 0,
-                 (e->mask & IN_CLOSE_WRITE) != 0);
-        free(name);
+    } else if (e->len > 0 &&
+               (e->mask & (IN_ISDIR | IN_CLOSE_WRITE | IN_MOVED_TO)) != 0) {
+        visit(t, b, e);
     }
 }
 
@@ -258,14 +349,13 @@ static void on_events(struct loop_fd *fd, uint32_t events)
 /* ---- life ---- */
 
 struct watch_tree *watch_tree_new(struct loop *loop, bool below,
-                                  watch_tree_found found, void *arg)
+                                  const struct watch_tree_calls *calls)
 {
     struct watch_tree *t = mem_alloc(sizeof *t);
 
     t->loop = loop;
     t->below = below;
-    t->found = found;
-    t->arg = arg;
+    t->calls = *calls;
     t->events = (struct loop_fd){-1, on_events};
     loop_timer_init(&t->rescan, on_rescan);
     return t;
@@ -286,16 +376,11 @@ int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err)
         }
         loop_add_fd(t->loop, &t->events, EPOLLIN);
     }
-    r->dir = mem_strdup(dir);
-    t->path[0] = '\0';
-    if (!listen_to(t, t->root_count)) {
-        int code = err_errno(err, "watch %s", dir);
-        free(r->dir);
-        r->dir = NULL;
-        return code;
+    if (inotify_add_watch(t->events.fd, dir, EVENTS) < 0) {
+        return err_errno(err, "watch %s", dir);
     }
+    r->dir = mem_strdup(dir);
     t->root_count++;
-    watch_tree_scan(t);
     return 0;
 }
 

@@ -1,9 +1,10 @@
 /* watch_tree.h: tells which files come into folders, and below them if asked.
  *
- * The kernel tells of most at once (inotify). All folders are also read at the
- * start, each WATCH_RESCAN_MS, when events were lost, and when a folder came,
- * went or moved. So a folder that is replaced, mounted over, or not there for a
- * while is found again under its name.
+ * The kernel tells at once (inotify) of the files in those folders that have
+ * changed last. All folders are also read at the start, each WATCH_RESCAN_MS,
+ * when events were lost, and when a folder has moved. So a folder that is
+ * replaced, mounted over, or not there for a while is found again under its
+ * name.
  *
  * Names that begin with '.' are left alone, but for hidden files that were
  * delivered (watch_file.h).
@@ -17,21 +18,35 @@
 
 struct err;
 struct loop;
+struct stat;
 struct watch_tree;
 
 #define WATCH_DIRS_MAX 16
 #define WATCH_BRANCHES_MAX 1024 /* folders that tell of files at once */
 #define WATCH_DEPTH_MAX 16
 #define WATCH_RESCAN_MS (60 * 1000)
+/* A huge tree is read less often: each entry earns this much of a pause. */
+#define WATCH_ENTRY_MS 3
 
-/* There is a file @name below the folder number @root. @renamed: it just got
- * this name; @closed: who wrote to it has just closed it. Returns false if
- * there is no room for more: then reading the folders ends. */
-typedef bool (*watch_tree_found)(void *arg, unsigned root, const char *name,
-                                 bool renamed, bool closed);
+enum watch_event {
+    WATCH_LISTED,
+    WATCH_CLOSED,  /* by a writer, just now */
+    WATCH_RENAMED, /* to this name, just now */
+};
 
+struct watch_tree_calls {
+    /* There is a plain file @name below the folder number @root. */
+    void (*found)(void *arg, unsigned root, const char *name,
+                  const struct stat *st, enum watch_event event);
+    /* Every file is listed between these two calls. */
+    void (*scan_begins)(void *arg);
+    void (*scan_ends)(void *arg);
+    void *arg;
+};
+
+/* Copies @calls. Add the folders, and then call watch_tree_scan. */
 struct watch_tree *watch_tree_new(struct loop *loop, bool below,
-                                  watch_tree_found found, void *arg);
+                                  const struct watch_tree_calls *calls);
 void watch_tree_free(struct watch_tree *t);
 /* ERR_NOT_FOUND, ERR_IO: the folder cannot be watched. ERR_LIMIT. */
 int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err);

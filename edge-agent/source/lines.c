@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/intake/redact.h"
+#include "edge-agent/intake/unspooled.h"
 #include "fleet/readings_name.h"
 
 #define WRAPPING_MAX 512 /* the time, and the names of members */
@@ -225,7 +226,7 @@ void lines_add_members(struct lines *l, const struct buf *members, bool percent)
 
 void lines_reject(struct lines *l, const char *why)
 {
-    intake_rejected(l->o.intake, l->folder, strlen(l->folder), why);
+    intake_discarded(l->o.intake, l->folder, strlen(l->folder), why);
 }
 
 /* Returns true for a line of indented JSON, such as `  "gps": 5,`. */
@@ -364,6 +365,18 @@ void lines_on_store(struct lines *l, void (*fn)(void *arg, uint64_t id),
 uint64_t lines_waiting(const struct lines *l)
 {
     return l->count;
+}
+
+bool lines_blocked(const struct lines *l)
+{
+    return l->blocked;
+}
+
+void lines_backlog(const struct lines *l, struct unspooled *sum)
+{
+    if (l->count > 0) {
+        unspooled_add(sum, (struct unspooled){1, l->text.len, l->first_ms});
+    }
 }
 
 void lines_free(struct lines *l)

@@ -24,6 +24,7 @@ struct buf;
 struct intake;
 struct lines;
 struct loop;
+struct unspooled;
 
 /* Longer lines are split. Three times as much must fit into one record of the
  * spool, because a percent-encoded byte takes three. */
@@ -77,6 +78,10 @@ void lines_flush(struct lines *l);
 /* Forgets the waiting lines without counting them. */
 void lines_discard(struct lines *l);
 uint64_t lines_waiting(const struct lines *l);
+/* Returns true while the spool refuses the waiting lines. */
+bool lines_blocked(const struct lines *l);
+/* Adds the waiting lines, as the one object that they will be. */
+void lines_backlog(const struct lines *l, struct unspooled *sum);
 
 /* ---- pure helpers ---- */
 

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/intake/unspooled.h"
 #include "edge-agent/source/lines.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/source/program.h"
@@ -24,6 +25,7 @@
 struct source {
     char name[SOURCE_NAME_MAX + 1];
     struct lines *lines; /* NULL for the second and later syslog servers */
+    bool owes;           /* lines, to a flush */
     struct tail *tail;
     struct program *program;
     struct syslog_server *syslog;
@@ -197,8 +199,48 @@ void sources_free(struct sources *s)
 void sources_flush(struct sources *s)
 {
     for (size_t i = 0; i < s->count; i++) {
-        if (s->items[i].lines != NULL) {
-            lines_flush(s->items[i].lines);
+        s->items[i].owes = s->items[i].lines != NULL;
+        if (s->items[i].tail != NULL) {
+            tail_flush(s->items[i].tail);
+        }
+    }
+}
+
+static void collect(struct source *it, struct unspooled_debt *debt)
+{
+    bool behind = it->tail != NULL && tail_is_behind(it->tail);
+
+    if (!behind || lines_blocked(it->lines)) {
+        lines_flush(it->lines);
+    }
+    if (lines_blocked(it->lines)) {
+        debt->blocked = true;
+    } else if (behind) {
+        debt->coming = true;
+    } else {
+        it->owes = false;
+    }
+}
+
+void sources_collect(struct sources *s, struct unspooled_debt *debt)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        if (s->items[i].owes) {
+            collect(&s->items[i], debt);
+        }
+    }
+}
+
+void sources_backlog(const struct sources *s, struct unspooled *sum)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        const struct source *it = &s->items[i];
+        if (it->lines != NULL) {
+            lines_backlog(it->lines, sum);
+        }
+        /* Otherwise the rest of a log is at most an unfinished line. */
+        if (it->tail != NULL && lines_waiting(it->lines) > 0) {
+            sum->bytes += tail_unread(it->tail);
         }
     }
 }

@@ -13,6 +13,8 @@ struct loop;
 struct outages;
 struct sources;
 struct sources_config;
+struct unspooled;
+struct unspooled_debt;
 
 #define SOURCES_MAX 32 /* each may hold 64 KiB of lines in memory */
 #define SOURCE_NAME_MAX 64
@@ -26,8 +28,12 @@ int sources_new(struct loop *loop, struct intake *in, const char *data,
 /* Stores what was collected, and ends the commands. Accepts NULL. */
 void sources_free(struct sources *s);
 
-/* Stores what was collected so far. */
+/* Begins a flush: logs are read up to their present end. */
 void sources_flush(struct sources *s);
+/* Stores the lines that the flush is waiting for, and adds what is left to
+ * @debt. */
+void sources_collect(struct sources *s, struct unspooled_debt *debt);
+void sources_backlog(const struct sources *s, struct unspooled *sum);
 /* Returns how many lines are only in memory. */
 uint64_t sources_waiting(const struct sources *s);
 void sources_outages(const struct sources *s, struct outages *out);

@@ -35,6 +35,8 @@ struct tail {
     char style;   /* of the name that the file was seen to get when rotated */
     bool leaving; /* the next file has begun */
     int error;    /* the errno that was logged last */
+    bool flushing, stepped; /* a flush has begun; the file was read since */
+    struct tail_place goal; /* the end of the log when that flush began */
 };
 
 const char *tail_outage(const struct tail *t)
@@ -376,9 +378,13 @@ static bool step(struct tail *t)
         locate(t);
     }
     progress = t->fd >= 0 ? read_some(t) : READ_BLOCKED;
+    t->stepped = progress != READ_LOST;
     if (progress == READ_LOST) {
         close(t->fd);
         t->fd = -1;
+    }
+    if (progress == READ_BLOCKED && !lines_blocked(t->lines)) {
+        t->flushing = false; /* the file cannot be read */
     }
     if (progress != READ_ALL) {
         return progress == READ_MORE;
@@ -396,6 +402,7 @@ static bool step(struct tail *t)
         return true;
     }
     t->leaving = next.fd >= 0;
+    t->flushing = t->flushing && t->leaving;
     log_file_close(&next);
     return false;
 }
@@ -405,6 +412,37 @@ static void on_timer(struct loop_timer *timer)
     struct tail *t = LIST_OF(timer, struct tail, timer);
 
     loop_timer_set(t->loop, timer, step(t) ? 1 : TAIL_POLL_MS);
+}
+
+uint64_t tail_unread(const struct tail *t)
+{
+    struct log_file now = {.fd = -1};
+
+    if (t->fd < 0 || !log_file_describe(t->fd, &now) ||
+        now.size < t->at.offset) {
+        return 0;
+    }
+    return now.size - t->at.offset;
+}
+
+void tail_flush(struct tail *t)
+{
+    struct log_file live = log_file_open(t->path);
+
+    t->flushing = true;
+    t->stepped = false;
+    t->goal = (struct tail_place){.inode = live.inode, .offset = live.size};
+    log_file_close(&live);
+    if (!t->leaving) { /* that pause is for late writes */
+        loop_timer_set(t->loop, &t->timer, 0);
+    }
+}
+
+/* The goal ends a flush of a log that grows as fast as it is read. */
+bool tail_is_behind(const struct tail *t)
+{
+    return t->flushing && (t->at.inode != t->goal.inode ||
+                           t->at.offset < t->goal.offset || !t->stepped);
 }
 
 /* ---- life ---- */

@@ -25,5 +25,11 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
 void tail_free(struct tail *t);
 /* Returns why the file cannot be read, or NULL. */
 const char *tail_outage(const struct tail *t);
+/* Returns the bytes of the open file that are not read yet. */
+uint64_t tail_unread(const struct tail *t);
+/* Begins to read up to the present end of the log. tail_is_behind returns true
+ * until that is done, or the log cannot be read. */
+void tail_flush(struct tail *t);
+bool tail_is_behind(const struct tail *t);
 
 #endif

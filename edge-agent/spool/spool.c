@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/rng.h"
 #include "base/wire.h"
 #include "edge-agent/spool/spool_state.h"
@@ -54,6 +55,19 @@ void spool_release_object(struct spool *s, const struct index_entry *e,
     release(&slots[e->slot], spool_weight(e));
 }
 
+void spool_count(struct spool *s, enum spool_fate fate, uint64_t bytes)
+{
+    if (fate == SPOOL_SHED) {
+        s->cursor.shed_objects++;
+        s->cursor.shed_bytes += bytes;
+    } else if (fate == SPOOL_DAMAGED) {
+        s->cursor.damaged_objects++;
+    } else if (fate == SPOOL_DELIVERED) {
+        s->cursor.delivered_objects++;
+    }
+    s->cursor_moved = true;
+}
+
 void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
 {
     const struct index_entry *e = spool_index_get(s->index, id);
@@ -62,19 +76,11 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
         return;
     }
     spool_release_object(s, e, s->slots);
-    if (fate == SPOOL_SHED) {
-        s->cursor.shed_objects++;
-        s->cursor.shed_bytes += e->stored_size;
-    } else if (fate == SPOOL_DAMAGED) {
-        s->cursor.damaged_objects++;
-    } else if (fate == SPOOL_DELIVERED) {
-        s->cursor.delivered_objects++;
-    }
+    spool_count(s, fate, e->stored_size);
     s->refused[e->class_id].count -= e->refusal != 0;
     spool_lane_count(s, e, -1);
     s->gave_up = s->gave_up || fate == SPOOL_SHED;
     spool_index_remove(s->index, id);
-    s->cursor_moved = true;
     s->hopeless = 0;
 }
 
@@ -140,8 +146,12 @@ static int prepare_slot(struct spool *s, uint32_t slot, int *out,
 static int grow(struct spool *s, struct err *err)
 {
     int file;
-    int code = prepare_slot(s, s->slot_count, &file, err);
+    int code;
 
+    if (spool_slots_on_disk(s) == 0) {
+        return err_set(err, ERR_FULL, "the disk is full");
+    }
+    code = prepare_slot(s, s->slot_count, &file, err);
     if (code == 0) {
         s->disk.close(s->disk.data, file);
         s->slots =
@@ -634,12 +644,6 @@ uint64_t spool_flash_bytes(const struct spool *s)
     return s->cursor.flash_bytes;
 }
 
-uint64_t spool_object_max(const struct spool *s)
-{
-    /* Heads and the footer cost each segment one part of 64 KiB. */
-    return (uint64_t)s->slot_max * (s->segment - 64 * 1024);
-}
-
 uint64_t spool_coming_id(const struct spool *s)
 {
     return s->next_id;
@@ -677,6 +681,13 @@ int spool_part_begin(struct spool *s, struct spool_upload *u, size_t len,
         return err_set(err, ERR_IO,
                        "an earlier part of the object could not be written");
     }
+    /* Another program may have taken the space that the upload counted on. */
+    if (u->grows && spool_slots_on_disk(s) == 0) {
+        int code = spool_reserve(s, u, u->promised, class_id, err);
+        if (code != 0) {
+            return code;
+        }
+    }
     return begin_of(s, u, 0, 0, len, class_id, payload, err);
 }
 
@@ -690,8 +701,11 @@ void spool_part_end(struct spool *s, struct spool_upload *u)
         .prev_at = u->count > 0 ? u->parts[u->count - 1].at : 0,
         .stored_size = s->begun_len - 1,
     };
+    uint64_t used = smaller_u64(u->promised, r.stored_size);
     uint32_t at;
 
+    u->promised -= used;
+    s->promised -= used;
     if (u->count == u->cap) {
         u->cap = u->cap * 2 + 16;
         u->parts = mem_realloc(u->parts, u->cap * sizeof u->parts[0]);
@@ -737,6 +751,8 @@ void spool_abort(struct spool *s, struct spool_upload *u)
                 spool_part_weight(&u->parts[i], OPEN_SIZE));
     }
     s->hopeless = u->count > 0 ? 0 : s->hopeless;
+    CHECK(s->promised >= u->promised);
+    s->promised -= u->promised;
     free(u->parts);
     *u = (struct spool_upload){0};
 }

@@ -136,6 +136,18 @@ void spool_end(struct spool *s, const struct spool_object *object,
 /* No object of more bytes is ever held, whatever is shed for it. */
 uint64_t spool_object_max(const struct spool *s);
 
+enum spool_fit {
+    SPOOL_FITS,
+    SPOOL_FITS_LATER, /* once other objects have left */
+    SPOOL_FITS_NEVER, /* not even into an empty spool on this disk */
+};
+/* Tells whether an object of @bytes has room, without a write. With @may_shed,
+ * the objects that would give way to it count as room. */
+enum spool_fit spool_fit(struct spool *s, uint64_t bytes, uint8_t class_id,
+                         bool may_shed);
+/* Returns true if the rule for a full spool gives up old objects. */
+bool spool_sheds(const struct spool *s);
+
 /* The id that the next object will have. */
 uint64_t spool_coming_id(const struct spool *s);
 
@@ -151,7 +163,14 @@ struct spool_upload {
     /* Its size is not known, so it may fit in no case: nothing is shed for it
      * but what is past its deadline. The caller's to set. */
     bool unsized;
+    uint64_t promised; /* bytes of its reservation that it has not used yet */
+    bool grows;        /* the reservation counts on free space of the disk */
 };
+/* Reserves room for @bytes against other uploads, before the first part.
+ * Objects are shed only as the parts need it. ERR_FULL: nothing was written or
+ * shed. */
+int spool_reserve(struct spool *s, struct spool_upload *u, uint64_t bytes,
+                  uint8_t class_id, struct err *err);
 /* As spool_begin, spool_end for the next part. */
 int spool_part_begin(struct spool *s, struct spool_upload *u, size_t len,
                      uint8_t class_id, uint8_t **payload, struct err *err);
@@ -219,6 +238,8 @@ int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
 enum spool_fate { SPOOL_DELIVERED, SPOOL_SHED, SPOOL_DAMAGED, SPOOL_REPLACED };
 /* The object is held no longer; nothing when it is not. */
 void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate);
+/* Counts the fate of an object, also of one that was never in the spool. */
+void spool_count(struct spool *s, enum spool_fate fate, uint64_t bytes);
 /* Write the cursor, if it moved. */
 bool spool_moved(const struct spool *s);
 int spool_save(struct spool *s, struct err *err);
@@ -234,7 +255,7 @@ void spool_add_mark(struct spool *s, uint64_t mark);
 uint64_t spool_mark(const struct spool *s, size_t number);
 /* As spool_save, if something was given up since: before anything newer is
  * told to the cluster, for a start would hold the older one again. A read-only
- * disk is no error here: delivering the rest matters more. */
+ * or full disk is no error here: delivering the rest matters more. */
 int spool_save_shed(struct spool *s, struct err *err);
 
 struct spool_status {

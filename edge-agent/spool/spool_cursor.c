@@ -92,7 +92,7 @@ int spool_save_shed(struct spool *s, struct err *err)
 {
     int code = s->gave_up ? spool_save(s, err) : 0;
 
-    return code == ERR_READ_ONLY ? 0 : code;
+    return err_is_no_room(code) ? 0 : code;
 }
 
 void spool_count_rejected(struct spool *s)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -156,6 +157,23 @@ static int disk_segments(void *data, uint32_t *count, struct err *err)
     return 0;
 }
 
+uint64_t spool_disk_free_bytes(int fd)
+{
+    struct statvfs st;
+
+    if (fstatvfs(fd, &st) != 0 || st.f_blocks == 0) {
+        return UINT64_MAX;
+    }
+    return (uint64_t)(geteuid() == 0 ? st.f_bfree : st.f_bavail) * st.f_frsize;
+}
+
+static uint64_t disk_free_bytes(void *data)
+{
+    const struct folder *f = data;
+
+    return spool_disk_free_bytes(f->fd);
+}
+
 int spool_disk_open(const char *path, struct spool_disk *out, struct err *err)
 {
     struct folder *f;
@@ -181,6 +199,7 @@ int spool_disk_open(const char *path, struct spool_disk *out, struct err *err)
         .sync = disk_sync,
         .sync_dir = disk_sync_dir,
         .segments = disk_segments,
+        .free_bytes = disk_free_bytes,
     };
     return 0;
 }

@@ -38,6 +38,8 @@ struct spool_disk {
     int (*sync_dir)(void *data, struct err *err);
     /* One more than the highest segment that there is. */
     int (*segments)(void *data, uint32_t *count, struct err *err);
+    /* UINT64_MAX if the disk does not tell. May be NULL, which means that. */
+    uint64_t (*free_bytes)(void *data);
 };
 
 /* The files of folder @path, made when missing: "segment-00000", "cursor".
@@ -45,5 +47,8 @@ struct spool_disk {
  * *@out; spool_disk_close releases it. */
 int spool_disk_open(const char *path, struct spool_disk *out, struct err *err);
 void spool_disk_close(struct spool_disk *d);
+/* Returns the space that this process may still use on the disk of any open
+ * file, or UINT64_MAX if the disk does not tell. */
+uint64_t spool_disk_free_bytes(int fd);
 
 #endif

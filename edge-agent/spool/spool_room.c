@@ -14,7 +14,9 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "edge-agent/spool/spool_state.h"
 
 /* A clock below this is not set, and tells no age: 2020-01-01. */
@@ -34,6 +36,9 @@
 #define MOVE_SPREAD_MAX 8
 #define KEY_GUESS 48 /* the index does not know the length of keys */
 #define ANY_CLASS SPOOL_CLASSES
+#define PART_BYTES (64U * 1024) /* large objects arrive in such parts */
+/* What the records of one object need in a segment beside its bytes. */
+#define RECORDS_BYTES (4 * SPOOL_BLOCK)
 
 bool spool_can_move(uint64_t stored_size)
 {
@@ -76,16 +81,26 @@ static uint64_t oldest_time(struct spool *s, const struct index_entry *e)
     return a->time_ms;
 }
 
+/* @e may be NULL. */
+static bool is_expired(struct spool *s, const struct index_entry *e)
+{
+    uint64_t now = clock_real_ms(), then;
+
+    if (e == NULL || s->rules.deadline_ms[e->class_id] == 0) {
+        return false;
+    }
+    then = oldest_time(s, e);
+    return then >= CLOCK_SET_MS && now > then &&
+           now - then > s->rules.deadline_ms[e->class_id];
+}
+
 static const struct index_entry *find_expired(struct spool *s)
 {
-    uint64_t now = clock_real_ms();
-
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
-        uint64_t deadline = s->rules.deadline_ms[c];
-        const struct index_entry *e =
-            deadline > 0 ? spool_index_oldest(s->index, c) : NULL;
-        uint64_t then = e != NULL ? oldest_time(s, e) : 0;
-        if (then >= CLOCK_SET_MS && now > then && now - then > deadline) {
+        const struct index_entry *e = s->rules.deadline_ms[c] > 0
+                                          ? spool_index_oldest(s->index, c)
+                                          : NULL;
+        if (is_expired(s, e)) {
             return e;
         }
     }
@@ -492,6 +507,175 @@ void spool_plan_move(struct spool *s, uint32_t slots_max, size_t room,
     }
     free(slots);
 }
+
+/* ---- whether an object fits ---- */
+
+/* Heads and the footer cost each segment one part. */
+static int64_t payload_bytes(const struct spool *s)
+{
+    return s->segment - PART_BYTES;
+}
+
+uint64_t spool_object_max(const struct spool *s)
+{
+    return (uint64_t)(s->slot_max * payload_bytes(s));
+}
+
+uint32_t spool_slots_on_disk(const struct spool *s)
+{
+    if (s->disk.free_bytes == NULL) {
+        return SPOOL_SLOTS_MAX;
+    }
+    return (uint32_t)smaller_u64(s->disk.free_bytes(s->disk.data) / s->segment,
+                                 SPOOL_SLOTS_MAX);
+}
+
+bool spool_sheds(const struct spool *s)
+{
+    return s->rules.when_full != SPOOL_REFUSE;
+}
+
+/* Returns the room in segments that do not exist yet. It is negative if the
+ * class may not even use all that exist. */
+static int64_t room_to_grow(const struct spool *s, uint8_t class_id)
+{
+    int64_t kept =
+        (int64_t)kept_from(s, class_id) * payload_bytes(s) / s->segment;
+    int64_t allowed =
+        ((int64_t)s->slot_max - s->slot_count) * payload_bytes(s) - kept;
+    int64_t on_disk = spool_slots_on_disk(s) * payload_bytes(s);
+
+    return allowed < on_disk ? allowed : on_disk;
+}
+
+/* Returns how many of @bytes go into the rest of the active segment. */
+static int64_t room_in_active(const struct spool *s, uint64_t bytes)
+{
+    uint64_t used = s->at + s->round_len + RECORDS_BYTES +
+                    spool_end_room(s, s->entry_count + 1);
+    uint64_t rest = s->segment - smaller_u64(used, s->segment);
+
+    if (s->active == SPOOL_NONE) {
+        return 0;
+    }
+    return (int64_t)(bytes <= rest ? rest : rest - rest % PART_BYTES);
+}
+
+/* Returns the room in the other segments. Packing gains some only if there is a
+ * free one to pack into. */
+static int64_t room_in_others(const struct spool *s,
+                              const struct spool_slot *slots, bool may_grow)
+{
+    int64_t whole = 0, packed = 0;
+
+    for (uint32_t i = 0; i < s->slot_count; i++) {
+        if (i != s->active && slots[i].live == 0) {
+            whole += payload_bytes(s);
+        } else if (i != s->active &&
+                   is_worth_moving(s, &slots[i], s->segment / 2)) {
+            packed += payload_bytes(s) - (int64_t)slots[i].weight;
+        }
+    }
+    return whole > 0 || may_grow ? whole + packed : 0;
+}
+
+static const struct index_entry *next_to_go(struct spool *s,
+                                            const struct order *o,
+                                            bool may_shed)
+{
+    for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
+        if (is_expired(s, o->oldest[c])) {
+            return o->oldest[c];
+        }
+    }
+    return may_shed ? order_first(s, o) : NULL;
+}
+
+/* Rehearses shedding about a segment's worth. Returns false if none gives way.
+ */
+static bool rehearse_some(struct spool *s, struct order *o, bool may_shed,
+                          struct spool_slot *slots)
+{
+    const struct index_entry *e;
+    uint64_t weight = 0;
+
+    while (weight < s->segment && (e = next_to_go(s, o, may_shed)) != NULL) {
+        weight += SPOOL_RECORD + (uint64_t)e->stored_size;
+        rehearse(s, o, e, slots);
+    }
+    return weight > 0;
+}
+
+enum room { ROOM_NONE, ROOM_FOUND, ROOM_IF_SEGMENT_ENDS };
+
+static enum room find_room(struct spool *s, uint64_t bytes, uint8_t class_id,
+                           bool may_shed)
+{
+    int64_t growth = room_to_grow(s, class_id);
+    int64_t need = (int64_t)(bytes + s->promised) - growth;
+    int64_t rest = room_in_active(s, bytes), lack;
+    struct spool_slot *slots;
+    struct order order;
+    bool ending_helps;
+
+    order_init(s, class_id, &order);
+    if (spool_index_count(s->index) + s->pending_count >=
+            s->rules.max_objects &&
+        next_to_go(s, &order, may_shed) == NULL) {
+        return ROOM_NONE;
+    }
+    if (need <= rest) {
+        return ROOM_FOUND;
+    }
+    slots = mem_dup(s->slots, s->slot_count * sizeof slots[0]);
+    do {
+        lack = need - room_in_others(s, slots, growth > 0);
+        ending_helps = s->active != SPOOL_NONE && slots[s->active].live == 0 &&
+                       lack <= payload_bytes(s);
+    } while (lack > rest && !ending_helps &&
+             rehearse_some(s, &order, may_shed, slots));
+    free(slots);
+    if (lack <= rest) {
+        return ROOM_FOUND;
+    }
+    return ending_helps ? ROOM_IF_SEGMENT_ENDS : ROOM_NONE;
+}
+
+enum spool_fit spool_fit(struct spool *s, uint64_t bytes, uint8_t class_id,
+                         bool may_shed)
+{
+    if ((int64_t)bytes >
+        s->slot_count * payload_bytes(s) + room_to_grow(s, class_id)) {
+        return SPOOL_FITS_NEVER;
+    }
+    return find_room(s, bytes, class_id, may_shed) != ROOM_NONE
+               ? SPOOL_FITS
+               : SPOOL_FITS_LATER;
+}
+
+int spool_reserve(struct spool *s, struct spool_upload *u, uint64_t bytes,
+                  uint8_t class_id, struct err *err)
+{
+    enum room room;
+
+    CHECK(!u->unsized);
+    s->promised -= u->promised;
+    u->promised = 0;
+    room = find_room(s, bytes, class_id, true);
+    if (room == ROOM_NONE) {
+        return err_set(
+            err, ERR_FULL, "the spool is full%s",
+            kept_from(s, class_id) > 0
+                ? "; its remaining space is reserved for other classes"
+                : "");
+    }
+    u->promised = bytes;
+    u->grows = s->slot_count < s->slot_max && spool_slots_on_disk(s) > 0;
+    s->promised += bytes;
+    return room == ROOM_IF_SEGMENT_ENDS ? spool_end_segment(s, err) : 0;
+}
+
+/* ---- rules ---- */
 
 void spool_set_size(struct spool *s)
 {

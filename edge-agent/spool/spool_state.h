@@ -64,6 +64,7 @@ struct spool {
     struct spool_rules rules;
     struct spool_age ages[SPOOL_CLASSES];
     uint64_t expired;
+    uint64_t promised; /* the sum over the open uploads */
     bool unsized; /* the record that room is made for is of such an upload */
     unsigned hopeless; /* a bit for each class that can free no segment now */
     struct spool_index *index;
@@ -188,6 +189,8 @@ bool spool_shed_one(struct spool *s, uint8_t class_id);
 /* Is there room for @need bytes beside what is reserved for other classes? */
 bool spool_may_take(const struct spool *s, uint8_t class_id, size_t need);
 uint32_t spool_slots_used(const struct spool *s);
+/* Returns how many more segments the disk has space for. */
+uint32_t spool_slots_on_disk(const struct spool *s);
 
 /* spool_start.c */
 int spool_start(struct spool *s, struct err *err);

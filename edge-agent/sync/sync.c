@@ -32,6 +32,7 @@
 #define SKEW_NEWS_MS 2000
 #define SEQUENCE_NEWS 10000
 #define DUE_AGAIN_MS 1000
+#define FLUSH_POLL_MS 50 /* between two looks at what the sources owe */
 #define URGENT_CLASS (SPOOL_CLASSES - 1)
 
 /* ---- time ---- */
@@ -114,111 +115,6 @@ void sync_used(struct sync *s, uint64_t id)
     }
 }
 
-/* ---- waiters of a flush ---- */
-
-static void settle(struct flush_waiter *w, int code, const char *why)
-{
-    if (!w->settled) {
-        w->settled = true;
-        w->code = code;
-        snprintf(w->why, sizeof w->why, "%s", why);
-    }
-}
-
-/* True when some wait for more: they asked after this exchange had begun. */
-static bool settle_all(struct sync *s, int code, const char *why)
-{
-    bool later = false;
-
-    LIST_EACH (node, &s->waiters) {
-        struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
-        if (s->landed > w->after) {
-            settle(w, code, why);
-        } else {
-            later = true;
-        }
-    }
-    return later;
-}
-
-/* Settles @w once all of its objects are delivered or resting. */
-static void judge_waiter(struct sync *s, struct flush_waiter *w)
-{
-    struct spool_index *held = spool_held(s->spool);
-    uint64_t oldest = spool_next(s->spool, 0);
-    const struct index_entry *e;
-    char why[SYNC_ERROR_MAX];
-
-    while ((e = spool_index_after(held, w->rested)) != NULL &&
-           e->id <= w->through) {
-        if (!e->resting) {
-            return;
-        }
-        w->rested = e->id;
-    }
-    if (oldest != 0 && oldest <= w->through) {
-        snprintf(why, sizeof why,
-                 "%.120s; the refused objects stay on the device (godwit-edge "
-                 "refused ls), and all other keys are delivered",
-                 s->aside.why);
-        settle(w, ERR_DENIED, why);
-    }
-    settle(w, s->memory.refused - s->aside.strays > w->refused ? ERR_DENIED : 0,
-           "the cluster refused some objects (see the log); all others are "
-           "delivered");
-}
-
-/* Call back those that have what they waited for. */
-static void tell_waiters(struct sync *s)
-{
-    struct list_node told;
-
-    if (sync_care_renews(s)) {
-        return; /* the device may be switched off after a flush */
-    }
-    list_init(&told);
-    LIST_EACH_SAFE (node, &s->waiters) {
-        struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
-        judge_waiter(s, w);
-        if (w->settled) {
-            list_remove(node);
-            list_push(&told, node);
-        }
-    }
-    for (struct list_node *n; (n = list_pop(&told)) != NULL;) {
-        struct flush_waiter *w = LIST_OF(n, struct flush_waiter, node);
-        s->reports.sent = false; /* the cluster is to know */
-        w->done(w->arg, w->code, w->why);
-        free(w);
-    }
-}
-
-void sync_flush(struct sync *s, sync_done done, void *arg)
-{
-    struct flush_waiter *w = mem_alloc(sizeof *w);
-
-    w->through = spool_coming_id(s->spool) - 1;
-    w->after = s->exchanges;
-    w->refused = s->memory.refused - s->aside.strays;
-    w->done = done;
-    w->arg = arg;
-    list_push(&s->waiters, &w->node);
-    sync_retry_refused(s);
-    s->pause_until_ms = 0;
-    loop_timer_set(s->loop, &s->wake, 0);
-}
-
-void sync_forget(struct sync *s, const void *arg)
-{
-    LIST_EACH_SAFE (node, &s->waiters) {
-        struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
-        if (w->arg == arg) {
-            list_remove(node);
-            free(w);
-        }
-    }
-}
-
 /* ---- how it goes ---- */
 
 static void note_failure(struct sync *s, const char *text)
@@ -244,7 +140,7 @@ static void note_failure(struct sync *s, const char *text)
     }
     sync_note_stuck(s);
     ms = rng_pause_ms(s->failures++, SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS);
-    if (settle_all(s, ERR_UNAVAILABLE, s->error)) {
+    if (sync_flush_fail(s, ERR_UNAVAILABLE, s->error)) {
         ms = 0;
     }
     s->pause_until_ms = clock_mono_ms() + ms;
@@ -385,8 +281,9 @@ static void judge_link(const struct flight *f, int code)
 
     if (f->kind != FLIGHT_CARE && f->bytes > 0 &&
         (code == 0 || code == ERR_TIMEOUT || code == ERR_CLOSED)) {
-        resize(s, sync_request_size(s->request_max, SYNC_BATCH_BYTES, f->bytes,
-                                    clock_mono_ms() - f->begun_ms, code == 0));
+        resize(s, sync_request_adapt(&s->breaks, s->request_max,
+                                     SYNC_BATCH_BYTES, f->bytes,
+                                     clock_mono_ms() - f->begun_ms, code == 0));
     }
     /* Two handshakes at once may be too much. A slow link gets one flight. */
     if (code != 0 && !sync_is_slow(s) &&
@@ -495,7 +392,7 @@ void sync_ask(struct sync *s, const struct uplink_request *r, uplink_done done,
     uplink_send(s->reader, r, done, arg);
 }
 
-static bool all_idle(const struct sync *s)
+bool sync_is_idle(const struct sync *s)
 {
     if (uplink_busy(s->reader)) {
         return false;
@@ -511,7 +408,7 @@ static bool all_idle(const struct sync *s)
 /* A new certificate, once nothing goes by the old one. */
 static void change_trust(struct sync *s)
 {
-    if (s->next == NULL || !all_idle(s)) {
+    if (s->next == NULL || !sync_is_idle(s)) {
         return;
     }
     for (size_t i = 0; i < SYNC_FLIGHTS; i++) {
@@ -537,6 +434,43 @@ static bool start_small(struct flight *f, uint8_t priority_min, uint64_t *large)
                                   : sync_batch_start(f, priority_min, large);
 }
 
+static bool files_may_go(const struct sync *s)
+{
+    return s->plan.order.priority[INTAKE_CLASS] >= s->priority_min;
+}
+
+bool sync_is_delivering(const struct sync *s)
+{
+    return s->failures == 0 && files_may_go(s);
+}
+
+/* A file goes if the spool has nothing to send, or in place of a younger @large
+ * object that is no more urgent. */
+static bool start_file(struct flight *f, uint64_t large)
+{
+    struct sync *s = f->sync;
+    const uint8_t *priority = s->plan.order.priority;
+    struct buf text = {0};
+    struct spool_object o;
+    bool started;
+
+    if (s->large != NULL || !files_may_go(s)) {
+        return false;
+    }
+    if (large == 0) {
+        return s->plan.busy_count == 0 &&
+               sync_large_start_file(f, SYNC_NO_RIVAL);
+    }
+    started = spool_get(s->spool, large, &o, &text, NULL) == 0 &&
+              priority[o.class_id] <= priority[INTAKE_CLASS] &&
+              sync_large_start_file(f, o.time_ms);
+    buf_free(&text);
+    if (started) {
+        sync_plan_put_back(&s->plan, large);
+    }
+    return started;
+}
+
 static void start_flight(struct flight *f, uint8_t priority_min)
 {
     struct sync *s = f->sync;
@@ -550,12 +484,15 @@ static void start_flight(struct flight *f, uint8_t priority_min)
     if ((turn || !large_may_go(s)) && start_small(f, priority_min, &large)) {
         return;
     }
+    if (start_file(f, large)) {
+        return;
+    }
     if (large_may_go(s)) {
         s->large_went = true;
         sync_large_step(f);
     } else if (large != 0) {
         sync_large_start(f, large);
-    } else if (all_idle(s)) {
+    } else if (sync_is_idle(s)) {
         (void)sync_care_start(f, false);
     }
 }
@@ -591,7 +528,7 @@ static void save_cursor(struct sync *s, uint64_t now)
 
 static void set_wake(struct sync *s, uint64_t now)
 {
-    uint64_t due = now + sync_care_wait(s, !all_idle(s));
+    uint64_t due = now + sync_care_wait(s, !sync_is_idle(s));
 
     if (s->pause_until_ms > now &&
         (!sync_is_stuck(s) || s->pause_until_ms < due)) {
@@ -605,6 +542,9 @@ static void set_wake(struct sync *s, uint64_t now)
     }
     if (s->save_ms != 0 && s->save_ms < due) {
         due = s->save_ms;
+    }
+    if (sync_is_flushing(s) && (due <= now || now + FLUSH_POLL_MS < due)) {
+        due = now + FLUSH_POLL_MS;
     }
     /* What is due and did not begin waits for a flight to land. */
     loop_timer_set(s->loop, &s->wake, due > now ? due - now : DUE_AGAIN_MS);
@@ -636,10 +576,9 @@ void sync_pump(struct sync *s)
 {
     uint64_t now = clock_mono_ms();
     size_t flights = SYNC_FLIGHTS;
-    uint8_t min;
 
     sync_traffic_note(s);
-    min = priority_min(s, now);
+    s->priority_min = priority_min(s, now);
     /* Near the end of the budget, two requests would both use its rest. */
     if (sync_is_slow(s) || s->allowance.bytes < SYNC_FLIGHTS * SYNC_PART) {
         flights = 1;
@@ -647,20 +586,21 @@ void sync_pump(struct sync *s)
     s->landed = UINT64_MAX; /* what fails now is not by an answer */
     s->landed_kind = FLIGHT_NONE;
     s->other_gateway = s->answered = false;
-    if (spool_index_count(spool_held(s->spool)) == 0) {
+    if (spool_index_count(spool_held(s->spool)) == 0 &&
+        s->unspooled(s->arg).objects == 0) {
         sync_clear_stuck(s);
     }
     change_trust(s);
     sync_probe_refused(s);
     if (s->copied) {
-        settle_all(s, ERR_DENIED, s->stuck.why);
+        sync_flush_fail(s, ERR_DENIED, s->stuck.why);
     }
     for (size_t i = 0; i < flights && s->next == NULL; i++) {
         if (s->flights[i].kind != FLIGHT_NONE) {
             continue;
         }
         if (now >= s->pause_until_ms && !s->copied) {
-            start_flight(&s->flights[i], min);
+            start_flight(&s->flights[i], s->priority_min);
         } else if (sync_is_stuck(s)) {
             (void)sync_care_start(&s->flights[i], false);
         }
@@ -668,13 +608,23 @@ void sync_pump(struct sync *s)
     save_cursor(s, now);
     (void)tally_tick(&s->refusals); /* the sync wakes at least once a minute */
     (void)tally_tick(&s->damages);
-    tell_waiters(s);
+    sync_flush_tell(s);
     set_wake(s, now);
 }
 
 static void on_wake(struct loop_timer *t)
 {
     sync_pump(LIST_OF(t, struct sync, wake));
+}
+
+void sync_wake(struct sync *s)
+{
+    loop_timer_set(s->loop, &s->wake, 0);
+}
+
+void sync_set_files(struct sync *s, const struct sync_files *files)
+{
+    s->files = *files;
 }
 
 void sync_kick(struct sync *s)
@@ -748,6 +698,8 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     s->on_settings = o->settings;
     s->on_report = o->report;
     s->has_news = o->has_news;
+    s->unspooled = o->unspooled;
+    s->collect = o->collect;
     s->arg = o->arg;
     if (o->names != NULL) {
         s->sealed_names = true;

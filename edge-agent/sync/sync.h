@@ -24,6 +24,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "edge-agent/intake/unspooled.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/sync/sync_plan.h"
 #include "fleet/edge_policy.h"
@@ -38,6 +39,7 @@ struct loop;
 struct parcel;
 struct s3_keys;
 struct seal_names;
+struct spool_object;
 struct sync;
 
 #define SYNC_FLIGHTS 2
@@ -63,6 +65,10 @@ struct sync_options {
     void (*report)(void *arg, struct json_writer *w);
     /* Returns true if @report has something new to tell. */
     bool (*has_news)(void *arg);
+    /* Returns what the sources have seen, and the spool does not hold. */
+    struct unspooled (*unspooled)(void *arg);
+    /* Lets the sources go on with a flush, and returns what they still owe. */
+    struct unspooled_debt (*collect)(void *arg);
     void *arg;
 };
 
@@ -87,14 +93,39 @@ void sync_set_rules(struct sync *s, const struct sync_rules *r);
 /* Objects became durable. */
 void sync_kick(struct sync *s);
 
+/* Files for which the spool has no room go straight to the store, one at a
+ * time, as uploads in parts. They have no id, so a kill or a lost answer can
+ * make one arrive twice. */
+struct sync_files {
+    /* Opens the oldest such file, or returns false. @rival_ms is the time of
+     * the held object that would go instead, or SYNC_NO_RIVAL. *@out is valid
+     * until @close, and its stored_size is an estimate. */
+    bool (*open)(void *arg, uint64_t rival_ms, struct spool_object *out);
+    /* Appends some sealed bytes, perhaps none. *@more is false at their end. */
+    int (*read)(void *arg, struct buf *out, bool *more, struct err *err);
+    /* @code is 0 if the store has the file, ERR_UNAVAILABLE if it is to be
+     * offered again, or else why it failed. */
+    void (*close)(void *arg, int code, const char *why);
+    void *arg;
+};
+#define SYNC_NO_RIVAL UINT64_MAX
+/* Copies @files. sync_free calls none of them. */
+void sync_set_files(struct sync *s, const struct sync_files *files);
+/* Returns true if files may go now, and the last delivery has not failed. */
+bool sync_is_delivering(const struct sync *s);
+bool sync_is_flushing(const struct sync *s);
+/* Makes the sync look for work in the loop's next turn. */
+void sync_wake(struct sync *s);
+
 /* Drops the refused object @id, REFUSED_ALL or REFUSED_BACKLOG, and sets
  * *@count to their number. Returns ERR_NOT_FOUND, or the error of the spool's
  * disk. */
 int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
                       struct err *err);
 
-/* Deliver all that is held now, even what was refused, at any hour and without
- * waiting longer. @done comes once, with 0 or why not, after this has returned.
+/* Deliver all that is held now or that the sources owe, even what was refused,
+ * at any hour and without waiting longer. @done comes once, with 0 or why not,
+ * after this has returned.
  */
 typedef void (*sync_done)(void *arg, int code, const char *why);
 void sync_flush(struct sync *s, sync_done done, void *arg);

@@ -9,6 +9,7 @@
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/edge_tls.h"
@@ -32,6 +33,7 @@ static struct sync_events count_events(struct sync *s)
 
     spool_status(s->spool, &st);
     return (struct sync_events){
+        .unspooled = s->unspooled(s->arg).objects,
         .objects = c->accepted_objects + c->delivered_objects,
         .troubles = c->shed_objects + c->damaged_objects + c->rejected_objects +
                     s->aside.events};
@@ -40,8 +42,11 @@ static struct sync_events count_events(struct sync *s)
 static void look_for_news(struct sync *s, uint64_t now)
 {
     const struct sync_events e = count_events(s);
+    uint64_t moved = larger_u64(e.unspooled, s->reported.unspooled) -
+                     smaller_u64(e.unspooled, s->reported.unspooled);
 
-    report_plan_objects(&s->reports, e.objects - s->reported.objects, now);
+    report_plan_objects(&s->reports, e.objects - s->reported.objects + moved,
+                        now);
     if (e.troubles != s->reported.troubles ||
         (sync_is_stuck(s) && e.objects != s->reported.objects) ||
         s->has_news(s->arg)) {
@@ -54,12 +59,15 @@ static void put_report(struct sync *s, struct buf *b)
     struct spool_status st;
     const struct spool_cursor *c = &st.counters;
     struct json_writer w = json_write_start(b);
+    struct unspooled backlog = s->unspooled(s->arg);
 
     spool_status(s->spool, &st);
+    unspooled_add(&backlog,
+                  (struct unspooled){st.objects, st.bytes, st.oldest_time_ms});
     json_write_text(&w, "version", sync_update_version(s));
-    json_write_u64(&w, "backlog_objects", st.objects);
-    json_write_u64(&w, "backlog_bytes", st.bytes);
-    json_write_u64(&w, "oldest_ms", st.oldest_time_ms);
+    json_write_u64(&w, "backlog_objects", backlog.objects);
+    json_write_u64(&w, "backlog_bytes", backlog.bytes);
+    json_write_u64(&w, "oldest_ms", backlog.oldest_ms);
     json_write_u64(&w, "delivered", c->delivered_objects);
     json_write_u64(&w, "repeated", s->repeated);
     json_write_u64(&w, "refused", s->memory.refused);

@@ -57,6 +57,8 @@ struct flush_waiter {
     uint64_t refused; /* by then */
     sync_done done;
     void *arg;
+    bool collected;   /* the sources owe it nothing more */
+    const char *left; /* why they keep something, or NULL */
     bool settled;
     int code;
     char why[SYNC_ERROR_MAX];
@@ -87,6 +89,7 @@ struct sync_stuck {
 /* Sums of counters, which grow with everything that is worth a report. */
 struct sync_events {
     uint64_t objects, troubles;
+    uint64_t unspooled; /* objects; it also falls */
 };
 
 struct sync {
@@ -118,7 +121,11 @@ struct sync {
     void (*on_settings)(void *arg, const struct buf *json);
     void (*on_report)(void *arg, struct json_writer *w);
     bool (*has_news)(void *arg);
+    struct unspooled (*unspooled)(void *arg);
+    struct unspooled_debt (*collect)(void *arg);
     void *arg;
+    struct sync_files files;
+    uint8_t priority_min; /* of what may go now */
     struct sync_plan plan;
     struct flight flights[SYNC_FLIGHTS];
     struct uplink *reader; /* of sync_ask */
@@ -138,6 +145,7 @@ struct sync {
     uint64_t went;  /* highest id of a batch of which a byte left the device */
     bool overtaken; /* the cluster has a floor that this spool never told */
     size_t request_max; /* bytes: sync_request_size */
+    struct sync_breaks breaks;
     uint64_t resized; /* ids up to this may have gone both ways, in a batch and
                        * in parts, for what is large depends on the link */
     bool large_went;  /* the last step was one of the large object */
@@ -217,6 +225,15 @@ uint64_t sync_conflict(const struct uplink_answer *a);
 /* It cannot be read here any more. */
 void sync_damaged(struct sync *s, uint64_t id, const struct err *why);
 
+/* Returns true if no request is under way. */
+bool sync_is_idle(const struct sync *s);
+
+/* sync_flush.c: fails the flushes that began before the exchange that is
+ * judged. Returns true if there are later ones. */
+bool sync_flush_fail(struct sync *s, int code, const char *why);
+/* Calls back those that have what they waited for. */
+void sync_flush_tell(struct sync *s);
+
 /* sync_refused.c: sets an object aside. @why is reported to the cluster, so it
  * must not name the object. */
 void sync_refused(struct sync *s, uint64_t id, const char *why);
@@ -271,11 +288,16 @@ void sync_s3_failed(struct sync *s, const struct uplink_answer *a,
 bool sync_s3_set_aside(struct sync *s, uint64_t id,
                        const struct uplink_answer *a,
                        const struct s3_outcome *o);
+/* Append an object's content type and metadata, as fields of a PUT. */
+void sync_put_meta(struct sync *s, const struct spool_object *o,
+                   struct buf *out);
 /* Sign the request; its fields are then those in f->fields. */
 void sync_s3_sign(struct flight *f, struct uplink_request *r);
 
 /* sync_large.c: one upload at a time, a request after the other. */
 void sync_large_start(struct flight *f, uint64_t id);
+/* The same for a file (struct sync_files); false if there is none. */
+bool sync_large_start_file(struct flight *f, uint64_t rival_ms);
 void sync_large_step(struct flight *f);
 uint8_t sync_large_class(const struct sync *s); /* of the one under way */
 bool sync_large_idle(
@@ -283,9 +305,6 @@ bool sync_large_idle(
 void sync_large_free(struct sync *s);
 /* At the start: abort what an earlier process began for an object that went. */
 void sync_large_resume(struct sync *s);
-/* Append an object's content type and metadata, as fields of a PUT. */
-void sync_put_meta(struct sync *s, const struct spool_object *o,
-                   struct buf *out);
 
 /* sync_care.c: begin what is due; false when nothing is. @busy: objects are
  * under way, or may be waiting. */

@@ -22,12 +22,13 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "crypto/prim.h"
+#include "edge-agent/link/reserve.h"
 #include "edge-agent/state_file.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "fleet/batch.h"
-#include "policy/metadata.h"
 
 #define UPLOAD_ID_MAX 1024
 #define ETAG_MAX 128 /* AWS's have 34 bytes */
@@ -36,6 +37,7 @@
 #define PARTS_MAX 10000 /* of S3 */
 #define STRIKES_MAX 3   /* an abort is given up after so many refusals */
 
+#define FILE_ID INT64_MAX /* stands for a file; no held object has it */
 #define NO_UPLOAD "00000000000000000000000000000000"
 
 enum step { ASK, CREATE, LIST, PART, COMPLETE, ABORT };
@@ -64,8 +66,9 @@ struct large {
     size_t part_count;
     size_t done; /* parts that the cluster has, from the first */
     uint64_t done_bytes;
-    size_t listed; /* it said so of these */
-    size_t want;   /* bytes of the part at hand */
+    size_t listed;            /* it said so of these */
+    size_t want;              /* bytes of the part at hand */
+    struct spool_object file; /* with FILE_ID, until the file is closed */
 };
 
 /* ---- the file ---- */
@@ -96,10 +99,12 @@ static void keep_upload(struct sync *s)
     json_write_u64(&w, "id", s->large->id);
     json_write_text(&w, "upload", s->large->upload);
     json_write_text(&w, "path", s->large->path);
-    if (state_file_write(path, &w, &err) != 0) {
+    json_write_finish(&w);
+    if (reserve_write(s->data, path, &b, 0600, &err) != 0) {
         log_line(LOG_WARN, "could not write upload.json", "err", err.text,
                  NULL);
     }
+    buf_free(&b);
     free(path);
 }
 
@@ -181,6 +186,16 @@ static void abandon(struct sync *s)
     s->large->step = ABORT;
 }
 
+/* Gives a file back to its source. Its upload cannot go on later, because the
+ * file is then sealed with another key. */
+static void close_file(struct sync *s, int code, const char *why)
+{
+    if (s->large->id == FILE_ID) {
+        s->files.close(s->files.arg, code, why);
+        sync_plan_anew(&s->plan); /* large objects waited */
+    }
+}
+
 /* Abort the upload that is kept unless it is of @id, or while @id is 0 of an
  * object that is held. False: there is none such. */
 static bool abandon_kept(struct sync *s, uint64_t id)
@@ -212,6 +227,11 @@ void sync_large_resume(struct sync *s)
 /* From here on at the upload's beginning. */
 static void begin_anew(struct sync *s)
 {
+    if (s->large->id == FILE_ID) {
+        close_file(s, ERR_UNAVAILABLE, "");
+        end_large(s);
+        return;
+    }
     forget_upload(s);
     rewind_parts(s->large);
     s->large->listed = 0;
@@ -267,11 +287,13 @@ static void judge_refusal(struct sync *s, const struct uplink_answer *a,
             "the store has lost the upload of a large object; starting again");
     } else if (text_starts(o->code, "InvalidPart")) {
         uint64_t id = l->id;
+        close_file(s, ERR_UNAVAILABLE, "");
         abandon(s);
         sync_plan_end(&s->plan, id, true);
         sync_failed(
             s, "the store has lost parts of a large object; starting again");
     } else if (sync_s3_set_aside(s, l->id, a, o)) {
+        close_file(s, ERR_DENIED, o->code);
         abandon(s);
     } else {
         sync_s3_failed(s, a, o);
@@ -299,41 +321,6 @@ static bool landed(struct flight *f, int code, const struct uplink_answer *a,
 
 /* ---- create ---- */
 
-static void escape_name(char **name)
-{
-    char *header = mem_printf(METADATA_HEADER "%s", *name);
-    char *escaped = metadata_escape(header);
-
-    free(*name);
-    *name = mem_strdup(escaped + strlen(METADATA_HEADER));
-    free(escaped);
-    free(header);
-}
-
-void sync_put_meta(struct sync *s, const struct spool_object *o,
-                   struct buf *out)
-{
-    struct intake_meta meta;
-    char time[TEXT_TIME_MAX];
-
-    if (intake_meta_read(o, &meta, NULL) == 0) {
-        if (meta.content_type != NULL) {
-            buf_printf(out, "Content-Type: %s\r\n", meta.content_type);
-        }
-        for (size_t i = 0; s->store != NULL && i < meta.count; i++) {
-            escape_name(&meta.pairs[2 * i]);
-        }
-        intake_meta_fields(&meta, out);
-        intake_meta_free(&meta);
-    }
-    if (s->store == NULL) {
-        buf_printf(out, METADATA_HEADER METADATA_OWN "device: %s\r\n",
-                   s->id.device);
-    }
-    buf_printf(out, METADATA_HEADER METADATA_OWN "device-time: %s\r\n",
-               text_iso8601(o->time_ms, time));
-}
-
 static void on_created(void *arg, int code, const struct uplink_answer *a,
                        const char *why)
 {
@@ -355,6 +342,10 @@ static void on_created(void *arg, int code, const struct uplink_answer *a,
             s->large->step = PART;
             keep_upload(s);
         }
+    }
+    if (s->large != NULL && s->large->id == FILE_ID &&
+        s->large->step == CREATE) {
+        begin_anew(s); /* an offline device holds no file open */
     }
     sync_pump(s);
 }
@@ -471,6 +462,20 @@ static size_t part_size(const struct sync *s)
     return left < size ? (size_t)left : (size_t)size;
 }
 
+/* Reads beyond the part, because only its end tells the size of a file. */
+static int fill_from_file(struct sync *s, struct err *err)
+{
+    struct large *l = s->large;
+    int code = 0;
+
+    while (code == 0 && l->bytes.len <= l->want && l->more) {
+        code = s->files.read(s->files.arg, &l->bytes, &l->more, err);
+    }
+    l->size = larger_u64(l->done_bytes + l->bytes.len, l->more ? l->size : 0);
+    l->want = (size_t)smaller_u64(l->want, l->bytes.len);
+    return code;
+}
+
 /* Read until the part is at hand. */
 static int fill(struct sync *s, struct err *err)
 {
@@ -561,7 +566,7 @@ static bool go_on(struct flight *f, struct err *err, int *code)
     for (int i = 0; i < SKIPS_AT_ONCE; i++) {
         char hex[2 * PRIM_MD5 + 1];
         l->want = part_size(s);
-        *code = fill(s, err);
+        *code = l->id == FILE_ID ? fill_from_file(s, err) : fill(s, err);
         if (*code != 0) {
             return false;
         }
@@ -603,7 +608,13 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
     if (landed(f, code, a, why, expected)) {
         /* One that was shed meanwhile may be called repeated, as in a batch. */
         bool held = spool_index_get(spool_held(s->spool), s->large->id) != NULL;
-        if (again && held && (s->overtaken || (s->large->fresh && !a->again))) {
+        if (s->large->id == FILE_ID) {
+            sync_succeeded(s);
+            spool_count(s->spool, SPOOL_DELIVERED, s->large->size);
+            close_file(s, 0, "");
+            end_large(s);
+        } else if (again && held &&
+                   (s->overtaken || (s->large->fresh && !a->again))) {
             sync_copied(s, s->large->id);
         } else {
             uint64_t id = s->large->id;
@@ -639,7 +650,7 @@ static void send_complete(struct flight *f)
     struct large *l = s->large;
     char *path = l->step == ASK ? mem_printf("%s?uploadId=" NO_UPLOAD, l->path)
                                 : upload_path(l, "");
-    char *number = s->store != NULL
+    char *number = s->store != NULL || l->id == FILE_ID
                        ? mem_strdup("")
                        : mem_printf(
                              "x-godwit-sequence: %llu\r\n"
@@ -654,7 +665,9 @@ static void send_complete(struct flight *f)
 
     l->fresh =
         l->id >= s->first_id && l->id > s->completed && l->id > s->resized;
-    s->completed = l->id > s->completed ? l->id : s->completed;
+    if (l->id != FILE_ID) {
+        s->completed = larger_u64(l->id, s->completed);
+    }
     buf_clear(&f->body);
     buf_str(&f->body, "<CompleteMultipartUpload>");
     for (size_t i = 0; i < l->done; i++) {
@@ -712,6 +725,11 @@ static void drop_large(struct sync *s, int code, const struct err *why)
 {
     uint64_t id = s->large->id;
 
+    if (id == FILE_ID) {
+        close_file(s, code, why->text);
+        abandon(s);
+        return;
+    }
     if (code == ERR_NOT_FOUND || code == ERR_CORRUPT) {
         abandon(s);
     } else {
@@ -732,7 +750,7 @@ void sync_large_step(struct flight *f)
     struct sync *s = f->sync;
     struct large *l = s->large;
     struct buf text = {0};
-    struct spool_object o;
+    struct spool_object o = l->file;
     struct err err = {{0}};
     int code;
 
@@ -740,7 +758,7 @@ void sync_large_step(struct flight *f)
         send_abort(f);
         return;
     }
-    code = spool_get(s->spool, l->id, &o, &text, &err);
+    code = l->id == FILE_ID ? 0 : spool_get(s->spool, l->id, &o, &text, &err);
 
     if (code == 0) {
         l->flying = true;
@@ -777,15 +795,62 @@ static uint64_t mark_of(const struct buf *name, uint64_t time_ms, uint64_t size)
     return mark;
 }
 
+/* Prepares s->large, whose size is set, for the object @o. */
+static int address(struct sync *s, const struct spool_object *o,
+                   struct err *err)
+{
+    struct large *l = s->large;
+    struct buf path = {0}, name = {0};
+    size_t len;
+    int code = sync_object_name(s, o, &name, err);
+
+    l->class_id = o->class_id;
+    if (code == 0) {
+        buf_char(&path, '/');
+        text_uri_encode(&path, (char *)name.data, name.len, true);
+        l->path = (char *)buf_take(&path, &len);
+        l->mark = mark_of(&name, o->time_ms, l->size);
+        l->part_max = s->store != NULL ? SYNC_STORE_PART : SYNC_PART;
+    }
+    buf_free(&name);
+    return code;
+}
+
+bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
+{
+    struct sync *s = f->sync;
+    struct large l = {.id = FILE_ID, .step = CREATE, .more = true};
+    struct err err = {{0}};
+    int code;
+
+    CHECK(s->large == NULL);
+    if (!s->files.open(s->files.arg, rival_ms, &l.file)) {
+        return false;
+    }
+    if (abandon_kept(s, FILE_ID)) {
+        s->files.close(s->files.arg, ERR_UNAVAILABLE, "");
+        send_abort(f);
+        return true;
+    }
+    l.size = l.file.stored_size;
+    s->large = mem_dup(&l, sizeof l);
+    code = address(s, &l.file, &err);
+    if (code != 0) {
+        drop_large(s, code, &err);
+        return false;
+    }
+    sync_large_step(f);
+    return true;
+}
+
 void sync_large_start(struct flight *f, uint64_t id)
 {
     struct sync *s = f->sync;
     struct large *l;
-    struct buf text = {0}, path = {0}, name = {0};
+    struct buf text = {0};
     struct intake_envelope *e = NULL;
     struct spool_object o;
     struct err err = {{0}};
-    size_t len;
     char *of;
     int code;
 
@@ -799,19 +864,13 @@ void sync_large_start(struct flight *f, uint64_t id)
     l->id = id;
     code = spool_get(s->spool, id, &o, &text, &err);
     if (code == 0) {
-        l->class_id = o.class_id;
         code = intake_envelope_open(s->intake, id, &e, &l->size, &err);
     }
     if (code == 0) {
         intake_envelope_close(e);
-        code = sync_object_name(s, &o, &name, &err);
+        code = address(s, &o, &err);
     }
     if (code == 0) {
-        buf_char(&path, '/');
-        text_uri_encode(&path, (char *)name.data, name.len, true);
-        l->path = (char *)buf_take(&path, &len);
-        l->mark = mark_of(&name, o.time_ms, l->size);
-        l->part_max = s->store != NULL ? SYNC_STORE_PART : SYNC_PART;
         if (find_upload(s, &l->upload, &of) != id) {
             free(l->upload); /* of another device, or without a path */
             l->upload = NULL;
@@ -824,7 +883,6 @@ void sync_large_start(struct flight *f, uint64_t id)
         }
         sync_used(s, id);
     }
-    buf_free(&name);
     buf_free(&text);
     if (code != 0) {
         drop_large(s, code, &err);

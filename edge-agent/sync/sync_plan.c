@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/number.h"
 #include "base/units.h"
 #include "fleet/edge_policy.h"
 
@@ -244,6 +245,28 @@ size_t sync_request_size(size_t now, size_t max, size_t sent, uint64_t ms,
     }
     next = next > SYNC_REQUEST_MIN ? next : SYNC_REQUEST_MIN;
     return next < max ? (size_t)next : max;
+}
+
+size_t sync_request_adapt(struct sync_breaks *b, size_t now, size_t max,
+                          size_t sent, uint64_t ms, bool answered)
+{
+    uint64_t next = sync_request_size(now, max, sent, ms, answered);
+    uint64_t limit = max;
+
+    if (answered) {
+        b->broken = sent >= b->broken ? 0 : b->broken;
+        if (b->wary > 0) {
+            b->wary--;
+            limit = now;
+        }
+    } else if (sent > SYNC_REQUEST_MIN) {
+        if (b->broken > 0) {
+            b->wary = SYNC_WARY_REQUESTS;
+            limit = larger_u64(smaller_u64(now, sent) / 2, SYNC_REQUEST_MIN);
+        }
+        b->broken = sent;
+    }
+    return (size_t)smaller_u64(next, limit);
 }
 
 int sync_hours_parse(const char *text, struct sync_hours *out, struct err *err)

@@ -87,6 +87,19 @@ bool sync_plan_end(struct sync_plan *p, uint64_t id, bool again);
 size_t sync_request_size(size_t now, size_t max, size_t sent, uint64_t ms,
                          bool answered);
 
+/* What is known of a link whose connections break. Starts zeroed. */
+struct sync_breaks {
+    size_t broken; /* bytes of a request that broke; 0 once as many arrive */
+    unsigned wary; /* so many requests must arrive before they grow again */
+};
+#define SYNC_WARY_REQUESTS \
+    32 /* then a probe wastes at most a quarter of them */
+
+/* Like sync_request_size, but from the second break on, each one halves the
+ * size, however fast the link is. */
+size_t sync_request_adapt(struct sync_breaks *b, size_t now, size_t max,
+                          size_t sent, uint64_t ms, bool answered);
+
 /* "22-6": from 22:00 to 5:59 UTC. Empty: always. ERR_BAD_INPUT. */
 struct sync_hours {
     bool set;

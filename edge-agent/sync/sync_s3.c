@@ -19,6 +19,7 @@
 #include "edge-agent/link/s3_sign.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "fleet/tar.h"
+#include "policy/metadata.h"
 
 /* Stored bytes; larger ones go by themselves. */
 #define SMALL_MAX (256U * 1024)
@@ -363,4 +364,41 @@ bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large)
     send_tar(f, bucket);
     free(bucket);
     return true;
+}
+
+/* ---- metadata ---- */
+
+static void escape_name(char **name)
+{
+    char *header = mem_printf(METADATA_HEADER "%s", *name);
+    char *escaped = metadata_escape(header);
+
+    free(*name);
+    *name = mem_strdup(escaped + strlen(METADATA_HEADER));
+    free(escaped);
+    free(header);
+}
+
+void sync_put_meta(struct sync *s, const struct spool_object *o,
+                   struct buf *out)
+{
+    struct intake_meta meta;
+    char time[TEXT_TIME_MAX];
+
+    if (intake_meta_read(o, &meta, NULL) == 0) {
+        if (meta.content_type != NULL) {
+            buf_printf(out, "Content-Type: %s\r\n", meta.content_type);
+        }
+        for (size_t i = 0; s->store != NULL && i < meta.count; i++) {
+            escape_name(&meta.pairs[2 * i]);
+        }
+        intake_meta_fields(&meta, out);
+        intake_meta_free(&meta);
+    }
+    if (s->store == NULL) {
+        buf_printf(out, METADATA_HEADER METADATA_OWN "device: %s\r\n",
+                   s->id.device);
+    }
+    buf_printf(out, METADATA_HEADER METADATA_OWN "device-time: %s\r\n",
+               text_iso8601(o->time_ms, time));
 }

@@ -13,14 +13,6 @@ class Entry:
 
 
 EXPECTED = [
-    # Devices.
-    Entry("A flush does not wait for watched files.", "a flush succeeds while watched files wait", "; film"),
-    Entry("A file that does not fit on the card twice stays there without an alarm.",
-          "watched files stay on an online device", "card=small.*; film"),
-    Entry("Readings are dropped for a file that is not stored either.",
-          "acknowledged readings are lost without an alarm", "card=small full=oldest.*; film"),
-    Entry("A message that cannot be redacted is dropped without an alarm.",
-          "acknowledged readings are lost without an alarm", "source=mqtt.*name=redact.*; measure value=NaN"),
 ]
 
 

@@ -22,9 +22,11 @@ class Device(Endpoint, Daemon):
         Daemon.__init__(self, w.shell, "agent")
         self.line = w.relay_to(w.store.port)
         self.gateway = f"--gateway https://127.0.0.1:{self.line.port}"
-        self.options = (f"--listen 127.0.0.1:{self.port} --watch card/camera --report 1s --idle-report 2s "
+        self.options = (f"--listen 127.0.0.1:{self.port} --watch card/camera --watch-subfolders "
+                        "--report 1s --idle-report 2s "
                         f"--max-bytes {SPOOL_BYTES[w.setting['card']]} --when-full {w.setting['full']}")
         self.broker = self.recipient = None
+        self.may_have_lost = False
         self.policies = {target: {} for target in TARGETS}
         self.readings, self.files, self.erased = set(), {}, set()
         self.in_force = set()
@@ -39,6 +41,16 @@ class Device(Endpoint, Daemon):
 
     def status(self):
         return json.loads(self.get("-/status").body)
+
+
+def waiting_files():
+    return {os.path.relpath(f"{folder}/{name}", "card/camera")
+            for folder, _, names in os.walk("card/camera") for name in names}
+
+
+def card_is_full():
+    disk = os.statvfs("card")
+    return disk.f_bavail * disk.f_frsize < MIB
 
 
 @prepare
@@ -83,22 +95,26 @@ def measure(w, value):
         return status["mqtt_taken"] + status["rejected_objects"]
 
     device = w.devices
-    need(device.runs and not (device.broker and os.listdir("card/camera")))  # a full spool takes no message
+    need(device.runs and not (device.broker and (waiting_files() or card_is_full())))  # a full spool takes no message
     name = w.ledger.name("reading")
     text = f'{{"name": "{name}", "gps": "52.5,13.4", "celsius": {value}}}'
     if device.broker:
+        device.may_have_lost |= value == "NaN"
         before = seen()
         w.shell.must(f"mosquitto_pub -h 127.0.0.1 -p {device.broker} -q 1 -t s/{name} -m '{text}'")
         wait_for(lambda: seen() > before)
-    elif not succeeded(device.send("PUT", f"{PLACE}/s/{name}", body=text, may_fail=value == "NaN" or bool(device.files))):
+    elif not succeeded(device.send("PUT", f"{PLACE}/s/{name}", body=text,
+                                   may_fail=value == "NaN" or bool(device.files) or card_is_full())):
         return
     device.readings.add(name)
 
 
-@step(weight=4, count=(1, 6), size=(800_000, 800_000, 9_000_000))
-def film(w, count, size):
+@step(weight=4, count=(1, 6), size=(800_000, 800_000, 9_000_000), folder=("flat", "dated"))
+def film(w, count, size, folder):
     disk = os.statvfs("card")
-    need(2 * size < SPOOL_BYTES[w.setting["card"]] and count * size < disk.f_bavail * disk.f_frsize - MIB)
+    need(count * size < min(CARD_BYTES, disk.f_bavail * disk.f_frsize - MIB))
+    below = w.ledger.name("day") + "/front/" if folder == "dated" else ""
+    w.shell.must(f"mkdir -p card/camera/{below}")
     for _ in range(count):
         content = w.ledger.content(size)
         try:
@@ -106,8 +122,17 @@ def film(w, count, size):
         except OSError:  # the agent has taken the space meanwhile
             w.shell.must("rm card/recording")
             return
-        w.shell.must(f"mv card/recording card/camera/{content.name}")
-        w.devices.files[content.name] = content
+        w.shell.must(f"mv card/recording card/camera/{below}{content.name}")
+        w.devices.files[below + content.name] = content
+        w.devices.may_have_lost |= w.setting["full"] == "oldest"
+
+
+@step(weight=2)
+def fill_card(w):
+    """Another program takes all free space, and keeps it."""
+    need(w.setting["card"] == "small" and not card_is_full())
+    w.shell.run(f"head -c {CARD_BYTES} /dev/zero >> card/other")
+    w.devices.may_have_lost |= w.setting["full"] == "oldest"
 
 
 @step(weight=2)
@@ -197,12 +222,12 @@ def delivered(w):
     keys = [key for key, _ in w.store.listing("sensors")]
     urls = " ".join(f"s3://sensors/{key}" for key in keys if "/s/" in key)
     text = urls and w.store.ask(f"cat --identity owner.key {urls}").out
-    return set(re.findall(r"reading\d+", text)), {os.path.basename(key) for key in keys}
+    return set(re.findall(r"reading\d+", text)), {key.removeprefix(PLACE + "/") for key in keys}
 
 
 def may_have_shed(w):
     """The operator has chosen to lose the oldest objects to newer ones."""
-    return w.setting["full"] == "oldest" and bool(w.devices.files.keys() - set(os.listdir("card/camera")))
+    return w.setting["full"] == "oldest" and bool(w.devices.files.keys() - waiting_files())
 
 
 def missing(w):
@@ -211,7 +236,7 @@ def missing(w):
     if back := readings & w.devices.erased:
         w.report(Fault(Rule.FINAL, "readings from before a device's erasure arrive after it", sorted(back)))
     if may_have_shed(w):
-        return set(), wanted & set(os.listdir("card/camera")) - files
+        return set(), wanted & waiting_files() - files
     return w.devices.readings - readings, wanted - files
 
 
@@ -225,16 +250,16 @@ def flush(w):
         w.report(Fault(Rule.TRUE, "a flush succeeds while watched files wait",
                        f"{sorted(files)}; {w.devices.status()['watch_waiting']} wait for space"))
     w.devices.readings -= readings
-    if readings and not wait_for(lambda: "device-" in w.store.ask("status").out):
+    if readings and not wait_for(lambda: re.search("device-(data-lost|objects-rejected)", w.store.ask("status").out)):
         raise Fault(Rule.KEPT, "acknowledged readings are lost without an alarm",
                     [sorted(readings), {name: w.devices.status()[name] for name in ("rejected_objects", "shed_objects")}])
 
 
 @at_end
 def everything_arrives(w):
-    if not wait_for(lambda: not os.listdir("card/camera") or not w.store.ask("status").ok):
-        yield Fault(Rule.CALM, "watched files stay on an online device without an alarm", w.devices.log())
     flush(w)
+    if not wait_for(lambda: not waiting_files()):
+        yield Fault(Rule.CALM, "watched files stay on an online device", w.devices.log())
     readings, files = delivered(w)
     for name, content in w.devices.files.items():
         if content and name in files and w.store.ask(f"cat --identity owner.key s3://{PLACE}/{name}").out.encode() != bytes(content):

@@ -66,13 +66,23 @@ def servers_serve(w):
             yield Fault(Rule.CALM, "a sound server does not serve", server.log(), ends_history=True)
 
 
+def alarms(result):
+    return set(re.findall(r"^ALARM +([\w-]+)", result.out, re.M))
+
+
+def is_calm(w):
+    """A device's real loss is shown for a day."""
+    result = w.store.ask("status")
+    return result.ok or alarms(result) - {"device-objects-rejected"} == {"device-data-lost"} and w.devices.may_have_lost
+
+
 @at_end
 def alarms_end(w):
     if any(w.store.get(version.path, version.query).status >= 500 for version in w.ledger.versions):
         return  # a restore lists deleted objects whose data is gone, and status is right to say so
     if "backup-needed" in w.store.ask("status").out:
         w.store.order(f"catalogue backup --output {w.ledger.name('backup')}")
-    if not wait_for(lambda: w.store.ask("status").ok):
+    if not wait_for(lambda: is_calm(w)):
         result = w.store.ask("status")
-        for name in sorted(set(re.findall(r"^ALARM +([\w-]+)", result.out, re.M))) or ["no alarm"]:
+        for name in sorted(alarms(result)) or ["no alarm"]:
             yield Fault(Rule.CALM, f"status fails on a sound store, with {name}", complaints(result))

@@ -301,6 +301,28 @@ static void requests_follow_the_link(void **state)
     assert_int_equal(sync_request_size(max, max, 100, 100, true), max);
 }
 
+static void requests_shrink_until_they_get_through(void **state)
+{
+    const size_t max = 256 * 1024;
+
+    (void)state;
+    for (size_t lasts = 2000; lasts < max; lasts *= 3) {
+        struct sync_breaks b = {0};
+        size_t size = sync_request_adapt(&b, max, max, max, 50, false);
+        unsigned failures = 0;
+        assert_int_equal(size, max); /* one break may be chance */
+        for (int i = 0; i < 200; i++) {
+            failures += size > lasts;
+            size = sync_request_adapt(&b, size, max, size, 50, size <= lasts);
+        }
+        assert_in_range(failures, 1, 15);
+        for (int i = 0; i < 50; i++) {
+            size = sync_request_adapt(&b, size, max, size, 50, true);
+        }
+        assert_int_equal(size, max);
+    }
+}
+
 static void hours_pass_midnight(void **state)
 {
     static const char *const bad[] = {"6",    "24-6", "6-25", "x-6",  "6-6",
@@ -335,6 +357,7 @@ int main(void)
         cmocka_unit_test(the_oldest_goes_before_it_is_too_far_behind),
         cmocka_unit_test(in_every_run_order_is_kept_and_all_is_delivered),
         cmocka_unit_test(requests_follow_the_link),
+        cmocka_unit_test(requests_shrink_until_they_get_through),
         cmocka_unit_test(hours_pass_midnight),
     };
 

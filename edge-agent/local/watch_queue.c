@@ -1,0 +1,187 @@
+#include "edge-agent/local/watch_queue.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+#include "base/number.h"
+#include "edge-agent/local/watch_file.h"
+
+static struct watched *entry(struct list_node *node)
+{
+    return LIST_OF(node, struct watched, node);
+}
+
+static struct unspooled backlog_of(const struct stat *st)
+{
+    return (struct unspooled){1, (uint64_t)st->st_size, watch_file_time_ms(st)};
+}
+
+/* Times of files are coarse, and recorders number their files. */
+static int compare(const struct watched *f, const char *name,
+                   const struct stat *st)
+{
+    uint64_t own = watch_file_time_ms(&f->seen), other = watch_file_time_ms(st);
+
+    if (own != other) {
+        return own < other ? -1 : 1;
+    }
+    return strcmp(f->name, name);
+}
+
+/* To forget such a file would store it twice. */
+static bool is_pinned(const struct watched *f)
+{
+    return f->state == WATCHED_OPEN || f->state == WATCHED_STORED;
+}
+
+void watch_queue_update(struct watch_queue *q, struct watched *f,
+                        const struct stat *st)
+{
+    struct list_node *next = &q->files;
+
+    f->seen = *st;
+    list_remove(&f->node);
+    while (next->prev != &q->files &&
+           compare(entry(next->prev), f->name, st) > 0) {
+        next = next->prev;
+    }
+    list_push(next, &f->node);
+}
+
+void watch_queue_remove(struct watch_queue *q, struct watched *f)
+{
+    CHECK(f->state != WATCHED_OPEN);
+    list_remove(&f->node);
+    q->count--;
+    free(f->name);
+    free(f);
+}
+
+static struct watched *find(const struct watch_queue *q, unsigned root,
+                            const char *name)
+{
+    LIST_EACH (node, &q->files) {
+        if (entry(node)->root == root && strcmp(entry(node)->name, name) == 0) {
+            return entry(node);
+        }
+    }
+    return NULL;
+}
+
+/* Returns true if a new file gets an entry, perhaps that of a younger one. */
+static bool make_room(struct watch_queue *q, const char *name,
+                      const struct stat *st)
+{
+    if (q->count < WATCH_FILES_MAX) {
+        return q->beyond.objects == 0 ||
+               watch_file_time_ms(st) < q->beyond.oldest_ms;
+    }
+    for (struct list_node *n = q->files.prev;
+         n != &q->files && compare(entry(n), name, st) > 0; n = n->prev) {
+        if (!is_pinned(entry(n))) {
+            if (entry(n)->listed) { /* or else the scan is yet to count it */
+                unspooled_add(&q->beyond, backlog_of(&entry(n)->seen));
+            }
+            watch_queue_remove(q, entry(n));
+            return true;
+        }
+    }
+    return false;
+}
+
+struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
+                                 const char *name, const struct stat *st)
+{
+    /* This spares most files of a huge folder the search. */
+    bool too_young = q->count == WATCH_FILES_MAX &&
+                     compare(entry(q->files.prev), name, st) < 0;
+    struct watched *f = too_young ? NULL : find(q, root, name);
+
+    q->newest_ms = larger_u64(q->newest_ms, watch_file_time_ms(st));
+    if (f == NULL && !make_room(q, name, st)) {
+        unspooled_add(&q->beyond, backlog_of(st));
+        return NULL;
+    }
+    if (f == NULL) {
+        f = mem_alloc(sizeof *f);
+        f->root = root;
+        f->name = mem_strdup(name);
+        f->fd = -1;
+        list_push(&q->files, &f->node);
+        q->count++;
+        watch_queue_update(q, f, st);
+    }
+    f->listed = true;
+    return f;
+}
+
+void watch_queue_begin_scan(struct watch_queue *q)
+{
+    q->beyond = (struct unspooled){0};
+    q->newest_ms = 0;
+    LIST_EACH (node, &q->files) {
+        entry(node)->listed = false;
+    }
+}
+
+void watch_queue_end_scan(struct watch_queue *q)
+{
+    LIST_EACH_SAFE (node, &q->files) {
+        if (!entry(node)->listed && !is_pinned(entry(node))) {
+            watch_queue_remove(q, entry(node));
+        }
+    }
+}
+
+const struct watched *watch_queue_successor(const struct watch_queue *q,
+                                            const struct watched *f)
+{
+    for (struct list_node *n = q->files.prev; n != &f->node; n = n->prev) {
+        if (!is_pinned(entry(n)) && entry(n)->seen.st_dev == f->seen.st_dev) {
+            return entry(n);
+        }
+    }
+    return NULL;
+}
+
+struct unspooled watch_queue_backlog(const struct watch_queue *q)
+{
+    struct unspooled sum = q->beyond;
+
+    LIST_EACH (node, &q->files) {
+        const struct watched *f = entry(node);
+        if (f->state != WATCHED_WRITTEN && f->state != WATCHED_STORED) {
+            unspooled_add(&sum, backlog_of(&f->seen));
+        }
+    }
+    return sum;
+}
+
+struct unspooled_debt watch_queue_debt(const struct watch_queue *q,
+                                       uint64_t through_ms)
+{
+    struct unspooled_debt debt = {0};
+    bool held_up = false;
+
+    LIST_EACH (node, &q->files) {
+        const struct watched *f = entry(node);
+        if (watch_file_time_ms(&f->seen) > through_ms) {
+            break;
+        }
+        debt.coming |= !f->late && (f->state == WATCHED_OPEN ||
+                                    (f->state == WATCHED_NEW && !held_up));
+        debt.blocked |= watched_is_blocked(f);
+        held_up |= f->state == WATCHED_NEEDS_ROOM;
+        if (f->state == WATCHED_STUCK) {
+            debt.stuck =
+                "a watched file cannot be stored, and stays in its folder; see "
+                "the agent's log";
+        }
+    }
+    if (q->beyond.objects > 0 && q->beyond.oldest_ms <= through_ms) {
+        debt.coming |= !debt.blocked && debt.stuck == NULL;
+    }
+    return debt;
+}

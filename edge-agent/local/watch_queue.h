@@ -1,0 +1,82 @@
+/* watch_queue.h: the files of watched folders, in order of age.
+ *
+ * Only the oldest WATCH_FILES_MAX have an entry. The others are counted, and
+ * get theirs from a later scan. The queue does no I/O.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_WATCH_QUEUE_H
+#define GODWIT_EDGE_WATCH_QUEUE_H
+
+#include <sys/stat.h>
+
+#include "base/list.h"
+#include "edge-agent/intake/unspooled.h"
+
+#define WATCH_FILES_MAX 1024 /* about 300 KiB of memory */
+
+enum watched_state {
+    WATCHED_NEW,        /* it waits for its turn, or to prove unchanged */
+    WATCHED_WRITTEN,    /* a program is still writing it */
+    WATCHED_NEEDS_ROOM, /* younger files wait behind it */
+    WATCHED_NEEDS_LINK, /* even an empty spool has no room for it */
+    WATCHED_STUCK,
+    WATCHED_OPEN,   /* on its way into the spool, or to the store */
+    WATCHED_STORED, /* as it is in @seen: only its deletion is left */
+};
+
+struct watched {
+    struct list_node node;
+    struct watch *watch;
+    unsigned root;
+    char *name; /* below the root, as it is there now */
+    enum watched_state state;
+    uint64_t due_ms;
+    uint64_t changed_ms; /* when we saw that it had changed */
+    struct stat seen;    /* as it was then */
+    bool closed; /* it was renamed to its name, or its writer closed it */
+    bool listed; /* by the latest scan, or since */
+    bool late;   /* it came after the latest flush began, whatever its time */
+    unsigned failures; /* of attempts to store it */
+    uint64_t
+        retry_ms; /* the spool has failed it, and is left alone until then */
+    const char *stuck; /* why it makes its folder count as down, or NULL */
+    int fd;
+    struct intake_put *put;
+};
+
+/* Starts zeroed, but for list_init. */
+struct watch_queue {
+    struct list_node files;
+    size_t count;
+    struct unspooled beyond; /* the files without an entry */
+    uint64_t newest_ms;      /* of all files since the latest scan began */
+};
+
+/* Returns the entry of a file, or NULL if the file is only counted. The member
+ * `watch` of a new entry is NULL. */
+struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
+                                 const char *name, const struct stat *st);
+/* Sets f->seen, and moves @f to its place. */
+void watch_queue_update(struct watch_queue *q, struct watched *f,
+                        const struct stat *st);
+void watch_queue_remove(struct watch_queue *q, struct watched *f);
+/* The queue forgets the files that are not noted between these two calls. */
+void watch_queue_begin_scan(struct watch_queue *q);
+void watch_queue_end_scan(struct watch_queue *q);
+
+/* Returns the youngest file after @f on the same disk that is not stored, or
+ * NULL. */
+const struct watched *watch_queue_successor(const struct watch_queue *q,
+                                            const struct watched *f);
+struct unspooled watch_queue_backlog(const struct watch_queue *q);
+/* Tells of the files that were written up to @through_ms. */
+struct unspooled_debt watch_queue_debt(const struct watch_queue *q,
+                                       uint64_t through_ms);
+
+static inline bool watched_is_blocked(const struct watched *f)
+{
+    return f->state == WATCHED_NEEDS_ROOM || f->state == WATCHED_NEEDS_LINK;
+}
+
+#endif

@@ -1,0 +1,148 @@
+/* sync_flush.c: a flush waits for the sources, and then for the spool. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "edge-agent/sync/sync_internal.h"
+
+static void settle(struct flush_waiter *w, int code, const char *why)
+{
+    if (!w->settled) {
+        w->settled = true;
+        w->code = code;
+        snprintf(w->why, sizeof w->why, "%s", why);
+    }
+}
+
+bool sync_flush_fail(struct sync *s, int code, const char *why)
+{
+    bool later = false;
+
+    LIST_EACH (node, &s->waiters) {
+        struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
+        if (s->landed > w->after) {
+            settle(w, code, why);
+        } else {
+            later = true;
+        }
+    }
+    return later;
+}
+
+/* Returns true if all objects of @w are delivered or resting. */
+static bool is_drained(struct sync *s, struct flush_waiter *w)
+{
+    const struct index_entry *e;
+
+    while ((e = spool_index_after(spool_held(s->spool), w->rested)) != NULL &&
+           e->id <= w->through) {
+        if (!e->resting) {
+            return false;
+        }
+        w->rested = e->id;
+    }
+    return true;
+}
+
+/* Extends @w to what the sources have stored for it. */
+static void collect(struct sync *s, struct flush_waiter *w)
+{
+    const struct unspooled_debt debt = s->collect(s->arg);
+
+    if (debt.coming) {
+        return;
+    }
+    intake_flush(s->intake); /* withheld pieces would hold up the flush */
+    w->through = spool_coming_id(s->spool) - 1;
+    if (!debt.blocked) {
+        w->collected = true;
+        w->left = debt.stuck;
+    } else if (sync_is_idle(s) && s->large == NULL && is_drained(s, w)) {
+        w->collected = true; /* no delivery is left that could make room */
+        w->left =
+            "files or lines stay with their source, because the spool cannot "
+            "accept them";
+    }
+}
+
+static void judge_waiter(struct sync *s, struct flush_waiter *w)
+{
+    char why[SYNC_ERROR_MAX];
+    uint64_t oldest;
+
+    if (!w->collected) {
+        collect(s, w);
+    }
+    if (!w->collected || !is_drained(s, w)) {
+        return;
+    }
+    if (w->left != NULL) {
+        settle(w, ERR_UNAVAILABLE, w->left);
+    }
+    oldest = spool_next(s->spool, 0);
+    if (oldest != 0 && oldest <= w->through) {
+        snprintf(why, sizeof why,
+                 "%.120s; the refused objects stay on the device (godwit-edge "
+                 "refused ls), and all other keys are delivered",
+                 s->aside.why);
+        settle(w, ERR_DENIED, why);
+    }
+    settle(w, s->memory.refused - s->aside.strays > w->refused ? ERR_DENIED : 0,
+           "the cluster refused some objects (see the log); all others are "
+           "delivered");
+}
+
+void sync_flush_tell(struct sync *s)
+{
+    struct list_node told;
+
+    if (sync_care_renews(s)) {
+        return; /* the device may be switched off after a flush */
+    }
+    list_init(&told);
+    LIST_EACH_SAFE (node, &s->waiters) {
+        struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
+        judge_waiter(s, w);
+        if (w->settled) {
+            list_remove(node);
+            list_push(&told, node);
+        }
+    }
+    for (struct list_node *n; (n = list_pop(&told)) != NULL;) {
+        struct flush_waiter *w = LIST_OF(n, struct flush_waiter, node);
+        s->reports.sent = false; /* the cluster is to know */
+        w->done(w->arg, w->code, w->why);
+        free(w);
+    }
+}
+
+void sync_flush(struct sync *s, sync_done done, void *arg)
+{
+    struct flush_waiter *w = mem_alloc(sizeof *w);
+
+    w->after = s->exchanges;
+    w->refused = s->memory.refused - s->aside.strays;
+    w->done = done;
+    w->arg = arg;
+    list_push(&s->waiters, &w->node);
+    sync_retry_refused(s);
+    s->pause_until_ms = 0;
+    loop_timer_set(s->loop, &s->wake, 0);
+}
+
+bool sync_is_flushing(const struct sync *s)
+{
+    return !list_empty(&s->waiters);
+}
+
+void sync_forget(struct sync *s, const void *arg)
+{
+    LIST_EACH_SAFE (node, &s->waiters) {
+        struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
+        if (w->arg == arg) {
+            list_remove(node);
+            free(w);
+        }
+    }
+}

@@ -1,0 +1,240 @@
+"""Goal: whatever a source has seen is backlog. It is counted, flushed and taken in order of age,
+costs no writes while it waits, and arrives even from a full disk. Losses reach the store's findings.
+
+Method: real agents at one store. An agent is offline while its gateway is a port without a listener."""
+import errno
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+
+import pytest
+
+from rig.edge import edge_agent, edge_device
+from rig.util import MIB, eventually
+
+make_agent = edge_agent.make_agent
+LONG_AGO = 1_600_000_000  # 2020-09-13T12:26:40Z
+
+
+@pytest.fixture(scope="module")
+def store():
+    with edge_device.tls_server() as server:
+        edge_agent.versioned_bucket(server)
+        yield server
+
+
+@pytest.fixture
+def offline():
+    with socket.socket() as nobody:
+        nobody.bind(("127.0.0.1", 0))
+        yield f"--gateway=https://127.0.0.1:{nobody.getsockname()[1]}"
+
+
+@pytest.fixture
+def cam(tmp_path):
+    (tmp_path / "cam").mkdir()
+    return tmp_path / "cam"
+
+
+@pytest.fixture
+def card(tmp_path):
+    """A watched folder that shares a disk of 8 MiB with the agent's data."""
+    disk = tmp_path / "card"
+    disk.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8m", "card", disk]).returncode:
+        pytest.skip("needs the right to mount")
+    (disk / "data").mkdir()
+    (disk / "cam").mkdir()
+    (tmp_path / "data").symlink_to(disk / "data")
+    yield disk / "cam"
+    subprocess.run(["umount", "-l", disk], check=True)
+
+
+@pytest.fixture
+def make_device(store, tmp_path):
+    made = []
+
+    def make(*flags, **options):
+        made.append(edge_agent.Device(tmp_path, store, "--report=1s", *flags, **options))
+        return made[-1]
+
+    yield make
+    for device in made:
+        device.stop()
+        edge_device.edge(store, "rm", device.name)
+
+
+def record(folder, sizes):
+    """Writes files that are a second apart, and returns their contents."""
+    files = {name: os.urandom(size) for name, size in sizes.items()}
+    for age, (name, content) in enumerate(files.items()):
+        (folder / ".new").write_bytes(content)
+        os.utime(folder / ".new", (LONG_AGO + age,) * 2)
+        (folder / ".new").rename(folder / name)
+    return files
+
+
+def fill(folder):
+    with pytest.raises(OSError) as full:
+        (folder / ".filler").write_bytes(bytes(8 * MIB))
+    assert full.value.errno == errno.ENOSPC
+
+
+def flush(device):
+    result = device.command("flush")
+    assert result.returncode == 0, result.stderr + device.text()
+
+
+def set_policy(device, policy):
+    path = pathlib.Path(device.folder, "policy.json")
+    path.write_text(json.dumps(policy))
+    edge_device.edge(device.store, "policy", device.name, "--set", str(path))
+    eventually(lambda: device.command("flush") and device.status()["policy_version"])
+
+
+def findings(store):
+    said = store.cli("status", "--json", "--ca", store.tls_ca, check=False, text=True).stdout
+    return {f["name"]: f["severity"] for f in json.loads(said)["findings"] if f["name"].startswith("device-")}
+
+
+def test_files_wait_in_order_without_writes_and_a_flush_delivers_them(make_device, cam, offline):
+    files = record(cam, {"z.mp4": 2 * MIB, "y.ts": 2 * MIB, "huge.mkv": 4 * MIB, "a": 10})
+    d = make_device(f"--watch={cam}", "--max-bytes=4MiB", offline)
+    eventually(lambda: d.status()["watch_refused"] and d.status()["objects"])
+    before = d.status()
+    assert d.command("flush").returncode != 0
+    eventually(lambda: d.status()["watch_refused"] > before["watch_refused"])
+    assert d.status()["flash_bytes"] == before["flash_bytes"]
+    assert d.keys("sensors") == [d.key("z.mp4")]
+    assert before["backlog_objects"] == 4 and before["backlog_bytes"] > 8 * MIB
+
+    d.stop()
+    d.flags[-1] = "--when-full=oldest"  # which drops nothing that it can deliver
+    d.start()
+    flush(d)
+    d.proper(files)
+    for name, kind, second in ("y.ts", "video/mp2t", 41), ("huge.mkv", "video/x-matroska", 42):
+        head = d.read(name)[1]
+        assert head["ContentType"] == kind
+        assert head["Metadata"]["godwit-device-time"] == f"2020-09-13T12:26:{second}.000Z"
+
+
+def test_the_store_counts_more_files_than_the_agent_has_entries_for(make_device, cam, store):
+    d = make_device(f"--watch={cam}", "--max-objects=100", "--data-day=1")
+    d.stop()
+    names = list(record(cam, {f"{i * 7 % 1200}": 1 for i in range(1200)}))
+    d.start()
+    eventually(lambda: d.status()["objects"] == 100)
+    assert set(d.keys("sensors")) == set(map(d.key, names[:100]))
+    eventually(lambda: findings(store) == {"device-budget-spent": "degraded"})
+    assert "backlog       1200" in edge_device.edge(store, "show", d.name).replace(",", "")
+    flush(d)
+    assert d.status()["delivered_objects"] == 1200
+
+
+def test_a_flush_reads_logs_and_names_a_stuck_file_but_waits_for_no_writer(make_device, cam, tmp_path):
+    log = tmp_path / "app.log"
+    log.touch()
+    d = make_device(f"--watch={cam}", f"--tail=app={log}")
+    with open(cam / "recording", "wb"):
+        log.write_text("the last words\n")
+        (cam / os.fsdecode(b"\xe4")).touch()
+        assert "a watched file cannot be stored" in d.command("flush").stderr
+        [name] = d.versions()
+    assert b"the last words" in d.read(name)[0]
+
+
+@pytest.mark.parametrize("seal", ["age", "cluster"])
+def test_a_full_disk_is_delivered_and_redacted(card, make_device, store, seal):
+    d = make_device(f"--watch={card}", seal=seal)
+    set_policy(d, {"redact": {"json": ["gps"]}})
+    d.stop()
+    (card / "empty").touch()
+    (card / "fix.json").write_text('{"gps":1,"t":2}')
+    (card / "long.txt").write_text("x" * (2 * MIB))
+    fill(card)
+    d.start()
+    flush(d)
+    assert d.status()["segments"] == 0
+    eventually(lambda: os.listdir(card) == [".filler"])
+    key = ["--identity", d.owner] if seal == "age" else []
+    urls = [f"s3://sensors/{d.key(name)}" for name in ("empty", "fix.json", "long.txt")]
+    assert store.cli("cat", "--ca", store.tls_ca, *key, *urls).stdout == b'{"t":2}' + b"x" * (2 * MIB)
+
+
+def test_nothing_is_dropped_or_written_for_what_the_disk_cannot_hold(card, make_agent):
+    a = make_agent(f"--watch={card}", "--when-full=oldest")
+    a.put("inbox/early", bytes(MIB))
+    before = a.status()["flash_bytes"]
+    record(card, {"long": 4 * MIB})
+    eventually(lambda: a.status()["watch_refused"])
+    assert a.ask("PUT", "/inbox/large", bytes(4 * MIB))[0] == 507
+    assert (a.status()["flash_bytes"], a.keys("inbox"), os.listdir(card)) == (before, ["early"], ["long"])
+
+
+def test_the_rule_for_a_full_spool_keeps_an_offline_camera_going(card, make_device, offline, store):
+    d = make_device(f"--watch={card}", "--when-full=oldest", offline)
+    d.stop()
+    files = record(card, {"old": 3 * MIB, "new": 4 * MIB})
+    fill(card)
+    d.start()
+    eventually(lambda: d.status()["shed_objects"] == 1)
+    d.stop()
+    d.flags.remove(offline)
+    d.start()
+    flush(d)
+    d.proper({"new": files["new"]})
+    eventually(lambda: findings(store) == {"device-data-lost": "degraded"})
+
+
+def test_the_newest_of_many_folders_are_watched(make_agent, cam):
+    folders = [cam / str(i * 7 % 1500) for i in range(1500)]
+    for age, folder in enumerate(folders):
+        folder.mkdir()
+        os.utime(folder, (LONG_AGO + age,) * 2)
+    a = make_agent(f"--watch={cam}", "--watch-subfolders")
+    (cam / "today").mkdir()
+    record(cam / "today", {"a": 1})
+    eventually(lambda: a.keys("inbox") == ["today/a"])
+    proc = pathlib.Path(f"/proc/{a.process.pid}")
+    a.process.send_signal(signal.SIGSTOP)  # its descriptors must stay while they are read
+    os.waitpid(a.process.pid, os.WUNTRACED)
+    watches = "".join(info.read_text() for info in (proc / "fdinfo").iterdir())
+    assert all(f" ino:{f.stat().st_ino:x} " in watches for f in (cam, cam / "today", *folders[-1000:]))
+
+
+def test_discards_rejections_and_a_wrong_clock_are_findings(make_device, store, tmp_path):
+    log = tmp_path / "app.log"
+    log.touch()
+    d = make_device(f"--tail=app={log}")
+    set_policy(d, {"redact": {"json": ["gps"]}})
+    eventually(lambda: findings(store) == {})
+    assert d.ask("PUT", "/sensors/" + d.key("a"), b'{"t": NaN}')[0] == 400
+    eventually(lambda: findings(store) == {"device-objects-rejected": "advice"})
+    log.write_text('{"t": NaN}\n')
+    eventually(lambda: findings(store).get("device-data-lost") == "degraded")
+    unset = edge_device.Device(store, "unset", "sensors")
+    assert unset.ask("POST", "report", '{"time_ms": 5000}')[0] == 204
+    unset.close()
+    eventually(lambda: findings(store).get("device-clock-wrong") == "advice")
+    edge_device.edge(store, "rm", "unset")
+
+
+def test_readings_from_before_their_rule_count_once(make_device, store):
+    d = make_device()
+    d.give("s/put", b'{"n":\n1}', x_amz_meta_unit="C")
+    d.give("s/topic/20200304T090000.120Z-00119f3a2b1c", json.dumps({"n": 2, "pad": "x" * 5000}))
+    d.give("s/picture", b"\xff" * 5000)
+    d.give("elsewhere", b'{"n": 0}')
+    store.boto.put_object(Bucket="sensors", Key=d.key("s/README"), Body=b"no reading")
+    set_policy(d, {"gather": [{"prefix": "s/"}]})
+    d.give("s/large", json.dumps({"n": 3, "pad": "x" * 5000}))
+    d.give("s/put", b'{"n": 4}')
+    flush(d)
+    printed = store.cli("readings", "--ca", store.tls_ca, "--identity", d.owner, "s3://sensors/" + d.key("")).stdout
+    rows = sorted(map(json.loads, printed.splitlines()), key=lambda row: row["n"])
+    assert [row["key"] for row in rows] == ["s/put", "s/topic", "s/large", "s/put"]
+    assert (rows[0]["meta_unit"], rows[1]["time"]) == ("C", "2020-03-04T09:00:00.120Z")
