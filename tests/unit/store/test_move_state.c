@@ -14,6 +14,7 @@
 
 #include "base/text.h"
 #include "store/documents/move_state.h"
+#include "store/moves/move_digest.h"
 #include "store/moves/move_facts.h"
 
 #define NOW_MS ((uint64_t)1800000000000)
@@ -144,12 +145,28 @@ static void facts_are_compared_by_their_meaning(void **state)
     move_facts_free(&b);
 }
 
+static void digests_are_those_of_release_0_4(void **state)
+{
+    (void)state;
+    assert_int_equal(
+        move_digest(
+            "{\"Version\": \"2012-10-17\", \"Statement\": [{\"Effect\": "
+            "\"Allow\", \"Principal\": \"*\", \"Action\": \"s3:GetObject\", "
+            "\"Resource\": \"arn:aws:s3:::photos/*\"}]}"),
+        1074260770485325);
+    assert_int_equal(
+        move_digest("<Tagging><TagSet><Tag><Key>a</Key><Value>1</Value></Tag>"
+                    "</TagSet></Tagging>"),
+        1773017823712573);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_step_waits_for_a_good_pass),
         cmocka_unit_test(the_record_keeps_any_key),
         cmocka_unit_test(facts_are_compared_by_their_meaning),
+        cmocka_unit_test(digests_are_those_of_release_0_4),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
