@@ -314,7 +314,8 @@ struct meta_object {
     bool is_replica; /* replicated from elsewhere (command_link.h) */
     /* What Object Lock alone locks, and what it and the bucket's policy do. */
     struct version_lock own_lock, whole_lock;
-    /* True if no link has queued what the policy now adds (rule_lock.h). */
+    /* True if no link has queued what the policy now adds (apply_rule_lock.h).
+     */
     bool has_unqueued_lock;
     /* The next four fields are @whole_lock as S3 shows it. */
     bool hold;

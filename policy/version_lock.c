@@ -41,3 +41,10 @@ uint64_t version_lock_until(struct version_lock l, bool bypass, uint64_t now_ms)
     return if_after(larger_u64(l.compliance_ms, bypass ? 0 : l.governance_ms),
                     now_ms);
 }
+
+bool version_lock_differs(struct version_lock a, struct version_lock b,
+                          uint64_t now_ms)
+{
+    return version_lock_exceeds(a, b, now_ms) ||
+           version_lock_exceeds(b, a, now_ms);
+}

@@ -31,4 +31,8 @@ bool version_lock_exceeds(struct version_lock a, struct version_lock b,
 uint64_t version_lock_until(struct version_lock l, bool bypass,
                             uint64_t now_ms);
 
+/* Retentions that have ended make no difference. */
+bool version_lock_differs(struct version_lock a, struct version_lock b,
+                          uint64_t now_ms);
+
 #endif

@@ -10,8 +10,8 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_replica.h"
+#include "meta/db/stored_lock.h"
 #include "meta/tables/objects/command_object.h"
-#include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -187,7 +187,7 @@ static bool set_changed(struct request *r, const struct meta_object *o,
             set(r, COMMAND_OBJECT_TAGS, "s3:ReplicateTags", &tags)) &&
            (hold.replica.stamp == 0 ||
             set(r, COMMAND_OBJECT_HOLD, "s3:PutObjectLegalHold", &hold)) &&
-           (!version_lock_exceeds(meta_lock_of_row(0, m->lock, m->retain_ms),
+           (!version_lock_exceeds(stored_lock_of_row(0, m->lock, m->retain_ms),
                                   o->own_lock, 0) ||
             set(r, COMMAND_OBJECT_RETAIN, "s3:PutObjectRetention", &lock));
 }

@@ -118,7 +118,7 @@ struct meta_db {
     unsigned lane;              /* in a pool: the lane that owns it */
     bool reading;               /* in a pool: a read transaction is open */
     uint64_t generation;        /* in a pool: when that transaction began */
-    struct meta_policy *policy; /* used by apply_policy.c */
+    struct meta_policy *policy; /* used by stored_lock.c */
 };
 
 enum meta_db_role {

@@ -544,7 +544,7 @@ static const char *const undone =
     " place TEXT NOT NULL, PRIMARY KEY (high, low, place))"
     " STRICT, WITHOUT ROWID;";
 
-/* Format 15. meta/tables/replication/rule_lock.h. */
+/* Format 15. meta/tables/replication/apply_rule_lock.h. */
 static const char *const rule_locks =
     "CREATE TABLE rule_lock ("
     " bucket INTEGER NOT NULL, key INTEGER NOT NULL, version INTEGER NOT NULL,"

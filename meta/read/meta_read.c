@@ -10,6 +10,7 @@
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
 #include "meta/db/meta_sql.h"
+#include "meta/db/stored_lock.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/objects/meta_bundle.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -209,8 +210,8 @@ static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
     o->is_replica = (flags & VERSION_IS_REPLICA) != 0;
     o->hold_said = (flags & VERSION_HOLD_SAID) != 0;
     o->own_lock =
-        meta_lock_of_row(flags, (unsigned)column_u64(s, VERSION_COLUMN_LOCK),
-                         column_u64(s, VERSION_COLUMN_RETAIN));
+        stored_lock_of_row(flags, (unsigned)column_u64(s, VERSION_COLUMN_LOCK),
+                           column_u64(s, VERSION_COLUMN_RETAIN));
     o->tags = meta_column_bytes(s, VERSION_COLUMN_TAGS, &o->tags_len);
     o->is_moved = (flags & VERSION_IS_MOVED) != 0;
     o->is_unsent = (flags & VERSION_IS_UNSENT) != 0;

@@ -7,10 +7,10 @@
 #include "base/mem.h"
 #include "meta/command/values.h"
 #include "meta/db/stage.h"
+#include "meta/db/stored_lock.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/keys/command_secret.h"
-#include "meta/tables/objects/meta_lock.h"
 #include "policy/store_policy.h"
 
 #define NAMES_MAX 20
@@ -225,8 +225,8 @@ static bool add_rules(void *arg, sqlite3_stmt *row)
     const struct sum *s = arg;
     const struct store_policy *then, *now;
     uint64_t bucket = column_u64(row, 2);
-    bool loses = meta_policy_of(s->newer, bucket, &now, NULL) != 0 ||
-                 meta_policy_of(s->backup, bucket, &then, NULL) != 0;
+    bool loses = stored_lock_policy(s->newer, bucket, &now, NULL) != 0 ||
+                 stored_lock_policy(s->backup, bucket, &then, NULL) != 0;
 
     for (size_t i = 0; !loses && now != NULL && i < now->count; i++) {
         loses = store_policy_ends_lock(&now->rules[i], then);

@@ -13,61 +13,9 @@
 #include "base/wire.h"
 #include "erasure/map_list.h"
 #include "meta/apply/apply_step.h"
+#include "meta/db/stored_lock.h"
 #include "meta/tables/classes/command_away.h"
-#include "meta/tables/objects/meta_lock.h"
 #include "policy/store_policy.h"
-
-/* What was read last, kept with its bytes: as long as they are the same, it is
- * what they say. */
-struct meta_policy {
-    struct store_policy *policy;
-    uint8_t *bytes;
-    size_t len;
-};
-
-void meta_policy_free(struct meta_policy *p)
-{
-    if (p != NULL) {
-        store_policy_free(p->policy);
-        free(p->bytes);
-        free(p);
-    }
-}
-
-static int keep(struct meta_db *db, struct command_bytes text, struct err *err)
-{
-    struct meta_policy *m = db->policy;
-    struct store_policy *p;
-    int rc;
-
-    if (m != NULL && bytes_same(bytes_at(m->bytes, m->len), text)) {
-        return 0;
-    }
-    rc = store_policy_read(text.p, text.len, &p, err);
-    if (rc != 0) {
-        return err_wrap(err, ERR_CORRUPT, "stored bucket policy");
-    }
-    meta_policy_free(m);
-    m = mem_alloc(sizeof *m);
-    m->policy = p;
-    m->bytes = mem_dup(text.p, text.len);
-    m->len = text.len;
-    db->policy = m;
-    return 0;
-}
-
-int meta_policy_of(struct meta_db *db, uint64_t bucket,
-                   const struct store_policy **out, struct err *err)
-{
-    struct query q = lookup_config(db, err, bucket, META_CONFIG_STORE_POLICY);
-
-    *out = NULL;
-    if (query_next(&q) &&
-        (q.status = keep(db, column_bytes(q.row, 0), err)) == 0) {
-        *out = db->policy->policy;
-    }
-    return query_close(&q);
-}
 
 /* That of the bucket which step_bucket found; NULL: none. Until the next. */
 static int policy_of(struct step *s, uint64_t bucket,
@@ -81,10 +29,10 @@ static int policy_of(struct step *s, uint64_t bucket,
     }
     if (s->ruled == bucket) { /* asked several times by a command, and by one
                                  of many keys for each */
-        *out = s->db->policy->policy;
+        *out = stored_lock_last_policy(s->db);
         return 0;
     }
-    rc = meta_policy_of(s->db, bucket, out, s->err);
+    rc = stored_lock_policy(s->db, bucket, out, s->err);
     if (*out != NULL) {
         s->ruled = bucket;
     }
@@ -279,15 +227,15 @@ int policy_judge_zone(struct step *s, const struct command_bytes *zone,
     /* In bucket 0, the kinds are partitions. */
     struct query q = step_query(
         s,
-        SQL("SELECT value FROM bucket_config WHERE kind = ?1 AND bucket <> 0",
+        SQL("SELECT bucket FROM bucket_config WHERE kind = ?1 AND bucket <> 0",
             U64(META_CONFIG_STORE_POLICY)));
 
     while (query_next(&q)) {
         const struct store_policy *p;
-        if ((q.status = keep(s->db, column_bytes(q.row, 0), s->err)) != 0) {
+        q.status = stored_lock_policy(s->db, column_u64(q.row, 0), &p, s->err);
+        if (p == NULL) {
             continue;
         }
-        p = s->db->policy->policy;
         if (!store_policy_admits(p, zone->p, zone->len)) {
             step_refuse(s, ERR_POLICY, COMMAND_REFUSED_FOREIGN);
         } else if (from != NULL && lists(&p->data, from) &&

@@ -13,10 +13,10 @@
 #include "base/units.h"
 #include "base/wire.h"
 #include "meta/command/partition.h"
+#include "meta/db/stored_lock.h"
 #include "meta/tables/moves/apply_move.h"
-#include "meta/tables/objects/meta_lock.h"
 #include "meta/tables/objects/version_order.h"
-#include "meta/tables/replication/rule_lock.h"
+#include "meta/tables/replication/apply_rule_lock.h"
 
 #define SPARE_NUMBERS (NUMBERS_PER_COMMAND - META_DELETE_MAX)
 
@@ -148,7 +148,7 @@ enum version_kept version_kept(const struct step *s,
                                uint64_t *until_ms)
 {
     struct version_lock lock = version_lock_union(
-        meta_lock_of_row(v->flags, v->lock, v->retain_ms), v->by_rules);
+        stored_lock_of_row(v->flags, v->lock, v->retain_ms), v->by_rules);
 
     *until_ms = version_lock_until(lock, bypass, s->a->state.clock_ms);
     if (!v->there) {

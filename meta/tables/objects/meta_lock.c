@@ -3,21 +3,9 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/number.h"
+#include "meta/db/stored_lock.h"
 #include "meta/read/meta_internal.h"
-#include "meta/tables/replication/rule_lock.h"
 #include "policy/store_policy.h"
-
-struct version_lock meta_lock_of_row(uint64_t flags, unsigned mode,
-                                     uint64_t retain_ms)
-{
-    return (struct version_lock){
-        .hold = (flags & VERSION_HELD) != 0,
-        .compliance_ms = mode == META_LOCK_COMPLIANCE ? retain_ms : 0,
-        .governance_ms =
-            larger_u64(flags >> VERSION_GOVERNED_SHIFT,
-                       mode == META_LOCK_GOVERNANCE ? retain_ms : 0)};
-}
 
 /* S3 has room for one retention, so compliance mode is shown while it lasts. */
 static void show(struct meta_object *o, struct version_lock l)
@@ -50,10 +38,11 @@ int meta_lock_read(struct meta_db *db, const char *key, uint64_t flags,
         return 0;
     }
     if ((db->bucket.flags & BUCKET_RULED) != 0) {
-        rc = meta_policy_of(db, db->bucket.id, &policy, err);
+        rc = stored_lock_policy(db, db->bucket.id, &policy, err);
     }
     if (rc == 0 && (flags & VERSION_HAS_RULE_LOCK) != 0) {
-        rc = rule_lock_read(db, db->bucket.id, &name, o->number, &queued, err);
+        rc = stored_lock_queued(db, db->bucket.id, &name, o->number, &queued,
+                                err);
     }
     if (rc != 0) {
         return rc;
@@ -62,7 +51,7 @@ int meta_lock_read(struct meta_db *db, const char *key, uint64_t flags,
     added = version_lock_beyond(
         store_policy_lock(policy, name.p, name.len, o->modified_ms),
         o->own_lock, 0);
-    o->has_unqueued_lock = rule_lock_differs(added, queued, now_ms);
+    o->has_unqueued_lock = version_lock_differs(added, queued, now_ms);
     show(o, version_lock_union(o->own_lock, added));
     return 0;
 }

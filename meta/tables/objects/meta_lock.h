@@ -10,15 +10,7 @@
 struct err;
 struct meta_db;
 struct meta_object;
-struct store_policy;
 
-/* Returns the Object Lock settings in these columns of a version's row. */
-struct version_lock meta_lock_of_row(uint64_t flags, unsigned mode,
-                                     uint64_t retain_ms);
-/* Sets *@out to the policy of @bucket, or to NULL. It belongs to @db, until
- * that reads another. */
-int meta_policy_of(struct meta_db *db, uint64_t bucket,
-                   const struct store_policy **out, struct err *err);
 /* Completes the lock of @o, which has its own_lock and the row's @flags. It is
  * a version of @key in the bucket that @db has just read. */
 int meta_lock_read(struct meta_db *db, const char *key, uint64_t flags,

@@ -19,7 +19,7 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/tables/buckets/command_record.h"
-#include "meta/tables/replication/rule_lock.h"
+#include "meta/tables/replication/apply_rule_lock.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
 

@@ -14,7 +14,7 @@
 #include "meta/tables/erasures/apply_ledger.h"
 #include "meta/tables/moves/apply_move.h"
 #include "meta/tables/moves/command_move.h"
-#include "meta/tables/replication/rule_lock.h"
+#include "meta/tables/replication/apply_rule_lock.h"
 
 struct replica_row {
     bool there;

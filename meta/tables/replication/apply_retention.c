@@ -14,7 +14,7 @@
 #include "meta/apply/apply_step.h"
 
 #include "base/number.h"
-#include "meta/tables/replication/rule_lock.h"
+#include "meta/tables/replication/apply_rule_lock.h"
 
 /* A row of the table retention_stamp. */
 struct stamps {

@@ -293,7 +293,7 @@ FIELD_LIST(owed_walk, FIELD_BUCKET(bucket), FIELD_U64(id, FIELD_ANY),
            FIELD_TIME(time_ms), FIELD_ITEMS(items, walked, 0, META_DELETE_MAX))
 
 /* Queues the lock of the version with this @number, if what the bucket's policy
- * adds to it has changed (rule_lock.h). Fails with ERR_NO_BUCKET. */
+ * adds to it has changed (apply_rule_lock.h). Fails with ERR_NO_BUCKET. */
 struct command_owed_lock {
     struct command_bytes bucket, key;
     uint64_t number, time_ms;

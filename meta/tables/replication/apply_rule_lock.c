@@ -1,8 +1,8 @@
-#include "meta/tables/replication/rule_lock.h"
+#include "meta/tables/replication/apply_rule_lock.h"
 
 #include "base/check.h"
 #include "meta/apply/apply_step.h"
-#include "meta/tables/objects/meta_lock.h"
+#include "meta/db/stored_lock.h"
 
 /* Each version may take one of the command's numbers in each queue. */
 #define SCAN_VERSIONS (META_DELETE_MAX / META_QUEUES)
@@ -15,20 +15,6 @@ static const struct version_lock no_lock;
 
 /* ---- rows ---- */
 
-int rule_lock_read(struct meta_db *db, uint64_t bucket,
-                   const struct command_bytes *key, uint64_t number,
-                   struct version_lock *out, struct err *err)
-{
-    struct query q = sql_open(
-        db, err,
-        SQL("SELECT hold, compliance, governance FROM rule_lock" OF_VERSION,
-            VERSION_KEY(bucket, key, number)));
-
-    *out = no_lock;
-    return QUERY_ROW(q, NULL, TO(out->hold), TO(out->compliance_ms),
-                     TO(out->governance_ms));
-}
-
 static bool has_row(const struct version_row *v)
 {
     return (v->flags & VERSION_HAS_RULE_LOCK) != 0;
@@ -39,8 +25,8 @@ static int read_row(struct step *s, uint64_t bucket,
                     const struct version_row *v, struct version_lock *out)
 {
     *out = no_lock;
-    return has_row(v) ? rule_lock_read(s->db, bucket, key, version_number_of(v),
-                                       out, s->err)
+    return has_row(v) ? stored_lock_queued(s->db, bucket, key,
+                                           version_number_of(v), out, s->err)
                       : 0;
 }
 
@@ -63,25 +49,19 @@ static int write_row(struct step *s, uint64_t bucket,
 
 /* ---- one version ---- */
 
-bool rule_lock_differs(struct version_lock added, struct version_lock queued,
-                       uint64_t now_ms)
-{
-    return version_lock_exceeds(added, queued, now_ms) ||
-           version_lock_exceeds(queued, added, now_ms);
-}
-
 /* The caller writes the new flags of @v. */
 static int queue_change(struct step *s, uint64_t bucket,
                         const struct command_bytes *key, struct version_row *v)
 {
     uint64_t now_ms = s->a->state.clock_ms;
-    struct version_lock own = meta_lock_of_row(v->flags, v->lock, v->retain_ms);
+    struct version_lock own =
+        stored_lock_of_row(v->flags, v->lock, v->retain_ms);
     struct version_lock added = version_lock_beyond(v->by_rules, own, now_ms);
     struct version_lock queued, ended;
     int rc = read_row(s, bucket, key, v, &queued);
 
     CHECK(v->there);
-    if (rc != 0 || !rule_lock_differs(added, queued, now_ms)) {
+    if (rc != 0 || !version_lock_differs(added, queued, now_ms)) {
         return rc;
     }
     ended = version_lock_beyond(queued, version_lock_union(own, added), now_ms);

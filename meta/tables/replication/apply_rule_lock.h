@@ -1,4 +1,4 @@
-/* rule_lock.h: replicates the locks that come from a bucket's policy.
+/* apply_rule_lock.h: replicates the locks that come from a bucket's policy.
  *
  * A rule locks or releases many versions without changing their rows. The table
  * rule_lock has, for a version of a linked bucket, what the rules added to its
@@ -11,24 +11,14 @@
  *
  * Threads: that of the connection.
  */
-#ifndef GODWIT_META_RULE_LOCK_H
-#define GODWIT_META_RULE_LOCK_H
+#ifndef GODWIT_META_APPLY_RULE_LOCK_H
+#define GODWIT_META_APPLY_RULE_LOCK_H
 
 #include "policy/version_lock.h"
 
 struct command_bytes;
-struct err;
-struct meta_db;
 struct step;
 struct version_row;
-
-/* Reads the row of the version with this @number, or zeroes @out. */
-int rule_lock_read(struct meta_db *db, uint64_t bucket,
-                   const struct command_bytes *key, uint64_t number,
-                   struct version_lock *out, struct err *err);
-/* Retentions that have ended make no difference. */
-bool rule_lock_differs(struct version_lock added, struct version_lock queued,
-                       uint64_t now_ms);
 
 /* @v is being removed, and may get other flags. */
 int rule_lock_note_removed(struct step *s, uint64_t bucket,
