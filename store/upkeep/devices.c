@@ -11,8 +11,10 @@
 #include "base/units.h"
 #include "fleet/habit.h"
 #include "fleet/obedience.h"
+#include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 
@@ -25,8 +27,9 @@
 
 /* A device, and its last report. */
 struct reported {
+    struct meta *meta;
     const struct meta_device *device;
-    const struct json_node *report;
+    const struct json_node *settings, *report;
     struct habit habit;
 };
 
@@ -81,18 +84,33 @@ static bool has_spent_budget(const struct reported *r, struct buf *why)
 
 static bool has_foreign_policy(const struct reported *r, struct buf *why)
 {
-    struct json_tree *settings;
-    bool foreign;
-
     (void)why;
-    if (figure(r, "policy_version") == 0) {
+    return figure(r, "policy_version") != 0 &&
+           obedience_of(json_at(r->settings, "policy"), r->report) ==
+               OBEDIENCE_FOREIGN;
+}
+
+static bool cannot_redact(const struct reported *r, struct buf *why)
+{
+    (void)why;
+    return obedience_misses_nested(r->device->name,
+                                   json_at(r->settings, "policy"), r->report);
+}
+
+static bool can_destroy_history(const struct reported *r, struct buf *why)
+{
+    const char *name = json_text_or(r->settings, "bucket", "");
+    struct meta_bucket bucket = {.owner = NULL};
+    bool kept;
+
+    if (!json_is_true(r->settings, "write_only") ||
+        meta_bucket_local(r->meta, name, &bucket, NULL) != 0) {
         return false;
     }
-    settings = json_tree_of(r->device->settings);
-    foreign = obedience_of(json_at(json_tree_root(settings), "policy"),
-                           r->report) == OBEDIENCE_FOREIGN;
-    json_tree_free(settings);
-    return foreign;
+    kept = meta_device_history_is_kept(&bucket);
+    meta_bucket_free(&bucket);
+    buf_printf(why, "bucket %s", name);
+    return !kept;
 }
 
 static const struct trouble {
@@ -163,6 +181,17 @@ static const struct trouble {
           "because the catalogue was restored.",
           "Check the policy with godwit edge policy DEVICE show, and set it "
           "again."}},
+    {.test = cannot_redact,
+     .alarm = {"device-cannot-redact",
+               "A device's agent is too old to redact nested members, and "
+               "delivers them.",
+               "Update the agent, or redact the whole top-level member. Erase "
+               "what must not be kept."}},
+    {.test = can_destroy_history,
+     .alarm = {"device-history-unprotected",
+               "A write-only device can overwrite objects, because its "
+               "bucket's versioning is not on.",
+               "Run godwit bucket set BUCKET --versioning on."}},
     {.count = "policy_unsaved",
      .reason = "policy_unsaved_error",
      .alarm =
@@ -238,11 +267,16 @@ static int read_reports(struct store *store, struct affected *affected,
     for (; (d = device_walk_next(&walk)) != NULL; ++*total) {
         struct json_tree *report =
             json_tree_of(d->state == META_DEVICE_ENROLLED ? d->report : NULL);
-        struct reported r = {.device = d, .report = json_tree_root(report)};
+        struct json_tree *settings = json_tree_of(d->settings);
+        struct reported r = {.meta = store->meta,
+                             .device = d,
+                             .settings = json_tree_root(settings),
+                             .report = json_tree_root(report)};
         habit_read(d->report, &r.habit);
         for (size_t t = 0; report != NULL && t < TROUBLES; t++) {
             note_device(&troubles[t], &r, &affected[t]);
         }
+        json_tree_free(settings);
         json_tree_free(report);
     }
     return device_walk_close(&walk);

@@ -8,6 +8,8 @@ from contextlib import closing
 from rig.edge import edge_at_store, edge_device
 from rig.edge.edge_device import AGE, DELETE, DENIED, STORED, Item
 from rig.edge.edge_policy import give
+from rig.storage import damage, mistakes
+from rig.util import eventually
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -30,6 +32,10 @@ def settings(store, name):
 
 def policy(store, name):
     return json.loads(settings(store, name)["policy"]["document"])["policy"]
+
+
+def alarm(store, name):
+    return damage.alarms(mistakes.status(store)).get(name, "")
 
 
 def redacting_group(store, group, *devices):
@@ -108,15 +114,24 @@ def test_a_write_only_device_cannot_destroy_its_history(store):
         assert cam.batch([Item(2, "cam/a", b"", flags=DELETE), Item(3, "cam/a", b"second")]) == {2: DENIED, 3: STORED}
         for path in "/kept/cam/a", f"/kept/cam/a?versionId={first}":
             assert cam.ask("DELETE", path)[0] == 403
+        assert cam.ask("POST", "report", "{}")[0] < 300
     assert s3.get_object(Bucket="kept", Key="cam/a", VersionId=first)["Body"].read() == b"first"
+    for state in "Suspended", "Enabled":
+        s3.put_bucket_versioning(Bucket="kept", VersioningConfiguration={"Status": state})
+        eventually(lambda: ("cam" in alarm(store, "device-history-unprotected")) == (state == "Suspended"))
 
 
-def test_nested_members_are_redacted(make_device):
+def test_nested_members_are_redacted_or_raise_an_alarm(store, make_device):
     device = make_device(rights=["--write-only"])
     give(device, {"redact": {"json": ["fields.gps"]}})
     device.give("a", b'{"gps":1,"fields":{"gps":2,"celsius":3}}')
     device.flush()
     assert device.read("a")[0] == b'{"gps":1,"fields":{"celsius":3}}'
+    for name, member in ("flat", "gps"), ("outdated", "fields.gps"):
+        with closing(edge_device.Device(store, name, "sensors")) as older:
+            edge(store, f"policy {name} --set", {"redact": {"json": [member]}})
+            assert older.ask("POST", "report", '{"policy_version": 1}')[0] < 300
+    eventually(lambda: "This concerns outdated." in alarm(store, "device-cannot-redact"))
 
 
 def test_a_prefix_that_looks_like_a_pattern_gets_a_warning(store):
