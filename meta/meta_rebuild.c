@@ -32,6 +32,7 @@
 #include "meta/read/meta_internal.h"
 #include "meta/restore/first_log.h"
 #include "meta/restore/going_back.h"
+#include "meta/restore/lost_revocations.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/revoked.h"
 #include "meta/restore/source.h"
@@ -346,6 +347,9 @@ int meta_set_aside(const char *dir, unsigned partitions, char **aside,
     survey_add(&s, dir);
     rc = keep_erasures(dir, &s, err);
     survey_free(&s);
+    if (rc == 0) {
+        rc = lost_revocations_keep(dir, err);
+    }
     if (rc == 0) {
         rc = meta_aside_remember_link(dir, err);
     }

@@ -34,6 +34,7 @@
 #include "store/open/folders.h"
 #include "store/open/open.h"
 #include "store/upkeep/rates_job.h"
+#include "store/upkeep/revoke_again.h"
 #include "store/upkeep/standing.h"
 #include "store/upkeep/witness.h"
 
@@ -121,9 +122,11 @@ static int check_history(struct store *store, struct err *err)
     if (rc == 0) {
         rc = witness_begin(store->witness, mirror_begin(store->mirror), err);
     }
-    return rc == 0 && !witness_refuses_changes(store->witness)
-               ? erase_again(store, err)
-               : rc;
+    if (rc != 0 || witness_refuses_changes(store->witness)) {
+        return rc;
+    }
+    rc = revoke_again(store, err);
+    return rc == 0 ? erase_again(store, err) : rc;
 }
 
 int store_open(struct store *store, struct err *err)

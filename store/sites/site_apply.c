@@ -94,24 +94,6 @@ int site_store(struct store *store, const struct site_items *items,
     return rc;
 }
 
-int site_merge_facts(struct store *store, const struct site_items *facts,
-                     struct err *err)
-{
-    struct buf encoded = {0}, command = {0};
-    int rc = 0;
-
-    for (size_t i = 0; i < facts->count && rc == 0; i++) {
-        site_item_encode(&facts->list[i], &encoded);
-        if (encoded.len >= BATCH_BYTES || i + 1 == facts->count) {
-            COMMAND(&command, REVOCATIONS_MERGE,
-                    .encoded = bytes_of_buf(&encoded));
-            rc = site_propose(store, &command, err);
-            buf_free(&encoded);
-        }
-    }
-    return rc;
-}
-
 /* ---- users, groups and keys ---- */
 
 /* The record of a name is never removed. */

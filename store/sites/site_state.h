@@ -210,9 +210,6 @@ bool site_item_blocks_sse_c(const struct site_item *item);
 
 /* Proposes and wipes @command. The audit log names the group as its actor. */
 int site_propose(struct store *store, struct buf *command, struct err *err);
-/* Merges @facts into this cluster's ledger of revocations. */
-int site_merge_facts(struct store *store, const struct site_items *facts,
-                     struct err *err);
 /* Writes @items to the catalogue, using several commands if they do not fit
  * into one. */
 int site_store(struct store *store, const struct site_items *items,

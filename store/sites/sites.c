@@ -28,6 +28,7 @@
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/replication/command_site.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/jobs/jobs.h"
 #include "store/sites/site_group.h"
@@ -357,7 +358,7 @@ static int merge_ledger(struct sites *s, const struct site_state *state,
     int rc;
 
     site_ledger_unmerged(state, &facts);
-    rc = site_merge_facts(s->store, &facts, err);
+    rc = meta_site_merge_facts(s->store->meta, &facts, err);
     site_items_free(&facts);
     return rc;
 }

@@ -261,3 +261,23 @@ def test_a_stopped_server_is_verified_by_itself(three):
     member.start()
     three.settle()
     assert three.raw(1).get("bkt", "k3").status == 200
+
+
+def test_a_server_that_rejoins_brings_the_removals_that_the_survivor_missed(three):
+    first, second, third = three.members
+    for name in ("dismissed", "staying"):
+        assert third.cli("user", "add", name).returncode == 0
+    assert "staying" in third.cli("user", "ls").stdout
+    third.stop()
+    until(lambda: first.raw().put("bkt", "led", b"").status == 200)
+    assert first.cli("user", "rm", "dismissed").returncode == 0
+    first.kill9()
+    second.kill9()
+    catalogue("recover", "--data", third.data, "--yes")
+    third.start()
+    assert "dismissed" in third.cli("user", "ls").stdout
+    catalogue("rejoin", "--data", first.data, "--yes")
+    first.start()
+    users = third.cli("user", "ls").stdout
+    assert "staying" in users and "dismissed" not in users
+    assert not os.path.exists(f"{first.data}/revoke-again")

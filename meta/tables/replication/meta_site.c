@@ -1,6 +1,9 @@
 #include "meta/tables/replication/meta_site.h"
 
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
+
+#define BATCH_BYTES (512 << 10) /* of facts in one command */
 
 static void take_row(sqlite3_stmt *s, bool stored, struct site_items *out)
 {
@@ -67,4 +70,21 @@ int meta_site_read(struct meta_db *db, struct site_items *stored,
         return rc;
     }
     return read_items(sql_open(db, err, PRESENT), false, present);
+}
+
+int meta_site_merge_facts(struct meta *m, const struct site_items *facts,
+                          struct err *err)
+{
+    struct buf encoded = {0};
+    int rc = 0;
+
+    for (size_t i = 0; i < facts->count && rc == 0; i++) {
+        site_item_encode(&facts->list[i], &encoded);
+        if (encoded.len >= BATCH_BYTES || i + 1 == facts->count) {
+            rc = PROPOSE(m, err, REVOCATIONS_MERGE,
+                         .encoded = bytes_of_buf(&encoded));
+            buf_free(&encoded);
+        }
+    }
+    return rc;
 }

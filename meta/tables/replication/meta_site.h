@@ -1,7 +1,7 @@
 /* meta_site.h: reads the users, buckets and settings that sites keep in sync.
  *
  * Each of these is described by an *item*, which is a name and a value. The
- * functions fill an empty list with items in name order. Free the list even
+ * readers fill an empty list with items in name order. Free the list even
  * after a failure.
  *
  * Threads: any.
@@ -39,5 +39,9 @@ int meta_site_present(struct meta *m, struct site_items *out, struct err *err);
 /* Reads both lists from the first partition of a stopped catalogue. */
 int meta_site_read(struct meta_db *db, struct site_items *stored,
                    struct site_items *present, struct err *err);
+
+/* Merges @facts into the ledger of revocations. It waits for the catalogue. */
+int meta_site_merge_facts(struct meta *m, const struct site_items *facts,
+                          struct err *err);
 
 #endif

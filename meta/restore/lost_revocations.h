@@ -1,0 +1,25 @@
+/* lost_revocations.h: keeps the revocations of a server that rejoins.
+ *
+ * The server that was restored or recovered may not have known them. They wait
+ * in a file for this server's next start (store/upkeep/revoke_again.h), so they
+ * survive if the operator removes the old catalogue first.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_LOST_REVOCATIONS_H
+#define GODWIT_META_LOST_REVOCATIONS_H
+
+#include "meta/tables/replication/command_site.h"
+
+struct err;
+
+/* Adds the revocations of the catalogue in @dir, if it can be read, to those
+ * that wait in the folder above. */
+int lost_revocations_keep(const char *dir, struct err *err);
+/* Appends the facts that wait in @data, and sets *@era to that of the first
+ * catalogue that had any. If none wait, it changes neither. */
+int lost_revocations_load(const char *data, uint64_t *era,
+                          struct site_items *facts, struct err *err);
+int lost_revocations_forget(const char *data, struct err *err);
+
+#endif
