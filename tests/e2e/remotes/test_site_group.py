@@ -16,7 +16,6 @@ import pytest
 from rig.server import Server
 from rig.remotes.site_group import Site, settle
 from rig.access.users import KEYS, code
-from rig.storage.mistakes import alarms
 from rig.util import eventually
 
 READ = json.dumps({"Version": "2012-10-17", "Statement": [{
