@@ -74,6 +74,8 @@ static const char *const dump_queries[] = {
     "SELECT 'account_terms', * FROM account_terms ORDER BY name",
     "SELECT 'erasure', * FROM erasure ORDER BY id",
     "SELECT 'erased', * FROM erased ORDER BY request, n",
+    "SELECT 'ledger', * FROM ledger ORDER BY id",
+    "SELECT 'erase_waiting', * FROM erase_waiting ORDER BY request, key, seq",
     "SELECT 'erase_clean', * FROM erase_clean ORDER BY server",
     "SELECT 'purge', * FROM purge",
     "SELECT 'purge_server', * FROM purge_server ORDER BY server",
