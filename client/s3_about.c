@@ -11,6 +11,8 @@
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
 
+#define TAGGING_MAX (256 << 10) /* far more than 50 escaped tags need */
+
 void s3_about_add(struct s3_about *a, const char *name, char *value)
 {
     char *lower = mem_strdup(name);
@@ -70,23 +72,63 @@ static int take_tag(void *arg, const char *path, const char *text,
     return 0;
 }
 
+/* A store that ignores "?tagging" sends the object, which may be huge. */
+static int refuse_other(const struct http_response *r, struct err *err)
+{
+    if (http_response_header(r, "etag") != NULL) {
+        return err_set(err, ERR_UNSUPPORTED, "the store has no tags");
+    }
+    return err_set(err, ERR_IO, "the answer is not a list of tags");
+}
+
+static int gather_tagging(void *document, const struct http_response *r,
+                          const void *p, size_t len, struct err *err)
+{
+    struct buf *b = document;
+
+    buf_append(b, p, len);
+    return b->len > TAGGING_MAX ? refuse_other(r, err) : 0;
+}
+
+static int get_tagging(struct s3_client *c, const char *bucket, const char *key,
+                       const char *version, struct buf *out, struct err *err)
+{
+    for (unsigned tried = 0;; tried++) {
+        struct s3_call k = {.method = "GET",
+                            .bucket = bucket,
+                            .key = key,
+                            .sink = gather_tagging,
+                            .sink_arg = out,
+                            .once = true};
+        struct http_response r = {0};
+        int rc;
+        buf_clear(out);
+        s3_query(&k, "tagging", NULL);
+        s3_query_given(&k, "versionId", version);
+        rc = s3_call(c, &k, &r, err);
+        if (rc == 0 &&
+            (out->len == 0 || strstr((char *)out->data, "<Tagging") == NULL)) {
+            rc = refuse_other(&r, err);
+        }
+        http_response_free(&r);
+        if (rc == 0 || !s3_again(c, &k, rc, tried)) {
+            return rc;
+        }
+    }
+}
+
 int s3_client_take_tags(struct s3_client *c, const char *bucket,
                         const char *key, const char *version,
                         struct s3_about *out, struct err *err)
 {
-    struct s3_call k = {.method = "GET", .bucket = bucket, .key = key};
-    struct http_response r = {0};
-    struct buf tags = {0};
+    struct buf document = {0}, tags = {0};
     size_t len;
-    int rc;
+    int rc = get_tagging(c, bucket, key, version, &document, err);
 
-    s3_query(&k, "tagging", NULL);
-    s3_query_given(&k, "versionId", version);
-    rc = s3_call(c, &k, &r, err);
     if (rc == 0) {
-        rc = xml_walk(r.body.data, r.body.len, take_tag, &tags, err);
-        http_response_free(&r);
+        rc = xml_walk(document.data, document.len, take_tag, &tags, err);
     }
+    buf_free(&document);
     if (rc == 0 && tags.len > 0) {
         s3_about_add(out, "x-amz-tagging", (char *)buf_take(&tags, &len));
     }

@@ -30,7 +30,8 @@ void s3_about_add(struct s3_about *a, const char *name, char *value);
 void s3_about_free(struct s3_about *a);
 
 /* Fetches an object's tags, and adds them to @out as the header x-amz-tagging.
- * @version selects a version of the object; NULL means the current version. */
+ * @version selects a version of the object; NULL means the current version.
+ * Returns ERR_UNSUPPORTED if the store has no tags. */
 int s3_client_take_tags(struct s3_client *c, const char *bucket,
                         const char *key, const char *version,
                         struct s3_about *out, struct err *err);

@@ -15,9 +15,10 @@
 #include "client/s3_trial.h"
 
 #define FOLDER_MAX 512 /* leaves room for a probe's name in a key */
-#define CANDIDATES                                            \
-    100 /* objects among which one with a usual key is sought \
-         */
+#define CANDIDATES                                                             \
+    100                  /* objects among which one with a usual key is sought \
+                          */
+#define DETOUR "///////" /* more slashes than a key has by accident */
 
 static const struct {
     const char *head, *tail; /* of the probe's key */
@@ -195,7 +196,7 @@ static int read_by_detour(struct trial *t, struct err *err)
     }
     slash = strrchr(key, '/');
     folder_len = slash != NULL ? (int)(slash + 1 - key) : 0;
-    detour = mem_printf("%.*s/%s", folder_len, key, key + folder_len);
+    detour = mem_printf("%.*s" DETOUR "%s", folder_len, key, key + folder_len);
     rc = s3_client_head_object(t->client, t->bucket, detour, NULL, err);
     if (rc == ERR_NO_KEY) { /* which says nothing if the object has just gone */
         rc = s3_client_head_object(t->client, t->bucket, key, NULL, err);

@@ -27,8 +27,10 @@ int link_ask_lifecycle(struct link_comparison *c, struct err *err)
     int rc = s3_client_get_document(t->client, t->rules->bucket, "lifecycle",
                                     &document, err);
 
-    if (rc == 0 && s3_lifecycle_read(document, strlen(document), &c->lifecycle,
-                                     err) != S3_OK) {
+    /* Some stores say with an empty document that there are no rules. */
+    if (rc == 0 && strstr(document, "<Rule") != NULL &&
+        s3_lifecycle_read(document, strlen(document), &c->lifecycle, err) !=
+            S3_OK) {
         rc = ERR_BAD_INPUT;
     }
     free(document);

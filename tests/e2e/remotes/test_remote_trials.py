@@ -206,6 +206,30 @@ def test_versions_are_found_where_only_a_special_listing_names_them(t):
     assert not t.settle() and t.add_class().returncode == 0 and t.replicas() == []
 
 
+def test_a_check_takes_an_empty_document_for_no_lifecycle_rules(t):
+    t.add(disguises.Google)
+    t.link()
+    t.put("k")
+    assert not t.settle()
+    t.there.s3.delete_object(**t.at, Key="k", VersionId=t.replicas("VersionId")[0])
+    t.here.cli("link", "check", t.name)
+    assert t.replicas() == ["k"]
+
+
+def test_a_store_that_sends_the_object_for_its_tags_can_be_migrated(t):
+    def ignore_tagging(request, headers, body):
+        if request.key and "tagging" in request.query:
+            headers["etag"], body = '"of-the-object"', bytes(int(request.key))
+        return body
+
+    t.add(disguises.Plain).edit = ignore_tagging
+    for size in 0, 9, 300_000:
+        t.there.s3.put_object(**t.at, Key=str(size), Body=bytes(size))
+    t.here.cli("move", "start", t.name, t.name)
+    eventually(lambda: t.row("moves", "bucket")["last"]["done_ms"], timeout=120, every=0.1)
+    assert t.here.s3.list_objects_v2(**t.at)["KeyCount"] == 3
+
+
 def test_a_destination_must_list_its_versions(t):
     t.add(disguises.R2).lacks = {"versions"}
     assert b"needs ListObjectVersions" in t.here.cli("link", "add", t.name, t.name, check=False).stderr
