@@ -487,7 +487,7 @@ paths:
     post:
       operationId: AdminApply
       tags: [users]
-      summary: Judge a bucket, or create or update a user, of the file of godwit apply (docs/start/APPLY.md)
+      summary: Judge a bucket, or create or update a user, of the file of godwit apply (docs/reference/APPLY.md)
       description: Only for a permanent key of root. A request about a bucket changes nothing.
       parameters:
         - {name: bucket, in: query, description: "Give bucket or user", schema: {type: string}}

@@ -745,7 +745,7 @@ const struct cli_command cli_apply = {
     "apply",
     "FILE",
     "create and update the buckets and users of a file",
-    "FILE is a JSON document ('-' is standard input); docs/start/APPLY.md "
+    "FILE is a JSON document ('-' is standard input); docs/reference/APPLY.md "
     "describes it. apply prints "
     "how the store differs from it, and then makes those changes. It deletes "
     "no bucket, user or key, and changes nothing if any part is invalid. It "

@@ -813,12 +813,12 @@ const struct cli_command cli_edge = {
     "public key for the devices' --update-key. sign PROGRAM makes a release "
     "file. Neither needs a server. update --group NAME offers an uploaded "
     "release to a --share of the group, and shows the progress "
-    "(docs/start/UPDATES.md).\n\n"
+    "(docs/reference/UPDATES.md).\n\n"
     "send --group NAME --key FILE gives the group's devices the files of a "
     "--folder, new --recipient keys or both, in a parcel signed with that key. "
     "An omitted part is kept from the previous parcel. Without --key, it shows "
     "which device has what; with only --share, it repeats the offer "
-    "(docs/start/PARCELS.md).",
+    "(docs/reference/PARCELS.md).",
     table,
     CLI_ACT(act, struct edge_options, 1, 3),
     CLI_CONTRADICTIONS("rm --all", "rm --set", "rm --merge", "move --merge",

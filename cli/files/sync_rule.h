@@ -1,6 +1,6 @@
 /* sync_rule.h: decides from two listings whether sync must copy something.
  *
- * docs/start/SYNC.md states the rules for users.
+ * docs/reference/SYNC.md states the rules for users.
  *
  * Threads: any; the functions are pure.
  */

@@ -4,7 +4,7 @@
  * MinIO uses the policy language of AWS IAM, but checks other actions
  * (minio_actions.h) on other resources, and with other condition keys
  * (minio_conditions.h). A translation is an ordinary policy. Where it cannot be
- * exact, it allows less. docs/start/MINIO.md states the rules.
+ * exact, it allows less. docs/reference/MINIO.md states the rules.
  *
  * The result does not depend on the order of statements or of lists. Each
  * function appends it to @out, or returns ERR_BAD_INPUT with the reason why the

@@ -5,7 +5,7 @@
 
 It starts a MinIO and two Godwits on loopback. The policies of users reach one Godwit through
 MinIO's admin API, and the other through MinIO's export. Bucket policies come with a move.
-Godwit must answer each request as MinIO does, except as docs/start/MINIO.md says. The table that the
+Godwit must answer each request as MinIO does, except as docs/reference/MINIO.md says. The table that the
 ordinary tests use is checked first.
 """
 from __future__ import annotations

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the proxy configurations that docs/start/APPS.md prints, with the real proxies.
+"""Runs the proxy configurations that docs/reference/APPS.md prints, with the real proxies.
 
     tests/soak/real_proxies.py [nginx] [haproxy] [caddy] [traefik]
 
@@ -42,7 +42,7 @@ KEYS = ["a//b", "a/../b", "./a", "/a", "a/", "a b+c", "a%2Fb", "100%", "a?b#c;d"
 
 def printed(name, port):
     """Returns the indented blocks that follow "For NAME", aimed at the server's @port."""
-    page = (ROOT / "docs/start/APPS.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/APPS.md").read_text(encoding="utf-8")
     text = re.search(rf"For\s+{PROXIES[name]}\s.*?:\n\n((?:    [^\n]*\n|\n)+)", page, re.S)[1]
     return textwrap.dedent(text).replace(":9000", f":{port}").strip().split("\n\n")
 

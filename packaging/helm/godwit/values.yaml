@@ -36,7 +36,7 @@ existingSecrets:
   # The secret keys of the users in `apply`; each entry becomes a file in /secrets/users.
   users: ""
 
-# Buckets and users, as in docs/start/APPLY.md.
+# Buckets and users, as in docs/reference/APPLY.md.
 apply: {}
 
 tls:

@@ -1,4 +1,4 @@
-"""Goal: sync, mv, rm, du and rb do what docs/start/SYNC.md says, and never lose the only copy.
+"""Goal: sync, mv, rm, du and rb do what docs/reference/SYNC.md says, and never lose the only copy.
 
 Method: the commands run against a real server. Where something must fail or change in
 the middle of a command, a proxy calls the test before it passes a request on.

@@ -75,7 +75,7 @@ def test_the_scheme_is_what_the_proxy_says(behind, lines, status):
 
 
 def test_nginx_as_the_manual_sets_it_up(behind, tmp):
-    with open(os.path.join(ROOT, "docs/start/APPS.md"),
+    with open(os.path.join(ROOT, "docs/reference/APPS.md"),
               encoding="utf-8") as file:
         shown = re.search(r"    ignore_invalid.*?\n    }\n", file.read(), re.S)[0]
     shown = shown.replace("location /", "location /guarded").replace(
