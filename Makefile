@@ -463,9 +463,9 @@ $(B)/bench/edge/%: $(B)/bench/edge/%.o $(B)/libbase.a
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS_base)
 
 .PHONY: bench-edge
-bench-edge: all edge-static $(B)/bench/edge/bench_edge ## measure the agent; writes bench/results/edge.md
+bench-edge: all edge-static $(B)/bench/edge/bench_edge ## measure the agent; writes bench/results/devices.md
 	$(Q)STATIC=$(CURDIR)/$(STATIC)/godwit-edge bench/edge/run.py > $(B)/edge.md
-	$(Q)mv $(B)/edge.md bench/results/edge.md
+	$(Q)bench/pages.py edge < $(B)/edge.md
 
 $(B)/bench/bench_seal_mbed: $(B)/bench/bench_seal.o $(B)/libcrypto_mbed.a $(B)/libbase.a
 	@echo "  LD    $@"

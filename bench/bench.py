@@ -24,12 +24,12 @@ from contextlib import ExitStack, closing
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../tests"))
 
+import pages  # noqa: E402
 from peers import Nginx, bench, ratio  # noqa: E402
 from rig.server import GODWIT, Server, environment  # noqa: E402
 from rig.s3.s3http import head_bytes, read_reply  # noqa: E402
 
 BESIDE = os.path.join(os.path.dirname(GODWIT), "bench")
-RESULTS = os.path.join(HERE, "results")
 SECONDS = float(os.environ.get("BENCH_SECONDS", "5"))
 SHORT = float(os.environ.get("BENCH_SECONDS", "2"))  # where much is measured
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
@@ -75,7 +75,7 @@ def commit():
 
 
 class Result:
-    """One page of bench/results."""
+    """One section of a page in bench/results."""
 
     def __init__(self, name, title, seconds=SECONDS):
         self.seconds = seconds
@@ -102,7 +102,6 @@ class Result:
               flush=True)
 
     def write(self):
-        os.makedirs(RESULTS, exist_ok=True)
         day = time.strftime("%Y-%m-%d", time.gmtime(self.started))
         others = "".join(f" {name}={value}" for name, value in sorted(os.environ.items())
                          if name in ("BENCH_PLAIN", "BENCH_LARGE_MIB"))
@@ -119,8 +118,7 @@ class Result:
             lines += ["| measured | median | rounds |", "|---|---|---|"]
             lines += self.notes + [""]
         lines += self.text
-        with open(os.path.join(RESULTS, f"{self.name}.md"), "w") as file:
-            file.write("\n".join(lines).rstrip() + "\n")
+        pages.write(self.name, "\n".join(lines))
 
 
 # The load.
@@ -174,7 +172,8 @@ def bench_codec():
         row = json.loads(line)
         if "ratio" in row and "bound" in row:
             result.figure(row["name"], row["ratio"], row["bound"])
-    result.text = ["```", done.stdout.rstrip(), "```"]
+    rates = [line for line in done.stdout.splitlines() if not line.startswith("{")]
+    result.text = ["```", *rates, "```"]
     if done.returncode != 0:
         result.text.append(f"bench_codec ended with {done.returncode}.")
     result.write()
@@ -669,7 +668,7 @@ def bench_sync():
 
 
 def bench_size(part):
-    """One of the pages about a store of real size. Its module has the title and the method."""
+    """One of the reports on a store of real size. Its module has the title and the method."""
     module = importlib.import_module(f"size.of_{part}")
     title, method = module.__doc__.split("\n\n", 1)
     result = Result(f"size-{part}", title.rstrip("."))

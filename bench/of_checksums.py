@@ -8,7 +8,7 @@ samples whose stack has a function that exists only for the checksums. The relea
 also has no witness, whose threads note the catalogue's progress on the drives. So the
 comparison is given with and without those threads. The requests are those of a user
 with a policy, so the comparison covers the access decision and the secret keys too.
-The release also writes no mirror of the catalogue; mirror.md has what that costs a PUT.
+The release also writes no mirror of the catalogue; [mirror](cluster.md#mirror) has what that costs a PUT.
 """
 from __future__ import annotations
 

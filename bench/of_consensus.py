@@ -89,6 +89,6 @@ def bench(result: Any, load: Load, rounds: int, flags: list[str]) -> None:
         "connections both programs put many commands into each entry and keep "
         "the cores busy, so the ratio is that of their processor times. Most of "
         "that is HTTP and SQLite, which the log's pipeline does not shorten. "
-        "The release also has no mirror and no checksums of pages; mirror.md and "
-        "checksums.md have their cost.")
+        "The release also has no mirror and no checksums of pages; [mirror](cluster.md#mirror) and "
+        "[checksums](catalogue.md#checksums) have their cost.")
     result.write()

@@ -66,7 +66,7 @@ bodies of the load only once, and nginx checks neither signature nor checksum.
 Godwit copies a body twice on its way out, to check every block in between; nginx
 without TLS hands the file to the socket. On its way in, Godwit computes an
 MD5, two CRCs and the parity, and writes at least 1.5 times the bytes. Where the
-disk is the limit, that bounds the ratio; ceilings.md measures both limits.
+disk is the limit, that bounds the ratio; [ceilings](requests.md#ceilings) measures both limits.
 """
 
 

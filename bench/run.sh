@@ -6,7 +6,7 @@
 # encryption seal audit cores bundles erasure links moves peers peers-cluster
 # ceilings growth readings proxy sync checksums hardening fleet;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
-# Each writes bench/results/NAME.md. The programs beside GODWIT (bench/bench_codec,
+# Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.
 # peers starts minio, weed and garage if they are on PATH, and writes the README's
 # figures, too; peers-cluster needs root, for network namespaces. Each leaves up

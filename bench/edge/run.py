@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measure the agent beside what the disk and SQLite can do, in one run.
 
-usage: bench/edge/run.py [SECONDS [ROUNDS]] > bench/results/edge.md
+usage: bench/edge/run.py [SECONDS [ROUNDS]] > REPORT, or make bench-edge
 Builds are expected in build/ and, for its size, where STATIC says. Each figure is
 the median of ROUNDS, and the kinds take turns within each of them. All is measured
 twice: on this machine's disk, and with flushes as slow as those of flash.

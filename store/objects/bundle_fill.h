@@ -60,7 +60,7 @@ bool bundle_starts(unsigned writing, uint64_t waiting_bytes);
  * while @small_bytes of such bodies are being put. Every server of a cluster
  * writes a row four times: to its log, WAL, database and mirror. But a chunk
  * costs a round of syncs and a page of each shard, so it must not be too small.
- * Measured: bench/results/bundles.md. */
+ * Measured: bench/results/requests.md. */
 #define BUNDLE_PAYS_BYTES ((uint64_t)64 << 10)
 bool bundle_pays(bool cluster, uint64_t small_bytes);
 

@@ -14,7 +14,9 @@ from rig.server import GODWIT, environment
 
 sys.path.insert(1, os.path.join(ROOT, "bench"))
 
+import bench  # noqa: E402
 import of_peers  # noqa: E402
+import pages  # noqa: E402
 import peers  # noqa: E402
 import threads  # noqa: E402
 
@@ -57,6 +59,25 @@ def test_the_readme_has_the_figures_of_the_last_run(tmp):
         of_peers.write_readme(path, ["| new |", ""])
     with open(path) as file:
         assert file.read() == f"before\n{start}\n| new |\n\n{end}\nafter\n"
+
+
+def test_a_run_replaces_its_own_section_only(tmp_path):
+    def page(a, b):
+        return f'# Subject\n\n<a id="a"></a>\n\n{a}\n\n<a id="a-b"></a>\n\n{b}\n'
+    path = tmp_path / "subject.md"
+    path.write_text(page("## Old\n### Part", "## Other"))
+    pages.write("a", "# New\n```\n# output\n```\n## Part\n", tmp_path)
+    new = "## New\n```\n# output\n```\n### Part"
+    assert path.read_text() == page(new, "## Other")
+    pages.write("a-b", "# Last", tmp_path)
+    pages.write("c", "# Unknown", tmp_path)
+    assert path.read_text() == page(new, "## Last")
+    assert (tmp_path / "other.md").read_text().endswith('<a id="c"></a>\n\n## Unknown\n')
+
+
+def test_every_benchmark_has_one_section():
+    text = "".join(path.read_text(encoding="utf-8") for path in pages.RESULTS.glob("*.md"))
+    assert [name for name in (*bench.BENCHES, "edge") if text.count(pages.anchor(name)) != 1] == []
 
 
 def test_who_is_not_there_is_said_to_be_missing(tmp, monkeypatch):

@@ -85,7 +85,7 @@ def test_links_lead_somewhere(page):
     for path, anchor in re.findall(r"\]\(([^):#]*)#?([^):]*)\)", read(page)):
         target = os.path.join(os.path.dirname(page), path) if path else page
         assert os.path.exists(os.path.join(ROOT, target)), path
-        if anchor:
+        if anchor and f'<a id="{anchor}">' not in read(target):
             headings = re.findall(r"^#+ (.*)", read(target), re.M)
             assert anchor in [re.sub(r"[^\w -]", "", h).lower().replace(" ", "-")
                               for h in headings], f"{path}#{anchor}"
