@@ -222,7 +222,7 @@ def delivered(w):
     keys = [key for key, _ in w.store.listing("sensors")]
     urls = " ".join(f"s3://sensors/{key}" for key in keys if "/s/" in key)
     text = urls and w.store.ask(f"cat --identity owner.key {urls}").out
-    return set(re.findall(r"reading\d+", text)), {key.removeprefix(PLACE + "/") for key in keys}
+    return set(re.findall(r"reading\d+", text)), {f"sensors/{key}".removeprefix(PLACE + "/") for key in keys}
 
 
 def may_have_shed(w):
