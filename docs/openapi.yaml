@@ -2122,7 +2122,7 @@ components:
         rehearsal: {$ref: "#/components/schemas/Rehearsal"}
         survives:
           type: object
-          description: What the objects, the catalogue and the root key would survive together (MONITOR.md, "What the store would survive now")
+          description: What the objects, the catalogue and the root key would survive together (STATUS.md, "What the store would survive now")
           required: [drives, disks, drives_with_data_folders, says]
           properties:
             drives: {type: integer, description: "The loss of any so many drive folders"}
@@ -2141,7 +2141,7 @@ components:
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         redundancy:
           type: object
-          description: Whether every object has all its shards, as all servers answer now (MONITOR.md, "Missing shards")
+          description: Whether every object has all its shards, as all servers answer now (STATUS.md, "Missing shards")
           required: [state, says, todo, servers_unchecked, chunks_queued, chunks_lost]
           properties:
             state: {type: string, enum: [complete, checking, repairing, degraded, lost]}
@@ -2281,7 +2281,7 @@ components:
         clock: {$ref: "#/components/schemas/Clock"}
         index:
           type: object
-          description: The index of shards, which each server keeps in memory (MONITOR.md, "Small shards")
+          description: The index of shards, which each server keeps in memory (STATUS.md, "Small shards")
           required: [servers, counted_shards, small_shards, todo]
           properties:
             servers:

@@ -176,7 +176,7 @@ groups:
         annotations:
           summary: "the clock of {{ $labels.instance }}, or the store's time, is wrong"
           description: >-
-            See "A wrong clock" in docs/operate/MONITOR.md.
+            See "A wrong clock" in docs/operate/TROUBLESHOOT.md.
       - alert: GodwitErrors
         expr: >-
           sum by (instance) (rate(godwit_requests_total{outcome="server_error"}[5m]))
@@ -262,7 +262,7 @@ groups:
         annotations:
           summary: "the followed copy of the catalogue is {{ $value | humanizeDuration }} behind"
           description: >-
-            `godwit status` shows the reason. See docs/operate/BACKUP.md.
+            `godwit status` shows the reason. See docs/operate/CONTINUOUS.md.
       - alert: GodwitMoveFailing
         expr: max(godwit_move_failed) > 0
         for: 15m

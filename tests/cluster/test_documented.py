@@ -517,7 +517,7 @@ def test_operate_the_catalogue(machines):
     m.sh("godwit mb s3://after")
     for process in processes:
         stop(process)
-    look, restore = docs.section("BACKUP.md", "Restore")[:2]
+    look, restore = docs.section("RESTORE.md", "Restore")[:2]
     for file in backup, "other-backup":
         assert "lost: 1 (after)" in m.run(OPERATING, look, {"FILE": file})
     m.run(OPERATING, restore, {"FILE": backup})
@@ -526,7 +526,7 @@ def test_operate_the_catalogue(machines):
     processes = [again(x, y) for x, y in zip(made, lines)]
     for each in made:
         each.until("godwit cat s3://kept/k")
-    m.run("BACKUP.md", "godwit catalogue resume --data /srv/godwit")
+    m.run("RESTORE.md", "godwit catalogue resume --data /srv/godwit")
     ready(m)
     assert "after" not in m.sh("godwit ls")
     m.until("test $(godwit status | grep -cE ' (votes|leads) ') = 3")
@@ -538,8 +538,7 @@ def recover(made, processes, lines, left):
     """The steps for a lost majority in their order, up to the removal of those lost, when
     only the machines @left are left. Gives the numbers of the lost servers, a
     machine, and the two last steps for it."""
-    look, recover_, rejoin, listing, remove, accept = docs.section(
-        "RECOVER.md", "A lost majority")
+    look, recover_, rejoin, listing, remove, accept = docs.commands["QUORUM.md"]
     for i, process in enumerate(processes):
         if i not in left:
             process.kill9()
@@ -815,17 +814,18 @@ def test_accounts(machines):
 
 def drill(m):
     """Restores the store in D beside it. tests/e2e/catalogue/test_drill.py looks closer."""
-    restore, serve, look, resume, take_over = docs.section("BACKUP.md", "A drill beside production")
+    restore, serve, look, resume, take_over = docs.commands["TESTRESTORE.md"]
     m.here["/srv/drill"] = "drill"
     m.sh("godwit catalogue backup --data D --output nightly")
-    m.run("BACKUP.md", restore, {"FILE": "nightly"})
-    server = m.host.spawn(["bash", "-c", "exec " + m.text("BACKUP.md", serve, {})],
+    m.run(OPERATING, restore, {"FILE": "nightly"})
+    server = m.host.spawn(["bash", "-c", "exec " + m.text(OPERATING, serve, {})],
                           os.path.join(m.folder, "log-drill"), m.env, m.folder)
     m.until("curl -sf http://127.0.0.1:9400/-/ready")
-    assert "remote offsite" in m.run("BACKUP.md", look, ok=False)
-    assert "this is a drill" in m.run("BACKUP.md", resume)
+    assert "remote offsite" in m.run(OPERATING, look, ok=False)
+    assert "this is a drill" in m.run(OPERATING, resume)
+    m.sh("godwit usage --data drill")
     m.sh("godwit catalogue follow --stop --data drill")
-    assert "this is the live store" in m.run("BACKUP.md", take_over)
+    assert "this is the live store" in m.run(OPERATING, take_over)
     stop(server)
 
 
@@ -846,17 +846,17 @@ def test_follow_the_catalogue(machines):
          "godwit mb s3://catalogues")
     m.sh(f"echo {keys['aws_secret_access_key']} > secret; godwit remote add offsite --data D "
          f"--url $GODWIT_ENDPOINT --access-key {keys['aws_access_key_id']} --secret-file secret")
-    start, show, end, restore = docs.section("BACKUP.md", "Follow the catalogue to another store")
-    m.run("BACKUP.md", start)
-    m.until(m.text("BACKUP.md", show, {}) + " | grep behind")
+    start, show, end, restore = docs.commands["CONTINUOUS.md"]
+    m.run(OPERATING, start)
+    m.until(m.text(OPERATING, show, {}) + " | grep behind")
     now = m.sh("date '+%F %T.%N'").strip()
     drill(m)
-    m.run("BACKUP.md", end)
+    m.run(OPERATING, end)
     stop(server)
-    m.run("BACKUP.md", restore, {"--profile": "--dry-run --profile"})
-    look, back = docs.section("BACKUP.md", "Go back in time")
-    assert "nothing was changed" in m.run("BACKUP.md", look, {"10m ago": "0s ago"})
-    assert "restored as of" in m.run("BACKUP.md", back, {"2026-11-23 14:05": now})
+    m.run(OPERATING, restore, {"--profile": "--dry-run --profile"})
+    look, back = docs.commands["PITR.md"]
+    assert "nothing was changed" in m.run(OPERATING, look, {"10m ago": "0s ago"})
+    assert "restored as of" in m.run(OPERATING, back, {"2026-11-23 14:05": now})
 
 
 def test_a_lost_data_folder(machines):
@@ -872,8 +872,8 @@ def test_a_lost_data_folder(machines):
     ready(m, "--data D")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.sh("godwit mb one")
-    m.run("MIRROR.md", "godwit catalogue rehearse")
-    m.run("MIRROR.md", "godwit kms root confirm")
+    m.run("RECOVERY.md", "godwit catalogue rehearse")
+    m.run("RECOVERY.md", "godwit kms root confirm")
     stop(server)
     m.sh("rm -r D")
     server = serve(alone)
@@ -882,7 +882,7 @@ def test_a_lost_data_folder(machines):
     stop(server)
     m.sh("truncate -s 100 D/meta/catalogue.db")
     assert "restore --from-drives" in m.run("RECOVER.md", "godwit diagnose")
-    m.run("RECOVER.md", "godwit catalogue restore --data /srv/godwit --from-drives --force")
+    m.run("MIRROR.md", "godwit catalogue restore --data /srv/godwit --from-drives --force")
     server = serve(alone)
     m.until("godwit ls s3://one")
     stop(server)
@@ -902,7 +902,7 @@ def test_a_lost_data_folder(machines):
     for server in servers:
         stop(server)
     m.sh("rm -r D D2 D3")
-    m.run("RECOVER.md", "godwit catalogue restore --data /srv/godwit --from-drives --drive")
+    m.run("MIRROR.md", "godwit catalogue restore --data /srv/godwit --from-drives --drive")
     serve(first)
     m.until("godwit ls s3://three")
 

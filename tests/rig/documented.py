@@ -1,7 +1,7 @@
 """The commands that the documents show, and machines that run them.
 
     docs = Documents()
-    text = docs.take("OPERATE.md", "godwit node drain")   # as it stands there
+    text = docs.take("SHRINK.md", "godwit node drain")   # as it stands there
     docs.left()            # (document, command) that nobody took
 
 A command is a line of an indented block that begins with a program of PROGRAMS
@@ -33,7 +33,9 @@ NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount"
 
 # The operator's pages. Tests name them together, because they follow a day's work across pages.
 OPERATING = ("OPERATE.md", "HTTPS.md", "SIZING.md", "MONITOR.md", "FAILURES.md", "BACKUP.md",
-             "RECOVER.md", "UPGRADE.md", "ENCRYPT.md", "ERASE.md", "AUDIT.md", "ACCOUNTS.md")
+             "RECOVER.md", "UPGRADE.md", "ENCRYPT.md", "ERASE.md", "AUDIT.md", "ACCOUNTS.md",
+             "GROW.md", "SHRINK.md", "CODES.md", "TROUBLESHOOT.md", "STATUS.md", "QUORUM.md",
+             "RESTORE.md", "RESTORES.md", "CONTINUOUS.md", "PITR.md", "TESTRESTORE.md")
 DEVICES = ("EDGE.md", "FLEET.md", "SOURCES.md", "GATHER.md", "DEVICES.md")
 GENERATED = ("COMMANDS.md", "AGENT.md")  # they show forms of commands, and no examples
 

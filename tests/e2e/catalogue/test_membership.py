@@ -1,7 +1,7 @@
 """Goal: a cluster moves to other machines or addresses, and shrinks to one server. No change of its
 members leaves the remaining servers without a quorum.
 
-Method: real servers with two partitions follow the steps of OPERATE.md. A removed server
+Method: real servers with two partitions follow the steps of the manual. A removed server
 is killed at once, and the others must go on reading and writing."""
 from concurrent.futures import ThreadPoolExecutor
 

@@ -15,8 +15,8 @@ back. A mistake never takes the content of more drives than 4+2 can rebuild.
 
 The mistakes stay within two limits that the manual states. A rollback loses more than
 the very last write of a single server, or than the moment before a cluster's crash, which
-the drives have not noted yet (docs/operate/BACKUP.md). And one whole machine goes back only while
-the others run, for only they can tell (docs/operate/FAILURES.md).
+the drives have not noted yet (docs/reference/RECOVERY.md). And one whole machine goes back only while
+the others run, for only they can tell (docs/reference/RECOVERY.md).
 """
 import http.client
 import itertools

@@ -84,5 +84,5 @@ def asides(data):
 
 
 def undo_restore(data):
-    """As docs/operate/BACKUP.md says."""
+    """As docs/operate/RESTORE.md says."""
     replace_folder(asides(data)[-1], os.path.join(data, "meta"))
