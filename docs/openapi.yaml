@@ -1642,8 +1642,8 @@ paths:
             is "not erased" if the bucket was ever moved in from another store, "none" if it never
             was, and "unknown" if the bucket has been deleted since. Its member drives is "wiped" or
             "not wiped", as in Erasure. A receipt without that member makes no claim about the drives.
-            docs/operate/LINKS.md explains its members that begin with replicas, and
-            docs/operate/ERASE.md its member catalogue_copies_may_remain. The receipt for a subject or a device has the
+            docs/reference/REPLICATION.md explains its members that begin with replicas, and
+            docs/reference/ERASURES.md its member catalogue_copies_may_remain. The receipt for a subject or a device has the
             member left, as in AdminErasures but without names.
           content:
             application/jose: {}
@@ -2668,7 +2668,7 @@ components:
         check: {$ref: "#/components/schemas/LinkCheck"}
     LinkCheck:
       type: object
-      description: "The counts are those of the last check that has ended; docs/operate/LINKS.md explains them"
+      description: "The counts are those of the last check that has ended; docs/reference/REPLICATION.md explains them"
       required: [number, state, progress, trouble, store, ended_ms, compared, sent, different, withheld, ended, pending, uncompared, hidden, only_there]
       properties:
         number: {type: integer, description: "Of the latest check; 0: none has started"}

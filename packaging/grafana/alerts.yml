@@ -238,7 +238,7 @@ groups:
         annotations:
           summary: "a check has left {{ $value }} versions missing or different at another store"
           description: >-
-            The server's log names them. See "What a check leaves to you" in docs/operate/LINKS.md.
+            The server's log names them. See "What a check leaves to you" in docs/reference/REPLICATION.md.
       - alert: GodwitSiteUnsettled
         expr: max(godwit_site_unsettled) > 0
         for: 15m

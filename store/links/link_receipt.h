@@ -13,7 +13,7 @@
 struct meta_erase;
 
 struct link_receipt {
-    const char *replicas; /* docs/operate/LINKS.md has the values */
+    const char *replicas; /* REPLICATION.md has the values */
     struct link_destinations may_remain;
     /* A confirmation covers these destinations and no store behind them. Those
      * of @passed_on are known to replicate, or to have replicated, further. */

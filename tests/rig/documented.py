@@ -35,7 +35,8 @@ NEEDS_OWN_MACHINE = ("make", "sudo", "podman", "kubectl", "s3fs", "rclone mount"
 OPERATING = ("OPERATE.md", "HTTPS.md", "SIZING.md", "MONITOR.md", "FAILURES.md", "BACKUP.md",
              "RECOVER.md", "UPGRADE.md", "ENCRYPT.md", "ERASE.md", "AUDIT.md", "ACCOUNTS.md",
              "GROW.md", "SHRINK.md", "CODES.md", "TROUBLESHOOT.md", "STATUS.md", "QUORUM.md",
-             "RESTORE.md", "RESTORES.md", "CONTINUOUS.md", "PITR.md", "TESTRESTORE.md")
+             "RESTORE.md", "RESTORES.md", "CONTINUOUS.md", "PITR.md", "TESTRESTORE.md",
+             "ROOTKEY.md", "SUBJECT.md")
 DEVICES = ("EDGE.md", "FLEET.md", "SOURCES.md", "GATHER.md", "DEVICES.md")
 GENERATED = ("COMMANDS.md", "AGENT.md")  # they show forms of commands, and no examples
 

@@ -1,4 +1,4 @@
-"""Goal: the recipes of docs/operate/ENCRYPT.md work as they are written, and a server notices
+"""Goal: the recipes of docs/operate/KEYSERVICE.md work as they are written, and a server notices
 when the service loses the key.
 
 Method: real Vault, swtpm and SoftHSM2, each with its state in the test's folder. Only paths and
@@ -17,7 +17,7 @@ from rig.server import environment
 from rig.storage.mistakes import alarms
 from rig.util import eventually, need, run
 
-MANUAL = (ROOT / "docs/operate/ENCRYPT.md").read_text()
+MANUAL = (ROOT / "docs/operate/KEYSERVICE.md").read_text()
 
 
 class Service:
