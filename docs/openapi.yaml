@@ -1767,7 +1767,7 @@ paths:
     post:
       operationId: AdminDevicePolicy
       tags: [devices]
-      summary: Set the policy of one device, of a group or of all devices (docs/operate/FLEET.md)
+      summary: Set the policy of one device, of a group or of all devices (docs/operate/SETTINGS.md)
       parameters:
         - {name: name, in: query, description: "Give one of name, group and all", schema: {type: string}}
         - {name: group, in: query, schema: {type: string}}

@@ -468,7 +468,7 @@ def test_operate_day_by_day(machines):
     number = re.search(r"^ +(\d+) .*ann/", op("godwit erase ls"), re.M)[1]
     op("godwit receipt key")
     m.until(f"godwit receipt get {number}")
-    op("godwit receipt get", {" 7 ": f" {number} "})
+    op("godwit receipt get", {" 1 ": f" {number} "})
     assert "Keys destroyed: 2" in op("godwit receipt verify")
     # Drives and servers go.
     op("godwit node drain 4")
@@ -756,7 +756,7 @@ def test_limits(machines):
 def test_classes(machines):
     ran.add("classes")
     m = machines()
-    m.daemon("ACCOUNTS.md", "godwit server --data D --minio-admin",
+    m.daemon("IDENTITIES.md", "godwit server --data D --minio-admin",
              {"--minio-admin": "--drives 12"})
     m.host.spawn(["bash", "-c", "exec build/godwit server --data there --listen "
                   "127.0.0.1:9300"], os.path.join(m.folder, "log-there"), m.env,
@@ -790,23 +790,23 @@ def test_classes(machines):
 def test_accounts(machines):
     ran.add("accounts")
     m = machines()
-    m.daemon("ACCOUNTS.md", "godwit server --data D --minio-admin")
+    m.daemon("IDENTITIES.md", "godwit server --data D --minio-admin")
     ready(m, "--data D")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.run("ACCOUNTS.md", "godwit account add")
     m.run("ACCOUNTS.md", "godwit user add ann")
     users = m.run("ACCOUNTS.md", "godwit user ls")
     assert (row(users, "science")[-1], row(users, "/ann")[-1]) == ("science", "root")
-    made = m.run("ACCOUNTS.md", "godwit key add")
+    made = m.run("KEYS.md", "godwit key add")
     key = {"GWOLD": re.search(r"access key +(\S+)", made)[1]}
-    assert "old key ends" in m.run("ACCOUNTS.md", "godwit key rotate", key)
-    assert key["GWOLD"] in m.run("ACCOUNTS.md", "godwit key ls")
+    assert "old key ends" in m.run("KEYS.md", "godwit key rotate", key)
+    assert key["GWOLD"] in m.run("KEYS.md", "godwit key ls")
     m.sh("godwit mb s3://photos && echo cat > cat.jpg && godwit cp cat.jpg s3://photos/")
     secret = re.search(r"secret key +(\S+)", made)[1]
     by_key = f"AWS_ACCESS_KEY_ID={key['GWOLD']} AWS_SECRET_ACCESS_KEY={secret} godwit"
     assert m.sh(f"{by_key} cat s3://photos/cat.jpg") == "cat\n"
     m.sh(f"{by_key} cp cat.jpg s3://photos/", ok=False)  # the key is readonly
-    m.run("ACCOUNTS.md", "godwit key rm", key)
+    m.run("KEYS.md", "godwit key rm", key)
     m.sh(f"{by_key} cat s3://photos/cat.jpg", ok=False)
     assert "root" in m.run("ACCESS.md", "godwit access who")
     assert m.run("ACCESS.md", "godwit access can").startswith("yes")

@@ -37,7 +37,7 @@ OPERATING = ("OPERATE.md", "HTTPS.md", "SIZING.md", "MONITOR.md", "FAILURES.md",
              "GROW.md", "SHRINK.md", "CODES.md", "TROUBLESHOOT.md", "STATUS.md", "QUORUM.md",
              "RESTORE.md", "RESTORES.md", "CONTINUOUS.md", "PITR.md", "TESTRESTORE.md",
              "ROOTKEY.md", "SUBJECT.md")
-DEVICES = ("EDGE.md", "FLEET.md", "SOURCES.md", "GATHER.md", "DEVICES.md")
+DEVICES = ("EDGE.md", "FLEET.md", "SETTINGS.md", "SOURCES.md", "GATHER.md", "DEVICES.md")
 GENERATED = ("COMMANDS.md", "AGENT.md")  # they show forms of commands, and no examples
 
 
