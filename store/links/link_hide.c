@@ -6,28 +6,32 @@
 #include "base/log.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
+#include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_internal.h"
 #include "store/store.h"
 
-/* A marker with its own time hides no write that is still on its way. */
-static int put_dated_marker(const struct link_transfer *t, const char *key,
-                            uint64_t time_ms, struct err *err)
+/* A marker with its own time hides no write that is still on its way. That
+ * time is also its number, by which it is known again. */
+static int tell_marker(const struct link_transfer *t, const char *change,
+                       const char *key, uint64_t time_ms, struct err *err)
 {
     const struct command_replica name = {
         .site = t->shared->own_site, .origin = time_ms, .modified_ms = time_ms};
-    char text[REPLICA_NAME_MAX];
+    char text[REPLICA_NAME_MAX], id[META_VERSION_ID_MAX + 1];
     const struct http_header headers[] = {
         {REPLICA_HEADER, replica_name_text(&name, text)},
+        {REPLICA_ID_HEADER,
+         version_name_text(version_name_shared(name.site, time_ms), id)},
         {REPLICA_LINK_HEADER, t->shared->header}};
     const struct s3_put p = {.bucket = t->rules->bucket,
                              .key = key,
                              .headers = headers,
-                             .header_count = t->rules->options.both ? 2 : 1,
+                             .header_count = t->rules->options.both ? 3 : 2,
                              .body.data = ""};
-    const char *const pairs[] = {REPLICA_SUBRESOURCE, "marker", NULL};
+    const char *const pairs[] = {REPLICA_SUBRESOURCE, change, NULL};
     struct buf answer = {0};
     int rc = s3_client_post(t->client, &p, pairs, &answer, err);
 
@@ -52,7 +56,7 @@ int link_hide_below(const struct link_transfer *t, bool is_godwit,
     if (*stays) {
         return 0;
     }
-    rc = is_godwit ? put_dated_marker(t, v->key, made_ms + 1, err)
+    rc = is_godwit ? tell_marker(t, "marker", v->key, made_ms + 1, err)
                    : s3_client_delete_object(t->client, t->rules->bucket,
                                              v->key, err);
     if (rc != ERR_DENIED) {
@@ -76,14 +80,49 @@ static bool would_reveal(const struct s3_versions *page, const char *key,
            v[0].version != NULL && strcmp(v[0].version, id) == 0;
 }
 
+/* Returns the time of @v if it is such a marker of the owed key, or else 0. */
+static uint64_t own_marker_ms(const struct link_transfer *t,
+                              const struct s3_version *v)
+{
+    uint64_t number;
+
+    if (!v->is_marker || v->version == NULL ||
+        strcmp(v->key, t->owed->key) != 0) {
+        return 0;
+    }
+    number = version_name_number(
+        t->shared->own_site, version_name_of(v->version, strlen(v->version)));
+    return number / LISTED_STEP_MS == v->time_ms / LISTED_STEP_MS ? number : 0;
+}
+
+int link_hide_end(const struct link_transfer *t, struct err *err)
+{
+    struct s3_versions page = {.count = 0};
+    bool hides = false; /* what a further page has is not known */
+    int rc = link_next_versions(t, &page, &hides, err);
+
+    s3_versions_interleave(&page);
+    for (size_t i = page.count; i-- > 0 && rc == 0 && !hides;) {
+        const struct s3_version *v = &page.items[i];
+        uint64_t time_ms = own_marker_ms(t, v);
+        hides = !v->is_marker && strcmp(v->key, t->owed->key) == 0;
+        if (time_ms != 0) {
+            rc = tell_marker(t, "erase", v->key, time_ms, err);
+        }
+    }
+    s3_versions_free(&page);
+    return rc;
+}
+
 int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
-                          const char *id, bool *stays, struct err *err)
+                          const char *id, struct link_hiding *out,
+                          struct err *err)
 {
     struct s3_versions page = {.count = 0};
     bool more, others = false;
     int rc;
 
-    *stays = false;
+    *out = (struct link_hiding){.stays = false};
     if ((t->owed->what & META_OWED_ERASED) == 0) {
         return 0;
     }
@@ -97,10 +136,14 @@ int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
         return rc == ERR_DENIED ? 0 : rc;
     }
     s3_versions_interleave(&page);
+    for (size_t i = 0; i < page.count; i++) {
+        out->under_own_marker |= own_marker_ms(t, &page.items[i]) != 0;
+    }
     if (would_reveal(&page, t->owed->key, id)) {
+        out->under_own_marker = true;
         rc = others ? LINK_LATER
                     : link_hide_below(t, is_godwit, &page.items[0],
-                                      t->owed->modified_ms, stays, err);
+                                      t->owed->modified_ms, &out->stays, err);
     }
     s3_versions_free(&page);
     return rc;

@@ -421,13 +421,13 @@ int link_plain_drop(const struct link_transfer *t,
     const struct s3_put p = about(t, id, true);
     struct http_response response = {0};
     int rc = what->lift ? send_hold(t, false, id, err) : 0;
-    bool stays;
+    struct link_hiding hiding;
 
     if (!what->remove) {
         return rc;
     }
-    rc = link_hide_for_removal(t, false, id, &stays, err);
-    if (rc != 0 || stays) {
+    rc = link_hide_for_removal(t, false, id, &hiding, err);
+    if (rc != 0 || hiding.stays) {
         return rc;
     }
     if (!what->bypass) {

@@ -313,7 +313,7 @@ int link_site_remove(const struct link_transfer *t,
                      const struct link_removal *what, struct err *err)
 {
     bool erased = (t->owed->what & META_OWED_ERASED) != 0, known = true;
-    bool stays = false;
+    struct link_hiding hiding = {.stays = false};
     const char *pairs[] = {REPLICA_SUBRESOURCE, erased ? "erase" : "remove",
                            what->bypass ? "bypass" : NULL, "1", NULL};
     struct named n;
@@ -335,7 +335,11 @@ int link_site_remove(const struct link_transfer *t,
         rc = link_plain_remove(t, what, err);
     }
     if (rc == 0) {
-        rc = link_hide_for_removal(t, true, n.id, &stays, err);
+        rc = link_hide_for_removal(t, true, n.id, &hiding, err);
     }
-    return rc == 0 && !stays ? post(&n, pairs, NULL, NULL, err) : rc;
+    if (rc != 0 || hiding.stays) {
+        return rc;
+    }
+    rc = post(&n, pairs, NULL, NULL, err);
+    return rc == 0 && hiding.under_own_marker ? link_hide_end(t, err) : rc;
 }

@@ -185,3 +185,18 @@ def test_a_rule_that_erases_warns_of_the_end_of_history(ends, tmp_path):
             {"name": "month", "retention": {"maximum": "30d", "at_end": at_end}}]}))
         said = s.cli("policy", "apply", str(tmp_path / "policy")).stderr
         assert (b"point-in-time recovery" in said) == (at_end == "erase")
+
+
+def test_a_marker_hides_a_held_replica_and_goes_with_it(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    held = here.put("k", b"old")
+    here.put("k")
+    here.drain()
+    there.s3.put_object_legal_hold(**held, LegalHold={"Status": "ON"})
+    here.erase(url(here, "k"))
+    here.drain(left=1)
+    assert (there.keys(), current(there, "k")) == (["k"], 404)
+    there.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+    here.drain()
+    assert there.keys() == there.keys("DeleteMarkers") == []

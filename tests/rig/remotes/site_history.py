@@ -127,6 +127,10 @@ class History:
         eventually(lambda: state() != "running", timeout=PATIENCE)
         site.cli("erase", "cancel", str(number), check=False)
         self.doomed |= earlier
+        hiding = {(key, row["VersionId"]) for row in rows_of(site)
+                  if row["Key"] == key and "ETag" not in row} - self.made
+        self.made |= hiding
+        self.doomed |= hiding
         if state() == "done":
             self.erasures.append((site, number, earlier))
 
