@@ -38,17 +38,21 @@ def go_back(ledger, then):
     ledger.secrets = [secret for secret in ledger.secrets if secret.revoked]
 
 
-@step("catalogue restore", "catalogue resume", changes=["*"], weight=2, which=("newest", "oldest"))
-def restore(w, which):
-    need(w.backups and not w.troubles)
-    if which == "oldest":
-        del w.backups[1:]
-    server, (path, then) = w.store, w.backups[-1]
+def restore_server(w, server, path):
     server.stop()
     try:
         server.order(f"catalogue restore {server.folders} --from {path} --force")
     finally:
         server.start()
-    go_back(w.ledger, then)
     server.order("catalogue resume --yes")
     w.shell.must("rm -rf " + " ".join(glob.glob(f"{server.data}/meta.aside-*")))
+
+
+@step("catalogue restore", "catalogue resume", changes=["*"], weight=2, which=("newest", "oldest"))
+def restore(w, which):
+    need(w.backups and not w.troubles)
+    if which == "oldest":
+        del w.backups[1:]
+    path, then = w.backups[-1]
+    restore_server(w, w.store, path)
+    go_back(w.ledger, then)

@@ -2,9 +2,10 @@
 import re
 import types
 
-from model.ledger import KEYS, Fate
+from model.ledger import BUCKET, KEYS, Fate
 from model.machines import Server
 from model.rules import Fault, Rule, begin, check, need, soon, step, wait_for
+from model.subjects.backups import restore_server
 from model.subjects.objects import write
 
 
@@ -21,7 +22,7 @@ def start_site(w):
     other = Server(w.shell, "site")
     other.start()
     w.sites = types.SimpleNamespace(other=other, here=w.relay_to(w.store.port), there=w.relay_to(other.port),
-                                    id=None, revoked=set())
+                                    id=None, backup=None, revoked=set())
     w.shell.write("site.secret", w.store.keys[1])
 
 
@@ -36,6 +37,7 @@ def join_site(w):
     w.sites.other.order(join_command(w, w.sites.there))
     w.copies["site"] = w.sites.other
     w.sites.id = re.search(r"(\w+)\*", w.sites.other.ask("site ls").out)[1]
+    w.sites.backup = None
     w.sites.revoked.clear()
     w.ledger.forget_deletions()
 
@@ -74,6 +76,22 @@ def give_site_new_address(w):
 def rotate_site_keys(w):
     need("site" in w.copies)
     w.store.order("site rotate")
+
+
+@step("catalogue backup", weight=1.5)
+def back_up_other_site(w):
+    need(is_connected(w))
+    w.sites.backup = w.ledger.name("backup"), [v for v in w.ledger.versions if v.fate in (Fate.KEPT, Fate.OPEN)]
+    w.sites.other.order(f"catalogue backup --output {w.sites.backup[0]}")
+
+
+@step("catalogue restore", "link check", weight=2)
+def restore_other_site(w):
+    """A version that was merely deleted since would come back, and be left to the operator."""
+    path, versions = need(is_connected(w) and w.sites.backup)
+    need(all(version.fate in (Fate.KEPT, Fate.ERASED) for version in versions))
+    restore_server(w, w.sites.other, path)
+    w.sites.other.order(f"link check {BUCKET}")
 
 
 def active_site_keys(w):
