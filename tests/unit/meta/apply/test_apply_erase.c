@@ -443,9 +443,87 @@ static void a_reseal_neither_escapes_nor_undoes_an_erasure(void **state)
     base_close(&b);
 }
 
+static void blocked_requests_leave_room_for_new_ones(void **state)
+{
+    const struct command_erase e = {BYTES("b"), META_ERASE_PREFIX, BYTES(""),
+                                    0,          BYTES(""),         BYTES(""),
+                                    BYTES(""),  BYTES("")};
+    struct base b;
+
+    (void)state;
+    _Static_assert(META_ERASE_OPEN_MAX == 10000, "in the statement below");
+    init(&b);
+    number(&b,
+           "WITH RECURSIVE n (id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM n"
+           " WHERE id < 10000) INSERT INTO erasure SELECT id, 'b', 3, x'', 0,"
+           " '', '', '', '', 7, 2, 0, 0, 0, 1, 0, 0, zeroblob(32), 0, 0 FROM n"
+           " RETURNING id");
+    COMMAND(&b.command, ERASE_BEGIN, .erase = e, .time_ms = 7);
+    assert_int_equal(go(&b), ERR_LIMIT);
+    COMMAND(&b.command, ERASE_REQUEST, .erase = e, .time_ms = 7);
+    assert_int_equal(go(&b), 0);
+    base_close(&b);
+}
+
+static int arrive(struct base *b, const char *id, uint64_t modified_ms)
+{
+    const struct meta_content content = {.size_bytes = 1, .inline_bytes = "x"};
+    const struct command_more more = {.replica = {.site = 5,
+                                                  .origin = 9,
+                                                  .modified_ms = modified_ms,
+                                                  .here = 6,
+                                                  .id = id,
+                                                  .id_len = strlen(id)}};
+
+    COMMAND(&b->command, OBJECT_PUT, .bucket = bytes_of("b"),
+            .key = bytes_of("k"), .content = command_content(&content),
+            .etag = bytes_of("etag"), .time_ms = NOW);
+    command_add_more(&b->command, 0, &more);
+    return go(b);
+}
+
+static void the_ledger_refuses_an_erased_version_and_no_other(void **state)
+{
+    struct command_doomed item = {.key = BYTES("k"), .modified_ms = 100};
+    char id[META_VERSION_ID_MAX + 1];
+    struct base b;
+
+    (void)state;
+    init(&b);
+    item.version = put(&b, "k", "x", &(struct command_more){.hold = true});
+    for (unsigned unlocked = 0; unlocked < 2; unlocked++) {
+        item.unlocked = unlocked;
+        COMMAND(&b.command, LEDGER_ERASE, .bucket = bytes_of("b"),
+                .items = COMMAND_LIST(&item, 1));
+        assert_int_equal(go(&b), 0);
+        assert_int_equal(rows(&b), 1 - unlocked);
+        assert_int_equal(number(&b, "SELECT count(*) FROM ledger"), unlocked);
+    }
+    version_name_text(item.version, id);
+    assert_int_equal(arrive(&b, id, item.modified_ms), ERR_EXISTS);
+    assert_int_equal(arrive(&b, id, item.modified_ms + LISTED_STEP_MS), 0);
+    base_close(&b);
+}
+
+/* Ids are stored for ever, so their bytes must never change. */
+static void an_id_is_as_the_format_says(void **state)
+{
+    const struct ledger_id id =
+        ledger_id_of_version(bytes_of("b"), bytes_of("k"), 7, 2999);
+
+    (void)state;
+    assert_memory_equal(
+        id.bytes,
+        "\xf4\xc6\x07\xbc\x4b\xfa\xf0\x96\x87\x32\xcd\xe9\xec\x95\x13\x17",
+        sizeof id.bytes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(blocked_requests_leave_room_for_new_ones),
+        cmocka_unit_test(the_ledger_refuses_an_erased_version_and_no_other),
+        cmocka_unit_test(an_id_is_as_the_format_says),
         TEST(what_was_seen_goes_for_good_and_nothing_else),
         TEST(a_pass_leaves_traces_also_when_it_found_no_version),
         TEST(an_older_version_is_named_again),
