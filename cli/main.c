@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/special.h"
 #include "base/spelling.h"
 #include "base/text.h"
@@ -21,14 +22,42 @@ static int run(const struct cli_command *c, int argc, char **argv)
     return c->run != NULL ? c->run(argc, argv) : cli_do(c, argc, argv);
 }
 
+#define TASK_COMMANDS_MAX 12 /* more are a heap again */
+
+/* Every command is listed under one task. */
+static const struct task {
+    const char *title;
+    const char *commands[TASK_COMMANDS_MAX + 1];
+} tasks[] = {
+    {"Run servers", {"server", "apply", "token", "node", "drive", "cluster", "clock"}},
+    {"Monitor and troubleshoot", {"status", "trace", "job", "explain", "support"}},
+    {"Back up and recover", {"diagnose", "catalogue", "verify"}},
+    {"Work with objects", {"ls", "cp", "mv", "sync", "cat", "rm", "stat", "find", "du", "share"}},
+    {"Manage buckets", {"mb", "rb", "bucket", "usage", "limit", "event"}},
+    {"Manage users and access", {"user", "key", "group", "account", "provider", "access"}},
+    {"Replicate, migrate and tier", {"remote", "link", "site", "move", "class"}},
+    {"Encrypt, retain and erase", {"kms", "policy", "erase", "receipt", "audit"}},
+    {"Work with devices and their sealed data", {"edge", "readings", "identity", "seal", "open", "reseal", "proxy"}},
+    {"Measure and plan", {"bench", "simulate"}},
+    {"Get help", {"completion"}},
+};
+
+static void print_task(FILE *out, const struct task *t)
+{
+    fprintf(out, "\n%s:\n", t->title);
+    for (const char *const *name = t->commands; *name != NULL; name++) {
+        const struct cli_command *c = cli_find_command(*name);
+        CHECK(c != NULL);
+        fprintf(out, "  %-12s%s\n", c->name, c->summary);
+    }
+}
+
 static void print_help(FILE *out)
 {
-    fprintf(out,
-            "usage: godwit COMMAND [options]\n\n"
-            "An object store that speaks S3. Commands:\n\n");
-    for (size_t i = 0; cli_commands[i] != NULL; i++) {
-        fprintf(out, "  %-12s%s\n", cli_commands[i]->name,
-                cli_commands[i]->summary);
+    fputs("usage: godwit COMMAND [options]\n\n"
+          "An object store that speaks S3.\n", out);
+    for (size_t i = 0; i < sizeof tasks / sizeof *tasks; i++) {
+        print_task(out, &tasks[i]);
     }
     fprintf(out,
             "  %-12s%s\n  %-12s%s\n  %-12s%s\n\n"
@@ -172,10 +201,34 @@ static void print_command_json(const struct cli_command *c)
     result_finish(&r, true);
 }
 
+/* What people type who know the task from other tools. */
+static const struct usual_word {
+    const char *words[3]; /* NULL ends them */
+    const char *command, *rest;
+    const char *note;
+} usual_words[] = {
+    {{"backup"}, "catalogue", " backup", "That saves the metadata. To copy the objects, use godwit link or godwit sync.\n"},
+    {{"restore"}, "catalogue", " restore", "Run godwit diagnose first. It recommends the recovery that loses least data.\n"},
+    {{"replicate", "replication"}, "link", "", "That replicates a bucket. For whole clusters, use godwit site.\n"},
+    {{"migrate", "migration"}, "move", "", ""},
+    {{"tier", "tiering"}, "class", "", ""},
+    {{"heal", "repair"}, "explain", " --lost --heal", "That fetches lost objects from their replicas. A running store rebuilds\ndamaged shards by itself; for a stopped one, use godwit verify --repair.\n"},
+    {{"mirror"}, "sync", "", ""},
+};
+
 static int unknown_command(const char *name)
 {
     struct spelling near = {.typed = name};
 
+    fprintf(stderr, "godwit: unknown command \"%s\"", name);
+    for (size_t i = 0; i < sizeof usual_words / sizeof *usual_words; i++) {
+        const struct usual_word *u = &usual_words[i];
+        if (names_have(u->words, name)) {
+            fprintf(stderr, ": did you mean %s%s?\n%sTry: godwit help %s\n",
+                    u->command, u->rest, u->note, u->command);
+            return CLI_USAGE;
+        }
+    }
     for (size_t i = 0; cli_commands[i] != NULL; i++) {
         spelling_offer(&near, cli_commands[i]->name);
     }
@@ -183,10 +236,6 @@ static int unknown_command(const char *name)
         cli_find_command(verbs_twin(name)) != NULL) {
         near.meant = verbs_twin(name);
     }
-    if (strcmp(name, "mirror") == 0) { /* as mc calls it */
-        near.meant = cli_sync.name;
-    }
-    fprintf(stderr, "godwit: unknown command \"%s\"", name);
     if (near.meant != NULL) {
         fprintf(stderr, ": did you mean %s?", near.meant);
     }

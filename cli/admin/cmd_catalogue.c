@@ -149,10 +149,11 @@ static int fetch(const struct options *o, const char *path, struct err *err)
         progress_note("the server is making a copy of its catalogue");
         stage_begin("fetching the backup");
         rc = s3_client_fetch(c, "/-/catalogue", write_out, &s, err);
-        progress_wipe();
+        progress_if_slow("flushing the backup to the disk");
         if (rc == 0 && fsync(s.fd) != 0) {
             rc = err_errno(err, "%s: fsync", path);
         }
+        progress_wipe();
         close(s.fd);
     }
     s3_client_free(c);

@@ -15,6 +15,7 @@
 #include "cli/admin/erase_preview.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/progress.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
 #include "client/http_client.h"
@@ -366,9 +367,23 @@ static void print_waiting(const struct json_node *e, uint64_t began_ms,
 
     if (waiting[0] != '\0' && clock_mono_ms() - began_ms >= USUAL_MS &&
         (*shown == NULL || strcmp(*shown, waiting) != 0)) {
+        progress_wipe();
         fprintf(stderr, "%s (%s)\n", what_waits(e), waiting);
         free(*shown);
         *shown = mem_strdup(waiting);
+    }
+}
+
+static void show_step(const struct json_node *e)
+{
+    size_t servers = answer_list(e, "unclean")->count;
+
+    if (!answer_is(e, "state", "done")) {
+        progress_if_slow("searching for versions to erase");
+    } else if (servers > 0) {
+        progress_if_slow("removing the traces (servers left: %zu)", servers);
+    } else {
+        progress_if_slow("%s", what_waits(e));
     }
 }
 
@@ -401,6 +416,7 @@ static int await_one(const struct options *o, const char *text,
             ended = answer_bool(e, "clean");
             is_interim = answer_u64(e, "interim_of?") != 0;
             if (versions != shown) {
+                progress_wipe();
                 fprintf(stderr, "%llu versions erased\n",
                         (unsigned long long)versions);
                 shown = versions;
@@ -410,6 +426,7 @@ static int await_one(const struct options *o, const char *text,
             } else {
                 print_waiting(e, began_ms, &waiting);
             }
+            show_step(e);
             if (strcmp(state, "blocked") == 0 ||
                 strcmp(state, "cancelled") == 0) {
                 *interim = answer_u64(e, "interim?");
@@ -434,6 +451,7 @@ static int await_one(const struct options *o, const char *text,
             clock_sleep_ms(LOOK_MS);
         }
     }
+    progress_wipe();
     free(waiting);
     answer_free(&a);
     return rc;

@@ -41,7 +41,15 @@ struct sync {
     struct sync_side source, target;
     bool *changed; /* for each entry of the source */
     uint64_t unchanged;
+    _Atomic uint64_t listed;
 };
+
+static void show_step(const struct sync *s, const char *step)
+{
+    if (!s->c->o->quiet) {
+        progress_if_slow("%s", step);
+    }
+}
 
 /* ---- comparing ---- */
 
@@ -174,6 +182,9 @@ static void compare(void *arg, size_t index)
     struct sync_entry alias = {.name = NULL};
     enum sync_verdict verdict;
 
+    if (!s->c->o->quiet) {
+        progress_if_slow("comparing %zu of %zu", index + 1, s->source.count);
+    }
     /* --delete would remove an alias under the name that is listed. */
     if (to == NULL && !s->c->o->deletes && !s->rule.size_only &&
         find_alias(&s->target, from->name, &alias.file)) {
@@ -229,6 +240,10 @@ static void copy_changed(struct sync *s)
     c->root_len = strlen(s->target.root);
     if (c->direction == COPY_DOWN) {
         c->copied = s->rule.opens ? mark_opened : mark_download;
+    }
+    progress_wipe();
+    if (c->outcome->dry_run) {
+        show_step(s, "listing what would be copied");
     }
     c->progress = progress_new("sync", bytes, c->o->quiet);
     copy_all(c);
@@ -396,7 +411,10 @@ static int list_both(struct sync *s, struct err *err)
     if (rc != 0) {
         return rc;
     }
+    s->source.listed = s->target.listed = &s->listed;
+    show_step(s, "listing the source and the target");
     parallel_each(2, 2, list_side, s);
+    progress_wipe();
     failed = s->source.rc != 0 ? &s->source : &s->target;
     if (failed->rc != 0) {
         *err = failed->err;
@@ -419,8 +437,10 @@ static int copy_and_delete(struct sync *s, struct err *err)
     c->progress = NULL;
     complete = c->outcome->failed == 0;
     if (s->o->delete &&complete) {
+        show_step(s, "going through what only the target has");
         rc = delete_extras(s, err);
     }
+    progress_wipe();
     /* An edit after this command must fall into a later tick than any stamp. */
     if (c->direction == COPY_DOWN && !c->outcome->dry_run) {
         clock_sleep_ms(2 * SYNC_TICK_MS);

@@ -32,7 +32,13 @@ static void free_entry(struct sync_entry *e)
 
 static void add_file(void *arg, const char *name, const struct folder_file *f)
 {
-    add(arg, (struct sync_entry){.name = mem_strdup(name), .file = *f});
+    struct sync_side *s = arg;
+    uint64_t listed = ++*s->listed;
+
+    add(s, (struct sync_entry){.name = mem_strdup(name), .file = *f});
+    if (!s->c->o->quiet) {
+        progress_if_slow("looked at %llu objects", (unsigned long long)listed);
+    }
 }
 
 static int list_folder(struct sync_side *s)
@@ -111,8 +117,9 @@ static int add_page(void *arg, const struct s3_page *p, struct err *err)
         }
         free(key);
     }
-    if (p->next != NULL && is_source(s) && !s->c->o->quiet) {
-        progress_looked(s->count);
+    *s->listed += p->object_count;
+    if (p->next != NULL && !s->c->o->quiet) {
+        progress_looked(*s->listed);
     }
     return rc;
 }
@@ -124,9 +131,6 @@ static int list_prefix(struct sync_side *s)
     int rc = objects_stored_key(b.names, s->root, &stored, &s->err);
 
     rc = rc != 0 ? rc : objects_each_page(&b, stored, add_page, s, &s->err);
-    if (is_source(s)) {
-        progress_wipe();
-    }
     free(stored);
     return rc != 0 ? err_wrap(&s->err, rc, "s3://%s/%s", b.bucket, s->root) : 0;
 }

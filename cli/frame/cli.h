@@ -69,7 +69,7 @@ struct minio_habits;
 int cli_serve(int argc, char **argv, const struct minio_habits *minio);
 int cli_as_minio(int argc, char **argv);
 
-/* Every command, in the order of `godwit help`. X(name) stands for the struct
+/* Every command, in the order of `godwit man`. X(name) stands for the struct
  * cli_name. */
 /* clang-format off */
 #define CLI_COMMANDS(X)                                                       \

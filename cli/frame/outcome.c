@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/frame/progress.h"
 #include "cli/frame/result.h"
 
 /* Keeps other threads' lines out, and wipes the line of progress.h. */
@@ -125,6 +126,7 @@ int outcome_failed(struct outcome *o, int rc, const struct err *err)
     o->failed++;
     outcome_json_error(o->json, rc, err);
     flockfile(stdout);
+    progress_hide();
     code = cli_fail(o->command, rc, err);
     funlockfile(stdout);
     return code;
@@ -139,6 +141,7 @@ void outcome_warn(const struct outcome *o, const char *format, ...)
     vsnprintf(says.text, sizeof says.text, format, args);
     va_end(args);
     begin_line();
+    progress_hide();
     cli_fail(o->command, err_wrap(&says, ERR_IO, "warning"), &says);
     funlockfile(stdout);
 }

@@ -128,23 +128,101 @@ void progress_skip(struct progress *p, uint64_t bytes)
 
 /* ---- notes ---- */
 
-static uint64_t noted_ms; /* 0: no note is shown */
+#define TICK_MS 1000
+#define LONG_WORK_MS 2000 /* shorter work gets no clock */
+#define CLOCK_WIDTH 10    /* as in "1440:00  " */
+
+static pthread_once_t note_once = PTHREAD_ONCE_INIT;
+static bool has_terminal;
+static pthread_mutex_t note_mutex = PTHREAD_MUTEX_INITIALIZER;
+static struct {
+    char text[WIDTH - CLOCK_WIDTH]; /* "": there is no note */
+    uint64_t began_ms, drawn_ms;
+    bool shown;
+} note;
+
+static void draw_note(uint64_t now_ms)
+{
+    unsigned long long seconds = (now_ms - note.began_ms) / 1000;
+
+    if (now_ms - note.began_ms < LONG_WORK_MS) {
+        fprintf(stderr, "\r%s\033[K", note.text);
+    } else {
+        fprintf(stderr, "\r%llu:%02llu  %s\033[K", seconds / 60, seconds % 60,
+                note.text);
+    }
+    note.drawn_ms = now_ms;
+    note.shown = true;
+}
+
+/* Keeps the note moving while the command waits or computes. */
+static void *tick(void *unused)
+{
+    (void)unused;
+    pthread_setname_np(pthread_self(), "progress");
+    for (;;) {
+        clock_sleep_ms(TICK_MS);
+        flockfile(stdout);
+        pthread_mutex_lock(&note_mutex);
+        if (note.text[0] != '\0' &&
+            clock_mono_ms() - note.began_ms >= LONG_WORK_MS) {
+            draw_note(clock_mono_ms());
+        }
+        pthread_mutex_unlock(&note_mutex);
+        funlockfile(stdout);
+    }
+    return NULL;
+}
+
+/* A command that gets no thread merely shows less. */
+static void start_ticking(void)
+{
+    pthread_t thread;
+
+    has_terminal = isatty(STDERR_FILENO) == 1;
+    if (has_terminal && pthread_create(&thread, NULL, tick, NULL) == 0) {
+        pthread_detach(thread);
+    }
+}
+
+__attribute__((format(printf, 2, 0))) static void set_note(bool at_once,
+                                                           const char *fmt,
+                                                           va_list ap)
+{
+    uint64_t now_ms;
+
+    pthread_once(&note_once, start_ticking);
+    if (!has_terminal) {
+        return;
+    }
+    pthread_mutex_lock(&note_mutex);
+    now_ms = clock_mono_ms();
+    if (note.text[0] == '\0') {
+        note.began_ms = now_ms;
+    }
+    vsnprintf(note.text, sizeof note.text, fmt, ap);
+    if (at_once && (!note.shown || now_ms - note.drawn_ms >= REDRAW_MS)) {
+        draw_note(now_ms);
+    }
+    pthread_mutex_unlock(&note_mutex);
+}
 
 void progress_note(const char *fmt, ...)
 {
-    uint64_t now = clock_mono_ms();
-    char line[WIDTH];
     va_list ap;
 
-    if ((noted_ms != 0 && now - noted_ms < REDRAW_MS) ||
-        isatty(STDERR_FILENO) != 1) {
-        return;
-    }
-    noted_ms = now;
     va_start(ap, fmt);
-    vsnprintf(line, sizeof line, fmt, ap);
+    set_note(true, fmt, ap);
     va_end(ap);
-    fprintf(stderr, "\r%s\033[K", line);
+}
+
+void progress_if_slow(const char *fmt, ...)
+{
+    va_list ap;
+
+    va_start(ap, fmt);
+    set_note(false, fmt, ap);
+    va_end(ap);
 }
 
 void progress_looked(uint64_t versions)
@@ -152,10 +230,20 @@ void progress_looked(uint64_t versions)
     progress_note("looked at %llu objects", (unsigned long long)versions);
 }
 
-void progress_wipe(void)
+void progress_hide(void)
 {
-    if (noted_ms != 0) {
+    pthread_mutex_lock(&note_mutex);
+    if (note.shown) {
         fputs("\r\033[K", stderr);
     }
-    noted_ms = 0;
+    note.shown = false;
+    pthread_mutex_unlock(&note_mutex);
+}
+
+void progress_wipe(void)
+{
+    pthread_mutex_lock(&note_mutex);
+    note.text[0] = '\0';
+    pthread_mutex_unlock(&note_mutex);
+    progress_hide();
 }

@@ -24,11 +24,18 @@ void progress_add(struct progress *p, int64_t bytes);
 void progress_skip(struct progress *p, uint64_t bytes);
 
 /* For work of unknown length: the line shows this text until progress_wipe,
- * which must come before any other output. One thread at a time. */
+ * which must come before any other output. After two seconds, it also shows
+ * the time that has passed. */
 void progress_note(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+/* The same, but nothing is shown in the first two seconds. */
+void progress_if_slow(const char *fmt, ...)
+    __attribute__((format(printf, 1, 2)));
 /* The note of a command that goes through a bucket. */
 void progress_looked(uint64_t versions);
 void progress_wipe(void);
+/* Frees the line for other output. The caller holds flockfile(stdout), after
+ * which the note returns. */
+void progress_hide(void);
 
 /* The line's text after @elapsed_ms, at most @width - 1 columns. */
 #define PROGRESS_WIDTH_MAX 256

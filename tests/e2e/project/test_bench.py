@@ -15,6 +15,7 @@ from rig.server import GODWIT, environment
 sys.path.insert(1, os.path.join(ROOT, "bench"))
 
 import bench  # noqa: E402
+import compare  # noqa: E402
 import of_peers  # noqa: E402
 import pages  # noqa: E402
 import peers  # noqa: E402
@@ -109,6 +110,26 @@ def test_peers_are_measured_by_turns(tmp, monkeypatch, https):
                    for r in got[case, "Godwit"]), got
     page = "\n".join(of_peers.tables(got, running))
     assert "| PUT 4 KiB |" in page and "99th percentile" in page
+
+
+@pytest.mark.parametrize("present, verdict", [
+    ((80, 164, 39, 81, 79), "slower"),
+    ((120, 236, 61, 119, 122), "faster"),
+    ((50, 240, 35, 110, 80), "within the noise"),  # much slower on average, but not reliably
+    ((98, 196, 49, 98, 98), "within the noise")])
+def test_only_a_change_beyond_the_noise_is_named(present, verdict):
+    assert compare.Change.of((100, 200, 50, 100, 100), present).verdict == verdict
+
+
+@pytest.mark.parametrize("present, status, last", [
+    (100, 0, "Slower beyond the noise: none"), (80, 1, "Slower beyond the noise: list"),
+    (None, 1, "Not measured: list")])
+def test_a_comparison_fails_for_a_slower_or_a_broken_load(monkeypatch, capsys, present, status, last):
+    monkeypatch.setenv("BENCH_LOADS", "list")
+    monkeypatch.setenv("BENCH_PREVIOUS", "old")
+    monkeypatch.setattr(compare, "rate", lambda program, *_: float(100 if program == "old" else present))
+    assert compare.main() == status
+    assert capsys.readouterr().out.splitlines()[-1] == last
 
 
 def test_the_busiest_thread_limits_the_cores():
