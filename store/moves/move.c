@@ -59,26 +59,13 @@ int move_get(struct store *store, const char *bucket, struct move_state *out,
 
 /* ---- the old store ---- */
 
-static bool is_same_address(const char *a, const char *b)
-{
-    struct http_endpoint x = {0}, y = {0};
-    bool same = http_endpoint_parse(a, &x, NULL) == 0 &&
-                http_endpoint_parse(b, &y, NULL) == 0 &&
-                text_ieq(x.host, y.host) &&
-                strtoul(x.port, NULL, 10) == strtoul(y.port, NULL, 10);
-
-    http_endpoint_free(&x);
-    http_endpoint_free(&y);
-    return same;
-}
-
 bool move_same_remote(struct store *store, const char *a, const char *b)
 {
     struct meta_remote x = {0}, y = {0};
     bool same =
         strcmp(a, b) == 0 || (meta_remote_get(store->meta, a, &x, NULL) == 0 &&
                               meta_remote_get(store->meta, b, &y, NULL) == 0 &&
-                              is_same_address(x.url, y.url));
+                              http_endpoint_same(x.url, y.url));
 
     meta_remote_free(&x);
     meta_remote_free(&y);

@@ -10,6 +10,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "client/http_client.h"
+#include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "crypto/ca_bundle.h"
 #include "meta/meta.h"
@@ -543,7 +544,7 @@ static void take_ca(struct joining *j, const struct site *site, uint64_t now_ms)
         site_copy(known, &j->first);
     } else if (j->asked.ca[0] != '\0' &&
                strcmp(site->cluster, j->cluster) == 0 &&
-               strcmp(site->url, j->asked.url) == 0) {
+               http_endpoint_same(site->url, j->asked.url)) {
         site_make_note(SITE_CA, site->id, j->asked.ca,
                        known != NULL ? known->stamp + 1 : now_ms, &j->first);
     }
