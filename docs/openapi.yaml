@@ -2634,6 +2634,7 @@ components:
     RemoteStored:
       type: object
       properties:
+        users_removed: {type: string, description: "A request that repeats the whole remote unchanged, but without users, removes them"}
         users: {type: string}
         store: {type: string, enum: [Godwit, MinIO, S3]}
         ca: {$ref: "#/components/schemas/RemoteCa"}

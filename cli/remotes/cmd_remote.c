@@ -143,6 +143,13 @@ static int add(const struct options *o, const char *name, struct err *err)
     if (rc == 0 && answer_show(&o->common, &a, NULL)) {
         const char *store = answer_text(a.root, "store");
         const char *users = answer_text(a.root, "users?");
+        const char *removed = answer_text(a.root, "users_removed?");
+        if (removed[0] != '\0') {
+            printf(
+                "It was repeated without --users, so %s may no longer use "
+                "it.\n",
+                removed);
+        }
         if (o->users == NULL && users[0] != '\0') {
             printf("Its users are still %s; --users \"\" removes them.\n",
                    users);

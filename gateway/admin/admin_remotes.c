@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/json_write.h"
+#include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "client/http_endpoint.h"
@@ -260,6 +261,30 @@ static int put_remote(struct request *r, const struct wish *w,
     return rc == 0 && w->assume != NULL ? assume(r, w, err) : rc;
 }
 
+/* Scripts for releases up to 0.4.0 remove a remote's users by repeating all
+ * else of it. Such a request can mean nothing else, and must not leave a right.
+ */
+static bool repeats_without_users(struct store *store, const struct wish *w,
+                                  const struct meta_remote *m)
+{
+    const struct meta_remote *old = &w->old;
+    char secret[META_SECRET_KEY_MAX + 1];
+    bool same;
+
+    if (old->name == NULL || w->url == NULL || w->access_key == NULL ||
+        w->users != NULL || w->assume != NULL) {
+        return false;
+    }
+    same = strcmp(w->url, old->url) == 0 &&
+           strcmp(m->region, old->region) == 0 &&
+           strcmp(m->access_key, old->access_key) == 0 &&
+           strcmp(m->ca, old->ca) == 0 &&
+           remote_secret(store, old, secret, NULL) == 0 &&
+           strcmp(secret, w->secret) == 0;
+    mem_wipe(secret, sizeof secret);
+    return same;
+}
+
 static int apply_wish(struct request *r, const struct wish *w, struct err *err)
 {
     struct meta_remote remote = merge(w);
@@ -269,6 +294,10 @@ static int apply_wish(struct request *r, const struct wish *w, struct err *err)
     if (rc == 0) {
         rc = read_ca(r, w->ca, &remote, &ca, err);
         remote.ca = (char *)ca.data;
+    }
+    if (rc == 0 && repeats_without_users(r->store, w, &remote)) {
+        json_write_text(r->json, "users_removed", remote.users);
+        remote.users = (char *)"";
     }
     if (rc == 0 && w->secret != NULL) {
         if (remote_seal(r->store, w->name, w->secret, &sealed, err) != 0) {
