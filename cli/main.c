@@ -29,15 +29,22 @@ static const struct task {
     const char *title;
     const char *commands[TASK_COMMANDS_MAX + 1];
 } tasks[] = {
-    {"Run servers", {"server", "apply", "token", "node", "drive", "cluster", "clock"}},
-    {"Monitor and troubleshoot", {"status", "trace", "job", "explain", "support"}},
+    {"Run servers",
+     {"server", "apply", "token", "node", "drive", "cluster", "clock"}},
+    {"Monitor and troubleshoot",
+     {"status", "trace", "job", "explain", "support"}},
     {"Back up and recover", {"diagnose", "catalogue", "verify"}},
-    {"Work with objects", {"ls", "cp", "mv", "sync", "cat", "rm", "stat", "find", "du", "share"}},
+    {"Work with objects",
+     {"ls", "cp", "mv", "sync", "cat", "rm", "stat", "find", "du", "share"}},
     {"Manage buckets", {"mb", "rb", "bucket", "usage", "limit", "event"}},
-    {"Manage users and access", {"user", "key", "group", "account", "provider", "access"}},
-    {"Replicate, migrate and tier", {"remote", "link", "site", "move", "class"}},
-    {"Encrypt, retain and erase", {"kms", "policy", "erase", "receipt", "audit"}},
-    {"Work with devices and their sealed data", {"edge", "readings", "identity", "seal", "open", "reseal", "proxy"}},
+    {"Manage users and access",
+     {"user", "key", "group", "account", "provider", "access"}},
+    {"Replicate, migrate and tier",
+     {"remote", "link", "site", "move", "class"}},
+    {"Encrypt, retain and erase",
+     {"kms", "policy", "erase", "receipt", "audit"}},
+    {"Work with devices and their sealed data",
+     {"edge", "readings", "identity", "seal", "open", "reseal", "proxy"}},
     {"Measure and plan", {"bench", "simulate"}},
     {"Get help", {"completion"}},
 };
@@ -54,8 +61,10 @@ static void print_task(FILE *out, const struct task *t)
 
 static void print_help(FILE *out)
 {
-    fputs("usage: godwit COMMAND [options]\n\n"
-          "An object store that speaks S3.\n", out);
+    fputs(
+        "usage: godwit COMMAND [options]\n\n"
+        "An object store that speaks S3.\n",
+        out);
     for (size_t i = 0; i < sizeof tasks / sizeof *tasks; i++) {
         print_task(out, &tasks[i]);
     }
@@ -207,12 +216,28 @@ static const struct usual_word {
     const char *command, *rest;
     const char *note;
 } usual_words[] = {
-    {{"backup"}, "catalogue", " backup", "That saves the metadata. To copy the objects, use godwit link or godwit sync.\n"},
-    {{"restore"}, "catalogue", " restore", "Run godwit diagnose first. It recommends the recovery that loses least data.\n"},
-    {{"replicate", "replication"}, "link", "", "That replicates a bucket. For whole clusters, use godwit site.\n"},
+    {{"backup"},
+     "catalogue",
+     " backup",
+     "That saves the metadata. To copy the objects, use godwit link or godwit "
+     "sync.\n"},
+    {{"restore"},
+     "catalogue",
+     " restore",
+     "Run godwit diagnose first. It recommends the recovery that loses least "
+     "data.\n"},
+    {{"replicate", "replication"},
+     "link",
+     "",
+     "That replicates a bucket. For whole clusters, use godwit site.\n"},
     {{"migrate", "migration"}, "move", "", ""},
     {{"tier", "tiering"}, "class", "", ""},
-    {{"heal", "repair"}, "explain", " --lost --heal", "That fetches lost objects from their replicas. A running store rebuilds\ndamaged shards by itself; for a stopped one, use godwit verify --repair.\n"},
+    {{"heal", "repair"},
+     "explain",
+     " --lost --heal",
+     "That fetches lost objects from their replicas. A running store "
+     "rebuilds\ndamaged shards by itself; for a stopped one, use godwit verify "
+     "--repair.\n"},
     {{"mirror"}, "sync", "", ""},
 };
 

@@ -12,7 +12,7 @@ struct sync_side {
     const struct copy *c;
     const struct copy_place *place; /* its bucket is NULL for a folder */
     char *root;                     /* ends in '/', or is an empty prefix */
-    _Atomic uint64_t *listed; /* on both sides, for the progress */
+    _Atomic uint64_t *listed;       /* on both sides, for the progress */
     /* sync_side_list sets these. */
     struct sync_entry *entries; /* those that the filter selects */
     size_t count;
