@@ -8,6 +8,7 @@
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "cli/sealed/readings_plan.h"
@@ -90,6 +91,16 @@ static const struct readings_stem *stem_of(const struct readings_stems *s,
     return best;
 }
 
+/* A small object has no line. After the rule began, it is either a watched
+ * file, or from a time when the rule was off. */
+static bool counts_at_any_time(const struct readings_object *o)
+{
+    bool like_file =
+        o->kind == READINGS_PUT && strchr(name_last(o->name), '.') != NULL;
+
+    return !like_file && o->size <= GATHER_SMALL + SEAL_BYTES;
+}
+
 bool readings_stems_admit(const struct readings_stems *s,
                           struct readings_object *o)
 {
@@ -100,9 +111,11 @@ bool readings_stems_admit(const struct readings_stems *s,
     }
     o->rule.first_ms = stem->first_ms;
     o->rule.stem_len = strlen(stem->name);
+    if (counts_at_any_time(o)) {
+        return true;
+    }
     if (o->kind == READINGS_MESSAGE) {
-        return o->time_ms < stem->first_ms ||
-               o->size <= GATHER_SMALL + SEAL_BYTES;
+        return o->time_ms < stem->first_ms;
     }
     return o->received_ms <= stem->received_ms + OVERTAKE_MS;
 }
@@ -162,12 +175,13 @@ void readings_single_describe(const struct http_response *r,
     }
 }
 
-/* Under a rule, a small object without a line is a watched file. */
 bool readings_single_counts(const struct readings_single *s,
                             const struct readings_object *o)
 {
+    bool before_rule = s->time_ms < o->rule.first_ms + NAME_STEP_MS;
+
     return o->kind == READINGS_MESSAGE ||
-           (s->time_ms != 0 && s->time_ms < o->rule.first_ms + NAME_STEP_MS);
+           (s->time_ms != 0 && (before_rule || counts_at_any_time(o)));
 }
 
 /* A line's key lacks the device's prefix, which the store does not tell. It
