@@ -31,6 +31,7 @@ def parquet():
     """The module pyarrow.parquet."""
     if need(PYARROW) not in sys.path:
         sys.path.append(str(PYARROW))
+    sys.modules["numpy"] = None  # pyarrow needs none, and refuses the old one that Debian may have
     import pyarrow.parquet
     return pyarrow.parquet
 
