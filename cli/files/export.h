@@ -2,7 +2,7 @@
  *
  * Files are numbered, because several versions share a key and not every key
  * can be a file's name. An index describes them, one JSON object on each line.
- * It is called index.jsonl only if nothing is missing (docs/operate/SUBJECT.md).
+ * It is called index.jsonl only if nothing is missing (SUBJECT.md).
  *
  * Threads: the main thread.
  */
