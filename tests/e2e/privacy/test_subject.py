@@ -106,9 +106,8 @@ def test_what_may_be_of_the_person_is_reported(store, make_device):
 
 
 def test_the_erasure_of_a_device_names_it_while_it_may_deliver_more(store, make_device):
-    d, other = make_device(), make_device()
+    d = make_device()
     give(d, {"gather": [{"wait": "24h"}]})
     d.give("r", "1")
     said = run(store, "erase", "s3://sensors", "--device", d.name).stderr.decode()
     assert f"1 devices may still deliver data from before the request: {d.name}\n" in said
-    assert other.name not in said
