@@ -9,6 +9,7 @@ of the catalogue.
 from __future__ import annotations
 
 import glob
+import json
 import os
 import pathlib
 import re
@@ -84,8 +85,8 @@ def agent_page(edge: str) -> str:
 def commands_page(godwit: str) -> str:
     """Options that most commands have are listed once."""
     names = re.findall(r"^  (\w+) +(.*)", output(godwit, "help"), re.M)
-    helps = {name: output(godwit, name, "--help") for name, _ in names
-             if name not in ("server", "help", "man", "version")}
+    described = [json.loads(line)["name"] for line in output(godwit, "help", "--json").splitlines()]
+    helps = {name: output(godwit, name, "--help") for name in described if name != "server"}
     options = [found[0] + "\n" for text in helps.values() for found in OPTION.finditer(text)]
     common = [o for o in dict.fromkeys(options) if options.count(o) > len(helps) * 3 / 4]
     page = f"# Commands of `godwit`\n\n{MADE}\n\n| command | purpose |\n|---|---|\n"

@@ -15,6 +15,13 @@ from rig.server import run_godwit
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}
 
 
+def test_the_help_lists_each_command_under_one_task():
+    tasks = re.findall(r"^[A-Z].*:\n((?:  .*\n)+)", run_godwit("--help").stdout, re.M)
+    listed = [line.split()[0] for task in tasks for line in task.splitlines()]
+    names = [json.loads(line)["name"] for line in run_godwit("help", "--json").stdout.splitlines()]
+    assert len(tasks) > 1 and sorted(listed) == sorted([*names, "help", "man", "version"])
+
+
 def test_the_help_shows_one_spelling():
     shown = {(name, *form) for name in helps() for form in forms(name) if {*form} & {*TWINS.values()}}
     assert shown == {("bench", "list")}  # the S3 operation, like put, get and delete
@@ -69,6 +76,8 @@ def test_no_other_verb_stands_in(server, line):
     ("kms root rotat", "rotate"), ("event targte add x", "target"), ("event target ad x", "add"),
     ("erase shwo 1", "show"), ("policy aply", "apply"), ("list", "ls"), ("user ls --jsno", "--json"),
     ("user ls -json", "--json"), ("sync -n a b", "--dry-run"), ("mirror a b", "sync"),
+    ("backup", "catalogue backup"), ("help restore", "catalogue restore"), ("replicate", "link"),
+    ("migrate", "move"), ("tier", "class"), ("heal", "explain --lost --heal"),
     ("remote add x --secret-keyfile f", "--secret-key-file")])
 def test_did_you_mean(server, line, meant):
     done = server.cli(*line.split(), check=False)

@@ -1,10 +1,14 @@
 """Goal: no request's work grows with a bucket, and commands that go through one show their
 progress. Method: a bucket with more versions than the first slices of a dry run have."""
+import contextlib
 import io
 import json
 import os
 import pathlib
 import pty
+import re
+import select
+import signal
 import subprocess
 import tarfile
 
@@ -106,7 +110,45 @@ def test_only_a_terminal_shows_progress(store, words):
                                                    AWS_SECRET_ACCESS_KEY=secret))
         os.write(theirs, b"end\n")
         shown = terminal.readline()
-    assert shown.startswith(b"\rlooked at ") and b"objects\033[K\r\033[K" in shown  # wiped
+    assert re.search(rb"looked at [1-9]\d* objects\033\[K\r\033\[K", shown)  # wiped
+
+
+@contextlib.contextmanager
+def frozen(server):
+    server.process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        server.process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def eraser_paused(server):
+    server.cli("job", "pause", "eraser")
+    try:
+        yield
+    finally:
+        server.cli("job", "resume", "eraser")
+
+
+@pytest.mark.parametrize("words, delay, step", [
+    ("erase s3://{}/k --wait", eraser_paused, b"searching for versions"),
+    ("sync s3://{} folder", frozen, b"listing the source"),
+    ("catalogue backup --output backup", frozen, b"the server is making a copy")])
+def test_a_long_step_without_a_result_shows_a_clock(server, bucket, tmp_path, words, delay, step):
+    assert server.raw().put(bucket, "k", b"x").status == 200
+    ours, theirs = pty.openpty()
+    env = environment(GODWIT_ENDPOINT=server.endpoint, AWS_SHARED_CREDENTIALS_FILE=server.credentials_path)
+    with open(ours, "rb", buffering=0) as terminal, open(theirs, "wb") as errors:
+        with delay(server):
+            command = subprocess.Popen([GODWIT, *words.format(bucket).split()], cwd=tmp_path,
+                                       stdout=subprocess.PIPE, stderr=errors, env=env)
+            shown = b""
+            while not re.search(rb"\r\d+:\d\d  .*\033\[K", shown):
+                assert select.select([terminal], [], [], 30)[0], shown
+                shown += terminal.read(4096)
+        assert b"\033" not in command.communicate(timeout=120)[0] and command.returncode == 0
+    assert step in shown
 
 
 def test_new_rules_write_nothing_to_the_log_for_a_key_that_no_rule_ends(store):
