@@ -7,8 +7,8 @@
 
 static const struct alarm_kind refused_alarm = {
     "deletion-refused",
-    "Data was about to be deleted, but a second check found no evidence for "
-    "that, so it was kept.",
+    "Data was about to be deleted, but a second check could not confirm that "
+    "this is safe, so it was kept.",
     "Remove the causes of other alarms first. If this one remains, stop the "
     "server, run godwit verify, and report the fault with the archive of "
     "godwit support."};

@@ -25,7 +25,7 @@ export const CHANGES = {
     SETTINGS[d.kind] ?? spaced(d.kind ?? "a setting")}`,
   BUCKET_CREATE: "Created a bucket",
   BUCKET_DELETE: "Deleted a bucket",
-  BUCKET_RECORD: (d) => d.note?.startsWith("move/") ? "Changed a bucket's move"
+  BUCKET_RECORD: (d) => d.note?.startsWith("move/") ? "Changed a bucket's migration"
     : "Changed a bucket's setting",
   BUCKET_SHARE: "Prepared a bucket for replication",
   CATALOGUE_RECOVER: "Recovered the catalogue",
@@ -50,8 +50,8 @@ export const CHANGES = {
   EVENT_RETRY: "Retried refused events",
   EVENT_TARGET: "Saved an event target",
   EVENT_TARGET_REMOVE: "Removed an event target",
-  FOLLOW_SET: "Set up the catalogue's remote copy",
-  FOLLOW_STOP: "Stopped the catalogue's remote copy",
+  FOLLOW_SET: "Set up continuous catalogue backup",
+  FOLLOW_STOP: "Stopped continuous catalogue backup",
   GROUP_MEMBER: (d) => "loses" in d ? "Removed a user from a group" : "Added a user to a group",
   GROUP_PUT: "Saved a group",
   GROUP_REMOVE: "Deleted a group",

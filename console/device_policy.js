@@ -114,7 +114,7 @@ function review(before, after) {
   return paths.length === 0 ? hint("No value changes.") : h("ul", { class: "changes" },
     paths.map((p) => h("li", {}, `${p}: ${was.get(p) ?? "not set"} → ${is.get(p) ?? "not set"}`,
       p.endsWith(".deadline") && is.has(p) &&
-        `. A device that needs room drops what is older than ${period(JSON.parse(is.get(p) ?? ""))}.`)));
+        `. A device that runs out of space drops what is older than ${period(JSON.parse(is.get(p) ?? ""))}.`)));
 }
 
 /**

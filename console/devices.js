@@ -23,7 +23,7 @@ function state(d, now) {
   if (!d.seen_ms) return ["warn", "never seen"];
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
   if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
-  if (d.overdue) return ["warn", "silent for longer than usual"];
+  if (d.overdue) return ["warn", "offline for longer than usual"];
   if (r.delivery_error) return ["warn", "cannot deliver"];
   if (d.policy_state === "foreign") return ["warn", "follows an unknown policy"];
   if (r.sources_down > 0) return ["warn", `${some(r.sources_down, "source")} down`];

@@ -29,9 +29,9 @@ static const struct alarm_kind wal_damaged = {
 static const struct alarm_kind replacing = {
     "catalogue-replacing",
     "A server's copy of the catalogue is damaged, and is being replaced.",
-    "Check the server's disk. If the alarm lasts, see that another server is "
-    "running, and that both have room for a copy of the catalogue. godwit "
-    "diagnose says more."};
+    "Check the server's disk. If the alarm lasts, check that another server is "
+    "running, and that both have free space for a copy of the catalogue. "
+    "godwit diagnose says more."};
 static const struct alarm_kind all_damaged = {
     "catalogue-all-damaged",
     "Every copy of the catalogue is damaged, and writes are refused.",
@@ -40,7 +40,8 @@ static const struct alarm_kind all_damaged = {
     "the last backup of the catalogue."};
 static const struct alarm_kind missing = {
     "catalogue-missing",
-    "The catalogue's file is gone under the running server, so requests fail.",
+    "The catalogue's file disappeared while the server was running, so "
+    "requests fail.",
     "If it was moved, put it back. Otherwise stop the server, and run godwit "
     "diagnose. Without a mirror on the drives, first copy out what can still "
     "be read."};

@@ -29,7 +29,7 @@
 /* In a cluster, writes go on without this server, so nobody would notice. */
 static const struct alarm_kind full_alarm = {
     "catalogue-disk-full", "The catalogue's disk is full or read-only.",
-    "Make room on that disk, or remount it."};
+    "Free some space on that disk, or remount it."};
 
 /* ---- how it is ---- */
 

@@ -44,8 +44,8 @@
 static const struct alarm_kind unchecked = {
     "catalogue-unchecked",
     "The catalogue has no checksums yet, so damage to it may go unnoticed.",
-    "Make room for a copy of the catalogue on its disk, or wait until fewer "
-    "writes arrive. The server tries again by itself, or at once after "
+    "Free enough space for a copy of the catalogue on its disk, or wait until "
+    "fewer writes arrive. The server tries again by itself, or at once after "
     "\"godwit catalogue shrink\"."};
 
 struct meta_shrink {

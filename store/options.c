@@ -149,8 +149,8 @@ const struct config_row server_table[] = {
         "Read the root key from this shell command's output."),
     ROW("master-key-check", DURATION, master_key_check_ms, "0", 0, 365 * DAY,
         "TIME",
-        "Run --master-key-command this often, and in each rehearsal, to check "
-        "that it still prints the root key. 0 means never, which suits a "
+        "Run --master-key-command this often, and in each recovery check, to "
+        "check that it still prints the root key. 0 means never, which suits a "
         "command that asks a person."),
     ROW("log-level", STRING, log_level, "info", 0, 0, "LEVEL",
         "One of error, warn, info and debug; debug logs every request."),

@@ -45,18 +45,18 @@ static const struct config_row table[] = {
     CLI_TEXT("output", output, "FILE",
              "backup: write the backup to this new file."),
     CLI_TEXT("from", from, "FILE",
-             "restore: the backup, or s3://BUCKET[/PREFIX] for a followed copy "
-             "in the store at --endpoint."),
+             "restore: the backup, or s3://BUCKET[/PREFIX] for a continuous "
+             "backup in the store at --endpoint."),
     CLI_TEXT("until", until, "TIME",
-             "restore: go back to this moment, such as \"10m ago\" or "
+             "restore: recover to this point in time, such as \"10m ago\" or "
              "\"2026-11-23 14:05\". A time without UTC or an offset is local."),
     CLI_FLAG("incomplete", incomplete,
              "restore --until: go back even if data of that time is gone. "
              "restore --from-drives: go on although mirrors are missing."),
-    CLI_FLAG("stop", stop, "follow: stop copying the catalogue."),
+    CLI_FLAG("stop", stop, "follow: stop the continuous backup."),
     CLI_FLAG("drill", drill,
-             "resume: go on as a drill, which changes no remote and sends no "
-             "event."),
+             "resume: run as a test restore (a drill), which changes no remote "
+             "and sends no event."),
     CLI_FLAG("live", live,
              "resume: declare this the live store, even if it is a drill."),
     CLI_FLAG("from-drives", from_drives,
@@ -232,8 +232,8 @@ static int ask_shrink(const struct options *o, struct err *err)
 
     if (rc == 0) {
         printf(
-            "the database is shrinking, or will be once its disk has room for "
-            "a copy and 64 MiB more; godwit status shows its size\n");
+            "the database is shrinking, or will be once its disk has free "
+            "space for a copy and 64 MiB more; godwit status shows its size\n");
     }
     return rc;
 }
@@ -697,27 +697,26 @@ const struct cli_command cli_catalogue = {
     "catalogue",
     "backup|shrink|rehearse|restore|recover|rejoin|resume [options] | follow "
     "[REMOTE/BUCKET[/PREFIX]] [options]",
-    "back up, shrink, restore or recover the catalogue",
+    "back up, restore or shrink the catalogue (the metadata)",
     "backup writes the whole catalogue (buckets, object names and shard "
     "locations, but not the objects' data) to one file with a checksum. It "
     "works on a running server or on a stopped server's folder.\n\n"
-    "follow keeps an encrypted copy of the catalogue in a bucket of a remote, "
-    "at most ten seconds behind. Without a bucket, it shows where. From that "
-    "copy, restore --until goes back to any moment within --gc-delay. It never "
-    "undoes an erasure, and never ends a retention or a legal hold.\n\n"
+    "follow makes a continuous backup: it keeps an encrypted copy of the "
+    "catalogue in a bucket of a remote, at most ten seconds behind. Without a "
+    "bucket, it shows where. From that copy, restore --until goes back to any "
+    "moment within --gc-delay (point-in-time recovery). It never undoes an "
+    "erasure, and never ends a retention or a legal hold.\n\n"
     "shrink makes a running server return its database's free space to the "
     "disk. This also happens automatically when more than half of the database "
     "is free.\n\n"
-    "rehearse makes a running server read its shares of the root key, its "
-    "mirror and the followed copy as a recovery would, as it does each "
-    "week.\n\n"
+    "rehearse runs the weekly recovery check now: a running server reads its "
+    "shares of the root key, its mirror and the continuous backup as a "
+    "recovery would.\n\n"
     "restore, recover and rejoin need a stopped server. restore creates the "
     "server's catalogue from a backup. It first says what that undoes, as far "
-    "as "
-    "the catalogues in DIR show it, and their erasures are applied again. "
-    "Writes "
-    "made after the backup are lost, and objects that were deleted after the "
-    "backup may be listed again, although their data is gone.\n\n"
+    "as the catalogues in DIR show it, and their erasures are applied again. "
+    "Writes made after the backup are lost, and objects that were deleted "
+    "after the backup may be listed again, although their data is gone.\n\n"
     "restore --from-drives takes the catalogue from its mirror on the drives, "
     "and loses nothing. It also brings back the files that DIR lacks. A single "
     "server does this by itself when it starts without a catalogue.\n\n"

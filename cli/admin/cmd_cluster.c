@@ -150,11 +150,11 @@ static int follow(const struct options *o, struct err *err)
         putchar('\n');
     }
     if (rc == 0 && p.to_drain > 0) {
-        return err_set(
-            err, ERR_FULL,
-            "the drain is stuck, because no other drive can take the last %llu "
-            "placement group slots: make room, or add or bring back a drive",
-            (unsigned long long)p.to_drain);
+        return err_set(err, ERR_FULL,
+                       "the drain is stuck, because no other drive can take "
+                       "the last %llu placement group slots: free some space, "
+                       "or add or bring back a drive",
+                       (unsigned long long)p.to_drain);
     }
     if (rc == 0 && behind > 0) {
         return err_set(err, ERR_TIMEOUT,

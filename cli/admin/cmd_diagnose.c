@@ -59,7 +59,7 @@ static const struct config_row table[] = {
             "DIR",
             "Each of their drives, or a copy of its folder \"catalogue\"."),
     CLI_ROW(struct findings, "from", STRING, from, NULL, 0, 0, "FILE",
-            "A backup, or s3://BUCKET[/PREFIX] for a followed copy."),
+            "A backup, or s3://BUCKET[/PREFIX] for a continuous backup."),
     CLI_ROW_JSON(struct findings),
     CLI_ROWS(struct findings),
     CLI_ROWS_END,
@@ -304,8 +304,9 @@ static const char *const troubles[][2] = {
     [SIGHT_MISSING] = {"catalogue-lost", "The data folder has no catalogue."},
     [SIGHT_DAMAGED] = {"catalogue-damaged", "The catalogue is damaged."},
     [SIGHT_BEHIND] = {"rolled-back", "The catalogue is older than the drives."},
-    [SIGHT_SOUND] = {"majority-lost",
-                     "Too few voters have a sound catalogue."}};
+    [SIGHT_SOUND] = {
+        "majority-lost",
+        "Too few voting servers have an intact catalogue to form a quorum."}};
 
 /* Chooses the way that loses least, when no other server can give a copy. */
 static void advise_rebuild(struct findings *f)
@@ -330,7 +331,7 @@ static void advise_rebuild(struct findings *f)
         (f->copy.era > era || (f->copy.era == era && f->copy.applied > entry));
 
     if (f->others_run) {
-        say(f, "Stop the other servers, and ask again.");
+        say(f, "Stop the other servers, and run godwit diagnose again.");
     } else if (p->status != 0 && s->unseen.text[0] != '\0') {
         say(f, CORRECT_OWNER);
         say(f, s->unseen.text);
@@ -338,12 +339,16 @@ static void advise_rebuild(struct findings *f)
                (p->status == ERR_DENIED && f->best == NULL)) {
         say(f, p->why.text);
     } else if (copy && f->copy_status != 0) {
-        say(f, "Pass the copy's root key with --master-key, and ask again.");
+        say(f,
+            "Pass the copy's root key with --master-key, and run godwit "
+            "diagnose again.");
     } else if (copy) {
         mend(f, "Restore the copy. Later changes are lost.",
              STRINGS("restore", "--from", f->from, "--force"));
     } else if (mirror ? !s->has_mirror : kept != NULL && kept != s) {
-        say(f, "Go on with another server, which has a better copy.");
+        say(f,
+            "Continue on another server, which has a better copy of the "
+            "catalogue.");
     } else if (mirror && !whole &&
                p->mirrors + s->others_empty < p->server.index) {
         say(f,
@@ -351,26 +356,27 @@ static void advise_rebuild(struct findings *f)
             "--other-drive, and an empty folder for each that is lost.");
     } else if (mirror) {
         mend(f,
-             whole ? "Restore the mirror on the drives."
-                   : "Restore the mirrors that are left. The last writes may "
-                     "be lost.",
+             whole ? "Restore the catalogue from its mirror on the drives."
+                   : "Restore the catalogue from the remaining mirrors. The "
+                     "last writes may be lost.",
              STRINGS("restore", "--from-drives", "--force",
                      whole ? NULL : "--incomplete"));
     } else if (kept != NULL) {
-        mend(f, "Go on with this catalogue. Changes that it lacks are lost.",
+        mend(f, "Continue with this catalogue. Changes that it lacks are lost.",
              STRINGS("recover"));
     } else {
         say(f,
-            "Nothing here has the catalogue. Mount the disks, pass the usual "
-            "options, or name a backup with --from. If some drives are older "
-            "copies, try only those. If the server is new, start it.");
+            "No usable copy of the catalogue was found. Mount the disks, pass "
+            "the usual options, or name a backup with --from. If some drives "
+            "are older copies, try only those. If the server is new, start "
+            "it.");
         if (f->server.cluster != NULL && f->server.peer.count == 0) {
             say(f,
                 "If its cluster still runs, a start without --join would "
-                "create a second one. If its drives are lost too, remove the "
-                "member that it was with godwit node rm N --force on another "
-                "server. Then start it with --join and a token from godwit "
-                "token add.");
+                "create a second one. If its drives are lost too, remove this "
+                "server from the cluster with godwit node rm N --force on "
+                "another server. Then start it with --join and a token from "
+                "godwit token add.");
         }
     }
 }
@@ -391,13 +397,13 @@ static void advise_join(struct findings *f)
                    !answer_bool(row, "heard")) {
             step(f,
                  "Its drives are empty too. If they are lost, and not only "
-                 "unmounted, remove the member that it was.",
+                 "unmounted, remove this server from the cluster.",
                  NULL,
                  STRINGS("godwit", "node", "rm", DECIMAL(answer_u64(row, "id")),
                          "--force", "--data", f->led->data));
         }
     }
-    step(f, "Get a token.", NULL,
+    step(f, "Create a join token.", NULL,
          STRINGS("godwit", "token", "add", "--data", f->led->data));
     step(f, "Start the server once with that TOKEN, and its usual options.",
          "start", STRINGS("--join", through, "--token", "TOKEN"));
@@ -406,12 +412,14 @@ static void advise_join(struct findings *f)
 static void advise_diverged(struct findings *f)
 {
     conclude(f, "diverged",
-             "A majority of the voters has gone on with another history. Each "
-             "side may have writes that the other lacks.");
+             "This server's catalogue has diverged from the majority's (split "
+             "brain). Each side may have writes that the other lacks.");
     say(f,
         "To keep this server's history, stop all servers. Then run godwit "
         "catalogue recover here, and godwit catalogue rejoin on the others.");
-    mend(f, "To keep the majority's, set this copy aside.", STRINGS("rejoin"));
+    mend(f,
+         "To keep the majority's history, set this server's catalogue aside.",
+         STRINGS("rejoin"));
 }
 
 static void advise_stopped(struct findings *f)
@@ -450,12 +458,15 @@ static void advise_stopped(struct findings *f)
             "there instead, by putting its DATA/meta.aside-N back.");
     } else if (helped && s->state == SIGHT_SOUND) {
         conclude(f, "stopped",
-                 "The server is stopped. Its catalogue is sound.");
+                 "The server is stopped. Its catalogue is intact.");
     } else {
         conclude(f, troubles[s->state][0], troubles[s->state][1]);
     }
     if (outdated || (helped && s->member && s->state == SIGHT_DAMAGED)) {
-        mend(f, "Set its copy aside, to fetch a new one.", STRINGS("rejoin"));
+        mend(f,
+             "Set its catalogue aside, so that it fetches a new copy from the "
+             "cluster.",
+             STRINGS("rejoin"));
     } else if (!helped) {
         advise_rebuild(f);
     } else if (member && !s->member && f->led == NULL) {
@@ -509,8 +520,8 @@ static void advise_on(struct findings *f, const struct json_node *status,
     } else if (strcmp(state, "paused") == 0) {
         conclude(f, state, "The store was restored or copied.");
         step(f,
-             "Check it, and accept it for good. If the original store still "
-             "runs, add --drill.",
+             "Check its contents, and then accept it permanently. If the "
+             "original store still runs, add --drill for a test restore.",
              NULL,
              STRINGS("godwit", "catalogue", "resume", "--yes", "--data",
                      f->server.data));
@@ -674,11 +685,12 @@ static int run(int argc, char **argv)
 const struct cli_command cli_diagnose = {
     "diagnose",
     "--data DIR [options] [options of godwit server]",
-    "say what has happened to a server, and what to do next",
-    "Look at a server, running or stopped, and change nothing. Say what has "
-    "happened, what each way would bring back, and what to do next. Pass the "
-    "server's usual options, or its --config. Follow the steps and ask again, "
-    "on each server, until the state is \"well\".",
+    "identify a server's failure, and recommend a recovery",
+    "Examine a running or stopped server without changing it. Identify the "
+    "failure, compare the available copies of the catalogue, and recommend the "
+    "recovery that loses the least data. Pass the server's usual options, or "
+    "its --config. Follow the steps and repeat this command, on each server, "
+    "until the state is \"well\" (healthy).",
     table,
     .run = run,
 };

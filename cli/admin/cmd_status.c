@@ -24,8 +24,8 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_FLAG("ready", ready,
-             "Only ask whether this server serves, as a health check should. "
-             "Alarms and other servers do not count."),
+             "Only check whether this server accepts requests, as a health "
+             "check should. Alarms and other servers do not count."),
     CLI_ADMIN_ROWS(struct options),
     CLI_ROWS_END,
 };
@@ -260,37 +260,64 @@ static void print_mirror(const struct json_node *mirror, size_t drives)
                          ? "which would NOT bring the catalogue back"
                      : answer_is(mirror, "restores?", "older")
                          ? "which may lack the latest changes"
-                         : "of which any {needed:n} bring the catalogue back");
+                         : "of which any {needed:n} can restore the catalogue");
         printf("\n           ");
-        answer_print(mirror, answer_bool(mirror, "waits")
-                                 ? "writes wait for the drives"
-                                 : "the drives follow within a second");
+        answer_print(mirror,
+                     answer_bool(mirror, "waits")
+                         ? "synchronous: writes wait for the drives"
+                         : "asynchronous: the drives follow within a second");
         answer_print(mirror, " ({why})\n           ");
         answer_print(
-            mirror, answer_u64(mirror, "key_drives") == 0
-                        ? "the root key is not on the drives\n"
-                    : answer_u64(mirror, "key_drives") > drives
-                        ? "the store has too few drives to yield the root key\n"
-                    : answer_bool(mirror, "key_shared")
-                        ? "any {key_drives:n} of the store's drives yield the "
-                          "root key\n"
-                        : "the root key may take more than {key_drives:n} "
-                          "drives: some may lack its newest shares\n");
+            mirror,
+            answer_u64(mirror, "key_drives") == 0
+                ? "the root key is not on the drives\n"
+            : answer_u64(mirror, "key_drives") > drives
+                ? "the store has too few drives to reconstruct the root key\n"
+            : answer_bool(mirror, "key_shared")
+                ? "any {key_drives:n} of the store's drives can reconstruct "
+                  "the root key\n"
+                : "reconstructing the root key may take more than "
+                  "{key_drives:n} drives: some may lack its newest shares\n");
     }
+}
+
+static void print_failures(const char *before, uint64_t count, const char *what)
+{
+    if (count == 0) {
+        printf("%sno %s failure", before, what);
+        return;
+    }
+    printf("%s%llu %s failure%s", before, (unsigned long long)count, what,
+           count == 1 ? "" : "s");
+}
+
+static const char *failures_joint(uint64_t drives, uint64_t disks)
+{
+    if (drives == 0 && disks == 0) {
+        return " and ";
+    }
+    return drives > 0 && disks > 0 ? " or " : ", but ";
 }
 
 static void print_survival(const struct json_node *json)
 {
     const struct json_node *s = answer_at(json, "survives");
+    uint64_t drives = answer_u64(s, "drives"), disks = answer_u64(s, "disks");
 
-    answer_print(json, "Rehearsed  {rehearsal.succeeded_ms:time|not yet}\n");
+    answer_print(json,
+                 "Rehearsed  {rehearsal.succeeded_ms:time|not yet} (the last "
+                 "successful recovery check)\n");
     answer_print_set(json, "           {rehearsal.untested?}\n");
-    answer_print(s,
-                 "Survives   lost drives: {drives:n}; lost disks: {disks:n}; ");
-    answer_print(s, answer_at(s, "drives_with_data_folders")->kind == JSON_NULL
-                        ? "not the loss of all data folders\n"
-                        : "drives lost with all data folders: "
-                          "{drives_with_data_folders:n}\n");
+    print_failures("Survives   ", drives, "drive");
+    print_failures(failures_joint(drives, disks), disks, "disk");
+    fputs("\n           If all data folders are lost, ", stdout);
+    if (answer_at(s, "drives_with_data_folders")->kind == JSON_NULL) {
+        puts("the drives cannot restore the store.");
+    } else {
+        print_failures("the drives can restore the store, and tolerate ",
+                       answer_u64(s, "drives_with_data_folders"), "drive");
+        puts(".");
+    }
     answer_print_each(s, "says", "           {}\n");
 }
 
@@ -324,12 +351,11 @@ static void print_warnings(const struct json_node *json)
                      " is at {percent?:n}% of its limit: delete objects, or "
                      "raise it with godwit limit set\n");
     }
-    answer_print_if(
-        answer_at(json, "undecided_accounts?"), "count?",
-        "ACCOUNTS   the policies of these {count:n} can grant access to other "
-        "accounts: {names}\n"
-        "           an earlier release did not record whether that is meant; "
-        "say so with godwit account kind NAME tenant|colleague\n");
+    answer_print_if(answer_at(json, "undecided_accounts?"), "count?",
+                    "ACCOUNTS   the policies of these {count:n} can grant "
+                    "access to other accounts: {names}\n           an earlier "
+                    "release did not record whether that is intended; choose "
+                    "with godwit account kind NAME tenant|colleague\n");
     answer_print_each(json, "idle_denials?", "IDLE DENY  {}\n");
     answer_print_each(json, "access_advice?", "ACCESS     {}\n");
     answer_print_each(json, "new_denials?", "NEW DENY   {}\n");
@@ -528,7 +554,7 @@ static int run(int argc, char **argv)
 const struct cli_command cli_status = {
     "status",
     "[options]",
-    "show servers, drives, catalogue and repair",
+    "show the health of servers, drives and data",
     "Show a server's drives, catalogue, memory and repairs. In a cluster, also "
     "show the servers, the leader, which failures the data survives, and what "
     "is being moved. Exits with 1 if a server or drive is down, shards are "

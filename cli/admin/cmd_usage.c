@@ -289,7 +289,7 @@ const struct cli_command cli_usage_command = {
 const struct cli_command cli_limit = {
     "limit",
     "ls | set SUBJECT | rm SUBJECT",
-    "limit the size and the traffic of a bucket or account",
+    "set the quotas and rate limits of a bucket or account",
     "SUBJECT is s3://BUCKET, or account/NAME for all buckets of that owner "
     "together; root's account is account/root. set changes the limits that are "
     "given and keeps the others; the value none removes a limit. rm removes "

@@ -26,7 +26,7 @@ bool follow_print(const struct json_node *json)
         printf(", at most %llu s behind",
                answer_u64(follow, "age_ms?") / 1000 + 1);
     } else if (answer_is(follow, "state", "starting")) {
-        printf(", which waits for a new base");
+        printf(", waiting for a new full backup");
     } else {
         printf(", by the leader");
     }
@@ -79,7 +79,8 @@ int follow_run(const struct cli_options *o, const char *place, bool stop,
     int rc;
 
     if (place != NULL) {
-        return stop ? err_set(err, ERR_BAD_INPUT, "--stop: takes no place")
+        return stop ? err_set(err, ERR_BAD_INPUT,
+                              "--stop: takes no REMOTE/BUCKET")
                     : start(o, place, err);
     }
     rc = cli_ask(o, stop ? "DELETE" : "GET", ROUTE, NULL, &a, err);
@@ -88,7 +89,9 @@ int follow_run(const struct cli_options *o, const char *place, bool stop,
     } else if (rc == 0 && stop) {
         puts("stopped; the copy stays, and later erasures do not reach it");
     } else if (rc == 0 && !follow_print(a.root)) {
-        puts("the catalogue is not being followed");
+        puts(
+            "the catalogue is not being followed: there is no continuous "
+            "backup");
     }
     answer_free(&a);
     return rc;

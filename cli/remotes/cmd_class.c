@@ -156,7 +156,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 const struct cli_command cli_class = {
     "class",
     "ls | add NAME | check NAME | empty NAME | rm NAME",
-    "manage storage classes",
+    "manage storage classes, for tiering",
     "A storage class says how or where objects are stored: with an erasure "
     "code (--ec), on the drives of a label or of some zones (--drives), or in "
     "a bucket of a remote (--remote and --bucket). Lifecycle rules and the "

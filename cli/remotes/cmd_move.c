@@ -690,7 +690,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 const struct cli_command cli_move = {
     "move",
     USAGE,
-    "move buckets and users in from another store",
+    "migrate buckets and users from another store",
     "The server moves the named buckets, or all buckets, from REMOTE (see "
     "godwit remote). Versions keep their ids, times, ETags, metadata, tags and "
     "locks. The old store is never changed.\n\n"

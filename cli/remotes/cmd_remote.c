@@ -210,7 +210,7 @@ const struct cli_command cli_remote = {
     "remote",
     "ls | add NAME --url URL --access-key KEY | trust NAME | accept NAME | rm "
     "NAME",
-    "manage other stores that buckets replicate to",
+    "register other S3 stores, for replication, migration or tiering",
     "A remote is another S3 store, together with an access key for that store. "
     "add prompts for the secret, tests the key, and lists what the other store "
     "does not preserve. Repeat add to change a remote; only what you name "
@@ -219,7 +219,8 @@ const struct cli_command cli_remote = {
     "arn:aws:s3:NAME::BUCKET.\n\n"
     "trust tests and replaces only the CA of a remote. For a site of a site "
     "group, the other sites follow.\n\n"
-    "accept takes the store that answers now, after the remote's store or "
+    "accept confirms that the store now at the remote's address is the right "
+    "one, after the remote's store or "
     "bucket was replaced. Its links then send what it lacks.\n\n"
     "rm removes a remote that no bucket is linked to.",
     table,

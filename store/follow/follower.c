@@ -50,17 +50,19 @@
 
 static const struct alarm_kind copy_behind = {
     .name = "catalogue-copy-behind",
-    .title = "The copy of the catalogue in another store is not up to date.",
+    .title =
+        "The continuous catalogue backup in another store is not up to date.",
     .todo =
         "Remove the cause, or run `godwit catalogue follow` with another "
-        "place or with --stop."};
+        "destination or with --stop."};
 
 static const struct alarm_kind copy_untidy = {
     .name = "catalogue-copy-untidy",
     .title = "Old copies of the catalogue in another store cannot be deleted.",
     .todo =
         "Allow the remote's key to delete versions there. Give each copy of "
-        "this store a place of its own, and delete the other one's folders."};
+        "this store its own bucket or prefix, and delete the other one's "
+        "folders."};
 
 /* When something is tried next, by the monotonic clock. */
 struct turn {

@@ -46,7 +46,7 @@ KIND(record_stale, "record-stale", DEGRADED, SERVERS, .is_private = true,
          "check that it runs, that it is not overloaded, and that the disk of "
          "its data folder answers");
 KIND(data_folder_full, "data-folder-full", DEGRADED, CATALOGUE,
-     .title = "The catalogue's disk takes no more data.",
+     .title = "The catalogue's disk is full or read-only.",
      .todo =
          "free some space on that disk, or remount it if it is read-only; "
          "writes then resume automatically");
@@ -68,7 +68,7 @@ KIND(events_undelivered, "events-undelivered", ADVICE, EVENTS,
      .title = "Events are not being delivered.",
      .todo = "run `godwit event ls` to see which target is failing and why");
 KIND(scrub_late, "scrub-late", ADVICE, NO_CHECK,
-     .title = "The search for bit rot is behind its schedule.",
+     .title = "The scrub, which detects bit rot, is behind schedule.",
      .todo =
          "keep the server running; if it does run, check whether a drive is "
          "slow");

@@ -221,11 +221,12 @@ static void judge_server(const struct measured_server *s,
         case RECORD_OLDER:
             break; /* a rolling upgrade waits for a healthy store */
         case RECORD_AWAITED:
-            add(f, &server_awaited, s->id, "%s is awaited", s->name);
+            add(f, &server_awaited, s->id, "waiting for %s to answer", s->name);
             break;
         case RECORD_STALE:
             add(f, &record_stale, s->id,
-                "%s was heard a moment ago, but has sent no record", s->name);
+                "%s was reachable a moment ago, but has sent no health report",
+                s->name);
             break;
         case RECORD_SILENT:
             add(f, &server_down, s->id, "%s does not answer", s->name);
@@ -264,7 +265,7 @@ static void judge_scrub(const struct measured_drive *d, uint64_t interval_ms,
         d->stats.scrub_age_ms >
             SCRUB_LATE_INTERVALS * MAX(interval_ms, DAY_MS)) {
         add(f, &scrub_late, d->server,
-            "drive %u was not scrubbed to its end for %" PRIu64 " days",
+            "drive %u has not been fully scrubbed for %" PRIu64 " days",
             d->stats.drive, d->stats.scrub_age_ms / DAY_MS);
     }
 }
@@ -342,7 +343,7 @@ static void judge_space(const struct measured *m, const struct totals *t,
 
     if (m->lacks_write_quorum && !has_drive(m, CONDITION_AWAITED)) {
         add(f, &writes_refused, 0,
-            "too few drives take data for the store's erasure code");
+            "too few drives are writable for the store's erasure code");
     }
     if (m->garbage > 0 && has_drive(m, CONDITION_FULL)) {
         add(f, &space_pending, 0,

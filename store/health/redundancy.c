@@ -68,7 +68,8 @@ void redundancy_judge(const struct survey *s, struct redundancy *out)
             servers_text(s->paused, text));
     } else if (s->chunks_queued > 0) {
         say(out, REDUNDANCY_REPAIRING,
-            "wait before you stop a server; if a drive is full, make room",
+            "wait before you stop a server; if a drive is full, free some "
+            "space",
             "shards are waiting to be rebuilt (chunks: %s%llu)",
             s->unchecked.count > 0 ? "at least " : "",
             (unsigned long long)s->chunks_queued);

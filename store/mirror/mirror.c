@@ -30,9 +30,9 @@ static const struct alarm_kind mirror_alarm = {
     "catalogue-mirror",
     "The drives lack a complete mirror of the catalogue, so they could not "
     "replace a lost data folder.",
-    "If the mirror is being written, wait. Otherwise make room, or replace the "
-    "drive that is named. Until then, keep a backup of the catalogue. godwit "
-    "diagnose says what to do next."};
+    "If the mirror is being written, wait. Otherwise free some space, or "
+    "replace the drive that is named. Until then, keep a backup of the "
+    "catalogue. godwit diagnose says what to do next."};
 
 /* ---- making and ending ---- */
 

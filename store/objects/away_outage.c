@@ -25,7 +25,7 @@ static uint64_t last_number;
 
 const struct alarm_kind away_move_alarm = {
     "move-source-failing",
-    "A move cannot read from its old store, which it still needs.",
+    "A migration cannot read from its old store, which it still needs.",
     "Remove the cause, and keep the old store running. Godwit keeps trying."};
 
 static const struct alarm_kind class_alarm = {

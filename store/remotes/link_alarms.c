@@ -32,15 +32,15 @@ static const struct alarm_kind alarms[TROUBLES] = {
                  "kept, and are tried again."},
     [LATE] = {"link-late",
               "A change has waited for replication for more than 15 minutes.",
-              "See godwit link ls. If nothing fails, the remote, the line or "
-              "the link's --rate is too slow for the bucket's changes."},
+              "See godwit link ls. If nothing fails, the remote, the network "
+              "or the link's --rate is too slow for the bucket's changes."},
     [DIFFERS] = {"link-differs",
-                 "The last check of a link has left differences between the "
+                 "The last replication check has left differences between the "
                  "bucket and its remote.",
                  "The server's log names the versions. Settle them as "
                  "docs/operate/LINKS.md describes, and run godwit link check."},
     [UNCHECKED] = {"link-unchecked",
-                   "A linked bucket cannot be compared with its remote.",
+                   "A replicated bucket cannot be compared with its remote.",
                    "Remove the cause that godwit link ls shows. The check is "
                    "tried again every minute, or at once by godwit link "
                    "check."}};

@@ -198,7 +198,7 @@ static const struct trouble {
          {"device-policy-unsaved",
           "A device cannot save its policy, and a restart would bring back the "
           "previous one.",
-          "Make room on the device's disk, or repair it."}},
+          "Free some space on the device's disk, or repair it."}},
     {.count = "settings_ignored",
      .reason = "settings_error",
      .alarm =

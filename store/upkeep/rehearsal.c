@@ -28,9 +28,10 @@
 
 static const struct alarm_kind failed_alarm = {
     "rehearsal-failed",
-    "A rehearsal could not read all that a recovery of the catalogue needs.",
-    "What is damaged is written anew, and read again. If the alarm stays or "
-    "returns, check this server's disks or the remote, and run godwit "
+    "A recovery check could not read everything that is needed to restore the "
+    "catalogue.",
+    "Damaged parts are rewritten and checked again automatically. If the alarm "
+    "stays or returns, check this server's disks or the remote, and run godwit "
     "diagnose."};
 
 static struct {

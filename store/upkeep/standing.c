@@ -38,11 +38,11 @@ static const struct {
 
 static const struct alarm_kind held_alarm = {
     "store-not-live",
-    "This may be a copy of the live store, so it changes nothing outside "
-    "itself.",
+    "This may be a copy of the live store, so replication, events and all "
+    "other changes to remote stores are paused.",
     "If the original runs elsewhere, run godwit catalogue resume --drill. If "
-    "this is the live store, run godwit catalogue resume --live, and what has "
-    "waited is sent."};
+    "this is the live store, run godwit catalogue resume --live, which sends "
+    "the backlog."};
 
 static atomic_bool is_drill;      /* at the last standing_look */
 static atomic_bool drives_marked; /* as those of the live store */

@@ -25,11 +25,12 @@ enum trouble { PAUSED, DOUBTFUL, FAILING, TROUBLES };
 
 static const struct alarm_kind alarms[TROUBLES] = {
     [PAUSED] = {"task-paused",
-                "A bucket's task is paused, because its author has lost a "
-                "right that it needs, or its destination is missing.",
-                "Give the right back or create the bucket, or put the "
-                "configuration again as "
-                "somebody who has the right, or remove the configuration."},
+                "A bucket's background task is paused, because the user who "
+                "configured it has lost a permission that it needs, or its "
+                "destination is missing.",
+                "Grant the permission again, or create the missing bucket. "
+                "Otherwise save the configuration again as a user who has the "
+                "permission, or remove it."},
     [DOUBTFUL] = {"task-doubtful",
                   "A bucket's task from an older release may have more rights "
                   "than its author had.",

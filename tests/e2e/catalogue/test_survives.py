@@ -99,6 +99,14 @@ def test_a_provided_key_counts_once_it_is_confirmed(store, tmp):
     assert numbers(s) == (2, 0, 2)
 
 
+def test_the_numbers_are_printed_as_sentences(store):
+    s = store("--ec", "1+2", *LARGE_SEGMENTS, drives=3)
+    eventually(lambda: numbers(s) == (2, 0, 1))
+    shown = s.cli("status", check=False, text=True).stdout
+    assert "Survives   2 drive failures, but no disk failure\n" in shown
+    assert "can restore the store, and tolerate 1 drive failure.\n" in shown
+
+
 def test_a_weaker_code_is_named(store):
     s = store(*LARGE_SEGMENTS)
     assert s.raw().request("PUT", "bkt").status == 200

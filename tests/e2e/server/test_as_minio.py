@@ -242,7 +242,7 @@ def test_without_keys_minioadmin_is_refused(minio, tmp_path):
 
 def test_status_does_not_promise_the_root_key_from_one_drive(minio, tmp_path):
     server = minio(tmp_path / "volume")
-    eventually(lambda: b"too few drives to yield the root key" in server.cli("status", check=False).stdout)
+    eventually(lambda: b"too few drives to reconstruct the root key" in server.cli("status", check=False).stdout)
 
 
 def test_several_folders_are_drives_in_any_order(minio, tmp_path):

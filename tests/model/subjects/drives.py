@@ -69,7 +69,7 @@ def all_is_readable(w):
 
 def promised_losses(w):
     """The most drives whose loss `godwit status` promises to survive."""
-    found = re.findall(r"(?:lost drives:|survives the loss of.* any) (\d+)(?:;| drive)", w.store.ask("status").out)
+    found = re.findall(r"(?:Survives  |lost drives:|survives the loss of.* any) (\d+)(?:;| drive)", w.store.ask("status").out)
     return max(map(int, found), default=0)
 
 

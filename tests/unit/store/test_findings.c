@@ -89,7 +89,7 @@ static void a_missing_record_is_a_finding(void **state)
 {
     (void)state;
     lose_record(1, RECORD_STALE);
-    expect("degraded record-stale 2;", "no record");
+    expect("degraded record-stale 2;", "no health report");
     lose_record(1, RECORD_AWAITED);
     expect("degraded server-awaited 2;", "");
     lose_record(1, RECORD_SILENT);
