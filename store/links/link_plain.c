@@ -12,10 +12,12 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
+#include "crypto/sigv4.h"
 #include "meta/meta.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_attrs.h"
@@ -26,6 +28,7 @@
 #include "store/objects/sse.h"
 #include "store/store.h"
 
+#define SOON_MS 3000 /* more than a request takes to arrive */
 #define SOURCE_MAX (VERSION_ID_TEXT + 48)
 #define CLUSTER_TEXT 17 /* of its id, as much as tells clusters apart */
 
@@ -253,28 +256,51 @@ static struct s3_put about(const struct link_transfer *t, const char *id,
                            .header_count = bypass};
 }
 
+static int send_retention(const struct link_transfer *t, const struct s3_put *p,
+                          const char *mode, uint64_t until_ms, struct err *err)
+{
+    char until[TEXT_TIME_MAX];
+    char *document = mem_printf(
+        "<Retention><Mode>%s</Mode><RetainUntilDate>%s"
+        "</RetainUntilDate></Retention>",
+        mode, text_iso8601(until_ms, until));
+    int rc =
+        s3_client_put_document_with(t->client, p, "retention", document, err);
+
+    free(document);
+    return rc;
+}
+
+/* Some stores, such as SeaweedFS, can only shorten a retention, to a date that
+ * is still ahead by their own clock. */
+static int end_retention(const struct link_transfer *t, const struct s3_put *p,
+                         struct err *err)
+{
+    static const uint64_t leads_ms[] = {SOON_MS, SOON_MS + SIGV4_SKEW_MAX_MS};
+    int rc = s3_client_put_document_with(t->client, p, "retention",
+                                         "<Retention></Retention>", err);
+
+    for (size_t i = 0;
+         i < sizeof leads_ms / sizeof *leads_ms && rc == ERR_BAD_INPUT; i++) {
+        rc = send_retention(t, p, "GOVERNANCE", clock_real_ms() + leads_ms[i],
+                            err);
+    }
+    return rc;
+}
+
 static int send_lock(const struct link_transfer *t, const struct meta_object *o,
                      const char *id, struct err *err)
 {
     const struct s3_put p = about(t, id, o->is_weakened);
     const char *mode = link_retention(o);
-    char until[TEXT_TIME_MAX];
-    char *document;
     /* The hold comes first, because a remote may refuse the retention. */
     int rc = o->hold_said ? send_hold(t, o->hold, id, err) : 0;
 
     if (rc != 0 || (mode == NULL && !o->is_weakened)) {
         return rc;
     }
-    document = mode == NULL
-                   ? mem_strdup("<Retention></Retention>")
-                   : mem_printf(
-                         "<Retention><Mode>%s</Mode><RetainUntilDate>%s"
-                         "</RetainUntilDate></Retention>",
-                         mode, text_iso8601(o->retain_ms, until));
-    rc = s3_client_put_document_with(t->client, &p, "retention", document, err);
-    free(document);
-    return rc;
+    return mode != NULL ? send_retention(t, &p, mode, o->retain_ms, err)
+                        : end_retention(t, &p, err);
 }
 
 int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
