@@ -229,11 +229,21 @@ static bool may_drop_for(const struct watched *f)
            clock_mono_ms() - f->changed_ms >= WATCH_GRACE_MS;
 }
 
+/* An old file is past its deadline as soon as it is spooled. It must not give
+ * way to the next one while deliveries make room. */
+static bool may_shed_for(const struct watched *f)
+{
+    const struct watch *w = f->watch;
+    bool flushing = w->sync != NULL && sync_is_flushing(w->sync);
+
+    return may_drop_for(f) || !(flushing || is_delivering(w));
+}
+
 static enum spool_fit fit_of(const struct watched *f)
 {
     enum spool_fit fit = spool_fit(intake_spool(f->watch->intake),
                                    intake_sealed_max((uint64_t)f->seen.st_size),
-                                   INTAKE_CLASS, may_drop_for(f));
+                                   INTAKE_CLASS, may_shed_for(f));
 
     return fit == SPOOL_FITS && clock_mono_ms() < f->retry_ms ? SPOOL_FITS_LATER
                                                               : fit;

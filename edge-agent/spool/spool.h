@@ -142,7 +142,7 @@ enum spool_fit {
     SPOOL_FITS_NEVER, /* not even into an empty spool on this disk */
 };
 /* Tells whether an object of @bytes has room, without a write. With @may_shed,
- * the objects that would give way to it count as room. */
+ * the objects that have expired or would give way to it count as room. */
 enum spool_fit spool_fit(struct spool *s, uint64_t bytes, uint8_t class_id,
                          bool may_shed);
 /* Returns true if the rule for a full spool gives up old objects. */

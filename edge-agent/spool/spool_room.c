@@ -583,12 +583,15 @@ static const struct index_entry *next_to_go(struct spool *s,
                                             const struct order *o,
                                             bool may_shed)
 {
+    if (!may_shed) {
+        return NULL;
+    }
     for (uint8_t c = 0; c < SPOOL_CLASSES; c++) {
         if (is_expired(s, o->oldest[c])) {
             return o->oldest[c];
         }
     }
-    return may_shed ? order_first(s, o) : NULL;
+    return order_first(s, o);
 }
 
 /* Rehearses shedding about a segment's worth. Returns false if none gives way.

@@ -190,6 +190,14 @@ def test_the_rule_for_a_full_spool_keeps_an_offline_camera_going(card, make_devi
     eventually(lambda: findings(store) == {"device-data-lost": "degraded"})
 
 
+def test_a_deadline_drops_no_old_file_that_can_be_delivered(make_device, cam):
+    d = make_device(f"--watch={cam}", "--max-bytes=4MiB")
+    set_policy(d, {"classes": {"5": {"deadline": "1d"}}, "rate": "4M"})
+    files = record(cam, dict.fromkeys("abcdef", MIB))
+    flush(d)
+    d.proper(files)
+
+
 def test_the_newest_of_many_folders_are_watched(make_agent, cam):
     folders = [cam / str(i * 7 % 1500) for i in range(1500)]
     for age, folder in enumerate(folders):
