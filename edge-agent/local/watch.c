@@ -92,7 +92,7 @@ static void has_changed(struct watched *f, const struct stat *now,
                         enum watched_state state)
 {
     watch_queue_update(&f->watch->queue, f, now);
-    f->closed = false;
+    f->closed = f->rewritten = false;
     f->changed_ms = clock_mono_ms();
     wait_as(f, state, WATCH_STABLE_MS);
 }
@@ -139,7 +139,11 @@ static void on_found(void *arg, unsigned root, const char *name,
     }
     soon(w);
     f = watch_queue_note(&w->queue, root, name, st);
-    if (f == NULL || f->state == WATCHED_OPEN) {
+    if (f == NULL) {
+        return;
+    }
+    if (f->state == WATCHED_OPEN) {
+        f->rewritten = !watch_file_same(st, &f->seen);
         return; /* what is open is compared before it is deleted */
     }
     if (f->watch == NULL || !watch_file_same(st, &f->seen)) {
@@ -524,9 +528,9 @@ static bool advance(struct watched *f, enum aim aim)
 
     CHECK(f->state != WATCHED_OPEN);
     if (!gone && !watch_file_same(&st, &f->seen)) {
-        has_changed(
-            f, &st,
-            st.st_ino == f->seen.st_ino ? WATCHED_WRITTEN : WATCHED_NEW);
+        bool may_be_complete = f->rewritten || st.st_ino != f->seen.st_ino;
+
+        has_changed(f, &st, may_be_complete ? WATCHED_NEW : WATCHED_WRITTEN);
     } else if (!gone) {
         gone = step(f, aim, dir, last);
     }

@@ -37,9 +37,9 @@ struct watched {
     bool closed; /* it was renamed to its name, or its writer closed it */
     bool listed; /* by the latest scan, or since */
     bool late;   /* it came after the latest flush began, whatever its time */
+    bool rewritten; /* a scan or an event found it changed while it was open */
     unsigned failures; /* of attempts to store it */
-    uint64_t
-        retry_ms; /* the spool has failed it, and is left alone until then */
+    uint64_t retry_ms; /* until then, the spool is not tried again */
     const char *stuck; /* why it makes its folder count as down, or NULL */
     int fd;
     struct intake_put *put;

@@ -198,6 +198,15 @@ def test_a_deadline_drops_no_old_file_that_can_be_delivered(make_device, cam):
     d.proper(files)
 
 
+def test_a_flush_waits_for_a_file_that_was_rewritten_on_its_way(make_device, cam, store):
+    record(cam, {"a": 32 * MIB})
+    d = make_device(f"--watch={cam}", "--max-bytes=4MiB", "--rate=512K")
+    eventually(lambda: store.boto.list_multipart_uploads(Bucket="sensors", Prefix=d.key("a")).get("Uploads"))
+    (cam / "a").write_bytes(b"new")
+    flush(d)
+    assert d.read("a")[0] == b"new"
+
+
 def test_the_newest_of_many_folders_are_watched(make_agent, cam):
     folders = [cam / str(i * 7 % 1500) for i in range(1500)]
     for age, folder in enumerate(folders):
