@@ -698,6 +698,13 @@ static int open_cache(struct agent *a, struct err *err)
     return code;
 }
 
+static bool is_write_only(void *arg)
+{
+    const struct agent *a = arg;
+
+    return a->orders != NULL && orders_write_only(a->orders);
+}
+
 static void on_key_changed(void *arg, const char *key, size_t len)
 {
     fetch_changed(arg, key, len);
@@ -708,6 +715,7 @@ static int start(struct agent *a, const struct agent_config *given,
 {
     struct local_s3_options options = {.status = on_status,
                                        .flush = on_flush,
+                                       .is_write_only = is_write_only,
                                        .unspooled = find_unspooled,
                                        .arg = a};
     const struct agent_config *c = &a->c;

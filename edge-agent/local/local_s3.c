@@ -214,14 +214,26 @@ static void on_settled(void *arg, int code, const char *why)
     }
 }
 
+static int begin_deletion(struct request *r, struct err *err)
+{
+    const struct local_s3_options *o = &r->s3->options;
+
+    if (http_field(&r->x->head, "If-Match") != NULL) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the agent does not support If-Match");
+    }
+    /* The store's refusal would hold up every later version of the key. */
+    if (o->is_write_only(o->arg)) {
+        return err_set(err, ERR_DENIED, "this device is write-only");
+    }
+    return intake_delete(r->s3->intake, (char *)r->name.data, r->name.len,
+                         on_settled, r, err);
+}
+
 static void delete_object(struct request *r)
 {
     struct err err;
-    int code = http_field(&r->x->head, "If-Match") != NULL
-                   ? err_set(&err, ERR_UNSUPPORTED,
-                             "the agent does not support If-Match")
-                   : intake_delete(r->s3->intake, (char *)r->name.data,
-                                   r->name.len, on_settled, r, &err);
+    int code = begin_deletion(r, &err);
 
     r->waiting = code == 0;
     if (code != 0) {

@@ -41,6 +41,7 @@ struct local_s3_options {
     struct sync *sync;        /* kept; NULL if the agent delivers nowhere */
     void (*flush)(void *arg); /* tells the sources that one begins */
     struct unspooled (*unspooled)(void *arg);
+    bool (*is_write_only)(void *arg);
     struct fetch *fetch; /* what is not held comes from there; or NULL. Kept */
     /* Keys below "BUCKET/PREFIX" alone; NULL: all. Kept. */
     const char *below;

@@ -28,6 +28,7 @@ struct orders {
     struct err why_unsaved;
     struct device_id_settings enrolled;
     const char *ignored; /* the setting that the server has changed, or NULL */
+    bool write_only;
 };
 
 /* As it travels and stands in the file. */
@@ -169,6 +170,7 @@ bool orders_take(struct orders *o, const struct buf *settings)
     bool changed = false;
 
     note_ignored(o, settings);
+    o->write_only = json_is_true(json_tree_root(tree), "write_only");
     obedience_mark(json_text_or(sheet, "document", ""), mark);
     /* The one that counts comes with each look at the settings. */
     if (sheet != NULL && (strcmp(mark, o->mark) != 0 ||
@@ -228,6 +230,11 @@ void orders_free(struct orders *o)
 const struct edge_policy *orders_policy(const struct orders *o)
 {
     return &o->policy;
+}
+
+bool orders_write_only(const struct orders *o)
+{
+    return o->write_only;
 }
 
 void orders_report(const struct orders *o, struct json_writer *w)

@@ -44,6 +44,8 @@ void orders_save(struct orders *o);
 
 /* What counts; an empty one at first. Until the next orders_take. */
 const struct edge_policy *orders_policy(const struct orders *o);
+/* Returns true if the latest settings say that the device may not delete. */
+bool orders_write_only(const struct orders *o);
 
 /* Writes the members "policy_version", "policy_mark" and, when the newest was
  * refused, "policy_error". "settings_ignored" and "settings_error" follow if

@@ -121,6 +121,14 @@ def test_a_write_only_device_cannot_destroy_its_history(store):
         eventually(lambda: ("cam" in alarm(store, "device-history-unprotected")) == (state == "Suspended"))
 
 
+def test_a_write_only_agent_accepts_no_deletion_that_would_block_its_key(make_device):
+    device = make_device(rights=["--write-only"])
+    assert device.ask("DELETE", "/sensors/" + device.key("a"))[0] == 403
+    device.give("a", b"1")
+    device.flush()
+    device.proper({"a": b"1"})
+
+
 def test_nested_members_are_redacted_or_raise_an_alarm(store, make_device):
     device = make_device(rights=["--write-only"])
     give(device, {"redact": {"json": ["fields.gps"]}})
