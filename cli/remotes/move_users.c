@@ -24,6 +24,7 @@ struct mover {
     struct minio_export from;
     struct s3_client *to;
     bool whole;
+    bool interrupted; /* the store has failed to judge an item */
     struct name_index named[MINIO_FILES];
     struct name_index groups_of; /* the export's groups, by member */
     /* What this store had when the import began. The groups and users are those
@@ -306,13 +307,21 @@ static void revoke_item(struct mover *m, const struct item *item,
     }
 }
 
-/* What an earlier import has brought may allow more than MinIO does now. */
+/* Returns true if the store's error @rc is about the item, and no outage. */
+static bool is_verdict(int rc)
+{
+    return rc == ERR_BAD_INPUT || rc == ERR_DENIED || rc == ERR_NOT_FOUND ||
+           rc == ERR_EXISTS || rc == ERR_PRECONDITION || rc == ERR_LIMIT;
+}
+
+/* What an earlier import has brought may allow more than MinIO does now. But an
+ * outage is no evidence of that, nor is what fails because of it. */
 static void refuse_item(struct mover *m, const struct item *item,
                         const struct err *why)
 {
     struct outcome o = {.changed = false};
-    bool revoked =
-        !m->o->check && send_revocation(m, *item, &o) == 0 && o.changed;
+    bool revoked = !m->o->check && !m->interrupted &&
+                   send_revocation(m, *item, &o) == 0 && o.changed;
 
     print_item(m, item, revoked ? "revoked" : "not moved", ": ", why->text);
     m->whole = false;
@@ -345,6 +354,7 @@ static bool move_item(struct mover *m, const struct item *item)
     rc = translate(m, item, &policy, &o);
     if (rc == 0) {
         rc = send_item(m, item, (char *)policy.data, &o);
+        m->interrupted |= rc != 0 && !is_verdict(rc);
     }
     buf_free(&policy);
     if (rc != 0) {

@@ -13,6 +13,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from rig import ROOT
+from rig.remotes import disguises
 from rig.s3.s3http import S3
 
 EXPORT = os.path.join(ROOT, "tests/rig/access/minio-export")
@@ -177,6 +178,19 @@ def write_export(folder, users, policies=(), members=(), keys=()):
              "group_mappings": {"staff": {"policy": "all"}}}
     for name, content in files.items():
         Path(folder, f"{name}.json").write_text(json.dumps(content))
+
+
+def test_an_outage_during_a_second_move_revokes_nothing(make_server, tmp):
+    class Failing(disguises.Plain):
+        def answer(self, request):
+            return disguises.error(507, "StorageFull") if request.query == {"import": "group"} else None
+
+    server = make_server()
+    write_export(tmp, {"ann": {}}, members=["ann"], keys={"ANNSERVICE": {"parent": "ann"}})
+    move(server, tmp, status=0)
+    with Failing(server.port) as relay:
+        assert "not moved" in move(server, tmp, "--endpoint", relay.url)["ann"]
+    assert set(move(server, tmp, "--check", status=0).values()) == {"here already"}
 
 
 def test_a_second_move_carries_over_what_was_revoked(make_server, tmp):
