@@ -334,11 +334,14 @@ int move_state_cut_over(struct move_state *s, uint64_t now_ms, struct err *err)
     return 0;
 }
 
-/* A proof accepts no conflict with a version that the old store got later. */
+/* A proof accepts no more conflicts than it has counted, and none with a
+ * version that the old store got later. */
 bool move_state_has_open_conflicts(const struct move_state *s)
 {
     bool accepted = s->conflicts_accepted && s->proof.done_ms != 0 &&
-                    s->last.tally.newest_ms <= s->proof.tally.newest_ms;
+                    s->last.tally.newest_ms <= s->proof.tally.newest_ms &&
+                    s->last.tally.count[MOVE_CONFLICTS] <=
+                        s->proof.tally.count[MOVE_CONFLICTS];
 
     return s->last.tally.count[MOVE_CONFLICTS] > 0 && !accepted;
 }

@@ -490,6 +490,10 @@ static bool step(struct move_job *j, const char *bucket,
     struct err err = {{0}};
     int rc;
 
+    /* A key that was overwritten here and deleted there is a conflict. */
+    if (is_cutting_over(s) && s->mirrors) {
+        page.others = MOVE_ALL_OTHERS;
+    }
     count_move((struct names *)j, bucket, s);
     share_read_trouble(j, bucket, s);
     if (s->order == MOVE_ENDING) {

@@ -85,6 +85,16 @@ def test_conflicts_fail_the_proof_until_they_are_accepted(old, move, versioned):
     move("end")
 
 
+def test_a_proof_accepts_no_conflict_that_arises_later(old, move):
+    version = old.put("ledger", b"1")
+    move.look()
+    move.fetch()
+    move("prove", "--force")
+    move.s3.put_object(Bucket="photos", Key="ledger", Body=b"2")
+    old.remove(version)
+    assert "ledger: conflict" in move("cutover", "--frozen", ok=False)
+
+
 def test_links_between_both_stores_duplicate_nothing(server, make_server, tmp):
     move, old = Move(make_server(), server.endpoint, server.credentials, tmp, "linked"), server.client()
     cutting_over.a_link_duplicates_nothing(move, old)
