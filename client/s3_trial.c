@@ -28,7 +28,8 @@ enum remote_kind s3_trial_offer(const struct http_response *r)
         text_ieq(hint, "Godwit")) {
         return REMOTE_GODWIT;
     }
-    return text_ieq(hint, "MinIO") ? REMOTE_MINIO : REMOTE_PLAIN;
+    /* A release or an edition may follow the name. */
+    return text_starts(hint, "MinIO") ? REMOTE_MINIO : REMOTE_PLAIN;
 }
 
 /* Asks for an absent object, with @value in a header that takes a boolean. */

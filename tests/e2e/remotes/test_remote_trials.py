@@ -268,6 +268,11 @@ def test_no_probe_is_left_in_a_locked_bucket(t, stated):
     assert t.replicas() == ["a//b"] + ["usual"] * (not stated)
 
 
+def test_minio_may_name_its_release(t):
+    t.add(disguises.Plain, server="MinIO/RELEASE.2020-10-28T08-16-50Z")
+    assert t.row("remotes", "name")["store"] == "MinIO"
+
+
 # ---- updates ----
 
 def test_an_update_changes_only_what_it_names(t):
