@@ -76,6 +76,8 @@ unsigned s3_trial_forms(const char *key, uint64_t size_bytes);
  * and its owner lets one thread use it at a time. */
 struct s3_key_trials {
     unsigned tried, kept;
+    uint64_t
+        probe; /* names the probes, so that a trial removes a failed one's */
     bool read_only; /* no trial may write */
 };
 /* Returns ERR_UNSUPPORTED if @bucket would not keep such an object under @key,

@@ -36,6 +36,7 @@ struct trial {
     const char *bucket;
     /* Trials stay near the key in question, where the access key has rights. */
     char *folder;
+    uint64_t probe;
     bool kept;
 };
 
@@ -141,13 +142,14 @@ static int check_removable(struct trial *t, const char *name, struct err *err)
 static int write_probe(struct trial *t, enum s3_key_form form, struct err *err)
 {
     char *name = mem_printf("%s" S3_TRIAL_NAME "-%016llx", t->folder,
-                            (unsigned long long)rng_u64());
+                            (unsigned long long)t->probe);
     char *probe =
         mem_printf("%s%s%s", forms[form].head, name, forms[form].tail);
     const struct s3_put put = {t->bucket, probe,
                                .body = {.data = "?", .size = 1}};
     int rc = check_removable(t, name, err);
 
+    t->kept = false; /* whatever an earlier trial has left */
     if (rc == 0) {
         rc = s3_client_put_object(t->client, &put, NULL, err);
     }
@@ -211,7 +213,7 @@ static int try_form(struct s3_client *c, const char *bucket, const char *key,
                     enum s3_key_form form, struct s3_key_trials *known,
                     struct err *err)
 {
-    struct trial t = {c, bucket, .folder = usual_folder_of(key)};
+    struct trial t = {c, bucket, usual_folder_of(key), .probe = known->probe};
     int rc = known->read_only ? ERR_DENIED : write_probe(&t, form, err);
 
     if (rc == ERR_DENIED) {
@@ -238,6 +240,9 @@ int s3_trial_key(struct s3_client *c, const char *bucket, const char *key,
     unsigned bits = s3_trial_forms(key, size_bytes);
     int rc = 0;
 
+    if (known->probe == 0 && bits != 0) {
+        known->probe = rng_u64();
+    }
     for (enum s3_key_form form = 0; form < S3_KEY_FORMS && rc == 0; form++) {
         unsigned bit = bits & 1u << form;
         if ((bit & ~known->tried) != 0) {

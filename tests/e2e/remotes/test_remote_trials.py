@@ -273,6 +273,23 @@ def test_minio_may_name_its_release(t):
     assert t.row("remotes", "name")["store"] == "MinIO"
 
 
+def test_a_trial_removes_the_probe_of_one_that_failed(t):
+    class LosesAnAnswer(disguises.Plain):
+        lost = False
+
+        def answer(self, request):
+            if request.command != "PUT" or "probe" not in request.key or self.lost:
+                return None
+            self.lost = request.forward()
+            return disguises.error(507, "StorageFull")
+
+    relay = t.add(LosesAnAnswer)
+    t.link()
+    t.put("a//b")
+    t.drain()
+    assert relay.lost and t.replicas() == ["a//b"]
+
+
 # ---- updates ----
 
 def test_an_update_changes_only_what_it_names(t):
