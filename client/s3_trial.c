@@ -83,8 +83,16 @@ int s3_trial_access_key(struct s3_client *c, struct s3_peer *peer,
     return rc;
 }
 
+static enum s3_trial_encryption encryption_named(const char *name)
+{
+    if (name[0] == '\0') {
+        return S3_TRIAL_CLEAR;
+    }
+    return text_starts(name, "aws:kms") ? S3_TRIAL_SSE_KMS : S3_TRIAL_SSE_S3;
+}
+
 int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
-                    bool *encrypts, struct err *err)
+                    enum s3_trial_encryption *how, struct err *err)
 {
     char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
     const struct s3_put put = {.bucket = bucket, .key = key};
@@ -93,7 +101,7 @@ int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
 
     if (rc == 0) {
         const struct s3_client_upload u = {bucket, key, .id = id};
-        *encrypts = encryption[0] != '\0';
+        *how = encryption_named(encryption);
         s3_client_abort_upload(c, &u, NULL); /* it holds no bytes */
         free(encryption);
         free(id);

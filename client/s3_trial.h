@@ -49,11 +49,12 @@ int s3_trial_access_key(struct s3_client *c, struct s3_peer *peer,
 
 /* ---- uploads ---- */
 
+enum s3_trial_encryption { S3_TRIAL_CLEAR, S3_TRIAL_SSE_S3, S3_TRIAL_SSE_KMS };
 /* Begins a multipart upload below @prefix, and aborts it, which leaves no
- * object even in a locked bucket. Sets *@encrypts to whether the store would
+ * object even in a locked bucket. Sets *@how to how the store would
  * have encrypted the object without being asked. */
 int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
-                    bool *encrypts, struct err *err);
+                    enum s3_trial_encryption *how, struct err *err);
 
 /* ---- keys (s3_trial_keys.c) ---- */
 

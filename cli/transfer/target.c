@@ -85,21 +85,21 @@ bool target_needs_asking(const struct target *t)
 }
 
 /* A dry run cannot try, and so reports no refusal that may not come. */
-static bool encrypts_anyway(struct target *t, const char *key)
+static enum s3_trial_encryption try_default(struct target *t, const char *key)
 {
     char *folder = mem_strndup(key, (size_t)(name_last(key) - key));
-    bool encrypts;
+    enum s3_trial_encryption how;
 
     pthread_mutex_lock(&trying);
     if (!t->tried_upload && !t->dry_run) {
         int rc =
-            s3_trial_upload(t->client, t->bucket, folder, &t->encrypts, NULL);
+            s3_trial_upload(t->client, t->bucket, folder, &t->upload, NULL);
         t->tried_upload = rc == 0 || s3_trial_is_refusal(rc);
     }
-    encrypts = t->encrypts || t->dry_run;
+    how = t->dry_run ? S3_TRIAL_SSE_KMS : t->upload;
     pthread_mutex_unlock(&trying);
     free(folder);
-    return encrypts;
+    return how;
 }
 
 int target_encryption(struct target *t, const char *key,
@@ -110,12 +110,22 @@ int target_encryption(struct target *t, const char *key,
     const char *kind = http_response_header(source, KIND);
     const char *master = http_response_header(source, KEY);
     bool unknown = t->encryption == TARGET_UNKNOWN;
+    bool keeps_master = master != NULL && t->same_store;
 
     *count = 0;
-    if (kind == NULL || (unknown && encrypts_anyway(t, key))) {
+    if (kind == NULL) {
         return 0;
     }
-    if (master != NULL && t->same_store) {
+    if (unknown) {
+        enum s3_trial_encryption how = try_default(t, key);
+
+        if (how == S3_TRIAL_SSE_KMS ||
+            (how == S3_TRIAL_SSE_S3 && !keeps_master)) {
+            return 0;
+        }
+        unknown = how == S3_TRIAL_CLEAR;
+    }
+    if (keeps_master) {
         out[(*count)++] = (struct http_header){KIND, kind};
         out[(*count)++] = (struct http_header){KEY, master};
     } else {

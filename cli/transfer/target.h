@@ -39,7 +39,8 @@ struct target {
     uint64_t ahead_ms; /* how far its clock is ahead, or 0 */
     enum target_default encryption;
     /* The results of trials (client/s3_trial.h), which a mutex guards. */
-    bool tried_minio, speaks_minio, tried_upload, encrypts;
+    bool tried_minio, speaks_minio, tried_upload;
+    enum s3_trial_encryption upload;
     struct s3_key_trials keys;
 };
 

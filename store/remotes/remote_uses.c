@@ -109,14 +109,14 @@ static bool lacks(struct s3_client *client, struct remote_use u,
     struct s3_page page = {0};
     struct err why = {{0}};
     char *document = NULL;
-    bool encrypts;
+    enum s3_trial_encryption how;
 
     if (right == RIGHT_LIST) {
         s3_client_list_objects(client, &l, &page, &why);
     } else if (right == RIGHT_VERSIONING && u.kind == USE_LINK) {
         s3_client_get_document(client, u.bucket, "versioning", &document, &why);
     } else if (right == RIGHT_PUT && u.kind != USE_MOVE) {
-        s3_trial_upload(client, u.bucket, u.prefix, &encrypts, &why);
+        s3_trial_upload(client, u.bucket, u.prefix, &how, &why);
     }
     s3_page_free(&page);
     free(document);

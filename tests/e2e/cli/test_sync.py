@@ -248,6 +248,12 @@ def test_a_full_target_is_no_reason_to_do_without_encryption(t, e):
     assert "--encryption" not in said and "p/s3" in t.keys()
 
 
+def test_a_weaker_default_that_cannot_be_read_costs_no_master_key(e, proxy):
+    e.default(SSEAlgorithm="AES256")
+    e.deny("s3:GetEncryptionConfiguration")
+    assert e.copied("sync", "--endpoint", proxy()) == "AES256 AES256 mine"
+
+
 def test_a_default_that_cannot_be_read_is_neither_overridden_nor_trusted(t, e, proxy):
     far = *IN_PARTS, "--to-endpoint", proxy(lambda _, target: "probe" in target, name="AmazonS3")
     e.default(SSEAlgorithm="aws:kms", KMSMasterKeyID="theirs")
