@@ -287,9 +287,11 @@ int unseal_update(struct unseal *u, const void *p, size_t len, struct err *err)
         if (u->first_len < UNSEAL_SNIFF) {
             return 0;
         }
-        u->kind = seal_is_envelope(u->first, UNSEAL_SNIFF) ? ENVELOPE
-                  : age_is_file(u->first, UNSEAL_SNIFF)    ? AGE
-                                                           : UNKNOWN;
+        if (seal_is_envelope(u->first, UNSEAL_SNIFF)) {
+            u->kind = ENVELOPE;
+        } else if (age_is_file(u->first, UNSEAL_SNIFF)) {
+            u->kind = AGE;
+        }
         if (u->kind != UNKNOWN) {
             int rc = open_bytes(u, u->first, UNSEAL_SNIFF, err);
             if (rc != 0) {

@@ -295,8 +295,12 @@ int admin_device_move(struct request *r, struct err *err)
     if (rc == 0 && *change.group != '\0') {
         rc = admin_device_group_find(r, change.group, &group, err);
     }
-    rc = rc == 0 ? device_policy_change(r, d.name, &change, &version, err) : rc;
-    rc = rc == 0 ? device_policy_renew(r, d.name, &ended, err) : rc;
+    if (rc == 0) {
+        rc = device_policy_change(r, d.name, &change, &version, err);
+    }
+    if (rc == 0) {
+        rc = device_policy_renew(r, d.name, &ended, err);
+    }
     ended_finish(&ended, r->json);
     meta_device_group_free(&group);
     meta_device_free(&d);

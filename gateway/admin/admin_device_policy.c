@@ -28,7 +28,9 @@ static int set_for_device(struct request *r, const char *name,
     uint64_t version = 0;
     int rc = admin_device_find(r, name, &d, err);
 
-    rc = rc == 0 ? device_policy_change(r, name, change, &version, err) : rc;
+    if (rc == 0) {
+        rc = device_policy_change(r, name, change, &version, err);
+    }
     json_write_u64(r->json, "version", version);
     meta_device_free(&d);
     return rc;

@@ -19,11 +19,12 @@
  * section 3.2.2 asks for that. */
 static const char *origin_form(const char *uri)
 {
-    const char *host = text_starts(uri, "http://")    ? uri + 7
-                       : text_starts(uri, "https://") ? uri + 8
-                                                      : NULL;
-    const char *path = host != NULL ? strchr(host, '/') : uri;
+    const char *path;
 
+    if (!text_starts(uri, "http://") && !text_starts(uri, "https://")) {
+        return uri;
+    }
+    path = strchr(strstr(uri, "//") + strlen("//"), '/');
     return path != NULL ? path : "/";
 }
 

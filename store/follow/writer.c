@@ -132,9 +132,12 @@ int writer_put_bases(struct writer *w, struct err *err)
         page_file_close(&base.file);
     }
     /* The chain must not be found before it has all that the last one has. */
-    rc = rc == 0 ? writer_flush(w, err) : rc;
-    rc = rc == 0 ? put(w, piece_head_name(w->id, name), w->bases, &head, err)
-                 : rc;
+    if (rc == 0) {
+        rc = writer_flush(w, err);
+    }
+    if (rc == 0) {
+        rc = put(w, piece_head_name(w->id, name), w->bases, &head, err);
+    }
     buf_free(&head);
     return rc;
 }
