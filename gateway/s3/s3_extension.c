@@ -97,10 +97,13 @@ bool s3_extension_lists_metadata(const struct request *r)
             (agent != NULL && text_starts(agent, "MinIO")));
 }
 
-/* Clients expect the spelling X-Amz-Meta-Name. A name that XML does not allow
- * for an element is left out, because it would spoil the whole page. */
+/* Clients expect the spelling X-Amz-Meta-Name. A name or a value that XML does
+ * not allow is left out, because it would spoil the whole page. */
 static bool show_attribute(void *xml, const char *name, const char *value)
 {
+    if (!text_utf8(value, strlen(value))) {
+        return true;
+    }
     if (text_starts(name, "content-") ||
         names_have(STRINGS("cache-control", "expires"), name)) {
         xml_text(xml, name, value);

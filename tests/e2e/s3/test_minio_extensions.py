@@ -38,7 +38,8 @@ def test_a_listing_shows_metadata_to_those_who_may_read_it(server, s3, raw, buck
 
     s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
     for n in "12":
-        raw.put(bucket, "k", headers={"x-amz-meta-made-by": f"<{n}>", "x-amz-meta-no!xml": "", "x-amz-tagging": f"n={n}"})
+        raw.put(bucket, "k", headers={"x-amz-meta-made-by": f"<{n}>", "x-amz-meta-no!xml": "",
+                                      "content-disposition": "inline; filename=caf\udce9", "x-amz-tagging": f"n={n}"})
     assert shown(raw, {"list-type": "2"}) == ["<2>", "n=2"]
     assert shown(raw, {"versions": ""}) == ["<2>", "<1>", "n=2", "n=1"]
     assert shown(raw, {"versions": ""}, {}) == [], "a migration must not rely on it"
