@@ -40,6 +40,13 @@ typedef bool (*meta_readings_span_f)(const char *name, const void *attrs,
                                      size_t len, uint64_t *first_ms,
                                      uint64_t *last_ms);
 
+/* How policies name a user or role, as in accounts_arns. Free both. */
+struct meta_arns {
+    char *own, *sessions;
+};
+typedef struct meta_arns (*meta_arns_f)(const char *account, uint64_t epoch,
+                                        const char *row, const char *path);
+
 struct meta_rebuild {
     const char *dir; /* DATA/meta */
     uint8_t cluster[16];
@@ -64,6 +71,7 @@ struct meta_rebuild {
     bool incomplete;               /* as in going_back_judge */
     struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
     meta_readings_span_f readings_span;
+    meta_arns_f arns_of;
     /* Allows an existing catalogue in @dir to be renamed and replaced. */
     bool replace;
     bool dry_run; /* @confirm will end the rebuild */

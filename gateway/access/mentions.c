@@ -1,9 +1,7 @@
 #include "gateway/access/mentions.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "gateway/access/identities.h"
 #include "gateway/http/request.h"
 #include "meta/tables/buckets/command_bucket.h"
@@ -24,27 +22,14 @@ struct follow {
     size_t count; /* of @arns */
 };
 
-/* The ARNs of @who that the next holder of its name would have as well. */
 static int arns_of(const struct store *store, const struct mentioned *who,
                    char arn[ACCESS_ARN_MAX], char sessions[ACCESS_ARN_MAX],
                    struct err *err)
 {
-    const char *name = strchr(who->row, '/');
-    char owner[OWNER_NAME_SIZE], account[13];
+    char owner[OWNER_NAME_SIZE];
     int rc = accounts_owner(store, who->row, owner, err);
 
-    access_account(owner, account);
-    sessions[0] = '\0';
-    if (name == NULL) {
-        access_arn("", "user", "/", who->row, arn);
-    } else if (text_starts(++name, IAM_ROLE)) {
-        name += strlen(IAM_ROLE);
-        access_arn(account, "role", who->path, name, arn);
-        snprintf(sessions, ACCESS_ARN_MAX, "arn:aws:sts::%s:assumed-role/%s/",
-                 account, name);
-    } else {
-        access_arn(account, "user", who->path, name, arn);
-    }
+    accounts_arns(owner, who->row, who->path, arn, sessions);
     return rc;
 }
 

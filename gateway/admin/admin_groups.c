@@ -20,6 +20,7 @@
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
 #include "policy/iam_check.h"
+#include "store/identity/accounts.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
@@ -99,12 +100,6 @@ static int put_in_account(struct request *r, const char *name, bool create,
     return admin_identity_error(r, rc, err);
 }
 
-/* A policy needs a statement, and everybody may ask who they are. */
-#define NO_RIGHTS                                                           \
-    "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Sid\":\"LeftItsGroup\"," \
-    "\"Effect\":\"Allow\",\"Action\":\"sts:GetCallerIdentity\","            \
-    "\"Resource\":\"*\"}]}"
-
 /* Does nothing if the account has got a policy in the meantime, or is gone. */
 static int give_empty_policy(struct request *r, const char *account,
                              struct err *err)
@@ -113,7 +108,7 @@ static int give_empty_policy(struct request *r, const char *account,
 
     COMMAND(&r->command, USER_PUT, .name = bytes_of(account),
             .mode = COMMAND_PUT_REPLACE, .read = bytes_of(""),
-            .policy = bytes_of(NO_RIGHTS), .time_ms = r->time_ms);
+            .policy = bytes_of(ACCOUNTS_NO_RIGHTS), .time_ms = r->time_ms);
     rc = request_propose_wait(r, NULL, err);
     buf_clear(&r->command);
     return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? 0 : rc;

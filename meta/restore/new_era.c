@@ -13,6 +13,7 @@
 #include "meta/restore/undone.h"
 #include "meta/tables/history/command_doubt.h"
 #include "meta/tables/history/command_timeline.h"
+#include "meta/tables/users/revocation.h"
 
 static const struct {
     const char *select;
@@ -101,8 +102,9 @@ static int record_recovery(struct meta_apply *a, uint64_t era, struct err *err)
         SQL("INSERT OR REPLACE INTO recovered VALUES (1, ?1)", U64(era)));
 }
 
-/* Servers of older releases would delete what must be kept, or could not merge
- * the erasures, so the registry shuts them out. */
+/* Servers of older releases would delete what must be kept, could not merge
+ * the erasures, or would not record that a removed user is made again. So the
+ * registry shuts them out. */
 static int renew_registry(struct meta_apply *a, const struct era_start *s,
                           struct err *err)
 {
@@ -116,8 +118,10 @@ static int renew_registry(struct meta_apply *a, const struct era_start *s,
     }
     return sql_run(
         a->db, err,
-        SQL("UPDATE server SET format = max(format, ?1)",
-            U64(s->has_erasures ? META_FORMAT_LEDGER : META_FORMAT_DOUBTS)));
+        SQL("UPDATE server SET format = max(format, ?1,"
+            " iif(EXISTS (SELECT 1 FROM revocation), ?2, 0))",
+            U64(s->has_erasures ? META_FORMAT_LEDGER : META_FORMAT_DOUBTS),
+            U64(META_FORMAT_REVOCATIONS)));
 }
 
 static int audit_restore(struct meta_apply *a, const struct era_start *s,

@@ -18,6 +18,7 @@
 #include "meta/meta_groups.h"
 #include "meta/meta_rebuild.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/old_names.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/rights.h"
 #include "meta/restore/survivor.h"
@@ -36,6 +37,7 @@ struct access_copy {
     uint64_t era, applied;
     bool descends; /* from the new catalogue */
     struct site_items present, stored;
+    struct site_items devices, revoked_devices; /* see read_devices */
     bool encrypts; /* its secrets, with these master keys: */
     struct meta_master_key *masters;
     size_t master_count;
@@ -48,12 +50,21 @@ struct survivors {
     size_t count;
 };
 
-enum outcome { REMOVED, KEY_REMOVED, KEY_LOST, OWNER_KEPT, UPDATED, OUTCOMES };
+enum outcome {
+    REMOVED,
+    KEY_REMOVED,
+    KEY_LOST,
+    DEVICE_REVOKED,
+    OWNER_KEPT,
+    UPDATED,
+    OUTCOMES
+};
 
 static const char *const outcome_words[OUTCOMES] = {
     [REMOVED] = "Users, groups and memberships that stay removed",
     [KEY_REMOVED] = "Access keys that stay removed",
     [KEY_LOST] = "Access keys that end, because their later secret is lost",
+    [DEVICE_REVOKED] = "Devices that stay revoked",
     [OWNER_KEPT] =
         "Removed accounts that return without keys, to own their buckets",
     [UPDATED] = "Users, groups and keys that keep their later settings"};
@@ -70,6 +81,21 @@ struct carrying {
 };
 
 /* ---- reading ---- */
+
+/* Each enrolment has a new number, so an item's name has that too. */
+static int read_devices(struct survivor *s, enum meta_device_state state,
+                        struct site_items *out, struct err *err)
+{
+    struct query q = sql_open(&s->db, err,
+                              SQL("SELECT number || '\n' || name FROM device"
+                                  " WHERE state = ?1 ORDER BY 1",
+                                  U64(state)));
+
+    while (query_next(&q)) {
+        site_items_add(out, (const char *)sqlite3_column_text(q.row, 0));
+    }
+    return query_close(&q);
+}
 
 static int read_copy(struct survivor *s, struct access_copy *out,
                      struct err *err)
@@ -93,6 +119,12 @@ static int read_copy(struct survivor *s, struct access_copy *out,
     if (rc == 0) {
         rc = meta_site_read(&s->db, &out->stored, &out->present, err);
     }
+    if (rc == 0) {
+        rc = read_devices(s, META_DEVICE_ENROLLED, &out->devices, err);
+    }
+    if (rc == 0) {
+        rc = read_devices(s, META_DEVICE_REVOKED, &out->revoked_devices, err);
+    }
     return rc;
 }
 
@@ -100,6 +132,8 @@ static void free_copy(struct access_copy *copy)
 {
     site_items_free(&copy->present);
     site_items_free(&copy->stored);
+    site_items_free(&copy->devices);
+    site_items_free(&copy->revoked_devices);
     free(copy->masters);
 }
 
@@ -365,6 +399,29 @@ static int delete_site_item(struct carrying *c, const char *name, bool for_all)
                                   STRING(name), U64(for_all)));
 }
 
+/* A site gets new names, and the policies that have them, from its group. */
+static bool is_site(const struct carrying *c)
+{
+    return c->base.stored.count > 0 && c->newest->stored.count > 0;
+}
+
+/* @later is what @thing has become, or NULL if it is removed. */
+static int follow_name(struct carrying *c, const struct site_item *thing,
+                       const struct site_item *later)
+{
+    int rc;
+
+    if (!is_a(thing, USER)) {
+        return 0;
+    }
+    rc = old_names_follow_in_lists(&c->step, thing, later);
+    if (rc != 0 || is_site(c)) {
+        return rc;
+    }
+    return old_names_follow_in_buckets(&c->step, c->from->rebuild->arns_of,
+                                       thing, later);
+}
+
 /* The step gets a status if an account still owns something. */
 static int delete_rows(struct step *s, const struct site_item *thing)
 {
@@ -405,7 +462,8 @@ static int remove_revoked(struct carrying *c, const struct site_item *thing)
         return 0;
     }
     count(c, is_a(thing, KEY) ? KEY_REMOVED : REMOVED, thing);
-    return delete_site_item(c, thing->name, true);
+    rc = follow_name(c, thing, NULL);
+    return rc == 0 ? delete_site_item(c, thing->name, true) : rc;
 }
 
 static int write_key(struct carrying *c, const struct access_copy *source,
@@ -506,6 +564,9 @@ static int update_holder(struct carrying *c, const struct site_item *holder)
         return add_policies(c, source, holder);
     }
     rc = put_row(c, source, later, true);
+    if (rc == 0) {
+        rc = follow_name(c, holder, later);
+    }
     return rc == 0 ? add_policies(c, source, later) : rc;
 }
 
@@ -528,7 +589,18 @@ static bool is_tenant(const struct site_item *account)
     return strtoul(site_text(account), NULL, 10) == META_ACCOUNT_TENANT;
 }
 
-/* Any policy restricts a tenant. */
+/* Any policy restricts a tenant, and also an account that would otherwise have
+ * none, and so an owner's rights. */
+static bool restricts(const struct carrying *c, const struct site_item *group,
+                      struct command_bytes user)
+{
+    bool relies_on_groups = site_text(find_in_newest(c, USER, user))[0] == '\0';
+
+    return rights_may_deny(group, &c->newest->present) ||
+           is_tenant(find_in_newest(c, "account\n", user)) ||
+           (relies_on_groups && site_text(group)[0] != '\0');
+}
+
 static int add_restricting_group(struct carrying *c,
                                  const struct site_item *member)
 {
@@ -538,9 +610,7 @@ static int add_restricting_group(struct carrying *c,
     int rc;
 
     if (user == NULL || group == NULL || is_revoked(c, user) ||
-        ledger_revokes(c, member) ||
-        !(rights_may_deny(group, &c->newest->present) ||
-          is_tenant(find_in_newest(c, "account\n", name)))) {
+        ledger_revokes(c, member) || !restricts(c, group, name)) {
         return 0;
     }
     rc = step_run(&c->step,
@@ -621,6 +691,23 @@ static struct command_bytes id_of(const struct site_item *item)
     return revocation_id(site_subject(item), site_text(item));
 }
 
+static int rename_holder(struct carrying *c, const struct site_item *holder,
+                         const struct site_item *later)
+{
+    const struct command_user_rename names = {bytes_of(site_subject(holder)),
+                                              bytes_of(site_subject(later))};
+    int rc;
+
+    c->step.status = 0;
+    rc = is_a(holder, USER) ? apply_user_rename(&c->step, &names)
+                            : apply_group_rename(&c->step, &names);
+    if (rc != 0 || c->step.status != 0) {
+        return rc;
+    }
+    count(c, UPDATED, later);
+    return follow_name(c, holder, later);
+}
+
 /* The ledger has the old name as revoked, which must not remove its holder. */
 static int follow_rename(struct carrying *c, const struct site_item *holder)
 {
@@ -633,11 +720,7 @@ static int follow_rename(struct carrying *c, const struct site_item *holder)
         const struct site_item *later = &c->newest->present.list[i];
         if (bytes_same(id, id_of(later)) &&
             strcmp(later->name, holder->name) != 0) {
-            const struct command_user_rename names = {
-                bytes_of(site_subject(holder)), bytes_of(site_subject(later))};
-            count(c, UPDATED, later);
-            return is_a(holder, USER) ? apply_user_rename(&c->step, &names)
-                                      : apply_group_rename(&c->step, &names);
+            return rename_holder(c, holder, later);
         }
     }
     return 0;
@@ -648,8 +731,7 @@ static int read_base(struct carrying *c, struct survivor *made)
     int rc = read_copy(made, &c->base, c->step.err);
 
     rank_survivors(c);
-    /* A site gets the new names from its group. */
-    if (rc != 0 || (c->base.stored.count > 0 && c->newest->stored.count > 0)) {
+    if (rc != 0 || is_site(c)) {
         return rc;
     }
     for (size_t i = 0; i < c->base.present.count && rc == 0; i++) {
@@ -662,12 +744,40 @@ static int read_base(struct carrying *c, struct survivor *made)
     return read_copy(made, &c->base, c->step.err);
 }
 
+/* ---- devices ---- */
+
+static bool has_ended(const struct carrying *c, const char *enrolment)
+{
+    for (size_t i = 0; i < c->from->count; i++) {
+        if (site_find(&c->from->copies[i].revoked_devices, enrolment) != NULL) {
+            return true;
+        }
+    }
+    return c->heir != NULL && site_find(&c->heir->devices, enrolment) == NULL;
+}
+
+static int revoke_devices(struct carrying *c)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < c->base.devices.count && rc == 0; i++) {
+        const struct site_item *device = &c->base.devices.list[i];
+        if (has_ended(c, device->name)) {
+            const struct command_device_revoke revoke = {
+                .name = bytes_of(last_name(device))};
+            count(c, DEVICE_REVOKED, device);
+            rc = apply_device_revoke(&c->step, &revoke);
+        }
+    }
+    return rc;
+}
+
 /* ---- all of it ---- */
 
 static int carry_all(struct carrying *c)
 {
     const struct site_items *things = &c->base.present;
-    int rc = 0;
+    int rc = revoke_devices(c);
 
     /* Backwards, an account comes after its users. */
     for (size_t i = things->count; i-- > 0 && rc == 0;) {

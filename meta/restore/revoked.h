@@ -4,7 +4,8 @@
  * surviving ones, and loses what they revoke. A survivor that descends from it
  * is evidence too, so this also works for releases without a ledger. What stays
  * gets its later policies, terms and secret, unless those only grant more
- * (rights.h). Later users and keys are lost, like all other additions.
+ * (rights.h). Later users and keys are lost, like all other additions. Devices
+ * are in no ledger: an enrolment ends if a survivor shows that it has.
  *
  * Threads: one.
  */

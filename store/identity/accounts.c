@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text.h"
 #include "meta/tables/users/meta_account.h"
 #include "store/identity/access.h"
+#include "store/identity/iam_record.h"
 #include "store/store.h"
 
 static void account_of(const struct store *store, const char *name,
@@ -41,6 +43,26 @@ int accounts_owner(const struct store *store, const char *name,
     account_of(store, name, account);
     owner_name(account, terms.epoch, owner);
     return rc;
+}
+
+void accounts_arns(const char *owner, const char *row, const char *path,
+                   char *arn, char *sessions)
+{
+    const char *name = strchr(row, '/');
+    char account[13];
+
+    access_account(owner, account);
+    sessions[0] = '\0';
+    if (name == NULL) {
+        access_arn("", "user", "/", row, arn);
+    } else if (text_starts(++name, IAM_ROLE)) {
+        name += strlen(IAM_ROLE);
+        access_arn(account, "role", path, name, arn);
+        snprintf(sessions, ACCESS_ARN_MAX, "arn:aws:sts::%s:assumed-role/%s/",
+                 account, name);
+    } else {
+        access_arn(account, "user", path, name, arn);
+    }
 }
 
 const char *accounts_kind_name(enum meta_account_kind kind)

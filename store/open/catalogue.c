@@ -19,6 +19,8 @@
 #include "meta/meta_rebuild.h"
 #include "object/drives.h"
 #include "store/documents/s3_attrs.h"
+#include "store/identity/access.h"
+#include "store/identity/accounts.h"
 #include "store/keys/root_source.h"
 #include "store/keys/secret.h"
 #include "store/open/drive_set.h"
@@ -280,6 +282,16 @@ static bool readings_span(const char *name, const void *attrs, size_t len,
     return has;
 }
 
+static struct meta_arns arns_of(const char *account, uint64_t epoch,
+                                const char *row, const char *path)
+{
+    char owner[OWNER_NAME_SIZE], arn[ACCESS_ARN_MAX], sessions[ACCESS_ARN_MAX];
+
+    owner_name(account, epoch, owner);
+    accounts_arns(owner, row, path, arn, sessions);
+    return (struct meta_arns){mem_strdup(arn), mem_strdup(sessions)};
+}
+
 /* @others is NULL unless the catalogue comes from the drives. */
 int store_catalogue_from_drives(const struct server_options *o,
                                 const struct config_list *others,
@@ -292,6 +304,7 @@ int store_catalogue_from_drives(const struct server_options *o,
     r->dir = s.dir;
     r->server = s.server != 0 ? s.server : 1;
     r->member = s.server != 0;
+    r->arns_of = arns_of;
     r->readings_span = readings_span;
     r->partitions = s.known ? s.store->partitions : 0;
     r->seen = seen =

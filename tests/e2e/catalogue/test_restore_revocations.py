@@ -5,6 +5,7 @@ Method: one user for each way. Each restore removes the catalogue that it has se
 import json
 
 from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
+from rig.edge.edge_device import Device, edge, tls_server
 from rig.remotes.link_ends import restore
 
 DENY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]})
@@ -51,3 +52,44 @@ def test_what_was_revoked_stays_revoked_and_what_was_granted_is_lost(make_server
         assert {name: answer(s, keys_of(name)) for name in expected} == expected, backup
         assert answer(s, ("REKEYED", "another-secret")) == "OK"
         assert b"owner" in s.cli("user", "ls").stdout
+
+
+def test_what_is_carried_over_gives_nobody_a_new_right(make_server, tmp_path):
+    s = make_server()
+    users = iam(s)
+    s.client().create_bucket(Bucket="bkt")
+    effects = {"renamed": "Deny", "moved": "Deny", "gone": "Allow"}
+    for name, effect in effects.items():
+        add_user(s, "/" + name, granted=effect == "Deny")
+    s.client().put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": [
+        {"Effect": effect, "Principal": {"AWS": users.get_user(UserName=name)["User"]["Arn"]},
+         "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::bkt"} for name, effect in effects.items()]}))
+    add_user(s, "grouped")
+    s.client(*keys_of("grouped")).create_bucket(Bucket="own")
+    s.cli("user", "policy", "grouped", "--policy", "writeonly")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+
+    users.update_user(UserName="renamed", NewUserName="other", NewPath="/too/")
+    users.update_user(UserName="moved", NewPath="/elsewhere/")
+    s.cli("user", "rm", "/gone")
+    s.cli("group", "add", "writers", "--policy", "writeonly")
+    s.cli("group", "add", "writers", "grouped")
+    s.cli("user", "policy", "grouped", "--clear")
+    restore(s, tmp_path / "backup")
+    add_user(s, "/gone", granted=False)
+    own = answer(s, keys_of("grouped"), bucket="own")
+    assert [answer(s, keys_of(name)) for name in effects] + [own] == [DENIED] * 4
+
+
+def test_a_revoked_device_stays_revoked(tmp_path):
+    with tls_server() as s:
+        s.client().create_bucket(Bucket="bkt")
+        for name in ("kept", "removed", "stolen"):
+            Device(s, name, "bkt").close()
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"), "--ca", s.tls_ca)
+        edge(s, "revoke", "stolen")
+        edge(s, "rm", "removed")
+        for _ in range(2):
+            restore(s, tmp_path / "backup", "--ca", s.tls_ca)
+            devices = json.loads(edge(s, "ls", "--json"))["devices"]
+            assert [device["state"] for device in devices] == ["enrolled", "revoked", "revoked"]

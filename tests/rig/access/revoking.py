@@ -1,4 +1,6 @@
 """Users whose keys follow from their names, and whether they may list the bucket "bkt"."""
+from urllib.parse import urlsplit
+
 import boto3
 import botocore.config
 
@@ -20,8 +22,8 @@ def add_user(server, name, granted=True):
                *(("--attach" if in_account else "--policy", "readwrite") if granted else ()))
 
 
-def answer(server, keys):
-    reply = S3("127.0.0.1", server.port, *keys).request("GET", "bkt")
+def answer(server, keys, method="GET", bucket="bkt"):
+    reply = S3(urlsplit(server.endpoint).hostname, server.port, *keys).request(method, bucket)
     return "OK" if reply.status == 200 else reply.code
 
 

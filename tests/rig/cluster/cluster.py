@@ -62,6 +62,7 @@ class Member:
         self.ca = None  # if those make it serve HTTPS: the file to trust
         self.keys = {"GODWIT_ACCESS_KEY_ID": ACCESS,
                      "GODWIT_SECRET_ACCESS_KEY": SECRET}
+        self.credentials = ACCESS, SECRET
         self.program = server_module.GODWIT
         self.folder = os.path.join(cluster.folder, f"s{number}")
         self.data = os.path.join(self.folder, "data")
