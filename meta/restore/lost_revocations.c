@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/meta_groups.h"
@@ -14,11 +15,56 @@
 #include "meta/tables/users/revocation.h"
 
 #define MAGIC 0x31415247u          /* "GRA1" */
+#define ANY_STAMP 1                /* of an identity */
 #define FILE_MAX ((size_t)1 << 30) /* over ten million facts */
 
 static char *path_of(const char *data)
 {
     return mem_printf("%s/revoke-again", data);
+}
+
+static struct command_bytes id_of(const struct site_item *holder)
+{
+    if (holder == NULL || !(text_starts(holder->name, "user\n") ||
+                            text_starts(holder->name, "group\n"))) {
+        return bytes_of("");
+    }
+    return revocation_id(site_subject(holder), site_text(holder));
+}
+
+/* It is "" for what cannot be renamed. */
+static struct revocation_name identity_of(const struct site_item *thing,
+                                          const struct site_items *items)
+{
+    const struct site_item *user = revocation_user_of(thing, items);
+    const struct command_bytes owner = id_of(user != NULL ? user : thing);
+    const struct command_bytes part =
+        text_starts(thing->name, "key\n")
+            ? bytes_of(thing->name)
+            : id_of(revocation_group_of(thing, items));
+    struct revocation_name name = {""};
+
+    if (owner.len > 0) {
+        char *text =
+            mem_printf("%.*s\n%.*s", (int)owner.len, (const char *)owner.p,
+                       (int)part.len, (const char *)part.p);
+        name = revocation_name(REVOCATION_OF_IDENTITY, text, "", "");
+        free(text);
+    }
+    return name;
+}
+
+static void select_facts(const struct site_items *items, struct site_items *out)
+{
+    for (size_t i = 0; i < items->count; i++) {
+        const struct site_item *item = &items->list[i];
+        const struct revocation_name identity = identity_of(item, items);
+        if (revocation_is_fact(item) && revocation_revokes(item)) {
+            site_copy(item, out);
+        } else if (identity.text[0] != '\0') {
+            revocation_make(identity.text, ANY_STAMP, false, out);
+        }
+    }
 }
 
 static int save(const char *data, uint64_t era, const struct site_items *items,
@@ -29,10 +75,7 @@ static int save(const char *data, uint64_t era, const struct site_items *items,
     int rc = 0;
 
     for (size_t i = 0; i < items->count; i++) {
-        if (revocation_is_fact(&items->list[i]) &&
-            revocation_revokes(&items->list[i])) {
-            site_item_encode(&items->list[i], &facts);
-        }
+        site_item_encode(&items->list[i], &facts);
     }
     if (facts.len > 0) {
         put_u32(&file, MAGIC);
@@ -50,6 +93,7 @@ static int save(const char *data, uint64_t era, const struct site_items *items,
 int lost_revocations_keep(const char *dir, struct err *err)
 {
     struct site_items stored = {.count = 0}, items = {.count = 0};
+    struct site_items facts = {.count = 0};
     char *first = meta_partition_dir(dir, 0), *copy = mem_strdup(dir);
     const char *data = dirname(copy);
     struct err damage = {{0}}; /* which may be why the server rejoins */
@@ -60,14 +104,16 @@ int lost_revocations_keep(const char *dir, struct err *err)
     if (survivor_open(&s, first, 0, NULL, &damage) == 0) {
         era = s.era;
         meta_site_read(&s.db, &stored, &items, &damage);
+        select_facts(&items, &facts);
         survivor_close(&s);
     }
-    rc = lost_revocations_load(data, &era, &items, err);
+    rc = lost_revocations_load(data, &era, &facts, err);
     if (rc == 0) {
-        rc = save(data, era, &items, err);
+        rc = save(data, era, &facts, err);
     }
     site_items_free(&stored);
     site_items_free(&items);
+    site_items_free(&facts);
     free(first);
     free(copy);
     return rc;
@@ -106,6 +152,15 @@ int lost_revocations_load(const char *data, uint64_t *era,
     buf_free(&file);
     free(path);
     return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+bool lost_revocations_spare(const struct site_items *facts,
+                            const struct site_item *thing,
+                            const struct site_items *items)
+{
+    const struct revocation_name identity = identity_of(thing, items);
+
+    return site_find(facts, identity.text) != NULL;
 }
 
 int lost_revocations_forget(const char *data, struct err *err)

@@ -69,6 +69,22 @@ const struct site_item *revocation_user_of(const struct site_item *thing,
     return site_exists(found) ? found : NULL;
 }
 
+const struct site_item *revocation_group_of(const struct site_item *thing,
+                                            const struct site_items *items)
+{
+    const char *group = site_subject(thing);
+    const struct site_item *found;
+    char *name;
+
+    if (!text_starts(thing->name, "member\n")) {
+        return NULL;
+    }
+    name = mem_printf("group\n%.*s", (int)strcspn(group, "\n"), group);
+    found = site_find(items, name);
+    free(name);
+    return site_exists(found) ? found : NULL;
+}
+
 struct revocation_name revocation_name_in(enum revocation_topic topic,
                                           const struct site_item *thing,
                                           const struct site_items *items)

@@ -35,6 +35,7 @@ enum revocation_topic {
     REVOCATION_OF_VALUE,
     /* The cluster with this id has shared its users with this one. */
     REVOCATION_OF_CLUSTER,
+    REVOCATION_OF_IDENTITY, /* only in meta/restore/lost_revocations.h */
 };
 
 struct revocation_name {
@@ -59,6 +60,9 @@ struct revocation_name revocation_name_in(enum revocation_topic topic,
 /* Returns the user of a key or a membership, or NULL. */
 const struct site_item *revocation_user_of(const struct site_item *thing,
                                            const struct site_items *items);
+/* Returns the group of a membership, or NULL. */
+const struct site_item *revocation_group_of(const struct site_item *thing,
+                                            const struct site_items *items);
 
 bool revocation_is_fact(const struct site_item *item);
 /* In these three, a fact may be NULL. revocation_later prefers @a in a tie. */
