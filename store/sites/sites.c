@@ -162,7 +162,9 @@ static int fetch_from(struct sites *s, const struct site_state *state,
     int rc = site_client(s->store, site, &client, err);
 
     job_use_client(s->job, client);
-    rc = rc == 0 ? site_catch_up(s->store, state, client, err) : rc;
+    if (rc == 0) {
+        rc = site_catch_up(s->store, state, client, err);
+    }
     job_use_client(s->job, NULL);
     s3_client_free(client);
     return rc;

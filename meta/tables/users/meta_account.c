@@ -54,7 +54,6 @@ int meta_accounts_undecided(struct meta *m, size_t max, struct buf *names,
     return query_close(&q);
 }
 
-/* JSON can also spell the word with escapes. */
 int meta_account_rows(struct meta *m, struct meta_user **out, size_t *count,
                       struct err *err)
 {
@@ -64,6 +63,7 @@ int meta_account_rows(struct meta *m, struct meta_user **out, size_t *count,
     return QUERY_ROWS(q, meta_user_row, meta_user_drop, out, count);
 }
 
+/* JSON can also spell the word with escapes. */
 int meta_account_denials(struct meta *m, bool all,
                          void (*fn)(void *arg, const char *holder,
                                     const char *name, const char *stored),
