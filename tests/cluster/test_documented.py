@@ -89,7 +89,7 @@ def columns(table, *names):
 
 
 def test_the_first_hour(machines):
-    """All that README and START show, pasted into one shell."""
+    """All that the README and the tutorials show, each page pasted into a shell of its own."""
     ran.add("the first hour")
     m = machines()
     shutil.copy(os.path.join(ROOT, "README.md"), m.folder)
@@ -102,15 +102,17 @@ def test_the_first_hour(machines):
     ready(m, "--data ./data")
     assert m.sh(docs.pasted("README.md")).endswith("README.md\n")
     os.symlink(readers.need(readers.DUCKDB), os.path.join(m.folder, "build/duckdb"))
-    sensor, middle, end = docs.pasted("START.md").split(CLEAN_UP)
-    sensor += WITH_SENSOR + "".join(
+    readings = WITH_SENSOR + "".join(
         docs.take("READINGS.md", command).replace("godwit", "build/godwit") + "\n"
         for command in docs.commands["READINGS.md"])
-    script = sensor + CLEAN_UP + middle + BEFORE_CLEAN_UP + CLEAN_UP + end
-    out = m.sh(script, timeout=600)  # a whole page, where 120 s are for one command
+    scripts = (docs.pasted("START.md"), docs.pasted("DROPIN.md"),
+               docs.pasted("SENSOR.md").replace(CLEAN_UP, readings + CLEAN_UP),
+               docs.pasted("SURVIVE.md").replace(CLEAN_UP, BEFORE_CLEAN_UP + CLEAN_UP))
+    out = "".join(m.sh(script, timeout=600) for script in scripts)  # 120 s are for one command
+    assert "\nidentical\n" in out
     assert "NOT FOUND" not in out
     assert re.search(r"\d +from-minio\.md\n", out)  # in the bucket that mkdir made
-    link = re.search(r"http\S+/notes/README\.md\?X-Amz-Algorithm=\S+", out)[0]
+    link = re.search(r"http\S+/hello/README\.md\?X-Amz-Algorithm=\S+", out)[0]
     assert "X-Amz-Expires=3600&" in link
     m.sh(f"curl -sf '{link}' | cmp - README.md")
     with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as f:
@@ -119,8 +121,8 @@ def test_the_first_hour(machines):
     m.until("godwit status --data ./data")  # which are rebuilt
     assert "\nrecovered\n" in out  # without the data folder
     m.sh("grep -q 'recovered from the drives' recovery.log")
-    assert m.sh("godwit explain s3://notes/program --data data | grep -c ' here '") == \
-        m.sh("godwit explain s3://notes/program --data data | grep -c ' slot '")
+    assert m.sh("godwit explain s3://hello/program --data data | grep -c ' here '") == \
+        m.sh("godwit explain s3://hello/program --data data | grep -c ' slot '")
     assert len(re.findall(r"127\.0\.0\.1:910\d .*127\.0\.0\.1:900", out)) >= 3
     assert "two suffice\n" in out
     assert "\nsealed\n" in out and m.sh("cat leaks") == ""
@@ -165,7 +167,7 @@ def test_edge(machines, tmp_path):
     m.env["GODWIT_CA_BUNDLE"] = "S/identity/ca.crt"
     m.env["GODWIT_ENDPOINT"] = "https://127.0.0.1:9443"
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "S/credentials"
-    m.daemon("START.md", "build/godwit server --data S")
+    m.daemon("SENSOR.md", "build/godwit server --data S")
     ready(m)
     m.sh("godwit mb s3://sensors")
     recipient = m.run(DEVICES, "godwit identity add").split()[-1]

@@ -29,7 +29,8 @@ def read(path: str) -> str:
 
 
 def words(start: str) -> list[str]:
-    return shlex.split(docs.take(("INSTALL.md", "CONTAINERS.md"), start))
+    pages = "INSTALL.md", "BUILDING.md", "CONTAINERS.md", "KUBERNETES.md"
+    return shlex.split(docs.take(pages, start))
 
 
 def after(command: list[str], word: str) -> str:
@@ -104,7 +105,7 @@ def test_kubectl_commands_match_the_manifest():
 
 
 def test_the_token_of_a_pod_becomes_a_secret(tmp_path):
-    inside = docs.take("CONTAINERS.md", CREATE_TOKEN).split(" -- godwit ")[1]
+    inside = docs.take("KUBERNETES.md", CREATE_TOKEN).split(" -- godwit ")[1]
     server = Server(flags=["--cluster", f"127.0.0.1:{free_port()}"])
     try:
         shell(f"{shlex.quote(os.path.abspath(GODWIT))} " +
@@ -114,7 +115,7 @@ def test_the_token_of_a_pod_becomes_a_secret(tmp_path):
         if not shutil.which("kubectl"):
             pytest.skip("kubectl is not installed")
         # Some builds of kubectl ask a server for its version even in a dry run.
-        create = docs.take("CONTAINERS.md", CREATE_SECRET).replace(
+        create = docs.take("KUBERNETES.md", CREATE_SECRET).replace(
             " && ", f" --dry-run=client -o json --server {server.endpoint} && ")
         secret = json.loads(shell(create, tmp_path, KUBECONFIG=os.devnull, HOME=str(tmp_path)))
     finally:

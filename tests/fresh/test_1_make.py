@@ -51,7 +51,7 @@ def test_building_and_installing(docs, system):
 
 def test_the_static_agent(docs, system):
     for command in "make deps-cross", "make edge-static ARCH", "make edge-static-test":
-        printed = system.sh(docs.take("EDGE.md", command))
+        printed = system.sh(docs.take("BUILDING.md", command))
     assert printed.endswith(" 0 failed\n")
 
 
@@ -62,7 +62,7 @@ def test_the_static_agent(docs, system):
                       "godwit-events_amd64", "godwit_amd64", "godwit_arm64"])])
 def test_packages(docs, system, command, packages):
     system.sh("rm -f build/*.deb")
-    system.sh(docs.take("INSTALL.md", command))
+    system.sh(docs.take("BUILDING.md", command))
     built = [os.path.basename(path)[:-4].split("_")
              for path in glob.glob(f"{system.tree}/build/*.deb")]
     assert sorted(f"{name}_{arch}" for name, _, arch in built) == packages

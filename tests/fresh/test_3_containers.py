@@ -18,7 +18,7 @@ from rig.documented import ROOT
 from reference import read
 from rig.util import eventually
 
-PAGE = "CONTAINERS.md"
+PAGES = ("CONTAINERS.md", "KUBERNETES.md")
 DATA = "/var/lib/godwit"
 CLIENT = f"env AWS_SHARED_CREDENTIALS_FILE={DATA}/credentials godwit"
 CHART = "packaging/helm/godwit"
@@ -31,7 +31,7 @@ needs_compose = pytest.mark.skipif(not shutil.which("docker-compose"),
 @pytest.fixture(scope="module")
 def built(docs):
     images.import_base()
-    images.sh(docs.take(PAGE, "podman build"))
+    images.sh(docs.take(PAGES, "podman build"))
     images.sh("podman build --format docker -t godwit-edge --target edge .")
     yield
     images.sh("podman image prune -f")  # not earlier: this removes the compiled stage
@@ -60,18 +60,18 @@ def test_the_build_command_of_release_0_2_makes_the_same_image(built):
 
 
 def test_podman_runs_the_image(docs, podman):
-    podman.sh(docs.take(PAGE, "podman run"))
+    podman.sh(docs.take(PAGES, "podman run"))
     podman.until("podman healthcheck run godwit")
     inside = podman.sh("podman exec godwit sh -c 'id -u; ldd /usr/lib/godwit/*'")
     assert inside.startswith("100\n") and "librdkafka" in inside and "not found" not in inside
-    podman.sh(docs.take(PAGE, "podman exec") + " > credentials")
+    podman.sh(docs.take(PAGES, "podman exec") + " > credentials")
     outside = ("podman run --rm -i --network host -v ./credentials:/keys:ro "
                "-e AWS_SHARED_CREDENTIALS_FILE=/keys godwit")
     podman.sh(f"{outside} mb notes; {outside} cp - s3://notes/first < /etc/os-release")
 
     podman.sh("podman stop godwit")
     assert podman.sh("podman inspect -f '{{.State.ExitCode}}' godwit") == "0\n"
-    podman.sh("podman rm godwit; " + docs.take(PAGE, "podman run"))
+    podman.sh("podman rm godwit; " + docs.take(PAGES, "podman run"))
     podman.until(f"{outside} cat s3://notes/first | cmp /etc/os-release")
     podman.sh("podman stop godwit")
 
@@ -110,20 +110,20 @@ def compose(podman):
 
 @needs_compose
 def test_compose_starts_one_server(docs, compose):
-    compose.sh(docs.take(PAGE, "docker compose up"))
-    compose.until(docs.take(PAGE, "docker compose exec") + " | grep aws_secret_access_key")
+    compose.sh(docs.take(PAGES, "docker compose up"))
+    compose.until(docs.take(PAGES, "docker compose exec") + " | grep aws_secret_access_key")
     compose.until("exec 3<>/dev/tcp/127.0.0.1/9000; printf 'GET /-/ready HTTP/1.0\\r\\n\\r\\n' >&3; "
                   "grep ^ready <&3")
-    compose.sh(docs.take(PAGE, "docker compose down"))
+    compose.sh(docs.take(PAGES, "docker compose down"))
 
 
 @needs_compose
 def test_compose_carries_an_object_from_the_device_to_the_cluster(docs, compose):
     project = "docker compose -p godwit-cluster"
-    up, down = docs.take(PAGE, "docker compose -f"), docs.take(PAGE, f"{project} down")
-    arrived = docs.take(PAGE, f"{project} exec server2") + " | cmp /etc/os-release"
+    up, down = docs.take(PAGES, "docker compose -f"), docs.take(PAGES, f"{project} down")
+    arrived = docs.take(PAGES, f"{project} exec server2") + " | cmp /etc/os-release"
     compose.sh(up)
-    compose.until(docs.take(PAGE, f"{project} exec device"))
+    compose.until(docs.take(PAGES, f"{project} exec device"))
     compose.until(arrived)
     compose.until(f"{project} exec server3 godwit status | grep 'https://server1:9000'")
 
@@ -179,10 +179,10 @@ def keys(k8s, pod) -> str:
 
 def test_helm_installs_a_cluster(docs, k8s):
     k8s.add_volumes(3)
-    k8s.sh(docs.take(PAGE, "helm install godwit"))
+    k8s.sh(docs.take(PAGES, "helm install godwit"))
     servers = wait_for_servers(k8s, 3)
     assert servers["godwit-2"]["endpoint"] == "http://godwit-2.godwit-servers.default.svc:9000"
-    k8s.until(docs.take(PAGE, "kubectl exec godwit-0 -- godwit status") + " > status")
+    k8s.until(docs.take(PAGES, "kubectl exec godwit-0 -- godwit status") + " > status")
     assert "0.0.0.0" not in k8s.sh("cat status")
     put_the_object(k8s)
     every_pod_reads_the_object(k8s, 3)
@@ -194,7 +194,7 @@ def test_the_first_pod_rejoins_after_its_volume_is_lost(docs, k8s):
     old = k8s.uids("pvc/data-godwit-0 pod/godwit-0")
     k8s.add_volumes(1)
     k8s.lose_volume("data-godwit-0")
-    k8s.sh(docs.take(PAGE, "kubectl delete"))
+    k8s.sh(docs.take(PAGES, "kubectl delete"))
     k8s.wait_until_gone(old)
     assert wait_for_servers(k8s, 3)["godwit-0"]["id"] == 4
     every_pod_reads_the_object(k8s, 3)
@@ -223,9 +223,9 @@ def test_an_upgrade_restarts_one_server_at_a_time(k8s):
 
 def test_the_store_outlives_helm_uninstall(docs, k8s):
     before, claims, pods = keys(k8s, "godwit-0"), k8s.uids("pvc"), k8s.uids("pods")
-    k8s.sh(docs.take(PAGE, "helm uninstall"))
+    k8s.sh(docs.take(PAGES, "helm uninstall"))
     k8s.wait_until_gone(pods)
-    k8s.sh(docs.take(PAGE, "helm install godwit"))
+    k8s.sh(docs.take(PAGES, "helm install godwit"))
     wait_for_servers(k8s, 3)
     every_pod_reads_the_object(k8s, 3)
     assert (keys(k8s, "godwit-0"), k8s.uids("pvc")) == (before, claims)
@@ -234,7 +234,7 @@ def test_the_store_outlives_helm_uninstall(docs, k8s):
 def test_a_new_server_joins_and_is_not_dropped_by_mistake(docs, k8s):
     pods = k8s.uids("pods")
     k8s.add_volumes(1)
-    k8s.sh(docs.take(PAGE, "helm upgrade"))
+    k8s.sh(docs.take(PAGES, "helm upgrade"))
     wait_for_servers(k8s, 4)
     every_pod_reads_the_object(k8s, 4)
     # Helm forgets the earlier values only if it is given new ones.
@@ -265,8 +265,8 @@ def test_helm_uses_existing_secrets_tls_and_a_volume_for_each_drive(docs, k8s):
     k8s.sh("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout tls.key -out tls.crt "
            "-addext subjectAltName=DNS:store-0.store-servers; "
            "kubectl create secret tls own --cert tls.crt --key tls.key")
-    k8s.sh(docs.take(PAGE, "kubectl create secret generic keys"))
-    k8s.sh(docs.take(PAGE, "helm install store") + ",tls.enabled=true,tls.existingSecret=own,"
+    k8s.sh(docs.take(PAGES, "kubectl create secret generic keys"))
+    k8s.sh(docs.take(PAGES, "helm install store") + ",tls.enabled=true,tls.existingSecret=own,"
            "drives.count=1,drives.size=1Gi,options.ec=2+1,serviceMonitor.enabled=true,"
            "ingress.enabled=true,ingress.hosts[0]=s3.example.org,ingress.tlsSecret=own")
     assert wait_for_servers(k8s, 3, "store")["store-0"]["endpoint"].startswith("https://store-0.")
@@ -309,13 +309,13 @@ def test_helm_names_a_wrong_value(value, message):
 # ---- Kubernetes without Helm ----
 
 def put_a_token_into_the_secret(docs, k8s, pod="godwit-0"):
-    k8s.sh(docs.take(PAGE, "kubectl exec godwit-0 -- godwit token").replace("godwit-0", pod))
-    k8s.sh(docs.take(PAGE, "kubectl create secret generic godwit-token"))
+    k8s.sh(docs.take(PAGES, "kubectl exec godwit-0 -- godwit token").replace("godwit-0", pod))
+    k8s.sh(docs.take(PAGES, "kubectl create secret generic godwit-token"))
 
 
 def test_three_pods_become_a_cluster(docs, k8s):
     k8s.add_volumes(4)
-    k8s.sh(docs.take(PAGE, "kubectl apply"))
+    k8s.sh(docs.take(PAGES, "kubectl apply"))
     k8s.until("kubectl wait --for condition=Ready pod/godwit-0")
     put_a_token_into_the_secret(docs, k8s)
     wait_for_servers(k8s, 3)

@@ -104,19 +104,19 @@ class Documents:
         return commands_of(text.split("\n## ", 1)[0])
 
     def pasted(self, document):
-        """All indented blocks, as one pastes them, but for those that run make.
+        """All indented blocks, as one pastes them, but for those that run make or docker.
         Only blocks that show aws, curl or ffmpeg find more than BARE in their PATH; a
         program that is not found is named on standard output."""
         unfenced = re.sub(r"^```.*?^```", "", self.texts[document], flags=re.M | re.S)
         shown = re.findall(r"(?:^    .*\n)+", unfenced, re.M)
         text = 'ALL=$PATH; command_not_found_handle() { echo "NOT FOUND: $1"; }\n'
         for block in shown:
-            if not block.startswith("    make "):
+            if not block.startswith(("    make ", "    docker ")):
                 more = re.search(r"^    (aws|curl|ffmpeg) ", block, re.M)
                 text += "PATH=$ALL\n" if more else "PATH=$PWD/bare\n"
                 text += re.sub("^    ", "", block, flags=re.M)
         self.taken |= {(document, c) for c in self.commands[document]
-                       if not c.startswith("make ")}
+                       if not c.startswith(("make ", "docker "))}
         return text
 
     def left(self):

@@ -1,4 +1,4 @@
-# docs/start/CONTAINERS.md explains the chart. No value is a secret.
+# docs/start/KUBERNETES.md explains the chart. No value is a secret.
 
 # The name that podman gives the image. Replace it with the name in your registry.
 image: localhost/godwit
