@@ -442,6 +442,12 @@ run: deps-build ## install what is missing, build and start a whole store on 127
 	$(Q)$(MAKE) --no-print-directory $(JOBS) $(B)/godwit
 	$(Q)$(B)/godwit server --data ./data
 
+.PHONY: docs
+docs: ## the manual as a searchable site, in build/site/
+	$(Q)packaging/deps.sh docs
+	$(Q)$(PYTHON) packaging/site/build.py build
+	@echo "To read it at http://127.0.0.1:8000, run: python3 -m http.server -b 127.0.0.1 -d build/site"
+
 .PHONY: demo
 demo: deps duckdb ## a cluster, a device, SQL, losses, retention and erasure: narrated, all real
 	$(Q)$(MAKE) --no-print-directory $(JOBS) all
