@@ -16,7 +16,6 @@ from rig.util import need
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     need("mkdocs")
-    pytest.importorskip("material")
     folder = tmp_path_factory.mktemp("manual")
     subprocess.run([ROOT / "packaging/site/build.py", folder], check=True)
     return folder / "site"
