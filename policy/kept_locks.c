@@ -16,7 +16,7 @@ struct merge {
 
 static bool has_rule(const struct store_policy *p, const char *name)
 {
-    for (size_t i = 0; i < p->count; i++) {
+    for (size_t i = 0; p != NULL && i < p->count; i++) {
         if (strcmp(p->rules[i].name, name) == 0) {
             return true;
         }
@@ -73,7 +73,12 @@ static void write_policy(struct merge *m, const char *present,
     struct json_tree *tree = json_tree_of(present);
     size_t i = 0;
 
-    for (const struct json_node *n = next->first; n != NULL; n = n->next) {
+    if (next == NULL) {
+        copy(&m->w, json_at(json_tree_root(tree), "version"));
+        copy(&m->w, json_at(json_tree_root(tree), "bucket"));
+    }
+    for (const struct json_node *n = next != NULL ? next->first : NULL;
+         n != NULL; n = n->next) {
         if (strcmp(n->name, "rules") != 0) {
             copy(&m->w, n);
         }
@@ -97,7 +102,8 @@ void kept_locks_add(const char *present, const struct json_node *next,
     struct merge m = {.old = NULL};
     bool valid =
         store_policy_read(present, strlen(present), &m.old, NULL) == 0 &&
-        store_policy_read(next->raw, next->raw_len, &m.new, NULL) == 0;
+        (next == NULL ||
+         store_policy_read(next->raw, next->raw_len, &m.new, NULL) == 0);
     size_t before = lines->len;
 
     for (size_t i = 0; valid && i < m.old->count; i++) {
@@ -114,7 +120,7 @@ void kept_locks_add(const char *present, const struct json_node *next,
     if (lines->len > before) {
         m.w = json_write_start(out);
         write_policy(&m, present, next);
-    } else {
+    } else if (next != NULL) {
         buf_append(out, next->raw, next->raw_len);
     }
     store_policy_free(m.old);

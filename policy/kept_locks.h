@@ -13,7 +13,8 @@ struct json_node;
 
 /* Appends the policy @next to @out, with a rule for each hold or minimum of the
  * policy @present that it lacks. Appends a line about each to @lines. Such a
- * rule keeps its name if that is free.
+ * rule keeps its name if that is free. If @next is NULL, there are only those
+ * rules.
  *
  * @next is appended as it is if either is no valid policy. A rule of @next that
  * weakens its namesake in compliance mode is a mistake, and is left to be

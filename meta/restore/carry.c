@@ -53,24 +53,31 @@ int carry_buckets(struct survivor *later, struct survivor *made,
 
 /* What the bucket refuses stays as it is, and its versions are reported. */
 static int configure(struct step *s, enum meta_config_kind kind,
-                     const struct buf *value)
+                     struct command_bytes value)
 {
     const struct command_bucket_config c = {
-        .bucket = s->c->bucket, .kind = kind, .value = bytes_of_buf(value)};
+        .bucket = s->c->bucket, .kind = kind, .value = value};
     int rc = apply_bucket_config(s, &c);
 
     buf_free(&s->audit.detail);
     return rc;
 }
 
-static int carry_setting(struct meta_db *later, struct step *s, uint64_t bucket,
-                         enum meta_config_kind kind)
+/* Only the first partition has a row for the versioning. */
+static int carry_object_lock(struct meta_db *later, struct step *s,
+                             uint64_t bucket)
 {
+    static const uint8_t enabled = META_VERSIONING_ENABLED;
     struct buf value = {0};
-    int rc = meta_config_append(later, bucket, kind, &value, s->err);
+    int rc = meta_config_append(later, bucket, META_CONFIG_OBJECT_LOCK, &value,
+                                s->err);
 
     if (rc == 0) {
-        rc = configure(s, kind, &value);
+        rc = configure(s, META_CONFIG_VERSIONING,
+                       bytes_at(&enabled, sizeof enabled));
+    }
+    if (rc == 0) {
+        rc = configure(s, META_CONFIG_OBJECT_LOCK, bytes_of_buf(&value));
     }
     buf_free(&value);
     return rc;
@@ -86,10 +93,7 @@ static int carry_rules(struct meta_db *later, struct step *s, uint64_t bucket,
     if (rc == 0) {
         rc = meta_config_append(s->db, bucket, kind, &then, s->err);
     }
-    if (then.len == 0) {
-        buf_printf(&then, "{\"version\":1,\"bucket\":\"%.*s\"}",
-                   (int)s->c->bucket.len, s->c->bucket.p);
-    }
+    buf_str(&then, ""); /* without a policy, the tree has no root */
     if (rc == 0 && now.len > 0) {
         struct json_tree *tree = json_tree_of((const char *)then.data);
         kept_locks_add((const char *)now.data, json_tree_root(tree), &merged,
@@ -97,7 +101,7 @@ static int carry_rules(struct meta_db *later, struct step *s, uint64_t bucket,
         json_tree_free(tree);
     }
     if (added.len > 0) {
-        rc = configure(s, kind, &merged);
+        rc = configure(s, kind, bytes_of_buf(&merged));
         *count += s->status == 0;
     }
     buf_free(&now);
@@ -118,10 +122,7 @@ static int carry_locks_of(struct meta_db *later, struct step *s,
         return rc;
     }
     if (!was_locked) {
-        rc = carry_setting(later, s, bucket, META_CONFIG_VERSIONING);
-    }
-    if (rc == 0 && !was_locked) {
-        rc = carry_setting(later, s, bucket, META_CONFIG_OBJECT_LOCK);
+        rc = carry_object_lock(later, s, bucket);
     }
     if (rc != 0) {
         return rc;

@@ -200,3 +200,17 @@ def test_a_marker_hides_a_held_replica_and_goes_with_it(ends):
     there.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
     here.drain()
     assert there.keys() == there.keys("DeleteMarkers") == []
+
+
+def test_a_restore_keeps_the_hold_of_a_buckets_first_policy(ends, tmp_path):
+    s = ends.there
+    s.bucket = {"Bucket": "evidence"}
+    s.s3.create_bucket(**s.bucket)
+    s.s3.put_object(**s.bucket, Key="old", Body=b"x")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": "evidence", "rules": [
+        {"name": "case", "retention": {"hold": True}}]}))
+    s.cli("policy", "apply", str(tmp_path / "policy"))
+    s.put("new")
+    restore(s.server, tmp_path / "backup")
+    assert [s.head(key)["ObjectLockLegalHoldStatus"] for key in ("old", "new")] == ["ON", "ON"]

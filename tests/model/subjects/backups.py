@@ -2,8 +2,8 @@
 import copy
 import glob
 
-from model.ledger import Fate
-from model.rules import begin, need, step
+from model.ledger import BUCKET, Fate
+from model.rules import Fault, Rule, begin, need, step
 
 
 @begin
@@ -55,4 +55,7 @@ def restore(w, which):
         del w.backups[1:]
     path, then = w.backups[-1]
     restore_server(w, w.store, path)
+    policy = w.store.ask(f"policy show {BUCKET}").out
+    if ended := [name for name in w.ledger.rules if f'"{name}"' not in policy]:
+        raise Fault(Rule.FINAL, "a restore ends a rule's lock", ended, ends_history=True)
     go_back(w.ledger, then)
