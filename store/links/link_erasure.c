@@ -1,6 +1,7 @@
 #include "store/links/link_erasure.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "meta/meta.h"
@@ -9,6 +10,7 @@
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
 #include "store/erase/erase_walk.h"
+#include "store/links/link_destinations.h"
 #include "store/store.h"
 
 /* Reads the rules of @name, which stay zeroed if it is not linked. */
@@ -32,6 +34,55 @@ bool link_erasure_is_carried(const struct s3_replication *rules,
 
 /* ---- a replica that arrives ---- */
 
+/* Raises *@since_ms to the time of the first link to @remote. */
+static int first_linked(struct store *store, const struct s3_replication *rules,
+                        const struct link_destinations *all, const char *remote,
+                        uint64_t *since_ms, struct err *err)
+{
+    struct meta_remote r = {.name = NULL};
+    uint64_t first_ms = rules->since_ms;
+    char *name;
+    int rc = meta_remote_get(store->meta, remote, &r, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    name = link_destination_name(r.url, rules->bucket);
+    for (size_t i = 0; i < all->count; i++) {
+        if (strcmp(all->items[i].name, name) == 0) {
+            first_ms = all->items[i].since_ms;
+        }
+    }
+    *since_ms = first_ms > *since_ms ? first_ms : *since_ms;
+    free(name);
+    meta_remote_free(&r);
+    return 0;
+}
+
+/* A group links its buckets again when a site leaves or returns. Erasures bind
+ * a site that returns, but not the data that a new one brings. So this dates
+ * @rules back to when the last of the present sites first joined. */
+static int date_back(struct store *store, const char *bucket,
+                     struct s3_replication *rules, struct err *err)
+{
+    struct link_destinations all;
+    uint64_t since_ms = 0;
+    int rc = link_destinations_get(store, bucket, &all, err);
+
+    if (rc == 0) {
+        rc = first_linked(store, rules, &all, rules->remote, &since_ms, err);
+    }
+    if (rc == 0 && rules->options.previous[0] != '\0') {
+        rc = first_linked(store, rules, &all, rules->options.previous,
+                          &since_ms, err);
+    }
+    if (rc == 0 && since_ms < rules->since_ms) {
+        rules->since_ms = since_ms;
+    }
+    link_destinations_free(&all);
+    return rc;
+}
+
 int link_erasure_covers(struct store *store, const char *bucket,
                         const struct meta_list_entry *entry, bool *covered,
                         struct err *err)
@@ -45,6 +96,9 @@ int link_erasure_covers(struct store *store, const char *bucket,
     *covered = false;
     if (rc == 0 && count > 0) {
         rc = read_rules(store, bucket, &rules, err);
+    }
+    if (rc == 0 && rules.options.group) {
+        rc = date_back(store, bucket, &rules, err);
     }
     for (size_t i = 0; i < count && rc == 0 && rules.ordered && !*covered;
          i++) {

@@ -21,7 +21,8 @@ struct store;
 
 /* Sets *@covered to whether an erasure covers the replica @e, which is arriving
  * in @bucket. The time of @e must be by this cluster's clock. Only erasures
- * count that were requested while the bucket had its present link. */
+ * count that were requested while the bucket had its present link, or since the
+ * sites of its group first joined. */
 int link_erasure_covers(struct store *store, const char *bucket,
                         const struct meta_list_entry *e, bool *covered,
                         struct err *err);

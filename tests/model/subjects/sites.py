@@ -1,5 +1,6 @@
 """A second site, which joins, is cut off, moves, leaves and joins again."""
 import re
+import time
 import types
 
 from model.ledger import BUCKET, KEYS, Fate
@@ -22,7 +23,7 @@ def start_site(w):
     other = Server(w.shell, "site")
     other.start()
     w.sites = types.SimpleNamespace(other=other, here=w.relay_to(w.store.port), there=w.relay_to(other.port),
-                                    id=None, backup=None, revoked=set())
+                                    id=None, backup=None, has_moved=False, erased=[], revoked=set())
     w.shell.write("site.secret", w.store.keys[1])
 
 
@@ -62,6 +63,16 @@ def put_at_other_site(w, key):
     write(w, key, 100, w.sites.other)
 
 
+@step("erase", weight=0.7)
+def erase_what_the_absent_site_has_written(w):
+    need(w.sites.id and "site" not in w.copies and not w.troubles and not w.sites.has_moved)
+    path = f"{BUCKET}/{w.ledger.name('absent')}"
+    w.sites.other.send("PUT", path, body="personal")
+    time.sleep(1)  # a version seems younger by the time that it is on its way
+    w.store.order(f"erase s3://{path} --recursive")
+    w.sites.erased.append(path)
+
+
 @step("site join", weight=0.3)
 def give_site_new_address(w):
     need(is_connected(w))
@@ -69,7 +80,7 @@ def give_site_new_address(w):
     result = w.sites.other.order(join_command(w, line), may_fail=True)
     if not (result.ok and wait_for(lambda: url(line) in w.store.ask("site ls").out)):
         raise Fault(Rule.CALM, "a site cannot change its address", result.said)
-    w.sites.there.down, w.sites.there = True, line
+    w.sites.there.down, w.sites.there, w.sites.has_moved = True, line, True
 
 
 @step("site rotate", weight=0.5)
@@ -124,6 +135,13 @@ def synced_sites_agree_with_the_ledger(w):
         if version.fate is Fate.ERASED and served:
             kind = "a deleted and then" if version.was_deleted else "an"
             yield Fault(Rule.FINAL, f"a synced site serves {kind} erased version", version)
+
+
+@check
+def erasures_bind_a_site_that_returns(w):
+    for path in w.sites.erased if is_connected(w) else ():
+        if any(site.get(path).status == 200 for site in (w.store, w.sites.other)):
+            yield Fault(Rule.FINAL, "what a site has written in its absence outlasts an erasure", path)
 
 
 @check
