@@ -771,6 +771,10 @@ static void print_receipt(const struct json_node *json, const char *key)
     printf(answer_is(json, "drives?", "wiped")
                ? "Drives: the erased bytes were wiped\n"
                : "Drives: not wiped, so unencrypted bytes may remain\n");
+    if (answer_bool(json, "in_backups?")) {
+        printf(
+            "Backups: earlier ones of the catalogue can still be decrypted\n");
+    }
     if (shared > 0) {
         printf(
             "Versions whose data and encryption key were kept, because a copy "
