@@ -19,15 +19,14 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/number.h"
-#include "base/text.h"
 #include "base/units.h"
-#include "base/whole_file.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_keys.h"
 #include "edge-agent/local/watch_name.h"
 #include "edge-agent/local/watch_queue.h"
+#include "edge-agent/local/watch_spare.h"
 #include "edge-agent/local/watch_tree.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/sync/sync.h"
@@ -49,7 +48,6 @@ struct watch {
     const struct config_list *followed;
     struct watch_tree *tree;
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
-    bool below;   /* takes files in subfolders, too */
     int old_keys; /* see watch_keys_open */
     struct loop_timer tick;
     struct watch_queue queue;
@@ -68,6 +66,11 @@ struct watch {
 static void soon(struct watch *w)
 {
     loop_timer_set(w->loop, &w->tick, 0);
+}
+
+static int open_folder(const struct watched *f, const char **last)
+{
+    return watch_file_folder(watch_tree_dir(f->watch->tree, f->root), f->name, last);
 }
 
 /* Closes what is open, and looks at the file again in @ms. */
@@ -105,28 +108,6 @@ static void try_again(struct watched *f)
     soon(f->watch);
 }
 
-static bool is_followed(const struct watch *w, const struct stat *st)
-{
-    for (size_t i = 0; i < w->followed->count; i++) {
-        struct stat log;
-        if (stat(strchr(w->followed->items[i], '=') + 1, &log) == 0 &&
-            log.st_dev == st->st_dev && log.st_ino == st->st_ino) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool wanted(const char *name, const struct stat *st, bool *delivered)
-{
-    const char *last = name_last(name);
-
-    return last[0] == '.'
-               ? watch_file_was(last, st, delivered) != NULL
-               : !text_ends(last, ".tmp") && !text_ends(last, ".part") &&
-                     !whole_file_is_part(last);
-}
-
 static void on_found(void *arg, unsigned root, const char *name,
                      const struct stat *st, enum watch_event event)
 {
@@ -134,7 +115,7 @@ static void on_found(void *arg, unsigned root, const char *name,
     bool stored = false;
     struct watched *f;
 
-    if (!wanted(name, st, &stored) || is_followed(w, st)) {
+    if (watch_spare_name(name, st, &stored) || watch_spare_log(w->followed, st)) {
         return;
     }
     soon(w);
@@ -243,12 +224,26 @@ static bool may_shed_for(const struct watched *f)
     return may_drop_for(f) || !(flushing || is_delivering(w));
 }
 
+static bool is_in_doubt(const struct watched *f)
+{
+    const struct sync *sync = f->watch->sync;
+    const char *doubted = sync != NULL ? sync_file_in_doubt(sync) : NULL;
+    char *identity = watch_file_identity(f->root, f->name, &f->seen);
+    bool same = doubted != NULL && strcmp(identity, doubted) == 0;
+
+    free(identity);
+    return same;
+}
+
 static enum spool_fit fit_of(const struct watched *f)
 {
     enum spool_fit fit = spool_fit(intake_spool(f->watch->intake),
                                    intake_sealed_max((uint64_t)f->seen.st_size),
                                    INTAKE_CLASS, may_shed_for(f));
 
+    if (is_in_doubt(f)) {
+        return SPOOL_FITS_NEVER; /* it waits for the link */
+    }
     return fit == SPOOL_FITS && clock_mono_ms() < f->retry_ms ? SPOOL_FITS_LATER
                                                               : fit;
 }
@@ -520,11 +515,10 @@ static void let_go(struct watched *f)
 static bool advance(struct watched *f, enum aim aim)
 {
     const char *last;
-    int dir = watch_file_folder(watch_tree_dir(f->watch->tree, f->root),
-                                f->name, &last);
+    int dir = open_folder(f, &last);
     struct stat st;
     bool gone = dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
-                !S_ISREG(st.st_mode) || is_followed(f->watch, &st);
+                !S_ISREG(st.st_mode) || watch_spare_log(f->watch->followed, &st);
 
     CHECK(f->state != WATCHED_OPEN);
     if (!gone && !watch_file_same(&st, &f->seen)) {
@@ -652,7 +646,7 @@ static bool begin_sending(struct watched *f, struct spool_object *out)
     return true;
 }
 
-static bool on_send_open(void *arg, uint64_t rival_ms, struct spool_object *out)
+static bool on_send_open(void *arg, uint64_t rival_ms, struct spool_object *out, char **identity)
 {
     struct watch *w = arg;
 
@@ -674,6 +668,7 @@ static bool on_send_open(void *arg, uint64_t rival_ms, struct spool_object *out)
             return false;
         }
         if (begin_sending(f, out)) {
+            *identity = watch_file_identity(f->root, f->name, &f->seen);
             return true;
         }
     }
@@ -693,6 +688,19 @@ static int on_send_read(void *arg, struct buf *out, bool *more, struct err *err)
     return intake_put_drain(w->sending->put, !*more, out, err);
 }
 
+/* The sync forgets the file next, so its removal must survive a power cut. */
+static void end_sending(struct watched *f, int code, const char *why)
+{
+    const char *last;
+    int dir = open_folder(f, &last);
+
+    on_done(f, code, why);
+    if (dir >= 0) {
+        (void)fsync(dir);
+        close(dir);
+    }
+}
+
 static void on_send_close(void *arg, int code, const char *why)
 {
     struct watch *w = arg;
@@ -704,8 +712,22 @@ static void on_send_close(void *arg, int code, const char *why)
         wait_as(f, WATCHED_NEW, code == ERR_BUSY ? WATCH_RETRY_MS : 0);
         soon(w);
     } else {
-        on_done(f, code, why);
+        end_sending(f, code, why);
     }
+}
+
+static void on_settle(void *arg, bool arrived)
+{
+    struct watch *w = arg;
+
+    LIST_EACH (node, &w->queue.files) {
+        struct watched *f = LIST_OF(node, struct watched, node);
+        if (arrived && is_in_doubt(f)) {
+            end_sending(f, 0, "");
+            break;
+        }
+    }
+    retry_blocked(w);
 }
 
 /* ---- life ---- */
@@ -730,60 +752,18 @@ static int add_folder(struct watch *w, const char *text, struct err *err)
     return 0;
 }
 
-/* Returns ERR_BAD_INPUT if the file @path, or the files of the folder @path,
- * would be taken. @path may be NULL. */
-static int spare(const struct watch *w, const char *path, struct err *err)
-{
-    char *file = path != NULL ? realpath(path, NULL) : NULL;
-    struct stat st;
-    bool is_folder =
-        file != NULL && stat(file, &st) == 0 && S_ISDIR(st.st_mode);
-    int code = 0;
-
-    for (unsigned i = 0; file != NULL && i < watch_tree_count(w->tree); i++) {
-        char *dir = realpath(watch_tree_dir(w->tree, i), NULL);
-        const char *rest =
-            dir != NULL && text_starts(file, dir) ? file + strlen(dir) : "";
-        if ((dir != NULL && strcmp(dir, file) == 0) ||
-            (*rest == '/' && strstr(rest, "/.") == NULL &&
-             (w->below || (!is_folder && strchr(rest + 1, '/') == NULL)))) {
-            code = err_set(
-                err, ERR_BAD_INPUT,
-                "--watch %s: the agent would upload and delete its own file %s",
-                dir, file);
-        }
-        free(dir);
-    }
-    free(file);
-    return code;
-}
-
 int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
               const struct agent_config *c, struct watch **out, struct err *err)
 {
     struct watch *w = mem_alloc(sizeof *w);
-    char *lock = agent_path(c->data, "lock");
-    char *parcel =
-        c->receive != NULL ? agent_path(c->receive, "current") : NULL;
-    const char *own[] = {lock,
-                         parcel,
-                         c->config,
-                         c->token_file,
-                         c->access_key_file,
-                         c->mqtt_login_file,
-                         c->mqtt_key,
-                         c->mqtt_cert,
-                         c->mqtt_ca,
-                         c->s3_ca};
     int code = 0;
 
     w->loop = loop;
     w->intake = in;
     w->place = mem_printf("%s/%s", c->bucket, c->prefix);
-    w->below = c->watch_subfolders;
     w->sync = sync;
     w->tree = watch_tree_new(
-        loop, w->below,
+        loop, c->watch_subfolders,
         &(struct watch_tree_calls){on_found, on_scan_begins, on_scan_ends, w});
     w->followed = &c->sources.tail;
     w->old_keys = -1;
@@ -793,11 +773,9 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     for (size_t i = 0; code == 0 && i < c->watch.count; i++) {
         code = add_folder(w, c->watch.items[i], err);
     }
-    for (size_t i = 0; code == 0 && i < sizeof own / sizeof own[0]; i++) {
-        code = spare(w, own[i], err);
+    if (code == 0) {
+        code = watch_spare_own_files(w->tree, c, err);
     }
-    free(lock);
-    free(parcel);
     if (code != 0) {
         watch_free(w);
         return code;
@@ -806,7 +784,7 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
         watch_keys_open(c->data, w->place, w->names, watch_tree_count(w->tree));
     if (sync != NULL) {
         sync_set_files(sync, &(struct sync_files){on_send_open, on_send_read,
-                                                  on_send_close, w});
+                                                  on_send_close, on_settle, w});
     }
     watch_tree_scan(w->tree);
     *out = w;

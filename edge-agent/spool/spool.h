@@ -150,6 +150,8 @@ bool spool_sheds(const struct spool *s);
 
 /* The id that the next object will have. */
 uint64_t spool_coming_id(const struct spool *s);
+/* Durably uses up an id for an object that bypasses the spool. */
+int spool_take_id(struct spool *s, uint64_t *id, struct err *err);
 
 /* An object whose bytes come in parts. Zeroed at first. */
 struct spool_part;

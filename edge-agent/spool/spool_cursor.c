@@ -1,6 +1,7 @@
 /* spool_cursor.c: saves which objects are done, and the counters. */
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "edge-agent/spool/spool_state.h"
 
@@ -86,6 +87,23 @@ int spool_save(struct spool *s, struct err *err)
     s->cursor_moved = s->counted = s->gave_up = false;
     spool_list_save(s);
     return 0;
+}
+
+int spool_take_id(struct spool *s, uint64_t *id, struct err *err)
+{
+    int code;
+
+    /* The cursor counts no id beyond a pending object. A commit that fails
+     * tells its own waiters. */
+    (void)spool_commit(s, NULL);
+    CHECK(s->pending_count == 0);
+    s->next_id++;
+    s->cursor_moved = true;
+    code = spool_save(s, err);
+    if (code == 0) {
+        *id = s->next_id - 1;
+    }
+    return code;
 }
 
 int spool_save_shed(struct spool *s, struct err *err)

@@ -94,23 +94,28 @@ void sync_set_rules(struct sync *s, const struct sync_rules *r);
 void sync_kick(struct sync *s);
 
 /* Files for which the spool has no room go straight to the store, one at a
- * time, as uploads in parts. They have no id, so a kill or a lost answer can
- * make one arrive twice. */
+ * time, as uploads in parts. */
 struct sync_files {
     /* Opens the oldest such file, or returns false. @rival_ms is the time of
      * the held object that would go instead, or SYNC_NO_RIVAL. *@out is valid
-     * until @close, and its stored_size is an estimate. */
-    bool (*open)(void *arg, uint64_t rival_ms, struct spool_object *out);
+     * until @close, and its stored_size is an estimate. It gives
+     * *@identity, by which it knows the file after a restart. */
+    bool (*open)(void *arg, uint64_t rival_ms, struct spool_object *out, char **identity);
     /* Appends some sealed bytes, perhaps none. *@more is false at their end. */
     int (*read)(void *arg, struct buf *out, bool *more, struct err *err);
     /* @code is 0 if the store has the file, ERR_UNAVAILABLE if it is to be
      * offered again, or else why it failed. */
     void (*close)(void *arg, int code, const char *why);
+    /* The cluster has told whether the file in doubt has arrived. */
+    void (*settle)(void *arg, bool arrived);
     void *arg;
 };
 #define SYNC_NO_RIVAL UINT64_MAX
 /* Copies @files. sync_free calls none of them. */
 void sync_set_files(struct sync *s, const struct sync_files *files);
+/* Returns the identity of a file that may have arrived just before the start,
+ * or NULL. That file must not be spooled until the doubt is settled. */
+const char *sync_file_in_doubt(const struct sync *s);
 /* Returns true if files may go now, and the last delivery has not failed. */
 bool sync_is_delivering(const struct sync *s);
 bool sync_is_flushing(const struct sync *s);

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "crypto/seal.h"
-#include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_upload.h"
 #include "fleet/batch.h"
 
 /* An envelope has a head and its segment's header beside what is spooled. */
@@ -360,7 +360,7 @@ bool sync_batch_start(struct flight *f, uint8_t priority_min, uint64_t *large)
             s->sent = f->ids[i] > s->sent ? f->ids[i] : s->sent;
         }
         buf_free(&f->body);
-        batch_finish(w, spool_floor(s->spool), clock_real_ms(), &f->body);
+        batch_finish(w, sync_upload_floor(s), clock_real_ms(), &f->body);
         r.body = f->body.data;
         r.body_len = f->body.len;
         sync_send(f, FLIGHT_BATCH, &r, on_batch);

@@ -10,24 +10,21 @@
  *
  * An object from before the start may have been delivered just before a power
  * cut. So the cluster is asked first, with a Complete of no upload, which it
- * answers as a repeat if it has the object's sequence.
+ * answers as a repeat if it has the object's sequence. So it is for a file, once
+ * the abort of its upload has made the answer final.
  *
  * An upload whose object is given up, or whose place in upload.json another one
  * needs, is aborted: its parts would stay at the store for ever. */
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "crypto/prim.h"
-#include "edge-agent/link/reserve.h"
-#include "edge-agent/state_file.h"
-#include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_upload.h"
 #include "fleet/batch.h"
 
 #define UPLOAD_ID_MAX 1024
@@ -37,95 +34,7 @@
 #define PARTS_MAX 10000 /* of S3 */
 #define STRIKES_MAX 3   /* an abort is given up after so many refusals */
 
-#define FILE_ID INT64_MAX /* stands for a file; no held object has it */
 #define NO_UPLOAD "00000000000000000000000000000000"
-
-enum step { ASK, CREATE, LIST, PART, COMPLETE, ABORT };
-
-struct part {
-    char *etag; /* without its quotes */
-    uint32_t size;
-};
-
-struct large {
-    uint64_t id;
-    uint64_t mark; /* batch_mark */
-    uint8_t class_id;
-    size_t part_max; /* bytes */
-    char *path;      /* "/BUCKET/KEY", escaped */
-    char *upload;
-    enum step step;
-    bool flying;
-    bool fresh; /* its end is told for the first time */
-    unsigned strikes;
-    struct intake_envelope *envelope;
-    bool more; /* of the envelope */
-    uint64_t size;
-    struct buf bytes;   /* the part, and what was read beyond it */
-    struct part *parts; /* 1, 2, ... */
-    size_t part_count;
-    size_t done; /* parts that the cluster has, from the first */
-    uint64_t done_bytes;
-    size_t listed;            /* it said so of these */
-    size_t want;              /* bytes of the part at hand */
-    struct spool_object file; /* with FILE_ID, until the file is closed */
-};
-
-/* ---- the file ---- */
-
-static char *file_path(const struct sync *s)
-{
-    return mem_printf("%s/upload.json", s->data);
-}
-
-static void forget_upload(struct sync *s)
-{
-    char *path = file_path(s);
-
-    unlink(path);
-    free(path);
-    free(s->large->upload);
-    s->large->upload = NULL;
-}
-
-static void keep_upload(struct sync *s)
-{
-    char *path = file_path(s);
-    struct buf b = {0};
-    struct json_writer w = json_write_start(&b);
-    struct err err = {{0}};
-
-    json_write_u64(&w, "number", s->id.number);
-    json_write_u64(&w, "id", s->large->id);
-    json_write_text(&w, "upload", s->large->upload);
-    json_write_text(&w, "path", s->large->path);
-    json_write_finish(&w);
-    if (reserve_write(s->data, path, &b, 0600, &err) != 0) {
-        log_line(LOG_WARN, "could not write upload.json", "err", err.text,
-                 NULL);
-    }
-    buf_free(&b);
-    free(path);
-}
-
-/* The upload that an earlier process began, and its object; 0: none. */
-static uint64_t find_upload(const struct sync *s, char **upload, char **of)
-{
-    char *path = file_path(s);
-    struct json_tree *tree = state_file_read(path, DEVICE_ID_JSON_MAX);
-    const struct json_node *root = json_tree_root(tree);
-    uint64_t id = 0;
-
-    *upload = *of = NULL;
-    if (root != NULL && json_u64_or(root, "number", 0) == s->id.number) {
-        id = json_u64_or(root, "id", 0);
-        *upload = mem_strdup(json_text_or(root, "upload", ""));
-        *of = mem_strdup(json_text_or(root, "path", ""));
-    }
-    json_tree_free(tree);
-    free(path);
-    return id;
-}
 
 /* ---- life ---- */
 
@@ -140,20 +49,8 @@ static void rewind_parts(struct large *l)
 
 void sync_large_free(struct sync *s)
 {
-    struct large *l = s->large;
-
-    if (l != NULL) {
-        intake_envelope_close(l->envelope);
-        buf_free(&l->bytes);
-        for (size_t i = 0; i < l->part_count; i++) {
-            free(l->parts[i].etag);
-        }
-        free(l->parts);
-        free(l->upload);
-        free(l->path);
-        free(l);
-        s->large = NULL;
-    }
+    sync_upload_free(s->large);
+    s->large = NULL;
 }
 
 bool sync_large_idle(const struct sync *s)
@@ -169,7 +66,7 @@ uint8_t sync_large_class(const struct sync *s)
 
 static void end_large(struct sync *s)
 {
-    forget_upload(s);
+    sync_upload_forget(s);
     sync_large_free(s);
 }
 
@@ -200,28 +97,24 @@ static void close_file(struct sync *s, int code, const char *why)
  * object that is held. False: there is none such. */
 static bool abandon_kept(struct sync *s, uint64_t id)
 {
-    char *upload, *path;
-    uint64_t of = find_upload(s, &upload, &path);
-    bool wanted =
-        id != 0 ? of == id : spool_index_get(spool_held(s->spool), of) != NULL;
+    struct large *kept = sync_upload_find(s);
 
-    if (of == 0 || wanted || path == NULL) {
-        free(upload);
-        free(path);
+    if (kept == NULL || kept->id == id ||
+        (id == 0 && spool_index_get(spool_held(s->spool), kept->id) != NULL)) {
+        sync_upload_free(kept);
         return false;
     }
-    s->large = mem_alloc(sizeof *s->large);
-    s->large->id = of;
-    s->large->class_id = SPOOL_CLASSES - 1;
-    s->large->upload = upload;
-    s->large->path = path;
-    s->large->step = ABORT;
+    s->large = kept;
+    kept->class_id = SPOOL_CLASSES - 1;
+    kept->step = ABORT;
     return true;
 }
 
 void sync_large_resume(struct sync *s)
 {
-    (void)abandon_kept(s, 0);
+    if (abandon_kept(s, 0)) {
+        s->large->in_doubt = s->store == NULL && s->large->sequence != 0;
+    }
 }
 
 /* From here on at the upload's beginning. */
@@ -232,7 +125,7 @@ static void begin_anew(struct sync *s)
         end_large(s);
         return;
     }
-    forget_upload(s);
+    sync_upload_forget(s);
     rewind_parts(s->large);
     s->large->listed = 0;
     s->large->step = CREATE;
@@ -279,7 +172,7 @@ static void judge_refusal(struct sync *s, const struct uplink_answer *a,
     struct large *l = s->large;
 
     if (s->store == NULL && sync_conflict(a) != 0) {
-        sync_copied(s, l->id);
+        sync_copied(s, l->sequence);
     } else if (strcmp(o->code, "NoSuchUpload") == 0) {
         begin_anew(s);
         sync_failed(
@@ -340,7 +233,7 @@ static void on_created(void *arg, int code, const struct uplink_answer *a,
             sync_succeeded(s);
             s->large->upload = mem_strndup(id, len);
             s->large->step = PART;
-            keep_upload(s);
+            sync_upload_keep(s);
         }
     }
     if (s->large != NULL && s->large->id == FILE_ID &&
@@ -607,15 +500,15 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
 
     if (landed(f, code, a, why, expected)) {
         /* One that was shed meanwhile may be called repeated, as in a batch. */
-        bool held = spool_index_get(spool_held(s->spool), s->large->id) != NULL;
-        if (s->large->id == FILE_ID) {
+        bool held = s->large->id == FILE_ID || spool_index_get(spool_held(s->spool), s->large->id) != NULL;
+        if (again && held && (s->overtaken || (s->large->fresh && !a->again))) {
+            sync_copied(s, s->large->sequence);
+        } else if (s->large->id == FILE_ID) {
             sync_succeeded(s);
+            s->repeated += again;
             spool_count(s->spool, SPOOL_DELIVERED, s->large->size);
             close_file(s, 0, "");
             end_large(s);
-        } else if (again && held &&
-                   (s->overtaken || (s->large->fresh && !a->again))) {
-            sync_copied(s, s->large->id);
         } else {
             uint64_t id = s->large->id;
             sync_succeeded(s);
@@ -627,12 +520,48 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
     sync_pump(s);
 }
 
+/* A file is deleted on this evidence. Below the floor, a repeat is none. */
+static bool has_arrived(const struct large *l, const struct uplink_answer *a)
+{
+    const char *text = http_field(a->head, "x-godwit-floor");
+    uint64_t floor;
+
+    return is_repeat(a) && text != NULL && text_u64(text, &floor) &&
+           floor <= l->sequence;
+}
+
+static void settle_doubt(struct sync *s, const struct uplink_answer *a)
+{
+    struct s3_outcome o = sync_s3_classify(a, &(struct s3_expected){0});
+    bool arrived = has_arrived(s->large, a);
+
+    if (o.verdict == S3_VERDICT_RETRY && strcmp(o.code, "NoSuchUpload") != 0) {
+        sync_s3_failed(s, a, &o);
+        return;
+    }
+    sync_succeeded(s);
+    if (arrived) {
+        spool_count(s->spool, SPOOL_DELIVERED, 0);
+    }
+    s->files.settle(s->files.arg, arrived);
+    end_large(s);
+    sync_plan_anew(&s->plan); /* large objects waited */
+}
+
 static void on_asked(void *arg, int code, const struct uplink_answer *a,
                      const char *why)
 {
     struct flight *f = arg;
     struct large *l = f->sync->large;
 
+    if (l->in_doubt) {
+        l->flying = false;
+        if (sync_landed(f, code, a, why)) {
+            settle_doubt(f->sync, a);
+        }
+        sync_pump(f->sync);
+        return;
+    }
     if (code != 0 || a->status >= 500 || is_repeat(a) ||
         sync_conflict(a) != 0) {
         on_completed(arg, code, a, why);
@@ -644,30 +573,41 @@ static void on_asked(void *arg, int code, const struct uplink_answer *a,
     sync_pump(f->sync);
 }
 
+static void prepare_complete(struct sync *s)
+{
+    struct large *l = s->large;
+
+    if (l->id != FILE_ID) {
+        l->fresh =
+            l->id >= s->first_id && l->id > s->completed && l->id > s->resized;
+        s->completed = larger_u64(l->id, s->completed);
+        return;
+    }
+    l->fresh = l->sequence == 0;
+    if (l->fresh && s->store == NULL) {
+        sync_upload_number(s);
+    }
+}
+
 static void send_complete(struct flight *f)
 {
     struct sync *s = f->sync;
     struct large *l = s->large;
     char *path = l->step == ASK ? mem_printf("%s?uploadId=" NO_UPLOAD, l->path)
                                 : upload_path(l, "");
-    char *number = s->store != NULL || l->id == FILE_ID
+    char *number = s->store != NULL || l->sequence == 0
                        ? mem_strdup("")
                        : mem_printf(
                              "x-godwit-sequence: %llu\r\n"
                              "x-godwit-floor: %llu\r\n"
                              "x-godwit-mark: %llu\r\n",
-                             (unsigned long long)l->id,
-                             (unsigned long long)spool_floor(s->spool),
+                             (unsigned long long)l->sequence,
+                             (unsigned long long)sync_upload_floor(s),
                              (unsigned long long)l->mark);
     char *fields = mem_printf("Content-Type: application/xml\r\n%s", number);
     struct uplink_request r = {
         .method = "POST", .path = path, .fields = fields};
 
-    l->fresh =
-        l->id >= s->first_id && l->id > s->completed && l->id > s->resized;
-    if (l->id != FILE_ID) {
-        s->completed = larger_u64(l->id, s->completed);
-    }
     buf_clear(&f->body);
     buf_str(&f->body, "<CompleteMultipartUpload>");
     for (size_t i = 0; i < l->done; i++) {
@@ -695,12 +635,15 @@ static void on_aborted(void *arg, int code, const struct uplink_answer *a,
     s->large->flying = false;
     if (sync_landed(f, code, a, why)) {
         bool gone = a->status == 200 || a->status == 204 || a->status == 404;
+        bool over = gone || (a->status < 500 && ++s->large->strikes >= STRIKES_MAX);
         if (gone) {
             sync_succeeded(s);
         } else {
             sync_failed_answer(s, a);
         }
-        if (gone || (a->status < 500 && ++s->large->strikes >= STRIKES_MAX)) {
+        if (over && s->large->in_doubt) {
+            s->large->step = ASK;
+        } else if (over) {
             end_large(s);
             sync_plan_anew(&s->plan); /* other large ones waited */
         }
@@ -772,6 +715,7 @@ void sync_large_step(struct flight *f)
             l->flying = false; /* once more, after a pause */
             sync_failed(s, "the spool: %s", err.text);
         } else {
+            prepare_complete(s);
             send_complete(f);
         }
     }
@@ -824,10 +768,11 @@ bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
     int code;
 
     CHECK(s->large == NULL);
-    if (!s->files.open(s->files.arg, rival_ms, &l.file)) {
+    if (!s->files.open(s->files.arg, rival_ms, &l.file, &l.identity)) {
         return false;
     }
     if (abandon_kept(s, FILE_ID)) {
+        free(l.identity);
         s->files.close(s->files.arg, ERR_UNAVAILABLE, "");
         send_abort(f);
         return true;
@@ -851,7 +796,6 @@ void sync_large_start(struct flight *f, uint64_t id)
     struct intake_envelope *e = NULL;
     struct spool_object o;
     struct err err = {{0}};
-    char *of;
     int code;
 
     CHECK(s->large == NULL);
@@ -861,7 +805,7 @@ void sync_large_start(struct flight *f, uint64_t id)
         return;
     }
     s->large = l = mem_alloc(sizeof *l);
-    l->id = id;
+    l->id = l->sequence = id;
     code = spool_get(s->spool, id, &o, &text, &err);
     if (code == 0) {
         code = intake_envelope_open(s->intake, id, &e, &l->size, &err);
@@ -871,11 +815,11 @@ void sync_large_start(struct flight *f, uint64_t id)
         code = address(s, &o, &err);
     }
     if (code == 0) {
-        if (find_upload(s, &l->upload, &of) != id) {
-            free(l->upload); /* of another device, or without a path */
-            l->upload = NULL;
+        struct large *kept = sync_upload_find(s);
+        if (kept != NULL && kept->id == id) {
+            l->upload = mem_strdup(kept->upload);
         }
-        free(of);
+        sync_upload_free(kept);
         l->step = l->upload != NULL ? LIST : CREATE;
         if (s->store == NULL && id < s->first_id &&
             l->size > SYNC_BATCH_BYTES) {

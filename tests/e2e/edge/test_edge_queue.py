@@ -2,6 +2,7 @@
 costs no writes while it waits, and arrives even from a full disk. Losses reach the store's findings.
 
 Method: real agents at one store. An agent is offline while its gateway is a port without a listener."""
+import contextlib
 import errno
 import json
 import os
@@ -12,6 +13,7 @@ import subprocess
 
 import pytest
 
+from rig.cut_line import CutLine
 from rig.edge import edge_agent, edge_device
 from rig.util import MIB, eventually
 
@@ -163,6 +165,54 @@ def test_a_full_disk_is_delivered_and_redacted(card, make_device, store, seal):
     key = ["--identity", d.owner] if seal == "age" else []
     urls = [f"s3://sensors/{d.key(name)}" for name in ("empty", "fix.json", "long.txt")]
     assert store.cli("cat", "--ca", store.tls_ca, *key, *urls).stdout == b'{"t":2}' + b"x" * (2 * MIB)
+
+
+class LastWordLine(CutLine):
+    """Goes down at the request that completes a watched file's upload, or at the answer to it."""
+
+    def __init__(self, device, at_answer):
+        super().__init__(device.store.port)
+        self.device, self.at_answer = device, at_answer
+
+    def is_due(self, answers):
+        if self.at_answer:
+            return answers and self.device.versions()
+        with contextlib.suppress(FileNotFoundError):
+            return "sequence" in pathlib.Path(self.device.data, "upload.json").read_text()
+        return False
+
+    def is_cut(self, data, passed, answers):
+        with self.lock:
+            if not self.cuts and self.is_due(answers):
+                self.down, self.cuts = True, 1
+            return self.down
+
+
+@pytest.mark.parametrize("arrived, killed", [(True, False), (True, True), (False, True)])
+def test_a_file_from_a_full_disk_arrives_once(card, make_device, store, arrived, killed):
+    d = make_device(f"--watch={card}")
+    d.stop()
+    files = record(card, {"clip": 1000})
+    fill(card)
+    with contextlib.closing(LastWordLine(d, arrived)) as line:
+        d.flags.append(f"--gateway=https://127.0.0.1:{line.port}")
+        d.start()
+        eventually(lambda: line.cuts)
+        if arrived:  # a consumer takes it away
+            body, head = d.read("clip")
+            assert body == files.pop("clip")
+            store.boto.delete_object(Bucket="sensors", Key=d.key("clip"), VersionId=head["VersionId"])
+        (card / ".filler").unlink()
+        if killed:
+            d.kill()
+            d.start()
+            eventually(lambda: d.status()["watch_refused"] or d.status()["objects"])
+        d.give("later", b"raises the floor")
+        line.down = False
+        d.flush()
+        d.proper(files | {"later": b"raises the floor"})
+        eventually(lambda: not os.listdir(card))
+    assert (d.status()["delivered_objects"], d.status()["damaged_objects"]) == (2, 0)
 
 
 def test_nothing_is_dropped_or_written_for_what_the_disk_cannot_hold(card, make_agent):

@@ -1,0 +1,87 @@
+#include "edge-agent/local/watch_spare.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/names.h"
+#include "base/text.h"
+#include "base/whole_file.h"
+#include "edge-agent/agent.h"
+#include "edge-agent/local/watch_file.h"
+#include "edge-agent/local/watch_tree.h"
+
+bool watch_spare_name(const char *name, const struct stat *st, bool *delivered)
+{
+    const char *last = name_last(name);
+
+    if (last[0] == '.') {
+        return watch_file_was(last, st, delivered) == NULL;
+    }
+    return text_ends(last, ".tmp") || text_ends(last, ".part") || whole_file_is_part(last);
+}
+
+bool watch_spare_log(const struct config_list *followed, const struct stat *st)
+{
+    for (size_t i = 0; i < followed->count; i++) {
+        struct stat log;
+        if (stat(strchr(followed->items[i], '=') + 1, &log) == 0 &&
+            log.st_dev == st->st_dev && log.st_ino == st->st_ino) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns ERR_BAD_INPUT if the file @path, or the files of the folder @path,
+ * would be taken. @path may be NULL. */
+static int spare(const struct watch_tree *tree, bool below, const char *path, struct err *err)
+{
+    char *file = path != NULL ? realpath(path, NULL) : NULL;
+    struct stat st;
+    bool is_folder =
+        file != NULL && stat(file, &st) == 0 && S_ISDIR(st.st_mode);
+    int code = 0;
+
+    for (unsigned i = 0; file != NULL && i < watch_tree_count(tree); i++) {
+        char *dir = realpath(watch_tree_dir(tree, i), NULL);
+        const char *rest =
+            dir != NULL && text_starts(file, dir) ? file + strlen(dir) : "";
+        if ((dir != NULL && strcmp(dir, file) == 0) ||
+            (*rest == '/' && strstr(rest, "/.") == NULL &&
+             (below || (!is_folder && strchr(rest + 1, '/') == NULL)))) {
+            code = err_set(
+                err, ERR_BAD_INPUT,
+                "--watch %s: the agent would upload and delete its own file %s",
+                dir, file);
+        }
+        free(dir);
+    }
+    free(file);
+    return code;
+}
+
+int watch_spare_own_files(const struct watch_tree *tree, const struct agent_config *c, struct err *err)
+{
+    char *lock = agent_path(c->data, "lock");
+    char *parcel =
+        c->receive != NULL ? agent_path(c->receive, "current") : NULL;
+    const char *own[] = {lock,
+                         parcel,
+                         c->config,
+                         c->token_file,
+                         c->access_key_file,
+                         c->mqtt_login_file,
+                         c->mqtt_key,
+                         c->mqtt_cert,
+                         c->mqtt_ca,
+                         c->s3_ca};
+    int code = 0;
+
+    for (size_t i = 0; code == 0 && i < sizeof own / sizeof own[0]; i++) {
+        code = spare(tree, c->watch_subfolders, own[i], err);
+    }
+    free(lock);
+    free(parcel);
+    return code;
+}

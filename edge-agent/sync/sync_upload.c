@@ -1,0 +1,130 @@
+#include "edge-agent/sync/sync_upload.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/number.h"
+#include "edge-agent/link/reserve.h"
+#include "edge-agent/state_file.h"
+
+static char *file_path(const struct sync *s)
+{
+    return mem_printf("%s/upload.json", s->data);
+}
+
+static bool is_numbered_file(const struct large *l)
+{
+    return l != NULL && l->id == FILE_ID && l->sequence != 0;
+}
+
+void sync_upload_keep(struct sync *s)
+{
+    const struct large *l = s->large;
+    char *path = file_path(s);
+    struct buf b = {0};
+    struct json_writer w = json_write_start(&b);
+    struct err err = {{0}};
+
+    json_write_u64(&w, "number", s->id.number);
+    json_write_u64(&w, "id", l->id);
+    json_write_text(&w, "upload", l->upload);
+    json_write_text(&w, "path", l->path);
+    if (is_numbered_file(l)) {
+        json_write_u64(&w, "sequence", l->sequence);
+        json_write_u64(&w, "mark", l->mark);
+        json_write_text(&w, "file", l->identity);
+    }
+    json_write_finish(&w);
+    if (reserve_write(s->data, path, &b, 0600, &err) != 0) {
+        log_line(LOG_WARN, "could not write upload.json", "err", err.text,
+                 NULL);
+    }
+    buf_free(&b);
+    free(path);
+}
+
+void sync_upload_forget(struct sync *s)
+{
+    char *path = file_path(s);
+
+    unlink(path);
+    if (is_numbered_file(s->large)) {
+        (void)fs_sync_dir(s->data, NULL); /* before the floor passes it */
+        reserve_fill(s->data); /* or a recorder takes the record's space */
+    }
+    free(path);
+    free(s->large->upload);
+    s->large->upload = NULL;
+}
+
+struct large *sync_upload_find(const struct sync *s)
+{
+    char *path = file_path(s);
+    struct json_tree *tree = state_file_read(path, DEVICE_ID_JSON_MAX);
+    const struct json_node *root = json_tree_root(tree);
+    struct large *l = NULL;
+
+    if (json_u64_or(root, "id", 0) != 0 &&
+        json_u64_or(root, "number", 0) == s->id.number) {
+        l = mem_alloc(sizeof *l);
+        l->id = json_u64_or(root, "id", 0);
+        l->upload = mem_strdup(json_text_or(root, "upload", ""));
+        l->path = mem_strdup(json_text_or(root, "path", ""));
+        l->sequence = json_u64_or(root, "sequence", 0);
+        l->mark = json_u64_or(root, "mark", 0);
+        l->identity = mem_strdup(json_text_or(root, "file", ""));
+    }
+    json_tree_free(tree);
+    free(path);
+    return l;
+}
+
+void sync_upload_free(struct large *l)
+{
+    if (l == NULL) {
+        return;
+    }
+    intake_envelope_close(l->envelope);
+    buf_free(&l->bytes);
+    for (size_t i = 0; i < l->part_count; i++) {
+        free(l->parts[i].etag);
+    }
+    free(l->parts);
+    free(l->upload);
+    free(l->path);
+    free(l->identity);
+    free(l);
+}
+
+void sync_upload_number(struct sync *s)
+{
+    struct large *l = s->large;
+    struct err err = {{0}};
+
+    CHECK(l->id == FILE_ID && l->sequence == 0);
+    if (spool_take_id(s->spool, &l->sequence, &err) != 0) {
+        log_line(LOG_WARN,
+                 "a watched file has no sequence number, and may arrive twice",
+                 "err", err.text, NULL);
+        return;
+    }
+    sync_upload_keep(s);
+    sync_used(s, l->sequence);
+}
+
+uint64_t sync_upload_floor(const struct sync *s)
+{
+    uint64_t floor = spool_floor(s->spool);
+
+    return is_numbered_file(s->large) ? smaller_u64(floor, s->large->sequence)
+                                      : floor;
+}
+
+const char *sync_file_in_doubt(const struct sync *s)
+{
+    return s->large != NULL && s->large->in_doubt ? s->large->identity : NULL;
+}

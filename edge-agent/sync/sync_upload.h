@@ -1,0 +1,64 @@
+/* sync_upload.h: the upload in parts that is under way (sync_large.c), and its
+ * record in DATA/upload.json.
+ *
+ * A file that bypasses the spool takes one of the spool's ids as its sequence,
+ * just before its upload is completed. The cluster calls every sequence below
+ * the floor a repeat, so the floor does not pass it while the record exists.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_SYNC_UPLOAD_H
+#define GODWIT_EDGE_SYNC_UPLOAD_H
+
+#include "edge-agent/sync/sync_internal.h"
+
+#define FILE_ID INT64_MAX /* stands for a file; no held object has it */
+
+enum step { ASK, CREATE, LIST, PART, COMPLETE, ABORT };
+
+struct part {
+    char *etag; /* without its quotes */
+    uint32_t size;
+};
+
+struct large {
+    uint64_t id;
+    uint64_t sequence; /* the number of its delivery, or 0 */
+    uint64_t mark; /* batch_mark */
+    uint8_t class_id;
+    size_t part_max; /* bytes */
+    char *path;      /* "/BUCKET/KEY", escaped */
+    char *upload;
+    enum step step;
+    bool flying;
+    bool fresh; /* its end is told for the first time */
+    unsigned strikes;
+    struct intake_envelope *envelope;
+    bool more; /* of the envelope */
+    uint64_t size;
+    struct buf bytes;   /* the part, and what was read beyond it */
+    struct part *parts; /* 1, 2, ... */
+    size_t part_count;
+    size_t done; /* parts that the cluster has, from the first */
+    uint64_t done_bytes;
+    size_t listed;            /* it said so of these */
+    size_t want;              /* bytes of the part at hand */
+    struct spool_object file; /* with FILE_ID, until the file is closed */
+    char *identity; /* of that file */
+    bool in_doubt; /* an earlier process may have delivered that file */
+};
+
+/* Records s->large. A failure is logged. */
+void sync_upload_keep(struct sync *s);
+/* Removes the record, and frees s->large->upload. */
+void sync_upload_forget(struct sync *s);
+/* Gives the upload that is recorded, or NULL. */
+struct large *sync_upload_find(const struct sync *s);
+void sync_upload_free(struct large *l); /* NULL is nothing */
+/* Gives the file of s->large a sequence, and records it. If the disk takes no
+ * writes, the file goes without one: its delivery matters more. */
+void sync_upload_number(struct sync *s);
+/* Returns the floor that the cluster may be told. */
+uint64_t sync_upload_floor(const struct sync *s);
+
+#endif
