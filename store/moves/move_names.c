@@ -310,6 +310,11 @@ static bool is_cutting_over(const struct move_state *s)
     return s->order == MOVE_CATCH_UP || s->order == MOVE_CONFIRM;
 }
 
+static bool seeks_deletions(const struct move_state *s)
+{
+    return move_state_follows_deletions(s) || is_cutting_over(s);
+}
+
 /* Returns true if clients read the key differently here because @e stays. */
 static bool would_mislead(const struct move_key *k,
                           const struct meta_list_entry *e)
@@ -374,7 +379,7 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
         }
     }
     for (size_t i = 0; rc == 0 && i < k->here.count; i++) {
-        if (k->page->others != MOVE_NO_OTHERS && !k->paired[i] &&
+        if (seeks_deletions(k->page->state) && !k->paired[i] &&
             k->here.entries[i].is_replica) {
             rc = remove_if_deleted(k, &k->here.entries[i], t, err);
         }
@@ -478,20 +483,18 @@ static void share_read_trouble(struct move_job *j, const char *bucket,
 static bool step(struct move_job *j, const char *bucket,
                  const struct move_state *s)
 {
-    bool seeks_deletions =
-        move_state_follows_deletions(s) || is_cutting_over(s);
     struct move_page page = {
         .job = j,
         .bucket = bucket,
         .state = s,
-        .others = seeks_deletions ? MOVE_OTHER_REPLICAS : MOVE_NO_OTHERS,
+        .others = seeks_deletions(s) ? MOVE_OTHER_REPLICAS : MOVE_NO_OTHERS,
         .threads = THREADS,
         .visit = visit_key};
     struct err err = {{0}};
     int rc;
 
     /* A key that was overwritten here and deleted there is a conflict. */
-    if (is_cutting_over(s) && s->mirrors) {
+    if ((is_cutting_over(s) || s->order == MOVE_END) && s->mirrors) {
         page.others = MOVE_ALL_OTHERS;
     }
     count_move((struct names *)j, bucket, s);

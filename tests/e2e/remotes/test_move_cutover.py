@@ -93,6 +93,10 @@ def test_a_proof_accepts_no_conflict_that_arises_later(old, move):
     move.s3.put_object(Bucket="photos", Key="ledger", Body=b"2")
     old.remove(version)
     assert "ledger: conflict" in move("cutover", "--frozen", ok=False)
+    move("switch", "--force")
+    assert "ledger: conflict" in move("end", ok=False)
+    move("prove", "--force")
+    move("end")
 
 
 def test_links_between_both_stores_duplicate_nothing(server, make_server, tmp):
