@@ -168,6 +168,7 @@ struct accepting {
     enum remote_change change;
     enum { TRY, PREPARE, RELEASE, DONE } stage;
     struct remote_marks seen;
+    bool released; /* a bucket in use is no longer the recorded one */
 };
 
 /* What the new store lacks stays here, and no walk spans two stores. */
@@ -260,6 +261,7 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
         return class_update(a->store, u.name, make_due, NULL, err);
     }
     if (a->stage == RELEASE && replaced) {
+        a->released = true;
         return remote_record(a->store, a->remote->name, u.bucket, a->seen, NULL,
                              err);
     }
@@ -303,7 +305,10 @@ int remote_accept(struct store *store, const struct meta_remote *r,
     if (rc != 0) {
         return change == REMOTE_SAME_URL && rc == ERR_EXISTS ? 0 : rc;
     }
-    a.seen.of[MARK_ASSUMED] = known.of[MARK_ASSUMED];
+    /* What the operator has stated of one store says nothing of another. */
+    if (!a.released && remote_marks_compare(&known, &a.seen) == REMOTE_SAME) {
+        a.seen.of[MARK_ASSUMED] = known.of[MARK_ASSUMED];
+    }
     rc = remote_record(store, r->name, "", a.seen, actor, err);
     return rc != 0 ? rc : lead_follow(store, r, err);
 }

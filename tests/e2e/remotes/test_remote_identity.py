@@ -131,6 +131,9 @@ def test_a_bucket_is_not_linked_to_itself(remote):
 def test_another_store_counts_once_it_is_accepted_and_gets_what_it_lacks(remote, plain):
     remote.line.plain = plain
     remote.link()
+    remote.cli("remote", "add", remote.name, "--assume", "literal-keys")
+    remote.cli("remote", "accept", remote.name)
+    assert b"literal-keys" in remote.cli("remote", "ls", "--json").stdout
     made = time.time()
     wait(lambda: not plain or time.time() > made + 1)  # S3 lists creation times in seconds
     remote.create(remote.other)
@@ -142,6 +145,7 @@ def test_another_store_counts_once_it_is_accepted_and_gets_what_it_lacks(remote,
     remote.cli("remote", "accept", remote.name)
     remote.await_backlog()
     assert remote.keys(remote.other) == ["first", "second"]
+    assert b"literal-keys" not in remote.cli("remote", "ls", "--json").stdout
     assert b"REMOTE_IDENTITY" in remote.cli("audit", "ls", "--json").stdout
 
     remote.cli("erase", f"s3://{remote.name}/first", "--wait")
