@@ -48,7 +48,7 @@ struct watch {
     const struct config_list *followed;
     struct watch_tree *tree;
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
-    int old_keys; /* see watch_keys_open */
+    int old_keys;                            /* see watch_keys_open */
     struct loop_timer tick;
     struct watch_queue queue;
     size_t open;
@@ -70,7 +70,8 @@ static void soon(struct watch *w)
 
 static int open_folder(const struct watched *f, const char **last)
 {
-    return watch_file_folder(watch_tree_dir(f->watch->tree, f->root), f->name, last);
+    return watch_file_folder(watch_tree_dir(f->watch->tree, f->root), f->name,
+                             last);
 }
 
 /* Closes what is open, and looks at the file again in @ms. */
@@ -115,7 +116,8 @@ static void on_found(void *arg, unsigned root, const char *name,
     bool stored = false;
     struct watched *f;
 
-    if (watch_spare_name(name, st, &stored) || watch_spare_log(w->followed, st)) {
+    if (watch_spare_name(name, st, &stored) ||
+        watch_spare_log(w->followed, st)) {
         return;
     }
     soon(w);
@@ -518,7 +520,8 @@ static bool advance(struct watched *f, enum aim aim)
     int dir = open_folder(f, &last);
     struct stat st;
     bool gone = dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
-                !S_ISREG(st.st_mode) || watch_spare_log(f->watch->followed, &st);
+                !S_ISREG(st.st_mode) ||
+                watch_spare_log(f->watch->followed, &st);
 
     CHECK(f->state != WATCHED_OPEN);
     if (!gone && !watch_file_same(&st, &f->seen)) {
@@ -646,7 +649,8 @@ static bool begin_sending(struct watched *f, struct spool_object *out)
     return true;
 }
 
-static bool on_send_open(void *arg, uint64_t rival_ms, struct spool_object *out, char **identity)
+static bool on_send_open(void *arg, uint64_t rival_ms, struct spool_object *out,
+                         char **identity)
 {
     struct watch *w = arg;
 

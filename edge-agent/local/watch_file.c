@@ -65,9 +65,11 @@ uint64_t watch_file_time_ms(const struct stat *st)
     return st->st_mtim.tv_sec > 0 ? time_of(st) / 1000000 : 1;
 }
 
-char *watch_file_identity(unsigned root, const char *name, const struct stat *st)
+char *watch_file_identity(unsigned root, const char *name,
+                          const struct stat *st)
 {
-    return mem_printf("%u.%" PRIx64 ".%" PRIx64 ".%s", root, (uint64_t)st->st_size, time_of(st), name);
+    return mem_printf("%u.%" PRIx64 ".%" PRIx64 ".%s", root,
+                      (uint64_t)st->st_size, time_of(st), name);
 }
 
 char *watch_file_aside(const char *last, const struct stat *st)

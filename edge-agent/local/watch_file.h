@@ -24,7 +24,8 @@ int watch_file_folder(const char *root, const char *name, const char **last);
 bool watch_file_same(const struct stat *a, const struct stat *b);
 /* Gives a text that stands for this version of a file below folder number
  * @root. It has no inode number, which on FAT does not outlast a mount. */
-char *watch_file_identity(unsigned root, const char *name, const struct stat *st);
+char *watch_file_identity(unsigned root, const char *name,
+                          const struct stat *st);
 /* Returns when it was last written, but at least 1. */
 uint64_t watch_file_time_ms(const struct stat *st);
 

@@ -18,7 +18,8 @@ bool watch_spare_name(const char *name, const struct stat *st, bool *delivered)
     if (last[0] == '.') {
         return watch_file_was(last, st, delivered) == NULL;
     }
-    return text_ends(last, ".tmp") || text_ends(last, ".part") || whole_file_is_part(last);
+    return text_ends(last, ".tmp") || text_ends(last, ".part") ||
+           whole_file_is_part(last);
 }
 
 bool watch_spare_log(const struct config_list *followed, const struct stat *st)
@@ -35,7 +36,8 @@ bool watch_spare_log(const struct config_list *followed, const struct stat *st)
 
 /* Returns ERR_BAD_INPUT if the file @path, or the files of the folder @path,
  * would be taken. @path may be NULL. */
-static int spare(const struct watch_tree *tree, bool below, const char *path, struct err *err)
+static int spare(const struct watch_tree *tree, bool below, const char *path,
+                 struct err *err)
 {
     char *file = path != NULL ? realpath(path, NULL) : NULL;
     struct stat st;
@@ -61,7 +63,8 @@ static int spare(const struct watch_tree *tree, bool below, const char *path, st
     return code;
 }
 
-int watch_spare_own_files(const struct watch_tree *tree, const struct agent_config *c, struct err *err)
+int watch_spare_own_files(const struct watch_tree *tree,
+                          const struct agent_config *c, struct err *err)
 {
     char *lock = agent_path(c->data, "lock");
     char *parcel =

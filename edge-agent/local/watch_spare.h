@@ -19,6 +19,7 @@ bool watch_spare_name(const char *name, const struct stat *st, bool *delivered);
 /* Returns true for one of the files of --tail, which are in @followed. */
 bool watch_spare_log(const struct config_list *followed, const struct stat *st);
 /* Returns ERR_BAD_INPUT if one of the agent's own files would be taken. */
-int watch_spare_own_files(const struct watch_tree *tree, const struct agent_config *c, struct err *err);
+int watch_spare_own_files(const struct watch_tree *tree,
+                          const struct agent_config *c, struct err *err);
 
 #endif

@@ -100,7 +100,8 @@ struct sync_files {
      * the held object that would go instead, or SYNC_NO_RIVAL. *@out is valid
      * until @close, and its stored_size is an estimate. It gives
      * *@identity, by which it knows the file after a restart. */
-    bool (*open)(void *arg, uint64_t rival_ms, struct spool_object *out, char **identity);
+    bool (*open)(void *arg, uint64_t rival_ms, struct spool_object *out,
+                 char **identity);
     /* Appends some sealed bytes, perhaps none. *@more is false at their end. */
     int (*read)(void *arg, struct buf *out, bool *more, struct err *err);
     /* @code is 0 if the store has the file, ERR_UNAVAILABLE if it is to be

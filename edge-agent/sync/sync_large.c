@@ -10,8 +10,8 @@
  *
  * An object from before the start may have been delivered just before a power
  * cut. So the cluster is asked first, with a Complete of no upload, which it
- * answers as a repeat if it has the object's sequence. So it is for a file, once
- * the abort of its upload has made the answer final.
+ * answers as a repeat if it has the object's sequence. So it is for a file,
+ * once the abort of its upload has made the answer final.
  *
  * An upload whose object is given up, or whose place in upload.json another one
  * needs, is aborted: its parts would stay at the store for ever. */
@@ -500,7 +500,8 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
 
     if (landed(f, code, a, why, expected)) {
         /* One that was shed meanwhile may be called repeated, as in a batch. */
-        bool held = s->large->id == FILE_ID || spool_index_get(spool_held(s->spool), s->large->id) != NULL;
+        bool held = s->large->id == FILE_ID ||
+                    spool_index_get(spool_held(s->spool), s->large->id) != NULL;
         if (again && held && (s->overtaken || (s->large->fresh && !a->again))) {
             sync_copied(s, s->large->sequence);
         } else if (s->large->id == FILE_ID) {
@@ -635,7 +636,8 @@ static void on_aborted(void *arg, int code, const struct uplink_answer *a,
     s->large->flying = false;
     if (sync_landed(f, code, a, why)) {
         bool gone = a->status == 200 || a->status == 204 || a->status == 404;
-        bool over = gone || (a->status < 500 && ++s->large->strikes >= STRIKES_MAX);
+        bool over =
+            gone || (a->status < 500 && ++s->large->strikes >= STRIKES_MAX);
         if (gone) {
             sync_succeeded(s);
         } else {

@@ -24,7 +24,7 @@ struct part {
 struct large {
     uint64_t id;
     uint64_t sequence; /* the number of its delivery, or 0 */
-    uint64_t mark; /* batch_mark */
+    uint64_t mark;     /* batch_mark */
     uint8_t class_id;
     size_t part_max; /* bytes */
     char *path;      /* "/BUCKET/KEY", escaped */
@@ -44,7 +44,7 @@ struct large {
     size_t listed;            /* it said so of these */
     size_t want;              /* bytes of the part at hand */
     struct spool_object file; /* with FILE_ID, until the file is closed */
-    char *identity; /* of that file */
+    char *identity;           /* of that file */
     bool in_doubt; /* an earlier process may have delivered that file */
 };
 

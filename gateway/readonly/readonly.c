@@ -3,11 +3,13 @@
 #include <microhttpd.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/dual_stack.h"
+#include "base/list.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "gateway/access/s3_auth.h"
@@ -22,7 +24,8 @@
 
 #define READONLY_MAGIC 0x47524f31u
 #define CONNECTION_MEMORY ((size_t)64 << 10) /* the longest headers fit */
-#define IDLE_S 1800u /* a player that is paused reads nothing */
+#define IDLE_S 1800u    /* a player that is paused reads nothing */
+#define CLOSING_MAX 56u /* evicted connections whose threads are yet to end */
 /* Otherwise the kernel would take megabytes that a player never reads. */
 #define UNSENT_MAX (32 << 10)
 
@@ -32,36 +35,81 @@ struct readonly {
     struct tls_files *tls; /* NULL: plain HTTP */
     struct MHD_Daemon *daemon;
     char *url;
+    struct list_node admitted; /* oldest first; of the listening thread */
+    unsigned admitted_count;
 };
 
-/* ---- requests ---- */
+/* ---- connections ---- */
 
-/* The latest target as it was sent, which is what a signature covers. The
- * connection owns it, because a malformed request is never completed. */
-static struct buf *uri_of(struct MHD_Connection *c)
+struct client {
+    struct list_node node; /* in `admitted`, unless it is being closed */
+    int fd;
+    bool is_admitted;
+    atomic_bool has_signed; /* set by the connection's thread */
+    /* The latest target as it was sent, which is what a signature covers. The
+     * connection owns it, because a malformed request is never completed. */
+    struct buf uri;
+};
+
+static struct client *client_of(struct MHD_Connection *c)
 {
     return MHD_get_connection_info(c, MHD_CONNECTION_INFO_SOCKET_CONTEXT)
         ->socket_context;
 }
 
-static void on_connection(void *arg, struct MHD_Connection *c, void **uri,
-                          enum MHD_ConnectionNotificationCode code)
+static void release_slot(struct readonly *e, struct client *client)
 {
-    (void)arg;
-    (void)c;
-    if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-        *uri = mem_alloc(sizeof(struct buf));
-    } else {
-        buf_free(*uri);
-        free(*uri);
+    if (client->is_admitted) {
+        client->is_admitted = false;
+        list_remove(&client->node);
+        e->admitted_count--;
     }
 }
+
+/* Closes the oldest connection that has signed no request, which may be the
+ * new one. Its thread then ends it. */
+static void evict_stranger(struct readonly *e)
+{
+    LIST_EACH (node, &e->admitted) {
+        struct client *client = LIST_OF(node, struct client, node);
+        if (!atomic_load(&client->has_signed)) {
+            shutdown(client->fd, SHUT_RDWR);
+            release_slot(e, client);
+            return;
+        }
+    }
+}
+
+static void on_connection(void *arg, struct MHD_Connection *c, void **context,
+                          enum MHD_ConnectionNotificationCode code)
+{
+    struct readonly *e = arg;
+    struct client *client = *context;
+
+    CHECK_OBJ(e, READONLY_MAGIC);
+    if (code == MHD_CONNECTION_NOTIFY_CLOSED) {
+        release_slot(e, client);
+        buf_free(&client->uri);
+        free(client);
+        return;
+    }
+    *context = client = mem_alloc(sizeof *client);
+    client->fd = MHD_get_connection_info(c, MHD_CONNECTION_INFO_CONNECTION_FD)
+                     ->connect_fd;
+    client->is_admitted = true;
+    list_push(&e->admitted, &client->node);
+    if (++e->admitted_count > READONLY_CONNECTIONS_MAX) {
+        evict_stranger(e);
+    }
+}
+
+/* ---- requests ---- */
 
 static void *on_uri(void *arg, const char *uri, struct MHD_Connection *c)
 {
     (void)arg;
-    buf_clear(uri_of(c));
-    buf_printf(uri_of(c), "%s", uri != NULL ? uri : "");
+    buf_clear(&client_of(c)->uri);
+    buf_printf(&client_of(c)->uri, "%s", uri != NULL ? uri : "");
     return NULL;
 }
 
@@ -87,13 +135,14 @@ static enum MHD_Result answer(struct readonly_options *o,
                               struct MHD_Connection *c, const char *method)
 {
     struct request *r =
-        http_message_new((const char *)uri_of(c)->data, rng_u64());
+        http_message_new((const char *)client_of(c)->uri.data, rng_u64());
     enum MHD_Result result;
 
     r->connection = c;
     r->method = method;
     if (http_message_parse(r) &&
         s3_authenticate_key(r, o->access_key, o->secret_key)) {
+        atomic_store(&client_of(c)->has_signed, true);
         readonly_s3_answer(r, &o->source);
     }
     CHECK(r->status != 0);
@@ -192,10 +241,10 @@ static int start_daemon(struct readonly *e, struct err *err)
     e->daemon = MHD_start_daemon(
         flags, 0, NULL, NULL, on_request, e, MHD_OPTION_LISTEN_SOCKET, fd,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY,
-        MHD_OPTION_CONNECTION_LIMIT, READONLY_CONNECTIONS_MAX,
+        MHD_OPTION_CONNECTION_LIMIT, READONLY_CONNECTIONS_MAX + CLOSING_MAX,
         MHD_OPTION_CONNECTION_TIMEOUT, IDLE_S, MHD_OPTION_STRICT_FOR_CLIENT, 1,
         MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL, MHD_OPTION_NOTIFY_CONNECTION,
-        on_connection, NULL, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+        on_connection, e, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
     if (e->daemon == NULL) {
         return err_set(err, ERR_IO, "http: libmicrohttpd failed to start");
     }
@@ -212,6 +261,7 @@ int readonly_start(const struct readonly_options *o, struct readonly **out,
     CHECK(o->secret_key[0] != '\0');
     e->magic = READONLY_MAGIC;
     e->options = *o;
+    list_init(&e->admitted);
     if (o->tls_cert != NULL) {
         rc = open_tls(e, err);
     }

@@ -3,12 +3,13 @@ needs. Method: boto3 and plain HTTP against one proxy, whose line to the store c
 import concurrent.futures
 import http.client
 import re
+import socket
 import ssl
 import subprocess
 import types
 import urllib.error
 import urllib.request
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 import pytest
 
@@ -236,3 +237,19 @@ def test_cp_and_share_say_when_they_give_ciphertext(server, owner, s3, bucket, t
         assert notes("share", url) == notes("cp", url, "-") == notes("cp", url, key) == (key in ("a", "b"))
     assert notes("cp", "-r", f"s3://{bucket}/", "all") == 1
     assert notes("cp", "--identity", owner.key, f"s3://{bucket}/a", "opened") == 0
+
+
+def test_connections_without_a_signature_give_way_to_readers(proxy, owner, s3, bucket):
+    s3.put_object(Bucket=bucket, Key="k", Body=seal(b"text", owner.recipient))
+    link, address = proxy.link(bucket, "k"), ("127.0.0.1", int(proxy.endpoint.rpartition(":")[2]))
+
+    def read(line):
+        line.request("GET", link.removeprefix(proxy.endpoint))
+        return line.getresponse().read()
+
+    with closing(http.client.HTTPConnection(*address)) as paused, ExitStack() as stack:
+        assert read(paused) == b"text"
+        idle = [stack.enter_context(socket.create_connection(address, timeout=60)) for _ in range(200)]
+        assert fetch(link) == (200, b"text")
+        assert idle[0].recv(1) == b""
+        assert read(paused) == b"text"
