@@ -34,7 +34,6 @@
 #define READ_SIZE (64U * 1024)
 #define TURN (1024U * 1024) /* bytes read in one turn of the loop */
 #define TICK_MS 250
-#define CANNOT_STORE "a file cannot be stored; see the agent's log"
 #define TELL_MS (60 * 1000) /* between two lines of the log of one kind */
 
 /* What is to become of a file, if it is complete and unchanged. */
@@ -121,7 +120,7 @@ static void on_found(void *arg, unsigned root, const char *name,
         return;
     }
     soon(w);
-    f = watch_queue_note(&w->queue, root, name, st);
+    f = watch_queue_note(&w->queue, root, name, st, clock_mono_ms());
     if (f == NULL) {
         return;
     }
@@ -130,6 +129,7 @@ static void on_found(void *arg, unsigned root, const char *name,
         return; /* what is open is compared before it is deleted */
     }
     if (f->watch == NULL || !watch_file_same(st, &f->seen)) {
+        stored |= f->watch == NULL && f->state == WATCHED_STORED;
         f->watch = w;
         f->late = event != WATCH_LISTED;
         has_changed(f, st, stored ? WATCHED_STORED : WATCHED_NEW);
@@ -191,10 +191,10 @@ static void refused(struct watched *f, int code, const char *why)
     if (err_is_no_room(code) || code == ERR_BUSY) {
         f->retry_ms =
             clock_mono_ms() + backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS);
-        f->stuck = code == ERR_READ_ONLY ? CANNOT_STORE : NULL;
+        f->stuck = code == ERR_READ_ONLY ? WATCH_CANNOT_STORE : NULL;
         wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
     } else {
-        f->stuck = CANNOT_STORE;
+        f->stuck = WATCH_CANNOT_STORE;
         wait_as(f, WATCHED_STUCK, backoff_ms(costly, WATCH_RESCAN_MS, HOUR_MS));
     }
 }
@@ -271,7 +271,7 @@ static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)
     if (!is_delivering(w) && spool_disk_free_bytes(dir) < SPOOL_SEGMENT) {
         f->stuck = "its disk is full, and its files are not being delivered";
     } else if (w->sync == NULL && fit == SPOOL_FITS_NEVER) {
-        f->stuck = CANNOT_STORE;
+        f->stuck = WATCH_CANNOT_STORE;
     }
     if (fit == SPOOL_FITS_NEVER) {
         wait_as(f, WATCHED_NEEDS_LINK, WATCH_RESCAN_MS);
@@ -315,7 +315,7 @@ static bool delete_step(struct watched *f, int dir, const char *last,
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
         return true;
     } else {
-        f->stuck = "a file cannot be deleted; see the agent's log";
+        f->stuck = WATCH_CANNOT_DELETE;
         tell(f, "cannot delete a watched file after storing it", "",
              strerror(errno));
         wait_as(f, WATCHED_STORED, WATCH_RESCAN_MS);
@@ -602,7 +602,7 @@ static void on_tick(struct loop_timer *t)
     if (walk.blocked && w->sync != NULL) {
         sync_wake(w->sync);
     }
-    if (w->queue.beyond.objects > 0 && w->queue.count < WATCH_FILES_MAX / 2) {
+    if (watch_queue_make_way(&w->queue)) {
         watch_tree_scan(w->tree);
         soon(w);
     } else if (w->reading != NULL) {
@@ -798,7 +798,8 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
 void watch_status(const struct watch *w, struct watch_status *out)
 {
     *out = w->status;
-    out->waiting = w->queue.count + w->queue.beyond.objects;
+    out->waiting =
+        w->queue.count + w->queue.beyond.objects + w->queue.resting.objects;
 }
 
 struct unspooled watch_backlog(const struct watch *w)
@@ -808,6 +809,7 @@ struct unspooled watch_backlog(const struct watch *w)
 
 void watch_flush(struct watch *w)
 {
+    watch_parked_retry(&w->queue.parked);
     watch_tree_scan(w->tree);
     w->flush_ms = w->queue.newest_ms;
     LIST_EACH (node, &w->queue.files) {
@@ -828,16 +830,11 @@ struct unspooled_debt watch_debt(const struct watch *w)
 
 void watch_outages(const struct watch *w, struct outages *out)
 {
-    const char *stuck[WATCH_DIRS_MAX] = {NULL};
-
-    LIST_EACH (node, &w->queue.files) {
-        const struct watched *f = LIST_OF(node, struct watched, node);
-        stuck[f->root] = f->stuck != NULL ? f->stuck : stuck[f->root];
-    }
     for (unsigned i = 0; i < watch_tree_count(w->tree); i++) {
         int error = watch_tree_error(w->tree, i);
-        outages_add(out, "watch", watch_tree_dir(w->tree, i),
-                    error != 0 ? strerror(error) : stuck[i]);
+        outages_add(
+            out, "watch", watch_tree_dir(w->tree, i),
+            error != 0 ? strerror(error) : watch_queue_trouble(&w->queue, i));
     }
 }
 
@@ -862,6 +859,7 @@ void watch_free(struct watch *w)
     watch_tree_free(w->tree);
     loop_timer_clear(&w->tick);
     mem_wipe(w->run, READ_SIZE);
+    free(w->queue.parked.files);
     free(w->run);
     free(w->place);
     free(w);

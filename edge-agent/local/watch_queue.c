@@ -8,6 +8,11 @@
 #include "base/number.h"
 #include "edge-agent/local/watch_file.h"
 
+/* With so many entries in use, only the regular scans fill the others. */
+#define BUSY_MIN (WATCH_FILES_MAX / 2)
+/* Retrying parked files takes scans, so each one delays the next by so much. */
+#define PARKED_PAUSE_MS 100
+
 static struct watched *entry(struct list_node *node)
 {
     return LIST_OF(node, struct watched, node);
@@ -91,15 +96,14 @@ static bool make_room(struct watch_queue *q, const char *name,
     return false;
 }
 
-struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
-                                 const char *name, const struct stat *st)
+static struct watched *admit(struct watch_queue *q, unsigned root,
+                             const char *name, const struct stat *st)
 {
     /* This spares most files of a huge folder the search. */
     bool too_young = q->count == WATCH_FILES_MAX &&
                      compare(entry(q->files.prev), name, st) < 0;
     struct watched *f = too_young ? NULL : find(q, root, name);
 
-    q->newest_ms = larger_u64(q->newest_ms, watch_file_time_ms(st));
     if (f == NULL && !make_room(q, name, st)) {
         unspooled_add(&q->beyond, backlog_of(st));
         return NULL;
@@ -117,9 +121,82 @@ struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
     return f;
 }
 
+struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
+                                 const char *name, const struct stat *st,
+                                 uint64_t now_ms)
+{
+    struct parked_file *p = watch_parked_find(&q->parked, root, name, st);
+    struct watched *f;
+    bool rests;
+
+    q->newest_ms = larger_u64(q->newest_ms, watch_file_time_ms(st));
+    if (p == NULL) {
+        return admit(q, root, name, st);
+    }
+    rests = now_ms < p->due_ms;
+    if (rests && !p->listed && !p->stored) {
+        unspooled_add(&q->resting, backlog_of(st));
+    }
+    p->listed = true;
+    f = rests ? NULL : admit(q, root, name, st);
+    if (f != NULL && f->watch == NULL) {
+        f->state = p->stored ? WATCHED_STORED : WATCHED_NEW;
+        f->failures = p->failures;
+    }
+    return f;
+}
+
+static bool has_failed(const struct watched *f)
+{
+    return f->state == WATCHED_STUCK ||
+           (f->state == WATCHED_STORED && f->stuck != NULL);
+}
+
+static void park(struct watch_queue *q, struct watched *f)
+{
+    struct parked_file *p =
+        watch_parked_add(&q->parked, f->root, f->name, &f->seen);
+
+    if (p == NULL) {
+        return;
+    }
+    p->due_ms = f->due_ms + q->parked.count * PARKED_PAUSE_MS;
+    p->failures = f->failures;
+    p->stored = f->state == WATCHED_STORED;
+    if (!p->stored) {
+        unspooled_add(&q->resting, backlog_of(&f->seen));
+    }
+    watch_queue_remove(q, f);
+}
+
+bool watch_queue_make_way(struct watch_queue *q)
+{
+    if (q->beyond.objects == 0) {
+        return false;
+    }
+    LIST_EACH_SAFE (node, &q->files) {
+        if (has_failed(entry(node))) {
+            park(q, entry(node));
+        }
+    }
+    return q->count < BUSY_MIN;
+}
+
+/* Returns true if watch_queue_make_way can no longer succeed. */
+static bool is_clogged(const struct watch_queue *q)
+{
+    size_t failed = 0;
+
+    LIST_EACH (node, &q->files) {
+        failed += has_failed(entry(node));
+    }
+    return q->parked.count == WATCH_PARKED_MAX && failed >= BUSY_MIN;
+}
+
 void watch_queue_begin_scan(struct watch_queue *q)
 {
-    q->beyond = (struct unspooled){0};
+    watch_parked_begin_scan(&q->parked);
+    q->beyond = q->resting = (struct unspooled){0};
     q->newest_ms = 0;
     LIST_EACH (node, &q->files) {
         entry(node)->listed = false;
@@ -128,6 +205,7 @@ void watch_queue_begin_scan(struct watch_queue *q)
 
 void watch_queue_end_scan(struct watch_queue *q)
 {
+    watch_parked_end_scan(&q->parked);
     LIST_EACH_SAFE (node, &q->files) {
         if (!entry(node)->listed && !is_pinned(entry(node))) {
             watch_queue_remove(q, entry(node));
@@ -146,10 +224,27 @@ const struct watched *watch_queue_successor(const struct watch_queue *q,
     return NULL;
 }
 
+const char *watch_queue_trouble(const struct watch_queue *q, unsigned root)
+{
+    for (struct list_node *n = q->files.prev; n != &q->files; n = n->prev) {
+        if (entry(n)->root == root && entry(n)->stuck != NULL) {
+            return entry(n)->stuck;
+        }
+    }
+    for (size_t i = 0; i < q->parked.count; i++) {
+        const struct parked_file *p = &q->parked.files[i];
+        if (p->root == root) {
+            return p->stored ? WATCH_CANNOT_DELETE : WATCH_CANNOT_STORE;
+        }
+    }
+    return NULL;
+}
+
 struct unspooled watch_queue_backlog(const struct watch_queue *q)
 {
     struct unspooled sum = q->beyond;
 
+    unspooled_add(&sum, q->resting);
     LIST_EACH (node, &q->files) {
         const struct watched *f = entry(node);
         if (f->state != WATCHED_WRITTEN && f->state != WATCHED_STORED) {
@@ -163,7 +258,7 @@ struct unspooled_debt watch_queue_debt(const struct watch_queue *q,
                                        uint64_t through_ms)
 {
     struct unspooled_debt debt = {0};
-    bool held_up = false;
+    bool held_up = false, stuck = q->resting.objects > 0;
 
     LIST_EACH (node, &q->files) {
         const struct watched *f = entry(node);
@@ -174,14 +269,22 @@ struct unspooled_debt watch_queue_debt(const struct watch_queue *q,
                                     (f->state == WATCHED_NEW && !held_up));
         debt.blocked |= watched_is_blocked(f);
         held_up |= f->state == WATCHED_NEEDS_ROOM;
-        if (f->state == WATCHED_STUCK) {
-            debt.stuck =
-                "a watched file cannot be stored, and stays in its folder; see "
-                "the agent's log";
-        }
+        stuck |= f->state == WATCHED_STUCK;
     }
-    if (q->beyond.objects > 0 && q->beyond.oldest_ms <= through_ms) {
-        debt.coming |= !debt.blocked && debt.stuck == NULL;
+    if (stuck) {
+        debt.stuck =
+            "a watched file cannot be stored, and stays in its folder; see the "
+            "agent's log";
+    }
+    if (q->beyond.objects == 0 || q->beyond.oldest_ms > through_ms) {
+        return debt;
+    }
+    if (is_clogged(q)) {
+        debt.stuck =
+            "too many watched files cannot be stored or deleted, and others "
+            "wait behind them; see the agent's log";
+    } else {
+        debt.coming |= !debt.blocked;
     }
     return debt;
 }

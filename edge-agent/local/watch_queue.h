@@ -1,7 +1,8 @@
 /* watch_queue.h: the files of watched folders, in order of age.
  *
  * Only the oldest WATCH_FILES_MAX have an entry. The others are counted, and
- * get theirs from a later scan. The queue does no I/O.
+ * get theirs from a later scan. Files that have failed give way to them
+ * (watch_parked.h). The queue does no I/O.
  *
  * Threads: the agent's loop.
  */
@@ -12,8 +13,11 @@
 
 #include "base/list.h"
 #include "edge-agent/intake/unspooled.h"
+#include "edge-agent/local/watch_parked.h"
 
 #define WATCH_FILES_MAX 1024 /* about 300 KiB of memory */
+#define WATCH_CANNOT_STORE "a file cannot be stored; see the agent's log"
+#define WATCH_CANNOT_DELETE "a file cannot be deleted; see the agent's log"
 
 enum watched_state {
     WATCHED_NEW,        /* it waits for its turn, or to prove unchanged */
@@ -49,18 +53,25 @@ struct watched {
 struct watch_queue {
     struct list_node files;
     size_t count;
-    struct unspooled beyond; /* the files without an entry */
-    uint64_t newest_ms;      /* of all files since the latest scan began */
+    struct unspooled beyond; /* the files that wait for an entry */
+    struct watch_parked parked;
+    struct unspooled resting; /* the parked files that are not stored or due */
+    uint64_t newest_ms;       /* of all files since the latest scan began */
 };
 
 /* Returns the entry of a file, or NULL if the file is only counted. The member
- * `watch` of a new entry is NULL. */
+ * `watch` of a new entry is NULL, and its state is WATCHED_NEW or
+ * WATCHED_STORED. */
 struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
-                                 const char *name, const struct stat *st);
+                                 const char *name, const struct stat *st,
+                                 uint64_t now_ms);
 /* Sets f->seen, and moves @f to its place. */
 void watch_queue_update(struct watch_queue *q, struct watched *f,
                         const struct stat *st);
 void watch_queue_remove(struct watch_queue *q, struct watched *f);
+/* If files wait for an entry, parks those that have failed. Returns true if
+ * enough entries are free for a scan to be worth its cost. */
+bool watch_queue_make_way(struct watch_queue *q);
 /* The queue forgets the files that are not noted between these two calls. */
 void watch_queue_begin_scan(struct watch_queue *q);
 void watch_queue_end_scan(struct watch_queue *q);
@@ -69,6 +80,8 @@ void watch_queue_end_scan(struct watch_queue *q);
  * NULL. */
 const struct watched *watch_queue_successor(const struct watch_queue *q,
                                             const struct watched *f);
+/* Returns why a file makes folder number @root count as down, or NULL. */
+const char *watch_queue_trouble(const struct watch_queue *q, unsigned root);
 struct unspooled watch_queue_backlog(const struct watch_queue *q);
 /* Tells of the files that were written up to @through_ms. */
 struct unspooled_debt watch_queue_debt(const struct watch_queue *q,

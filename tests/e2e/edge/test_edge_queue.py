@@ -137,6 +137,26 @@ def test_the_store_counts_more_files_than_the_agent_has_entries_for(make_device,
     assert d.status()["delivered_objects"] == 1200
 
 
+def test_stuck_and_undeletable_files_hold_up_no_others(make_device, cam, tmp_path, request):
+    view = tmp_path / "view"
+    view.mkdir()
+    if subprocess.run(["mount", "--bind", "-o", "ro", cam, view]).returncode:
+        pytest.skip("needs the right to mount")
+    request.addfinalizer(lambda: subprocess.run(["umount", "-l", view], check=True))
+    stuck = [os.fsdecode(b"\xe4%d" % i) for i in range(1030)]
+    good = [str(i) for i in range(1030)]
+    record(cam, dict.fromkeys(stuck + good, 1))
+    d = make_device(f"--watch={view}")
+    assert "a watched file cannot be stored" in d.command("flush").stderr
+    assert (d.status()["delivered_objects"], d.status()["backlog_objects"]) == (len(good), len(stuck))
+    for name in stuck:
+        (cam / name).unlink()
+    (cam / "young").touch()
+    flush(d)
+    assert d.versions() == dict.fromkeys(good + ["young"], 1)
+    assert "cannot be deleted" in d.status()["source_error"]
+
+
 def test_a_flush_reads_logs_and_names_a_stuck_file_but_waits_for_no_writer(make_device, cam, tmp_path):
     log = tmp_path / "app.log"
     log.touch()
