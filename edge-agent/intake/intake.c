@@ -297,7 +297,7 @@ void intake_shed_file(struct intake *in, const char *name, uint64_t bytes)
 {
     spool_count(in->spool, SPOOL_SHED, bytes);
     tally_add(&in->tallies[INTAKE_SHED], name, strlen(name),
-              "a watched file on a full disk");
+              "a watched file on a full disk, or overwritten while it waited");
 }
 
 static void shorten(int *timeout_ms, uint64_t ms)

@@ -24,6 +24,7 @@
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_keys.h"
+#include "edge-agent/local/watch_loss.h"
 #include "edge-agent/local/watch_name.h"
 #include "edge-agent/local/watch_queue.h"
 #include "edge-agent/local/watch_spare.h"
@@ -94,8 +95,14 @@ static void wait_as(struct watched *f, enum watched_state state, uint64_t ms)
 static void has_changed(struct watched *f, const struct stat *now,
                         enum watched_state state)
 {
-    watch_queue_update(&f->watch->queue, f, now);
-    f->closed = f->rewritten = false;
+    struct watch *w = f->watch;
+
+    if (watch_loss_is_overwritten(&w->queue, f,
+                                  watch_tree_dir(w->tree, f->root))) {
+        intake_shed_file(w->intake, f->name, (uint64_t)f->seen.st_size);
+    }
+    watch_queue_update(&w->queue, f, now);
+    f->closed = f->rewritten = f->sampled = false;
     f->changed_ms = clock_mono_ms();
     wait_as(f, state, WATCH_STABLE_MS);
 }
@@ -336,6 +343,7 @@ static void on_done(void *arg, int code, const char *why)
         refused(f, code, why);
     } else {
         w->status.taken++;
+        f->sampled = false;
         f->stuck = NULL;
         wait_as(f, WATCHED_STORED, 0);
         /* At once, so that a flush sees a file that has taken its name. */
@@ -565,8 +573,14 @@ static bool has_turn(const struct watched *f, const struct walk *walk)
            (watched_is_blocked(f) && !walk->blocked);
 }
 
-static void pass(const struct watched *f, struct walk *walk)
+static void pass(struct watched *f, struct walk *walk)
 {
+    bool unopened = f->state == WATCHED_NEW || f->state == WATCHED_WRITTEN;
+
+    if (watched_is_blocked(f) ||
+        (unopened && walk->held_up && f->due_ms <= walk->now_ms)) {
+        watch_loss_sample(f, watch_tree_dir(f->watch->tree, f->root));
+    }
     if (f->state == WATCHED_STORED ||
         (f->state != WATCHED_OPEN && !walk->held_up)) {
         walk->next_ms = smaller_u64(walk->next_ms, f->due_ms);

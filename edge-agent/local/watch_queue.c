@@ -100,7 +100,7 @@ static struct watched *admit(struct watch_queue *q, unsigned root,
                              const char *name, const struct stat *st)
 {
     /* This spares most files of a huge folder the search. */
-    bool too_young = q->count == WATCH_FILES_MAX &&
+    bool too_young = q->scanning && q->count == WATCH_FILES_MAX &&
                      compare(entry(q->files.prev), name, st) < 0;
     struct watched *f = too_young ? NULL : find(q, root, name);
 
@@ -195,6 +195,7 @@ static bool is_clogged(const struct watch_queue *q)
 
 void watch_queue_begin_scan(struct watch_queue *q)
 {
+    q->scanning = true;
     watch_parked_begin_scan(&q->parked);
     q->beyond = q->resting = (struct unspooled){0};
     q->newest_ms = 0;
@@ -205,6 +206,7 @@ void watch_queue_begin_scan(struct watch_queue *q)
 
 void watch_queue_end_scan(struct watch_queue *q)
 {
+    q->scanning = false;
     watch_parked_end_scan(&q->parked);
     LIST_EACH_SAFE (node, &q->files) {
         if (!entry(node)->listed && !is_pinned(entry(node))) {

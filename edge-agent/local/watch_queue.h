@@ -41,7 +41,9 @@ struct watched {
     bool closed; /* it was renamed to its name, or its writer closed it */
     bool listed; /* by the latest scan, or since */
     bool late;   /* it came after the latest flush began, whatever its time */
-    bool rewritten; /* a scan or an event found it changed while it was open */
+    bool rewritten;  /* a scan or an event found it changed while it was open */
+    bool sampled;    /* it is complete and not stored, and has a ... */
+    uint32_t sample; /* ... hash of some bytes (watch_loss.h) */
     unsigned failures; /* of attempts to store it */
     uint64_t retry_ms; /* until then, the spool is not tried again */
     const char *stuck; /* why it makes its folder count as down, or NULL */
@@ -54,6 +56,7 @@ struct watch_queue {
     struct list_node files;
     size_t count;
     struct unspooled beyond; /* the files that wait for an entry */
+    bool scanning;
     struct watch_parked parked;
     struct unspooled resting; /* the parked files that are not stored or due */
     uint64_t newest_ms;       /* of all files since the latest scan began */

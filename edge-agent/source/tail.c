@@ -34,6 +34,7 @@ struct tail {
     struct old_files old;
     char style;   /* of the name that the file was seen to get when rotated */
     bool leaving; /* the next file has begun */
+    bool unread;  /* the latest read has left lines in the file */
     int error;    /* the errno that was logged last */
     bool flushing, stepped; /* a flush has begun; the file was read since */
     struct tail_place goal; /* the end of the log when that flush began */
@@ -199,6 +200,11 @@ static void locate(struct tail *t)
                  "the agent had not yet read are lost",
                  "path", t->path, NULL);
     }
+    if (t->unread && !holds) {
+        lines_reject(t->lines,
+                     "a followed file has lost lines that were not yet read");
+    }
+    t->unread = false;
     go_to(t, &live, !holds);
 }
 
@@ -357,6 +363,10 @@ static enum progress read_some(struct tail *t)
         t->at.changed_ns = now.changed_ns;
         progress = take_lines(t, bytes, back, (size_t)n,
                               t->leaving && (size_t)n < back + READ_BYTES);
+        /* NULs may be room that the writer has reserved. */
+        t->unread = progress == READ_BLOCKED ||
+                    (progress == READ_MORE && (size_t)n == back + READ_BYTES &&
+                     now.size > t->at.offset && bytes[n - 1] != '\0');
     }
     if (progress == READ_HOLE) {
         progress = pass_hole(t, bytes);

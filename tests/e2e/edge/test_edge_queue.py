@@ -310,6 +310,44 @@ def test_discards_rejections_and_a_wrong_clock_are_findings(make_device, store, 
     edge_device.edge(store, "rm", "unset")
 
 
+def test_a_waiting_file_that_is_overwritten_is_a_loss(make_device, cam, store):
+    d = make_device(f"--watch={cam}", "--max-objects=100", "--data-day=1")
+    for i in range(100):
+        d.give(str(i), b"fills the spool")
+    files = record(cam, dict.fromkeys(["extended", "touched", "rotated", "rewritten", "replaced"], 9000))
+    refused = d.status()["watch_refused"]
+    eventually(lambda: d.status()["watch_refused"] > refused)
+    with open(cam / "extended", "r+b") as file:
+        files["extended"] = b"head" + files["extended"][4:] + b"more"
+        file.write(files["extended"])
+    (cam / "touched").touch()
+    (cam / "rotated").rename(cam / "rotated.1")
+    files["rotated.1"], files["rewritten"] = files["rotated"], os.urandom(9000)
+    (cam / "rewritten").write_bytes(files["rewritten"])
+    files |= record(cam, {"rotated": 9000, "replaced": 9999})
+    flush(d)
+    assert {name: d.read(name)[0] for name in files} == files
+    assert d.status()["shed_objects"] == 2
+    eventually(lambda: "device-data-lost" in findings(store))
+
+
+def test_a_truncated_log_is_a_loss_only_with_unread_lines_and_no_copy(make_device, store, tmp_path):
+    logs = read, copied, cut = [tmp_path / f"{name}.log" for name in ("read", "copied", "cut")]
+    d = make_device(*(f"--tail={log.stem}={log}" for log in logs), "--max-objects=100", "--data-day=1",
+                    "--lines-count=2")
+    for i in range(100):
+        d.give(str(i), b"fills the spool")
+    for log, lines in (read, 1), (copied, 5), (cut, 5):
+        log.write_text("a line\n" * lines)
+    eventually(lambda: d.status()["backlog_objects"] == 103)
+    (tmp_path / "copied.log.1").write_text(copied.read_text())
+    for log in logs:
+        log.write_text("new\n")
+    flush(d)
+    assert d.status()["discarded"] == 1
+    eventually(lambda: "device-data-lost" in findings(store))
+
+
 def test_readings_from_before_their_rule_count_once(make_device, store):
     d = make_device()
     d.give("s/put", b'{"n":\n1}', x_amz_meta_unit="C")

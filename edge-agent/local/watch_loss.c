@@ -1,0 +1,114 @@
+#include "edge-agent/local/watch_loss.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/number.h"
+#include "edge-agent/local/watch_file.h"
+#include "edge-agent/spool/spool_format.h"
+
+#define SAMPLE_BYTES 4096
+
+static int open_file(const struct watched *f, const char *root)
+{
+    const char *last;
+    int dir = watch_file_folder(root, f->name, &last), fd = -1;
+
+    if (dir >= 0) {
+        fd = openat(dir, last, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        close(dir);
+    }
+    return fd;
+}
+
+/* Hashes what @fd has in the middle of its first @size bytes. */
+static bool read_sample(int fd, off_t size, uint32_t *out)
+{
+    uint8_t bytes[SAMPLE_BYTES];
+    off_t len = (off_t)smaller_u64(sizeof bytes, (uint64_t)size);
+    ssize_t n = pread(fd, bytes, (size_t)len, (size - len) / 2);
+
+    if (n < 0) {
+        return false;
+    }
+    *out = spool_hash(bytes, (size_t)n);
+    mem_wipe(bytes, (size_t)n);
+    return true;
+}
+
+static bool is_complete(const struct watched *f, int fd)
+{
+    enum watch_writer writer = watch_file_writer(fd);
+
+    return writer == WATCH_WRITER_NONE ||
+           (writer == WATCH_WRITER_UNKNOWN &&
+            (f->closed || watched_is_blocked(f)));
+}
+
+void watch_loss_sample(struct watched *f, const char *root)
+{
+    int fd = f->sampled ? -1 : open_file(f, root);
+    struct stat st;
+
+    if (fd >= 0) {
+        f->sampled = is_complete(f, fd) &&
+                     read_sample(fd, f->seen.st_size, &f->sample) &&
+                     fstat(fd, &st) == 0 && watch_file_same(&st, &f->seen);
+        close(fd);
+    }
+}
+
+static bool has_other_entry(const struct watch_queue *q,
+                            const struct watched *f)
+{
+    LIST_EACH (node, &q->files) {
+        const struct watched *other = LIST_OF(node, struct watched, node);
+        if (other != f && watch_file_same(&other->seen, &f->seen)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns true if the file's folder has it under no name. */
+static bool has_left_folder(const struct watched *f, const char *root)
+{
+    const char *last;
+    int fd = watch_file_folder(root, f->name, &last);
+    DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+    bool found = false;
+
+    if (dir == NULL) {
+        if (fd >= 0) {
+            close(fd);
+        }
+        return false;
+    }
+    for (const struct dirent *e; !found && (e = readdir(dir)) != NULL;) {
+        struct stat st;
+        found = fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+                watch_file_same(&st, &f->seen);
+    }
+    closedir(dir);
+    return !found;
+}
+
+bool watch_loss_is_overwritten(const struct watch_queue *q,
+                               const struct watched *f, const char *root)
+{
+    int fd = f->sampled ? open_file(f, root) : -1;
+    uint32_t sample = 0;
+    struct stat st;
+    bool differs;
+
+    if (fd < 0) {
+        return false;
+    }
+    differs = fstat(fd, &st) == 0 && st.st_dev == f->seen.st_dev &&
+              read_sample(fd, f->seen.st_size, &sample) && sample != f->sample;
+    close(fd);
+    return differs && (st.st_ino == f->seen.st_ino ||
+                       (!has_other_entry(q, f) && has_left_folder(f, root)));
+}
