@@ -53,7 +53,7 @@ def test_only_the_pages_of_upgrades_and_formats_name_an_earlier_release():
     releases = re.findall(r"^\| (\d+\.\d+\.\d+) \| [^\[]", read("docs/operate/UPGRADE.md"), re.M)
     earlier = "|".join(map(re.escape, releases[:releases.index(present)]))
     assert earlier
-    allowed = ("UPGRADE.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
+    allowed = ("UPGRADE.md", "OLDER.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
     assert [(page, line) for page in ("README.md", *MANUAL) if os.path.basename(page) not in allowed
             for line in read(page).splitlines()
             if re.search(rf"(?<![\d.])({earlier})(?!\.?\d)", line)] == []
