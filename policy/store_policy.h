@@ -144,6 +144,7 @@ struct store_policy {
      * repairs, and so must satisfy all three lists. */
     struct store_zones servers;
     bool catalogue_confined, keys_confined; /* the document has these lists */
+    bool strict; /* they also bind what is sent to remotes and event targets */
     /* The name of the metadata field that identifies the person whose data an
      * object contains (the data subject), or NULL. */
     char *subject;

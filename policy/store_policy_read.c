@@ -617,9 +617,13 @@ static int read_residency(void *out, const struct json_node *n,
                           const struct json_place *at, struct err *err)
 {
     static const struct json_member members[] = {
-        {"data", read_data_zones, 0},        {"parity", pass, 0},
-        {"catalogue", read_server_zones, 0}, {"keys", read_server_zones, 0},
-        {"repair", read_server_zones, 0},    {NULL, NULL, 0}};
+        {"data", read_data_zones, 0},
+        {"parity", pass, 0},
+        {"catalogue", read_server_zones, 0},
+        {"keys", read_server_zones, 0},
+        {"repair", read_server_zones, 0},
+        {"strict", json_take_bool, POLICY(strict)},
+        {NULL, NULL, 0}};
     struct store_policy *p = out;
     const struct json_node *parity;
     int rc = json_take_members(out, n, at, members, err);
@@ -632,6 +636,12 @@ static int read_residency(void *out, const struct json_node *n,
     }
     p->catalogue_confined = has(n, "catalogue");
     p->keys_confined = has(n, "keys");
+    if (has(n, "strict") &&
+        !(p->strict && (p->catalogue_confined || p->keys_confined))) {
+        return json_refuse(err, at,
+                           "strict: can only be true, and needs the list "
+                           "\"catalogue\" or \"keys\"");
+    }
     parity = json_tree_member(n, "parity");
     return parity != NULL ? judge_parity(out, parity, at, err) : rc;
 }

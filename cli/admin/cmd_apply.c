@@ -273,6 +273,7 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
         if (d->client != NULL && !d->writes) {
             lock_warnings_link(d->client, policy, &locks);
             lock_warnings_erasing(policy, &locks);
+            lock_warnings_residency(policy, &locks);
         }
         rc = d->writes
                  ? answer_post(d->client, "/-/policy", NULL, &text, NULL, err)

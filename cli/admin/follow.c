@@ -57,9 +57,15 @@ static int start(const struct cli_options *o, const char *place,
                      "expected REMOTE/BUCKET or REMOTE/BUCKET/PREFIX; godwit "
                      "remote ls lists the remotes");
     } else {
+        struct answer a = {0};
         *slash = '\0';
-        rc = cli_show(o, "POST", ROUTE,
-                      STRINGS("remote", remote, "path", slash + 1), NULL, err);
+        rc = cli_ask(o, "POST", ROUTE,
+                     STRINGS("remote", remote, "path", slash + 1), &a, err);
+        if (rc == 0) {
+            answer_warn(&a);
+            answer_show(o, &a, NULL);
+        }
+        answer_free(&a);
     }
     if (rc == 0) {
         printf(

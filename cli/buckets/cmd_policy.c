@@ -180,6 +180,7 @@ static void warn_of_locks(const struct cli_options *o, const char *bucket,
     }
     lock_warnings_link(client, new, &lines);
     lock_warnings_erasing(new, &lines);
+    lock_warnings_residency(new, &lines);
     lock_warnings_print(&lines);
     s3_client_free(client);
 }

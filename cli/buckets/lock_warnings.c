@@ -98,6 +98,18 @@ void lock_warnings_erasing(const struct store_policy *new, struct buf *lines)
     }
 }
 
+void lock_warnings_residency(const struct store_policy *new, struct buf *lines)
+{
+    if (new == NULL || new->strict) {
+        return;
+    }
+    if (new->catalogue_confined || new->keys_confined) {
+        buf_str(lines,
+                "without \"strict\": true, residency does not keep names and "
+                "keys from remotes and event targets\n");
+    }
+}
+
 void lock_warnings_link(struct s3_client *c, const struct store_policy *new,
                         struct buf *lines)
 {

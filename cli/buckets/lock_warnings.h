@@ -18,6 +18,8 @@ void lock_warnings_enabled(struct s3_client *c, const struct store_policy *new,
                            struct buf *lines);
 /* Says if a rule of @new erases, which ends the whole store's history. */
 void lock_warnings_erasing(const struct store_policy *new, struct buf *lines);
+/* Says if the residency of @new leaves ways out open. */
+void lock_warnings_residency(const struct store_policy *new, struct buf *lines);
 /* Says if @new has locks, and its bucket's link cannot replicate them. */
 void lock_warnings_link(struct s3_client *c, const struct store_policy *new,
                         struct buf *lines);

@@ -13,6 +13,7 @@
 #include "store/follow/follower.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
+#include "store/tasks/residency.h"
 
 static void put_follow(struct json_writer *w, struct store *store,
                        const struct meta_follow *at)
@@ -84,6 +85,15 @@ static int propose(struct request *r, const char *not_found, struct err *err)
 }
 
 /* ?remote and ?path. */
+static void warn_of_residency(struct request *r)
+{
+    struct err why = {{0}};
+
+    if (residency_warn_of_copy(r->store, &why) == ERR_DENIED) {
+        json_write_text(r->json, "warning", why.text);
+    }
+}
+
 int admin_follow_set(struct request *r, struct err *err)
 {
     const char *remote = request_param(r, "remote");
@@ -101,6 +111,7 @@ int admin_follow_set(struct request *r, struct err *err)
     s3_task_put_caller(r, &author);
     rc = follower_try(r->store, remote, path, &author, &url, err);
     if (rc == 0) {
+        warn_of_residency(r);
         COMMAND(&r->command, FOLLOW_SET, .remote = bytes_of(remote),
                 .url = bytes_of(url), .path = bytes_of(path),
                 .author = bytes_of_buf(&author), .time_ms = r->time_ms);

@@ -472,6 +472,11 @@ static int propose(struct request *r, const char *bucket, const void *value,
 
 static int judge_format(struct request *r, const struct store_policy *policy)
 {
+    if (policy->strict &&
+        meta_format(r->store->meta) < RESIDENCY_FORMAT_STRICT) {
+        return admin_refuse(r, S3_PreconditionFailed,
+                            "residency.strict: upgrade all servers first");
+    }
     return policy->count > 0 || meta_format(r->store->meta) >= FORMAT_NO_RULES
                ? 0
                : admin_refuse(r, S3_PreconditionFailed,

@@ -29,12 +29,17 @@ struct question {
 
 static bool confines_names(const struct store_policy *p)
 {
-    return p != NULL && p->catalogue_confined;
+    return p != NULL && p->strict && p->catalogue_confined;
+}
+
+static bool has_zones_for_copy(const struct store_policy *p)
+{
+    return p != NULL && (p->catalogue_confined || p->keys_confined);
 }
 
 static bool confines_copy(const struct store_policy *p)
 {
-    return p != NULL && (p->catalogue_confined || p->keys_confined);
+    return has_zones_for_copy(p) && p->strict;
 }
 
 /* ---- the tasks of a bucket ---- */
@@ -204,7 +209,22 @@ static int refuse_copy(const struct question *q, struct err *err)
         q->bucket);
 }
 
+static int warn_of_copy(const struct question *q, struct err *err)
+{
+    return err_set(
+        err, ERR_DENIED,
+        "the residency of %s names zones for the catalogue or its keys; if the "
+        "remote is outside them, run godwit catalogue follow --stop",
+        q->bucket);
+}
+
 /* ---- the gate ---- */
+
+int residency_warn_of_copy(struct store *store, struct err *err)
+{
+    return check_each((struct question){.store = store}, has_zones_for_copy,
+                      warn_of_copy, err);
+}
 
 int residency_check_copy(struct store *store, struct err *err)
 {

@@ -3,7 +3,9 @@
  * A remote or an event target is in no zone. The catalogue itself keeps the
  * data of such a bucket from links, sites and remote classes
  * (policy_is_resident). This gate is for the ways out that carry names,
- * metadata or keys. Each asks when it is set up, and whenever it acts.
+ * metadata or keys. Each asks when it is set up, and whenever it acts. It
+ * closes only for a strict policy, because a remote or a target may well stand
+ * within the zones, and only the operator knows.
  *
  * Each function returns ERR_DENIED, with the reason, if the way is closed.
  * After any other error the answer is unknown.
@@ -19,6 +21,11 @@ struct store;
 struct store_policy;
 struct task;
 
+#define RESIDENCY_FORMAT_STRICT 11
+
+/* Returns ERR_DENIED, with a warning, if any policy has zones for the catalogue
+ * or its keys. */
+int residency_warn_of_copy(struct store *store, struct err *err);
 /* May the catalogue be copied to a remote? */
 int residency_check_copy(struct store *store, struct err *err);
 /* May the notifications, access log, inventory or link @t act? */

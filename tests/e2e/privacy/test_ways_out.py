@@ -21,9 +21,10 @@ def pair():
 
 @pytest.fixture
 def confine(pair, tmp_path):
-    def run(*lists):
+    def run(*lists, strict=True):
+        more = {"strict": True} if strict and {"catalogue", "keys"} & set(lists) else {}
         (tmp_path / "policy.json").write_text(json.dumps(
-            {"version": 1, "bucket": "clinic", "residency": dict.fromkeys(("data", *lists), ["eu"])}))
+            {"version": 1, "bucket": "clinic", "residency": dict.fromkeys(("data", *lists), ["eu"]) | more}))
         done = pair.here.cli("policy", "apply", str(tmp_path / "policy.json"), check=False)
         assert done.returncode == 0 or b"residency: " in done.stderr, done
         return done.returncode == 0
@@ -42,6 +43,13 @@ def test_a_confined_catalogue_is_not_copied(pair, confine):
     assert not confine("catalogue")
     pair.here.cli("catalogue", "follow", "--stop")
     assert confine("catalogue")
+
+
+def test_without_strict_the_operator_knows_where_a_target_stands(pair, confine):
+    assert confine("catalogue", "keys", strict=False)
+    assert notify(pair.root, "clinic", "hook") == "OK"
+    assert b"warning: the residency of clinic" in pair.here.cli("catalogue", "follow", "dr/copies").stderr
+    pair.here.cli("catalogue", "follow", "--stop")
 
 
 @pytest.mark.parametrize("task, to", [(notify, ["hook"]), (log, ["sent", ""]), (inventory, ["sent"])])

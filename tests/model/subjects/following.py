@@ -31,7 +31,8 @@ def confine_catalogue(w):
     bucket, zones = w.ledger.name("confined"), [server.options["zone"] for server in w.servers]
     w.store.make_bucket(bucket)
     path = w.shell.write("residency.json", {
-        "version": 1, "bucket": bucket, "residency": dict.fromkeys(("data", "catalogue", "keys", "repair"), zones)})
+        "version": 1, "bucket": bucket,
+        "residency": dict.fromkeys(("data", "catalogue", "keys", "repair"), zones) | {"strict": True}})
     w.following.confined = w.store.order(f"policy apply {path}", may_fail=w.following.on).ok
 
 
