@@ -69,6 +69,7 @@ struct meta_rebuild {
      */
     uint64_t until_ms;
     bool incomplete;               /* as in going_back_judge */
+    bool revives_users;            /* see revoked.h */
     struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
     meta_readings_span_f readings_span;
     meta_arns_f arns_of;

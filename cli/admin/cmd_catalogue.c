@@ -31,7 +31,7 @@ struct options {
     char *output, *from;
     char *master_key, *master_key_passphrase, *master_key_command;
     char *until;
-    bool incomplete, stop, drill, live;
+    bool incomplete, revive_users, stop, drill, live;
     struct config_list drive, other_drive;
     bool from_drives, force, yes, dry_run, accept_loss;
     struct sight sight; /* before a restore or a recovery */
@@ -53,6 +53,9 @@ static const struct config_row table[] = {
     CLI_FLAG("incomplete", incomplete,
              "restore --until: go back even if data of that time is gone. "
              "restore --from-drives: go on although mirrors are missing."),
+    CLI_FLAG("revive-users", revive_users,
+             "restore: also undo later changes to users, groups, devices and "
+             "keys. Removed keys and former secrets then work again."),
     CLI_FLAG("stop", stop, "follow: stop the continuous backup."),
     CLI_FLAG("drill", drill,
              "resume: run as a test restore (a drill), which changes no remote "
@@ -412,6 +415,7 @@ static int restore(struct options *o, struct err *err)
     struct meta_rebuild r = {.from = o->from,
                              .replace = o->force,
                              .dry_run = o->dry_run,
+                             .revives_users = o->revive_users,
                              .confirm = confirm_restore,
                              .arg = (void *)o};
     char made[40];

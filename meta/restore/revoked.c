@@ -731,7 +731,7 @@ static int read_base(struct carrying *c, struct survivor *made)
     int rc = read_copy(made, &c->base, c->step.err);
 
     rank_survivors(c);
-    if (rc != 0 || is_site(c)) {
+    if (rc != 0 || c->from->rebuild->revives_users || is_site(c)) {
         return rc;
     }
     for (size_t i = 0; i < c->base.present.count && rc == 0; i++) {
@@ -774,6 +774,17 @@ static int revoke_devices(struct carrying *c)
 
 /* ---- all of it ---- */
 
+static int merge_ledgers(struct carrying *c)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < c->from->count && rc == 0; i++) {
+        rc = revocation_merge(c->step.db, &c->from->copies[i].present,
+                              c->step.err);
+    }
+    return rc == 0 ? revocation_merge(c->step.db, &c->facts, c->step.err) : rc;
+}
+
 static int carry_all(struct carrying *c)
 {
     const struct site_items *things = &c->base.present;
@@ -799,11 +810,33 @@ static int carry_all(struct carrying *c)
     if (rc == 0 && c->newest != &c->base) {
         rc = follow_newest(c);
     }
-    for (size_t i = 0; i < c->from->count && rc == 0; i++) {
-        rc = revocation_merge(c->step.db, &c->from->copies[i].present,
-                              c->step.err);
+    return rc == 0 ? merge_ledgers(c) : rc;
+}
+
+static void outdate_fact(struct carrying *c, enum revocation_topic topic,
+                         const struct site_item *thing)
+{
+    const struct revocation_name name = name_of(c, topic, thing);
+    const struct site_item *fact = latest_fact(c, &name);
+
+    if (fact != NULL) {
+        revocation_make(name.text, revocation_stamp(fact) + 1, false,
+                        &c->facts);
     }
-    return rc == 0 ? revocation_merge(c->step.db, &c->facts, c->step.err) : rc;
+}
+
+static int revive_all(struct carrying *c)
+{
+    if (c->base.stored.count > 0) {
+        return err_set(
+            c->step.err, ERR_PRECONDITION,
+            "--revive-users: a site takes its users from its site group");
+    }
+    for (size_t i = 0; i < c->base.present.count; i++) {
+        outdate_fact(c, REVOCATION_OF_THING, &c->base.present.list[i]);
+        outdate_fact(c, REVOCATION_OF_VALUE, &c->base.present.list[i]);
+    }
+    return merge_ledgers(c);
 }
 
 static int carry_into(const struct survivors *r, struct survivor *made,
@@ -823,7 +856,7 @@ static int carry_into(const struct survivors *r, struct survivor *made,
         rc = read_base(&c, made);
     }
     if (rc == 0) {
-        rc = carry_all(&c);
+        rc = r->rebuild->revives_users ? revive_all(&c) : carry_all(&c);
     }
     if (rc == 0) {
         rc = meta_apply_commit(&made->apply, err);
@@ -836,6 +869,11 @@ static int carry_into(const struct survivors *r, struct survivor *made,
                        (const char *)c.names[i].data);
         }
         buf_free(&c.names[i]);
+    }
+    if (c.counts[REMOVED] + c.counts[KEY_REMOVED] > 0 &&
+        r->rebuild->from != NULL && c.base.stored.count == 0) {
+        buf_str(report,
+                "To undo those removals too, restore with --revive-users.\n");
     }
     site_items_free(&c.facts);
     free_copy(&c.base);

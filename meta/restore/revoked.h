@@ -7,6 +7,9 @@
  * (rights.h). Later users and keys are lost, like all other additions. Devices
  * are in no ledger: an enrolment ends if a survivor shows that it has.
  *
+ * With revives_users, the operator wants access as it was. The ledgers are
+ * merged all the same, and later facts grant again what the catalogue has.
+ *
  * Threads: one.
  */
 #ifndef GODWIT_META_REVOKED_H

@@ -53,6 +53,11 @@ def test_what_was_revoked_stays_revoked_and_what_was_granted_is_lost(make_server
         assert answer(s, ("REKEYED", "another-secret")) == "OK"
         assert b"owner" in s.cli("user", "ls").stdout
 
+    # A mistaken removal can be undone on request, and the next restore does not repeat it.
+    for how in ["--revive-users"], []:
+        restore(s, tmp_path / "second", how=how)
+        assert [name for name in expected if answer(s, keys_of(name)) != "OK"] == ["/promoted"], how
+
 
 def test_what_is_carried_over_gives_nobody_a_new_right(make_server, tmp_path):
     s = make_server()

@@ -12,10 +12,10 @@ from rig.server import Server, run_godwit
 from rig.util import eventually
 
 
-def restore(server, path, *options):
+def restore(server, path, *options, how=()):
     server.stop()
     result = run_godwit("catalogue", "restore", "--data", server.data, "--from", str(path),
-                        "--force")
+                        "--force", *how)
     assert result.returncode == 0, result
     server.start()
     server.cli("catalogue", "resume", "--yes", *options)
