@@ -32,7 +32,7 @@ struct agent_config {
     struct config_list listen;
     char *socket;
     struct config_list watch;
-    bool watch_subfolders;
+    bool watch_subfolders, watch_drop;
     struct sources_config sources;
     struct config_list recipient, redact_metadata, reveal_subject;
     char *cipher;

@@ -23,6 +23,9 @@ const struct config_row agent_table[] = {
     {"watch-subfolders", CONFIG_BOOL, AT(watch_subfolders), NULL, 0, 0, NULL,
      "Also store files in subfolders. The subfolder's path becomes part of the "
      "object key."},
+    {"watch-drop", CONFIG_BOOL, AT(watch_drop), NULL, 0, 0, NULL,
+     "Let --when-full also delete the oldest waiting files when their disk is "
+     "full, and let a deadline count from a file's own time."},
     {"tail", CONFIG_LIST, AT(sources.tail), NULL, 0, 0, "NAME=FILE",
      "Follow a growing file, also across rotation, and store its lines below "
      "NAME/."},

@@ -48,7 +48,8 @@ struct watch {
     const struct config_list *followed;
     struct watch_tree *tree;
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
-    int old_keys;                            /* see watch_keys_open */
+    bool drops;   /* files that wait may be given up */
+    int old_keys; /* see watch_keys_open */
     struct loop_timer tick;
     struct watch_queue queue;
     size_t open;
@@ -376,20 +377,32 @@ static char *key_of(const struct watched *f, bool *claimed)
     return key;
 }
 
+/* With its own time, a file that has waited longer than a deadline would be
+ * dropped for the next one as soon as it is taken. */
+static uint64_t time_of(const struct watched *f)
+{
+    const struct watch *w = f->watch;
+
+    if (!w->drops &&
+        spool_has_deadline(intake_spool(w->intake), INTAKE_CLASS)) {
+        return clock_real_ms();
+    }
+    return smaller_u64(watch_file_time_ms(&f->seen), clock_real_ms());
+}
+
 static int open_object(struct watched *f, bool direct, struct err *err)
 {
     struct watch *w = f->watch;
     bool claimed;
     char *below = key_of(f, &claimed);
     char *key = mem_printf("%s%s", w->place, below);
-    const struct intake_what what = {
-        .key = key,
-        .key_len = strlen(key),
-        .class_id = INTAKE_CLASS,
-        .size = (uint64_t)f->seen.st_size,
-        .time_ms = smaller_u64(watch_file_time_ms(&f->seen), clock_real_ms()),
-        .typed_by_key = true,
-        .direct = direct};
+    const struct intake_what what = {.key = key,
+                                     .key_len = strlen(key),
+                                     .class_id = INTAKE_CLASS,
+                                     .size = (uint64_t)f->seen.st_size,
+                                     .time_ms = time_of(f),
+                                     .typed_by_key = true,
+                                     .direct = direct};
     int code =
         watch_name_owns(w->names, watch_tree_count(w->tree),
                         claimed ? 0 : f->root, below)
@@ -476,8 +489,8 @@ static bool place(struct watched *f, enum aim aim, int dir, const char *last)
         take(f, aim == AIM_STORE);
         return false;
     }
-    if (aim == AIM_SPOOL_OR_DROP && may_drop_for(f) && crowds_disk(f, dir) &&
-        unlinkat(dir, last, 0) == 0) {
+    if (aim == AIM_SPOOL_OR_DROP && f->watch->drops && may_drop_for(f) &&
+        crowds_disk(f, dir) && unlinkat(dir, last, 0) == 0) {
         intake_shed_file(f->watch->intake, f->name, (uint64_t)f->seen.st_size);
         return true;
     }
@@ -779,6 +792,7 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->loop = loop;
     w->intake = in;
     w->place = mem_printf("%s/%s", c->bucket, c->prefix);
+    w->drops = c->watch_drop;
     w->sync = sync;
     w->tree = watch_tree_new(
         loop, c->watch_subfolders,

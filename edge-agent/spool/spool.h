@@ -147,6 +147,7 @@ enum spool_fit spool_fit(struct spool *s, uint64_t bytes, uint8_t class_id,
                          bool may_shed);
 /* Returns true if the rule for a full spool gives up old objects. */
 bool spool_sheds(const struct spool *s);
+bool spool_has_deadline(const struct spool *s, uint8_t class_id);
 
 /* The id that the next object will have. */
 uint64_t spool_coming_id(const struct spool *s);

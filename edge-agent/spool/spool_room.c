@@ -530,6 +530,11 @@ uint32_t spool_slots_on_disk(const struct spool *s)
                                  SPOOL_SLOTS_MAX);
 }
 
+bool spool_has_deadline(const struct spool *s, uint8_t class_id)
+{
+    return s->rules.deadline_ms[class_id] > 0;
+}
+
 bool spool_sheds(const struct spool *s)
 {
     return s->rules.when_full != SPOOL_REFUSE;

@@ -251,6 +251,11 @@ def test_the_rule_for_a_full_spool_keeps_an_offline_camera_going(card, make_devi
     files = record(card, {"old": 3 * MIB, "new": 4 * MIB})
     fill(card)
     d.start()
+    eventually(lambda: d.status()["watch_refused"])
+    assert (card / "old").exists()
+    d.stop()
+    d.flags.append("--watch-drop")
+    d.start()
     eventually(lambda: d.status()["shed_objects"] == 1)
     d.stop()
     d.flags.remove(offline)
@@ -260,8 +265,17 @@ def test_the_rule_for_a_full_spool_keeps_an_offline_camera_going(card, make_devi
     eventually(lambda: findings(store) == {"device-data-lost": "degraded"})
 
 
+def test_a_deadline_counts_from_when_a_file_is_taken(make_device, cam):
+    d = make_device(f"--watch={cam}", "--max-bytes=4MiB", "--data-day=1")
+    set_policy(d, {"classes": {"5": {"deadline": "24h"}}})
+    files = record(cam, {"first": 2 * MIB, "second": 2 * MIB})
+    eventually(lambda: d.status()["watch_refused"])
+    flush(d)
+    d.proper(files)
+
+
 def test_a_deadline_drops_no_old_file_that_can_be_delivered(make_device, cam):
-    d = make_device(f"--watch={cam}", "--max-bytes=4MiB")
+    d = make_device(f"--watch={cam}", "--max-bytes=4MiB", "--watch-drop")
     set_policy(d, {"classes": {"5": {"deadline": "1d"}}, "rate": "4M"})
     files = record(cam, dict.fromkeys("abcdef", MIB))
     flush(d)
