@@ -51,8 +51,8 @@ COPY --from=build /out/server/ /
 COPY packaging/container/docker-entrypoint.sh /usr/bin/
 COPY --from=mc /usr/bin/minio-client /usr/bin/mc
 COPY --from=mc /usr/share/doc/minio-client/copyright /usr/share/doc/minio-client/
-# A chosen user has no home folder.
-ENV MC_CONFIG_DIR=/tmp/.mc
+# A chosen user has no home folder, and a read-only container cannot write to /tmp.
+ENV MC_CONFIG_DIR=/dev/shm/.mc
 VOLUME /data
 EXPOSE 9000
 ENTRYPOINT ["/usr/bin/docker-entrypoint.sh"]

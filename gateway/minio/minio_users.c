@@ -12,8 +12,6 @@
 #include "gateway/minio/minio_call.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
-#include "store/identity/accounts.h"
-#include "store/identity/user_names.h"
 #include "store/store.h"
 
 #define FORMAT_DISABLED 7 /* an older program ignores IAM_DISABLED */
@@ -157,29 +155,6 @@ static int put_user(struct minio_call *c, const char *row, bool disabled,
     return rc;
 }
 
-/* People call a colleague a user. Whoever adds that name means to change the
- * colleague's password, and mc could show no warning that it stays valid. */
-static int refuse_colleague(struct minio_call *c, const char *name,
-                            struct err *err)
-{
-    struct meta_account account;
-    struct user_name found;
-    int rc = user_names_resolve(c->r->store, name, USER_NAMES_USER_FIRST,
-                                &found, err);
-
-    if (rc == ERR_NOT_FOUND) {
-        return 0;
-    }
-    if (rc != 0 || found.row[0] == '/') {
-        return rc;
-    }
-    rc = accounts_read(c->r->store, found.row, &account, err);
-    if (rc != 0 || account.kind == META_ACCOUNT_TENANT) {
-        return rc;
-    }
-    return err_set(err, ERR_EXISTS, "%s: " MINIO_IS_ACCOUNT, name);
-}
-
 static int forget_entry(struct iam_record *record, void *name, struct err *err)
 {
     (void)err;
@@ -238,9 +213,6 @@ int minio_add_user(struct minio_call *c, struct err *err)
 
     if (rc == 0 && status[0] != '\0') {
         rc = read_status(c, status, &disabled, err);
-    }
-    if (rc == 0) {
-        rc = refuse_colleague(c, name, err);
     }
     if (rc == 0) {
         rc = user_keys_check(c->r, name, secret, err);

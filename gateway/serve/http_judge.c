@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "gateway/access/edge_auth.h"
@@ -441,6 +442,15 @@ static bool judge_website(struct request *r)
     return set_key(r, path) && is_serving(r) && judge_body(r);
 }
 
+/* The console's port may be open to people who are kept from the S3 port. So
+ * what needs no key there, such as a public bucket, is not served here. */
+static bool refuse_at_console_port(struct request *r)
+{
+    return reply_refuse(
+        r, S3_AccessDenied,
+        "this is the console's port; send this request to the S3 port");
+}
+
 bool http_judge_headers(struct request *r)
 {
     bool control;
@@ -456,6 +466,10 @@ bool http_judge_headers(struct request *r)
     }
     if (!parse_params(r) || !check_service(r)) {
         return false;
+    }
+    if (is_at_console_port(r) &&
+        names_have(STRINGS("/-/metrics", "/-/health"), r->path)) {
+        return refuse_at_console_port(r);
     }
     if (request_is_admin(r)) {
         return parse_admin(r);
@@ -491,6 +505,9 @@ bool http_judge_headers(struct request *r)
     }
     if (!is_serving(r)) {
         return false;
+    }
+    if (is_at_console_port(r) && r->user == NULL && !is_query(r)) {
+        return refuse_at_console_port(r);
     }
     if (!s3_post_is(r) && !is_query(r) && !s3_authorize(r)) {
         return false;

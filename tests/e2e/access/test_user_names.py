@@ -64,9 +64,8 @@ def test_no_way_in_makes_a_namesake_in_silence(store, tmp_path):
     assert "as the account four" in iam(store, "UpdateUser&UserName=alone&NewUserName=four")
     assert "as the account four" in store.log()
     minio = Admin(store, *store.credentials)
-    for call in ("PUT", "add-user", {"secretKey": SECRET}), ("DELETE", "remove-user"):
-        assert b"five: is an account" in minio.send(*call, accessKey="five").body
-    assert "no such user" in said(store, "user show /five", 1)
+    assert b"five: is an account" in minio.send("DELETE", "remove-user", accessKey="five").body
+    assert "as the account five" in warning(minio.send("PUT", "add-user", {"secretKey": SECRET}, accessKey="five"))
     made = store.raw().request("POST", path="/-/users", body=b'{"name": "root"}')
     assert "root user" in json.loads(made.body)["name_warning"]
     said(store, "user rm root")

@@ -197,6 +197,9 @@ def test_settings_are_honoured_or_logged(minio, tmp_path):
         assert (sent.status, sent.headers["location"]) == (302, "/-/console")
         assert s3.request("GET", path="/-/console", host=host, sign=False).status == 200
         assert s3.get("meta", "a", host=host).body == b"1"
+    for reply in (s3.put("meta", "a", sign=False), s3.request("GET", path="/-/metrics", sign=False),
+                  s3.get("meta", "a", query={"NoSignature": "1"}, sign=False)):
+        assert reply.status == 403 and b"to the S3 port" in reply.body
 
 
 def test_it_starts_with_what_minio_lets_pass(minio, tmp_path):
