@@ -62,7 +62,10 @@ void move_report_row(const struct json_node *move)
     cli_size(answer_u64(pass, "failed") + answer_u64(move, "fetched.failed"),
              false, failed);
     table_cells(columns, move, STRINGS(versions, size, failed));
-    puts(answer_is(move, "state", "ready") ? " for godwit move cutover" : "");
+    /* Scripts wait for these words. */
+    puts(answer_is(move, "state", "ready")
+             ? ": clients may be switched after godwit move cutover"
+             : "");
     answer_print_set(move,
                      "    The move fetches at most {rate:size} a second.\n");
     answer_print_if(

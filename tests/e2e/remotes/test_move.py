@@ -112,7 +112,7 @@ def test_a_bucket_is_whole_before_its_bytes_are_here(from_godwit):
     assert move.new.cli("move", "start", "old").stdout == b"photos: started\n"
     state = move.wait(lambda s: s["state"] == "ready")
     assert state["away_bytes"] == state["last"]["bytes"] == sum(row[5] or 0 for row in wanted)
-    assert "ready for godwit move cutover" in move("status")
+    assert "ready: clients may be switched after" in move("status")
     assert contents(new) == wanted
     assert read(new, "parts", PartNumber=3) == blob(90000, 3)
     assert read(new, "sealed parts", Range="bytes=69999-70001") == (

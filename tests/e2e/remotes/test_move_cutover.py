@@ -51,7 +51,7 @@ def test_a_forgotten_writer_stops_the_cutover(old, move):
     move.look()
     assert "with --frozen" in move("cutover", ok=False)
     said = move("cutover", "--frozen", ok=False)
-    assert "changed in the old store after the last pass" in said and "may be switched" not in said
+    assert "changed in the old store after the last pass" in said and "has every write" not in said
     assert move.new.raw().request("POST", path="/-/moves", query={
         "action": "cutover", "remote": "old", "bucket": "photos"}).status == 412
     assert move.state()["switched_ms"] == 0

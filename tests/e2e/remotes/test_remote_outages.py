@@ -48,7 +48,7 @@ def test_a_move_is_not_ready_while_reads_fail(old, move):
     status = move.new.cli("status", check=False, text=True)
     assert status.returncode == 1 and "move-source-failing" in status.stdout
     old.before = lambda *_: None
-    wait(lambda: not alarms(move.new) and "ready for godwit move cutover" in move("status"))
+    wait(lambda: not alarms(move.new) and "ready: clients may be switched after" in move("status"))
 
 
 def test_the_alarm_of_a_move_ends_when_nothing_depends_on_the_old_store(old, move):

@@ -73,7 +73,7 @@ def start_move(w):
 @step("move cutover", weight=4)
 def switch_clients(w):
     reach(w, Stage.COPYING)
-    if not wait_for(lambda: "ready for godwit move cutover" in w.store.ask("move status").out):
+    if not wait_for(lambda: "ready: clients may be switched after" in w.store.ask("move status").out):
         raise Fault(Rule.CALM, "a move never gets ready", w.store.ask("move status").said, ends_history=True)
     w.store.order(f"move cutover far {APP} --frozen")
     w.migration.stage = Stage.SWITCHED

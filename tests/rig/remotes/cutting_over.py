@@ -28,8 +28,8 @@ def last_writes_come(move, old, versioned):
     move.fetch()
     change(old, move.bucket, ledger=b"1,2", lock=None, new=b"1")
     old.put_object_tagging(Bucket=move.bucket, Key="tagged", Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
-    assert "may be switched" not in move("status")
-    assert "clients may be switched" in move("cutover", "--frozen")
+    assert "may be switched after godwit move cutover" in move("status")
+    assert "has every write" in move("cutover", "--frozen")
     assert contents(move.s3, move.bucket) == contents(old, move.bucket)
 
 
