@@ -316,6 +316,7 @@ static struct decision on_new_acl(struct question *q)
 static struct decision on_bucket(struct question *q,
                                  const struct decision_action *action)
 {
+    const char *alias = q->who->root ? "root" : q->who->alias;
     const struct decision_resource *what = q->what;
     struct needs need = needs_of(q->action);
     bool below = q->context != NULL && q->context->all_keys;
@@ -332,8 +333,8 @@ static struct decision on_bucket(struct question *q,
     if (action->opens && what->rules != NULL && (d.allow || d.provisional) &&
         store_policy_closed(what->rules, what->key, below, q->who->name) !=
             NULL &&
-        (!q->who->root ||
-         store_policy_closed(what->rules, what->key, below, "root") != NULL)) {
+        (alias == NULL ||
+         store_policy_closed(what->rules, what->key, below, alias) != NULL)) {
         return refuse(DECISION_BY_MAY_OPEN, NULL);
     }
     if (need.besides != NULL && (d.allow || d.provisional)) {

@@ -27,6 +27,7 @@ enum access_block {
 /* A principal that is all zeros is anonymous. */
 struct decision_principal {
     const char *name;
+    const char *alias; /* another name for may_open, or NULL */
     const char *owner; /* its account, as the owner of buckets and objects */
     bool root;
     bool member; /* a user, role or person within an account */

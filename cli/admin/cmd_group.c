@@ -66,12 +66,27 @@ static void print_groups(const struct json_node *json)
     }
 }
 
+/* An imported group goes by its bare name too. */
+static const struct json_node *find_group(const struct answer *a,
+                                          const char *name)
+{
+    const struct json_node *found =
+        answer_find(a->root, "groups", "name", name);
+
+    ANSWER_EACH (g, a->root, "groups") {
+        if (found == NULL && answer_bool(g, "imported?") &&
+            strcmp(answer_text(g, "name") + 1, name) == 0) {
+            found = g;
+        }
+    }
+    return found;
+}
+
 static int show(const struct options *o, const char *name, struct err *err)
 {
     struct answer a = {0};
     int rc = cli_ask(&o->common, "GET", PATH, NULL, &a, err);
-    const struct json_node *g =
-        rc == 0 ? answer_find(a.root, "groups", "name", name) : NULL;
+    const struct json_node *g = rc == 0 ? find_group(&a, name) : NULL;
 
     if (g != NULL && o->common.json) {
         answer_print_raw(g);
@@ -100,7 +115,7 @@ static int check_same_policy(const struct options *o, const char *name,
         rc = cli_ask(&o->common, "GET", PATH, NULL, &a, err);
     }
     if (rc == 0) {
-        const struct json_node *g = answer_find(a.root, "groups", "name", name);
+        const struct json_node *g = find_group(&a, name);
         if (g != NULL && !answer_is(g, "policy", (const char *)policy.data)) {
             rc = err_set(err, ERR_BAD_INPUT,
                          "the group does not have this policy: give either "
@@ -129,8 +144,7 @@ static void warn_of_denies(const struct options *o, const char *name)
     bool denies = false;
 
     if (cli_ask(&o->common, "GET", PATH, NULL, &a, NULL) == 0) {
-        policy = json_tree_of(json_text_or(
-            answer_find(a.root, "groups", "name", name), "policy", ""));
+        policy = json_tree_of(json_text_or(find_group(&a, name), "policy", ""));
     }
     list = json_at(json_tree_root(policy), "Statement");
     for (const struct json_node *s = list != NULL ? json_tree_first(list)

@@ -66,7 +66,9 @@ static void check_name(const struct cli_options *o, const char *what,
         char *advice =
             mem_printf("is no full name, and grants nothing; write %s",
                        json_text_or(meant, "name", USER_NAMES_ROOT));
-        warn_about(what, name, advice);
+        if (strchr(name, '/') != NULL || !answer_bool(meant, "imported?")) {
+            warn_about(what, name, advice);
+        }
         free(advice);
     }
     answer_free(&a);

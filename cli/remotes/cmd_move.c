@@ -75,7 +75,8 @@ static const struct config_row table[] = {
              "carries over what MinIO has changed or revoked since."),
     CLI_TEXT("source", source, "NAME",
              "With --users: a name for this MinIO, if you import from several. "
-             "An import revokes only what came under the same name."),
+             "An import revokes only what came under the same name. By "
+             "default, a MinIO is recognized by its users."),
     CLI_FLAG("check", check,
              "With --users: change nothing, but list what an import would "
              "change. Exits with 1 if there is anything."),
@@ -670,12 +671,11 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = cli_open_admin(&o->common, &r.client, err);
     }
     if (rc == 0 && a == NULL) {
-        const struct move_users_options how = {
-            .folder = o->users,
-            .source = o->source != NULL ? o->source : "",
-            .check = o->check,
-            .force = o->force,
-            .json = o->common.json};
+        const struct move_users_options how = {.folder = o->users,
+                                               .source = o->source,
+                                               .check = o->check,
+                                               .force = o->force,
+                                               .json = o->common.json};
         rc = move_users(&how, r.client, &r.whole, err);
     } else if (rc == 0) {
         r.remote = rest > 1 ? argv[2] : NULL;

@@ -19,12 +19,17 @@
 #include "store/identity/iam_record.h"
 #include "store/identity/minio_policy.h"
 
+#define UNNAMED "unnamed-" /* with a number, a further MinIO */
+#define NUMBER_SIZE 10
+
 struct mover {
     const struct move_users_options *o;
     struct minio_export from;
     struct s3_client *to;
     bool whole;
     bool interrupted; /* the store has failed to judge an item */
+    const char *source;
+    char unnamed[sizeof UNNAMED + NUMBER_SIZE];
     struct name_index named[MINIO_FILES];
     struct name_index groups_of; /* the export's groups, by member */
     /* What this store had when the import began. The groups and users are those
@@ -50,6 +55,7 @@ static const char *const kinds[MINIO_FILES] = {
 /* What became of it. */
 struct outcome {
     bool changed, created;
+    bool by_name; /* nothing else was compared */
     bool dropped; /* see minio_policy_join */
     struct err err;
 };
@@ -183,7 +189,7 @@ static struct name_index index_imported(const struct mover *m,
             iam_record_read(text, strlen(text), &record, NULL) == 0) {
             source = iam_list_find(&record.about, IAM_IMPORTED);
         }
-        if (source != NULL && strcmp(source, m->o->source) == 0) {
+        if (source != NULL && strcmp(source, m->source) == 0) {
             name_index_add(&index, (struct name_entry){name + 1, row, 0});
         }
         iam_record_free(&record);
@@ -192,12 +198,85 @@ static struct name_index index_imported(const struct mover *m,
     return index;
 }
 
+static void use_source(struct mover *m, const char *source)
+{
+    m->source = source;
+    name_index_free(&m->groups_here);
+    name_index_free(&m->users_here);
+    m->groups_here = index_imported(m, json_at(m->group_list.root, "groups"));
+    m->users_here = index_imported(m, json_at(m->user_list.root, "users"));
+}
+
+static void use_unnamed(struct mover *m, unsigned number)
+{
+    snprintf(m->unnamed, sizeof m->unnamed, UNNAMED "%u", number);
+    use_source(m, number == 1 ? "" : m->unnamed);
+}
+
+/* Returns by how many the users that the export shares with the source
+ * outnumber those that it would replace. */
+static int64_t likeness(const struct mover *m)
+{
+    int64_t shared = 0, gone = 0, added;
+
+    for (size_t i = 0; i < m->users_here.count; i++) {
+        const struct name_entry *user = &m->users_here.entries[i];
+        if (name_index_find(&m->named[MINIO_USERS], user->name) != NULL) {
+            shared++;
+        } else if (answer_is(user->node, "state", "active")) {
+            gone++;
+        }
+    }
+    added = (int64_t)m->named[MINIO_USERS].count - shared;
+    return shared - (added < gone ? added : gone);
+}
+
+/* An export does not say which MinIO has made it. One that is like no earlier
+ * one is no evidence that their users were removed. */
+static void find_source(struct mover *m)
+{
+    unsigned number = 1, best = 0;
+    int64_t most = 0;
+
+    for (use_unnamed(m, number); m->users_here.count > 0;
+         use_unnamed(m, ++number)) {
+        int64_t like = likeness(m);
+        if (like > most) {
+            most = like;
+            best = number;
+        }
+    }
+    if (best != 0) {
+        use_unnamed(m, best);
+    } else if (number > 1) {
+        fputs(
+            "warning: this export seems to be from another MinIO, so the users "
+            "that were imported before stay. If it is from the first one, add "
+            "--force\n",
+            stderr);
+    }
+}
+
+static int read_users(struct mover *m, struct err *err)
+{
+    int rc = answer_ask(m->to, "GET", "/-/users", NULL, &m->user_list, err);
+
+    if (rc != ERR_DENIED) {
+        return rc;
+    }
+    fputs(
+        "warning: without the right godwit:AdminUsers, what MinIO has removed "
+        "is not found\n",
+        stderr);
+    return 0;
+}
+
 static int read_store(struct mover *m, struct err *err)
 {
     int rc = answer_ask(m->to, "GET", "/-/groups", NULL, &m->group_list, err);
 
     if (rc == 0) {
-        rc = answer_ask(m->to, "GET", "/-/users", NULL, &m->user_list, err);
+        rc = read_users(m, err);
     }
     if (rc == 0) {
         rc = answer_ask(m->to, "GET", "/-/keys", STRINGS("all", ""),
@@ -206,9 +285,13 @@ static int read_store(struct mover *m, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    m->groups_here =
-        index_imported(m, answer_list(m->group_list.root, "groups"));
-    m->users_here = index_imported(m, answer_list(m->user_list.root, "users"));
+    if (m->o->source != NULL) {
+        use_source(m, m->o->source);
+    } else if (m->o->force) {
+        use_source(m, "");
+    } else {
+        find_source(m);
+    }
     m->keys_here =
         name_index_of(answer_list(m->key_list.root, "keys"), "access_key");
     return 0;
@@ -221,11 +304,10 @@ static void write_item(const struct mover *m, const struct item *item,
 {
     struct json_writer w = json_write_start(body);
 
-    cli_write_texts(
-        &w, STRINGS("source", m->o->source, "name", item->name, "user",
-                    item->user, "policy", policy, "secret_key",
-                    minio_export_text(item->node, "secretKey"), "expires",
-                    expiry_of(item->node)));
+    cli_write_texts(&w, STRINGS("source", m->source, "name", item->name, "user",
+                                item->user, "policy", policy, "secret_key",
+                                minio_export_text(item->node, "secretKey"),
+                                "expires", expiry_of(item->node)));
     if (item->file == MINIO_USERS && item->node != NULL) {
         json_write_array(&w, "groups");
         for (const struct name_entry *g =
@@ -235,6 +317,37 @@ static void write_item(const struct mover *m, const struct item *item,
         }
     }
     json_write_finish(&w);
+}
+
+static bool has_group(const struct mover *m, const char *name)
+{
+    ANSWER_EACH (group, m->group_list.root, "groups") {
+        const char *row = answer_text(group, "name");
+        if (strcmp(row + (row[0] == '/'), name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* For a check by somebody who may only list, and so must not test secrets. A
+ * user has a key of its own name. */
+static void compare_name(const struct mover *m, const struct item *item,
+                         struct outcome *o)
+{
+    const struct json_node *key = name_index_node(&m->keys_here, item->name);
+    const char *row = json_text_or(key, "user", "");
+    const char *user = item->file == MINIO_KEYS ? item->user : item->name;
+    bool has_key = item->file != MINIO_GROUPS && key != NULL &&
+                   strcmp(row + (row[0] == '/'), user) == 0;
+
+    if (item->node == NULL) {
+        o->changed = has_key && answer_is(key, "state", "active");
+        return;
+    }
+    o->by_name =
+        item->file == MINIO_GROUPS ? has_group(m, item->name) : has_key;
+    o->changed = o->created = !o->by_name;
 }
 
 static int send_item(const struct mover *m, const struct item *item,
@@ -260,6 +373,9 @@ static int send_item(const struct mover *m, const struct item *item,
     if (rc == 0) {
         o->changed = !answer_is(a.root, "change", "none");
         o->created = answer_is(a.root, "change", "created");
+    } else if (rc == ERR_DENIED && m->o->check) {
+        compare_name(m, item, o);
+        rc = 0;
     }
     buf_wipe(&body);
     answer_free(&a);
@@ -338,6 +454,15 @@ static const char *state_of(const struct outcome *o, bool check)
     return "here already";
 }
 
+static const char *note_of(const struct outcome *o)
+{
+    if (o->by_name) {
+        return "by its name; comparing the rest needs the rights of an import";
+    }
+    return o->changed && o->dropped ? "without its MinIO admin permissions"
+                                    : NULL;
+}
+
 /* Returns true if the item is good (struct mover). */
 static bool move_item(struct mover *m, const struct item *item)
 {
@@ -361,9 +486,7 @@ static bool move_item(struct mover *m, const struct item *item)
         refuse_item(m, item, &o.err);
         return false;
     }
-    print_item(
-        m, item, state_of(&o, m->o->check), ", ",
-        o.changed && o.dropped ? "without its MinIO admin permissions" : NULL);
+    print_item(m, item, state_of(&o, m->o->check), ", ", note_of(&o));
     m->whole = m->whole && !(o.changed && m->o->check);
     return true;
 }
@@ -419,38 +542,16 @@ static void revoke_absent_keys(struct mover *m)
     }
 }
 
-/* An export does not say which MinIO has made it. One with users, but with none
- * that is known here, is no evidence that the known ones were removed. */
-static bool may_be_other_minio(const struct mover *m)
+static void move_all(struct mover *m)
 {
-    bool any_works = false;
-
-    for (size_t i = 0; i < m->users_here.count; i++) {
-        const struct name_entry *user = &m->users_here.entries[i];
-        if (name_index_find(&m->named[MINIO_USERS], user->name) != NULL) {
-            return false;
-        }
-        any_works = any_works || answer_is(user->node, "state", "active");
-    }
-    return any_works && first(m, MINIO_USERS) != NULL;
-}
-
-static int move_all(struct mover *m, struct err *err)
-{
-    if (!m->o->force && may_be_other_minio(m)) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "the export has none of the users that were imported before. If it "
-            "is from another MinIO, name that with --source; otherwise add "
-            "--force, which disables those users");
-    }
     revoke_absent(m, MINIO_USERS, &m->users_here);
     revoke_absent_keys(m);
     m->group_good = move_each(m, MINIO_GROUPS);
     m->user_good = move_each(m, MINIO_USERS);
-    revoke_absent(m, MINIO_GROUPS, &m->groups_here);
+    if (m->users_here.count > 0) { /* they show which MinIO this is */
+        revoke_absent(m, MINIO_GROUPS, &m->groups_here);
+    }
     free(move_each(m, MINIO_KEYS));
-    return 0;
 }
 
 int move_users(const struct move_users_options *o, struct s3_client *to,
@@ -464,7 +565,7 @@ int move_users(const struct move_users_options *o, struct s3_client *to,
         rc = read_store(&m, err);
     }
     if (rc == 0) {
-        rc = move_all(&m, err);
+        move_all(&m);
         *whole = *whole && m.whole;
     }
     for (int f = 0; f < MINIO_FILES; f++) {

@@ -16,7 +16,7 @@ struct s3_client;
 
 struct move_users_options {
     const char *folder; /* of the export (minio_export.h) */
-    const char *source; /* tells several MinIOs apart; may be "" */
+    const char *source; /* tells several MinIOs apart; NULL: find out */
     bool check;         /* change nothing */
     bool force;         /* it is the same MinIO, even if all users are new */
     bool json;

@@ -92,7 +92,10 @@ int identities_create(struct request *r, const struct iam_sort *kind,
                                                   .mode = COMMAND_PUT_CREATE,
                                                   .policy = bytes_of_buf(&text),
                                                   .time_ms = r->time_ms});
-        rc = identities_propose_name(r, err);
+        /* MinIO's names may differ only in case. */
+        rc = iam_list_find(&record->about, IAM_IMPORTED) != NULL
+                 ? identities_propose(r, err)
+                 : identities_propose_name(r, err);
     }
     if (rc == ERR_EXISTS) {
         err_set(err, rc,

@@ -9,6 +9,7 @@
 #include "meta/tables/objects/meta_cursor.h"
 #include "policy/iam_rename.h"
 #include "store/identity/accounts.h"
+#include "store/identity/user_names.h"
 #include "store/objects/bucket_rules.h"
 #include "store/store.h"
 #include "store/tasks/grantees.h"
@@ -161,8 +162,8 @@ static int follow_in_roles(struct follow *f, const char *own, struct err *err)
     return rc;
 }
 
-int mentions_follow(struct request *r, const struct mentioned *from,
-                    const struct mentioned *to, struct err *err)
+static int follow_name(struct request *r, const struct mentioned *from,
+                       const struct mentioned *to, struct err *err)
 {
     struct follow f = {.request = r,
                        .name = {from->row, to != NULL ? to->row : NULL}};
@@ -182,4 +183,34 @@ int mentions_follow(struct request *r, const struct mentioned *from,
         rc = meta_each_bucket(r->store->meta, follow_in_bucket, &f, err);
     }
     return rc == 0 ? follow_in_roles(&f, from->row, err) : rc;
+}
+
+/* After a rename, only the new row shows that the user was imported. */
+static int had_alias(const struct store *store, const struct mentioned *from,
+                     const struct mentioned *to, bool *had, struct err *err)
+{
+    struct meta_user renamed = {.policy = NULL};
+    int rc = user_names_has_alias(store, from->row, had, err);
+
+    if (rc != 0 || *had || to == NULL) {
+        return rc;
+    }
+    rc = meta_user_get(store->meta, to->row, &renamed, err);
+    if (rc == 0 && user_names_is_imported(&renamed)) {
+        rc = user_names_is_free(store, from->row + 1, had, err);
+    }
+    meta_user_free(&renamed);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int mentions_follow(struct request *r, const struct mentioned *from,
+                    const struct mentioned *to, struct err *err)
+{
+    bool has_alias = false;
+    int rc = had_alias(r->store, from, to, &has_alias, err);
+
+    if (rc == 0 && has_alias) {
+        rc = follow_name(r, &(struct mentioned){from->row + 1, "/"}, to, err);
+    }
+    return rc == 0 ? follow_name(r, from, to, err) : rc;
 }

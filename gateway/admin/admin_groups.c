@@ -2,8 +2,10 @@
  * of /-/groups/members. The body of the first POST is the group's policy.
  *
  * A group called ACCOUNT/NAME is one of IAM, and holds users of that account.
- * Any other group holds accounts.
+ * Any other group holds accounts. Imported groups and users count as both
+ * kinds, and go by their bare names too (user_names.h).
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -35,6 +37,7 @@ static int group_json(struct request *r, const struct meta_user *group,
 
     json_write_object(w, NULL);
     json_write_text(w, "name", group->name);
+    json_write_bool(w, "imported", user_names_is_imported(group));
     json_write_u64(w, "created_ms", group->created_ms);
     json_write_text(w, "policy", group->policy != NULL ? group->policy : "");
     json_write_array(w, "members");
@@ -69,6 +72,30 @@ static int check_name(const char *name, struct err *err)
                          "name: a group's name must have 1 to 64 letters, "
                          "digits and any of "
                          "+=,.@_-$");
+}
+
+static bool is_imported(struct request *r, const char *row)
+{
+    struct meta_user group = {.policy = NULL};
+    bool is = meta_group_get(r->store->meta, row, &group, NULL) == 0 &&
+              user_names_is_imported(&group);
+
+    meta_user_free(&group);
+    return is;
+}
+
+/* Returns ?name, or in @row the imported group for which that stands. */
+static const char *name_asked(struct request *r, char row[META_USER_MAX + 1])
+{
+    const char *name = request_param_text(r, "name");
+    struct meta_user group = {.policy = NULL};
+    bool is_free =
+        admin_is_user_name(name) &&
+        meta_group_get(r->store->meta, name, &group, NULL) == ERR_NOT_FOUND;
+
+    meta_user_free(&group);
+    snprintf(row, META_USER_MAX + 1, "/%s", name);
+    return is_free && is_imported(r, row) ? row : name;
 }
 
 static int put_in_account(struct request *r, const char *name, bool create,
@@ -142,7 +169,8 @@ static int keep_restricted(struct request *r, const char *name,
 /* A new group; or, with ?update, another policy. */
 int admin_group_put(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    char row[META_USER_MAX + 1];
+    const char *name = name_asked(r, row);
     const struct buf *policy = &r->document;
     bool create = request_param(r, "update") == NULL;
     int rc;
@@ -176,7 +204,8 @@ int admin_group_put(struct request *r, struct err *err)
 /* Also of a group of an account (iam_record.h): ACCOUNT/NAME. */
 int admin_group_remove(struct request *r, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    char row[META_USER_MAX + 1];
+    const char *name = name_asked(r, row);
     int rc;
 
     if (name[0] == '\0' || strlen(name) > META_USER_MAX) {
@@ -202,6 +231,7 @@ static int find_member(struct request *r, const char *group, const char *user,
                        struct user_name *out, struct err *err)
 {
     size_t len = account_length(group);
+    bool has_alias = false;
     int rc;
 
     if (!admin_is_user_name(name_last(user))) {
@@ -213,7 +243,14 @@ static int find_member(struct request *r, const char *group, const char *user,
     rc = user_names_resolve(
         r->store, user,
         len > 0 ? USER_NAMES_USER_FIRST : USER_NAMES_ACCOUNT_FIRST, out, err);
-    if (rc != 0) {
+    if (rc == ERR_NOT_FOUND) {
+        return err_wrap(err, rc, "the group or the user");
+    }
+    if (rc == 0 && len == 0) {
+        rc = user_names_has_alias(r->store, out->row, &has_alias, err);
+    }
+    if (rc != 0 || has_alias ||
+        (account_length(out->row) == 0 && is_imported(r, group))) {
         return rc;
     }
     if (account_length(out->row) == len && strncmp(out->row, group, len) == 0) {
@@ -232,7 +269,8 @@ static int find_member(struct request *r, const char *group, const char *user,
 /* ?name and ?user. */
 static int set_member(struct request *r, bool in, struct err *err)
 {
-    const char *name = request_param_text(r, "name");
+    char row[META_USER_MAX + 1];
+    const char *name = name_asked(r, row);
     struct user_name user;
     int rc;
 
@@ -244,7 +282,12 @@ static int set_member(struct request *r, bool in, struct err *err)
     if (rc != 0) {
         return admin_identity_error(r, rc, err);
     }
-    rc = in ? 0 : keep_restricted(r, name, user.row, err);
+    if (!in) {
+        rc = keep_restricted(r, name, user.row, err);
+    } else if (account_length(name) > 0 && account_length(user.row) == 0) {
+        /* IAM or an import can take this group's policy away at any time. */
+        rc = give_empty_policy(r, user.row, err);
+    }
     if (rc != 0) {
         return rc;
     }

@@ -103,6 +103,7 @@ int admin_users(struct request *r, struct err *err)
             if (name != NULL && principals_arn(r->store, row, arn, NULL) == 0) {
                 json_write_text(w, "arn", arn);
             }
+            json_write_bool(w, "imported", user_names_is_imported(u));
             json_write_u64(w, "created_ms", u->created_ms);
             json_write_text(w, "policy", u->policy != NULL ? u->policy : "");
             json_write_end(w);
@@ -338,6 +339,9 @@ static int add_account(struct request *r, const struct asked *a,
         rc = err_set(err, ERR_BAD_INPUT,
                      "attach: applies only to a user within an account; "
                      "specify the account");
+    }
+    if (rc == 0 && import_owns_user(r, a->name)) { /* it would lose its alias */
+        rc = err_set(err, ERR_EXISTS, "%s: already exists", a->name);
     }
     if (rc != 0) {
         return rc;

@@ -1,8 +1,10 @@
 /* Imports MinIO's users and groups (import.h). */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/json_tree.h"
+#include "base/names.h"
 #include "gateway/access/identities.h"
 #include "gateway/access/user_keys.h"
 #include "gateway/access/user_policies.h"
@@ -13,10 +15,11 @@
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
-#define RIGHTS                                                         \
-    "imported-rights"      /* in a record, once its import is complete \
-                            */
-#define BY_IMPORT "import" /* the text of IAM_DISABLED */
+#define RIGHTS                                                            \
+    "imported-rights"         /* in a record, once its import is complete \
+                               */
+#define NAME_MARKS "+=,.@_-$" /* those of IAM, and one more */
+#define BY_IMPORT "import"    /* the text of IAM_DISABLED */
 
 /* ---- what users and groups share ---- */
 
@@ -65,8 +68,12 @@ static int read_entity(struct import_item *item, const struct iam_sort *sort,
     int rc;
 
     *out = (struct entity){.item = item, .sort = sort};
-    if (identities_row(sort, "", name, out->row, err) != 0) {
-        return ERR_BAD_INPUT;
+    if (name[0] == '\0' || !name_is_plain(name, NAME_MARKS, sort->name_max) ||
+        snprintf(out->row, sizeof out->row, "/%s", name) > META_USER_MAX) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "name: a %s needs 1 to %zu letters, digits and any of " NAME_MARKS,
+            sort->type, sort->name_max);
     }
     rc = identities_read(item->r, sort, out->row, &found, &out->record, err);
     meta_user_free(&found);
@@ -140,6 +147,18 @@ static int revoke_entity(struct entity *e, struct err *err)
 
 /* ---- groups ---- */
 
+/* Releases up to 0.4.0 imported it as a group of accounts. */
+static bool was_imported_for_accounts(const struct import_item *item)
+{
+    struct meta_user old = {.policy = NULL};
+    bool was =
+        meta_group_get(item->r->store->meta, item->name, &old, NULL) == 0 &&
+        old.policy != NULL && strcmp(old.policy, item->policy) == 0;
+
+    meta_user_free(&old);
+    return was;
+}
+
 static int put_group(struct entity *group, struct err *err)
 {
     struct import_item *item = group->item;
@@ -152,7 +171,11 @@ static int put_group(struct entity *group, struct err *err)
     if (is_current(group) || (group->exists && !is_of_source(group))) {
         return 0;
     }
-    item->change = group->exists ? IMPORT_UPDATED : IMPORT_CREATED;
+    if (group->exists) {
+        item->change = IMPORT_UPDATED;
+    } else if (!was_imported_for_accounts(item)) {
+        item->change = IMPORT_CREATED;
+    }
     return item->check ? 0 : store_with(group, complete, err);
 }
 
@@ -299,14 +322,17 @@ static int put_user(struct entity *user, const struct main_key *own,
 }
 
 /* Returns true if the account's @old group has the policy that was imported for
- * the group of that name. */
+ * the group of that name. A check may find none, and has then compared the
+ * policy in put_group. */
 static bool is_like_imported(struct import_item *item,
                              const struct meta_user *old)
 {
     struct entity group;
     bool like = read_entity(item, &iam_groups, old->name, &group, NULL) == 0 &&
                 old->policy != NULL &&
-                says(&group.record.policies, USER_POLICIES_OWN, old->policy);
+                (group.exists ? says(&group.record.policies, USER_POLICIES_OWN,
+                                     old->policy)
+                              : item->check);
 
     iam_record_free(&group.record);
     return like;
@@ -381,10 +407,13 @@ static int import_onto(struct import_item *item, const char *row,
     if (rc != 0) {
         goto out;
     }
-    if (item->revoked && is_imported(&user)) {
+    if (item->revoked && is_of_source(&user)) {
         rc = revoke_entity(&user, err);
     } else if (row == NULL || is_of_source(&user)) {
         rc = put_user(&user, &own, err);
+    } else if (is_imported(&user) && own.same_secret && !has_rights(&user)) {
+        rc = err_set(err, ERR_EXISTS,
+                     "the user came from another MinIO, with other rights");
     } else {
         rc = compare_unmarked(item, row, &own, err);
     }

@@ -414,7 +414,8 @@ static int put_user_mapping(struct minio_call *c,
     json_write_array(&c->json, "memberOfMappings");
     for (size_t i = 0; i < count; i++) {
         const struct minio_entity *group = find(groups, rows[i].name + 1);
-        if (group != NULL && group->record.attached.count > 0) {
+        if (rows[i].name[0] == '/' && group != NULL &&
+            group->record.attached.count > 0) {
             open_mapping(&c->json, "group", group);
             json_write_end(&c->json);
         }

@@ -26,6 +26,7 @@
 #include "store/identity/iam_record.h"
 #include "store/identity/key_terms.h"
 #include "store/identity/person_keys.h"
+#include "store/identity/user_names.h"
 #include "store/identity/user_policy.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
@@ -234,6 +235,12 @@ void access_arn(const char *account, const char *type, const char *path,
              account, type, path, name);
 }
 
+static void set_short_arn(struct access_user *u, const char *name)
+{
+    snprintf(u->short_arn, sizeof u->short_arn, "arn:aws:iam:::user/%.80s",
+             name);
+}
+
 static struct access_user *user_new(const char *name, const char *secret_key,
                                     bool root)
 {
@@ -249,8 +256,7 @@ static struct access_user *user_new(const char *name, const char *secret_key,
     access_account(name, u->account);
     memcpy(u->id, u->canonical_id, sizeof u->id);
     access_arn(u->account, "user", "/", name, u->arn);
-    snprintf(u->short_arn, sizeof u->short_arn, "arn:aws:iam:::user/%.80s",
-             name);
+    set_short_arn(u, name);
     return u;
 }
 
@@ -521,6 +527,12 @@ static int take_member(const struct store *store, const struct meta_user *row,
         access_arn(u->account, u->role ? "role" : "user", record.path,
                    u->short_name, u->arn);
         u->short_arn[0] = '\0';
+    }
+    if (rc == 0 && u->imported) {
+        rc = user_names_has_alias(store, row->name, &u->has_alias, err);
+    }
+    if (u->has_alias) {
+        set_short_arn(u, u->short_name);
     }
     iam_record_free(&record);
     return rc;

@@ -52,7 +52,8 @@ struct access_user {
     bool root;
     bool member; /* a user, role or person within an account */
     bool role;
-    bool imported; /* from MinIO, by godwit move --users */
+    bool imported;  /* from MinIO, by godwit move --users */
+    bool has_alias; /* its short name; see user_names.h */
     /* True for a tenant, and for the members of every account but root's. Their
      * own policies grant nothing outside that account. */
     bool confined;
@@ -69,7 +70,7 @@ struct access_user {
     char arn[ACCESS_ARN_MAX]; /* root's is arn:aws:iam::ACCOUNT:root */
     /* A second ARN by which a policy can name the user:
      * "arn:aws:iam:::user/NAME", without an account id. An IAM user within an
-     * account has no such ARN, so the field is then "". */
+     * account has "" here, unless it has an alias. */
     char short_arn[128];
     struct iam_policy *policy; /* NULL if the user has no policy of its own */
     /* The policy of the user's account, which only restricts; or NULL. */

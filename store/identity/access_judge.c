@@ -185,6 +185,7 @@ static struct decision_principal principal_of(const struct access_question *q)
     }
     return (struct decision_principal){
         .name = u->name,
+        .alias = u->has_alias ? u->short_name : NULL,
         .owner = u->owner,
         .root = u->root,
         .member = u->member,

@@ -15,6 +15,7 @@
 #include "meta/tables/users/meta_user.h"
 #include "policy/iam_rename.h"
 #include "store/identity/accounts.h"
+#include "store/identity/user_names.h"
 #include "store/store.h"
 
 #define NAMES_OF_ROW_MAX 5 /* an account has two ids and three ARNs */
@@ -112,6 +113,10 @@ static int add_row(struct principals *all, const struct meta_user *row,
     }
     rc = member_arn(all->store, row, arn, err);
     if (rc == 0) {
+        add(all, arn);
+    }
+    if (rc == 0 && user_names_is_imported(row)) {
+        access_arn("", "user", "/", name_last(row->name), arn);
         add(all, arn);
     }
     /* Nobody can act as a managed policy, or as a damaged record. */

@@ -7,7 +7,7 @@
 
 #include "store/identity/access.h"
 
-/* With a name after it, the ARN of an account or a device, but of no user. */
+/* With a name after it, the ARN of an account, a device or an imported user. */
 #define PRINCIPALS_SHORT_ARN "arn:aws:iam:::user/"
 #define PRINCIPALS_ACCOUNT_SIZE 13 /* for the 12 digits of an account's id */
 

@@ -9,6 +9,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "meta/tables/users/meta_user.h"
+#include "store/identity/access.h"
+#include "store/identity/iam_record.h"
 #include "store/store.h"
 
 #define IN_ROOT USER_NAMES_ROOT "/"
@@ -82,6 +84,44 @@ int user_names_resolve(const struct store *store, const char *name,
         return err_set(err, rc, "%.128s: there is no such user", name);
     }
     return rc;
+}
+
+bool user_names_is_imported(const struct meta_user *row)
+{
+    struct iam_record record = {.path = ""};
+    bool is =
+        row->name[0] == '/' &&
+        iam_record_read(row->policy, row->policy_len, &record, NULL) == 0 &&
+        iam_list_find(&record.about, IAM_IMPORTED) != NULL;
+
+    iam_record_free(&record);
+    return is;
+}
+
+int user_names_is_free(const struct store *store, const char *name, bool *is,
+                       struct err *err)
+{
+    struct meta_user account = {.policy = NULL};
+    int rc = meta_user_local(store->meta, name, &account, err);
+
+    *is = rc == ERR_NOT_FOUND && strcmp(name, USER_NAMES_ROOT) != 0 &&
+          strcmp(name, access_root_name(store)) != 0;
+    meta_user_free(&account);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int user_names_has_alias(const struct store *store, const char *row, bool *has,
+                         struct err *err)
+{
+    struct meta_user user = {.policy = NULL};
+    int rc = meta_user_local(store->meta, row, &user, err);
+
+    *has = false;
+    if (rc == 0 && user_names_is_imported(&user)) {
+        rc = user_names_is_free(store, row + 1, has, err);
+    }
+    meta_user_free(&user);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 char *user_names_describe(const char *row)

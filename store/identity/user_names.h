@@ -13,6 +13,7 @@
 #include "meta/command/command.h"
 
 struct err;
+struct meta_user;
 struct store;
 
 #define USER_NAMES_ROOT "root" /* what people call root and its account */
@@ -32,6 +33,17 @@ struct user_name {
 int user_names_resolve(const struct store *store, const char *name,
                        enum user_names_order order, struct user_name *out,
                        struct err *err);
+
+/* Releases up to 0.4.0 imported MinIO's users as accounts, and scripts name
+ * them so. Hence an imported /NAME is also NAME in lists, groups and the short
+ * ARN, unless an account has that name. These read this server's catalogue. */
+int user_names_has_alias(const struct store *store, const char *row, bool *has,
+                         struct err *err);
+/* Sets *@is if neither root nor an account is called @name. */
+int user_names_is_free(const struct store *store, const char *name, bool *is,
+                       struct err *err);
+/* Returns true if an import has made the user or group @row. */
+bool user_names_is_imported(const struct meta_user *row);
 
 /* The caller frees the results of the next functions. */
 

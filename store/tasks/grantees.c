@@ -33,6 +33,8 @@ bool grantees_cover(const char *list, const struct access_user *user)
         return strcmp(list, "*") == 0;
     }
     return grantees_cover_account(list, user->root ? "root" : user->name) ||
+           (user->has_alias &&
+            grantees_cover_account(list, user->short_name)) ||
            (user->member && has(list, user->name, strcspn(user->name, "/")));
 }
 

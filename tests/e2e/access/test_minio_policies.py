@@ -100,7 +100,10 @@ def test_where_godwit_is_stricter_than_minio(store, tmp, statements, refused):
 
 def test_an_imported_user_keeps_a_deny_of_administration(store, tmp):
     import_ada(store, tmp, [{"Effect": "Deny", "Action": ["admin:ListUserPolicies"]}])
-    store.cli("user", "policy", "ada", "--attach", "consoleAdmin")
+    everything = json.dumps(document([{"Effect": "Allow", "Action": "*", "Resource": "*"}]))
+    root = store.raw()
+    checked(root.request("POST", path="/-/groups", query={"name": "ops"}, body=everything.encode()))
+    checked(root.request("POST", path="/-/groups/members", query={"name": "ops", "user": "ada"}))
     assert [client(store).request("GET", path=f"/minio/admin/v3/{call}").status
             for call in ("groups", "list-canned-policies")] == [200, 403]
 

@@ -8,6 +8,7 @@ import json
 import os
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from botocore.exceptions import ClientError
@@ -15,6 +16,7 @@ from botocore.exceptions import ClientError
 from rig import ROOT
 from rig.remotes import disguises
 from rig.s3.s3http import S3
+from rig.s3.tasks import notify
 
 EXPORT = os.path.join(ROOT, "tests/rig/access/minio-export")
 READS = "get get-version list list-versions"
@@ -226,9 +228,50 @@ def test_a_second_move_carries_over_what_was_revoked(make_server, tmp):
     assert move(server, tmp)["same"].startswith("revoked: policy") and sees(server, "OWN") == unknown
 
     write_export(tmp, {"stranger": {}}, {"stranger": "all"})
-    assert move(server, tmp) == {}
     move(server, tmp, "--source", "second", status=0)
     assert sees(server, "stranger") == sees(server, "left") == both
+
+
+def test_each_minio_revokes_only_its_own_users(make_server, tmp):
+    server = make_server()
+    for export in "ann bob backup", "cat dan backup", "Ann host$", "", "ann bob backup", "cat backup":
+        write_export(tmp, dict.fromkeys(export.split(), {}), members=export.split())
+        move(server, tmp, status=0)
+    assert [name for name in "ann bob backup cat dan Ann host$".split() if sees(server, name) != []] == ["dan"]
+
+
+def test_what_is_imported_goes_by_its_bare_name(make_server, tmp):
+    def document(content):
+        Path(tmp, "policy").write_text(json.dumps(content))
+        return f"{tmp}/policy"
+
+    server = make_server()
+    write_export(tmp, {"ann": {}}, members=["ann"])
+    move(server, tmp, status=0)
+    root, ann = server.client(), S3("127.0.0.1", server.port, "ann", "secret-of-ann")
+    root.create_bucket(Bucket="bkt")
+    root.put_bucket_policy(Bucket="bkt", Policy=json.dumps(statement(
+        Effect="Deny", Action="s3:DeleteObject", Resource="arn:aws:s3:::bkt/*",
+        Principal={"AWS": "arn:aws:iam:::user/ann"})))
+    assert b"may_open" not in server.cli("policy", "apply", document({"version": 1, "bucket": "bkt", "rules": [
+        {"name": "hers", "privacy": {"sealing": "cluster", "may_open": ["ann"]}}]})).stderr
+    assert [ann.request(method, "bkt", "a").status for method in ("PUT", "GET", "DELETE")] == [200, 200, 403]
+    server.cli("event", "target", "add", "hook", "--url", server.endpoint, "--users", "ann")
+    assert notify(SimpleNamespace(s3=server.client("ann", "secret-of-ann")), "bkt", "hook") == "OK"
+
+    lister = document(statement(Effect="Allow", Action=["godwit:AdminGroups", "godwit:AdminKeys"], Resource="*"))
+    server.cli("user", "add", "bob", "--access-key", "bob", "--secret-key", "secret-of-bob", "--policy", lister)
+    for people, status in ({"ann": {}}, 0), ({"ann": {}, "new": {}}, 1), ({"ann": {"status": "disabled"}}, 1):
+        write_export(tmp, people, members=["ann"])
+        done = server.cli("move", "--users", tmp, "--check", check=False,
+                          env={"AWS_ACCESS_KEY_ID": "bob", "AWS_SECRET_ACCESS_KEY": "secret-of-bob"})
+        assert done.returncode == status, done
+
+    assert b"already exists" in server.cli("user", "add", "ann", check=False).stderr
+    for command in ("key add ann", "user policy ann --policy readonly", "group show staff", "group add staff bob",
+                    "group rm staff ann", "group policy staff --policy readonly", "group rm staff", "user rm ann"):
+        server.cli(*command.split())
+    assert b"ann:removed" in server.cli("policy", "show", "bkt").stdout
 
 
 def test_an_account_from_an_earlier_release_is_compared(make_server, tmp):
@@ -239,9 +282,14 @@ def test_an_account_from_an_earlier_release_is_compared(make_server, tmp):
     Path(tmp, "policy").write_text(record["policies"]["default"])
     server.cli("user", "rm", "ann")
     server.cli("user", "add", "ann", "--access-key", "ann", "--secret-key", "secret-of-ann", "--policy", f"{tmp}/policy")
-    assert move(server, tmp, status=0)["ann"] == "here already"
+    server.cli("group", "rm", "staff")
+    server.cli("group", "add", "staff", "--policy", f"{tmp}/policy")
+    server.cli("group", "add", "staff", "ann")
+    write_export(tmp, {"ann": {}}, {"ann": "all"}, ["ann"])
+    for words in ["--check"], []:
+        assert set(move(server, tmp, *words, status=0).values()) == {"here already"}
     for user, policy in ({}, "logs"), ({"status": "disabled"}, "all"), ({"secretKey": "another-secret"}, "all"):
-        write_export(tmp, {"ann": user}, {"ann": policy})
+        write_export(tmp, {"ann": user}, {"ann": policy}, ["ann"])
         assert "godwit user rm ann" in move(server, tmp)["ann"]
     assert users(server) == ["ann"]
 
