@@ -203,7 +203,9 @@ paths:
         - {name: remote, in: query, required: true, description: The caller must be among its users or an administrator of remotes, schema: {type: string}}
         - {name: path, in: query, required: true, description: BUCKET or BUCKET/PREFIX, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200":
+          description: It is done; a warning names a bucket whose residency covers the catalogue
+          content: {application/json: {schema: {type: object, properties: {warning: {type: string}}}}}
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
@@ -548,6 +550,7 @@ paths:
                         name: {type: string}
                         created_ms: {type: integer}
                         policy: {type: string, description: "An IAM policy, as text; \"\": none; of ACCOUNT/NAME, which the IAM API made, all that it keeps of it"}
+                        imported: {type: boolean, description: It came from MinIO}
                         members: {type: array, items: {type: string}}
     post:
       operationId: AdminGroupPut
@@ -2497,6 +2500,7 @@ components:
       required: [name, canonical_id, created_ms, policy]
       properties:
         name: {type: string}
+        imported: {type: boolean, description: It came from MinIO}
         account: {type: string}
         canonical_id: {type: string, pattern: "^[0-9a-f]{64}$"}
         created_ms: {$ref: "#/components/schemas/Ms"}
