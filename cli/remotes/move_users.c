@@ -214,10 +214,11 @@ static void use_unnamed(struct mover *m, unsigned number)
 }
 
 /* Returns by how many the users that the export shares with the source
- * outnumber those that it would replace. */
-static int64_t likeness(const struct mover *m)
+ * outnumber those that it would replace. A name belongs to the first source
+ * that had it, so the shared ones are taken off *@unknown. */
+static int64_t likeness(const struct mover *m, int64_t *unknown)
 {
-    int64_t shared = 0, gone = 0, added;
+    int64_t shared = 0, gone = 0;
 
     for (size_t i = 0; i < m->users_here.count; i++) {
         const struct name_entry *user = &m->users_here.entries[i];
@@ -227,8 +228,8 @@ static int64_t likeness(const struct mover *m)
             gone++;
         }
     }
-    added = (int64_t)m->named[MINIO_USERS].count - shared;
-    return shared - (added < gone ? added : gone);
+    *unknown -= shared;
+    return shared - (*unknown < gone ? *unknown : gone);
 }
 
 /* An export does not say which MinIO has made it. One that is like no earlier
@@ -236,11 +237,11 @@ static int64_t likeness(const struct mover *m)
 static void find_source(struct mover *m)
 {
     unsigned number = 1, best = 0;
-    int64_t most = 0;
+    int64_t most = 0, unknown = (int64_t)m->named[MINIO_USERS].count;
 
     for (use_unnamed(m, number); m->users_here.count > 0;
          use_unnamed(m, ++number)) {
-        int64_t like = likeness(m);
+        int64_t like = likeness(m, &unknown);
         if (like > most) {
             most = like;
             best = number;
