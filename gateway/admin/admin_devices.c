@@ -305,7 +305,9 @@ static int add_device(struct request *r, const struct asked *a,
         rc = store_device(r, a, group, hash, &enrolled, err);
     } while (rc == ERR_BUSY && ++tries < DEVICE_TRIES_MAX);
     /* The policy is in place before anybody has the code. */
-    rc = rc == 0 ? device_policy_renew(r, a->name, a->ended, err) : rc;
+    if (rc == 0) {
+        rc = device_policy_renew(r, a->name, a->ended, err);
+    }
     if (rc == 0) {
         admin_device_code_json(r->json, a->name, &code,
                                r->time_ms + a->expires_ms, enrolled);

@@ -56,7 +56,9 @@ static int join(struct request *r, struct site_join j, struct err *err)
     }
     j.ca = (const char *)ca.data;
     j.own_ca = (const char *)own_ca.data;
-    rc = rc == 0 ? site_join(r->store, &j, report, err) : rc;
+    if (rc == 0) {
+        rc = site_join(r->store, &j, report, err);
+    }
     buf_free(&unasked);
     buf_free(&ca);
     buf_free(&own_ca);
