@@ -23,6 +23,7 @@
 #include "meta/tables/users/meta_group.h"
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
+#include "store/identity/iam_merge.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
@@ -39,7 +40,7 @@ static int group_json(struct request *r, const struct meta_user *group,
     json_write_text(w, "name", group->name);
     json_write_bool(w, "imported", user_names_is_imported(group));
     json_write_u64(w, "created_ms", group->created_ms);
-    json_write_text(w, "policy", group->policy != NULL ? group->policy : "");
+    iam_merge_show(group->policy, w);
     json_write_array(w, "members");
     for (size_t i = 0; i < count; i++) {
         json_write_text(w, NULL, members[i].name);

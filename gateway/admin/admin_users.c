@@ -27,6 +27,7 @@
 #include "meta/tables/users/command_user.h"
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
+#include "store/identity/iam_merge.h"
 #include "store/identity/person_keys.h"
 #include "store/identity/principals.h"
 #include "store/identity/user_names.h"
@@ -105,7 +106,7 @@ int admin_users(struct request *r, struct err *err)
             }
             json_write_bool(w, "imported", user_names_is_imported(u));
             json_write_u64(w, "created_ms", u->created_ms);
-            json_write_text(w, "policy", u->policy != NULL ? u->policy : "");
+            iam_merge_show(u->policy, w);
             json_write_end(w);
         }
     }

@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "meta/command/command.h"
@@ -192,4 +193,22 @@ bool iam_merge(const char *ours, const char *theirs, struct buf *out)
     iam_record_free(&own);
     iam_record_free(&result);
     return differs;
+}
+
+void iam_merge_show(const char *stored, struct json_writer *w)
+{
+    struct iam_record record = {.path = ""};
+    const char *text = stored != NULL ? stored : "";
+    struct buf bare = {0};
+
+    if (iam_record_read(text, strlen(text), &record, NULL) == 0 &&
+        record.changed.count > 0) {
+        struct iam_record shown = record;
+        shown.changed.count = 0;
+        iam_record_write(&shown, &bare);
+        text = (const char *)bare.data;
+    }
+    json_write_text(w, "policy", text);
+    buf_free(&bare);
+    iam_record_free(&record);
 }

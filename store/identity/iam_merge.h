@@ -16,6 +16,7 @@
 
 struct buf;
 struct iam_record;
+struct json_writer;
 
 /* Writes @record to the empty @out, as a change at @now_ms of the stored text
  * @before. The times are left out if they would make the record too large. */
@@ -27,5 +28,9 @@ void iam_merge_write(struct iam_record *record, const char *before,
  * because there is no such field, the two describe different entities, @theirs
  * has no times, or the result would be too large. */
 bool iam_merge(const char *ours, const char *theirs, struct buf *out);
+
+/* Writes the member "policy": the text @stored, which may be NULL or no record,
+ * without its times. They name what was removed, as if it were still there. */
+void iam_merge_show(const char *stored, struct json_writer *w);
 
 #endif
