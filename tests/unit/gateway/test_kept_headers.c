@@ -25,7 +25,8 @@
 #include "store/identity/access.h"
 #include "store/objects/sse.h"
 
-static struct store store;
+static struct server_options options;
+static struct store store = {.options = &options};
 static struct gateway gateway = {.store = &store};
 
 /* A request with headers "name", "value", ..., NULL. */
