@@ -8,7 +8,6 @@
 #include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/names.h"
-#include "base/text.h"
 #include "store/documents/s3_xml.h"
 
 #define ELEMENT_NAME_MAX 64 /* the longest has 30 letters */
@@ -16,8 +15,76 @@
 const struct rules_kind rules_json_lifecycle = {
     "lifecycle", "LifecycleConfiguration", "Rules", s3_lifecycle_judge};
 
-static int write_value(const char *name, const struct json_node *n,
-                       struct buf *out, struct err *err);
+/* XML has no types: {} and "" both become an empty element, and [] becomes
+ * nothing. A filter would then match more than was meant. */
+static const struct rule_field {
+    const char *name;
+    enum json_kind kind;
+    bool may_be_empty;
+    const char *parent; /* of a list, which the judge may never see */
+} fields[] = {
+    {"LifecycleConfiguration", JSON_OBJECT, true, NULL},
+    {"Rules", JSON_ARRAY, true, "LifecycleConfiguration"},
+    {"Rule", JSON_OBJECT, false, NULL},
+    {"Filter", JSON_OBJECT, true, NULL},
+    {"And", JSON_OBJECT, false, NULL},
+    {"Prefix", JSON_STRING, true, NULL},
+    {"Tags", JSON_ARRAY, false, "And"},
+    {"Tag", JSON_OBJECT, false, NULL},
+    {"Key", JSON_STRING, true, NULL},
+    {"Value", JSON_STRING, true, NULL},
+    {"Expiration", JSON_OBJECT, false, NULL},
+    {"NoncurrentVersionExpiration", JSON_OBJECT, false, NULL},
+    {"AbortIncompleteMultipartUpload", JSON_OBJECT, false, NULL},
+    {"Transitions", JSON_ARRAY, true, "Rule"},
+    {"Transition", JSON_OBJECT, false, NULL},
+    {"NoncurrentVersionTransitions", JSON_ARRAY, true, "Rule"},
+    {"NoncurrentVersionTransition", JSON_OBJECT, false, NULL},
+    {"CORSConfiguration", JSON_OBJECT, true, NULL},
+    {"CORSRules", JSON_ARRAY, true, "CORSConfiguration"},
+    {"CORSRule", JSON_OBJECT, false, NULL},
+    {"AllowedOrigins", JSON_ARRAY, false, "CORSRule"},
+    {"AllowedMethods", JSON_ARRAY, false, "CORSRule"},
+    {"AllowedHeaders", JSON_ARRAY, true, "CORSRule"},
+    {"ExposeHeaders", JSON_ARRAY, true, "CORSRule"},
+};
+
+static const struct rule_field *find_field(const char *name)
+{
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (strcmp(fields[i].name, name) == 0) {
+            return &fields[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns why @n has no exact form in XML, or NULL. */
+static const char *find_fault(const char *parent, const char *name,
+                              const struct json_node *n)
+{
+    static const char *const wanted[] = {[JSON_STRING] = "must be a string",
+                                         [JSON_ARRAY] = "must be a list",
+                                         [JSON_OBJECT] = "must be an object"};
+    const struct rule_field *f = find_field(name);
+
+    if (f == NULL) {
+        bool plain = n->kind != JSON_NULL && n->kind != JSON_ARRAY &&
+                     n->kind != JSON_OBJECT;
+        return plain ? NULL : "is not known as null, a list or an object";
+    }
+    if (f->parent != NULL && strcmp(f->parent, parent) != 0) {
+        return "is not known here";
+    }
+    if (n->kind != f->kind) {
+        return wanted[f->kind];
+    }
+    return f->may_be_empty || n->count > 0 ? NULL : "cannot be empty";
+}
+
+static int write_value(const char *parent, const char *name,
+                       const struct json_node *n, struct buf *out,
+                       struct err *err);
 
 static int write_list(const char *plural, const struct json_node *list,
                       struct buf *out, struct err *err)
@@ -27,25 +94,24 @@ static int write_list(const char *plural, const struct json_node *list,
 
     for (const struct json_node *n = list->first; n != NULL && rc == 0;
          n = n->next) {
-        rc = write_value(name, n, out, err);
+        rc = write_value(plural, name, n, out, err);
     }
     free(name);
     return rc;
 }
 
-static int write_value(const char *name, const struct json_node *n,
-                       struct buf *out, struct err *err)
+static int write_value(const char *parent, const char *name,
+                       const struct json_node *n, struct buf *out,
+                       struct err *err)
 {
+    const char *fault = find_fault(parent, name, n);
     int rc = 0;
 
     if (!name_is_plain(name, "", ELEMENT_NAME_MAX)) {
         return err_set(err, ERR_BAD_INPUT, "%.64s: is not known here", name);
     }
-    /* Without its filter, a rule would delete more than was meant. */
-    if (n->kind == JSON_NULL ||
-        (n->kind == JSON_ARRAY && !text_ends(name, "s"))) {
-        return err_set(err, ERR_BAD_INPUT, "%s: cannot be null or a list",
-                       name);
+    if (fault != NULL) {
+        return err_set(err, ERR_BAD_INPUT, "%s: %s", name, fault);
     }
     switch (n->kind) {
         case JSON_ARRAY:
@@ -54,7 +120,7 @@ static int write_value(const char *name, const struct json_node *n,
             xml_open(out, name);
             for (const struct json_node *m = n->first; m != NULL && rc == 0;
                  m = m->next) {
-                rc = write_value(m->name, m, out, err);
+                rc = write_value(name, m->name, m, out, err);
             }
             xml_close(out, name);
             return rc;
@@ -81,7 +147,7 @@ int rules_json_read(const struct rules_kind *kind, const struct json_node *n,
         return err_set(err, ERR_BAD_INPUT, "must have only the list %s",
                        kind->list);
     }
-    rc = write_value(kind->root, n, &xml, err);
+    rc = write_value("", kind->root, n, &xml, err);
     if (rc == 0 && list->count > 0) {
         refusal = kind->judge(xml.data, xml.len, out, &why);
     }

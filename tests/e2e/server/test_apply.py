@@ -207,7 +207,10 @@ PUBLIC = allow("s3:GetObject", "arn:aws:s3:::blocked/*", Principal="*")
      '"policy"', "needs versioning"),
     ("buckets", "new", {"bucket_policy": PUBLIC}, "Resource", "Resource"),
     ("buckets", "new", {"cors": {"CORSRules": [{"AllowedOrigins": ["*"]}]}}, "cors", "AllowedMethod"),
-    ("buckets", "new", {"lifecycle": {"Rules": [{"Status": "Enabled", "Filter": {"Prefix": []}}]}}, "lifecycle", "Prefix"),
+    *(("buckets", "new", {"lifecycle": {"Rules": [{"Status": "Enabled", "Expiration": {"Days": 1}, "Filter": inexact}]}},
+       "lifecycle", field) for inexact, field in (
+        ({"Prefix": []}, "Prefix:"), ({"Prefix": {}}, "Prefix:"), ({"Tags": []}, "Tags:"), ({"And": {"Tags": []}}, "Tags:"),
+        ({"And": {}}, "And:"), ({"Prefixes": []}, "Prefixes:"), ("", "Filter:"))),
     ("buckets", "new", {"lifecycle": {"Rules": [{"Status": "Enabled", "Filter": {}, "Transitions": [
         {"Days": 1, "StorageClass": "COLD"}]}]}}, '"new"', "no class COLD"),
     ("buckets", "theirs", {}, "theirs", "another account"),
