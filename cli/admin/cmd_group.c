@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text.h"
 #include "cli/admin/ready_policy.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
@@ -66,13 +67,16 @@ static void print_groups(const struct json_node *json)
     }
 }
 
-/* An imported group goes by its bare name too. */
+/* An imported group goes by its bare name too, and /NAME by root/NAME. */
 static const struct json_node *find_group(const struct answer *a,
                                           const char *name)
 {
     const struct json_node *found =
         answer_find(a->root, "groups", "name", name);
 
+    if (found == NULL && text_starts(name, "root/")) {
+        return answer_find(a->root, "groups", "name", strchr(name, '/'));
+    }
     ANSWER_EACH (g, a->root, "groups") {
         if (found == NULL && answer_bool(g, "imported?") &&
             strcmp(answer_text(g, "name") + 1, name) == 0) {

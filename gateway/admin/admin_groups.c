@@ -13,11 +13,13 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/identities.h"
 #include "gateway/access/policy_lint.h"
 #include "gateway/access/user_policies.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
@@ -85,16 +87,21 @@ static bool is_imported(struct request *r, const char *row)
     return is;
 }
 
-/* Returns ?name, or in @row the imported group for which that stands. */
+/* Returns ?name, or the group for which that stands if none has this name:
+ * /NAME for root/NAME, or in @row an imported one. */
 static const char *name_asked(struct request *r, char row[META_USER_MAX + 1])
 {
     const char *name = request_param_text(r, "name");
     struct meta_user group = {.policy = NULL};
+    bool of_root = text_starts(name, USAGE_ROOT "/");
     bool is_free =
-        admin_is_user_name(name) &&
+        (of_root || admin_is_user_name(name)) &&
         meta_group_get(r->store->meta, name, &group, NULL) == ERR_NOT_FOUND;
 
     meta_user_free(&group);
+    if (is_free && of_root) {
+        return name + strlen(USAGE_ROOT);
+    }
     snprintf(row, META_USER_MAX + 1, "/%s", name);
     return is_free && is_imported(r, row) ? row : name;
 }

@@ -27,3 +27,13 @@ def test_the_end_of_a_deny_is_announced(server, tmp_path):
     (tmp_path / "deny.json").write_text(json.dumps({"Statement": {"Effect": "Deny", "Action": "s3:*", "Resource": "*"}}))
     server.cli("group", "add", "barred", "--policy", str(tmp_path / "deny.json"))
     assert b"loses its Deny" in server.cli("group", "rm", "barred").stderr
+
+
+def test_every_verb_takes_the_name_that_created_a_group(server):
+    server.cli("user", "add", "ida", "--account", "root")
+    server.cli("group", "add", "root/team")
+    for verb, members in ("add", ["/ida"]), ("rm", []):
+        server.cli("group", verb, "root/team", "ida")
+        assert json.loads(server.cli("group", "show", "root/team", "--json").stdout)["members"] == members
+    server.cli("group", "rm", "root/team")
+    assert b"team" not in server.cli("group", "ls").stdout
