@@ -54,8 +54,9 @@ static const struct config_row table[] = {
              "restore --until: go back even if data of that time is gone. "
              "restore --from-drives: go on although mirrors are missing."),
     CLI_FLAG("revive-users", revive_users,
-             "restore: also undo later changes to users, groups, devices and "
-             "keys. Removed keys and former secrets then work again."),
+             "restore: also undo later changes to users, groups, devices, keys "
+             "and all other access rights. Removed keys and former secrets "
+             "then work again."),
     CLI_FLAG("stop", stop, "follow: stop the continuous backup."),
     CLI_FLAG("drill", drill,
              "resume: run as a test restore (a drill), which changes no remote "

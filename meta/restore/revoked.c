@@ -22,6 +22,7 @@
 #include "meta/restore/replay.h"
 #include "meta/restore/rights.h"
 #include "meta/restore/survivor.h"
+#include "meta/restore/withdrawn.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
 
@@ -34,6 +35,7 @@
 
 /* What one catalogue says about access. */
 struct access_copy {
+    const char *dir; /* of a survivor */
     uint64_t era, applied;
     bool descends; /* from the new catalogue */
     struct site_items present, stored;
@@ -149,7 +151,7 @@ static bool descends(struct survivor *s, struct meta_db *made)
            (state.timeline != 0 || era == s->era);
 }
 
-static void add_copy(struct survivors *r, struct survivor *s,
+static void add_copy(struct survivors *r, const char *dir, struct survivor *s,
                      struct meta_db *made)
 {
     struct access_copy copy;
@@ -158,6 +160,7 @@ static void add_copy(struct survivors *r, struct survivor *s,
         free_copy(&copy);
         return;
     }
+    copy.dir = dir;
     copy.descends = descends(s, made);
     r->copies = array_grow(r->copies, r->count, sizeof copy);
     r->copies[r->count++] = copy;
@@ -175,7 +178,7 @@ static void add_survivor(struct survivors *r, const char *dir)
     if (survivor_open(&s, first, 0, path, &err) == 0) {
         if (meta_db_open(&made, path, META_DB_READER, &err) == 0 &&
             survivor_is_related(&s, &made)) {
-            add_copy(r, &s, &made);
+            add_copy(r, dir, &s, &made);
         }
         meta_db_close(&made);
         survivor_close(&s);
@@ -192,16 +195,27 @@ static bool is_newer(const struct access_copy *a, const struct access_copy *b)
     return a->era != b->era ? a->era > b->era : a->applied > b->applied;
 }
 
+static const struct access_copy *find_heir(const struct survivors *r)
+{
+    const struct access_copy *heir = NULL;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const struct access_copy *copy = &r->copies[i];
+        if (copy->descends && (heir == NULL || is_newer(copy, heir))) {
+            heir = copy;
+        }
+    }
+    return heir;
+}
+
 static void rank_survivors(struct carrying *c)
 {
+    c->heir = find_heir(c->from);
     c->newest = &c->base;
     for (size_t i = 0; i < c->from->count; i++) {
         const struct access_copy *copy = &c->from->copies[i];
         if (is_newer(copy, c->newest)) {
             c->newest = copy;
-        }
-        if (copy->descends && (c->heir == NULL || is_newer(copy, c->heir))) {
-            c->heir = copy;
         }
     }
 }
@@ -882,6 +896,7 @@ static int carry_into(const struct survivors *r, struct survivor *made,
 
 static int carry(const struct survivors *r, struct buf *report, struct err *err)
 {
+    const struct access_copy *heir = find_heir(r);
     struct survivor made;
     char *dir;
     int rc;
@@ -896,7 +911,10 @@ static int carry(const struct survivors *r, struct buf *report, struct err *err)
         survivor_close(&made);
     }
     free(dir);
-    return rc;
+    if (rc != 0 || heir == NULL || r->rebuild->revives_users) {
+        return rc;
+    }
+    return withdrawn_carry(heir->dir, r->made, report, err);
 }
 
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,

@@ -5,7 +5,8 @@
  * is evidence too, so this also works for releases without a ledger. What stays
  * gets its later policies, terms and secret, unless those only grant more
  * (rights.h). Later users and keys are lost, like all other additions. Devices
- * are in no ledger: an enrolment ends if a survivor shows that it has.
+ * are in no ledger: an enrolment ends if a survivor shows that it has. For
+ * other access, see withdrawn.h.
  *
  * With revives_users, the operator wants access as it was. The ledgers are
  * merged all the same, and later facts grant again what the catalogue has.

@@ -250,9 +250,9 @@ def test_it_names_the_rights_that_come_back(tmp):
         s.stop()
         said = run_godwit("catalogue", "restore", "--data", s.data, "--from", f"{tmp}/backup",
                           "--dry-run").stdout
-    for line in ("later settings: 1 (col)", "old rights back: 1 (dev)", "work again: 2 (dev, cams)",
+    for line in ("later settings: 1 (col)", "old rights back: 1 (dev)", "used or cancelled: 2 (dev, cams)",
                  "event targets that are as before: 1 (hook)", "limits that are lost or as before: 1",
-                 "audit settings that are as before", "ACL or tags back: 1 (bkt/public)"):
+                 "audit settings that are as before", "Object ACLs that keep later restrictions: 1"):
         assert line in said, said
 
 

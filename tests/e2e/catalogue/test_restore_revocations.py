@@ -4,9 +4,13 @@ Method: one user for each way. Each restore removes the catalogue that it has se
 """
 import json
 
+from rig.access.issuer import Issuer
 from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
+from rig.access.signin import PATIENT
 from rig.edge.edge_device import Device, edge, tls_server
+from rig.ports import free_port
 from rig.remotes.link_ends import restore
+from rig.server import run_godwit
 
 DENY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]})
 
@@ -98,3 +102,77 @@ def test_a_revoked_device_stays_revoked(tmp_path):
             restore(s, tmp_path / "backup", "--ca", s.tls_ca)
             devices = json.loads(edge(s, "ls", "--json"))["devices"]
             assert [device["state"] for device in devices] == ["enrolled", "revoked", "revoked"]
+
+
+def test_buckets_objects_providers_and_tokens_keep_what_both_states_allow(make_server, tmp_path):
+    def statement(effect, *names):
+        return {"Effect": effect, "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::bkt",
+                "Principal": {"AWS": [arns[name] for name in names]}}
+
+    def put_policy(*statements):
+        s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": statements}))
+
+    def dry_run(*options):
+        return run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "backup"),
+                          "--dry-run", *options).stdout
+
+    s = make_server("--partitions", "2", "--cluster", f"127.0.0.1:{free_port()}",
+                    env={"GODWIT_ACCESS_KEY_ID": "TESTKEY", "GODWIT_SECRET_ACCESS_KEY": "test-secret"})
+    issuers = {name: Issuer(algorithm="ES256") for name in ("corp", "former")}
+    s3, users = s.client(), iam(s)
+    expected = {"stays": "OK", "dropped": DENIED, "added": DENIED, "barred": DENIED, "pardoned": DENIED}
+    for name in expected:
+        add_user(s, "/" + name, granted=name in ("barred", "pardoned"))
+    arns = {name: users.get_user(UserName=name)["User"]["Arn"] for name in expected}
+    for bucket in ("bkt", "web"):
+        s3.create_bucket(Bucket=bucket, ObjectOwnership="ObjectWriter")
+    put_policy(statement("Allow", "stays", "dropped"), statement("Deny", "pardoned"))
+    s.cli("bucket", "set", "web", "--public-read", "on")
+    s3.put_bucket_acl(Bucket="web", ACL="public-read-write")
+    s3.put_public_access_block(Bucket="bkt", PublicAccessBlockConfiguration={"BlockPublicPolicy": True})
+    acls = {"closed": ("public-read", "private"), "opened": ("private", "public-read"), "open": ("public-read",) * 2}
+    objects = [{"Bucket": bucket, "Key": key} for bucket in ("bkt", "web") for key in acls]
+    for one in objects:
+        s3.put_object(**one, ACL=acls[one["Key"]][0], Metadata={"a": "b"})
+    for name, issuer in issuers.items():
+        s.cli("provider", "add", name, "--oidc", issuer.url, "--client-id", "godwit", *PATIENT)
+    s.cli("provider", "map", "corp", "--claim", "groups=staff", "--attach", "readonly,writeonly")
+    s.cli("token", "add")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+
+    put_policy(statement("Allow", "stays", "added"), statement("Deny", "barred"))
+    s.cli("bucket", "set", "web", "--public-read", "off")
+    s3.put_bucket_acl(Bucket="web", ACL="public-read")
+    for one in objects:
+        s3.put_object_acl(**one, ACL=acls[one["Key"]][1])
+    s3.put_public_access_block(Bucket="bkt", PublicAccessBlockConfiguration={"BlockPublicAcls": True})
+    s.cli("provider", "rm", "former")
+    s.cli("provider", "map", "corp", "--claim", "groups=staff", "--attach", "readonly,readwrite")
+    s.cli("token", "rm", json.loads(s.cli("token", "ls", "--json").stdout)["tokens"][0]["id"])
+    for issuer in issuers.values():
+        issuer.stop()
+    s.stop()
+    said = dry_run()
+    assert "later restrictions: 2 (bkt, web)" in said and "used or revoked: 1" in said and "work again" not in said, said
+    said = dry_run("--revive-users")
+    assert "later restrictions" not in said and "tokens that work again: 1" in said, said
+
+    s.start()
+    restore(s, tmp_path / "backup")
+    s3 = s.client()
+    assert {name: answer(s, keys_of(name)) for name in expected} == expected
+    assert json.loads(s.cli("bucket", "show", "web", "--json").stdout)["public_read"] == "off"
+    assert {grant["Permission"] for grant in s3.get_bucket_acl(Bucket="web")["Grants"]} == {"FULL_CONTROL", "READ"}
+    block = s3.get_public_access_block(Bucket="bkt")["PublicAccessBlockConfiguration"]
+    assert {flag for flag in block if block[flag]} == {"BlockPublicAcls", "BlockPublicPolicy"}
+    for one in objects:
+        assert len(s3.get_object_acl(**one)["Grants"]) == 1 + (one["Key"] == "open"), one
+        assert s3.get_object(**one)["Metadata"] == {"a": "b"}
+    providers = json.dumps(s.admin("GET", "providers"))
+    assert [word for word in ("corp", "former", "readonly", "writeonly", "readwrite") if word in providers] == ["corp", "readonly"]
+
+    s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
+        "Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "arn:aws:s3:::bkt"}}))
+    restore(s, tmp_path / "backup")
+    assert answer(s, keys_of("stays")) == DENIED
+    s.client().delete_bucket_policy(Bucket="bkt")  # no Deny locks the owner out

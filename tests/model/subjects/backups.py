@@ -38,6 +38,10 @@ def go_back(ledger, then):
     ledger.secrets = [secret for secret in ledger.secrets if secret.revoked]
 
 
+def is_public(w):
+    return w.store.ask(f"bucket show {BUCKET} --json").json["public_read"] == "on"
+
+
 def restore_server(w, server, path):
     server.stop()
     try:
@@ -54,7 +58,10 @@ def restore(w, which):
     if which == "oldest":
         del w.backups[1:]
     path, then = w.backups[-1]
+    was_public = is_public(w)
     restore_server(w, w.store, path)
+    if is_public(w) and not was_public:
+        raise Fault(Rule.FINAL, "a restore makes a bucket public again", path, ends_history=True)
     policy = w.store.ask(f"policy show {BUCKET}").out
     if ended := [name for name in w.ledger.rules if f'"{name}"' not in policy]:
         raise Fault(Rule.FINAL, "a restore ends a rule's lock", ended, ends_history=True)

@@ -1,0 +1,341 @@
+#include "meta/restore/withdrawn.h"
+
+#include <stdlib.h>
+
+#include "base/array.h"
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/names.h"
+#include "meta/command/values.h"
+#include "meta/meta_groups.h"
+#include "meta/read/meta_internal.h"
+#include "meta/restore/narrow.h"
+#include "meta/restore/replay.h"
+#include "meta/restore/survivor.h"
+#include "meta/tables/users/command_user.h"
+
+#define NAMES_MAX 20 /* in a line of the report */
+#define WRITES_MAX 3
+
+/* The columns of a selected row, and the parameters of the other statements. */
+enum { NAME, FIRST_KEY, VALUE = 4, PARAMETERS = 10 };
+
+struct kind {
+    const char *what;
+    bool everywhere; /* not only in the first partition */
+    /* If it is NULL, @probe itself finds the narrower value. */
+    narrow_f *narrow;
+    /* In the new catalogue: a name or NULL, three keys, and the value. */
+    const char *select;
+    /* In the heir: the later value, and perhaps its site item. Without a row,
+     * there is no evidence. */
+    const char *probe;
+    const char *writes[WRITES_MAX];
+};
+
+_Static_assert(META_CONFIG_POLICY == 3 && META_CONFIG_ACL == 4 &&
+                   META_CONFIG_PUBLIC_ACCESS == 6,
+               "as in the table");
+
+#define ITEM_OF(owner) \
+    "'setting\n' || b.name || '\n' || " owner " || '\n' || ?2"
+#define SETTING(kind)                                                                   \
+    "SELECT name, id, " #kind ", EXISTS (SELECT 1 FROM site_item), value FROM bucket" \
+    " LEFT JOIN bucket_config ON bucket = id AND kind = " #kind, \
+    "SELECT c.value, i.name, stamp, i.value, number, i.seen FROM bucket b" \
+    " LEFT JOIN bucket_config c ON bucket = id AND kind = ?2 LEFT JOIN site_item i ON ?3" \
+    " AND i.name IN (" ITEM_OF("owner") ", " ITEM_OF("'" META_ROOT_USER "'") ")" \
+    " WHERE id = ?1 ORDER BY stamp DESC", \
+    {                                                                                   \
+        "DELETE FROM bucket_config WHERE bucket = ?1 AND kind = ?2",                    \
+            "INSERT INTO bucket_config SELECT ?1, ?2, ?4 WHERE ?4 NOT NULL",            \
+            "INSERT OR REPLACE INTO site_item SELECT ?5, ?6, ?7, ?8, ?9, '' "           \
+            "WHERE ?5 NOT NULL"                                                         \
+    }
+#define VERSIONS(columns, where)                                         \
+    "SELECT " columns " FROM version" where " UNION ALL SELECT " columns \
+    " FROM history" where
+#define SAME_VERSION " WHERE bucket = ?1 AND key = ?2 AND seq = ?3"
+#define CODES                                                                 \
+    "(SELECT name, code, 1 AS uses FROM device UNION ALL SELECT name, code, " \
+    "uses FROM device_group)"
+#define USES_LEFT "SELECT min(?4, ifnull(max(uses), 0)) FROM "
+#define SET_USES " SET uses = CAST(?4 AS INTEGER)"
+
+static const struct kind kinds[] = {
+    {"Bucket policies that keep later restrictions", false, narrow_policy,
+     SETTING(3)},
+    {"Bucket ACLs that keep later restrictions", false, narrow_bucket_acl,
+     SETTING(4)},
+    {"Public access blocks that keep later restrictions", false,
+     narrow_public_access, SETTING(6)},
+    {"Object ACLs that keep later restrictions",
+     true,
+     narrow_object_acl,
+     VERSIONS("NULL, bucket, key, seq, attrs",
+              " WHERE instr(attrs, CAST('" NARROW_ACL_ATTRIBUTE "' AS BLOB))"),
+     VERSIONS("attrs", SAME_VERSION),
+     {"UPDATE version SET attrs = ?4" SAME_VERSION,
+      "UPDATE history SET attrs = ?4" SAME_VERSION}},
+    {"Identity providers that stay removed or keep later restrictions",
+     false,
+     narrow_provider,
+     "SELECT NULL, name, 0, 0, policy FROM user WHERE name GLOB "
+     "'/provider:directory:*'"
+     " OR name GLOB '/provider:*' AND name NOT GLOB '*:*:*'",
+     "SELECT (SELECT policy FROM user WHERE name = ?1)",
+     {"DELETE FROM user WHERE name = ?1 AND ?4 IS NULL",
+      "UPDATE user SET policy = ?4 WHERE name = ?1"}},
+    {"Enrolment codes that stay used or cancelled",
+     false,
+     NULL,
+     "SELECT name, code, 0, 0, uses FROM " CODES " WHERE code NOT NULL",
+     USES_LEFT CODES " WHERE code = ?1",
+     {"UPDATE device SET code = NULL, expires = 0 WHERE code = ?1",
+      "UPDATE device_group" SET_USES " WHERE code = ?1"}},
+    {"Join tokens that stay used or revoked",
+     false,
+     NULL,
+     "SELECT NULL, hash, 0, 0, uses FROM token",
+     USES_LEFT "token WHERE hash = ?1",
+     {"UPDATE token" SET_USES " WHERE hash = ?1"}},
+};
+
+#define KINDS (sizeof kinds / sizeof kinds[0])
+
+struct change {
+    const struct kind *kind;
+    sqlite3_value *parameters[PARAMETERS]; /* but not VALUE */
+    struct buf value;
+};
+
+/* A partition's changes wait here, because an heir whose database is lost
+ * borrows the new one while it is open (survivor.h). */
+struct work {
+    struct change *changes;
+    size_t count;
+    uint64_t totals[KINDS];
+    struct buf names[KINDS];
+};
+
+/* ---- reading ---- */
+
+/* Returns true if the value in @out differs from the backup's. */
+static bool find_value(const struct kind *k, sqlite3_stmt *row,
+                       sqlite3_stmt *later, struct buf *out)
+{
+    const struct command_bytes then = column_bytes(row, VALUE),
+                               now = column_bytes(later, 0);
+    bool has_site_item = sqlite3_column_count(later) > 1 &&
+                         sqlite3_column_type(later, 1) != SQLITE_NULL;
+
+    if (bytes_same(then, now)) {
+        return false;
+    }
+    if (k->narrow != NULL) {
+        k->narrow(then, now, out);
+        if (bytes_same(then, bytes_of_buf(out))) {
+            return false;
+        }
+    }
+    /* A site group would take a third value for a new change, which would beat
+     * the later changes of other sites. */
+    if (k->narrow == NULL || has_site_item) {
+        buf_clear(out);
+        column_append(later, 0, out);
+    }
+    return true;
+}
+
+static void count(struct work *w, size_t kind, const char *name)
+{
+    struct buf *names = &w->names[kind];
+
+    if (name != NULL && w->totals[kind] < NAMES_MAX) {
+        buf_printf(names, "%s%s", names->len > 0 ? ", " : "", name);
+    } else if (name != NULL && w->totals[kind] == NAMES_MAX) {
+        buf_str(names, " and more");
+    }
+    w->totals[kind]++;
+}
+
+static sqlite3_value *copy_column(sqlite3_stmt *row, int at)
+{
+    sqlite3_value *copy = sqlite3_value_dup(sqlite3_column_value(row, at));
+
+    CHECK(copy != NULL);
+    return copy;
+}
+
+static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
+                    sqlite3_stmt *later)
+{
+    struct change c = {.kind = &kinds[kind]};
+
+    if (!find_value(c.kind, row, later, &c.value)) {
+        buf_free(&c.value);
+        return;
+    }
+    CHECK(VALUE + sqlite3_column_count(later) <= PARAMETERS);
+    for (int i = FIRST_KEY; i < VALUE; i++) {
+        c.parameters[i] = copy_column(row, i);
+    }
+    for (int i = 1; i < sqlite3_column_count(later); i++) {
+        c.parameters[VALUE + i] = copy_column(later, i);
+    }
+    w->changes = array_grow(w->changes, w->count, sizeof c);
+    w->changes[w->count++] = c;
+    count(w, kind, (const char *)sqlite3_column_text(row, NAME));
+}
+
+static int find_of_kind(struct work *w, size_t kind, struct meta_db *heir,
+                        struct meta_db *made, struct err *err)
+{
+    struct query rows = sql_open_once(made, err, kinds[kind].select);
+    struct query later = sql_open_once(heir, NULL, kinds[kind].probe);
+
+    while (later.status == 0 && query_next(&rows)) {
+        sqlite3_reset(later.row);
+        for (int i = FIRST_KEY; i <= VALUE; i++) {
+            sqlite3_bind_value(later.row, i, sqlite3_column_value(rows.row, i));
+        }
+        if (query_next(&later)) {
+            compare(w, kind, rows.row, later.row);
+        }
+    }
+    query_close(&later);
+    return query_close(&rows);
+}
+
+static int find_changes(struct work *w, const char *dir, unsigned partition,
+                        const char *made_path, struct err *err)
+{
+    struct err unreadable = {{0}};
+    struct meta_db made = {0};
+    struct survivor heir;
+    int rc;
+
+    if (survivor_open(&heir, dir, partition, made_path, &unreadable) != 0) {
+        return 0;
+    }
+    rc = meta_db_open(&made, made_path, META_DB_READER, err);
+    if (rc == 0 && survivor_continues(&heir, &made)) {
+        for (size_t i = 0; i < KINDS && rc == 0; i++) {
+            if (partition == 0 || kinds[i].everywhere) {
+                rc = find_of_kind(w, i, &heir.db, &made, err);
+            }
+        }
+    }
+    meta_db_close(&made);
+    survivor_close(&heir);
+    return rc;
+}
+
+/* ---- writing ---- */
+
+static int run_write(struct meta_db *db, const char *sql,
+                     const struct change *c, struct err *err)
+{
+    struct query q = sql_open_once(db, err, sql);
+
+    for (int i = FIRST_KEY; i < PARAMETERS && q.status == 0; i++) {
+        if (c->parameters[i] != NULL) {
+            sqlite3_bind_value(q.row, i, c->parameters[i]);
+        } else if (i == VALUE && c->value.len > 0) {
+            sqlite3_bind_blob64(q.row, i, c->value.data, c->value.len,
+                                SQLITE_STATIC);
+        }
+    }
+    query_next(&q);
+    return query_close(&q);
+}
+
+static int write_changes(const struct work *w, const char *dir,
+                         unsigned partition, struct err *err)
+{
+    struct survivor made;
+    int rc = survivor_open(&made, dir, partition, NULL, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* survivor_open may have left a transaction open. */
+    if (sqlite3_get_autocommit(made.db.sqlite)) {
+        rc = meta_apply_begin(&made.apply, err);
+    }
+    for (size_t i = 0; i < w->count && rc == 0; i++) {
+        const char *const *writes = w->changes[i].kind->writes;
+        for (size_t n = 0; n < WRITES_MAX && writes[n] != NULL && rc == 0;
+             n++) {
+            rc = run_write(&made.db, writes[n], &w->changes[i], err);
+        }
+    }
+    if (rc == 0) {
+        rc = meta_apply_commit(&made.apply, err);
+    }
+    survivor_close(&made);
+    return rc;
+}
+
+static void free_changes(struct work *w)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        for (size_t n = 0; n < PARAMETERS; n++) {
+            sqlite3_value_free(w->changes[i].parameters[n]);
+        }
+        buf_free(&w->changes[i].value);
+    }
+    free(w->changes);
+    w->changes = NULL;
+    w->count = 0;
+}
+
+/* ---- all of it ---- */
+
+static void print_total(struct work *w, size_t kind, struct buf *report)
+{
+    char *names = (char *)w->names[kind].data;
+
+    buf_printf(report, "%s: %llu", kinds[kind].what,
+               (unsigned long long)w->totals[kind]);
+    if (names != NULL) {
+        name_make_printable(names);
+        buf_printf(report, " (%s)", names);
+    }
+    buf_char(report, '\n');
+}
+
+int withdrawn_carry(const char *heir, const char *made, struct buf *report,
+                    struct err *err)
+{
+    struct work w = {.count = 0};
+    bool exists = true;
+    int rc = 0;
+
+    for (unsigned partition = 0; exists && rc == 0; partition++) {
+        char *from = meta_partition_dir(heir, partition);
+        char *to = meta_partition_dir(made, partition);
+        char *path = mem_printf("%s/" CATALOGUE_FILE, to);
+        exists = !fs_lacks(path);
+        if (exists) {
+            rc = find_changes(&w, from, partition, path, err);
+        }
+        if (rc == 0 && w.count > 0) {
+            rc = write_changes(&w, to, partition, err);
+        }
+        free_changes(&w);
+        free(path);
+        free(to);
+        free(from);
+    }
+    for (size_t i = 0; i < KINDS; i++) {
+        if (w.totals[i] > 0) {
+            print_total(&w, i, report);
+        }
+        buf_free(&w.names[i]);
+    }
+    return rc;
+}

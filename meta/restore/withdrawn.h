@@ -1,0 +1,20 @@
+/* withdrawn.h: keeps a restore from returning access that is in no ledger.
+ *
+ * That is what buckets, objects, identity providers, enrolment codes and join
+ * tokens allow. The only evidence is a catalogue that continues the new one.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_META_WITHDRAWN_H
+#define GODWIT_META_WITHDRAWN_H
+
+struct buf;
+struct err;
+
+/* Narrows the catalogue in the folder @made to what that in @heir allows too
+ * (narrow.h), and appends lines for the operator to @report. It passes over
+ * what it cannot read in @heir, which the survey reports. */
+int withdrawn_carry(const char *heir, const char *made, struct buf *report,
+                    struct err *err);
+
+#endif
