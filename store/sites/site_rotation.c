@@ -21,18 +21,24 @@
 
 /* ---- generations ---- */
 
-static const char *generation_of(const struct site_items *group,
-                                 char out[GENERATION_TEXT])
+static size_t count_former(const struct site_items *group)
 {
-    const struct site_item *order =
-        site_find_note(group, SITE_ROTATION, OF_GROUP);
     size_t former = 0;
 
     for (size_t i = 0; i < group->count; i++) {
         const struct site_item *item = &group->list[i];
         former += !site_exists(item) && site_kind_of(item->name) == SITE_SITE;
     }
-    snprintf(out, GENERATION_TEXT, "%zu\n%" PRIu64, former,
+    return former;
+}
+
+static const char *generation_of(const struct site_items *group,
+                                 char out[GENERATION_TEXT])
+{
+    const struct site_item *order =
+        site_find_note(group, SITE_ROTATION, OF_GROUP);
+
+    snprintf(out, GENERATION_TEXT, "%zu\n%" PRIu64, count_former(group),
              order != NULL ? order->stamp : 0);
     return out;
 }
@@ -55,6 +61,19 @@ bool site_rotation_is_due(const struct site_state *s, const struct site *site)
 
     return mark != NULL &&
            strcmp(site_text(mark), generation_of(&s->stored, generation)) != 0;
+}
+
+bool site_rotation_is_exposed(const struct site_state *s)
+{
+    for (size_t i = 0; i < s->site_count; i++) {
+        const struct site_item *mark =
+            site_find_note(&s->stored, SITE_ABLE, s->sites[i].id);
+        if (s->sites[i].member && mark != NULL &&
+            strtoul(site_text(mark), NULL, 10) < count_former(&s->stored)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- this site's remotes ---- */

@@ -28,6 +28,8 @@ void site_rotation_mark(const struct site_items *group, const char *id,
                         uint64_t now_ms, struct site_items *out);
 /* Returns true if @site is upgraded, and has yet to take step 1. */
 bool site_rotation_is_due(const struct site_state *s, const struct site *site);
+/* Returns true if a site that has left knows the secret of an upgraded one. */
+bool site_rotation_is_exposed(const struct site_state *s);
 /* Returns true if this site has yet to take step 3 for @peer. */
 bool site_rotation_is_open(struct store *store, const struct site_state *s,
                            const struct site *peer);

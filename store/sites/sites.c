@@ -66,7 +66,8 @@ static const struct alarm_kind keys_alarm = {
     "site-keys-not-rotated",
     "A site has left the group, and still knows the root keys with which the "
     "other sites sign.",
-    "Upgrade all sites. They then rotate these keys by themselves."};
+    "Upgrade the named site, bring it back, or remove it (godwit site leave ID "
+    "--force). The sites then rotate these keys by themselves."};
 
 /* What is known of another site, until this server stops. */
 struct peer {
@@ -367,13 +368,31 @@ static int merge_ledger(struct sites *s, const struct site_state *state,
 
 /* ---- joining and leaving ---- */
 
+static const struct site *find_unreachable(struct sites *s,
+                                           const struct site_state *state)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < state->site_count; i++) {
+        const struct site *site = &state->sites[i];
+        if (site->member && site != state->own &&
+            peer_of(s, n++, site)->fails > FAILS_FORGIVEN) {
+            return site;
+        }
+    }
+    return NULL;
+}
+
 static int rotate(struct sites *s, const struct site_state *state,
                   struct err *err)
 {
     const struct site *old = site_not_upgraded(state);
+    const struct site *down = find_unreachable(s, state);
 
     if (old != NULL && site_rotation_is_due(state, state->own)) {
         alarm_raise(&keys_alarm, 0, "%s runs an earlier release.", old->url);
+    } else if (down != NULL && site_rotation_is_exposed(state)) {
+        alarm_raise(&keys_alarm, 0, "The rotation waits for %s.", down->url);
     } else {
         alarm_clear(&keys_alarm, 0);
     }

@@ -180,6 +180,25 @@ def test_a_site_that_has_left_knows_no_key_that_works_even_after_a_restore(sites
     assert answers("theirs", a, b) == {"OK"}
 
 
+def test_an_alarm_lasts_while_a_rotation_waits_for_a_site_that_is_down(sites):
+    a, b, c = sites
+    for site in (b, c):
+        site.join(a)
+    wait_until_synced(*sites)
+    first = site_keys(a)
+    b.server.stop()
+    a.cli("site", "rotate")
+    eventually(lambda: len(site_keys(c) - first) == 2, timeout=120)
+    known = site_keys(c)
+    a.cli("site", "leave", next(site["id"] for site in c.sites() if site["own"]), "--force")
+    eventually(lambda: "site-keys-not-rotated" in alarms(a.server), timeout=120)
+    c.cli("site", "leave", "--force", check=False)  # it may have heard already
+    b.server.start()
+    wait_until_synced(a, b)
+    eventually(lambda: "site-keys-not-rotated" not in alarms(a.server), timeout=120)
+    assert "OK" not in {answer(site.server, keys) for site in (a, b) for keys in known}
+
+
 class ReleasedServer(Server):
     upgraded = False
 
