@@ -141,7 +141,7 @@ def test_buckets_objects_providers_and_tokens_keep_what_both_states_allow(make_s
     s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
 
     put_policy(statement("Allow", "stays", "added"), statement("Deny", "barred"))
-    s.cli("bucket", "set", "web", "--public-read", "off")
+    s.cli("bucket", "set", "web", "--public-read", "off", check=False)  # it objects to the ACL
     s3.put_bucket_acl(Bucket="web", ACL="public-read")
     for one in objects:
         s3.put_object_acl(**one, ACL=acls[one["Key"]][1])
@@ -168,7 +168,7 @@ def test_buckets_objects_providers_and_tokens_keep_what_both_states_allow(make_s
     for one in objects:
         assert len(s3.get_object_acl(**one)["Grants"]) == 1 + (one["Key"] == "open"), one
         assert s3.get_object(**one)["Metadata"] == {"a": "b"}
-    providers = json.dumps(s.admin("GET", "providers"))
+    providers = s.cli("provider", "ls", "--json").stdout.decode()
     assert [word for word in ("corp", "former", "readonly", "writeonly", "readwrite") if word in providers] == ["corp", "readonly"]
 
     s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {

@@ -168,22 +168,27 @@ def test_the_keys_are_rotated_even_if_a_site_is_down(sites):
 def test_a_site_that_has_left_knows_no_key_that_works_even_after_a_restore(sites, tmp_path):
     a, b, c = sites
     known = site_keys(c)
+    b.cli("bucket", "set", "bkt", "--public-read", "on")
+    wait_until_synced(*sites)
     b.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
     leave(c)
     a.cli("user", "policy", "theirs", "--clear")
+    a.cli("bucket", "set", "bkt", "--public-read", "off")
     wait_until_synced(a, b)
     with apart(a, b):
+        a.cli("bucket", "set", "bkt", "--public-read", "on")
         a.cli("user", "policy", "theirs", "--policy", "readwrite")
         restore(b.server, tmp_path / "backup")
         assert "OK" not in {answer(site.server, keys) for site in (a, b) for keys in known}
         assert answers("theirs", b) == {DENIED}
+        assert b"public-read  off" in b.cli("bucket", "show", "bkt").stdout
     assert answers("theirs", a, b) == {"OK"}
+    assert b"public-read  on" in b.cli("bucket", "show", "bkt").stdout
 
 
 def test_an_alarm_lasts_while_a_rotation_waits_for_a_site_that_is_down(sites):
     a, b, c = sites
-    for site in (b, c):
-        site.join(a)
+    c.join(a)
     wait_until_synced(*sites)
     first = site_keys(a)
     b.server.stop()
