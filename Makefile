@@ -102,7 +102,9 @@ link_libs = $(foreach f,$(LINK_$(1)),$(LIBS_$(f)))
 # and events/send has programs.
 srcs = $(sort $(wildcard $(1)/*.c $(1)/*/*/*.c) \
     $(filter-out crypto/mbed/% events/send/%,$(wildcard $(1)/*/*.c)))
-objs = $(patsubst %.c,$(B)/%.o,$(call srcs,$(1)))
+# Sources to leave out. musl lacks the kernel's headers, which only servers need.
+OMITTED :=
+objs = $(patsubst %.c,$(B)/%.o,$(filter-out $(OMITTED),$(call srcs,$(1))))
 
 .DEFAULT_GOAL := all
 .PHONY: all
@@ -160,7 +162,7 @@ edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godw
 	    OUT=$(STATIC) HOST=$(GNU_$(ARCH)) Q=$(Q)
 	$(Q)$(MAKE) --no-print-directory CC=$(STATIC)/bin/musl-gcc SAN= B=$(STATIC)/obj \
 	    CFLAGS="-O2 -ffunction-sections -fdata-sections" \
-	    LDFLAGS=-Wl,--gc-sections LIBS_crypto_mbed=-lmbedtls \
+	    LDFLAGS=-Wl,--gc-sections LIBS_crypto_mbed=-lmbedtls OMITTED=base/disk.c \
 	    $(STATIC)/obj/godwit-edge
 	$(Q)$(GNU_$(ARCH))-strip -o $(STATIC)/godwit-edge $(STATIC)/obj/godwit-edge
 	@stat -c '%n: %s bytes' $(STATIC)/godwit-edge
