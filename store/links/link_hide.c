@@ -70,44 +70,59 @@ int link_hide_below(const struct link_transfer *t, bool is_godwit,
     return 0;
 }
 
-/* @page is the first one with @key as its prefix. */
-static bool would_reveal(const struct s3_versions *page, const char *key,
-                         const char *id)
+/* @v are the two newest versions of a key. */
+static bool would_reveal(const struct s3_version v[2], const char *id)
 {
-    const struct s3_version *v = page->items;
-
-    return page->count > 1 && strcmp(v[1].key, key) == 0 && !v[1].is_marker &&
-           v[0].version != NULL && strcmp(v[0].version, id) == 0;
+    return !v[1].is_marker && v[0].version != NULL &&
+           strcmp(v[0].version, id) == 0;
 }
 
-/* Returns the time of @v if it is such a marker of the owed key, or else 0. */
+/* Returns the time of the marker @v if tell_marker has made it, or else 0. */
 static uint64_t own_marker_ms(const struct link_transfer *t,
                               const struct s3_version *v)
 {
-    uint64_t number;
-
-    if (!v->is_marker || v->version == NULL ||
-        strcmp(v->key, t->owed->key) != 0) {
-        return 0;
-    }
-    number = version_name_number(
+    uint64_t number = version_name_number(
         t->shared->own_site, version_name_of(v->version, strlen(v->version)));
+
     return number / LISTED_STEP_MS == v->time_ms / LISTED_STEP_MS ? number : 0;
 }
 
-int link_hide_end(const struct link_transfer *t, struct err *err)
+/* In another store, such a marker looks like any other. But if nothing of the
+ * key is left here, they would all only keep its name in listings. */
+static int remove_marker(const struct link_transfer *t, bool is_godwit,
+                         const struct s3_version *v, struct err *err)
+{
+    const struct meta_list_query q = {t->bucket,   v->key,   .delimiter = "",
+                                      .after = "", .max = 1, .exact = true};
+    uint64_t time_ms = own_marker_ms(t, v);
+    struct meta_list here = {0};
+    int rc;
+
+    if (is_godwit) {
+        return time_ms != 0 ? tell_marker(t, "erase", v->key, time_ms, err) : 0;
+    }
+    rc = meta_list_versions(t->store->meta, &q, &here, err);
+    if (rc == 0 && here.count == 0) {
+        rc = s3_client_delete_version(t->client, t->rules->bucket, v->key,
+                                      v->version, err);
+    }
+    meta_list_free(&here);
+    return rc;
+}
+
+int link_hide_end(const struct link_transfer *t, bool is_godwit,
+                  const struct link_hiding *h, struct err *err)
 {
     struct s3_versions page = {.count = 0};
     bool hides = false; /* what a further page has is not known */
-    int rc = link_next_versions(t, &page, &hides, err);
+    int rc = h->has_others ? link_next_versions(t, &page, &hides, err) : 0;
 
     s3_versions_interleave(&page);
     for (size_t i = page.count; i-- > 0 && rc == 0 && !hides;) {
         const struct s3_version *v = &page.items[i];
-        uint64_t time_ms = own_marker_ms(t, v);
-        hides = !v->is_marker && strcmp(v->key, t->owed->key) == 0;
-        if (time_ms != 0) {
-            rc = tell_marker(t, "erase", v->key, time_ms, err);
+        if (strcmp(v->key, t->owed->key) == 0) {
+            hides = !v->is_marker || v->version == NULL;
+            rc = hides ? 0 : remove_marker(t, is_godwit, v, err);
         }
     }
     s3_versions_free(&page);
@@ -136,11 +151,9 @@ int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
         return rc == ERR_DENIED ? 0 : rc;
     }
     s3_versions_interleave(&page);
-    for (size_t i = 0; i < page.count; i++) {
-        out->under_own_marker |= own_marker_ms(t, &page.items[i]) != 0;
-    }
-    if (would_reveal(&page, t->owed->key, id)) {
-        out->under_own_marker = true;
+    out->has_others =
+        page.count > 1 && strcmp(page.items[1].key, t->owed->key) == 0;
+    if (out->has_others && would_reveal(page.items, id)) {
         rc = others ? LINK_LATER
                     : link_hide_below(t, is_godwit, &page.items[0],
                                       t->owed->modified_ms, &out->stays, err);

@@ -20,15 +20,16 @@ int link_hide_below(const struct link_transfer *t, bool is_godwit,
 
 struct link_hiding {
     bool stays;
-    bool under_own_marker; /* one that link_hide_below has given a Godwit */
+    bool has_others; /* the remote has more versions of the key */
 };
 /* Does that for the owed removal of the remote's version @id, if it is needed.
  * Returns LINK_LATER while other changes of the key may make it needless. */
 int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
                           const char *id, struct link_hiding *out,
                           struct err *err);
-/* Call it after a removal under such a marker. It removes the marker if that
- * hides nothing any more. */
-int link_hide_end(const struct link_transfer *t, struct err *err);
+/* Call it after the removal. It removes the markers of link_hide_below once
+ * they hide nothing any more. */
+int link_hide_end(const struct link_transfer *t, bool is_godwit,
+                  const struct link_hiding *h, struct err *err);
 
 #endif

@@ -86,7 +86,8 @@ int link_site_remove(const struct link_transfer *t,
 /* Sends the owed tags, retention and hold of @o to the remote's version @id. */
 int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
                    const char *id, struct err *err);
-/* Does @what to the remote's version @id. */
+/* Does @what to the remote's version @id. Returns LINK_SKIPPED for an erased
+ * delete marker that must stay (link_hide.h). */
 int link_plain_drop(const struct link_transfer *t,
                     const struct link_removal *what, const char *id,
                     struct err *err);

@@ -194,5 +194,6 @@ int link_minio_remove(const struct link_transfer *t,
         return 0;
     }
     /* An earlier release may have sent it as plain S3, through a proxy. */
-    return known ? erase(t, what, id, err) : link_plain_remove(t, what, err);
+    rc = known ? erase(t, what, id, err) : link_plain_remove(t, what, err);
+    return rc == LINK_SKIPPED ? 0 : rc;
 }

@@ -453,15 +453,20 @@ int link_plain_drop(const struct link_transfer *t,
         return rc;
     }
     rc = link_hide_for_removal(t, false, id, &hiding, err);
-    if (rc != 0 || hiding.stays) {
+    if (rc != 0) {
         return rc;
     }
-    if (!what->bypass) {
-        return s3_client_delete_version(t->client, p.bucket, p.key, id, err);
+    if (hiding.stays) {
+        return LINK_SKIPPED;
     }
-    rc = s3_client_call(t->client, "DELETE", &p, NULL, &response, err);
+    rc = what->bypass
+             ? s3_client_call(t->client, "DELETE", &p, NULL, &response, err)
+             : s3_client_delete_version(t->client, p.bucket, p.key, id, err);
     http_response_free(&response);
-    return rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return link_hide_end(t, false, &hiding, err);
 }
 
 /* An erasure looks again after each replica, because an attempt that failed may

@@ -341,5 +341,5 @@ int link_site_remove(const struct link_transfer *t,
         return rc;
     }
     rc = post(&n, pairs, NULL, NULL, err);
-    return rc == 0 && hiding.under_own_marker ? link_hide_end(t, err) : rc;
+    return rc == 0 ? link_hide_end(t, true, &hiding, err) : rc;
 }

@@ -187,12 +187,14 @@ def test_a_rule_that_erases_warns_of_the_end_of_history(ends, tmp_path):
         assert (b"point-in-time recovery" in said) == (at_end == "erase")
 
 
-def test_a_marker_hides_a_held_replica_and_goes_with_it(ends):
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_a_marker_hides_a_held_replica_and_goes_with_it(ends, remote):
     here, there = ends.new_bucket()
-    here.link("godwit")
-    held = here.put("k", b"old")
+    here.link(remote)
+    here.put("k", b"old")
     here.put("k")
     here.drain()
+    held = {**there.bucket, "Key": "k", "VersionId": there.rows()[-1]["VersionId"]}
     there.s3.put_object_legal_hold(**held, LegalHold={"Status": "ON"})
     here.erase(url(here, "k"))
     here.drain(left=1)
