@@ -190,7 +190,7 @@ static void put_security(struct buf *b, const struct request *r)
 static void put_requester(struct buf *b, const struct request *r)
 {
     const char *person = r->session != NULL ? r->session->assumed_by : "";
-    struct session_names names;
+    struct session_names names = {.arn = ""};
 
     if (r->user == NULL || r->rule == AUDIT_BY_SIGNATURE) {
         put_word(b, NULL);

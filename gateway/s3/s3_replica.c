@@ -410,7 +410,7 @@ static int name_twin(struct request *r, struct command_replica *name,
 {
     struct meta *m = r->store->meta;
     struct meta_object o = {0};
-    struct meta_replica own;
+    struct meta_replica own = {.site = 0};
     bool known = true;
     int rc;
 

@@ -514,7 +514,7 @@ static int write_key(struct carrying *c, const struct access_copy *source,
 static int update_key(struct carrying *c, const struct site_item *key)
 {
     const struct access_copy *source = find_source(c, key);
-    struct key_value then, now;
+    struct key_value then = {.stored = ""}, now = {.stored = ""};
     int rc;
 
     read_key(c, source, key, &then);
