@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
@@ -27,6 +28,8 @@
 #include "store/store.h"
 
 #define ASK_MS 10000
+#define LEAVING_MS (ASK_MS / 2) /* the asker must still get its answer */
+#define LEAVING_LOOK_MS 50
 #define JOIN_MS 30000 /* the other site asks this one meanwhile */
 /* Release 0.2.0 also answers this to an invitation that has a CA. */
 #define NOT_ONE_SITE "body: must describe exactly one site"
@@ -84,6 +87,29 @@ static int expect_site(struct s3_client *client, const struct site *site,
     return rc;
 }
 
+static bool is_leaving(const struct site_state *s)
+{
+    return s->next == NULL && s->stored.count > 0;
+}
+
+/* `site leave` returns before the job "sites" has removed the group's links and
+ * keys, at either site. A join that follows at once waits for that. */
+static int read_settled(struct store *store, struct site_state *s,
+                        struct err *err)
+{
+    uint64_t end_ms = clock_mono_ms() + LEAVING_MS;
+
+    for (;;) {
+        int rc = site_state_read(store, true, s, err);
+        if (rc != 0 || !is_leaving(s) || clock_mono_ms() >= end_ms) {
+            return rc;
+        }
+        site_state_free(s);
+        *s = (struct site_state){.own = NULL};
+        clock_sleep_ms(LEAVING_LOOK_MS);
+    }
+}
+
 /* Reads the state of a cluster that may join, or be joined. */
 static int read_fit(struct store *store, struct site_state *s, struct err *err)
 {
@@ -94,11 +120,11 @@ static int read_fit(struct store *store, struct site_state *s, struct err *err)
                        "all servers of the cluster must be upgraded first");
     }
     access_keep_root(store);
-    rc = site_state_read(store, true, s, err);
+    rc = read_settled(store, s, err);
     if (rc == 0 && s->locked) {
         rc = err_set(err, ERR_PRECONDITION, SITE_LOCKED);
     }
-    if (rc == 0 && s->next == NULL && s->stored.count > 0) {
+    if (rc == 0 && is_leaving(s)) {
         rc = err_set(err, ERR_PRECONDITION,
                      "the cluster is still leaving a site group");
     }
