@@ -20,6 +20,14 @@
 #include "store/links/link_internal.h"
 #include "store/objects/sse.h"
 
+/* Some stores say so with an empty document. Another document proves nothing.
+ */
+static bool says_no_rules(const char *document)
+{
+    return document[0] == '\0' || (strstr(document, "<Lifecycle") != NULL &&
+                                   strstr(document, "<Rule") == NULL);
+}
+
 int link_ask_lifecycle(struct link_comparison *c, struct err *err)
 {
     const struct link_transfer *t = &c->transfer;
@@ -27,8 +35,7 @@ int link_ask_lifecycle(struct link_comparison *c, struct err *err)
     int rc = s3_client_get_document(t->client, t->rules->bucket, "lifecycle",
                                     &document, err);
 
-    /* Some stores say with an empty document that there are no rules. */
-    if (rc == 0 && strstr(document, "<Rule") != NULL &&
+    if (rc == 0 && !says_no_rules(document) &&
         s3_lifecycle_read(document, strlen(document), &c->lifecycle, err) !=
             S3_OK) {
         rc = ERR_BAD_INPUT;
