@@ -107,6 +107,9 @@ static int read_terms(struct request *r, const char *name, const char *old,
         }
     }
     if (rc == 0) {
+        rc = device_name_check("name", name, err);
+    }
+    if (rc == 0) {
         rc = check_terms(r->store, name, &t, err);
     }
     if (rc == 0) {
@@ -149,8 +152,9 @@ int admin_device_group_put(struct request *r, struct err *err)
     const char *name = json_text_or(r->body, "name", "");
     int rc = ERR_PRECONDITION;
 
+    /* This fails too, but names a misspelt member if that is the cause. */
     if (device_name_check("name", name, err) != 0) {
-        return admin_device_error(r, ERR_BAD_INPUT, err);
+        return admin_device_error(r, put_terms(r, name, NULL, err), err);
     }
     for (int i = 0; i < DEVICE_TRIES_MAX && rc == ERR_PRECONDITION; i++) {
         struct meta_device_group old = {.defaults = NULL};
