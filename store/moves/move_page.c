@@ -15,6 +15,7 @@
 #include "store/links/link_remote.h"
 #include "store/moves/move.h"
 #include "store/moves/move_count.h"
+#include "store/moves/move_history.h"
 #include "store/store.h"
 
 #define PAGES_A_TURN 16 /* then the next bucket has its turn */
@@ -66,19 +67,19 @@ struct result {
     struct err err;
 };
 
-static int visit_key(const struct batch *b, const struct item *item,
-                     struct move_tally *t, struct err *err)
+static int visit_history(const struct batch *b, const char *name,
+                         const struct move_history *h, struct move_tally *t,
+                         struct err *err)
 {
     struct move_key key;
-    int rc =
-        move_key_pair(b->page, item->name, item->there, item->count, &key, err);
+    int rc = move_key_pair(b->page, name, h->items, h->count, &key, err);
 
-    t->count[MOVE_KEYS] += item->count > 0;
-    t->count[MOVE_VERSIONS] += item->count;
-    for (size_t j = 0; j < item->count; j++) {
-        t->count[MOVE_BYTES] += item->there[j].size;
-        if (item->there[j].time_ms > t->newest_ms) {
-            t->newest_ms = item->there[j].time_ms;
+    t->count[MOVE_KEYS] += h->count > 0;
+    t->count[MOVE_VERSIONS] += h->count;
+    for (size_t j = 0; j < h->count; j++) {
+        t->count[MOVE_BYTES] += h->items[j].size;
+        if (h->items[j].time_ms > t->newest_ms) {
+            t->newest_ms = h->items[j].time_ms;
         }
     }
     if (rc == 0) {
@@ -92,7 +93,21 @@ static int visit_key(const struct batch *b, const struct item *item,
                              (key.here.count > 0 || key.unread) &&
                              move_state_lacks_headers(b->page->state);
     move_key_free(&key);
-    job_did(b->page->job->job, item->count);
+    job_did(b->page->job->job, h->count);
+    return rc;
+}
+
+static int visit_key(const struct batch *b, const struct item *item,
+                     struct move_tally *t, struct err *err)
+{
+    struct move_history h;
+    int rc =
+        move_history_read(&b->page->source, item->there, item->count, &h, err);
+
+    if (rc == 0) {
+        rc = visit_history(b, item->name, &h, t, err);
+    }
+    move_history_free(&h);
     return rc;
 }
 

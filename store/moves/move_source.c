@@ -18,6 +18,11 @@ const char *move_source_id(const struct s3_version *v)
     return v->version[0] != '\0' ? v->version : NULL;
 }
 
+bool move_source_has_id(const struct s3_version *v)
+{
+    return v->version[0] != '\0' && strcmp(v->version, "null") != 0;
+}
+
 bool move_source_refuses(int rc)
 {
     return rc == ERR_DENIED || rc == ERR_UNSUPPORTED || rc == ERR_BAD_INPUT ||
@@ -34,15 +39,31 @@ static char *unquoted(const char *etag)
                                       : mem_strdup(len > 0 ? etag : "");
 }
 
-static int read_versioning(const struct move_source *s, bool *versioned,
+enum versioning {
+    VERSIONING_UNKNOWN,
+    VERSIONING_NEVER,
+    VERSIONING_USED /* it is enabled or suspended */
+};
+
+static enum versioning versioning_in(const char *document)
+{
+    if (strstr(document, ">Enabled<") != NULL ||
+        strstr(document, ">Suspended<") != NULL) {
+        return VERSIONING_USED;
+    }
+    return strstr(document, "<VersioningConfiguration") != NULL
+               ? VERSIONING_NEVER
+               : VERSIONING_UNKNOWN;
+}
+
+static int read_versioning(const struct move_source *s, enum versioning *out,
                            struct err *err)
 {
     char *document = NULL;
     int rc = s3_client_get_document(s->client, s->bucket, "versioning",
                                     &document, err);
 
-    *versioned = rc == 0 && (strstr(document, ">Enabled<") != NULL ||
-                             strstr(document, ">Suspended<") != NULL);
+    *out = rc == 0 ? versioning_in(document) : VERSIONING_UNKNOWN;
     free(document);
     return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
 }
@@ -50,13 +71,41 @@ static int read_versioning(const struct move_source *s, bool *versioned,
 /* A listing of objects would hide the older versions of a versioned bucket. */
 static int refuse_versioned(const struct move_source *s, struct err *err)
 {
-    bool versioned;
-    int rc = read_versioning(s, &versioned, err);
+    enum versioning versioning;
+    int rc = read_versioning(s, &versioning, err);
 
-    return versioned ? err_set(err, ERR_UNAVAILABLE,
-                               "the bucket has versioning, but the old store "
-                               "cannot list its versions")
-                     : rc;
+    if (versioning == VERSIONING_USED) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "the bucket has versioning, but the old store "
+                       "cannot list its versions");
+    }
+    return rc;
+}
+
+/* Some stores, such as Google's, give ids without versioning, but a bucket
+ * without it can take only null versions. This asks after the listing, because
+ * versioning may be enabled at any time. */
+static int drop_needless_ids(const struct move_source *s, struct s3_versions *v,
+                             struct err *err)
+{
+    enum versioning versioning;
+    bool has_ids = false;
+    int rc;
+
+    for (size_t i = 0; i < v->count; i++) {
+        if (!v->items[i].is_latest || v->items[i].is_marker) {
+            return 0;
+        }
+        has_ids = has_ids || move_source_has_id(&v->items[i]);
+    }
+    if (!has_ids || s->kind != REMOTE_PLAIN) {
+        return 0;
+    }
+    rc = read_versioning(s, &versioning, err);
+    for (size_t i = 0; i < v->count && versioning == VERSIONING_NEVER; i++) {
+        v->items[i].version[0] = '\0';
+    }
+    return move_source_refuses(rc) ? 0 : rc;
 }
 
 /* For stores without ListObjectVersions. */
@@ -381,6 +430,9 @@ int move_source_page(const struct move_source *s, const char *after,
         rc = err_set(err, ERR_CORRUPT,
                      "the old store's listing makes no progress");
     }
+    if (rc == 0) {
+        rc = drop_needless_ids(s, &page, err);
+    }
     if (rc != 0) {
         s3_versions_free(&page);
         return rc;
@@ -394,7 +446,8 @@ int move_source_key(const struct move_source *s, const char *key,
 {
     const struct s3_list l = {.bucket = s->bucket, .prefix = key};
     struct s3_versions found = {0};
-    bool more, versioned = false;
+    enum versioning versioning = VERSIONING_UNKNOWN;
+    bool more;
     int rc = list_near(s, key, &found, err);
 
     keep_key(&found, key);
@@ -406,10 +459,12 @@ int move_source_key(const struct move_source *s, const char *key,
         /* SeaweedFS keeps no versions of a folder, and may list none. */
         if (rc == 0 && found.count > 0 &&
             (found.items[0].size > 0 || key[strlen(key) - 1] != '/')) {
-            rc = read_versioning(s, &versioned, err);
+            rc = read_versioning(s, &versioning, err);
         }
+    } else if (rc == 0) {
+        rc = drop_needless_ids(s, &found, err);
     }
-    if (versioned) {
+    if (versioning == VERSIONING_USED) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "the old store lists this object, but none of its "
                      "versions");
@@ -678,8 +733,8 @@ int move_source_parts(const struct move_source *s, const struct s3_version *v,
                                                                            : rc;
 }
 
-int move_source_lacks(const struct move_source *s, const char *key,
-                      const char *id, bool *lacks, struct err *err)
+static int ask_lacks(const struct move_source *s, const char *key,
+                     const char *id, bool *lacks, struct err *err)
 {
     struct s3_info info;
     int rc = s3_client_head_version(s->client, s->bucket, key, id, &info, err);
@@ -690,6 +745,22 @@ int move_source_lacks(const struct move_source *s, const char *key,
     } else if (rc == ERR_NO_KEY) {
         rc = away_confirm_absent(s->client, s->bucket, key, id, err);
         *lacks = rc == 0;
+    }
+    return rc;
+}
+
+int move_source_lacks(const struct move_source *s, const char *key,
+                      const char *id, bool *lacks, struct err *err)
+{
+    enum versioning versioning = VERSIONING_UNKNOWN;
+    int rc = ask_lacks(s, key, id, lacks, err);
+
+    /* Not every store knows this id, and without versioning none is needed. */
+    if (rc == ERR_BAD_INPUT && id != NULL && strcmp(id, "null") == 0) {
+        rc = read_versioning(s, &versioning, err);
+    }
+    if (versioning == VERSIONING_NEVER) {
+        rc = ask_lacks(s, key, NULL, lacks, err);
     }
     /* A delete marker that exists is answered with 405. */
     return rc == ERR_BAD_INPUT ? 0 : rc;

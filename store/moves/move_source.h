@@ -25,10 +25,11 @@ struct move_source {
  * answer it, however often it is asked. */
 bool move_source_refuses(int rc);
 
-/* Lists the keys after @after, each with all its versions, the newest first.
+/* Lists the keys after @after, each with all its versions (move_history.h).
  * That is about 1,000 versions, or one key that has more. Sets *@more if keys
- * follow. ETags come without quotes. A store that cannot list versions gives
- * each the id "". Free @out with s3_versions_free. */
+ * follow. ETags come without quotes. The id is "" if the store cannot list
+ * versions, or gives ids without versioning. Free @out with s3_versions_free.
+ */
 int move_source_page(const struct move_source *s, const char *after,
                      struct s3_versions *out, bool *more, struct err *err);
 
@@ -67,11 +68,14 @@ int move_source_parts(const struct move_source *s, const struct s3_version *v,
                       const struct move_version *now, uint64_t **sizes,
                       unsigned *count, struct err *err);
 
-/* Sets *@lacks if the old store says that it has no version @id of @key. */
+/* Sets *@lacks if the old store says that it has no version @id of @key, or no
+ * current object if @id is NULL. */
 int move_source_lacks(const struct move_source *s, const char *key,
                       const char *id, bool *lacks, struct err *err);
 
 /* Returns the id by which to ask for @v, or NULL. */
 const char *move_source_id(const struct s3_version *v);
+/* Returns false for a null version. */
+bool move_source_has_id(const struct s3_version *v);
 
 #endif

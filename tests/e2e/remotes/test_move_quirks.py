@@ -58,6 +58,55 @@ def test_keys_that_the_listing_of_versions_skips_are_moved_and_compared(from_fak
     assert move.prove("--bytes", ok=False)["different"] == 1
 
 
+def current(move):
+    return {row["Key"]: read(move, row["Key"]) for row in move.s3.list_objects_v2(Bucket="photos").get("Contents", [])}
+
+
+def test_clients_read_what_is_current_in_a_store_without_delete_markers(from_fake):
+    old, move = from_fake(like="google")
+    old.page = 2
+    for key, bodies in {"back": [b"1", None], "edited": [b"1", b"2", b"3"], "gone": [b"1", b"2", None],
+                        "late": [b"1"]}.items():
+        for body in bodies:
+            old.put(key, body)
+    move.look()
+    assert current(move) == {"edited": b"3", "late": b"1"}
+    old.put("back", b"2")
+    old.put("late", None)
+    assert "has every write" in move("cutover", "--frozen")
+    assert current(move) == {"back": b"2", "edited": b"3"}
+    assert [row[1] for row in listing(move.s3, prefix="gone") if row[4]] == [v.id for v in old.versions["gone"][1::-1]]
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": 10, "only_here": 1}  # the marker that "back" had
+
+
+def test_a_key_is_not_hidden_just_because_no_version_is_listed_as_the_latest(from_fake):
+    old, move = from_fake()
+    old.put("k", b"1")
+    old.put("k", b"2")
+    old.before = lambda method, key, query: "versions" in query and old.listing(query).replace(">true</IsL", ">false</IsL")
+    move.look()
+    assert current(move) == {"k": b"2"}
+
+
+def test_ids_make_no_versions_of_the_objects_of_a_bucket_without_versioning(from_fake):
+    old, move = from_fake(like="google", versioned=False)
+    for key in "deleted", "replaced", "deleted there", "replaced there":
+        old.put(key, b"1")
+    move.look()
+    old.remove(old.versions["deleted there"][0])
+    old.put("replaced there", b"2")
+    move("cutover", "--frozen")
+    move.fetch()
+    assert move.prove("--bytes") == {"equal": 3}
+    move.s3.put_object(Bucket="photos", Key="replaced", Body=b"2")
+    assert current(move) == {"deleted": b"1", "replaced": b"2", "replaced there": b"2"}
+    for key in "deleted", "replaced":
+        move.s3.delete_object(Bucket="photos", Key=key)
+    move.look()
+    assert current(move) == {"replaced there": b"2"} and len(listing(move.s3)) == 1
+
+
 def test_an_object_without_listed_versions_is_a_failure(from_fake):
     old, move = from_fake()
     old.put("a", b"1")

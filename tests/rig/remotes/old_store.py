@@ -47,8 +47,9 @@ class OldStore:
     page: the most entries in a listing
     skipped: the keys that a listing of versions omits, unless it has a prefix
     like: "minio" lists metadata and tags if asked, "s3" does not, "moto" also lists delete
-          markers last, "garage" cannot list versions, and "seaweedfs" fills a page of
-          versions in the order of its files
+          markers last, "garage" cannot list versions, "seaweedfs" fills a page of
+          versions in the order of its files, and "google" lists the oldest version first, shows
+          no delete markers, and gives ids even without versioning (disguises.py has the source)
     documents: the bucket's settings, by the name of their subresource
     admin: the answers of MinIO's admin API, by the last word of their path
     """
@@ -76,6 +77,8 @@ class OldStore:
             self.last_ms = max(self.last_ms + 1, int(time.time() * 1000) + self.ahead_ms)
             v = Version(key, str(uuid.uuid4()) if self.versioned else "null", self.last_ms,
                         body, hashlib.md5(body or b"").hexdigest(), **more)
+            if self.like == "google":
+                v.id = str(self.last_ms * 1000)
             if v.parts:
                 size = len(body) // v.parts
                 v.etag = hashlib.md5(b"".join(hashlib.md5(body[n * size:][:size]).digest()
@@ -112,6 +115,8 @@ class OldStore:
         after = query.get("key-marker", query.get("continuation-token", query.get("start-after", "")))
         rows = [v for key in sorted(self.versions) for v in reversed(self.versions[key])
                 if v.listed and key >= after and key.startswith(query.get("prefix", ""))]
+        if self.like == "google":
+            rows = sorted((v for v in rows if v.body is not None), key=lambda v: (v.key, v.ms))
         if "list-type" in query:
             rows = [v for v in rows if v is self.versions[v.key][-1] and v.body is not None]
         elif not query.get("prefix"):
@@ -160,7 +165,11 @@ class OldStore:
         return 404 if query else 200, {}, ""
 
     def of_object(self, key, query, headers):
+        if self.like == "google" and not query.get("versionId", "0").isdigit():
+            return 400, {}, "<Error><Code>InvalidArgument</Code></Error>"
         found = [v for v in self.versions.get(key, []) if v.id == query.get("versionId", v.id)]
+        if found and found[-1].body is None and "versionId" not in query:
+            found = []
         if not found or found[-1].body is None:
             return (405, {}, "") if found else (404, {}, "<Error><Code>NoSuchKey</Code></Error>")
         v = found[-1]
