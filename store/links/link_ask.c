@@ -97,7 +97,8 @@ static int pair_by_source(const struct link_transfer *t, struct link_pairs *p,
         if (p->replica[i] == NULL &&
             (link_plain_is_source(t, source, e->version, e->modified_ms) ||
              (e->is_replica &&
-              link_plain_is_original(&info, e->version, e->modified_ms)))) {
+              link_plain_is_original(&info, p->there.items[j].version,
+                                     e->version, e->modified_ms)))) {
             link_pairs_join(p, i, j);
             break;
         }

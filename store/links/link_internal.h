@@ -102,9 +102,10 @@ int link_next_versions(const struct link_transfer *t, struct s3_versions *page,
 bool link_plain_is_source(const struct link_transfer *t, const char *source,
                           uint64_t name, uint64_t modified_ms);
 /* Returns true if @info describes the version from which a migration has copied
- * the version @name. That original counts as its replica. */
-bool link_plain_is_original(const struct s3_info *info, uint64_t name,
-                            uint64_t modified_ms);
+ * the version @name. That original counts as its replica. @listed_id is the id
+ * by which @info was asked for, or NULL. */
+bool link_plain_is_original(const struct s3_info *info, const char *listed_id,
+                            uint64_t name, uint64_t modified_ms);
 /* Returns true if @source, which may be NULL, names a version of this store,
  * and then gets its name and time. */
 bool link_plain_read_source(const struct store *store, const char *source,

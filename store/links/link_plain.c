@@ -56,14 +56,24 @@ bool link_plain_is_source(const struct link_transfer *t, const char *source,
     return strcmp(source, text) == 0;
 }
 
-bool link_plain_is_original(const struct s3_info *info, uint64_t name,
-                            uint64_t modified_ms)
+static bool is_id_of(const char *id, uint64_t name)
+{
+    return id != NULL && version_name_of(id, strlen(id)) == name;
+}
+
+bool link_plain_is_original(const struct s3_info *info, const char *listed_id,
+                            uint64_t name, uint64_t modified_ms)
 {
     const char *id = http_response_header(&info->response, "x-amz-version-id");
-    uint64_t there =
-        id != NULL ? version_name_of(id, strlen(id)) : META_VERSION_NULL;
 
-    return there == name && info->time_ms / 1000 == modified_ms / 1000;
+    if (info->time_ms / 1000 != modified_ms / 1000) {
+        return false;
+    }
+    if (id != NULL) {
+        return is_id_of(id, name);
+    }
+    /* Some stores give ids only in their listings. */
+    return name == META_VERSION_NULL || is_id_of(listed_id, name);
 }
 
 bool link_plain_read_source(const struct store *store, const char *source,
@@ -135,10 +145,12 @@ static bool is_like(const struct s3_info *info, const struct meta_object *o)
             (sealed != NULL && text_starts(sealed, "aws:kms")));
 }
 
-static bool is_original(const struct s3_info *info, const struct search *s)
+static bool is_original(const struct s3_info *info, const char *listed_id,
+                        const struct search *s)
 {
     return s->moved_name != 0 &&
-           link_plain_is_original(info, s->moved_name, s->moved_ms) &&
+           link_plain_is_original(info, listed_id, s->moved_name,
+                                  s->moved_ms) &&
            (s->like == NULL || is_like(info, s->like));
 }
 
@@ -157,7 +169,7 @@ static int look_at(const struct link_transfer *t, const char *version,
     }
     value = http_response_header(&info.response, LINK_SOURCE);
     if ((value != NULL && strcmp(value, s->source) == 0) ||
-        is_original(&info, s)) {
+        is_original(&info, version, s)) {
         char **id =
             s->like == NULL || is_like(&info, s->like) ? &s->id : &s->damaged;
         value = version != NULL
@@ -343,6 +355,22 @@ static int send_older(const struct link_transfer *t,
     return s->id != NULL ? link_plain_set(t, o, s->id, err) : LINK_SKIPPED;
 }
 
+/* Looks for a replica wherever the remote may have one already. */
+static int find_earlier(const struct link_transfer *t, struct search *s,
+                        struct err *err)
+{
+    if (t->tried) {
+        return find_there(t, s, err);
+    }
+    if (!owes(t, META_OWED_WALK)) {
+        return 0;
+    }
+    /* An original has no metadata of ours, and may be known only by the id that
+     * a listing gives. */
+    return s->moved_name != 0 ? find_there(t, s, err)
+                              : look_at(t, NULL, s, err);
+}
+
 static int send_new(const struct link_transfer *t, const struct meta_object *o,
                     struct search *s, struct err *err)
 {
@@ -351,9 +379,7 @@ static int send_new(const struct link_transfer *t, const struct meta_object *o,
     int rc;
 
     s->like = o;
-    rc = t->tried                  ? find_there(t, s, err)
-         : owes(t, META_OWED_WALK) ? look_at(t, NULL, s, err)
-                                   : 0;
+    rc = find_earlier(t, s, err);
     if (rc != 0 || s->id != NULL) {
         return rc != 0 ? rc : link_plain_set(t, o, s->id, err);
     }

@@ -45,13 +45,18 @@ class Uses:
         self.peer.make_bucket(name := f"{use}-{self.port}")
         return name
 
-    def _keys(self, bucket):
-        return {row.findtext("Key") for row in self.peer.get(bucket).xml.iter("Contents")}
+    def _keys(self, bucket, store=None):
+        return {row.findtext("Key") for row in (store or self.peer).get(bucket).xml.iter("Contents")}
+
+    def _try_versioning(self, bucket):
+        """It asks at the remote's address, where a mock may refuse."""
+        Endpoint(self.shell, self.port, self.peer.keys).send(
+            "PUT", bucket, {"versioning": ""}, may_fail=True,
+            body="<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 
     def replication(self):
         bucket, here = self._bucket("link"), self.here
-        self.peer.send("PUT", bucket, {"versioning": ""}, may_fail=True,
-                       body="<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+        self._try_versioning(bucket)
         here.make_bucket(bucket, "versioned")
         if not (added := here.order(f"link add {bucket} far", may_fail=True)).ok:
             assert "versioning" in added.said
@@ -67,13 +72,16 @@ class Uses:
 
     def migration(self):
         bucket = self._bucket("move")
-        self.peer.send("PUT", f"{bucket}/folder/k", body=LARGE)
+        self._try_versioning(bucket)
+        for key, body in ("folder/k", LARGE), ("last", "first"), ("gone", "gone"):
+            self.peer.send("PUT", f"{bucket}/{key}", body=body)
         self.here.order(f"move start far {bucket}")
         wait(lambda: (move := self.here.admin("moves")["moves"][0])["last"]["done_ms"] and not move["away_bytes"])
         self.peer.send("PUT", f"{bucket}/last", body="last")
-        self.here.order(f"move switch far {bucket}")
+        self.peer.send("DELETE", f"{bucket}/gone")
+        self.here.order(f"move cutover far {bucket} --frozen")
         assert [self.here.get(f"{bucket}/{key}").body.decode() for key in ("folder/k", "last")] == [LARGE, "last"]
-        assert self._keys(bucket) == {"folder/k", "last"}
+        assert self._keys(bucket) == self._keys(bucket, self.here) == {"folder/k", "last"}
         return "yes"
 
     def storage_class(self):

@@ -206,6 +206,23 @@ def test_versions_are_found_where_only_a_special_listing_names_them(t):
     assert not t.settle() and t.add_class().returncode == 0 and t.replicas() == []
 
 
+def test_a_link_back_finds_the_originals_by_the_ids_in_the_listing(t):
+    t.add(disguises.Google)
+    for key, body in ("twice", b"1"), ("twice", b"2"), ("secret", b"1"):
+        t.there.s3.put_object(**t.at, Key=key, Body=body)
+    before = t.replicas("VersionId")
+    t.here.cli("move", "start", t.name, t.name)
+    eventually(lambda: (move := t.row("moves", "bucket"))["last"]["done_ms"] and not move["away_bytes"],
+               timeout=120, every=0.1)
+    t.here.cli("move", "cutover", t.name, t.name, "--frozen")
+    t.here.cli("move", "end", t.name, t.name)
+    t.link()
+    t.here.cli("link", "check", t.name)
+    assert not t.settle() and t.replicas("VersionId") == before
+    t.erase("secret", before[0])
+    assert not t.settle() and t.replicas("VersionId") == before[1:]
+
+
 def test_a_check_takes_an_empty_document_for_no_lifecycle_rules(t):
     t.add(disguises.Google)
     t.link()

@@ -6,6 +6,7 @@ import collections
 import datetime
 import http.client
 import http.server
+import itertools
 import re
 import threading
 from urllib.parse import parse_qsl
@@ -132,9 +133,10 @@ class Aws(Folders):
 
 
 class Google(Plain):
-    """Versions are generations, which are listed in S3's format only on request. Lifecycle rules have an
-    Action and a Condition, and no rules are an empty document. Source: Cloud Storage's XML API, "HTTP
-    headers and query string parameters", "List objects" and "Get bucket lifecycle"."""
+    """Versions are generations, which are listed oldest first, and in S3's format only on request. There are
+    no delete markers. Lifecycle rules have an Action and a Condition, and no rules are an empty document.
+    Source: Cloud Storage's "Object Versioning", and its XML API, "HTTP headers and query string parameters",
+    "List objects" and "Get bucket lifecycle"."""
 
     headers = {"server": "UploadServer", "x-guploader-uploadid": "1"}
     rules = ""
@@ -148,17 +150,32 @@ class Google(Plain):
         headers.pop("x-amz-checksum-crc64nvme", None)
         if "x-amz-version-id" in headers:
             headers["x-goog-generation"] = headers.pop("x-amz-version-id")
-        if "versions" in request.query and request.headers["x-amz-interop-list-objects-format"] != "enabled":
+        if "versions" not in request.query:
+            return body
+        body = self.oldest_first(re.sub(rb"<DeleteMarker>.*?</DeleteMarker>", b"", body))
+        if request.headers["x-amz-interop-list-objects-format"] != "enabled":
             return re.sub(rb"(</?)VersionId", rb"\1Generation", body.replace(b"ListVersions", b"ListBucket"))
         return body
 
+    @staticmethod
+    def oldest_first(page):
+        version = re.compile(rb"<Version>.*?</Version>")
+        by_key = itertools.groupby(version.findall(page), lambda row: re.search(rb"<Key>(.*?)<", row)[1])
+        rows = (row for _, of_key in by_key for row in reversed(list(of_key)))
+        return version.sub(lambda _: next(rows), page)
+
 
 class R2(Plain):
-    """It lacks versions, tags and most settings of a bucket. Source: R2's "S3 API compatibility"."""
+    """It lacks versions, tags, locks, a choice of encryption, and most settings of a bucket.
+    Source: R2's "S3 API compatibility"."""
 
     headers = {"server": "cloudflare"}
     lacks = {"acl", "inventory", "logging", "notification", "object-lock", "ownershipControls", "policy",
              "publicAccessBlock", "replication", "tagging", "versioning", "versions", "website"}
+    lacks_headers = ("x-amz-tagging", "x-amz-object-lock-mode", "x-amz-object-lock-legal-hold",
+                     "x-amz-server-side-encryption", "x-amz-website-redirect-location")
 
     def answer(self, request):
-        return error(501, "NotImplemented") if self.lacks & request.query.keys() else None
+        if self.lacks & request.query.keys() or any(name in request.headers for name in self.lacks_headers):
+            return error(501, "NotImplemented")
+        return None
