@@ -63,6 +63,18 @@ static bool has_changed(uint64_t recorded, uint64_t now)
     return recorded != MOVE_SETTING_UNKNOWN && recorded != now;
 }
 
+/* A setting that could not be read was not copied, and if it turns out to be
+ * absent, nothing is missing. The policy is left to the operator, because
+ * public access depends on it. */
+static bool must_copy_again(size_t setting, uint64_t recorded, uint64_t now)
+{
+    if (setting != POLICY && recorded == MOVE_SETTING_UNREADABLE &&
+        now == MOVE_SETTING_ABSENT) {
+        return false;
+    }
+    return has_changed(recorded, now);
+}
+
 /* ---- a policy that freezes the bucket ---- */
 
 /* Two digests of the policy that was copied. The first is needed if the policy
@@ -234,7 +246,7 @@ int move_find_changes(const struct move_page *p, struct move_tally *t,
         now[POLICY] = s->settings[POLICY];
     }
     for (size_t i = 0; i < MOVE_SETTINGS; i++) {
-        if (has_changed(s->settings[i], now[i])) {
+        if (must_copy_again(i, s->settings[i], now[i])) {
             report(p, t, "changed the setting", names[i],
                    "godwit move start --force copies it again");
         }

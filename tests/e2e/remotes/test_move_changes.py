@@ -99,6 +99,16 @@ def test_a_new_deny_that_covers_reads_is_a_change(stores):
     assert '"policy"' in move("switch", ok=False) and not is_public(move)
 
 
+def test_a_setting_that_could_not_be_read_is_a_change_only_if_it_exists(stores):
+    old, move = stores
+    old.before = lambda method, key, query: {"cors", "tagging"} & set(query) and 403
+    assert "cors was not copied" in move("start", ok=False)
+    old.before = lambda method, key, query: None
+    assert 'changed the setting "tagging"' in move("cutover", "--frozen", ok=False)
+    del old.documents["tagging"]
+    assert "has every write" in move("cutover", "--frozen")
+
+
 def test_block_public_access_counts_and_a_new_bucket_stops_a_move_of_all(stores):
     old, move = stores
     old.documents["publicAccessBlock"] = BLOCK
