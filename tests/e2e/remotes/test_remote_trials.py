@@ -325,6 +325,15 @@ def test_an_update_changes_only_what_it_names(t):
     assert "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
 
 
+def test_a_new_key_must_be_able_to_read_what_only_the_remote_has(t):
+    t.there.s3.put_object(**t.at, Key="k", Body=b"x")
+    t.change("--url", t.there.endpoint, keys=t.there.credentials)
+    t.here.cli("move", "start", t.name, t.name)
+    assert "lacks s3:GetObject" in t.change(keys=t.key_for("s3:List*", "s3:GetBucket*"), check=False).stderr
+    t.change(keys=t.key_for("s3:List*", "s3:Get*"))
+    assert t.replicas() == ["k"]
+
+
 def test_the_followed_copy_goes_on_at_a_new_address(t):
     def heads():
         return {key for key in t.replicas() if key.endswith("/head")}
