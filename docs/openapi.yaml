@@ -532,6 +532,8 @@ paths:
       operationId: AdminGroups
       tags: [users]
       summary: All groups, with their policies and members
+      parameters:
+        - {name: name, in: query, description: Only the group that this name means, schema: {type: string}}
       responses:
         "200":
           description: In order of their names
@@ -541,6 +543,7 @@ paths:
                 type: object
                 required: [groups]
                 properties:
+                  name_warning: {$ref: "#/components/schemas/NameWarning"}
                   groups:
                     type: array
                     items:
@@ -552,6 +555,7 @@ paths:
                         policy: {type: string, description: "An IAM policy, as text; \"\": none; of ACCOUNT/NAME, which the IAM API made, all that it keeps of it"}
                         imported: {type: boolean, description: It came from MinIO}
                         members: {type: array, items: {type: string}}
+        "404": {$ref: "#/components/responses/Error"}
     post:
       operationId: AdminGroupPut
       tags: [users]
@@ -2073,7 +2077,7 @@ components:
         mode: {enum: [none, governance, compliance]}
         at_end: {enum: [delete, erase]}
     Nothing: {type: object}
-    NameWarning: {type: string, description: "Any answer about a named user has this member if that name has two meanings"}
+    NameWarning: {type: string, description: "Any answer about a named user or group has this member if that name has two meanings"}
     Ended: {type: string, description: "The settings of devices that the change has ended, if any"}
     Ms: {type: integer, minimum: 0, description: "Milliseconds since 1970; 0: never"}
     Count: {type: integer, minimum: 0}

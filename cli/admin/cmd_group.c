@@ -89,7 +89,7 @@ static const struct json_node *find_group(const struct answer *a,
 static int show(const struct options *o, const char *name, struct err *err)
 {
     struct answer a = {0};
-    int rc = cli_ask(&o->common, "GET", PATH, NULL, &a, err);
+    int rc = cli_ask(&o->common, "GET", PATH, STRINGS("name", name), &a, err);
     const struct json_node *g = rc == 0 ? find_group(&a, name) : NULL;
 
     if (g != NULL && o->common.json) {

@@ -86,6 +86,15 @@ static bool is_named(struct iam_call *c, const char *name, int rc,
     return rc == 0;
 }
 
+static void warn_of_namesake(const struct iam_call *c, const char *row)
+{
+    if (c->kind == &iam_users) {
+        identities_warn_of_namesake(c->r, row);
+    } else if (c->kind == &iam_groups) {
+        identities_warn_of_group(c->r, row);
+    }
+}
+
 bool iam_create(struct iam_call *c)
 {
     const char *path =
@@ -109,8 +118,8 @@ bool iam_create(struct iam_call *c)
     strcpy(c->record.path, path);
     c->found.created_ms = c->r->time_ms;
     rc = identities_create(c->r, c->kind, c->row, &c->record, &err);
-    if (rc == 0 && c->kind == &iam_users) {
-        identities_warn_of_namesake(c->r, c->row);
+    if (rc == 0) {
+        warn_of_namesake(c, c->row);
     }
     return is_named(c, c->name, rc, &err);
 }
@@ -152,9 +161,7 @@ static bool rename_to(struct iam_call *c, const char *name)
     if (!is_named(c, name, identities_propose_name(c->r, &err), &err)) {
         return false;
     }
-    if (c->kind == &iam_users) {
-        identities_warn_of_namesake(c->r, row);
-    }
+    warn_of_namesake(c, row);
     strcpy(c->row, row); /* its path is written there */
     c->name = name;
     return true;

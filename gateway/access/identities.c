@@ -21,7 +21,6 @@
 
 #define TRIES 5        /* when a record changes between read and commit */
 #define NUMBER_SIZE 24 /* of a u64 as text */
-#define NAME_WARNING "name_warning"
 
 int identities_propose(struct request *r, struct err *err)
 {
@@ -201,7 +200,7 @@ int identities_find_user(struct request *r, const char *name,
     if (found.namesake[0] != '\0') {
         char *meant = user_names_describe(found.row);
         char *other = user_names_describe(found.namesake);
-        json_write_textf(r->json, NAME_WARNING,
+        json_write_textf(r->json, IDENTITIES_NAME_WARNING,
                          "%s is ambiguous: here it means %s, and not %s", name,
                          meant, other);
         free(meant);
@@ -211,16 +210,15 @@ int identities_find_user(struct request *r, const char *name,
     return 0;
 }
 
-void identities_warn_of_namesake(struct request *r, const char *row)
+/* Frees @text, which is NULL if there is no namesake. */
+static void warn_of_clash(struct request *r, char *text)
 {
-    char *text = user_names_clash(r->store, row);
-
     if (text == NULL) {
         return;
     }
     log_errf(LOG_WARN, "a name is now ambiguous", "%s", text);
     if (r->json != NULL) {
-        json_write_text(r->json, NAME_WARNING, text);
+        json_write_text(r->json, IDENTITIES_NAME_WARNING, text);
     } else {
         struct buf encoded = {0};
         text_uri_encode(&encoded, text, strlen(text), true);
@@ -228,6 +226,16 @@ void identities_warn_of_namesake(struct request *r, const char *row)
         buf_free(&encoded);
     }
     free(text);
+}
+
+void identities_warn_of_namesake(struct request *r, const char *row)
+{
+    warn_of_clash(r, user_names_clash(r->store, row));
+}
+
+void identities_warn_of_group(struct request *r, const char *row)
+{
+    warn_of_clash(r, user_names_group_clash(r->store, row));
 }
 
 /* ---- managed policies ---- */

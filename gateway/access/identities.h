@@ -41,6 +41,7 @@ int identities_change(struct request *r, const struct iam_sort *kind,
 int identities_row(const struct iam_sort *kind, const char *account,
                    const char *name, char row[META_USER_MAX + 1],
                    struct err *err);
+#define IDENTITIES_NAME_WARNING "name_warning"
 /* Resolves a @name in a request of the admin API (user_names.h). If it is
  * ambiguous, r->json gets the member "name_warning". Can return ERR_NOT_FOUND.
  */
@@ -49,6 +50,8 @@ int identities_find_user(struct request *r, const char *name,
 /* If the user or account that has just got the name @row has a namesake, says
  * so in the log, and in "name_warning" or else in x-godwit-warning. */
 void identities_warn_of_namesake(struct request *r, const char *row);
+/* The same for a group. */
+void identities_warn_of_group(struct request *r, const char *row);
 /* Finds the ARN of the managed policy @name of @account. A ready-made policy is
  * created in the account when it is first needed. Can return ERR_NOT_FOUND. */
 int identities_policy_arn(struct request *r, const char *account,

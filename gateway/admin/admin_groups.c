@@ -53,20 +53,6 @@ static int group_json(struct request *r, const struct meta_user *group,
     return rc;
 }
 
-int admin_groups(struct request *r, struct err *err)
-{
-    struct meta_user *groups = NULL;
-    size_t count = 0;
-    int rc = meta_groups(r->store->meta, &groups, &count, err);
-
-    json_write_array(r->json, "groups");
-    for (size_t i = 0; i < count; i++) {
-        rc = rc == 0 ? group_json(r, &groups[i], err) : rc;
-    }
-    iam_call_free_rows(groups, count);
-    return rc;
-}
-
 static int check_name(const char *name, struct err *err)
 {
     return admin_is_user_name(name)
@@ -106,6 +92,61 @@ static const char *name_asked(struct request *r, char row[META_USER_MAX + 1])
     return is_free && is_imported(r, row) ? row : name;
 }
 
+static bool exists(struct request *r, const char *row)
+{
+    struct meta_user group = {.policy = NULL};
+    bool found = meta_group_get(r->store->meta, row, &group, NULL) == 0;
+
+    meta_user_free(&group);
+    return found;
+}
+
+/* A bare @name means a group of accounts, but mc, IAM and the console show the
+ * group /NAME under that name too. So this warns or refuses if that exists. */
+static int check_meant(struct request *r, const char *name)
+{
+    char of_users[META_USER_MAX + 1];
+
+    snprintf(of_users, sizeof of_users, "/%s", name);
+    if (!admin_is_user_name(name) || !exists(r, of_users)) {
+        return 0;
+    }
+    if (!exists(r, name)) {
+        return admin_refuse(
+            r, S3_NotFound,
+            "%s: there is no such group; the group of users is called %s", name,
+            of_users);
+    }
+    json_write_textf(
+        r->json, IDENTITIES_NAME_WARNING,
+        "%s is ambiguous: here it means the group %s, and not the group %s",
+        name, name, of_users);
+    return 0;
+}
+
+/* All groups, or with ?name the one that a person means by it. */
+int admin_groups(struct request *r, struct err *err)
+{
+    char row[META_USER_MAX + 1];
+    const char *name = name_asked(r, row);
+    struct meta_user *groups = NULL;
+    size_t count = 0;
+    int rc = check_meant(r, name);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_groups(r->store->meta, &groups, &count, err);
+    json_write_array(r->json, "groups");
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (name[0] == '\0' || strcmp(name, groups[i].name) == 0) {
+            rc = group_json(r, &groups[i], err);
+        }
+    }
+    iam_call_free_rows(groups, count);
+    return rc;
+}
+
 static int put_in_account(struct request *r, const char *name, bool create,
                           struct err *err)
 {
@@ -128,6 +169,9 @@ static int put_in_account(struct request *r, const char *name, bool create,
     } else if (rc == 0) {
         rc = identities_change(r, &iam_groups, row, user_policies_set_own,
                                policy, err);
+    }
+    if (rc == 0 && create) {
+        identities_warn_of_group(r, row);
     }
     iam_record_free(&record);
     free(policy);
@@ -195,7 +239,10 @@ int admin_group_put(struct request *r, struct err *err)
         iam_check_arns(policy->data, policy->len, err) != 0) {
         return admin_refuse(r, S3_MalformedPolicy, "policy: %s", err->text);
     }
-    rc = !create && policy->len == 0 ? keep_restricted(r, name, NULL, err) : 0;
+    rc = create ? 0 : check_meant(r, name);
+    if (rc == 0 && !create && policy->len == 0) {
+        rc = keep_restricted(r, name, NULL, err);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -206,7 +253,11 @@ int admin_group_put(struct request *r, struct err *err)
     COMMAND(&r->command, GROUP_PUT, .name = bytes_of(name),
             .mode = command_put_mode(create), .policy = bytes_of_buf(policy),
             .time_ms = r->time_ms);
-    return admin_propose(r, name);
+    rc = admin_propose(r, name);
+    if (rc == 0 && create) {
+        identities_warn_of_group(r, name);
+    }
+    return rc;
 }
 
 /* Also of a group of an account (iam_record.h): ACCOUNT/NAME. */
@@ -220,7 +271,10 @@ int admin_group_remove(struct request *r, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        "name: the group's name is missing or too long");
     }
-    rc = keep_restricted(r, name, NULL, err);
+    rc = check_meant(r, name);
+    if (rc == 0) {
+        rc = keep_restricted(r, name, NULL, err);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -285,6 +339,10 @@ static int set_member(struct request *r, bool in, struct err *err)
     if ((account_length(name) == 0 || strlen(name) > META_USER_MAX) &&
         check_name(name, err) != 0) {
         return ERR_BAD_INPUT;
+    }
+    rc = check_meant(r, name);
+    if (rc != 0) {
+        return rc;
     }
     rc = find_member(r, name, request_param_text(r, "user"), &user, err);
     if (rc != 0) {

@@ -342,6 +342,9 @@ int minio_update_group(struct minio_call *c, struct err *err)
     rc = find(c, &iam_groups, minio_text(c, "group"), row, err);
     if (rc == ERR_NOT_FOUND && in) {
         rc = identities_create(c->r, &iam_groups, row, &record, err);
+        if (rc == 0) {
+            identities_warn_of_group(c->r, row);
+        }
         if (rc == ERR_EXISTS && /* another request may have been faster */
             find(c, &iam_groups, minio_text(c, "group"), row, NULL) == 0) {
             rc = 0;

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "meta/tables/users/meta_group.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/identity/access.h"
 #include "store/identity/iam_record.h"
@@ -154,5 +155,23 @@ char *user_names_clash(const struct store *store, const char *row)
                       one, two);
     free(one);
     free(two);
+    return text;
+}
+
+char *user_names_group_clash(const struct store *store, const char *row)
+{
+    char *other = row[0] == '/' ? mem_strdup(row + 1) : row_in_root(row);
+    struct meta_user group = {.policy = NULL};
+    char *text = NULL;
+
+    if (other != NULL &&
+        meta_group_get(store->meta, other, &group, NULL) == 0) {
+        text = mem_printf(
+            "the group %s has the same name as the group %s, but "
+            "other members and policies",
+            row, other);
+    }
+    meta_user_free(&group);
+    free(other);
     return text;
 }

@@ -52,5 +52,7 @@ char *user_names_describe(const char *row);
 /* Returns a warning if @row, which need not exist yet, has a namesake, and
  * otherwise NULL. */
 char *user_names_clash(const struct store *store, const char *row);
+/* The same for a group: NAME holds accounts, and /NAME holds users. */
+char *user_names_group_clash(const struct store *store, const char *row);
 
 #endif

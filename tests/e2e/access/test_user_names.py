@@ -96,6 +96,29 @@ def test_a_group_in_an_account_holds_the_users_of_that_account(store):
         assert ann.get("photos", "a").status == status
 
 
+def test_the_bare_name_of_a_group_of_users_leads_to_its_full_name(store):
+    said(store, "user add dan --account root")
+    iam(store, "CreateGroup&GroupName=crew")
+    for command in "add {} dan", "policy {} --policy readonly", "show {}", "rm {} dan", "rm {}":
+        assert "is called /crew" in said(store, "group " + command.format("crew"), 1)
+        assert said(store, "group " + command.format("/crew")) == ""
+
+
+def test_no_way_in_makes_a_groups_namesake_in_silence(store):
+    said(store, "user add eve --account root")
+    for name in "red", "green", "blue", "grey":
+        assert said(store, f"group add {name}") == ""
+    assert "the group /red has the same name as the group red" in said(store, "group add /red")
+    assert "as the group green" in iam(store, "CreateGroup&GroupName=green")
+    assert "as the group blue" in warning(Admin(store, *store.credentials).send(
+        "PUT", "update-group-members", {"group": "blue", "members": ["eve"]}))
+    assert iam(store, "CreateGroup&GroupName=pink") == ""
+    assert "as the group /pink" in said(store, "group add pink")
+    assert "as the group grey" in iam(store, "UpdateGroup&GroupName=pink&NewGroupName=grey")
+    for command in "show {}", "policy {} --clear", "rm {}":
+        assert "means the group red, and not the group /red" in said(store, "group " + command.format("red"))
+
+
 def test_a_new_password_ends_that_of_a_former_name(store):
     minio = Admin(store, *store.credentials)
     minio("PUT", "add-user", {"secretKey": SECRET}, accessKey="first")
