@@ -116,10 +116,38 @@ static const char *built_in(const char *name)
     return ready_policies_find(name);
 }
 
-int minio_policy_info(struct minio_call *c, struct err *err)
+/* @record is NULL unless the policy has a row. */
+static void put_policy(struct minio_call *c, const char *name,
+                       const char *document, const struct iam_record *record,
+                       uint64_t created_ms)
 {
-    const char *name = request_param_text(c->r, "name"),
-               *document = built_in(name);
+    if (!request_param_has(c->r, "v", "2")) {
+        json_write_raw(&c->json, NULL, "%s", document);
+        return;
+    }
+    json_write_object(&c->json, NULL);
+    json_write_text(&c->json, "PolicyName", name);
+    if (record != NULL) {
+        minio_put_time(&c->json, "CreateDate", created_ms);
+        minio_put_time(&c->json, "UpdateDate", updated_ms(record));
+    }
+    json_write_raw(&c->json, "Policy", "%s", document);
+}
+
+static int show_inline(struct minio_call *c, const char *name, struct err *err)
+{
+    char *document;
+    int rc = minio_inline_read(c, name, &document, err);
+
+    if (rc == 0) {
+        put_policy(c, name, document, NULL, 0);
+    }
+    free(document);
+    return rc;
+}
+
+static int show_managed(struct minio_call *c, const char *name, struct err *err)
+{
     char row[META_USER_MAX + 1];
     struct meta_user found;
     struct iam_record record;
@@ -130,23 +158,22 @@ int minio_policy_info(struct minio_call *c, struct err *err)
     }
     rc = identities_read(c->r, &iam_policies, row, &found, &record, err);
     if (rc == 0) {
-        document = document_of(&record);
-    } else if (rc == ERR_NOT_FOUND && document != NULL) {
+        put_policy(c, name, document_of(&record), &record, found.created_ms);
+    } else if (rc == ERR_NOT_FOUND && built_in(name) != NULL) {
+        put_policy(c, name, built_in(name), NULL, 0);
         rc = 0;
-    }
-    if (rc == 0 && request_param_has(c->r, "v", "2")) {
-        json_write_object(&c->json, NULL);
-        json_write_text(&c->json, "PolicyName", name);
-        if (found.created_ms != 0) {
-            minio_put_time(&c->json, "CreateDate", found.created_ms);
-            minio_put_time(&c->json, "UpdateDate", updated_ms(&record));
-        }
-        json_write_raw(&c->json, "Policy", "%s", document);
-    } else if (rc == 0) {
-        json_write_raw(&c->json, NULL, "%s", document);
     }
     meta_user_free(&found);
     iam_record_free(&record);
+    return rc;
+}
+
+int minio_policy_info(struct minio_call *c, struct err *err)
+{
+    const char *name = request_param_text(c->r, "name");
+    int rc = minio_is_inline(name) ? show_inline(c, name, err)
+                                   : show_managed(c, name, err);
+
     return minio_found(c, &iam_policies, rc);
 }
 
@@ -242,62 +269,104 @@ struct association {
     struct iam_list
         policies; /* by name, with the ARN unless they are detached */
     struct iam_list changed; /* those that were attached or detached */
+    const struct iam_sort *kind;
+    const char *holder;
 };
 
 static int add_name(struct minio_call *c, struct association *a,
                     const char *name, struct err *err)
 {
     char arn[ACCESS_ARN_MAX] = "";
-    int rc =
-        a->how == DETACH ? 0 : identities_policy_arn(c->r, "", name, arn, err);
+    int rc = 0;
 
+    if (a->how != DETACH && !minio_is_inline(name)) {
+        rc = identities_policy_arn(c->r, "", name, arn, err);
+    }
     if (rc == 0 && !iam_list_put(&a->policies, name, arn)) {
         rc = err_set(err, ERR_LIMIT, "policies: there are too many");
     }
     return minio_found(c, &iam_policies, rc);
 }
 
-/* Is the ready-made policy @name the entity's own, as --policy makes it? */
-static bool has_as_own(const struct iam_record *record, const char *name)
+/* Can the rights of the policy @name be part of the entity's own? --policy
+ * copies a ready-made one there, and an import all that MinIO had attached. */
+static bool may_have_as_own(const struct iam_record *record, const char *name)
 {
     const char *own = iam_list_find(&record->policies, IAM_DEFAULT);
 
-    return own != NULL && built_in(name) != NULL &&
-           strcmp(own, built_in(name)) == 0;
+    if (own == NULL) {
+        return false;
+    }
+    return iam_list_find(&record->about, IAM_IMPORTED) != NULL ||
+           (built_in(name) != NULL && strcmp(own, built_in(name)) == 0);
+}
+
+/* An inline policy can be detached, which deletes it. Naming it otherwise
+ * changes nothing, so that a client can send back the list that it has read. */
+static int associate_inline(struct iam_record *record, struct association *a,
+                            const char *name, struct err *err)
+{
+    const char *within = minio_inline_of(a->kind, a->holder, name);
+
+    if (within == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%.256s: is not an inline policy of %s", name,
+                       a->holder);
+    }
+    if (a->how == DETACH && iam_list_remove(&record->policies, within)) {
+        iam_list_put(&a->changed, name, "");
+    } else if (a->how != DETACH &&
+               iam_list_find(&record->policies, within) == NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%.256s: a deleted inline policy cannot be attached",
+                       name);
+    }
+    return 0;
+}
+
+static int associate_managed(struct iam_record *record, struct association *a,
+                             const struct iam_entry *p, struct err *err)
+{
+    const char *there = attached_as(record, p->name);
+
+    /* mc would report "none is attached" as a success. */
+    if (there == NULL && a->how == DETACH && may_have_as_own(record, p->name)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is not attached, but its rights can stay in force "
+                       "in an inline policy; detach that, or run godwit %s "
+                       "policy /%s --clear",
+                       p->name, a->kind->type, a->holder);
+    }
+    if ((there != NULL) != (a->how == DETACH)) {
+        return 0;
+    }
+    if (there != NULL) {
+        iam_list_remove(&record->attached, there);
+    } else if (!iam_list_put(&record->attached, p->text, "")) {
+        return err_set(err, ERR_LIMIT,
+                       "policies: the user or group would have too many "
+                       "policies attached");
+    }
+    iam_list_put(&a->changed, p->name, "");
+    return 0;
 }
 
 static int associate(struct iam_record *record, void *arg, struct err *err)
 {
     struct association *a = arg;
+    int rc = 0;
 
     iam_list_free(&a->changed);
     if (a->how == REPLACE) {
         iam_list_free(&record->attached);
     }
-    for (size_t i = 0; i < a->policies.count; i++) {
+    for (size_t i = 0; i < a->policies.count && rc == 0; i++) {
         const struct iam_entry *p = &a->policies.entries[i];
-        const char *there = attached_as(record, p->name);
-        /* mc would report "none is attached" as a success. */
-        if (there == NULL && a->how == DETACH && has_as_own(record, p->name)) {
-            return err_set(
-                err, ERR_BAD_INPUT,
-                "%s: is not attached, but stays in force as an inline policy; "
-                "godwit user policy NAME --clear removes that",
-                p->name);
-        }
-        if ((there != NULL) != (a->how == DETACH)) {
-            continue;
-        }
-        if (there != NULL) {
-            iam_list_remove(&record->attached, there);
-        } else if (!iam_list_put(&record->attached, p->text, "")) {
-            return err_set(err, ERR_LIMIT,
-                           "policies: the user or group would have too many "
-                           "policies attached");
-        }
-        iam_list_put(&a->changed, p->name, "");
+        rc = minio_is_inline(p->name)
+                 ? associate_inline(record, a, p->name, err)
+                 : associate_managed(record, a, p, err);
     }
-    return 0;
+    return rc;
 }
 
 static int change(struct minio_call *c, bool is_group, const char *name,
@@ -307,6 +376,8 @@ static int change(struct minio_call *c, bool is_group, const char *name,
     char row[META_USER_MAX + 1];
     int rc = minio_row(c, kind, name, row, err);
 
+    a->kind = kind;
+    a->holder = name;
     if (rc == 0) {
         rc = identities_change(c->r, kind, row, associate, a, err);
     }
@@ -388,14 +459,16 @@ int minio_set_policies(struct minio_call *c, struct err *err)
 /* ---- who has which ---- */
 
 /* Writes the object for a user or group, but leaves it open. */
-static void open_mapping(struct json_writer *w, const char *kind,
+static void open_mapping(struct json_writer *w, const struct iam_sort *kind,
                          const struct minio_entity *e)
 {
     json_write_object(w, NULL);
-    json_write_text(w, kind, e->name);
+    json_write_text(w, kind->type, e->name);
     json_write_array(w, "policies");
-    for (size_t i = 0; i < e->record.attached.count; i++) {
-        json_write_text(w, NULL, minio_attached(&e->record, i));
+    for (size_t i = 0; i < minio_policy_count(&e->record); i++) {
+        char *name = minio_policy_name(kind, e->name, &e->record, i);
+        json_write_text(w, NULL, name);
+        free(name);
     }
     json_write_end(w);
 }
@@ -410,13 +483,13 @@ static int put_user_mapping(struct minio_call *c,
     int rc = meta_groups_of(c->r->store->meta, user->row.name, true, &rows,
                             &count, err);
 
-    open_mapping(&c->json, "user", user);
+    open_mapping(&c->json, &iam_users, user);
     json_write_array(&c->json, "memberOfMappings");
     for (size_t i = 0; i < count; i++) {
         const struct minio_entity *group = find(groups, rows[i].name + 1);
         if (rows[i].name[0] == '/' && group != NULL &&
-            group->record.attached.count > 0) {
-            open_mapping(&c->json, "group", group);
+            minio_policy_count(&group->record) > 0) {
+            open_mapping(&c->json, &iam_groups, group);
             json_write_end(&c->json);
         }
     }
@@ -483,7 +556,7 @@ int minio_policy_entities(struct minio_call *c, struct err *err)
     json_write_array(w, "groupMappings");
     for (size_t i = 0; i < groups.count; i++) {
         if (request_param_has(c->r, "group", groups.items[i].name)) {
-            open_mapping(w, "group", &groups.items[i]);
+            open_mapping(w, &iam_groups, &groups.items[i]);
             json_write_end(w);
         }
     }

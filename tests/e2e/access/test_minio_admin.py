@@ -88,6 +88,25 @@ def test_an_inline_policy_is_not_reported_as_detached(store, root):
     assert reply.status == 400 and b"--clear" in reply.body and b"AlreadyApplied" not in reply.body
 
 
+def test_an_inline_policy_is_listed_read_and_detached(store, root):
+    ivy, name = add_user(store, root, "ivy", "read"), "inline:user/ivy/default"
+    store.cli("user", "policy", "ivy", "--policy", "readwrite", "--region", "eu-1")
+    assert root("GET", "user-info", accessKey="ivy")["policyName"] == f"read,{name}"
+    assert root("GET", "idp/builtin/policy-entities", user="ivy")["userMappings"][0]["policies"] == ["read", name]
+    assert root("GET", "info-canned-policy", name=name) == root("GET", "info-canned-policy", name="readwrite")
+    for missing in "inline:user/ivy/other", "inline:group/ivy/default", "inline:user/ivy", "inline:":
+        assert root.refusal("GET", "info-canned-policy", name=missing) == (404, "XMinioAdminNoSuchPolicy")
+
+    root("PUT", "set-user-or-group-policy", userOrGroup="ivy", isGroup="false", policyName=f"read,{name}")
+    other = add_user(store, root, "joe")
+    assert root.refusal("POST", "idp/builtin/policy/attach", {"policies": [name], "user": "joe"})[0] == 400
+    assert root.refusal("POST", "idp/builtin/policy/detach", {"policies": [name], "user": "joe"})[0] == 400
+    assert (ivy.can(), other.can()) == (ALL, NOTHING)
+    assert root("POST", "idp/builtin/policy/detach", {"policies": [name], "user": "ivy"})["policiesDetached"] == [name]
+    assert ivy.can() == READS
+    root("DELETE", "remove-user", accessKey="ivy")
+
+
 def test_a_group(store, root):
     bob = add_user(store, root, "bob")
     assert root.refusal("PUT", "update-group-members", {

@@ -14,6 +14,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from rig import ROOT
+from rig.access.minio_admin import Admin
 from rig.remotes import disguises
 from rig.s3.s3http import S3
 from rig.s3.tasks import notify
@@ -345,3 +346,12 @@ def test_an_export_that_is_still_packed_is_refused(server, export):
     packed = shutil.make_archive(export[0], "zip", export[0])
     done = server.cli("move", "--users", packed, check=False)
     assert done.returncode == 2 and b"unzip the export" in done.stderr
+
+
+def test_mc_does_not_report_an_imported_policy_as_detached(make_server):
+    server = make_server("--minio-admin")
+    move(server, EXPORT)
+    minio, own = Admin(server, *server.credentials), "inline:user/carol/default"
+    assert minio("GET", "user-info", accessKey="carol")["policyName"] == own
+    reply = minio.send("POST", "idp/builtin/policy/detach", {"policies": ["readonly"], "user": "carol"})
+    assert reply.status == 400 and b"inline policy" in reply.body
