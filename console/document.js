@@ -13,6 +13,7 @@ import { ask, button, changed, Declined, h, hint, panel, say, small, table, told
  * @property {string} title
  * @property {string} noun what one rule is called
  * @property {string} about what the document does
+ * @property {string} [none] what to add if there are no rules
  * @property {"XML" | "JSON"} syntax
  * @property {(document: string) => Rule[]} read throws if the syntax is wrong; "" has no rules
  * @property {(rules: Rule[]) => string} write returns "" for no rules
@@ -68,7 +69,7 @@ export function editor(kind, current) {
 
   return panel(title, [small(`Edit as ${syntax}`, `(${title})`, raw),
     button(`Add ${noun}`, () => edit(undefined), "small")],
-  hint(kind.about, rules.length === 0 && ` There are no ${noun}s yet.`),
+  hint(kind.about, rules.length === 0 && ` ${kind.none ?? `There are no ${noun}s yet.`}`),
   rules.length > 0 && table(title, [...kind.columns, ["", "do"]], rules.map((rule, i) => [
     ...kind.cells(rule), [small("Edit", `${noun} ${i + 1}`, () => edit(rule)),
       small("Remove", `${noun} ${i + 1}`, () => remove(rule))]])));

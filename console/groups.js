@@ -10,8 +10,14 @@ import { nameField, nameOf } from "./users.js";
 export async function add() {
   const made = await ask({ title: "Create a group", verb: "Create",
     body: nameField(),
-    act: ({ name }) => admin("POST", "groups", { name: `/${name}` }).then(() => `/${name}`) });
-  if (made) location.hash = pageOf("groups", made);
+    act: async ({ name }) =>
+      ({ ...await admin("POST", "groups", { name: `/${name}` }), name: `/${name}` }) });
+  if (!made) return;
+  if (made.name_warning) {
+    await ask({ title: "The name has two meanings",
+      body: h("p", { class: "warn" }, `Note that ${made.name_warning}.`) });
+  }
+  location.hash = pageOf("groups", made.name);
 }
 
 const remove = (name) => sure("Delete", nameOf(name).name,

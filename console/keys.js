@@ -83,11 +83,15 @@ export async function show(_, signal) {
   const [{ users }, { keys }] = await Promise.all([admin("GET", "users", {}, { signal }),
     admin("GET", "keys", { all: "" }, { signal })]);
   const names = users.map((u) => u.name).filter((name) => !nameOf(name).kind);
+  // Namesakes need their full names, or somebody deletes the wrong one's key.
+  const uses = new Map([["root", 1]]);
+  for (const { name } of names.map(nameOf)) uses.set(name, (uses.get(name) ?? 0) + 1);
+  const shown = (full) => uses.get(nameOf(full).name) > 1 ? full : nameOf(full).name;
   const rows = keys.map((key) => {
     const [code, ...rest] = cells(key);
     return { name: `${key.access_key} ${key.user}`, cells: [code, key.user === "/" ? "root"
       : key.user.startsWith("/person:") ? key.user
-      : h("a", { href: pageOf("users", key.user) }, nameOf(key.user).name), ...rest] };
+      : h("a", { href: pageOf("users", key.user) }, shown(key.user)), ...rest] };
   });
 
   return { title: "Access keys", content: [

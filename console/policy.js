@@ -246,6 +246,7 @@ export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(curren
  */
 export const identityPolicy = (current, about, save, fallback) => editor({ ...jsonOf(current),
   save, title: "Permissions", about, columns: COLUMNS, cells,
+  none: "None is set here. Groups and other policies can give permissions too.",
   fields: (old) => fields(old), build: (form, old) => build(form, old),
   review: (rules, before) => ({ body: [difference(rules, before, describe),
     fallback && (rules.length === 0) !== (before.length === 0) && h("p", { class: "warn" },

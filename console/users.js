@@ -76,6 +76,20 @@ async function add() {
 const groupsOf = (all, user) => all.filter((g) => g.members.includes(user)).map((g, i) =>
   [i > 0 && ", ", h("a", { href: pageOf("groups", g.name) }, nameOf(g.name).name)]);
 
+const typeOf = ({ kind, state }) =>
+  `${TYPES[kind] ?? "Colleague"}${state === "disabled" ? " (disabled)" : ""}`;
+
+/**
+ * The permissions of somebody who has no policy.
+ * @param {string} user @param {{ name: string, policy: string, members: string[] }[]} all
+ */
+function withoutPolicy(user, all) {
+  if (all.some((g) => g.members.includes(user) && summary(g, "") !== "")) {
+    return "Only those of groups";
+  }
+  return isOfAccount(user) ? "None" : "Own buckets";
+}
+
 /** @param {AbortSignal} signal */
 async function load(signal) {
   const [{ users }, more] = await Promise.all([
@@ -131,8 +145,8 @@ export async function show([name], signal) {
       type, summary(x, none), related, account ?? ""] };
   };
   const rows = [
-    ...all.users.map((u) => row("users", u, TYPES[u.kind] ?? "Colleague",
-      groupsOf(all.groups, u.name), isOfAccount(u.name) ? "None" : "Own buckets")),
+    ...all.users.map((u) => row("users", u, typeOf(u), groupsOf(all.groups, u.name),
+      withoutPolicy(u.name, all.groups))),
     ...all.groups.map((g) => row("groups", g, "Group", some(g.members.length, "member"), "None")),
   ].sort((a, b) => a.name.localeCompare(b.name));
 

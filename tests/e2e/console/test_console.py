@@ -696,6 +696,25 @@ def test_whom_the_iam_api_made_is_shown(page, store):
     iam.delete_user(UserName="robot")
 
 
+def test_pages_hide_no_rights_and_tell_namesakes_apart(page, store):
+    for command in ("user add kim --account root", "user add kim", "group add night",
+                    "group add /day --policy readwrite", "group add /day /kim"):
+        store.cli(*command.split())
+    page.go("#/users")
+    page.sees("kim\tUser\tOnly those of groups\tday", "table")
+    page.press("Create group")
+    page.fill(name="night")
+    page.press("Create")
+    page.sees("the group /night has the same name as the group night")
+    page.press("Close")
+    page.go("#/users/%2Fkim")
+    assert "no permissions" not in page.text("main")
+    page.go("#/keys")
+    assert {"/kim", "kim"} <= set(page.text("table").split())
+    for command in "user rm /kim", "user rm kim", "group rm night", "group rm /night", "group rm /day":
+        store.cli(*command.split())
+
+
 def test_a_master_key_is_made_rotated_and_disabled(page, store):
     page.go("#/encryption")
     page.sees("Enabled")
