@@ -82,6 +82,12 @@ struct drive_ops {
     int (*read_now)(void *data, struct drive_file *file,
                     const struct iovec *iov, int count, uint64_t offset,
                     size_t *got);
+    /* Returns true if the system is known not to have the page at @offset in
+     * memory. Unlike read_now, it never starts a read. It may be NULL. */
+    bool (*is_uncached)(void *data, struct drive_file *file, uint64_t offset);
+    /* Has the system read that page into memory, and does not wait for it. It
+     * is NULL if is_uncached is. */
+    void (*cache_page)(void *data, struct drive_file *file, uint64_t offset);
     /* Make what was written to the file durable; fails when the file is no
      * longer in its folder. After a failure what was written is unknown. */
     int (*sync)(void *data, struct drive_file *file, struct err *err);

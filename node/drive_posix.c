@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -364,6 +365,34 @@ static int posix_read_now(void *data, struct drive_file *file,
     return n >= 0 ? 0 : ERR_BUSY;
 }
 
+static bool posix_is_uncached(void *data, struct drive_file *file,
+                              uint64_t offset)
+{
+    uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
+    unsigned char resident = 0;
+    bool known;
+    void *page;
+
+    (void)data;
+    CHECK_OBJ(file, DRIVE_FILE_MAGIC);
+    page = mmap(NULL, page_bytes, PROT_NONE, MAP_SHARED, file->fd,
+                (off_t)(offset - offset % page_bytes));
+    if (page == MAP_FAILED) {
+        return false;
+    }
+    known = mincore(page, page_bytes, &resident) == 0;
+    munmap(page, page_bytes);
+    return known && (resident & 1) == 0;
+}
+
+static void posix_cache_page(void *data, struct drive_file *file,
+                             uint64_t offset)
+{
+    (void)data;
+    CHECK_OBJ(file, DRIVE_FILE_MAGIC);
+    posix_fadvise(file->fd, (off_t)offset, 1, POSIX_FADV_WILLNEED);
+}
+
 static int posix_sync(void *data, struct drive_file *file, struct err *err)
 {
     struct stat st;
@@ -427,6 +456,8 @@ const struct drive_ops *drive_posix(void)
         .write = posix_write,
         .read = posix_read,
         .read_now = posix_read_now,
+        .is_uncached = posix_is_uncached,
+        .cache_page = posix_cache_page,
         .sync = posix_sync,
         .truncate = posix_truncate,
     };

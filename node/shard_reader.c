@@ -9,6 +9,11 @@
 #include "crypto/digest.h"
 #include "node/drive_identity.h"
 
+/* From this length, the first read of a range goes past the page cache. */
+#define DIRECT_BYTES_MIN ((uint32_t)512 << 10)
+/* Of a reader: a record's header, and two edges. */
+#define READER_BYTES (SEGMENT_UNIT + 2 * SHARD_BLOCK)
+
 /* Of one thread that reads. */
 struct reader {
     struct shard_store *s;
@@ -16,7 +21,7 @@ struct reader {
     struct sweep *sweep; /* reads for it; or NULL */
     struct reader *next; /* of the spare ones */
     uint8_t *edges; /* two SHARD_BLOCKs: the first and last block of a range */
-    uint8_t head[SEGMENT_UNIT];
+    uint8_t *head;  /* SEGMENT_UNIT bytes, page-aligned like @edges */
     struct record_header header;
 };
 
@@ -296,15 +301,20 @@ static void copy_edges(const struct cut *c, const struct reader *r,
     }
 }
 
+/* Where the shard's byte @offset is in its segment. */
+static uint64_t place_of(const struct found *f, uint32_t offset)
+{
+    return (uint64_t)f->e.unit * SEGMENT_UNIT +
+           record_data_offset(f->e.length) + offset;
+}
+
 /* The bytes as they lie. */
 static int read_unchecked(struct reader *r, const struct found *f,
                           struct drive_file *file, const struct shard_get *get)
 {
-    uint64_t at = (uint64_t)f->e.unit * SEGMENT_UNIT +
-                  record_data_offset(f->e.length) + get->offset;
     struct iovec iov = {get->out, get->length};
 
-    return read_for(r, file, &iov, 1, at, NULL);
+    return read_for(r, file, &iov, 1, place_of(f, get->offset), NULL);
 }
 
 static int read_range(struct reader *r, const struct found *f,
@@ -341,6 +351,63 @@ static int read_range(struct reader *r, const struct found *f,
     copy_edges(&c, r, get);
     return 0;
 }
+
+/* ---- past the page cache ----
+ *
+ * Filling the page cache costs a third of a large GET's processor time, and is
+ * in vain for what is read once, such as a backup. So the first read of a large
+ * range goes past the cache, and puts only the range's last page there. If that
+ * page is still cached at the next read, the range is worth caching whole. The
+ * system's own eviction thus decides how soon the second read has to come. */
+
+static uint64_t last_page_of(const struct found *f, const struct shard_get *get)
+{
+    return place_of(f, get->offset + get->length - 1);
+}
+
+/* Returns true if all that read_range would read is aligned for DRIVE_DIRECT.
+ */
+static bool is_aligned(const struct found *f, const struct shard_get *get)
+{
+    return (uintptr_t)get->out % MEM_PAGE == 0 &&
+           place_of(f, get->offset) % MEM_PAGE == 0 &&
+           get->offset % SHARD_BLOCK == 0 && get->length % SHARD_BLOCK == 0;
+}
+
+static bool is_first_read(const struct reader *r, const struct found *f,
+                          struct drive_file *file, const struct shard_get *get)
+{
+    const struct drive_ops *ops = r->s->ops;
+
+    if (ops->is_uncached == NULL || r->sweep != NULL) {
+        return false;
+    }
+    return get->length >= DIRECT_BYTES_MIN && is_aligned(f, get) &&
+           ops->is_uncached(ops->data, file, last_page_of(f, get));
+}
+
+/* As read_range. @file is the segment's handle for buffered reads. */
+static int read_past_cache(struct reader *r, const struct found *f,
+                           struct drive_file *file, const struct shard_get *get,
+                           struct err *err)
+{
+    const struct drive_ops *ops = r->s->ops;
+    struct drive_file *direct;
+    int status;
+
+    CHECK(!r->now);
+    /* Without a descriptor to spare, the open handle still serves. */
+    if (ops->open(ops->data, r->s->path, f->g->name, DRIVE_DIRECT, &direct,
+                  NULL) != 0) {
+        return read_range(r, f, file, get, err);
+    }
+    status = read_range(r, f, direct, get, err);
+    ops->close(ops->data, direct);
+    ops->cache_page(ops->data, file, last_page_of(f, get));
+    return status;
+}
+
+/* ---- serving ---- */
 
 /* A read failed: is it one bad place, or the drive? 0 for a bad place. */
 static int suspect(struct shard_store *s)
@@ -383,7 +450,9 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
     }
     pthread_mutex_unlock(&s->mutex);
     status = open_reader(s, f.g, &file, err);
-    if (status == 0) {
+    if (status == 0 && is_first_read(r, &f, file, get)) {
+        status = read_past_cache(r, &f, file, get, err);
+    } else if (status == 0) {
         status = read_range(r, &f, file, get, err);
     }
     if (store_is_fatal(status) && (status == ERR_CORRUPT || suspect(s) == 0)) {
@@ -404,14 +473,15 @@ struct reader *reader_new(struct shard_store *s, struct sweep *sweep)
 
     r->s = s;
     r->sweep = sweep;
-    r->edges = mem_pages(2 * SHARD_BLOCK);
-    CHECK(r->edges != NULL);
+    r->head = mem_pages(READER_BYTES);
+    CHECK(r->head != NULL);
+    r->edges = r->head + SEGMENT_UNIT;
     return r;
 }
 
 void reader_free(struct reader *r)
 {
-    mem_pages_free(r->edges, 2 * SHARD_BLOCK);
+    mem_pages_free(r->head, READER_BYTES);
     free(r);
 }
 
@@ -492,6 +562,19 @@ void reader_free_spares(struct shard_store *s)
     }
 }
 
+static bool read_now(struct reader *r, const struct found *f,
+                     struct drive_file *file, const struct shard_get *get)
+{
+    /* On newer kernels, even an attempt would begin to fill the cache. */
+    if (is_first_read(r, f, file, get)) {
+        return false;
+    }
+    if (get->unchecked) {
+        return read_unchecked(r, f, file, get) == 0;
+    }
+    return read_range(r, f, file, get, NULL) == 0;
+}
+
 bool shard_store_get_now(struct shard_store *s, const struct shard_get *get)
 {
     struct found f;
@@ -512,8 +595,7 @@ bool shard_store_get_now(struct shard_store *s, const struct shard_get *get)
         s->gets_busy++;
         r = take_spare(s);
         pthread_mutex_unlock(&s->mutex);
-        good = (get->unchecked ? read_unchecked(r, &f, file, get)
-                               : read_range(r, &f, file, get, NULL)) == 0;
+        good = read_now(r, &f, file, get);
         pthread_mutex_lock(&s->mutex);
         give_spare(s, r);
         s->gets_busy--;

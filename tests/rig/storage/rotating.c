@@ -316,6 +316,8 @@ __attribute__((constructor)) static void make_model(void)
     model.write = model_write;
     model.read = model_read;
     model.read_now = NULL;
+    model.is_uncached = NULL;
+    model.cache_page = NULL;
     model.sync = model_sync;
     model.allocate = model_allocate;
     model.truncate = model_truncate;

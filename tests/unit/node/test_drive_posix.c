@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -209,10 +210,36 @@ static void a_folder_tells_its_names_and_space(void **state)
     rmdir(inner);
 }
 
+static void asking_for_a_page_does_not_cache_it(void **state)
+{
+    const uint64_t at = 1 << 20; /* a page of its own, whatever their size */
+    char *path = mem_printf("%s/c", dir);
+    struct drive_file *f;
+    uint8_t *page;
+    int fd;
+
+    (void)state;
+    assert_int_equal(ops->open(ops->data, dir, "c", DRIVE_CREATE, &f, NULL), 0);
+    assert_int_equal(ops->truncate(ops->data, f, 2 * at, NULL), 0);
+    assert_true(ops->is_uncached(ops->data, f, at));
+    assert_true(ops->is_uncached(ops->data, f, at + 1));
+    /* On ZFS, only a mapping brings a page into the page cache. */
+    fd = open(path, O_RDONLY);
+    page = mmap(NULL, 1, PROT_READ, MAP_SHARED, fd, (off_t)at);
+    assert_true(page != MAP_FAILED);
+    assert_int_equal(*page, 0);
+    assert_false(ops->is_uncached(ops->data, f, at + 1));
+    munmap(page, 1);
+    close(fd);
+    free(path);
+    ops->close(ops->data, f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_written_is_read),
+        cmocka_unit_test(asking_for_a_page_does_not_cache_it),
         cmocka_unit_test(sync_of_a_removed_file_fails),
         cmocka_unit_test(a_lock_is_taken_once),
         cmocka_unit_test(nfs_gets_a_writable_file_to_lock),

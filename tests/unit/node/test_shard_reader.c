@@ -43,6 +43,43 @@ static int read_now(void *arg, struct drive_file *file, const struct iovec *iov,
     return rc;
 }
 
+/* A page cache for one file, which only cache_page fills. */
+static atomic_bool page_is_cached[16 * MIB / MEM_PAGE];
+static atomic_uint direct_opens;
+static atomic_bool no_descriptors;
+
+static bool is_uncached(void *arg, struct drive_file *file, uint64_t offset)
+{
+    (void)arg;
+    (void)file;
+    return !atomic_load(&page_is_cached[offset / MEM_PAGE]);
+}
+
+static void cache_page(void *arg, struct drive_file *file, uint64_t offset)
+{
+    (void)arg;
+    (void)file;
+    atomic_store(&page_is_cached[offset / MEM_PAGE], true);
+}
+
+static void evict_all(void)
+{
+    for (size_t i = 0; i < 16 * MIB / MEM_PAGE; i++) {
+        atomic_store(&page_is_cached[i], false);
+    }
+}
+
+static int open_counted(void *arg, const char *dir, const char *name,
+                        unsigned flags, struct drive_file **file,
+                        struct err *err)
+{
+    if (flags == DRIVE_DIRECT && atomic_load(&no_descriptors)) {
+        return err_set(err, ERR_BUSY, "too many open files");
+    }
+    atomic_fetch_add(&direct_opens, flags == DRIVE_DIRECT);
+    return fake_disk_ops(disk)->open(arg, dir, name, flags, file, err);
+}
+
 static int set_up(void **state)
 {
     struct shard_store_options o = {.path = "fake",
@@ -55,6 +92,11 @@ static int set_up(void **state)
     disk = fake_disk_new(1);
     ops = *fake_disk_ops(disk);
     ops.read_now = read_now;
+    ops.is_uncached = is_uncached;
+    ops.cache_page = cache_page;
+    ops.open = open_counted;
+    evict_all();
+    atomic_store(&no_descriptors, false);
     atomic_store(&in_memory, UINT64_MAX);
     data = mem_pages(MIB);
     out = mem_pages(MIB);
@@ -166,6 +208,61 @@ static void what_is_not_in_memory_is_left_to_a_get(void **state)
     assert_memory_equal(out, data, LENGTH);
 }
 
+/* Reads a range of shard 1, and returns whether that went past the cache. */
+static bool is_read_directly(uint32_t offset, uint32_t length)
+{
+    unsigned before = atomic_load(&direct_opens);
+
+    memset(out, 0xee, MIB);
+    assert_int_equal(shard_get_wait(store, key(1), offset, length, out, NULL),
+                     0);
+    assert_memory_equal(out, data + offset, length);
+    return atomic_load(&direct_opens) > before;
+}
+
+static void a_large_range_is_cached_at_its_second_read(void **state)
+{
+    const uint32_t half = MIB / 2;
+
+    (void)state;
+    assert_int_equal(shard_put_wait(store, key(1), data, MIB, NULL), 0);
+    assert_true(is_read_directly(0, half));
+    assert_false(is_read_directly(0, half));
+    assert_true(get_now(1, 0, half));
+
+    assert_false(get_now(1, half, half)); /* which does not count as a read */
+    assert_true(is_read_directly(half, half));
+    assert_false(is_read_directly(half, half));
+
+    evict_all();
+    assert_true(is_read_directly(0, MIB));
+}
+
+static void other_ranges_are_cached_at_once(void **state)
+{
+    const uint32_t half = MIB / 2;
+
+    (void)state;
+    assert_int_equal(shard_put_wait(store, key(1), data, MIB, NULL), 0);
+    assert_false(is_read_directly(0, half - SHARD_BLOCK));
+    assert_false(is_read_directly(MEM_PAGE, half));
+    assert_false(is_read_directly(0, half + 1));
+    atomic_store(&no_descriptors, true);
+    assert_false(is_read_directly(0, half));
+}
+
+static void a_read_past_the_cache_is_checked(void **state)
+{
+    unsigned before = atomic_load(&direct_opens);
+
+    (void)state;
+    assert_int_equal(shard_put_wait(store, key(1), data, MIB, NULL), 0);
+    assert_true(fake_disk_flip(disk, "00000000.seg", MIB / 2));
+    assert_int_equal(shard_get_wait(store, key(1), 0, MIB, out, NULL),
+                     ERR_CORRUPT);
+    assert_true(atomic_load(&direct_opens) > before);
+}
+
 static void no_changed_byte_is_given(void **state)
 {
     const uint32_t header = 4096, checked = 128; /* of it, at least */
@@ -261,6 +358,9 @@ int main(void)
         TEST(few_segments_stay_open_under_a_low_limit),
         TEST(what_is_no_range_of_a_shard_is_refused),
         TEST(what_is_not_in_memory_is_left_to_a_get),
+        TEST(a_large_range_is_cached_at_its_second_read),
+        TEST(other_ranges_are_cached_at_once),
+        TEST(a_read_past_the_cache_is_checked),
         TEST(no_changed_byte_is_given),
         TEST(a_drive_that_failed_gives_nothing),
         TEST(shards_may_be_replaced_and_moved_meanwhile),
