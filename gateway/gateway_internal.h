@@ -38,7 +38,7 @@ struct gateway {
     atomic_uint chunk_jobs;      /* large chunks that were given to workers */
     /* When those were last so many that the workers needed no more. */
     atomic_uint_least64_t chunk_jobs_enough_ms;
-    atomic_uint_least64_t small_bytes; /* of uploads that fit into rows */
+    atomic_uint_least64_t small_bytes; /* bundle_saving of inline uploads */
 };
 
 /* Is S3 served by TLS? */

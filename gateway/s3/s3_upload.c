@@ -146,7 +146,7 @@ bool s3_upload_new(struct request *r)
         return false;
     }
     choose_inline(u);
-    u->small_bytes = u->inline_bytes != NULL ? u->declared : 0;
+    u->small_bytes = u->inline_bytes != NULL ? bundle_saving(u->declared) : 0;
     atomic_fetch_add(&r->gateway->small_bytes, u->small_bytes);
     return true;
 }

@@ -29,7 +29,12 @@ bool bundle_starts(unsigned writing, uint64_t waiting_bytes)
     return writing < 2 || waiting_bytes >= BUNDLE_BYTES_MAX;
 }
 
-bool bundle_pays(bool cluster, uint64_t small_bytes)
+uint64_t bundle_saving(uint64_t bytes)
 {
-    return cluster && small_bytes >= BUNDLE_PAYS_BYTES;
+    return bytes > BUNDLE_BODY_MIN ? bytes - BUNDLE_BODY_MIN : 0;
+}
+
+bool bundle_pays(bool cluster, uint64_t saving_bytes)
+{
+    return cluster && saving_bytes >= BUNDLE_PAYS_BYTES;
 }

@@ -56,12 +56,16 @@ bool bundle_fill_add(struct bundle_fill *f, const struct bundle_kind *kind,
 #define BUNDLE_STALL_MS 200
 bool bundle_starts(unsigned writing, uint64_t waiting_bytes);
 
+/* Returns how many bytes a shared chunk keeps out of the row of a body of
+ * @bytes. The row then describes a slice instead, which is not free. */
+uint64_t bundle_saving(uint64_t bytes);
+
 /* Returns true if bodies that could stand in rows cost less in a shared chunk,
- * while @small_bytes of such bodies are being put. Every server of a cluster
- * writes a row four times: to its log, WAL, database and mirror. But a chunk
- * costs a round of syncs and a page of each shard, so it must not be too small.
- * Measured: bench/results/requests.md. */
-#define BUNDLE_PAYS_BYTES ((uint64_t)64 << 10)
-bool bundle_pays(bool cluster, uint64_t small_bytes);
+ * while the savings of those being put add up to @saving_bytes. Every server of
+ * a cluster writes a row four times: to its log, WAL, database and mirror. But
+ * a chunk costs a round of syncs and a page of each shard, so it must not be
+ * too small. Measured: bench/results/requests.md. */
+#define BUNDLE_PAYS_BYTES ((uint64_t)56 << 10) /* 16 bodies of 4 KiB */
+bool bundle_pays(bool cluster, uint64_t saving_bytes);
 
 #endif

@@ -73,10 +73,12 @@ static void a_chunk_takes_all_that_may_go_together(void **unused)
 static void few_small_bodies_stay_in_rows(void **unused)
 {
     (void)unused;
-    assert_false(bundle_pays(true, 15 * 4096));
-    assert_true(bundle_pays(true, 16 * 4096));
-    assert_false(bundle_pays(true, 127 * BUNDLE_BODY_MIN));
-    assert_true(bundle_pays(true, 128 * BUNDLE_BODY_MIN));
+    assert_false(bundle_pays(true, 15 * bundle_saving(4096)));
+    assert_true(bundle_pays(true, 16 * bundle_saving(4096)));
+    assert_false(bundle_pays(true, 111 * bundle_saving(1024)));
+    assert_true(bundle_pays(true, 112 * bundle_saving(1024)));
+    assert_int_equal(bundle_saving(BUNDLE_BODY_MIN), 0);
+    assert_int_equal(bundle_saving(0), 0);
     assert_false(bundle_pays(false, UINT32_MAX));
 }
 
