@@ -853,16 +853,18 @@ void watch_flush(struct watch *w)
 
 struct unspooled_debt watch_debt(const struct watch *w)
 {
-    return watch_queue_debt(&w->queue, w->flush_ms);
+    struct unspooled_debt debt = watch_queue_debt(&w->queue, w->flush_ms);
+
+    watch_tree_debt(w->tree, &debt);
+    return debt;
 }
 
 void watch_outages(const struct watch *w, struct outages *out)
 {
     for (unsigned i = 0; i < watch_tree_count(w->tree); i++) {
-        int error = watch_tree_error(w->tree, i);
-        outages_add(
-            out, "watch", watch_tree_dir(w->tree, i),
-            error != 0 ? strerror(error) : watch_queue_trouble(&w->queue, i));
+        const char *why = watch_tree_trouble(w->tree, i);
+        outages_add(out, "watch", watch_tree_dir(w->tree, i),
+                    why != NULL ? why : watch_queue_trouble(&w->queue, i));
     }
 }
 

@@ -19,11 +19,13 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "edge-agent/intake/unspooled.h"
 #include "edge-agent/local/watch_file.h"
 
 #define SOON_MS 250
 #define NO_WATCH (-1)
 #define ROOT_RANK INT64_MAX
+#define FSCK_FOLDER "lost+found/" /* a file system's own, and closed */
 #define EVENTS                                                   \
     (IN_CLOSE_WRITE | IN_CREATE | IN_MOVED_TO | IN_DELETE_SELF | \
      IN_MOVE_SELF | IN_ONLYDIR)
@@ -42,6 +44,8 @@ struct branch {
 struct root {
     char *dir;
     int error; /* the errno of the last scan */
+    /* The last scan, and the one before, could not look at all of it. */
+    bool hides, hid;
 };
 
 struct watch_tree {
@@ -176,6 +180,24 @@ static bool settle_branches(struct watch_tree *t)
 
 static void scan_folder(struct watch_tree *t, unsigned root, int fd);
 
+/* Takes the errno for what is at t->path. Files may wait there, unless it is
+ * gone. Only scans count, because a new folder may get its mode a moment later.
+ */
+static void note_failure(struct watch_tree *t, unsigned root, int error)
+{
+    struct root *r = &t->roots[root];
+    bool gone = error == ENOENT || error == ENOTDIR || error == ELOOP;
+
+    if (gone || !t->scanning || strcmp(t->path, FSCK_FOLDER) == 0) {
+        return;
+    }
+    if (!r->hides && !r->hid && r->error == 0) {
+        log_line(LOG_WARN, "a part of a watched folder cannot be read", "dir",
+                 r->dir, "path", t->path, "err", strerror(error), NULL);
+    }
+    r->hides = true;
+}
+
 static bool may_descend(const struct watch_tree *t, const char *name)
 {
     unsigned depth = 0;
@@ -195,8 +217,11 @@ static void scan_entry(struct watch_tree *t, unsigned root, int fd,
     size_t len = strlen(t->path), add = strlen(name);
     struct stat st = {.st_mode = S_IFDIR};
 
-    if (len + add + sizeof "/" > sizeof t->path ||
-        (type != DT_DIR && fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0)) {
+    if (len + add + sizeof "/" > sizeof t->path) {
+        return;
+    }
+    if (type != DT_DIR && fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+        note_failure(t, root, errno);
         return;
     }
     t->entries += name[0] != '.';
@@ -212,16 +237,18 @@ static void scan_entry(struct watch_tree *t, unsigned root, int fd,
     t->path[len] = '\0';
 }
 
-/* Takes @fd, which may be -1. */
+/* Takes @fd, which is -1 if opening has just failed. */
 static void scan_folder(struct watch_tree *t, unsigned root, int fd)
 {
     DIR *d;
 
     if (fd < 0) {
+        note_failure(t, root, errno);
         return;
     }
     d = fdopendir(fd);
     if (d == NULL) {
+        note_failure(t, root, errno);
         close(fd);
         return;
     }
@@ -246,8 +273,14 @@ static void scan_root(struct watch_tree *t, unsigned i)
                  NULL);
     }
     r->error = error;
+    r->hid = r->hides;
+    r->hides = false;
     t->path[0] = '\0';
-    scan_folder(t, i, fd);
+    if (fd < 0) {
+        note_failure(t, i, error);
+    } else {
+        scan_folder(t, i, fd);
+    }
 }
 
 void watch_tree_scan(struct watch_tree *t)
@@ -389,9 +422,25 @@ unsigned watch_tree_count(const struct watch_tree *t)
     return t->root_count;
 }
 
-int watch_tree_error(const struct watch_tree *t, unsigned root)
+const char *watch_tree_trouble(const struct watch_tree *t, unsigned root)
 {
-    return t->roots[root].error;
+    const struct root *r = &t->roots[root];
+
+    if (r->error != 0) {
+        return strerror(r->error);
+    }
+    return r->hides ? "a subfolder cannot be read; see the agent's log" : NULL;
+}
+
+void watch_tree_debt(const struct watch_tree *t, struct unspooled_debt *debt)
+{
+    for (unsigned i = 0; i < t->root_count; i++) {
+        if (t->roots[i].hides) {
+            debt->stuck =
+                "a watched folder cannot be read, and files may wait there; "
+                "see the agent's log";
+        }
+    }
 }
 
 const char *watch_tree_dir(const struct watch_tree *t, unsigned root)

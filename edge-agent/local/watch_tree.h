@@ -19,6 +19,7 @@
 struct err;
 struct loop;
 struct stat;
+struct unspooled_debt;
 struct watch_tree;
 
 #define WATCH_DIRS_MAX 16
@@ -52,8 +53,11 @@ void watch_tree_free(struct watch_tree *t);
 int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err);
 unsigned watch_tree_count(const struct watch_tree *t);
 const char *watch_tree_dir(const struct watch_tree *t, unsigned root);
-/* Returns why the last scan could not read the folder, as an errno, or 0. */
-int watch_tree_error(const struct watch_tree *t, unsigned root);
+/* Returns why the last scan could not read all of the folder, or NULL. */
+const char *watch_tree_trouble(const struct watch_tree *t, unsigned root);
+/* Adds to @debt if the last scan may have missed files. A folder that does not
+ * exist has none. */
+void watch_tree_debt(const struct watch_tree *t, struct unspooled_debt *debt);
 /* Read all folders. */
 void watch_tree_scan(struct watch_tree *t);
 

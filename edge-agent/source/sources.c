@@ -225,8 +225,14 @@ static void collect(struct source *it, struct unspooled_debt *debt)
 void sources_collect(struct sources *s, struct unspooled_debt *debt)
 {
     for (size_t i = 0; i < s->count; i++) {
-        if (s->items[i].owes) {
-            collect(&s->items[i], debt);
+        struct source *it = &s->items[i];
+        if (it->owes) {
+            collect(it, debt);
+        }
+        if (it->tail != NULL && tail_hides_lines(it->tail)) {
+            debt->stuck =
+                "a followed file cannot be read, and lines may wait there; see "
+                "the agent's log";
         }
     }
 }

@@ -455,6 +455,11 @@ bool tail_is_behind(const struct tail *t)
                            t->at.offset < t->goal.offset || !t->stepped);
 }
 
+bool tail_hides_lines(const struct tail *t)
+{
+    return t->error != 0 && t->error != ENOENT;
+}
+
 /* ---- life ---- */
 
 static void on_store(void *arg, uint64_t id)

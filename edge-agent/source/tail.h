@@ -31,5 +31,7 @@ uint64_t tail_unread(const struct tail *t);
  * until that is done, or the log cannot be read. */
 void tail_flush(struct tail *t);
 bool tail_is_behind(const struct tail *t);
+/* Returns true if the file may exist, but cannot be read. */
+bool tail_hides_lines(const struct tail *t);
 
 #endif

@@ -15,7 +15,7 @@ import pytest
 
 from rig.cut_line import CutLine
 from rig.edge import edge_agent, edge_device
-from rig.util import MIB, eventually
+from rig.util import MIB, eventually, need
 
 make_agent = edge_agent.make_agent
 LONG_AGO = 1_600_000_000  # 2020-09-13T12:26:40Z
@@ -102,6 +102,20 @@ def findings(store):
     return {f["name"]: f["severity"] for f in json.loads(said)["findings"] if f["name"].startswith("device-")}
 
 
+def restart_without_privileges(device):
+    """Makes the modes of files count for an agent of root too."""
+    if os.geteuid() == 0:
+        plain = device.arguments()
+        device.arguments = lambda: [need("setpriv"), "--bounding-set=-dac_override,-dac_read_search", *plain]
+    device.stop()
+    device.start()
+
+
+def stored_lines(device, source):
+    return [json.loads(line)["line"] for name in sorted(device.versions(source + "/"))
+            for line in device.read(name)[0].splitlines()]
+
+
 def test_files_wait_in_order_without_writes_and_a_flush_delivers_them(make_device, cam, offline):
     files = record(cam, {"z.mp4": 2 * MIB, "y.ts": 2 * MIB, "huge.mkv": 4 * MIB, "a": 10})
     d = make_device(f"--watch={cam}", "--max-bytes=4MiB", offline)
@@ -167,6 +181,40 @@ def test_a_flush_reads_logs_and_names_a_stuck_file_but_waits_for_no_writer(make_
         assert "a watched file cannot be stored" in d.command("flush").stderr
         [name] = d.versions()
     assert b"the last words" in d.read(name)[0]
+
+
+@pytest.mark.parametrize("closed, mode", [(".", 0), ("day", 0), ("day", 0o400)])
+def test_a_folder_that_cannot_be_read_is_down_and_fails_a_flush(make_device, cam, closed, mode):
+    (cam / "lost+found").mkdir(mode=0)  # as on any card that is mounted there
+    d = make_device(f"--watch={cam}", "--watch-subfolders")
+    restart_without_privileges(d)
+    flush(d)
+    assert d.status()["sources_down"] == 0
+    d.process.send_signal(signal.SIGSTOP)  # or it takes the file at once
+    os.waitpid(d.process.pid, os.WUNTRACED)
+    (cam / "day").mkdir()
+    files = record(cam / "day", {"clip": 10})
+    (cam / closed).chmod(mode)
+    d.process.send_signal(signal.SIGCONT)
+    assert "a watched folder cannot be read" in d.command("flush").stderr
+    assert d.status()["sources_down"] == 1 and "day" not in d.status()["source_error"]
+    (cam / closed).chmod(0o700)
+    flush(d)
+    d.proper({"day/clip": files["clip"]})
+    assert d.status()["sources_down"] == 0
+
+
+def test_a_log_that_cannot_be_read_fails_a_flush_unlike_a_missing_one(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    d = make_device(f"--tail=app={log}")
+    flush(d)
+    restart_without_privileges(d)
+    with open(os.open(log, os.O_WRONLY | os.O_CREAT, 0), "w") as file:
+        file.write("unseen\n")
+    assert "a followed file cannot be read" in d.command("flush").stderr
+    log.chmod(0o600)
+    flush(d)
+    assert stored_lines(d, "app") == ["unseen"]
 
 
 @pytest.mark.parametrize("seal", ["age", "cluster"])
