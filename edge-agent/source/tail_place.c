@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "edge-agent/link/reserve.h"
 #include "edge-agent/state_file.h"
 
 #define FILE_MAX 1024
@@ -38,7 +39,11 @@ void tail_place_save(const char *data, const char *name,
         json_write_u64(&w, "id", id);
         put_place(&w, "after", after);
     }
-    if (fs_mkdirs(folder, &err) != 0 || state_file_write(path, &w, &err) != 0) {
+    json_write_finish(&w);
+    buf_char(&b, '\n');
+    /* The spool keeps its space, so it takes lines on a full disk too. */
+    if (reserve_mkdirs(data, folder, &err) != 0 ||
+        reserve_write(data, path, &b, 0600, &err) != 0) {
         log_line(LOG_ERROR,
                  "could not save the position in a followed file; a restart "
                  "may repeat lines",

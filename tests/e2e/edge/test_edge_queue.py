@@ -217,6 +217,20 @@ def test_a_log_that_cannot_be_read_fails_a_flush_unlike_a_missing_one(make_devic
     assert stored_lines(d, "app") == ["unseen"]
 
 
+def test_a_log_is_not_repeated_after_a_restart_on_a_full_disk(card, make_device, tmp_path):
+    log = tmp_path / "app.log"
+    log.touch()
+    d = make_device(f"--tail=app={log}")
+    d.give("first", b"gives the spool its first file")
+    fill(card)
+    log.write_text("once\n")
+    flush(d)
+    d.stop()
+    d.start()
+    flush(d)
+    assert stored_lines(d, "app") == ["once"]
+
+
 @pytest.mark.parametrize("seal", ["age", "cluster"])
 def test_a_full_disk_is_delivered_and_redacted(card, make_device, store, seal):
     d = make_device(f"--watch={card}", seal=seal)
