@@ -492,6 +492,9 @@ static struct unspooled_debt on_collect(void *arg)
     struct unspooled_debt debt = watch_debt(a->watch);
 
     sources_collect(a->sources, &debt);
+    if (a->mqtt != NULL) {
+        mqtt_collect(a->mqtt, &debt);
+    }
     return debt;
 }
 
@@ -501,6 +504,9 @@ static void on_flush(void *arg)
 
     watch_flush(a->watch);
     sources_flush(a->sources);
+    if (a->mqtt != NULL) {
+        mqtt_flush(a->mqtt);
+    }
     intake_flush(a->intake);
 }
 

@@ -30,9 +30,11 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/resolve.h"
 #include "edge-agent/link/uplink.h"
+#include "edge-agent/local/mqtt_backlog.h"
 #include "edge-agent/local/mqtt_session.h"
 #include "edge-agent/local/mqtt_wire.h"
 #include "edge-agent/source/outage.h"
+#include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/sync_plan.h"
 
 #define READ_SIZE (16U * 1024)
@@ -92,6 +94,7 @@ struct mqtt {
     size_t seen_at;
     uint64_t taken, repeats, refused;
     uint64_t unnumbered; /* messages of quality 0 that got a name */
+    struct mqtt_backlog backlog;
     char error[ERROR_MAX];
 };
 
@@ -117,6 +120,7 @@ static void disconnect(struct mqtt *m)
     buf_free(&m->out);
     m->skip = 0;
     m->phase = AWAY;
+    m->backlog.refused = m->backlog.asking = m->backlog.quiet = false;
 }
 
 /* The broker sends again what was not acknowledged. */
@@ -132,6 +136,17 @@ static void fail(struct mqtt *m, const char *why)
     log_line(LOG_WARN, "no messages", "broker", m->url.authority, "err",
              m->error, "retry_ms", DECIMAL(ms), NULL);
     loop_timer_set(m->loop, &m->timer, ms);
+}
+
+/* The spool has not taken a message, so the broker is to keep it. */
+static void hand_back(struct mqtt *m, const char *why)
+{
+    struct spool_status st;
+
+    spool_status(intake_spool(m->intake), &st);
+    fail(m, why);
+    m->backlog.exists = m->backlog.refused = true;
+    m->backlog.delivered = st.counters.delivered_objects;
 }
 
 /* Bytes that went; 0: none can now. A broken connection is seen by reading. */
@@ -362,7 +377,7 @@ static void on_kept(void *arg, int code, const char *why)
     }
     forget_kept(k);
     if (heard) {
-        fail(m, why);
+        hand_back(m, why);
     }
 }
 
@@ -448,9 +463,12 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
     forget_kept(k);
     if (code == ERR_BAD_INPUT || code == ERR_LIMIT) {
         refuse(m, p, err.text);
-    } else {
-        fail(m, err.text); /* the fault is ours: it comes again */
+        return;
     }
+    if (p->qos == 0) { /* no broker repeats it */
+        intake_discarded(m->intake, p->topic, p->topic_len, err.text);
+    }
+    hand_back(m, err.text);
 }
 
 /* ---- packets ---- */
@@ -502,7 +520,10 @@ static void take_answer(struct mqtt *m, const struct mqtt_packet *p)
         fail(m, why);
     } else if (p->type == MQTT_SUBACK && m->phase == SUBSCRIBE) {
         take_suback(m, p);
-    } else if (p->type != MQTT_PINGRESP && p->type != MQTT_UNSUBACK) {
+    } else if (p->type == MQTT_PINGRESP) {
+        m->backlog.exists &= !m->backlog.quiet;
+        m->backlog.asking = m->backlog.quiet = false;
+    } else if (p->type != MQTT_UNSUBACK) {
         fail(m, "the broker sent an unexpected packet");
     }
 }
@@ -525,6 +546,7 @@ static bool take(struct mqtt *m)
             fail(m, err.text);
             return false;
         }
+        m->backlog.quiet &= used == 0 || p.type != MQTT_PUBLISH;
         if (used > 0 && p.type != MQTT_PUBLISH) {
             take_answer(m, &p);
         } else if (used > 0 && m->phase < SUBSCRIBE) {
@@ -670,11 +692,45 @@ static void on_timer(struct loop_timer *t)
     } else if (m->phase != UP || !m->heard) {
         fail(m, "the broker does not answer");
     } else {
-        m->heard = false;
+        m->heard = m->backlog.exists = false;
         mqtt_put_ping(&m->out);
         flush(m);
         loop_timer_set(m->loop, t, PING_MS);
     }
+}
+
+/* ---- a flush ---- */
+
+void mqtt_flush(struct mqtt *m)
+{
+    m->backlog.refills = 0;
+    if (m->backlog.exists && m->phase == AWAY) {
+        start(m);
+    }
+}
+
+void mqtt_collect(struct mqtt *m, struct unspooled_debt *debt)
+{
+    struct spool *spool = intake_spool(m->intake);
+    struct spool_status st;
+    enum mqtt_step step;
+
+    spool_status(spool, &st);
+    step = mqtt_backlog_step(
+        &m->backlog, &(struct mqtt_facts){
+                         .away = m->phase == AWAY,
+                         .idle = m->phase == UP && list_empty(&m->kept),
+                         .drained = st.objects <= spool_refused_count(spool),
+                         .delivered = st.counters.delivered_objects});
+    if (step == MQTT_STEP_ASK) {
+        m->backlog.asking = m->backlog.quiet = true;
+        mqtt_put_ping(&m->out);
+        flush(m);
+    } else if (step == MQTT_STEP_CONNECT) {
+        m->backlog.refills++;
+        start(m);
+    }
+    mqtt_backlog_debt(step, debt);
 }
 
 /* ---- life ---- */

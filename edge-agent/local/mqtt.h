@@ -31,6 +31,7 @@ struct json_writer;
 struct loop;
 struct mqtt;
 struct outages;
+struct unspooled_debt;
 
 #define MQTT_KEEP_ALIVE_S 60
 #define MQTT_MESSAGE_MAX (1024U * 1024)
@@ -41,6 +42,10 @@ struct outages;
 int mqtt_new(struct loop *loop, struct intake *in, const struct agent_config *c,
              struct mqtt **out, struct err *err);
 void mqtt_free(struct mqtt *m); /* NULL is nothing */
+/* Begins a flush of the messages that the spool has left at the broker. */
+void mqtt_flush(struct mqtt *m);
+/* Takes that flush a step further, and adds what it still waits for. */
+void mqtt_collect(struct mqtt *m, struct unspooled_debt *debt);
 /* Writes members of the status. */
 void mqtt_status(const struct mqtt *m, struct json_writer *w);
 void mqtt_outages(const struct mqtt *m, struct outages *out);

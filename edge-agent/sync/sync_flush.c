@@ -58,11 +58,12 @@ static void collect(struct sync *s, struct flush_waiter *w)
     if (!debt.blocked) {
         w->collected = true;
         w->left = debt.stuck;
-    } else if (sync_is_idle(s) && s->large == NULL && is_drained(s, w)) {
+    } else if (sync_is_idle(s) && s->large == NULL && !spool_dirty(s->spool) &&
+               is_drained(s, w)) {
         w->collected = true; /* no delivery is left that could make room */
         w->left =
-            "files or lines stay with their source, because the spool cannot "
-            "accept them";
+            "files, lines or messages stay with their source, because the "
+            "spool cannot accept them";
     }
 }
 

@@ -22,6 +22,7 @@ from rig import util
 from rig.edge.edge_mqtt import Broker, Wire, listening
 
 odd = odd_server.odd  # a fixture
+PINGREQ, PINGRESP = (0xc0, b""), b"\xd0\0"
 
 
 @pytest.fixture
@@ -345,11 +346,17 @@ def test_what_came_as_new_is_no_repeat(make_agent, tmp_path, odd):  # noqa: F811
         assert wires[0].acknowledged() == 1
         wires[0].publish(1, b"ok")
         assert wires[0].socket.recv(1) == b""
-        assert a.command("flush").returncode == 0
-        w = Wire(listener)
-        w.publish(1, b"ok", again=True)
-        assert w.acknowledged() == 1
-        util.eventually(lambda: a.status()["accepted_objects"] == 2)
+        with subprocess.Popen([edge_agent.EDGE, "flush", "--data", a.data]) as flush:
+            w = Wire(listener)
+            assert w.packet() == PINGREQ
+            util.eventually(lambda: a.status()["delivered_objects"] == 1)
+            w.publish(1, b"ok", again=True)
+            assert w.acknowledged() == 1
+            w.socket.sendall(PINGRESP)
+            assert w.packet() == PINGREQ  # a message came before that answer, so more may follow
+            w.socket.sendall(PINGRESP)
+        assert flush.returncode == 0
+        assert (a.status()["accepted_objects"], a.status()["delivered_objects"]) == (2, 2)
         w.publish(1, b"ok", again=True)
         assert w.acknowledged() == 1
         assert a.status()["mqtt_repeated"] == 1

@@ -15,6 +15,7 @@ import pytest
 
 from rig.cut_line import CutLine
 from rig.edge import edge_agent, edge_device
+from rig.edge.edge_mqtt import Broker
 from rig.util import MIB, eventually, need
 
 make_agent = edge_agent.make_agent
@@ -229,6 +230,45 @@ def test_a_log_is_not_repeated_after_a_restart_on_a_full_disk(card, make_device,
     d.start()
     flush(d)
     assert stored_lines(d, "app") == ["once"]
+
+
+@pytest.fixture
+def broker(tmp_path):
+    started = Broker(tmp_path)
+    yield started
+    started.stop()
+
+
+@pytest.fixture
+def subscriber(make_device, broker, tmp_path):
+    """A device that takes 100 messages, and delivers only in a flush."""
+    (tmp_path / "login").write_text("edge\nsecret\n")
+    d = make_device(f"--mqtt=mqtt://127.0.0.1:{broker.port}", "--mqtt-topic=s/#", f"--mqtt-login-file={tmp_path}/login",
+                    "--max-objects=100", "--data-day=1")
+    eventually(lambda: d.status()["mqtt"] == "up")
+    return d
+
+
+def test_a_flush_fetches_the_messages_that_a_full_spool_left_at_the_broker(subscriber, broker):
+    d = subscriber
+    broker.publish("s/t", map(str, range(350)))
+    eventually(lambda: d.status()["sources_down"])
+    broker.stop()
+    assert "messages stay at the broker" in d.command("flush").stderr
+    broker.start()
+    flush(d)
+    assert len(d.versions()) == 350
+    broker.stop()
+    flush(d)
+
+
+def test_a_message_that_no_broker_repeats_is_lost_to_a_full_spool(subscriber, broker, store):
+    for i in range(100):
+        subscriber.give(str(i), b"fills the spool")
+    broker.publish("s/t", ["gone"], "-q", "0")
+    eventually(lambda: subscriber.status().get("discarded"))
+    flush(subscriber)
+    eventually(lambda: "device-data-lost" in findings(store))
 
 
 @pytest.mark.parametrize("seal", ["age", "cluster"])
