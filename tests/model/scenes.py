@@ -36,7 +36,7 @@ SCENES = [
     Scene("remotes migration", "proxies", {"peer": ("minio",) * 3 + ANY_PEER, **REMOTE}),
     Scene("sites rights", "buckets", {"bucket": ["versioned"]}),
     Scene("sites erasure", "locks", {"bucket": VERSIONED}),
-    Scene("devices", "", {"card": ("large", "small"), "full": ("refuse", "oldest"), "source": ("http", "mqtt")}),
+    Scene("devices", "", {"card": ("large", "small"), "full": ("refuse", "oldest", "drop"), "source": ("http", "mqtt")}),
     Scene("views drives", "root_key certificates", {"servers": ("single", 1), "drives": (6, 8)}),
     Scene("views servers", "clocks root_key certificates", {"servers": (1, 2, 3, 3), "drives": [2]}),
     Scene("views servers drives", "clocks", {"servers": [3], "drives": (2, 2, 3)}),

@@ -14,6 +14,7 @@ POLICIES = {"redact": {"json": ["gps"]}, "gather": [{"prefix": "s/"}], "rate": "
 TARGETS = {"group": "--group fleet", "device": "dev", "all": "--all"}
 SPOOL_BYTES = {"large": 4 * MIB, "small": 256 * MIB}  # either the spool or the card fills first
 CARD_BYTES = 16 * MIB
+WHEN_FULL = {"refuse": "refuse", "oldest": "oldest", "drop": "oldest --watch-drop"}
 
 
 class Device(Endpoint, Daemon):
@@ -24,7 +25,7 @@ class Device(Endpoint, Daemon):
         self.gateway = f"--gateway https://127.0.0.1:{self.line.port}"
         self.options = (f"--listen 127.0.0.1:{self.port} --watch card/camera --watch-subfolders "
                         "--report 1s --idle-report 2s "
-                        f"--max-bytes {SPOOL_BYTES[w.setting['card']]} --when-full {w.setting['full']}")
+                        f"--max-bytes {SPOOL_BYTES[w.setting['card']]} --when-full {WHEN_FULL[w.setting['full']]}")
         self.broker = self.recipient = None
         self.may_have_lost = False
         self.policies = {target: {} for target in TARGETS}
@@ -124,7 +125,7 @@ def film(w, count, size, folder):
             return
         w.shell.must(f"mv card/recording card/camera/{below}{content.name}")
         w.devices.files[below + content.name] = content
-        w.devices.may_have_lost |= w.setting["full"] == "oldest"
+        w.devices.may_have_lost |= w.setting["full"] != "refuse"
 
 
 @step(weight=2)
@@ -132,7 +133,7 @@ def fill_card(w):
     """Another program takes all free space, and keeps it."""
     need(w.setting["card"] == "small" and not card_is_full())
     w.shell.run(f"head -c {CARD_BYTES} /dev/zero >> card/other")
-    w.devices.may_have_lost |= w.setting["full"] == "oldest"
+    w.devices.may_have_lost |= w.setting["full"] != "refuse"
 
 
 @step(weight=2)
@@ -227,7 +228,7 @@ def delivered(w):
 
 def may_have_shed(w):
     """The operator has chosen to lose the oldest objects to newer ones."""
-    return w.setting["full"] == "oldest" and bool(w.devices.files.keys() - waiting_files())
+    return w.setting["full"] != "refuse" and bool(w.devices.files.keys() - waiting_files())
 
 
 def missing(w):
