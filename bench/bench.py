@@ -77,8 +77,9 @@ def commit():
 class Result:
     """One section of a page in bench/results."""
 
-    def __init__(self, name, title, seconds=SECONDS):
+    def __init__(self, name, title, seconds=SECONDS, rounds=ROUNDS):
         self.seconds = seconds
+        self.rounds = rounds
         self.name = name
         self.title = title
         self.rows = []
@@ -107,7 +108,7 @@ class Result:
                          if name in ("BENCH_PLAIN", "BENCH_LARGE_MIB"))
         lines = [f"# {self.title}", "",
                  f"Command: `bench/run.sh {self.name}` (BENCH_SECONDS="
-                 f"{self.seconds:g} BENCH_ROUNDS={ROUNDS}{others}), {day}, commit "
+                 f"{self.seconds:g} BENCH_ROUNDS={self.rounds}{others}), {day}, commit "
                  f"{commit()}, took {time.time() - self.started:.0f} s  ",
                  f"Machine: {machine()}", ""]
         if self.rows:
@@ -571,12 +572,25 @@ def bench_peers():
     """Godwit beside MinIO, SeaweedFS, Garage and nginx, as far as they are on
     this machine; writes the README's figures too."""
     import of_peers
-    seconds = float(os.environ.get("BENCH_SECONDS", of_peers.SECONDS_MIN))
+    seconds = float(os.environ.get("BENCH_SECONDS", of_peers.README_SECONDS))
+    rounds = int(os.environ.get("BENCH_ROUNDS", of_peers.README_ROUNDS))
+    of_peers.bench_tls(Result("peers", "Godwit beside other object stores, with TLS", seconds, rounds),
+                       rounds, seconds, os.path.join(HERE, "../README.md"))
+
+
+def bench_peers_plain():
+    """The same without TLS."""
+    import of_peers
     plain = os.environ.get("BENCH_PLAIN")
-    of_peers.bench_peers(
-        Result("peers", "Godwit beside other object stores", seconds), ROUNDS,
-        seconds, os.path.join(HERE, "../README.md"), plain.split(",") if plain else None,
-        int(os.environ.get("BENCH_LARGE_MIB", "1024")) * MIB)
+    of_peers.bench_plain(Result("peers-plain", "Without TLS"), ROUNDS, SECONDS,
+                         plain.split(",") if plain else None)
+
+
+def bench_peers_costs():
+    """What one curl costs Godwit and MinIO."""
+    import of_peers
+    of_peers.bench_costs(Result("peers-costs", "Processor time over TLS"), ROUNDS, SECONDS,
+                         int(os.environ.get("BENCH_LARGE_MIB", "1024")) * MIB)
 
 
 def bench_cores():
@@ -685,6 +699,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "consensus": bench_consensus, "compression": bench_compression,
            "encryption": bench_encryption, "seal": bench_seal,
            "audit": bench_audit, "peers": bench_peers,
+           "peers-plain": bench_peers_plain, "peers-costs": bench_peers_costs,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links, "fleet": bench_fleet,

@@ -17,7 +17,10 @@ from peers import (Certificate, Garage, Godwit, MinIO, Missing, Nginx, Peer, Sea
 
 KINDS: list[type[Peer]] = [Godwit, MinIO, SeaweedFS, Garage, Nginx]
 FROM_DISK = ", from the disk"  # ends the name of such a case
-SECONDS_MIN = 3  # of a round whose figures may go into the README
+# Figures may go into the README from so many rounds of this length. In shorter ones, too few
+# objects of 64 MiB are finished.
+README_ROUNDS, README_SECONDS = 5, 10
+LOAD_LIMITS = 0.5  # A load that uses more than this share of all cores limits the rate.
 # What is measured, and the flags of godwit bench for it. Objects to get are few,
 # so that they are written soon.
 CASES: dict[str, tuple[str, ...]] = {}
@@ -56,7 +59,8 @@ has no TLS, so nginx stands in front of it; that nginx's processor time is not c
 A GET finds its object in the page cache, unless it says "from the disk". Such a round
 consists of passes that read each object once, on four connections. Before each pass, all of
 the store's files of 128 KiB or more are dropped from the page cache. The clock starts after
-the handshakes, but the server's processor time includes them.
+the handshakes, but the server's processor time includes them. Godwit caches a large object at its
+second read, so the first two reads in "GET 64 MiB" come from the disk too.
 
 For Godwit: on one server its catalogue has small objects once, on no second
 folder. Against it: who syncs nothing answers before the bytes are on the disk, who
@@ -132,6 +136,7 @@ def read_from_disk(peer: Peer, case: str, seconds: float) -> Figures:
         passes.append(peer.bench(*CASES[case], "--duration", "5m", "--reuse"))
     out = {name: statistics.median(one[name] for one in passes) for name in ("p50_ms", "p99_ms")}
     out["ops_per_s"] = total("ops") / total("seconds")
+    out["client_cpu_us_per_op"] = statistics.median(one["client_cpu_us_per_op"] for one in passes)
     if peer.is_store:
         out["server_cpu_us_per_op"] = total("server_cpu_s") * 1e6 / total("ops")
         out["read_per_byte"] = (peer.read_bytes() - before) / total("bytes")
@@ -177,9 +182,8 @@ def figure(rounds: list[Figures | None], name: str) -> float | None:
     return median(r.get(name) if r else None for r in rounds)
 
 
-def ratio(got: Got, case: str, *peers: str) -> float | None:
-    """How many times the operations of the fastest of @peers Godwit does: the
-    median of the rounds' ratios."""
+def round_ratios(got: Got, case: str, *peers: str) -> list[float]:
+    """For each round, how many times the operations of the fastest of @peers Godwit does."""
     out = []
     for turn, ours in enumerate(got[case, "Godwit"]):
         others = [r["ops_per_s"] for name in peers
@@ -187,7 +191,11 @@ def ratio(got: Got, case: str, *peers: str) -> float | None:
                       else None)]
         if ours and max(others, default=0) > 0:  # else it did nothing
             out.append(ours["ops_per_s"] / max(others))
-    return median(out)
+    return out
+
+
+def ratio(got: Got, case: str, *peers: str) -> float | None:
+    return median(round_ratios(got, case, *peers))
 
 
 def text_of(value: float | None) -> str:
@@ -206,10 +214,25 @@ def table(names: list[str], cell: Callable[[str, str], str],
     return [*lines, ""]
 
 
+def with_spread(values: list[float]) -> str:
+    """The median, and the lowest and highest of @values."""
+    if len(values) < 2:
+        return text_of(median(values))
+    return f"{text_of(median(values))} ({text_of(min(values))} to {text_of(max(values))})"
+
+
 def ratios(got: Got, peers: list[Peer]) -> list[str]:
     return table([f"to {p.name}" for p in peers],
-                 lambda case, column: text_of(ratio(got, case, column[3:])),
+                 lambda case, column: with_spread(round_ratios(got, case, column[3:])),
                  "Godwit's operations a second, as a ratio")
+
+
+def load_share(rounds: list[Figures | None], cores: int) -> str:
+    """How much of the machine the load itself has used."""
+    share = median(r["client_cpu_us_per_op"] * r["ops_per_s"] / 1e6 / cores for r in rounds if r)
+    if share is None:
+        return "-"
+    return f"{share:.0%}" + (", the limit" if share > LOAD_LIMITS else "")
 
 
 def judge(result: Any, got: Got, running: list[Peer]) -> None:
@@ -250,6 +273,9 @@ def tables(got: Got, running: list[Peer]) -> list[str]:
         *table(names, cells("p50_ms", "p99_ms"), ""),
         "The server's processor time for each, in microseconds:", "",
         *table(stores, cells("server_cpu_us_per_op"), ""),
+        "The load's own share of the machine's processor time. Where it is the limit, the rates say "
+        "little about the servers, so compare their processor times above:", "",
+        *table(names, lambda case, peer: load_share(got.get((case, peer), []), os.cpu_count() or 1), ""),
         "Bytes written to the disk for each byte stored:", "",
         *[line for line in written if not line.startswith(("| GET", "| LIST"))],
         "Bytes read from the disk for each byte sent:", "",
@@ -291,22 +317,30 @@ def started(https: bool, names: list[str] | None = None
         yield running, missing
 
 
-def bench_peers(result: Any, rounds: int, seconds: float, readme: str,
-                plain_names: list[str] | None, large_bytes: int) -> None:
+def bench_tls(result: Any, rounds: int, seconds: float, readme: str) -> None:
     with started(https=True) as (running, missing):
         syncs = {peer.name: [count_syncs(peer, size) for size in SYNCED]
                  for peer in running}
-        pair = [peer for peer in running if isinstance(peer, (Godwit, MinIO))]
-        costs = (of_peers_costs.measure(result, pair, rounds, seconds, large_bytes)
-                 if len(pair) == 2 else [])
         got = measure(running, rounds, seconds)
-        result.text += [*missing, *[""] * bool(missing), *about(running, syncs), FAIR, *costs,
-                        "## With TLS", "", *tables(got, running)]
-        shown = readme_lines(got, running) if running[1:] else None
-    with started(https=False, names=plain_names) as (running, _):
+        result.text += [*missing, *[""] * bool(missing), *about(running, syncs), FAIR,
+                        *tables(got, running)]
+    result.write()
+    if running[1:] and rounds >= README_ROUNDS and seconds >= README_SECONDS:
+        write_readme(readme, readme_lines(got, running))
+
+
+def bench_plain(result: Any, rounds: int, seconds: float, names: list[str] | None) -> None:
+    with started(https=False, names=names) as (running, missing):
         got = measure(running, rounds, seconds)
         judge(result, got, running)
-        result.text += ["## Without TLS", "", *tables(got, running)]
+        result.text += [*missing, "The stores and the method are those of [the run with TLS](#peers).", "",
+                        *tables(got, running)]
     result.write()
-    if shown and seconds >= SECONDS_MIN:
-        write_readme(readme, shown)
+
+
+def bench_costs(result: Any, rounds: int, seconds: float, large_bytes: int) -> None:
+    with started(https=True, names=[MinIO.name]) as (running, missing):
+        if missing:
+            raise RuntimeError(missing[0])
+        result.text += of_peers_costs.measure(result, running, rounds, seconds, large_bytes)
+    result.write()

@@ -26,8 +26,6 @@ GOALS = {"PUT of the large object": 0.8, "GET of the large object, cached": 0.65
          NEW + X25519: 0.5, RESUMED + X25519: 0.25}
 
 ABOUT = """\
-## Processor time over TLS
-
 This is the server's time in ms for each operation of one curl. The large object has {mib} MiB,
 and the GET on a new or resumed connection is for 1 KiB. curl offers the curves that the system's
 openssl.cnf names, unless a row says otherwise. If that file puts a costly curve first, the two

@@ -3,22 +3,22 @@
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
 # NAME: codec small large memory listing parts cluster consensus compression
-# encryption seal audit cores bundles erasure links moves peers peers-cluster
-# ceilings growth readings proxy sync checksums hardening fleet;
+# encryption seal audit cores bundles erasure links moves peers peers-plain
+# peers-costs peers-cluster ceilings growth readings proxy sync checksums hardening fleet;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.
 # peers starts minio, weed and garage if they are on PATH, and writes the README's
 # figures, too; peers-cluster needs root, for network namespaces. Each leaves up
 # to 10 GB below /tmp until it ends.
-# BENCH_SECONDS (5; of ceilings, cores, bundles, links and peers-cluster 2; of peers 3) is
-# the length of one measurement, BENCH_ROUNDS (3) how often the peers take turns, BENCH_KEYS
+# BENCH_SECONDS (5; of ceilings, cores, bundles, links and peers-cluster 2; of peers 10) is
+# the length of one measurement, BENCH_ROUNDS (3; of peers 5) how often the peers take turns, BENCH_KEYS
 # (1000000) the keys of the large bucket, BENCH_UPLOAD_MIB (128) what each of 64
 # uploads sends for the memory figure. BENCH_RELEASE names a build of release 0.2.0
 # for checksums, which otherwise builds one; it also needs perf.
-# peers measures with TLS and without, and leaves the README alone if its rounds are
-# shorter than 3 s. BENCH_PLAIN (all; for example MinIO,nginx) names the peers that also
-# run without TLS, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets.
+# peers takes about 50 minutes, and leaves the README alone if its rounds are fewer or
+# shorter than by default. BENCH_PLAIN (all; for example MinIO,nginx) names the peers of
+# peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
 # proxy needs ffmpeg, and takes BENCH_LARGE_MIB as the size of its video.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
 # the sizes of its fleets.

@@ -40,7 +40,7 @@ def test_a_ratio_is_the_median_of_the_rounds_ratios():
     running = [peers.Godwit, peers.MinIO, peers.SeaweedFS, peers.Nginx]
     lines = of_peers.ratios(got, running[1:])
     assert lines[0].endswith("| to MinIO | to SeaweedFS | to nginx |")
-    assert f"| {case} | 4.00 | 0.50 | - |" in lines
+    assert f"| {case} | 4.00 (2.00 to 10.0) | 0.50 (0.50 to 2.00) | - |" in lines
     assert lines[3].endswith("| - | - | - |")
     judged = []
     of_peers.judge(SimpleNamespace(figure=lambda *row: judged.append(row)), got,
@@ -49,6 +49,13 @@ def test_a_ratio_is_the_median_of_the_rounds_ratios():
     assert of_peers.readme_lines(got, running)[-2] == (
         "| durable at the answer (Godwit: data and metadata) | "
         f"{peers.MinIO.syncs} | nothing | nothing |")
+
+
+def test_a_load_that_takes_most_of_the_machine_is_called_the_limit():
+    busy = {"ops_per_s": 1000, "client_cpu_us_per_op": 1200}
+    assert of_peers.load_share([busy, None], cores=2) == "60%, the limit"
+    assert of_peers.load_share([busy], cores=4) == "30%"
+    assert of_peers.load_share([None], cores=2) == "-"
 
 
 def test_the_readme_has_the_figures_of_the_last_run(tmp):
