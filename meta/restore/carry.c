@@ -5,6 +5,7 @@
 #include "base/json_tree.h"
 #include "base/mem.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "policy/kept_locks.h"
 
@@ -34,7 +35,7 @@ int carry_buckets(struct survivor *later, struct survivor *made,
         " ON bucket = id WHERE flags & 36 AND kind IN (1, 2, 5, 6, 10, 19)",
         &made->db,
         "INSERT INTO bucket_config SELECT ?1, ?2, ?3"
-        " WHERE NOT EXISTS (SELECT 1 FROM bucket WHERE name = ?4)",
+        " WHERE NOT EXISTS (SELECT 1 FROM bucket WHERE name = ?4 OR id = ?1)",
         NULL, NULL, err);
 
     if (rc == 0) {
@@ -152,10 +153,19 @@ int carry_master_keys(struct survivor *later, struct survivor *made,
                       bool *lacking, struct err *err)
 {
     const struct sql root = SQL("SELECT entry FROM root_key");
-    uint64_t then = 0, now = 0, missing = 0;
+    uint64_t then = 0, now = 0, missing = 0, clashes = 0;
     int rc = sql_number(&made->db, err, &then, root);
 
     rc = rc == 0 ? sql_number(&later->db, err, &now, root) : rc;
+    /* Two histories may each have made a key with the same name and number. */
+    if (rc == 0) {
+        rc = survivor_join(
+            &later->db, "SELECT 0, name, number, created FROM master_key",
+            &made->db,
+            "SELECT 1 FROM master_key WHERE name = ?1 AND number = ?2"
+            " AND created <> ?3",
+            survivor_count, &clashes, err);
+    }
     if (rc == 0) {
         rc = survivor_join(
             &later->db, "SELECT 0, * FROM master_key", &made->db,
@@ -166,7 +176,7 @@ int carry_master_keys(struct survivor *later, struct survivor *made,
                   " WHERE name = ?1 AND number = ?2)",
             survivor_count, &missing, err);
     }
-    *lacking = *lacking || missing > 0;
+    *lacking = *lacking || missing > 0 || clashes > 0;
     return rc;
 }
 
@@ -280,6 +290,28 @@ static int put_row(struct side *now, struct side *then, sqlite3_stmt *row)
                                                     BLOB(*key), U64(v.seq),
                                                     TEXT_OF(v.id, v.id_len)))
                    : rc;
+}
+
+int carry_clashes(struct side *now, struct side *then,
+                  const struct command_bytes *key, bool *clashes)
+{
+    const struct ledger_id id = ledger_id_of_version(
+        now->step.bucket_name, *key, now->row.name, now->row.modified_ms);
+    struct query q = step_query(
+        &now->step,
+        SQL("SELECT content FROM body WHERE id = ?1", U64(now->row.body)));
+
+    *clashes = false;
+    if (query_next(&q)) {
+        const struct command_bytes content = column_bytes(q.row, 0);
+        q.status =
+            step_has(&then->step, clashes,
+                     SQL("SELECT 1 FROM ledger WHERE id = ?1 UNION ALL"
+                         " SELECT 1 FROM body WHERE id = ?2 AND content <> ?3",
+                         BLOB_OF(id.bytes, sizeof id.bytes), U64(now->row.body),
+                         BLOB(content)));
+    }
+    return query_close(&q);
 }
 
 int carry_version(struct side *now, struct side *then,

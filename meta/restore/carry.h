@@ -25,10 +25,15 @@ int carry_buckets(struct survivor *later, struct survivor *made,
  * minimums to each bucket's policy. Counts those policies in *@count. */
 int carry_bucket_locks(struct survivor *later, struct survivor *made,
                        uint64_t *count, struct err *err);
-/* Adds the new master keys. Sets *@lacking instead if there are some, and
- * another root key wraps them. */
+/* Adds the new master keys. Sets *@lacking if another root key wraps them, or
+ * another key has the name and number of one. */
 int carry_master_keys(struct survivor *later, struct survivor *made,
                       bool *lacking, struct err *err);
+/* For a version from another branch of the history: sets *@clashes if the
+ * catalogue of @then has erased it, or has given its data's id to other data.
+ */
+int carry_clashes(struct side *now, struct side *then,
+                  const struct command_bytes *key, bool *clashes);
 /* Adds the version of @now to the catalogue of @then, with its id, its data and
  * its locks. If its data cannot be named there, @then's step gets a status. */
 int carry_version(struct side *now, struct side *then,

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/db/query.h"
@@ -14,6 +15,13 @@
 
 #define NAMES_MAX 20
 #define NAME_BYTES_MAX 200
+
+/* Which protected versions are added to the earlier state, if it lacks them. */
+enum adding {
+    ADD_NONE,
+    ADD_ALL,
+    ADD_FITTING /* they come from another branch of the history */
+};
 
 /* ---- locks ---- */
 
@@ -94,9 +102,28 @@ static void note_unlocked(struct going_back *g, sqlite3_stmt *row)
     g->unlocked++;
 }
 
-/* With @adds, a version that is missing is added. */
-static int keep_lock(struct going_back *g, bool adds, struct survivor *later,
-                     struct survivor *made, sqlite3_stmt *row, struct err *err)
+/* Leaves @then without the version if it does not fit there. */
+static int add_version(struct going_back *g, enum adding adding,
+                       struct side *now, struct side *then,
+                       const struct command_bytes *key)
+{
+    bool clashes = false;
+    int rc = 0;
+
+    CHECK(adding != ADD_NONE);
+    if (adding == ADD_FITTING) {
+        rc = carry_clashes(now, then, key, &clashes);
+    }
+    if (rc != 0 || clashes) {
+        return rc;
+    }
+    number_step(g, &then->step);
+    return carry_version(now, then, key);
+}
+
+static int keep_lock(struct going_back *g, enum adding adding,
+                     struct survivor *later, struct survivor *made,
+                     sqlite3_stmt *row, struct err *err)
 {
     const struct command_bytes key = column_bytes(row, 1);
     struct version_row locked;
@@ -110,11 +137,10 @@ static int keep_lock(struct going_back *g, bool adds, struct survivor *later,
     /* A bucket without Object Lock would not respect a lock. */
     respected =
         (now.step.bucket_flags & ~then.step.bucket_flags & BUCKET_LOCKED) == 0;
-    if (adds && respected && then.step.status == 0 &&
+    if (adding != ADD_NONE && respected && then.step.status == 0 &&
         !(then.row.there && then.row.seq == now.row.seq) &&
         is_weaker(&(struct version_row){.there = false}, &now)) {
-        number_step(g, &then.step);
-        if ((rc = carry_version(&now, &then, &key)) != 0 ||
+        if ((rc = add_version(g, adding, &now, &then, &key)) != 0 ||
             (rc = find(made, row, &then, err)) != 0) {
             return rc;
         }
@@ -141,8 +167,9 @@ static int keep_lock(struct going_back *g, bool adds, struct survivor *later,
     " v JOIN bucket b ON b.id = v.bucket WHERE lock <> 0 OR v.flags & ?1" \
     " OR b.flags & ?2"
 
-static int keep_locks(struct going_back *g, bool adds, struct survivor *later,
-                      struct survivor *made, struct err *err)
+static int keep_locks(struct going_back *g, enum adding adding,
+                      struct survivor *later, struct survivor *made,
+                      struct err *err)
 {
     struct query q = sql_open(
         &later->db, err,
@@ -152,7 +179,7 @@ static int keep_locks(struct going_back *g, bool adds, struct survivor *later,
     int rc = 0;
 
     while (rc == 0 && query_next(&q)) {
-        rc = keep_lock(g, adds, later, made, q.row, err);
+        rc = keep_lock(g, adding, later, made, q.row, err);
     }
     return query_close(&q) != 0 ? q.status : rc;
 }
@@ -280,13 +307,13 @@ static int find_obstacles(struct going_back *g, struct visit *v, bool continues,
     return find_collected(&later->db, &made->db, &v->collected, err);
 }
 
-/* With @adds, later buckets and versions are carried over, too. */
-static int carry_over(struct going_back *g, bool adds, unsigned partition,
-                      struct survivor *later, struct survivor *made,
-                      struct err *err)
+/* Later buckets and master keys are added along with the versions. */
+static int carry_over(struct going_back *g, enum adding adding,
+                      unsigned partition, struct survivor *later,
+                      struct survivor *made, struct err *err)
 {
+    const bool adds = adding != ADD_NONE;
     uint64_t shadows = 0;
-    bool readable;
     int rc = 0;
 
     if (adds) {
@@ -304,9 +331,21 @@ static int carry_over(struct going_back *g, bool adds, unsigned partition,
     if (rc != 0) {
         return rc;
     }
-    /* If they are not, going_back_judge refuses a choice. */
-    readable = !g->moved && !g->keyless;
-    return keep_locks(g, adds && (readable || g->is_choice), later, made, err);
+    /* They would be unreadable, for which going_back_judge refuses a choice. */
+    if ((g->moved || g->keyless) && !g->is_choice) {
+        adding = ADD_NONE;
+    }
+    return keep_locks(g, adding, later, made, err);
+}
+
+/* The present catalogue may not continue the earlier state, as when a restore
+ * of an older backup has made it. Its locks are in force all the same. */
+static enum adding adding_from(const struct visit *v, bool continues)
+{
+    if (!v->is_present) {
+        return ADD_NONE;
+    }
+    return continues ? ADD_ALL : ADD_FITTING;
 }
 
 static int compare(struct going_back *g, struct visit *v, unsigned partition,
@@ -314,25 +353,27 @@ static int compare(struct going_back *g, struct visit *v, unsigned partition,
                    struct err *err)
 {
     bool continues = survivor_continues(later, &made->db);
+    bool is_behind = !continues && survivor_continues(made, &later->db);
+    bool has_locks = continues || (v->is_present && !is_behind);
     int rc = 0;
 
     v->foreign = partition == 0 && !survivor_is_related(later, &made->db);
     v->continues = v->continues && continues && !v->foreign;
-    if (v->foreign || !(continues || (v->is_present && g->is_choice))) {
+    if (v->foreign) {
         return 0;
     }
     /* survivor_open may have left a transaction open. */
     if (sqlite3_get_autocommit(made->db.sqlite)) {
         rc = meta_apply_begin(&made->apply, err);
     }
-    if (rc == 0 && continues) {
+    if (rc == 0 && has_locks) {
         rc = find_moved(g, &later->db, &made->db, err);
     }
-    if (rc == 0 && g->is_choice) {
+    if (rc == 0 && has_locks && g->is_choice) {
         rc = find_obstacles(g, v, continues, later, made, err);
     }
-    if (rc == 0) {
-        rc = carry_over(g, continues && v->is_present, partition, later, made,
+    if (rc == 0 && has_locks) {
+        rc = carry_over(g, adding_from(v, continues), partition, later, made,
                         err);
     }
     if (rc != 0) {

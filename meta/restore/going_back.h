@@ -41,10 +41,9 @@ struct going_back {
     bool was_refused;
 };
 
-/* Compares with the catalogue in @dir. It counts if it continues the earlier
- * state, or if it @is_present and the restore is a choice. Returns
- * ERR_NOT_FOUND if it cannot be opened.
- */
+/* Compares with the catalogue in @dir. Its locks count if it continues the
+ * earlier state, or if it @is_present and has changes which that state lacks.
+ * Returns ERR_NOT_FOUND if it cannot be opened. */
 int going_back_add(struct going_back *g, const char *dir, bool is_present,
                    struct err *err);
 /* Appends lines for the operator. */

@@ -4,11 +4,14 @@ restores and links. It uncovers no older version, and its receipts never change.
 Method: two stores, of which the second has two partitions.
 """
 import base64
+import contextlib
+import glob
 import json
+import shutil
 
 import pytest
 
-from rig.remotes.link_ends import Ends, restore
+from rig.remotes.link_ends import End, Ends, restore
 from rig.util import eventually
 
 ANN = {"Metadata": {"person": "ann"}}
@@ -216,3 +219,40 @@ def test_a_restore_keeps_the_hold_of_a_buckets_first_policy(ends, tmp_path):
     s.put("new")
     restore(s.server, tmp_path / "backup")
     assert [s.head(key)["ObjectLockLegalHoldStatus"] for key in ("old", "new")] == ["ON", "ON"]
+
+
+def test_a_second_restore_to_a_newer_backup_ends_no_lock(ends, tmp_path):
+    """The catalogue that the first restore has made does not continue the newer backup."""
+    _, s = ends.new_bucket()
+    old = s.put("old")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    s.put("between")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    s.put("carried", b"c" * 300_000, **RETAINED)
+    restore(s.server, tmp_path / "older")
+    s.s3.put_object_legal_hold(**old, LegalHold={"Status": "ON"})
+    s.put("new", b"n" * 300_000, **HELD)
+    s.put("free")
+    restore(s.server, tmp_path / "newer")
+    assert s.keys() == ["between", "carried", "new", "old"]
+    assert [s.head(key)["ObjectLockLegalHoldStatus"] for key in ("old", "new")] == ["ON", "ON"]
+    assert s.head("carried")["ObjectLockMode"] == "GOVERNANCE"
+    assert [current(s, key) for key in ("carried", "new")] == [b"c" * 300_000, b"n" * 300_000]
+
+
+def test_no_lock_of_another_history_brings_an_erased_version_back(tmp_path):
+    with contextlib.closing(End()) as s:
+        s.bucket = {"Bucket": "forked"}
+        s.s3.create_bucket(**s.bucket, ObjectLockEnabledForBucket=True)
+        held = s.put("ann", **HELD)
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+        s.s3.put_object_legal_hold(**held, LegalHold={"Status": "OFF"})
+        s.erase(url(s, "ann"))
+        s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+        s.server.stop()
+        for folder in f"{s.server.data}/meta", *glob.glob(f"{s.server.data}/drives/*/catalogue"):
+            shutil.rmtree(folder)
+        restore(s.server, tmp_path / "older")
+        assert s.keys() == ["ann"]
+        restore(s.server, tmp_path / "newer")
+        assert s.keys() == []
