@@ -5,8 +5,10 @@
 #include "base/json_tree.h"
 #include "base/mem.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/objects/command_bundle.h"
+#include "meta/tables/replication/destinations.h"
 #include "policy/kept_locks.h"
 
 /* Runs @insert in @to for each row of @select, which it frees. */
@@ -145,6 +147,66 @@ int carry_bucket_locks(struct survivor *later, struct survivor *made,
         struct step s = {
             .a = &made->apply, .db = &made->db, .c = &c, .err = err};
         q.status = carry_locks_of(&later->db, &s, column_u64(q.row, 1), count);
+    }
+    return query_close(&q);
+}
+
+static int read_destinations(struct meta_db *db, uint64_t bucket,
+                             struct link_destinations *out, struct err *err)
+{
+    struct buf record = {0};
+    int rc =
+        meta_config_append(db, bucket, META_RECORD_DESTINATIONS, &record, err);
+
+    if (rc == 0) {
+        rc = link_destinations_decode(&record, out, err);
+    }
+    buf_free(&record);
+    return rc;
+}
+
+/* @row has the bucket's id and its name. */
+static int carry_destinations_of(struct meta_db *later, struct meta_db *made,
+                                 sqlite3_stmt *row, struct err *err)
+{
+    const uint64_t bucket = column_u64(row, 0);
+    const struct command_bytes name = column_bytes(row, 1);
+    struct link_destinations now = {0}, all = {0};
+    struct buf record = {0};
+    int rc = read_destinations(later, bucket, &now, err);
+
+    if (rc == 0) {
+        rc = read_destinations(made, bucket, &all, err);
+    }
+    for (size_t i = 0; i < now.count; i++) {
+        link_destinations_add(&all, now.items[i].name, now.items[i].since_ms);
+    }
+    link_destinations_encode(&all, &record);
+    if (rc == 0) {
+        rc =
+            sql_run(made, err,
+                    SQL("INSERT OR REPLACE INTO bucket_config SELECT id, ?3, ?4"
+                        " FROM bucket WHERE id = ?1 AND name = ?2",
+                        U64(bucket), TEXT(name), U64(META_RECORD_DESTINATIONS),
+                        BLOB_OF(record.data, record.len)));
+    }
+    buf_free(&record);
+    link_destinations_free(&all);
+    link_destinations_free(&now);
+    return rc;
+}
+
+int carry_destinations(struct survivor *later, struct survivor *made,
+                       struct err *err)
+{
+    struct query q =
+        sql_open(&later->db, err,
+                 SQL("SELECT id, name FROM bucket JOIN bucket_config"
+                     " ON bucket = id WHERE kind = ?1",
+                     U64(META_RECORD_DESTINATIONS)));
+
+    while (query_next(&q)) {
+        q.status = carry_destinations_of(&later->db, &made->db, q.row, err);
     }
     return query_close(&q);
 }

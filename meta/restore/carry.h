@@ -25,6 +25,10 @@ int carry_buckets(struct survivor *later, struct survivor *made,
  * minimums to each bucket's policy. Counts those policies in *@count. */
 int carry_bucket_locks(struct survivor *later, struct survivor *made,
                        uint64_t *count, struct err *err);
+/* Adds the destinations to which buckets have replicated since, because
+ * receipts must name them. */
+int carry_destinations(struct survivor *later, struct survivor *made,
+                       struct err *err);
 /* Adds the new master keys. Sets *@lacking if another root key wraps them, or
  * another key has the name and number of one. */
 int carry_master_keys(struct survivor *later, struct survivor *made,

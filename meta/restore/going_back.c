@@ -376,6 +376,9 @@ static int compare(struct going_back *g, struct visit *v, unsigned partition,
         rc = carry_over(g, adding_from(v, continues), partition, later, made,
                         err);
     }
+    if (rc == 0 && partition == 0) {
+        rc = carry_destinations(later, made, err);
+    }
     if (rc != 0) {
         return rc;
     }

@@ -5,7 +5,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/wire.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/replication/command_mend.h"
@@ -13,73 +12,12 @@
 #include "store/documents/s3_replication.h"
 #include "store/store.h"
 
-#define RECORD_FORMAT 1
-#define NAME_MAX_BYTES (META_REMOTE_URL_MAX + 1 + META_BUCKET_MAX)
-
 char *link_destination_name(const char *url, const char *bucket)
 {
     size_t len = strlen(url);
 
     len -= len > 0 && url[len - 1] == '/';
     return mem_printf("%.*s/%s", (int)len, url, bucket);
-}
-
-bool link_destinations_have(const struct link_destinations *p, const char *name)
-{
-    for (size_t i = 0; i < p->count; i++) {
-        if (strcmp(p->items[i].name, name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-void link_destinations_add(struct link_destinations *p, const char *name,
-                           uint64_t since_ms)
-{
-    if (!link_destinations_have(p, name)) {
-        p->items = mem_realloc(p->items, (p->count + 1) * sizeof *p->items);
-        p->items[p->count++] =
-            (struct link_destination){mem_strdup(name), since_ms};
-    }
-}
-
-void link_destinations_free(struct link_destinations *p)
-{
-    for (size_t i = 0; i < p->count; i++) {
-        free(p->items[i].name);
-    }
-    free(p->items);
-    *p = (struct link_destinations){.count = 0};
-}
-
-static int decode(const struct buf *record, struct link_destinations *out,
-                  struct err *err)
-{
-    struct wire_reader in;
-    uint32_t count;
-
-    *out = (struct link_destinations){.count = 0};
-    if (record->len == 0) {
-        return 0;
-    }
-    wire_init(&in, record->data, record->len);
-    if (get_u8(&in) != RECORD_FORMAT) {
-        wire_fail(&in);
-    }
-    count = get_u32(&in);
-    for (uint32_t i = 0; i < count && wire_ok(&in); i++) {
-        uint64_t since_ms = get_u64(&in);
-        char *name = get_text(&in, NAME_MAX_BYTES);
-        if (name != NULL) {
-            link_destinations_add(out, name, since_ms);
-        }
-        free(name);
-    }
-    return wire_ok(&in) ? 0
-                        : err_set(err, ERR_CORRUPT,
-                                  "the record of the bucket's destinations is "
-                                  "malformed");
 }
 
 int link_destinations_get(struct store *store, const char *bucket,
@@ -90,7 +28,7 @@ int link_destinations_get(struct store *store, const char *bucket,
                              &record, err);
 
     *out = (struct link_destinations){.count = 0};
-    rc = rc == 0 ? decode(&record, out, err) : rc;
+    rc = rc == 0 ? link_destinations_decode(&record, out, err) : rc;
     buf_free(&record);
     return rc;
 }
@@ -100,15 +38,10 @@ static int add_one(void *destination, const struct buf *old, struct buf *out,
 {
     const struct link_destination *d = destination;
     struct link_destinations all;
-    int rc = decode(old, &all, err);
+    int rc = link_destinations_decode(old, &all, err);
 
     link_destinations_add(&all, d->name, d->since_ms);
-    put_u8(out, RECORD_FORMAT);
-    put_u32(out, (uint32_t)all.count);
-    for (size_t i = 0; i < all.count; i++) {
-        put_u64(out, all.items[i].since_ms);
-        put_text(out, all.items[i].name);
-    }
+    link_destinations_encode(&all, out);
     link_destinations_free(&all);
     return rc;
 }

@@ -12,21 +12,12 @@
 #define GODWIT_STORE_LINK_DESTINATIONS_H
 
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+
+#include "meta/tables/replication/destinations.h"
 
 struct err;
 struct s3_replication;
 struct store;
-
-struct link_destination {
-    char *name;        /* link_destination_name */
-    uint64_t since_ms; /* of the first link that led there */
-};
-struct link_destinations {
-    struct link_destination *items;
-    size_t count;
-};
 
 /* Returns "URL/BUCKET", which the caller frees. */
 char *link_destination_name(const char *url, const char *bucket);
@@ -39,12 +30,6 @@ int link_destinations_note(struct store *store, const char *bucket,
 /* Free @out with link_destinations_free, even after a failure. */
 int link_destinations_get(struct store *store, const char *bucket,
                           struct link_destinations *out, struct err *err);
-bool link_destinations_have(const struct link_destinations *p,
-                            const char *name);
-/* Adds a copy of @name, unless it is there already. */
-void link_destinations_add(struct link_destinations *p, const char *name,
-                           uint64_t since_ms);
-void link_destinations_free(struct link_destinations *p);
 
 /* Sets *@was to whether @bucket has ever had a link, even one that an earlier
  * release has removed. */

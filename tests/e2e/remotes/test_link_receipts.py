@@ -146,3 +146,20 @@ def test_a_receipt_allows_for_a_lead_that_the_date_does_not_show(ends, monkeypat
     monkeypatch.setattr(there.lines["godwit"], "change", lambda answer: re.sub(
         rb"(x-godwit-clock: )(\d+)", lambda m: b"%s%d" % (m[1], int(m[2]) + 600_000), answer))
     assert receipt() == "incomplete"
+
+
+def test_a_receipt_names_the_destination_of_a_link_that_a_restore_has_lost(ends, tmp_path):
+    here, there = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    there.s3.create_bucket(Bucket="first", ObjectLockEnabledForBucket=True)
+    here.put("ann")
+    here.link("godwit/first")
+    here.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    here.link("godwit")
+    restore(here.server, tmp_path / "backup")
+    assert erase(here, "ann") == ("unknown", [place_of(there)])
+    assert there.keys() == ["ann"]
+
+    here.link("godwit")
+    here.cli("link", "check", name)
+    assert there.keys() == []
