@@ -43,6 +43,7 @@ struct orphans {
     uint64_t searched_ms, worked_us; /* 0: there was none */
     uint64_t forgotten;              /* when it began */
     bool refused;         /* the witness kept the orphans of a drive */
+    bool was_paused;      /* deletion was, as after a restore */
     struct buf unknown;   /* struct meta_run */
     struct buf abandoned; /* the same, sorted; only during a search */
 };
@@ -122,6 +123,7 @@ static void search(struct orphans *o)
 
     job_begin(o->job, 0, "searching the drives for orphans");
     o->refused = false;
+    o->was_paused = !store_may_delete(o->store, NULL);
     buf_free(&o->unknown);
     if (meta_runs_forgotten(o->store->meta, &o->forgotten, NULL) == 0) {
         count = object_collect_orphans(o->store->objects, ask_catalogue,
@@ -140,9 +142,13 @@ static void search(struct orphans *o)
 
 static uint64_t rest_for_purge_ms(const struct orphans *o)
 {
-    return o->refused                  ? REFUSED_MS
-           : o->store->cluster != NULL ? ARRIVAL_MS
-                                       : ALONE_MS;
+    /* A resume has answered the witness's refusal. */
+    bool resumed = o->was_paused && store_may_delete(o->store, NULL);
+
+    if (o->refused && !resumed) {
+        return REFUSED_MS;
+    }
+    return o->store->cluster != NULL ? ARRIVAL_MS : ALONE_MS;
 }
 
 static uint64_t orphans_round(void *state)
