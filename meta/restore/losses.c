@@ -5,11 +5,13 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
 #include "meta/db/stage.h"
 #include "meta/db/stored_lock.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/keys/command_secret.h"
 #include "policy/store_policy.h"
 
@@ -136,13 +138,16 @@ static const struct loss_kind kinds[] = {
      VERSIONS("NULL, bucket, key, seq, modified", "true"),
      NO_VERSION("modified = ?4")},
     {"deleted or overwritten versions that are listed again", OF_BACKUP, true,
-     VERSIONS("NULL, bucket, key, seq, modified", "true"),
+     VERSIONS("NULL, bucket, key, seq, modified, flags, name,"
+              " (SELECT name FROM bucket b WHERE b.id = bucket)",
+              "true"),
      NO_VERSION("modified = ?4")},
 };
 
 _Static_assert(sizeof kinds / sizeof kinds[0] == LOSS_KINDS, "a sum for each");
 
-enum { KEYS_KIND = 1, RULES_KIND }; /* their rows above */
+/* Their rows above. */
+enum { KEYS_KIND = 1, RULES_KIND, LISTED_AGAIN_KIND = LOSS_KINDS - 1 };
 
 struct sum {
     uint64_t *count;
@@ -234,6 +239,25 @@ static bool add_rules(void *arg, sqlite3_stmt *row)
     return !loses || add_row(arg, row);
 }
 
+/* Counts a version unless it is erased again before anybody can list it. */
+static bool add_unless_erased(void *arg, sqlite3_stmt *row)
+{
+    enum { KEY = 2, SEQ, MODIFIED, FLAGS, NAME, BUCKET };
+    const struct sum *s = arg;
+    const struct ledger_id id = ledger_id_of_version(
+        column_bytes(row, BUCKET), column_bytes(row, KEY),
+        version_name_in_row(column_u64(row, FLAGS), column_u64(row, SEQ),
+                            column_u64(row, NAME)),
+        column_u64(row, MODIFIED));
+    struct query q = sql_open(s->newer, NULL,
+                              SQL("SELECT 1 FROM ledger WHERE id = ?1",
+                                  BLOB_OF(id.bytes, sizeof id.bytes)));
+    bool erased = query_next(&q);
+
+    query_close(&q);
+    return erased || add_row(arg, row);
+}
+
 static bool add_loss(void *arg, sqlite3_stmt *row)
 {
     const struct sum *s = arg;
@@ -243,6 +267,8 @@ static bool add_loss(void *arg, sqlite3_stmt *row)
             return add_key(arg, row);
         case RULES_KIND:
             return add_rules(arg, row);
+        case LISTED_AGAIN_KIND:
+            return add_unless_erased(arg, row);
         default:
             return add_row(arg, row);
     }

@@ -215,9 +215,10 @@ def test_it_says_what_it_undoes_before_it_acts(partitioned):
                  "stay removed: 1 (eve)", "stay removed: 1 (EVEKEY)",
                  "work again: 1 (payroll)", "settings back: 1 (bkt)",
                  "keep a later retention or legal hold: 2\n",
-                 "new versions that are lost: 2\n", "listed again: 1\n"):
+                 "new versions that are lost: 2\n"):
         assert line in said, said
     assert "touched" not in said and "person-0" not in said
+    assert "listed again" not in said, "the erased version is not"
     assert restore(s, ok=False) == said.replace("nothing was changed\n", "")
     assert sorted(os.listdir(s.data)) == before[0]
     assert restore(s, "--force").startswith(said.split("nothing was")[0])

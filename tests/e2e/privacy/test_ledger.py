@@ -256,3 +256,14 @@ def test_no_lock_of_another_history_brings_an_erased_version_back(tmp_path):
         assert s.keys() == ["ann"]
         restore(s.server, tmp_path / "newer")
         assert s.keys() == []
+
+
+def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):
+    _, s = ends.new_bucket()
+    deleted = s.put("deleted")
+    s.put("ann")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.s3.delete_object(**deleted)
+    s.erase(url(s, "ann"))
+    assert b"listed again: 1\n" in restore(s.server, tmp_path / "backup").stdout
+    assert s.keys() == ["deleted"]

@@ -21,6 +21,7 @@ def restore(server, path, *options, how=()):
     server.cli("catalogue", "resume", "--yes", *options)
     for folder in glob.glob(os.path.join(server.data, "meta.aside-*")):
         shutil.rmtree(folder)
+    return result
 
 
 class End:
