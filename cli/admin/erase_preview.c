@@ -160,7 +160,7 @@ int erase_look_first(const struct erase_selection *s, struct err *err)
         versions_of(found.root) > answer_u64(found.root, "versions")) {
         fputs(
             "warning: versions under legal hold or retention stay readable "
-            "until that ends, and one of them may become the current version\n",
+            "until that ends\n",
             stderr);
     }
     answer_free(&found);
