@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "cluster/survey.h"
+#include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/replication/command_mend.h"
@@ -38,6 +39,7 @@
 #define RETRY_WAIT_MS (2 * LINK_OUTAGE_AGAIN_MAX_MS)
 #define STALL_MS 60000
 #define REST_PER_WORK 20 /* without a check, the job takes 5% of a core */
+#define REST_PER_CHECK 4 /* before erasures may start the next one */
 
 /* What this server remembers of a running check. */
 struct place {
@@ -446,6 +448,54 @@ static void forget_unseen(struct checker *k)
     }
 }
 
+static bool may_begin(const struct link_backlog *b)
+{
+    return b->check->stage == LINK_IDLE && is_open(b) && !b->walking &&
+           !b->rules->disabled;
+}
+
+/* Frequent erasures must not keep a large bucket under comparison. */
+static bool has_rested(const struct link_check *c)
+{
+    uint64_t took_ms =
+        c->ended_ms > c->began_ms ? c->ended_ms - c->began_ms : 0;
+
+    return clock_real_ms() >= c->ended_ms + REST_PER_CHECK * took_ms;
+}
+
+/* A site that has returned may have kept what was deleted in its absence. */
+static bool may_have_more(const struct link_backlog *b)
+{
+    if (b->check->ended_ms == 0) {
+        return b->rules->options.group;
+    }
+    return b->check->found[LINK_ONLY_THERE] > 0;
+}
+
+/* The queue carries only what an erasure has found here. It takes a check to
+ * erase the versions that only the remote has. */
+static bool is_owed_to_erasure(const struct checker *k,
+                               const struct link_backlog *b)
+{
+    const struct link_check *c = b->check;
+    struct meta_erase *list = NULL;
+    size_t count = 0;
+    bool has_ended = false;
+
+    if (!may_begin(b) || !may_have_more(b) || !has_rested(c)) {
+        return false;
+    }
+    if (meta_erase_of_bucket(k->store->meta, b->bucket, c->began_ms, &list,
+                             &count, NULL) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        has_ended = has_ended || list[i].state != META_ERASE_RUNNING;
+    }
+    meta_erase_free_all(list, count);
+    return has_ended;
+}
+
 /* A restore also ends a check that was running in the backup. */
 static bool is_due(const struct checker *k, const struct link_backlog *b)
 {
@@ -453,14 +503,12 @@ static bool is_due(const struct checker *k, const struct link_backlog *b)
     uint64_t last_ms = c->ended_ms != 0 ? c->ended_ms : c->since_ms;
 
     return meta_point_now(k->store->meta, 0).era > c->era ||
-           (c->stage == LINK_IDLE && is_open(b) && !b->walking &&
-            !b->rules->disabled &&
-            clock_real_ms() >= last_ms + LINK_CHECK_EVERY_MS);
+           (may_begin(b) && clock_real_ms() >= last_ms + LINK_CHECK_EVERY_MS);
 }
 
 static void look_at(void *checker, const struct link_backlog *b)
 {
-    const struct link_check_order order = {
+    struct link_check_order order = {
         .bucket = b->bucket, .since_ms = b->rules->since_ms, .by_job = true};
     struct checker *k = checker;
     struct place *p;
@@ -469,7 +517,9 @@ static void look_at(void *checker, const struct link_backlog *b)
     if (!job_goes_on(k->job)) {
         return;
     }
-    if (is_due(k, b)) {
+    /* The other side of a two-way link erases what it has made itself. */
+    order.and_back = is_owed_to_erasure(k, b);
+    if (order.and_back || is_due(k, b)) {
         if (link_check_start(k->store, &order, NULL, NULL) == 0) {
             job_wake(k->job);
         }
