@@ -212,7 +212,10 @@ def policy_in_force(w):
 def erase_device(w):
     device = w.devices
     need(device.readings)
+    arrived = set(w.store.listing("sensors"))
     result = w.store.order("erase s3://sensors --device dev --wait")
+    if left := arrived & set(w.store.listing("sensors")):
+        w.report(Fault(Rule.FINAL, "a device's erasure leaves what it has delivered", sorted(left)))
     if not re.search("deliver|backlog|arrive", result.said):
         device.erased |= device.readings
     device.readings, device.files = set(), dict.fromkeys(device.files)

@@ -3,7 +3,7 @@ import base64
 import json
 import re
 
-from model.ledger import BUCKET, KEYS, Erasure, Fate
+from model.ledger import BUCKET, KEYS, PEOPLE, Erasure, Fate
 from model.machines import succeeded
 from model.rules import Fault, Rule, at_end, begin, check, need, soon, step, wait_for
 
@@ -28,22 +28,40 @@ def nothing_is_erased(w):
     w.erasure = None  # what was current before the present step, if that erases
 
 
-@step("erase", weight=3, by=("key", "folder", "person", "version"), key=KEYS)
+@step("erase", weight=3, by=("key", "folder", "person", "version", "hiding"), key=KEYS)
 def erase(w, by, key):
     person = key.partition("/")[0]
     newest = need([v for v in w.ledger.versions if v.key == key and v.fate is not Fate.ERASED])[-1]
-    need(by != "version" or newest.id and newest.fate is Fate.KEPT)
+    need(by not in ("version", "hiding") or newest.id and newest.fate is Fate.KEPT)
     need(by != "key" or key in dict(w.store.listing(BUCKET)))
     words, matches = {
         "key": (f"/{key}", lambda v: v.key == key),
         "folder": (f"/{person}/ --recursive", lambda v: v.key.startswith(person)),
         "person": (f" --subject person={person}", lambda v: v.person == person),
-        "version": (f"/{key} --version-id {newest.id}", lambda v: v is newest)}[by]
+        "version": (f"/{key} --version-id {newest.id}", lambda v: v is newest),
+        "hiding": (f"/{key} --version-id {newest.id} --hide-older", lambda v: v is newest)}[by]
     before = current(w)
     w.store.order(f"erase s3://{BUCKET}{words}")
     covers = [v for v in w.ledger.versions if matches(v) and v.fate is not Fate.ERASED]
     w.ledger.erasures.append(Erasure(max(states(w)), by, covers))
     w.erasure = None if w.troubles else before
+
+
+@step("policy apply", "policy rm", weight=0.8, person=PEOPLE)
+def erase_by_rule(w, person):
+    """The rule is removed once it has taken what is there, so that the next writes stay."""
+    need("policies" not in w.subjects and not w.troubles)
+    under_rule = [v for v in w.ledger.versions if v.key.startswith(person) and v.fate in (Fate.KEPT, Fate.OPEN)]
+    covers = need([v for v in under_rule if v.fate is Fate.KEPT and not w.ledger.is_locked(v)])
+    need(all(v.fate is Fate.KEPT for v in under_rule))
+    before = current(w)
+    rule = {"name": "brief", "prefix": f"{person}/", "retention": {"maximum": "1s", "at_end": "erase"}}
+    w.store.order("policy apply " + w.shell.write("rule.json", {"version": 1, "bucket": BUCKET, "rules": [rule]}))
+    if not wait_for(lambda: not any(map(w.store.serves, covers))):
+        raise Fault(Rule.CALM, "a rule leaves versions that nothing locks", states(w), ends_history=True)
+    w.store.order(f"policy rm {BUCKET}")
+    w.ledger.erasures.append(Erasure(max(states(w)), "rule", covers))
+    w.erasure = before
 
 
 @step("erase cancel", weight=0.3)
@@ -70,7 +88,9 @@ def await_receipt(w, erasure):
     erasure.receipt = erasure.receipt or receipt
     if changed := [name for name in ("versions", "done", "sha256", "erased") if receipt[name] != erasure.receipt[name]]:
         return Fault(Rule.TRUE, "a receipt changes", {name: (erasure.receipt[name], receipt[name]) for name in changed})
-    for store in w.copies.values() if receipt["replicas"] == "confirmed" else ():
+    stores = [w.remotes.peer] if "links" in w.subjects else w.copies.values()  # also without a link now
+    denies_replicas = receipt["replicas"] == "confirmed" or receipt["replicas"] == "none" and erasure.done
+    for store in stores if denies_replicas else ():
         there = store.contents(BUCKET)
         for version in erasure.covers:
             if version.fate is Fate.ERASED and bytes(version.content) in there:

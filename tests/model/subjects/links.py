@@ -1,6 +1,9 @@
 """Replication to the remote. What it claims is checked at the peer itself."""
-from model.ledger import BUCKET, KEYS
+import copy
+
+from model.ledger import BUCKET, KEYS, Fate
 from model.rules import Fault, Rule, begin, check, need, soon, step
+from model.subjects.backups import go_back, restore_server
 from model.subjects.health import follow_advice
 from model.subjects.objects import pick, write
 from model.subjects.remotes import KEEP_EVERYTHING
@@ -13,6 +16,7 @@ def is_connected(w):
 @begin
 def make_destination(w):
     w.remotes.peer.make_bucket(BUCKET, w.setting["bucket"])
+    w.links = None  # a backup of the store, the ledger of its time, and whether it has the link
 
 
 @step("link add", weight=15, removals=("no", "yes"))
@@ -54,6 +58,29 @@ def replace_destination(w):
     write(w, KEYS[0], 100)
     follow_advice(w.store)
     w.store.order(f"link check {BUCKET} --force")
+
+
+@step("catalogue backup", weight=1.5)
+def back_up_source(w):
+    """A restored lock would not be that of the replica."""
+    need(not w.troubles and w.setting["bucket"] == "versioned" and "policies" not in w.subjects)
+    path = w.ledger.name("backup")
+    w.store.order(f"catalogue backup --output {path}")
+    w.links = path, copy.deepcopy(w.ledger), "replica" in w.copies
+
+
+@step("catalogue restore", changes=["*"], weight=1.5)
+def restore_source(w):
+    """The peer keeps what the restore loses, even if that is the link. A version that was merely
+    deleted since may have lost its data."""
+    path, then, is_linked = need(not w.troubles and w.links)
+    need(all(now.fate in (old.fate, Fate.ERASED) for now, old in zip(w.ledger.versions, then.versions)))
+    restore_server(w, w.store, f"--from {path}")
+    go_back(w.ledger, then)
+    w.links = None
+    w.copies.pop("replica", None)
+    if is_linked:
+        w.copies["replica"] = w.remotes.peer
 
 
 @soon

@@ -81,6 +81,8 @@ def give_site_new_address(w):
     if not (result.ok and wait_for(lambda: url(line) in w.store.ask("site ls").out)):
         raise Fault(Rule.CALM, "a site cannot change its address", result.said)
     w.sites.there.down, w.sites.there, w.sites.has_moved = True, line, True
+    if w.sites.backup and w.sites.backup[0] is w.store:
+        w.sites.backup = None  # the operator would have to enter the address again
 
 
 @step("site rotate", weight=0.5)
@@ -89,20 +91,22 @@ def rotate_site_keys(w):
     w.store.order("site rotate")
 
 
-@step("catalogue backup", weight=1.5)
-def back_up_other_site(w):
+@step("catalogue backup", weight=1.5, site=("other", "first"))
+def back_up_site(w, site):
     need(is_connected(w))
-    w.sites.backup = w.ledger.name("backup"), [v for v in w.ledger.versions if v.fate in (Fate.KEPT, Fate.OPEN)]
-    w.sites.other.order(f"catalogue backup --output {w.sites.backup[0]}")
+    server, path = w.sites.other if site == "other" else w.store, w.ledger.name("backup")
+    server.order(f"catalogue backup --output {path}")
+    w.sites.backup = server, path, [v for v in w.ledger.versions if v.fate in (Fate.KEPT, Fate.OPEN)]
 
 
 @step("catalogue restore", "link check", weight=2)
-def restore_other_site(w):
+def restore_site(w):
     """A version that was merely deleted since would come back, and be left to the operator."""
-    path, versions = need(is_connected(w) and w.sites.backup)
+    server, path, versions = need(is_connected(w) and w.sites.backup)
     need(all(version.fate in (Fate.KEPT, Fate.ERASED) for version in versions))
-    restore_server(w, w.sites.other, path)
-    w.sites.other.order(f"link check {BUCKET}")
+    restore_server(w, server, f"--from {path}")
+    wait_for(lambda: not any(sites_get_in_sync(w)))  # it may have to catch up with a rotation of the keys
+    server.order(f"link check {BUCKET}")
 
 
 def active_site_keys(w):
@@ -134,7 +138,9 @@ def synced_sites_agree_with_the_ledger(w):
             yield Fault(Rule.TRUE, "a synced site lacks a version", version)
         if version.fate is Fate.ERASED and served:
             kind = "a deleted and then" if version.was_deleted else "an"
-            yield Fault(Rule.FINAL, f"a synced site serves {kind} erased version", version)
+            # No backlog has a version that was deleted before. A check finds it, without being asked.
+            if not (version.was_deleted and wait_for(lambda: not w.sites.other.serves(version))):
+                yield Fault(Rule.FINAL, f"a synced site serves {kind} erased version", version)
 
 
 @check
