@@ -7,11 +7,13 @@ import base64
 import contextlib
 import glob
 import json
+import re
 import shutil
 
 import pytest
 
 from rig.remotes.link_ends import End, Ends, restore
+from rig.storage.traces import ledger_rows
 from rig.util import eventually
 
 ANN = {"Metadata": {"person": "ann"}}
@@ -265,5 +267,17 @@ def test_a_restore_announces_no_erased_version_as_listed_again(ends, tmp_path):
     s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
     s.s3.delete_object(**deleted)
     s.erase(url(s, "ann"))
-    assert b"listed again: 1\n" in restore(s.server, tmp_path / "backup").stdout
+    assert "listed again: 1\n" in restore(s.server, tmp_path / "backup").stdout
     assert s.keys() == ["deleted"]
+
+
+def test_lasting_facts_hold_only_digests_and_numbers(ends):
+    s, _ = ends.new_bucket()
+    s.put("zelda/passport", Metadata={"person": "zelda"})
+    s.erase(url(s), "--subject", "person=zelda", "--reason", "zelda has asked")
+    s.cli("user", "add", "zelda", "--account", "root", "--access-key", "zelda", "--secret-key", "secret-of-zelda")
+    s.cli("user", "rm", "/zelda")
+    erased, revoked = (ledger_rows(s.server.data, table) for table in ("ledger", "revocation"))
+    assert {(len(digest), *map(type, rest)) for digest, *rest in erased} == {(16, int, int)}
+    shapes = {(re.sub("[0-9a-f]{32}$", "", name), *map(type, rest)) for name, *rest in revoked}
+    assert shapes == {("access\n", int, int)}

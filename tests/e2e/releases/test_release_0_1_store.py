@@ -16,7 +16,7 @@ from rig import ROOT
 from rig.edge import edge_agent
 from rig.s3.recount import counts, recount
 from rig.server import GODWIT, Server, environment, run_godwit
-from rig.storage.traces import catalogue_files_with
+from rig.storage.traces import catalogue_files_with, ledger_rows
 from rig.util import eventually, exclusive, md5, need, refused
 
 ARCHIVE = os.path.join(ROOT, "tests/golden/release-0.1.0.tar.xz")
@@ -223,6 +223,12 @@ def test_a_device_goes_on_where_it_was(store, release):
     finally:
         agent.terminate()
         agent.wait()
+
+
+def test_erasures_enter_the_ledger_without_a_step_by_the_operator(store, s3):
+    s3.put_object(Bucket="sealed", Key="ann", Body=b"x")
+    local(store, "erase", "s3://sealed/ann")
+    eventually(lambda: ledger_rows(store.data), timeout=120)
 
 
 def test_the_store_goes_on_and_is_sound(store, s3):

@@ -15,7 +15,7 @@ import pytest
 from rig.events.receiver import Receiver
 from rig.releases import released
 from rig.releases.released import MEMBERS
-from rig.storage.traces import catalogue_files_with, stored_secrets
+from rig.storage.traces import catalogue_files_with, ledger_rows, stored_secrets
 from rig.util import eventually, md5, run
 
 
@@ -195,6 +195,13 @@ class Stores:
             assert raw.delete("small", str(key)).status == 204
         eventually(lambda: chunk("0")["id"] != before["id"], timeout=120)
         assert raw.get("small", "0").body == body
+
+    @pytest.mark.parametrize("name", ["twin", "c1"])
+    def test_erasures_enter_the_ledger_without_a_step_by_the_operator(self, estate, name):
+        raw = estate.raw(name)
+        assert raw.request("PUT", "forgotten").status == raw.put("forgotten", "ann").status == 200
+        estate.cli(name, "erase s3://forgotten/ann")
+        eventually(lambda: ledger_rows(estate[name].data), timeout=120)
 
     def test_the_stores_are_sound_afterwards(self, estate):
         for name in "one", "twin", "far":

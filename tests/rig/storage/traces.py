@@ -87,3 +87,9 @@ def catalogue_files_with(data, secrets):
     """Returns the files of the catalogue, including its log, that hold one of the texts."""
     assert secrets
     return files_holding(os.path.join(data, "meta"), [text.encode() for text in secrets])
+
+
+def ledger_rows(data, table="ledger"):
+    """The facts of all partitions."""
+    paths = glob.glob(os.path.join(data, "meta", "**", "catalogue.db"), recursive=True)
+    return [row for path in paths for row in rows_of(path, f"SELECT * FROM {table}")]
