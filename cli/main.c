@@ -239,6 +239,19 @@ static const struct usual_word {
      "rebuilds\ndamaged shards by itself; for a stopped one, use godwit verify "
      "--repair.\n"},
     {{"mirror"}, "sync", "", ""},
+    {{"quota", "quotas"}, "limit", "", ""},
+    {{"health"}, "status", "", ""},
+    {{"disk", "disks"}, "drive", "", ""},
+    {{"encrypt", "encryption"},
+     "kms",
+     "",
+     "That manages the keys. To encrypt a bucket, use godwit bucket set "
+     "--kms-key.\n"},
+    {{"scrub"},
+     "verify",
+     "",
+     "That checks a stopped store. A running store scrubs its drives by "
+     "itself.\n"},
 };
 
 static int unknown_command(const char *name)

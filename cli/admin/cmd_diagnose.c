@@ -516,7 +516,10 @@ static void advise_on(struct findings *f, const struct json_node *status,
         say(f,
             "Start the other servers, and wait. If their addresses have "
             "changed, start this one with --join and another one's new "
-            "address. " NAME_OTHERS);
+            "address. " NAME_OTHERS
+            " If a majority of the voters is permanently lost, with their "
+            "drives, recover the quorum with godwit catalogue recover. That "
+            "can lose the latest writes, so read godwit help catalogue first.");
     } else if (strcmp(state, "paused") == 0) {
         conclude(f, state, "The store was restored or copied.");
         step(f,
@@ -621,11 +624,13 @@ static void print_advice(const struct json_node *json)
 {
     answer_print(json, "{state}: {says}\n\n");
     ANSWER_EACH (w, json, "ways") {
+        answer_print(w, answer_is(w, "way", "mirror") ? "The copy in the mirror"
+                                                      : "The copy in {way}");
         answer_print(
             w, answer_is(w, "why_not?", "")
-                   ? "{way} brings back the changes up to log entry {entry:n}"
-                   : "{way} brings back nothing: {why_not}");
-        answer_print_set(w, ", of {as_of_ms:time} UTC");
+                   ? " has the catalogue's changes up to log entry {entry:n}"
+                   : " cannot be used: {why_not}");
+        answer_print_set(w, ", as of {as_of_ms:time} UTC");
         putchar('\n');
     }
     ANSWER_EACH (s, json, "next") {

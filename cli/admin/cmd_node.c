@@ -150,6 +150,21 @@ static int act_on(void *options, int rest, char **argv, struct err *err)
                          : err_set(err, ERR_BAD_INPUT,
                                    "unlabel: expected the ids of drives");
     }
+    /* People look for these tasks here, but they are done without a command. */
+    if (strcmp(argv[1], "add") == 0) {
+        return err_set(err, ERR_BAD_INPUT, "%s",
+                       node
+                           ? "to add a server, run godwit token add, and start "
+                             "the new server with --join and --token"
+                           : "to add a drive to a cluster, restart its server "
+                             "with another --drive PATH");
+    }
+    if (!node && strcmp(argv[1], "replace") == 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "to replace a failed drive, mount the new disk with an "
+                       "empty folder at the drive's path; if the drive still "
+                       "works, first remove it (see godwit help drive)");
+    }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, or drain, resume or rm followed by %s",
                    node ? "a server's id or name" : "a drive's id");

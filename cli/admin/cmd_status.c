@@ -304,13 +304,18 @@ static void print_survival(const struct json_node *json)
     const struct json_node *s = answer_at(json, "survives");
     uint64_t drives = answer_u64(s, "drives"), disks = answer_u64(s, "disks");
 
-    answer_print(json,
-                 "Rehearsed  {rehearsal.succeeded_ms:time|not yet} (the last "
-                 "successful recovery check)\n");
+    answer_print(json, answer_u64(json, "rehearsal.succeeded_ms?") != 0
+                           ? "Rehearsed  {rehearsal.succeeded_ms:time} (the "
+                             "last successful recovery check)\n"
+                           : "Rehearsed  not yet: no recovery check has "
+                             "succeeded; godwit catalogue rehearse runs one\n");
     answer_print_set(json, "           {rehearsal.untested?}\n");
     print_failures("Survives   ", drives, "drive");
     print_failures(failures_joint(drives, disks), disks, "disk");
-    fputs("\n           If all data folders are lost, ", stdout);
+    putchar('\n');
+    /* These give the reasons for the numbers, so they come right after them. */
+    answer_print_each(s, "says", "           {}\n");
+    fputs("           If all data folders are lost, ", stdout);
     if (answer_at(s, "drives_with_data_folders")->kind == JSON_NULL) {
         puts("the drives cannot restore the store.");
     } else {
@@ -318,7 +323,6 @@ static void print_survival(const struct json_node *json)
                        answer_u64(s, "drives_with_data_folders"), "drive");
         puts(".");
     }
-    answer_print_each(s, "says", "           {}\n");
 }
 
 /* Earlier releases do not report on the index. */

@@ -44,7 +44,7 @@ static void translate_cluster(struct translation *t)
         add(t, "no-leader-yet", s, "has no leader yet", "wait");
     } else if (answer_u64(s, "catalogue.leader") == 0) {
         add(t, "no-quorum", s,
-            "a majority of the voters is unreachable: nothing can be written",
+            "a majority of the voters is unreachable, so reads and writes fail",
             "bring them back");
     }
     ANSWER_EACH (server, s, "cluster.servers") {

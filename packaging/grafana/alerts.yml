@@ -46,7 +46,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows of no leader: nothing can be written"
+          summary: "{{ $labels.instance }} knows of no leader, so reads and writes fail"
           description: >-
             Bring the missing voters back, or repair the network between them. If they are
             permanently lost, run godwit diagnose (docs/operate/RECOVER.md).
@@ -88,9 +88,9 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no room for its catalogue, or cannot write there"
+          summary: "{{ $labels.instance }} has no free space for its catalogue, or cannot write there"
           description: >-
-            Make room on the disk of DATA/meta, or remount that disk for writing.
+            Free some space on the disk of DATA/meta, or remount that disk for writing.
       - alert: GodwitDriveFailed
         expr: godwit_drive_up == 0 and godwit_drive_full == 0 unless godwit_drive_removed == 1
         for: 1m
@@ -260,7 +260,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "the followed copy of the catalogue is {{ $value | humanizeDuration }} behind"
+          summary: "the continuous catalogue backup is {{ $value | humanizeDuration }} behind"
           description: >-
             `godwit status` shows the reason. See docs/operate/CONTINUOUS.md.
       - alert: GodwitMoveFailing

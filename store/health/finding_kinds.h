@@ -21,7 +21,7 @@ KIND(no_quorum, "no-quorum", CRITICAL, CATALOGUE,
      .title = "The cluster has lost its quorum.",
      .todo =
          "bring back a majority of the voters, or repair the network between "
-         "them");
+         "them; if they are permanently lost, run `godwit diagnose`");
 KIND(
     no_leader_yet, "no-leader-yet", DEGRADED, CATALOGUE,
     .title = "The catalogue has no leader yet.",
@@ -36,7 +36,7 @@ KIND(server_down, "server-down", DEGRADED, SERVERS, .is_private = true,
      .title = "A server is down.",
      .todo =
          "start it, or repair the network; if a server is permanently lost, "
-         "remove it with `godwit node rm`");
+         "remove it with `godwit node rm N --force`");
 KIND(server_awaited, "server-awaited", DEGRADED, SERVERS, .is_private = true,
      .title = "A server has not answered yet.",
      .todo = "wait for up to 30 seconds, because a server has just started");

@@ -141,7 +141,7 @@ static void judge_quorum(const struct measured *m, const struct totals *t,
         return;
     }
     add(f, &no_quorum, 0,
-        "a majority of the voters is unreachable: nothing can be written");
+        "a majority of the voters is unreachable, so reads and writes fail");
 }
 
 static void judge_service(const struct measured_server *s,

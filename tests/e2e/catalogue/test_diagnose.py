@@ -70,7 +70,10 @@ def test_a_sound_server_is_only_started_and_a_lost_folder_comes_back(s):
     s.lose(1, 4)
     advice = diagnose(*usual(s))
     assert advice["state"] == "catalogue-lost" and not os.path.exists(s.data)
-    shown = [line for line in run_godwit("diagnose", *usual(s)).stdout.splitlines() if "--data" in line]
+    printed = run_godwit("diagnose", *usual(s)).stdout
+    assert f"The copy in {s.data} cannot be used: " in printed
+    assert "The copy in the mirror has the catalogue's changes up to log entry " in printed
+    shown = [line for line in printed.splitlines() if "--data" in line]
     assert [shlex.split(line) for line in shown] == [advice["next"][0]["run"]]
     assert heal(s) == ["catalogue restore", "catalogue resume"]
     assert_has(s, bodies)

@@ -103,7 +103,7 @@ def test_the_numbers_are_printed_as_sentences(store):
     s = store("--ec", "1+2", *LARGE_SEGMENTS, drives=3)
     eventually(lambda: numbers(s) == (2, 0, 1))
     shown = s.cli("status", check=False, text=True).stdout
-    assert "Survives   2 drive failures, but no disk failure\n" in shown
+    assert "Survives   2 drive failures, but no disk failure\n           3 drives share one disk" in shown
     assert "can restore the store, and tolerate 1 drive failure.\n" in shown
 
 

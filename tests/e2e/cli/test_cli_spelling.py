@@ -78,10 +78,18 @@ def test_no_other_verb_stands_in(server, line):
     ("user ls -json", "--json"), ("sync -n a b", "--dry-run"), ("mirror a b", "sync"),
     ("backup", "catalogue backup"), ("help restore", "catalogue restore"), ("replicate", "link"),
     ("migrate", "move"), ("tier", "class"), ("heal", "explain --lost --heal"),
+    ("quota", "limit"), ("health", "status"), ("disk", "drive"), ("encrypt", "kms"), ("scrub", "verify"),
     ("remote add x --secret-keyfile f", "--secret-key-file")])
 def test_did_you_mean(server, line, meant):
     done = server.cli(*line.split(), check=False)
     assert done.returncode == 2 and f"did you mean {meant}?" in done.stderr.decode(), done
+
+
+@pytest.mark.parametrize("line, advice", [
+    ("node add", "godwit token add"), ("drive add /mnt/d7", "another --drive"), ("drive replace 1", "mount the new disk")])
+def test_a_task_without_a_command_is_explained(server, line, advice):
+    done = server.cli(*line.split(), check=False)
+    assert done.returncode == 2 and advice in done.stderr.decode(), done
 
 
 def test_du_takes_h_beside_a_name(server, bucket):

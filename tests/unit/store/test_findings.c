@@ -133,7 +133,8 @@ static void an_election_or_a_start_is_no_lost_quorum(void **state)
     m.starting = true;
     expect("critical server-not-ready 1;degraded no-leader-yet 0;", "");
     be_leaderless(6000);
-    expect("critical no-quorum 0;critical server-not-ready 1;", "");
+    expect("critical no-quorum 0;critical server-not-ready 1;",
+           "reads and writes fail");
 }
 
 static void each_state_of_a_drive_has_its_finding(void **state)
