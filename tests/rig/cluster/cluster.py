@@ -217,6 +217,7 @@ class Cluster:
         self.own_lab = lab is None
         self.lab = lab or netlab.Lab()
         self.members = []
+        self.loads = []
         self.suspect = False  # a test of it failed
         living.append(self)
         try:
@@ -337,8 +338,9 @@ class Cluster:
     def load(self, bucket="history", members=None, **more):
         """A Load over all gateways."""
         more.setdefault("timeout", 2.0)
-        return Load([m.address for m in members or self.members], ACCESS,
-                    SECRET, bucket, **more).make_bucket(tries=50)
+        self.loads.append(Load([m.address for m in members or self.members], ACCESS,
+                               SECRET, bucket, **more))
+        return self.loads[-1].make_bucket(tries=50)
 
     def logs(self, lines=30):
         return "\n".join(f"--- {m}\n{m.log(lines)}" for m in self.members
@@ -347,6 +349,9 @@ class Cluster:
     def close(self, complain=True):
         """End all and remove all; complains of one that died by itself."""
         living.remove(self)
+        # A failed test leaves its load running, and another test's cluster gets these addresses.
+        for load in self.loads:
+            load.ending.set()
         died = []
         for member in self.members:
             for process in () if member.may_end else member.host.processes:
