@@ -16,7 +16,6 @@
 #include "store/documents/s3_replication.h"
 #include "store/links/link_check.h"
 #include "store/links/link_destinations.h"
-#include "store/objects/away_remote.h"
 #include "store/objects/storage_class.h"
 #include "store/remotes/remote_identity.h"
 #include "store/remotes/remote_marks.h"
@@ -101,18 +100,21 @@ enum right { RIGHT_LIST, RIGHT_VERSIONING, RIGHT_GET, RIGHT_PUT, RIGHTS };
 static const char *const right_names[RIGHTS] = {
     "s3:ListBucket", "s3:GetBucketVersioning", "s3:GetObject", "s3:PutObject"};
 
-/* It reads an object that exists, because whoever may list a bucket may be told
- * that another one is missing. */
-static void try_reading(struct s3_client *client, const struct s3_list *l,
-                        struct err *why)
+/* It asks for an object that exists, because whoever may list a bucket may be
+ * told that another one is missing. A HEAD needs the same right as a GET, and
+ * fetches nothing from a store that charges for retrieval. */
+static bool is_denied_reading(struct s3_client *client, const struct s3_list *l)
 {
     struct s3_page page = {0};
+    bool denied = false;
 
     if (s3_client_list_objects(client, l, &page, NULL) == 0 &&
         page.object_count > 0) {
-        away_read_byte(client, l->bucket, page.objects[0].key, NULL, 0, why);
+        denied = s3_client_head_object(client, l->bucket, page.objects[0].key,
+                                       NULL, NULL) == ERR_DENIED;
     }
     s3_page_free(&page);
+    return denied;
 }
 
 /* Returns true if @u needs @right, and the store knows the key but denies it.
@@ -126,12 +128,13 @@ static bool lacks(struct s3_client *client, struct remote_use u,
     char *document = NULL;
     enum s3_trial_encryption how;
 
+    if (right == RIGHT_GET) {
+        return u.kind != USE_LINK && is_denied_reading(client, &l);
+    }
     if (right == RIGHT_LIST) {
         s3_client_list_objects(client, &l, &page, &why);
     } else if (right == RIGHT_VERSIONING && u.kind == USE_LINK) {
         s3_client_get_document(client, u.bucket, "versioning", &document, &why);
-    } else if (right == RIGHT_GET && u.kind != USE_LINK) {
-        try_reading(client, &l, &why);
     } else if (right == RIGHT_PUT && u.kind != USE_MOVE) {
         s3_trial_upload(client, u.bucket, u.prefix, &how, &why);
     }
