@@ -411,9 +411,9 @@ int s3_client_ask(struct s3_client *c, const char *method, const char *path,
  * s3_client_ask. */
 int s3_client_post(struct s3_client *c, const struct s3_put *p,
                    const char *const *pairs, struct buf *out, struct err *err);
-/* Sends a request that has the HTTP method @method and no body. The bucket, key
- * and headers are taken from @p. If @p->key is NULL, the request addresses the
- * bucket itself. @pairs holds the query parameters as alternating names and
+/* Sends a request with the HTTP method @method. @p has the bucket, key, headers
+ * and any body, which is in memory. If @p->key is NULL, the request addresses
+ * the bucket itself. @pairs holds the query parameters as alternating names and
  * values, ending with a NULL name. If a value is NULL, the parameter is sent
  * with an empty value (s3_client_ask would omit it). After a success the caller
  * frees @out. */

@@ -716,6 +716,10 @@ int s3_client_call(struct s3_client *c, const char *method,
 {
     struct s3_call k = {.method = method, .bucket = p->bucket, .key = p->key};
 
+    if (p->body.data != NULL) {
+        k.body = &p->body;
+        k.md5 = true;
+    }
     s3_call_about(&k, p);
     for (; pairs != NULL && pairs[0] != NULL; pairs += 2) {
         s3_query(&k, pairs[0], pairs[1]);

@@ -10,6 +10,7 @@
 #include "client/s3_internal.h"
 
 #define BAD_REQUEST 400
+#define NO_UPLOAD "godwit-probe" /* an id that no store has given */
 
 bool s3_trial_is_refusal(int rc)
 {
@@ -91,11 +92,14 @@ static enum s3_trial_encryption encryption_named(const char *name)
     return text_starts(name, "aws:kms") ? S3_TRIAL_SSE_KMS : S3_TRIAL_SSE_S3;
 }
 
-int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
-                    enum s3_trial_encryption *how, struct err *err)
+/* @wish is a further header of the request, or NULL. */
+static int begin_and_abort(struct s3_client *c, const char *bucket,
+                           const char *prefix, const struct http_header *wish,
+                           enum s3_trial_encryption *how, struct err *err)
 {
     char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
-    const struct s3_put put = {.bucket = bucket, .key = key};
+    const struct s3_put put = {bucket, key, .headers = wish,
+                               .header_count = wish != NULL};
     char *id, *encryption;
     int rc = s3_client_create_upload(c, &put, &id, &encryption, err);
 
@@ -105,6 +109,57 @@ int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
         s3_client_abort_upload(c, &u, NULL); /* it holds no bytes */
         free(encryption);
         free(id);
+    }
+    free(key);
+    return rc;
+}
+
+int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
+                    enum s3_trial_encryption *how, struct err *err)
+{
+    return begin_and_abort(c, bucket, prefix, NULL, how, err);
+}
+
+int s3_trial_encrypted_upload(struct s3_client *c, const char *bucket,
+                              const char *prefix, enum s3_trial_encryption *how,
+                              struct err *err)
+{
+    const struct http_header wish = {"x-amz-server-side-encryption", "AES256"};
+    const struct http_header bad = {wish.name, "trial"};
+    int rc = begin_and_abort(c, bucket, prefix, &wish, how, err);
+    enum s3_trial_encryption unused;
+
+    /* MinIO names no encryption in that answer. But only a store that reads the
+     * header tells a bad value from a good one. */
+    if (rc == 0 && *how == S3_TRIAL_CLEAR &&
+        begin_and_abort(c, bucket, prefix, &bad, &unused, NULL) ==
+            ERR_BAD_INPUT) {
+        *how = S3_TRIAL_SSE_S3;
+    }
+    return rc;
+}
+
+/* A part of an upload that does not exist needs the same right as a new upload.
+ * It is only the second choice, because a store may look for the upload first.
+ */
+int s3_trial_write(struct s3_client *c, const char *bucket, const char *prefix,
+                   struct err *err)
+{
+    char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
+    const struct s3_body empty = {.data = ""};
+    struct s3_call abort = {.method = "DELETE", .bucket = bucket, .key = key};
+    struct s3_call part = {
+        .method = "PUT", .bucket = bucket, .key = key, .body = &empty};
+    enum s3_trial_encryption how;
+    int rc;
+
+    s3_query(&abort, "uploadId", NO_UPLOAD);
+    if (s3_call_plain(c, &abort, NULL) == ERR_DENIED) {
+        s3_query(&part, "partNumber", "1");
+        s3_query(&part, "uploadId", NO_UPLOAD);
+        rc = s3_call_plain(c, &part, err);
+    } else {
+        rc = s3_trial_upload(c, bucket, prefix, &how, err);
     }
     free(key);
     return rc;

@@ -55,6 +55,14 @@ enum s3_trial_encryption { S3_TRIAL_CLEAR, S3_TRIAL_SSE_S3, S3_TRIAL_SSE_KMS };
  * have encrypted the object without being asked. */
 int s3_trial_upload(struct s3_client *c, const char *bucket, const char *prefix,
                     enum s3_trial_encryption *how, struct err *err);
+/* Does the same, but asks for SSE-S3. */
+int s3_trial_encrypted_upload(struct s3_client *c, const char *bucket,
+                              const char *prefix, enum s3_trial_encryption *how,
+                              struct err *err);
+/* Returns ERR_DENIED if the store denies an upload below @prefix. It begins
+ * none that the access key could not abort. */
+int s3_trial_write(struct s3_client *c, const char *bucket, const char *prefix,
+                   struct err *err);
 
 /* ---- keys (s3_trial_keys.c) ---- */
 

@@ -17,6 +17,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_check.h"
+#include "store/links/link_rights.h"
 
 #define LOOK_MIN_MS 50 /* between looks at a running check; it doubles */
 #define LOOK_MAX_MS 1000
@@ -279,6 +280,31 @@ static void warn_of_locks(struct s3_client *c, const char *bucket,
     free(here);
 }
 
+static int put_rules(struct s3_client *client, const char *bucket,
+                     const struct buf *rules, struct err *err)
+{
+    const struct http_header try_rights = {LINK_RIGHTS_TRY_HEADER, "true"};
+    const struct s3_put p = {.bucket = bucket,
+                             .content_type = "application/xml",
+                             .headers = &try_rights,
+                             .header_count = 1,
+                             .body = {.data = rules->data, .size = rules->len}};
+    struct http_response response = {0};
+    const char *denied;
+    int rc = s3_client_call(client, "PUT", &p, STRINGS("replication", NULL),
+                            &response, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    denied = http_response_header(&response, LINK_RIGHTS_DENIED_HEADER);
+    if (denied != NULL) {
+        fprintf(stderr, WARNING "%s\n", denied);
+    }
+    http_response_free(&response);
+    return 0;
+}
+
 /* @to is REMOTE/BUCKET, or REMOTE for a bucket of the same name. */
 static int add_link(const struct options *o, struct s3_client *client,
                     const char *bucket, const char *to, struct err *err)
@@ -307,10 +333,8 @@ static int add_link(const struct options *o, struct s3_client *client,
     warn_of_locks(client, bucket, &plan);
     rc = replace_rules(o, client, bucket, &plan, err);
     s3_replication_write(&plan, &rules);
-    buf_char(&rules, '\0');
     if (rc == 0) {
-        rc = s3_client_put_document(client, bucket, NULL, NULL, "replication",
-                                    (const char *)rules.data, err);
+        rc = put_rules(client, bucket, &rules, err);
     }
     if (rc == 0) {
         result_texts(o->common.json, STRINGS("bucket", bucket, "to", to));

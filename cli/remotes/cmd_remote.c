@@ -165,6 +165,10 @@ static int add(const struct options *o, const char *name, struct err *err)
             name);
     }
     if (rc == 0) {
+        ANSWER_EACH (denial, a.root, "denied_rights?") {
+            fprintf(stderr, "godwit remote: warning: %s\n",
+                    answer_text(denial, ""));
+        }
         misspelt_users(&o->common, o->users);
     }
     buf_wipe(&secret);

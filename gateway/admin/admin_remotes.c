@@ -15,6 +15,7 @@
 #include "store/documents/s3_names.h"
 #include "store/keys/remote.h"
 #include "store/links/link_remote.h"
+#include "store/links/link_rights.h"
 #include "store/remotes/remote_identity.h"
 #include "store/remotes/remote_marks.h"
 #include "store/sites/site_group.h"
@@ -235,15 +236,49 @@ static int assume(struct request *r, const struct wish *w, struct err *err)
     return remote_record(r->store, w->name, "", m, &actor, err);
 }
 
+struct new_key {
+    struct request *request;
+    const struct meta_remote *remote;
+};
+
+static int tell_denied_rights(void *new_key, struct remote_use u,
+                              struct err *err)
+{
+    const struct new_key *k = new_key;
+    struct buf warning = {0};
+
+    (void)err;
+    if (u.kind == USE_LINK) {
+        link_rights_try(k->request->store, k->remote, u.rules, &warning);
+    }
+    if (warning.len > 0) {
+        json_write_text(k->request->json, NULL, (const char *)warning.data);
+    }
+    buf_free(&warning);
+    return 0;
+}
+
+/* The key is stored by now, so a failure only shortens the list. */
+static void try_links(struct request *r, const struct meta_remote *remote)
+{
+    struct new_key k = {r, remote};
+
+    json_write_array(r->json, "denied_rights");
+    remote_uses_each(r->store, remote->name, tell_denied_rights, &k,
+                     &(struct err){{0}});
+    json_write_end(r->json);
+}
+
 /* Nothing is stored unless the store has passed the trials. */
 static int put_remote(struct request *r, const struct wish *w,
                       const struct meta_remote *remote, struct err *err)
 {
     enum remote_kind kind = REMOTE_PLAIN;
+    bool changes_key = w->old.name != NULL &&
+                       strcmp(remote->access_key, w->old.access_key) != 0;
     int rc = remote_try(r->store, remote, &kind, err);
 
-    if (rc == 0 && w->old.name != NULL &&
-        strcmp(remote->access_key, w->old.access_key) != 0) {
+    if (rc == 0 && changes_key) {
         rc = remote_try_rights(r->store, &w->old, remote, err);
     }
     if (rc != 0) {
@@ -258,6 +293,9 @@ static int put_remote(struct request *r, const struct wish *w,
             remote->name);
     }
     rc = save(r, remote, kind, err);
+    if (rc == 0 && changes_key) {
+        try_links(r, remote);
+    }
     return rc == 0 && w->assume != NULL ? assume(r, w, err) : rc;
 }
 

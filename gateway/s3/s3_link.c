@@ -25,6 +25,7 @@
 #include "store/links/link_check.h"
 #include "store/links/link_destinations.h"
 #include "store/links/link_remote.h"
+#include "store/links/link_rights.h"
 #include "store/moves/move.h"
 #include "store/objects/link_status.h"
 #include "store/remotes/remote_identity.h"
@@ -384,6 +385,22 @@ static bool keep_extensions(struct linking *l)
            refuse(l, "the document is too long");
 }
 
+/* Other clients would not show the result, so they are spared the trials. */
+static void tell_denied_rights(const struct linking *l)
+{
+    struct request *r = l->request;
+    struct buf warning = {0};
+
+    if (request_header(r, LINK_RIGHTS_TRY_HEADER) != NULL) {
+        link_rights_try(r->store, &l->remote, &l->rules, &warning);
+    }
+    if (warning.len > 0) {
+        reply_header_text(r, LINK_RIGHTS_DENIED_HEADER,
+                          (const char *)warning.data);
+    }
+    buf_free(&warning);
+}
+
 bool s3_link_fits(struct request *r, struct buf *value)
 {
     struct linking l = {.request = r, .value = value};
@@ -407,6 +424,9 @@ bool s3_link_fits(struct request *r, struct buf *value)
                                  &err);
     }
     good = request_ok(r, rc, &err) && good;
+    if (good) {
+        tell_denied_rights(&l);
+    }
     author_free(&l.author);
     s3_replication_free(&l.before);
     s3_replication_free(&l.rules);

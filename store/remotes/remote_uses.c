@@ -126,7 +126,6 @@ static bool lacks(struct s3_client *client, struct remote_use u,
     struct s3_page page = {0};
     struct err why = {{0}};
     char *document = NULL;
-    enum s3_trial_encryption how;
 
     if (right == RIGHT_GET) {
         return u.kind != USE_LINK && is_denied_reading(client, &l);
@@ -136,7 +135,7 @@ static bool lacks(struct s3_client *client, struct remote_use u,
     } else if (right == RIGHT_VERSIONING && u.kind == USE_LINK) {
         s3_client_get_document(client, u.bucket, "versioning", &document, &why);
     } else if (right == RIGHT_PUT && u.kind != USE_MOVE) {
-        s3_trial_upload(client, u.bucket, u.prefix, &how, &why);
+        s3_trial_write(client, u.bucket, u.prefix, &why);
     }
     s3_page_free(&page);
     free(document);

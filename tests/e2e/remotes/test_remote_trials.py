@@ -8,6 +8,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 
 import pytest
 
@@ -323,6 +324,36 @@ def test_an_update_changes_only_what_it_names(t):
     assert "* may no longer" in t.change("--url", t.there.endpoint, keys=keys).stdout
     assert t.row("remotes", "name") == before | {"access_key": keys[0], "users": ""}
     assert "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
+
+
+READS = "s3:List*", "s3:Get*"
+
+
+@pytest.mark.parametrize("disguise,actions,lacking", [
+    (None, READS, "s3:PutObject s3:ReplicateObject s3:DeleteObjectVersion"),
+    (None, (*READS, "s3:PutObject", "s3:ReplicateObject"), "s3:ReplicateDelete s3:DeleteObjectVersion"),
+    (None, ("s3:*",), ""),
+    (disguises.Plain, READS, "s3:PutObject s3:DeleteObjectVersion"),
+    (disguises.Plain, (*READS, "s3:PutObject", "s3:DeleteObject*"), "")])
+def test_link_add_names_the_rights_that_the_key_lacks(t, disguise, actions, lacking):
+    url = t.enter_context(disguise(t.there.port)).url if disguise else t.there.endpoint
+    t.change("--url", url, "--accept", "ids,times", keys=t.key_for(*actions))
+    said = t.here.cli("link", "add", t.name, t.name, text=True).stderr
+    t.callback(t.here.cli, "link", "rm", t.name)
+    assert re.findall(r"s3:\w+", said) == lacking.split()
+    assert not t.replicas() and "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
+    assert not t.change(keys=t.there.credentials).stderr  # the right may come later
+    t.put("k")
+    t.drain()
+    assert t.replicas() == ["k"]
+
+
+def test_a_new_key_that_may_not_delete_is_taken_with_a_warning(t):
+    t.add(disguises.Plain)
+    t.link()
+    said = t.change(keys=t.key_for(*READS, "s3:PutObject")).stderr
+    assert "denied s3:DeleteObjectVersion; deletions and erasures" in said
+    assert not t.replicas() and "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
 
 
 def test_a_new_key_must_be_able_to_read_what_only_the_remote_has(t):
