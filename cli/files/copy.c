@@ -244,6 +244,21 @@ static bool may_be_about_encryption(int refusal, const struct err *why)
            strstr(why->text, "QuotaExceeded: ") == NULL;
 }
 
+/* The source of a move may be the only encrypted copy. */
+static int confirm_encrypted(const struct copy *c, const struct copy_pair *i,
+                             struct err *err)
+{
+    struct err why = {{0}};
+
+    if (target_check_encrypted(c->target, i->to, &why) == 0) {
+        return 0;
+    }
+    return err_set(err, ERR_IO,
+                   "copied, but not removed: s3://%s may store the copy in the "
+                   "clear (%s); --encryption target accepts that",
+                   c->to.bucket, why.text);
+}
+
 /* A target may lack encryption, or its policy may demand another kind. */
 static int copy_across(struct copy *c, const struct copy_pair *i,
                        unsigned parallel, struct err *err)
@@ -254,6 +269,9 @@ static int copy_across(struct copy *c, const struct copy_pair *i,
     struct err why = *err;
     int rc;
 
+    if (asked && refusal == 0 && c->o->move) {
+        return confirm_encrypted(c, i, err);
+    }
     if (!asked || !may_be_about_encryption(refusal, &why)) {
         return refusal;
     }

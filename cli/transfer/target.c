@@ -136,6 +136,47 @@ int target_encryption(struct target *t, const char *key,
                    : 0;
 }
 
+/* One may write where one may not read. */
+static int try_encrypting(struct target *t, const char *key, bool *encrypts,
+                          struct err *err)
+{
+    char *folder = mem_strndup(key, (size_t)(name_last(key) - key));
+    int rc = 0;
+
+    pthread_mutex_lock(&trying);
+    if (!t->tried_asking) {
+        rc = s3_trial_encrypted_upload(t->client, t->bucket, folder,
+                                       &t->asked_upload, err);
+        t->tried_asking = rc == 0;
+    }
+    *encrypts = t->asked_upload != S3_TRIAL_CLEAR;
+    pthread_mutex_unlock(&trying);
+    free(folder);
+    return rc;
+}
+
+int target_check_encrypted(struct target *t, const char *key, struct err *err)
+{
+    struct s3_info copy = {.size = 0};
+    bool encrypted;
+    int rc;
+
+    if (t->kind == REMOTE_GODWIT) { /* it refuses what it cannot do */
+        return 0;
+    }
+    rc = s3_client_head_object(t->client, t->bucket, key, &copy, err);
+    encrypted = rc == 0 && http_response_header(&copy.response, KIND) != NULL;
+    s3_info_free(&copy);
+    if (rc == ERR_DENIED) {
+        rc = try_encrypting(t, key, &encrypted, err);
+    }
+    if (rc == 0 && !encrypted) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the request for encryption was ignored");
+    }
+    return rc;
+}
+
 int target_check_key(struct target *t, const char *key, struct err *err)
 {
     struct err why = {{0}};

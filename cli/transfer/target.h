@@ -39,8 +39,8 @@ struct target {
     uint64_t ahead_ms; /* how far its clock is ahead, or 0 */
     enum target_default encryption;
     /* The results of trials (client/s3_trial.h), which a mutex guards. */
-    bool tried_minio, speaks_minio, tried_upload;
-    enum s3_trial_encryption upload;
+    bool tried_minio, speaks_minio, tried_upload, tried_asking;
+    enum s3_trial_encryption upload, asked_upload;
     struct s3_key_trials keys;
 };
 
@@ -62,6 +62,10 @@ int target_encryption(struct target *t, const char *key,
                       const struct http_response *source,
                       struct http_header out[TARGET_HEADERS_MAX], size_t *count,
                       struct err *err);
+
+/* Fails unless the store shows that it has heeded the request to encrypt @key,
+ * which has just been stored. */
+int target_check_encrypted(struct target *t, const char *key, struct err *err);
 
 /* Returns ERR_DENIED if @key might be stored as another. */
 int target_check_key(struct target *t, const char *key, struct err *err);

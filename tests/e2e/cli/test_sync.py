@@ -17,7 +17,7 @@ import threading
 
 import pytest
 
-from rig.remotes import site_group
+from rig.remotes import disguises, site_group
 from rig.remotes.linked import Linked, versioned
 from rig.s3.site import Site
 from rig.server import GODWIT, environment
@@ -240,6 +240,42 @@ def test_only_cp_goes_on_if_the_target_refuses_encryption(t, e, proxy):
         assert e.copied(*words, *far, code=1, told="--encryption target") == "none missing missing"
     assert t.keys() == ["p/kms", "p/s3"]
     assert e.copied("mv", "-r", "--encryption", "target", *far) == "missing none none"
+
+
+class IgnoresEncryption(disguises.Plain):
+    def answer(self, request):
+        if request.headers["x-amz-server-side-encryption"] == "trial":
+            return 200, b"<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>"
+        return None
+
+    def edit(self, request, headers, body):
+        headers.pop("x-amz-server-side-encryption", None)
+        return body
+
+
+class EncryptsSilently(disguises.Plain):
+    """Like MinIO, it names no encryption when an upload begins."""
+
+    def edit(self, request, headers, body):
+        if "uploads" in request.query:
+            headers.pop("x-amz-server-side-encryption", None)
+        return body
+
+
+@pytest.mark.parametrize("may_read", [True, False])
+def test_mv_keeps_its_source_unless_the_target_confirms_the_encryption(t, e, may_read):
+    def move(endpoint, *options, code=0, told=""):
+        t.fails(code, told, "mv", "-r", *IN_PARTS, "--to-endpoint", endpoint, *options, *e.names)
+        return t.keys()
+
+    if not may_read:
+        e.deny("s3:GetObject")
+    with IgnoresEncryption(t.server.port) as target:
+        assert move(target.url, code=1, told="copied, but not removed") == ["p/kms", "p/s3"]
+        assert move(target.url, "--encryption", "target", "--exclude", "s3") == ["p/s3"]
+    with EncryptsSilently(t.server.port) as target:
+        assert move(target.url) == []
+    assert "Uploads" not in e.s3.list_multipart_uploads(Bucket=e.bucket)
 
 
 def test_a_full_target_is_no_reason_to_do_without_encryption(t, e):
