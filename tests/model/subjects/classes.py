@@ -2,6 +2,7 @@
 from model.ledger import KEYS
 from model.rules import Fault, Rule, begin, need, prepare, step, wait_for
 from model.subjects.objects import write
+from model.subjects.remotes import KEEP_EVERYTHING, add_command, new_key
 
 
 @prepare
@@ -26,6 +27,22 @@ def add_class(w):
 @step(weight=3, key=KEYS)
 def put_in_class(w, key):
     write(w, key, 300_000, headers={"x-amz-storage-class": need(w.classes)})
+
+
+def vault_keys(w):
+    return {node.text for node in w.remotes.peer.get("vault").xml.iter("Key")}
+
+
+@step("remote add", weight=0.5, key=KEYS)
+def offer_key_that_cannot_read(w, key):
+    need(w.classes and w.setting["peer"] in KEEP_EVERYTHING and not w.troubles)
+    before = vault_keys(w)
+    put_in_class(w, key)
+    if not wait_for(lambda: vault_keys(w) - before):
+        raise Fault(Rule.CALM, "a class's data does not reach its remote", ends_history=True)
+    keys = new_key(w, ["s3:List*", "s3:GetBucket*", "s3:Put*", "s3:Delete*", "s3:Abort*"])
+    if w.store.order(add_command(w, "far", keys), may_fail=True).ok:
+        raise Fault(Rule.KEPT, "a remote takes a key that cannot read a class's data", ends_history=True)
 
 
 @step("class check")

@@ -6,7 +6,7 @@ from model.rules import Fault, Rule, begin, check, need, soon, step
 from model.subjects.backups import go_back, restore_server
 from model.subjects.health import follow_advice
 from model.subjects.objects import pick, write
-from model.subjects.remotes import KEEP_EVERYTHING
+from model.subjects.remotes import KEEP_EVERYTHING, add_command, new_key
 
 
 def is_connected(w):
@@ -26,6 +26,19 @@ def link(w, removals):
     need(w.setting["bucket"] == "locked" or not has_locks)  # the command warns of that
     w.store.order(f"link add {BUCKET} far" + " --removals" * (removals == "yes"))
     w.copies["replica"] = w.remotes.peer
+
+
+@step("link add", weight=0.3)
+def link_with_reading_key(w):
+    need(w.setting["peer"] in KEEP_EVERYTHING and not w.troubles)
+    name = w.ledger.name("unsent")
+    w.store.order(f"{add_command(w, name, new_key(w, ['s3:Get*', 's3:List*']))} {w.remotes.accepts}")
+    w.store.order(f"bucket add {name} --versioning on")
+    said = w.store.order(f"link add {name} {name}/{BUCKET}").said
+    for command in f"link rm {name}", f"rb s3://{name}", f"remote rm {name}":
+        w.store.order(command)
+    if "s3:PutObject" not in said:
+        raise Fault(Rule.TRUE, "link add is silent about a key that may only read", said)
 
 
 @step("link rm", weight=0.2)

@@ -26,10 +26,11 @@ class Remote:
     has_proxy: bool = False
 
 
-def new_key(w):
+def new_key(w, only=None):
+    """@only lists the actions of a key that is too weak."""
     peer, keys = w.remotes.peer, (w.ledger.name("remote"), w.ledger.name("secret-of-the-remote-"))
-    policy = iam_policy("s3:*", "*")
-    if w.setting["key"] == "least":
+    policy = iam_policy(only or "s3:*", "*")
+    if w.setting["key"] == "least" and not only:
         policy["Statement"] = [iam_policy(actions, bucket, f"{bucket}/*")["Statement"][0]
                                for use, (actions, bucket) in LEAST.items() if use in w.subjects]
     path = w.shell.write("remote.json", policy)
@@ -49,11 +50,15 @@ def put_nginx_in_front(w):
     w.remotes.has_proxy = True
 
 
+def add_command(w, name, keys):
+    return (f"remote add {name} --url {w.remotes.url} --access-key {keys[0]} "
+            f"--secret-key-file {w.shell.write('remote.secret', keys[1])}")
+
+
 def add(w, name="far"):
     """If the command asks for consent to a loss, the operator follows that advice."""
     remote = w.remotes
-    command = (f"remote add {name} --url {remote.url} --access-key {remote.keys[0]} "
-               f"--secret-key-file {w.shell.write('remote.secret', remote.keys[1])}")
+    command = add_command(w, name, remote.keys)
     result = w.store.order(f"{command} {remote.accepts}", may_fail=True)
     if result.ok:
         return
