@@ -6,10 +6,25 @@ from model.subjects.objects import AGES, pick
 BYPASS = {"x-amz-bypass-governance-retention": "true"}
 
 
+def send_hold(store, version, held):
+    store.send("PUT", version.path, {"legal-hold": "", **version.query},
+               body=f"<LegalHold><Status>{'ON' if held else 'OFF'}</Status></LegalHold>")
+
+
+def shows_lock(store, version):
+    hold, retention = (store.get(version.path, {part: "", **version.query}).body
+                       for part in ("legal-hold", "retention"))
+    return b">ON<" in hold or b">GOVERNANCE<" in retention
+
+
+def lift_locks(store, version):
+    send_hold(store, version, False)
+    store.send("PUT", version.path, {"retention": "", **version.query}, BYPASS, "<Retention></Retention>")
+
+
 def set_hold(w, version, held):
     need(w.setting["bucket"] == "locked" and version.held != held)
-    w.store.send("PUT", version.path, {"legal-hold": "", **version.query},
-                 body=f"<LegalHold><Status>{'ON' if held else 'OFF'}</Status></LegalHold>")
+    send_hold(w.store, version, held)
     version.held = held
 
 

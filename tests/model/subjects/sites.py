@@ -7,6 +7,8 @@ from model.ledger import BUCKET, KEYS, Fate
 from model.machines import Server
 from model.rules import Fault, Rule, begin, check, need, soon, step, wait_for
 from model.subjects.backups import restore_server
+from model.subjects.health import alarms
+from model.subjects.locks import lift_locks, shows_lock
 from model.subjects.objects import write
 
 
@@ -130,9 +132,26 @@ def sites_get_in_sync(w):
             yield Fault(Rule.CALM, "the sites do not get in sync", rows, ends_history=True)
 
 
+def settle_erasures_against_locks(w):
+    """A site that was away keeps the locks that it knows, because locked data never goes. That must raise
+    an alarm, and the manual's remedy must complete the erasure."""
+    other = w.sites.other
+    kept = [v for v in w.ledger.versions if v.fate is Fate.ERASED and shows_lock(other, v)]
+    if not kept:
+        return
+    if not wait_for(lambda: "link-differs" in alarms(w.store.ask("status"))):
+        yield Fault(Rule.TRUE, "a site's lock keeps an erased version, and no alarm says so", kept[0])
+    for version in kept:
+        lift_locks(other, version)
+    w.store.order(f"link check {BUCKET}")
+
+
 @check
 def synced_sites_agree_with_the_ledger(w):
-    for version in w.ledger.versions if is_connected(w) else ():
+    if not is_connected(w):
+        return
+    yield from settle_erasures_against_locks(w)
+    for version in w.ledger.versions:
         served = w.sites.other.serves(version)
         if version.fate is Fate.KEPT and not served:
             yield Fault(Rule.TRUE, "a synced site lacks a version", version)
