@@ -622,7 +622,12 @@ static void see_erasures(struct follower *f)
     meta_erase_own(meta_partition(f->store->meta, 0), &clean, &wanted);
     if (wanted != r->erased_seen &&
         erase_pace_read(f->store, &due, NULL) == 0) {
-        r->erased = due.entry > r->erased ? due.entry : r->erased;
+        if (due.entry > r->erased) {
+            r->erased = due.entry;
+            /* The current base may lack the erased versions already. No new
+             * one would then bring on the sweep that the receipt waits for. */
+            r->sweep.at_ms = 0;
+        }
         r->erased_seen = r->erased >= due.last_entry ? wanted : r->erased_seen;
     }
 }

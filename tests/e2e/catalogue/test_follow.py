@@ -7,9 +7,11 @@ import json
 import os
 import re
 import shutil
+import types
 
 import pytest
 
+from rig.remotes import disguises
 from rig.storage.advised import diagnose
 from rig.storage.following import PLACE, add_remote, await_copy, chains, moment, restore, versions
 from rig.storage.mistakes import alarms, asides, assert_has, fill, let_jobs_run, status
@@ -189,6 +191,38 @@ def test_an_erasure_reaches_the_copy_or_the_receipt_says_so(followed, far):
     far.start()
     assert "goes back only to" in restore(s.data, far, "--until", before, "--force", ok=False)
     assert "stay erased: 2" in restore(s.data, far, "--until", later, "--force", "--incomplete")
+
+
+class Interrupting(disguises.Plain):
+    """Refuses a new base. The next attempt begins by listing what that one has left, and @action runs then."""
+    action = refused = None
+
+    def answer(self, request):
+        if self.action and "/base-" in request.key:
+            self.refused = request.key.split("/")[2]
+            return disguises.error(403, "AccessDenied")
+        if self.action and self.refused and self.refused in request.query.get("prefix", ""):
+            action, self.action = self.action, None
+            action()
+        return None
+
+
+def test_an_erasure_that_ends_while_a_new_base_is_prepared_gets_its_receipt(make_server, far, tmp):
+    def erase_another():
+        s.cli("erase", "s3://bkt/k1")
+        eventually(lambda: b"done" in s.cli("erase", "show", "2").stdout)
+
+    s = make_server("--gc-delay", "1h")
+    s.client().create_bucket(Bucket="bkt")
+    fill(s, "k", size=100)
+    with Interrupting(far.port) as relay:
+        add_remote(s, types.SimpleNamespace(endpoint=relay.url, credentials=far.credentials), tmp,
+                   "--accept", "ids,times")
+        s.cli("catalogue", "follow", PLACE, "--data", s.data)
+        await_copy(s)
+        relay.action = erase_another
+        s.cli("erase", "s3://bkt/k0")
+        eventually(lambda: s.cli("receipt", "get", "2", check=False).returncode == 0)
 
 
 def test_a_new_root_key_and_a_lost_copy_get_a_new_base(followed, far, tmp):
