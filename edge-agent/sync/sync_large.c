@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
@@ -166,6 +167,22 @@ static bool says(const struct uplink_answer *a, const char *text)
 
 /* ---- answers that are none ---- */
 
+/* An erasure or a lifecycle rule may abort an upload, so one loss is no failure
+ * of the store. A second one is, because starting again has not helped. */
+static void replace_lost_upload(struct sync *s)
+{
+    static const char news[] =
+        "the store has lost the upload of a large object; starting again";
+
+    begin_anew(s);
+    if (s->upload_was_lost) {
+        sync_failed(s, "%s", news);
+        return;
+    }
+    s->upload_was_lost = true;
+    log_line(LOG_WARN, news, NULL);
+}
+
 static void judge_refusal(struct sync *s, const struct uplink_answer *a,
                           const struct s3_outcome *o)
 {
@@ -174,10 +191,7 @@ static void judge_refusal(struct sync *s, const struct uplink_answer *a,
     if (s->store == NULL && sync_conflict(a) != 0) {
         sync_copied(s, l->sequence);
     } else if (strcmp(o->code, "NoSuchUpload") == 0) {
-        begin_anew(s);
-        sync_failed(
-            s,
-            "the store has lost the upload of a large object; starting again");
+        replace_lost_upload(s);
     } else if (text_starts(o->code, "InvalidPart")) {
         uint64_t id = l->id;
         close_file(s, ERR_UNAVAILABLE, "");
@@ -502,6 +516,7 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
         /* One that was shed meanwhile may be called repeated, as in a batch. */
         bool held = s->large->id == FILE_ID ||
                     spool_index_get(spool_held(s->spool), s->large->id) != NULL;
+        s->upload_was_lost = false;
         if (again && held && (s->overtaken || (s->large->fresh && !a->again))) {
             sync_copied(s, s->large->sequence);
         } else if (s->large->id == FILE_ID) {

@@ -507,6 +507,23 @@ def test_an_upload_that_is_gone_begins_anew(make_device, gateway):
     d.proper({"inbox/large": util.blob(4 * MIB)})
 
 
+@pytest.mark.parametrize("losses, succeeds", [(1, True), (1000, False)])
+def test_a_flush_outlasts_one_lost_upload(make_device, gateway, losses, succeeds):
+    """An erasure aborts the uploads that it finds, which is no failure of the store."""
+    def lose_uploads(handler, path):
+        if path == "/inbox/large" and gateway.uploads and len(lost) < losses:
+            lost.append(path)
+            gateway.uploads.clear()
+
+    lost = []
+    gateway.fault = lose_uploads
+    hour = datetime.datetime.utcnow().hour
+    d = make_device("--hours", f"{(hour + 3) % 24}-{(hour + 4) % 24}")  # so that only the flush delivers
+    d.put("inbox/large", util.blob(4 * MIB))
+    assert (d.command("flush").returncode == 0) == succeeds
+    assert lost
+
+
 @pytest.mark.parametrize("killed", [False, True])
 def test_parts_of_what_was_shed_do_not_stay(make_device, gateway, killed):
     d = make_device("--max-bytes", "8MiB", "--when-full", "oldest")
