@@ -71,6 +71,7 @@ def test_a_change_of_the_default_encryption_keeps_a_block(page, store):
     page.sees("The setting was saved.")
     saved = raw.request("GET", "blocking", query=setting).body
     assert b"AES256" in saved and block in saved
+    page.settled()  # it reads the bucket again
     raw.request("DELETE", "blocking")
 
 

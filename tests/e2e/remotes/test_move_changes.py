@@ -103,6 +103,7 @@ def test_a_setting_that_could_not_be_read_is_a_change_only_if_it_exists(stores):
     old, move = stores
     old.before = lambda method, key, query: {"cors", "tagging"} & set(query) and 403
     assert "cors was not copied" in move("start", ok=False)
+    move.wait(lambda state: state["last"]["done_ms"])
     old.before = lambda method, key, query: None
     assert 'changed the setting "tagging"' in move("cutover", "--frozen", ok=False)
     del old.documents["tagging"]
