@@ -210,7 +210,7 @@ def test_tls_1_3_is_spoken_or_named_as_the_cause(tmp_path):
         started.callback(a.kill)
         if lacks_it:
             util.eventually(lambda: "refuses TLS 1.2; this agent's mbedtls lacks TLS 1.3"
-                            in a.status()["source_error"])
+                            in a.status().get("source_error", ""))
             return
         util.eventually(lambda: a.status()["mqtt"] == "up")
         b.publish("a", ["b"], "--cafile", ca.path)
