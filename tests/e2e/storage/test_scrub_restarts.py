@@ -46,9 +46,10 @@ def test_an_interrupted_pass_over_the_catalogue_ends_and_hides_no_damage(make_se
 def test_a_start_resumes_the_pass_over_the_catalogue(make_server):
     s = make_server()
     assert s.raw().request("PUT", "bkt").status == 200
-    bodies = fill(s, "k", 8, 3000)
+    bodies = fill(s, "k", 8, 4096)
     s.restart().stop()
-    early, late = sorted(flip_in(s.data, bodies[key])[1] for key in ("k2", "k5"))
+    # The end of such a body is in an overflow page, which the jobs that walk the rows do not read.
+    early, late = sorted(flip_in(s.data, bodies[key][2048:])[1] for key in ("k2", "k5"))
     assert early < late
     for pages_read, found_first in (0, early), (early, late):
         pathlib.Path(s.data, "scrubbing").write_bytes(struct.pack("<II", 0, pages_read))
