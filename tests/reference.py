@@ -78,7 +78,7 @@ def agent_page(edge: str) -> str:
     text = output(edge, "help")
     commands = text.split("Commands:\n\n")[1].split("\n\n")[0]
     return (f"# Commands and options of `godwit-edge`\n\n{MADE}\n\n"
-            f"[EDGE.md](../start/EDGE.md) explains the agent.\n\n```\n{commands}\n```\n\n"
+            f"A tutorial shows how to [connect a device](../start/EDGE.md).\n\n```\n{commands}\n```\n\n"
             f"{VALUES}\n\n{option_list(text)}")
 
 
@@ -139,7 +139,7 @@ def metrics_page(godwit: str) -> str:
     metrics = dict(registered()) | dict(described(served(godwit)))
     return (f"# Metrics\n\n{MADE}\n\nEach server has these at `/-/metrics`, in the format of "
             "Prometheus. Some appear only once their feature\nis in use. "
-            "[MONITOR.md](../operate/MONITOR.md#alerts) has alert rules. The gauges `godwit_device_*` and\n"
+            "There are [alert rules](../operate/MONITOR.md#alerts) for them. The gauges `godwit_device_*` and\n"
             "`godwit_device_group_*` give the figures of each device and each group of devices.\n"
             "`godwit_devices_overdue`, `godwit_devices_source_down`, `godwit_devices_updating` and\n"
             "`godwit_devices_update_failed` count the [devices](../start/EDGE.md) in those states.\n\n"

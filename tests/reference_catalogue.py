@@ -90,7 +90,7 @@ PAGE = """\
 
 {made}
 
-This page has what the code's own tables say. [DISK.md](DISK.md#entries-and-commands) gives the
+This page has what the code's own tables say. [The page of disk formats](DISK.md#entries-and-commands) gives the
 encoding, the meanings of values and columns, and the release that brought each format.
 
 ## Commands
@@ -106,7 +106,7 @@ what the command does.
 {commands}
 ## Options
 
-"Rest" stands for all remaining bytes of the option's blob. [DISK.md](DISK.md#options) says what each
+"Rest" stands for all remaining bytes of the option's blob. [The page of disk formats](DISK.md#options) says what each
 option means. It also gives the commands of those options whose last column is empty.
 
 | number | option | format | fields | only in |
