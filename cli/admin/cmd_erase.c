@@ -763,7 +763,8 @@ static void print_receipt(const struct json_node *json, const char *key)
 
     answer_print_if(json, "interim_of?",
                     "Interim receipt of erasure {interim_of:n}\n");
-    answer_print(json, "Erased: {versions:n} versions, {bytes:size}, of ");
+    answer_print(json,
+                 "Erased: {versions:n} version{versions:s}, {bytes:size}, of ");
     print_target(json);
     answer_print(json,
                  "\nKeys destroyed: {keys_destroyed:n}\n"

@@ -453,8 +453,9 @@ static bool print_status(const char *endpoint, const struct json_node *json)
     print_moves(json);
     answer_print(
         answer_at(json, "catalogue"),
-        "\nCatalogue  {buckets:n} buckets, {objects:n} objects, {uploads:n} "
-        "uploads, {garbage:n} chunks awaiting garbage collection\n"
+        "\nCatalogue  {buckets:n} bucket{buckets:s}, {objects:n} "
+        "object{objects:s}, {uploads:n} upload{uploads:s}, {garbage:n} "
+        "chunk{garbage:s} awaiting garbage collection\n"
         "           index {applied_index:n}, log {log_bytes:size}, database "
         "{database_bytes:size}, of which {database_free_bytes?:size} free");
     puts(answer_bool(json, "catalogue.shrinking?") ? "; shrinking" : "");
@@ -468,15 +469,16 @@ static bool print_status(const char *endpoint, const struct json_node *json)
                  "{memory.pool_budget:size} for object data in transit\n");
     print_index(json);
     answer_print(json,
-                 "Repair     {object.reads_degraded:n} degraded reads, "
-                 "{object.shards_repaired:n} shards repaired, "
+                 "Repair     {object.reads_degraded:n} degraded "
+                 "read{object.reads_degraded:s}, {object.shards_repaired:n} "
+                 "shard{object.shards_repaired:s} repaired, "
                  "{object.repairs_waiting:n} waiting\n");
     lost = lost > 0 ? lost : answer_u64(json, "object.chunks_lost");
     if (lost > 0) {
         printf(
-            "           %llu chunks CANNOT BE READ; to list the affected "
+            "           %llu chunk%s CANNOT BE READ; to list the affected "
             "objects, run godwit explain --lost [--heal] s3://BUCKET\n",
-            lost);
+            lost, lost == 1 ? "" : "s");
     }
     answer_print_if(
         answer_at(json, "recoding"), "bucket",

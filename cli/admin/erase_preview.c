@@ -66,9 +66,10 @@ static void print_found(const struct json_node *json)
 {
     answer_print(
         json,
-        "would erase {versions:n} versions ({bytes:size}), destroy "
-        "{keys_destroyed:n} encryption keys (except those that a copy of an "
-        "object still uses), and remove {uploads:n} unfinished uploads\n");
+        "would erase {versions:n} version{versions:s} ({bytes:size}), destroy "
+        "{keys_destroyed:n} encryption key{keys_destroyed:s} (except those "
+        "that a copy of an object still uses), and remove {uploads:n} "
+        "unfinished upload{uploads:s}\n");
     if (answer_u64(json, "held") + answer_u64(json, "retained") > 0) {
         answer_print(json,
                      "would wait for {held:n} versions under legal hold and "

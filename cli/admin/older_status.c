@@ -97,7 +97,7 @@ static void translate_data(struct translation *t)
     if (answer_at(s, "redundancy?") == NULL &&
         answer_u64(s, "object.chunks_lost") > 0) {
         add(t, "data-unreadable", s,
-            "{object.chunks_lost:n} chunks cannot be read",
+            "{object.chunks_lost:n} chunk{object.chunks_lost:s} cannot be read",
             "bring back the missing drives and servers");
     }
     if (answer_u64(s, "moves_left?") +

@@ -68,7 +68,7 @@ static void print_object(const struct json_node *json)
                            ? "{bytes:n} bytes, stored in the catalogue itself "
                              "on every server\n"
                        : answer_is(json, "kept", "parts")
-                           ? "{bytes:n} bytes in {parts:n} parts\n"
+                           ? "{bytes:n} bytes in {parts:n} part{parts:s}\n"
                            : "{bytes:n} bytes\n");
     ANSWER_EACH (c, json, "chunks") {
         print_chunk(c);

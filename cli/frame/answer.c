@@ -239,6 +239,9 @@ static const char *expand(const struct json_node *n, char *spec, char out[40])
     if (strcmp(format, "time") == 0) {
         return cli_time(v, out);
     }
+    if (strcmp(format, "s") == 0) {
+        return v == 1 ? "" : "s";
+    }
     CHECK(strcmp(format, "n") == 0 || strcmp(format, "size") == 0);
     return cli_size(v, *format == 's', out);
 }

@@ -91,8 +91,8 @@ const struct json_node *answer_find(const struct json_node *n, const char *list,
  *     {path:n}      a number
  *     {path:size}   a number of bytes, such as "1.5 GiB"
  *     {path:time}   a time in milliseconds, as cli_time writes it
- *     {path|-}      "-" instead of an empty string; also {path:time|never} for
- * 0
+ *     {path:s}      the "s" of a plural, or nothing if the number is 1
+ *     {path|-}      "-" instead of an empty string; {path:time|never} for 0
  */
 
 void answer_print(const struct json_node *n, const char *template);

@@ -204,7 +204,7 @@ static void judge_upkeep(const struct measured_server *s, struct findings *f)
     }
     if (r->targets_failing > 0 || r->events_lost > 0) {
         add(f, &events_undelivered, s->id,
-            "%" PRIu64 " targets are failing, %" PRIu64 " events were lost",
+            "failing targets: %" PRIu64 "; lost events: %" PRIu64,
             r->targets_failing, r->events_lost);
     }
 }

@@ -52,7 +52,8 @@ void redundancy_judge(const struct survey *s, struct redundancy *out)
                 : "all drives answer, so the shards are damaged or gone; if "
                   "you replaced a disk, put it back. After a restore, these "
                   "may be objects that were deleted since the backup",
-            "%llu chunks cannot be read", (unsigned long long)s->chunks_lost);
+            "%llu chunk%s cannot be read", (unsigned long long)s->chunks_lost,
+            s->chunks_lost == 1 ? "" : "s");
     } else if (s->silent.count > 0) {
         say(out, REDUNDANCY_DEGRADED, bring_back,
             "shards may be missing, because %s did not answer",

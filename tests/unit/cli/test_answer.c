@@ -20,7 +20,7 @@
 
 static const char document[] =
     "{\"name\":\"caf\xe9 {x}\",\"empty\":\"\",\"zero\":0,\"minus\":-1,"
-    "\"report\":null,\"in\":{\"bytes\":1536,\"ms\":86400000},"
+    "\"one\":1,\"report\":null,\"in\":{\"bytes\":1536,\"ms\":86400000},"
     "\"list\":[{\"id\":7,\"zone\":\"east\"},{\"id\":12345,\"zone\":\"\"}]}\n";
 
 static void print_table(const struct json_node *root)
@@ -82,6 +82,8 @@ static void templates_print_members(void **state)
            "1.5 KiB, 5% at 1970-01-02 00:00:00\n");
     expect("[{nmae?}] {report.shed?:n} {name?:n} {zero?|none}", 0,
            "[] 0 0 none");
+    expect("{zero:n} day{zero:s}, {one:n} day{one:s}, byte{in.bytes:s}", 0,
+           "0 days, 1 day, bytes");
 }
 
 static void a_wrong_member_is_an_error(void **state)
