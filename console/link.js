@@ -102,6 +102,6 @@ export async function addLink(remotes, linked) {
     if (!await review(form)) throw new Declined();
   } });
   if (!done) return;
-  say("The bucket is linked.");
+  say("Replication has started.");
   changed();
 }

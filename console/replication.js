@@ -49,7 +49,7 @@ async function set(r = {}) {
 
 /** @param {string} name */
 const remove = (name) => sure("Remove", name,
-  "A remote can be removed only if no bucket is linked to it.",
+  "A remote can be removed only if no bucket replicates to it.",
   () => admin("DELETE", "remotes", { name }));
 
 /** @param {Link} l */

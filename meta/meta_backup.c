@@ -334,9 +334,10 @@ int meta_backup_check_room(struct meta *m, struct err *err)
     meta_stats(m, &stats);
     if (fs_space(m->dir, &free_bytes, &size_bytes, NULL) == 0 &&
         free_bytes < stats.database_bytes + m->reserve_bytes) {
-        return err_set(err, ERR_FULL,
-                       "%s: %llu MiB free: no room for a copy of the catalogue",
-                       m->dir, (unsigned long long)free_bytes >> 20);
+        return err_set(
+            err, ERR_FULL,
+            "%s: %llu MiB free: too little for a copy of the catalogue", m->dir,
+            (unsigned long long)free_bytes >> 20);
     }
     return 0;
 }

@@ -88,8 +88,8 @@ static void show(struct meta *m, enum meta_room room, const struct err *why)
                      : "catalogue: only deletes are accepted",
                  "%s", why->text);
     } else if (room == META_ROOM && before != META_ROOM) {
-        log_line(LOG_INFO, "catalogue: its disk has room again", "path", m->dir,
-                 NULL);
+        log_line(LOG_INFO, "catalogue: its disk has free space again", "path",
+                 m->dir, NULL);
     }
 }
 

@@ -527,7 +527,7 @@ static bool repair(struct meta_shrink *s)
         has_room(s, stat(s->m->db_path, &st) == 0 ? (uint64_t)st.st_size : 0)
             ? replace(s, true, "catalogue: the damaged database was replaced",
                       &err)
-            : err_set(&err, ERR_FULL, "the disk has no room for another copy");
+            : err_set(&err, ERR_FULL, "the disk has no space for another copy");
 
     meta_repair_tried(s->m->repair, rc == 0 ? "" : err.text);
     if (rc == 0) {

@@ -604,8 +604,8 @@ static void tell_of_times(const char *policy)
     for (unsigned i = 0; i < EDGE_CLASSES; i++) {
         if (p.classes[i].deadline_ms != 0) {
             fprintf(stderr,
-                    "A device that needs room drops the objects of class %u "
-                    "that are older than %s.\n",
+                    "A device that runs out of space drops the objects of "
+                    "class %u that are older than %s.\n",
                     i, typed_duration_words(p.classes[i].deadline_ms, words));
         }
     }

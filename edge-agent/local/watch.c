@@ -274,7 +274,7 @@ static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)
 {
     const struct watch *w = f->watch;
 
-    count_refusal(f, ERR_FULL, "the spool has no room for it");
+    count_refusal(f, ERR_FULL, "the spool has no space for it");
     f->stuck = NULL;
     if (!is_delivering(w) && spool_disk_free_bytes(dir) < SPOOL_SEGMENT) {
         f->stuck = "its disk is full, and its files are not being delivered";

@@ -662,9 +662,10 @@ static int begin_of(struct spool *s, const struct spool_upload *u,
     code = spool_begin(s, key_len, meta_len, len, class_id, payload, err);
     s->unsized = false;
     return code == ERR_FULL && u->unsized
-               ? err_wrap(err, code,
-                          "the agent does not drop objects to make room for an "
-                          "upload of unknown length")
+               ? err_wrap(
+                     err, code,
+                     "the agent does not drop objects to free space for an "
+                     "upload of unknown length")
                : code;
 }
 

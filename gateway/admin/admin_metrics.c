@@ -224,8 +224,8 @@ static void take_fleet(struct store *store, struct sample *s)
       "1 when this server knows the catalogue's leader, else 0.",              \
       s->meta.leader || s->meta.leader_server != 0)                            \
     X(catalogue_full, metric_gauge_fn, meta,                                   \
-      "1 when the catalogue's disk has room only for deletes, 2 when it has "  \
-      "no room at all, else 0.",                                               \
+      "1 when the catalogue's disk has space only for deletes, 2 when it has " \
+      "no space at all, else 0.",                                              \
       s->meta.room)                                                            \
     X(catalogue_term, metric_gauge_fn, meta, "Current Raft term.",             \
       s->meta.term)                                                            \

@@ -150,15 +150,16 @@ void s3_replica_check(struct request *r, struct command_more *more)
         return;
     }
     if (!store_may_send(r->store, &err)) {
-        reply_error(r, S3_PreconditionFailed, "the way back: %s", err.text);
+        reply_error(r, S3_PreconditionFailed, "the reverse direction: %s",
+                    err.text);
         return;
     }
     order.since_ms = rules->since_ms;
     rc = link_check_start(r->store, &order, &check, &err);
     running = check.stage == LINK_COMPARING || check.stage == LINK_SENDING;
     if (rc == 0 && running && check.trouble[0] != '\0') {
-        reply_error(r, S3_PreconditionFailed, "the check of the way back: %s",
-                    check.trouble);
+        reply_error(r, S3_PreconditionFailed,
+                    "the check of the reverse direction: %s", check.trouble);
         return;
     }
     reply_text(r, rc, running ? REPLICA_UNKNOWN : REPLICA_KNOWN, &err);

@@ -153,7 +153,7 @@ int raft_log_prepare(struct raft_log *l, struct err *err)
     /* Each attempt would take the last bytes from those who need them. */
     if (fs_space(l->dir, &free_bytes, &size_bytes, NULL) == 0 &&
         free_bytes < l->segment_bytes) {
-        return err_set(err, ERR_FULL, "%s: no room for a spare segment",
+        return err_set(err, ERR_FULL, "%s: no space for a spare segment",
                        l->dir);
     }
     pthread_mutex_lock(&l->mutex);

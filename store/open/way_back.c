@@ -344,5 +344,7 @@ int way_back_check(struct store *store, const struct follower_state *copy,
     free(w.chains.items);
     s3_client_free(w.place.client);
     place_free(&w.place);
-    return rc == 0 ? 0 : err_wrap(err, rc, "the followed copy");
+    return rc == 0
+               ? 0
+               : err_wrap(err, rc, "the continuous backup (the followed copy)");
 }

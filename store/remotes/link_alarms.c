@@ -93,7 +93,7 @@ static void look_at(void *survey, const struct link_backlog *b)
              b->trouble);
     } else if (b->owed > 0 &&
                now_ms > b->oldest_ms + patience_ms(&b->rules->options)) {
-        note(s, LATE, b, "%llu owed, the oldest for %llu minutes",
+        note(s, LATE, b, "%llu waiting, the oldest for %llu minutes",
              (unsigned long long)b->owed,
              (unsigned long long)(now_ms - b->oldest_ms) / 60000);
     }

@@ -128,7 +128,7 @@ static int check(unsigned part, struct err *err)
     }
     return err_set(err, ERR_BUSY,
                    "the %s is not complete now; godwit status says why",
-                   is_copy ? "followed copy" : "mirror");
+                   is_copy ? "continuous backup" : "mirror");
 }
 
 /* Without its file, only the time of the last success is forgotten. */
@@ -145,8 +145,8 @@ static void note_success(bool is_new)
     }
     r.succeeded_ms = text.len > 0 ? strtoull((char *)text.data, NULL, 10) : 0;
     metric_set(metric_gauge("godwit_rehearsal_success_timestamp_seconds", NULL,
-                            "When this server last rehearsed a recovery with "
-                            "success; 0 if never."),
+                            "When this server last passed a recovery "
+                            "check; 0 if never."),
                (int64_t)(r.succeeded_ms / 1000));
     buf_free(&text);
     free(path);
