@@ -60,25 +60,6 @@ void minio_entities_free(struct minio_entities *e);
 /* Returns the name of the policy that is attached to @record at place @i. */
 const char *minio_attached(const struct iam_record *record, size_t i);
 
-/* ---- minio_inline.c ---- */
-
-/* Returns how many policies @record has, attached and inline. */
-size_t minio_policy_count(const struct iam_record *record);
-/* Returns the name of the @i-th of them. @record is that of the @kind @holder.
- * The caller frees the name. */
-char *minio_policy_name(const struct iam_sort *kind, const char *holder,
-                        const struct iam_record *record, size_t i);
-/* Returns true if @name has the form of the name of an inline policy. */
-bool minio_is_inline(const char *name);
-/* If @name is that of an inline policy of the @kind @holder, returns its name
- * within the record, and otherwise NULL. The policy need not exist. */
-const char *minio_inline_of(const struct iam_sort *kind, const char *holder,
-                            const char *name);
-/* Gives the document of the inline policy @name, which the caller frees. Can
- * return ERR_NOT_FOUND. */
-int minio_inline_read(struct minio_call *c, const char *name, char **document,
-                      struct err *err);
-
 /* ---- minio_users.c ---- */
 
 int minio_add_user(struct minio_call *c, struct err *err);

@@ -116,38 +116,10 @@ static const char *built_in(const char *name)
     return ready_policies_find(name);
 }
 
-/* @record is NULL unless the policy has a row. */
-static void put_policy(struct minio_call *c, const char *name,
-                       const char *document, const struct iam_record *record,
-                       uint64_t created_ms)
+int minio_policy_info(struct minio_call *c, struct err *err)
 {
-    if (!request_param_has(c->r, "v", "2")) {
-        json_write_raw(&c->json, NULL, "%s", document);
-        return;
-    }
-    json_write_object(&c->json, NULL);
-    json_write_text(&c->json, "PolicyName", name);
-    if (record != NULL) {
-        minio_put_time(&c->json, "CreateDate", created_ms);
-        minio_put_time(&c->json, "UpdateDate", updated_ms(record));
-    }
-    json_write_raw(&c->json, "Policy", "%s", document);
-}
-
-static int show_inline(struct minio_call *c, const char *name, struct err *err)
-{
-    char *document;
-    int rc = minio_inline_read(c, name, &document, err);
-
-    if (rc == 0) {
-        put_policy(c, name, document, NULL, 0);
-    }
-    free(document);
-    return rc;
-}
-
-static int show_managed(struct minio_call *c, const char *name, struct err *err)
-{
+    const char *name = request_param_text(c->r, "name"),
+               *document = built_in(name);
     char row[META_USER_MAX + 1];
     struct meta_user found;
     struct iam_record record;
@@ -158,22 +130,23 @@ static int show_managed(struct minio_call *c, const char *name, struct err *err)
     }
     rc = identities_read(c->r, &iam_policies, row, &found, &record, err);
     if (rc == 0) {
-        put_policy(c, name, document_of(&record), &record, found.created_ms);
-    } else if (rc == ERR_NOT_FOUND && built_in(name) != NULL) {
-        put_policy(c, name, built_in(name), NULL, 0);
+        document = document_of(&record);
+    } else if (rc == ERR_NOT_FOUND && document != NULL) {
         rc = 0;
+    }
+    if (rc == 0 && request_param_has(c->r, "v", "2")) {
+        json_write_object(&c->json, NULL);
+        json_write_text(&c->json, "PolicyName", name);
+        if (found.created_ms != 0) {
+            minio_put_time(&c->json, "CreateDate", found.created_ms);
+            minio_put_time(&c->json, "UpdateDate", updated_ms(&record));
+        }
+        json_write_raw(&c->json, "Policy", "%s", document);
+    } else if (rc == 0) {
+        json_write_raw(&c->json, NULL, "%s", document);
     }
     meta_user_free(&found);
     iam_record_free(&record);
-    return rc;
-}
-
-int minio_policy_info(struct minio_call *c, struct err *err)
-{
-    const char *name = request_param_text(c->r, "name");
-    int rc = minio_is_inline(name) ? show_inline(c, name, err)
-                                   : show_managed(c, name, err);
-
     return minio_found(c, &iam_policies, rc);
 }
 
@@ -269,19 +242,15 @@ struct association {
     struct iam_list
         policies; /* by name, with the ARN unless they are detached */
     struct iam_list changed; /* those that were attached or detached */
-    const struct iam_sort *kind;
-    const char *holder;
 };
 
 static int add_name(struct minio_call *c, struct association *a,
                     const char *name, struct err *err)
 {
     char arn[ACCESS_ARN_MAX] = "";
-    int rc = 0;
+    int rc =
+        a->how == DETACH ? 0 : identities_policy_arn(c->r, "", name, arn, err);
 
-    if (a->how != DETACH && !minio_is_inline(name)) {
-        rc = identities_policy_arn(c->r, "", name, arn, err);
-    }
     if (rc == 0 && !iam_list_put(&a->policies, name, arn)) {
         rc = err_set(err, ERR_LIMIT, "policies: there are too many");
     }
@@ -301,72 +270,39 @@ static bool may_have_as_own(const struct iam_record *record, const char *name)
            (built_in(name) != NULL && strcmp(own, built_in(name)) == 0);
 }
 
-/* An inline policy can be detached, which deletes it. Naming it otherwise
- * changes nothing, so that a client can send back the list that it has read. */
-static int associate_inline(struct iam_record *record, struct association *a,
-                            const char *name, struct err *err)
-{
-    const char *within = minio_inline_of(a->kind, a->holder, name);
-
-    if (within == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%.256s: is not an inline policy of %s", name,
-                       a->holder);
-    }
-    if (a->how == DETACH && iam_list_remove(&record->policies, within)) {
-        iam_list_put(&a->changed, name, "");
-    } else if (a->how != DETACH &&
-               iam_list_find(&record->policies, within) == NULL) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%.256s: a deleted inline policy cannot be attached",
-                       name);
-    }
-    return 0;
-}
-
-static int associate_managed(struct iam_record *record, struct association *a,
-                             const struct iam_entry *p, struct err *err)
-{
-    const char *there = attached_as(record, p->name);
-
-    /* mc would report "none is attached" as a success. */
-    if (there == NULL && a->how == DETACH && may_have_as_own(record, p->name)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: is not attached, but its rights can stay in force "
-                       "in an inline policy; detach that, or run godwit %s "
-                       "policy /%s --clear",
-                       p->name, a->kind->type, a->holder);
-    }
-    if ((there != NULL) != (a->how == DETACH)) {
-        return 0;
-    }
-    if (there != NULL) {
-        iam_list_remove(&record->attached, there);
-    } else if (!iam_list_put(&record->attached, p->text, "")) {
-        return err_set(err, ERR_LIMIT,
-                       "policies: the user or group would have too many "
-                       "policies attached");
-    }
-    iam_list_put(&a->changed, p->name, "");
-    return 0;
-}
-
 static int associate(struct iam_record *record, void *arg, struct err *err)
 {
     struct association *a = arg;
-    int rc = 0;
 
     iam_list_free(&a->changed);
     if (a->how == REPLACE) {
         iam_list_free(&record->attached);
     }
-    for (size_t i = 0; i < a->policies.count && rc == 0; i++) {
+    for (size_t i = 0; i < a->policies.count; i++) {
         const struct iam_entry *p = &a->policies.entries[i];
-        rc = minio_is_inline(p->name)
-                 ? associate_inline(record, a, p->name, err)
-                 : associate_managed(record, a, p, err);
+        const char *there = attached_as(record, p->name);
+        /* mc would report "none is attached" as a success. */
+        if (there == NULL && a->how == DETACH &&
+            may_have_as_own(record, p->name)) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "%s: is not attached, but its rights can stay in "
+                           "force in an inline policy; "
+                           "godwit user policy NAME --clear removes that",
+                           p->name);
+        }
+        if ((there != NULL) != (a->how == DETACH)) {
+            continue;
+        }
+        if (there != NULL) {
+            iam_list_remove(&record->attached, there);
+        } else if (!iam_list_put(&record->attached, p->text, "")) {
+            return err_set(err, ERR_LIMIT,
+                           "policies: the user or group would have too many "
+                           "policies attached");
+        }
+        iam_list_put(&a->changed, p->name, "");
     }
-    return rc;
+    return 0;
 }
 
 static int change(struct minio_call *c, bool is_group, const char *name,
@@ -376,8 +312,6 @@ static int change(struct minio_call *c, bool is_group, const char *name,
     char row[META_USER_MAX + 1];
     int rc = minio_row(c, kind, name, row, err);
 
-    a->kind = kind;
-    a->holder = name;
     if (rc == 0) {
         rc = identities_change(c->r, kind, row, associate, a, err);
     }
@@ -459,16 +393,14 @@ int minio_set_policies(struct minio_call *c, struct err *err)
 /* ---- who has which ---- */
 
 /* Writes the object for a user or group, but leaves it open. */
-static void open_mapping(struct json_writer *w, const struct iam_sort *kind,
+static void open_mapping(struct json_writer *w, const char *kind,
                          const struct minio_entity *e)
 {
     json_write_object(w, NULL);
-    json_write_text(w, kind->type, e->name);
+    json_write_text(w, kind, e->name);
     json_write_array(w, "policies");
-    for (size_t i = 0; i < minio_policy_count(&e->record); i++) {
-        char *name = minio_policy_name(kind, e->name, &e->record, i);
-        json_write_text(w, NULL, name);
-        free(name);
+    for (size_t i = 0; i < e->record.attached.count; i++) {
+        json_write_text(w, NULL, minio_attached(&e->record, i));
     }
     json_write_end(w);
 }
@@ -483,13 +415,13 @@ static int put_user_mapping(struct minio_call *c,
     int rc = meta_groups_of(c->r->store->meta, user->row.name, true, &rows,
                             &count, err);
 
-    open_mapping(&c->json, &iam_users, user);
+    open_mapping(&c->json, "user", user);
     json_write_array(&c->json, "memberOfMappings");
     for (size_t i = 0; i < count; i++) {
         const struct minio_entity *group = find(groups, rows[i].name + 1);
         if (rows[i].name[0] == '/' && group != NULL &&
-            minio_policy_count(&group->record) > 0) {
-            open_mapping(&c->json, &iam_groups, group);
+            group->record.attached.count > 0) {
+            open_mapping(&c->json, "group", group);
             json_write_end(&c->json);
         }
     }
@@ -556,7 +488,7 @@ int minio_policy_entities(struct minio_call *c, struct err *err)
     json_write_array(w, "groupMappings");
     for (size_t i = 0; i < groups.count; i++) {
         if (request_param_has(c->r, "group", groups.items[i].name)) {
-            open_mapping(w, &iam_groups, &groups.items[i]);
+            open_mapping(w, "group", &groups.items[i]);
             json_write_end(w);
         }
     }

@@ -90,10 +90,11 @@ static int describe(struct minio_call *c, const struct iam_sort *kind,
     int rc = is_user ? meta_groups_of(m, row->name, true, &related, &count, err)
                      : meta_group_members(m, row->name, &related, &count, err);
 
-    for (size_t i = 0; i < minio_policy_count(record); i++) {
-        char *name = minio_policy_name(kind, row->name + 1, record, i);
-        buf_printf(&policies, "%s%s", i > 0 ? "," : "", name);
-        free(name);
+    /* Scripts detach these names and copy them to others, so an inline policy,
+     * which may hold a Deny, must not be among them. */
+    for (size_t i = 0; i < record->attached.count; i++) {
+        buf_printf(&policies, "%s%s", i > 0 ? "," : "",
+                   minio_attached(record, i));
     }
     json_write_text(&c->json, is_user ? "policyName" : "policy",
                     policies.len > 0 ? (char *)policies.data : "");

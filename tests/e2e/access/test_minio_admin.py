@@ -88,23 +88,22 @@ def test_an_inline_policy_is_not_reported_as_detached(store, root):
     assert reply.status == 400 and b"--clear" in reply.body and b"AlreadyApplied" not in reply.body
 
 
-def test_an_inline_policy_is_listed_read_and_detached(store, root):
-    ivy, name = add_user(store, root, "ivy", "read"), "inline:user/ivy/default"
-    store.cli("user", "policy", "ivy", "--policy", "readwrite", "--region", "eu-1")
-    assert root("GET", "user-info", accessKey="ivy")["policyName"] == f"read,{name}"
-    assert root("GET", "idp/builtin/policy-entities", user="ivy")["userMappings"][0]["policies"] == ["read", name]
-    assert root("GET", "info-canned-policy", name=name) == root("GET", "info-canned-policy", name="readwrite")
-    for missing in "inline:user/ivy/other", "inline:group/ivy/default", "inline:user/ivy", "inline:":
-        assert root.refusal("GET", "info-canned-policy", name=missing) == (404, "XMinioAdminNoSuchPolicy")
+def test_the_listed_policies_can_be_copied_and_detached_and_an_inline_deny_stays(store, root, tmp_path):
+    ivy, joe = add_user(store, root, "ivy", "read"), add_user(store, root, "joe")
+    deny = tmp_path / "deny.json"
+    deny.write_text(json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]}))
+    store.cli("user", "policy", "ivy", "--policy", str(deny), "--region", "eu-1")
+    listed = root("GET", "user-info", accessKey="ivy")["policyName"].split(",")
+    assert root("GET", "idp/builtin/policy-entities", user="ivy")["userMappings"][0]["policies"] == listed
 
-    root("PUT", "set-user-or-group-policy", userOrGroup="ivy", isGroup="false", policyName=f"read,{name}")
-    other = add_user(store, root, "joe")
-    assert root.refusal("POST", "idp/builtin/policy/attach", {"policies": [name], "user": "joe"})[0] == 400
-    assert root.refusal("POST", "idp/builtin/policy/detach", {"policies": [name], "user": "joe"})[0] == 400
-    assert (ivy.can(), other.can()) == (ALL, NOTHING)
-    assert root("POST", "idp/builtin/policy/detach", {"policies": [name], "user": "ivy"})["policiesDetached"] == [name]
-    assert ivy.can() == READS
-    root("DELETE", "remove-user", accessKey="ivy")
+    root("POST", "idp/builtin/policy/detach", {"policies": listed, "user": "ivy"})
+    root("POST", "idp/builtin/policy/attach", {"policies": ["readwrite"], "user": "ivy"})
+    assert ivy.can() == NOTHING
+    root("POST", "idp/builtin/policy/attach", {"policies": listed, "user": "joe"})
+    assert joe.can() == READS
+    for name in "ivy", "joe":
+        root("DELETE", "remove-user", accessKey=name)
 
 
 def test_a_group(store, root):

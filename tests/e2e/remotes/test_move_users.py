@@ -351,7 +351,7 @@ def test_an_export_that_is_still_packed_is_refused(server, export):
 def test_mc_does_not_report_an_imported_policy_as_detached(make_server):
     server = make_server("--minio-admin")
     move(server, EXPORT)
-    minio, own = Admin(server, *server.credentials), "inline:user/carol/default"
-    assert minio("GET", "user-info", accessKey="carol")["policyName"] == own
+    minio = Admin(server, *server.credentials)
+    assert minio("GET", "user-info", accessKey="carol")["policyName"] == ""
     reply = minio.send("POST", "idp/builtin/policy/detach", {"policies": ["readonly"], "user": "carol"})
     assert reply.status == 400 and b"inline policy" in reply.body
