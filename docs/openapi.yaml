@@ -2180,6 +2180,7 @@ components:
             properties:
               server: {type: integer}
               state: {type: string, enum: [fresh, older-release, awaited, stale, silent], description: Only a fresh record has the optional members}
+              starting: {type: boolean, description: "Whether it is still starting, as a new server is until it has the catalogue"}
               clock_ms: {$ref: "#/components/schemas/Ms"}
               applied_entry: {type: integer, description: The index of the last log entry that it has applied}
               certificate_until_ms: {type: integer, description: "When its certificate for the other servers expires; 0 on a single server"}

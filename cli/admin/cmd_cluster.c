@@ -35,6 +35,7 @@ struct progress {
     uint64_t to_drain; /* slots on drives that are being emptied */
     uint64_t behind;   /* shards on those of them that answer */
     uint64_t silent;   /* those of them that do not */
+    uint64_t starting; /* the id of a server that has not finished its start */
     bool incomplete; /* shards are missing, or the servers are still checking */
 };
 
@@ -50,6 +51,20 @@ static bool is_draining(const struct json_node *status,
     return answer_bool(drive, "draining?");
 }
 
+/* No plan counts the drives of a server before it has started. Returns the id
+ * of a server that may be starting, or 0. One that is down is not waited for.
+ */
+static uint64_t find_starting(const struct json_node *status)
+{
+    ANSWER_EACH (r, status, "records?") {
+        if (answer_bool(r, "starting?") || answer_is(r, "state", "awaited") ||
+            answer_is(r, "state", "stale")) {
+            return answer_u64(r, "server");
+        }
+    }
+    return 0;
+}
+
 /* The layout is empty until the server knows its cluster. */
 static int look(const struct options *o, struct progress *p, struct err *err)
 {
@@ -61,6 +76,7 @@ static int look(const struct options *o, struct progress *p, struct err *err)
     p->degraded = answer_u64(a.root, "cluster.layout.degraded?");
     p->incomplete = *answer_text(a.root, "redundancy.state?") != '\0' &&
                     !answer_is(a.root, "redundancy.state", "complete");
+    p->starting = find_starting(a.root);
     p->to_drain = p->behind = p->silent = 0;
     ANSWER_EACH (d, a.root, "cluster.drives?") {
         if (is_draining(a.root, d)) {
@@ -85,6 +101,10 @@ static void show(const struct progress *p, uint64_t most, bool terminal)
     if (p->left == 0 && p->behind > 0) {
         printf("; %llu shards are left to drain",
                (unsigned long long)p->behind);
+    }
+    if (p->starting != 0) {
+        printf("; waiting for server %llu to start",
+               (unsigned long long)p->starting);
     }
     fputs(terminal ? "\033[K" : "\n", stdout);
     fflush(stdout);
@@ -128,14 +148,14 @@ static int follow(const struct options *o, struct err *err)
     while ((rc = look(o, &p, err)) == 0) {
         uint64_t now = clock_mono_ms();
         most = p.left > most ? p.left : most;
-        if (p.left > 0) {
+        if (p.left > 0 || p.starting != 0) {
             quiet_ms = now;
         }
         if (p.left > 0 || p.behind != behind) {
             behind = p.behind;
             changed_ms = now;
         }
-        said |= most > 0 || behind > 0;
+        said |= most > 0 || behind > 0 || p.starting != 0;
         if (said && (terminal || said_ms == 0 || now - said_ms > SAY_MS)) {
             show(&p, most, terminal);
             said_ms = now;

@@ -45,6 +45,7 @@ static void put_record(struct json_writer *w, const struct server_record *r)
         [KEY_SOURCE_COMMAND] = "command"};
     const struct data_folder_record *d = &r->data_folder;
 
+    json_write_bool(w, "starting", r->service.phase == PHASE_STARTING);
     json_write_u64(w, "clock_ms", r->time.own_ms);
     /* Scripts grep the status for its only "applied_index". */
     json_write_u64(w, "applied_entry", r->applied_index);

@@ -35,3 +35,17 @@ def test_rebalance_waits_for_the_last_shards_of_a_drain(server):
     done = ask(server, status, "cluster", "rebalance")
     assert not left and b"9 shards are left to drain" in done.stdout, done
     assert b"does not answer, and may still hold shards" in done.stderr
+
+
+def test_rebalance_waits_for_a_server_that_is_joining(server):
+    joining = [{"state": "fresh", "starting": True}] * 8 + [{"state": "stale"}, {"state": "awaited"}]
+    moves = [3]
+
+    def status():
+        if joining:  # for more looks than fit into its wait for a plan
+            return json.dumps({"records": [{"server": 4, **joining.pop()}]}).encode()
+        return json.dumps({"records": [{"server": 3, "state": "silent"}],
+                           "cluster": {"layout": {"moves_left": moves.pop() if moves else 0}}}).encode()
+
+    done = ask(server, status, "cluster", "rebalance")
+    assert not moves and b"waiting for server 4 to start" in done.stdout, done
