@@ -124,7 +124,8 @@ struct cluster {
     uint64_t led_ms;
     struct buf ping; /* what a ping says */
     uint64_t pinged_ms, vote_at_ms;
-    bool tried; /* to found the cluster */
+    bool tried;  /* to found the cluster */
+    bool is_new; /* it joined at this start, and has not caught up since */
     /* This server was: it is so, or the own copy of the registry says so. Any
      * thread. */
     atomic_bool removed, row_removed;

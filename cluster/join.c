@@ -269,6 +269,7 @@ int cluster_join(struct cluster *c, const struct cluster_options *o,
     join_question_encode(&q, &question);
     rc = ask(c, o, &t, &question, err);
     buf_wipe(&question);
+    c->is_new = rc == 0 && !o->held.any;
     return rc;
 }
 

@@ -602,11 +602,16 @@ static const struct alarm_kind no_leader = {
     "folder back. If neither is possible, run godwit diagnose, which compares "
     "the copies with the mirror on the drives."};
 
+/* A new server hears of no leader until the leader adds it, which it does for
+ * one server at a time. It has lost no vote, so no majority waits for it. */
 static void report_forgot(struct cluster *c, const struct meta_stats *stats)
 {
-    const struct alarm_kind *kind =
-        stats->leaderless_ms >= FORGOT_ALARM_MS ? &no_leader : &catching_up;
+    bool needs_voter = !c->is_new && stats->leaderless_ms >= FORGOT_ALARM_MS;
+    const struct alarm_kind *kind = needs_voter ? &no_leader : &catching_up;
 
+    if (stats->leader_server != 0 && stats->forgot_ms == 0) {
+        c->is_new = false;
+    }
     alarm_clear(kind == &no_leader ? &catching_up : &no_leader, 0);
     if (stats->forgot_ms < FORGOT_ALARM_MS || cluster_removed(c)) {
         alarm_clear(kind, 0);

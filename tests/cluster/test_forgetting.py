@@ -112,6 +112,19 @@ def test_an_emptied_voter_elects_no_outdated_leader(healthy):
     assert_has(outdated, names)
 
 
+def test_a_new_server_that_waits_for_its_first_copy_needs_no_voter():
+    with Cluster(1) as c:
+        first, new = c.members[0], c.add("z2")
+        new.more = ["--advertise", f"{new.host.address}:{new.host.port(9101)}"]  # so the leader cannot reach it
+        new.spawn(first.peer_address, first.token())
+        eventually(lambda: new.health("live") == 200, WAIT)
+        assert eventually(lambda: [name for name in alarms(new) if name.startswith("catalogue-")],
+                          WAIT) == ["catalogue-catching-up"]
+        eventually(lambda: new.status()["catalogue"]["leaderless_ms"] > 4000, WAIT)
+        assert "catalogue-needs-voter" not in alarms(new)
+        assert [record["starting"] for record in new.status()["records"]] == [True]
+
+
 def test_the_leader_tells_a_machine_that_it_was_rolled_back(healthy):
     for member in healthy.members:
         take_copy(member)
