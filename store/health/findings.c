@@ -384,7 +384,8 @@ static void judge_shards(const struct measured *m, const struct totals *t,
     }
     redundancy_judge(&shards, r);
     f->chunks_lost = shards.chunks_lost;
-    f->layout_holds = shards.unchecked.count == 0 &&
+    /* A silent server may be the only one that knows of a missing shard. */
+    f->layout_holds = shards.silent.count == 0 && shards.unchecked.count == 0 &&
                       shards.chunks_queued == 0 && shards.chunks_lost == 0;
     if (r->state != REDUNDANCY_COMPLETE) {
         add(f, kinds[r->state], 0, "%s", r->says)->todo = r->todo;

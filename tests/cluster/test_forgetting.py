@@ -125,6 +125,22 @@ def test_a_new_server_that_waits_for_its_first_copy_needs_no_voter():
         assert [record["starting"] for record in new.status()["records"]] == [True]
 
 
+def test_the_layout_promises_nothing_while_a_server_has_not_answered(healthy):
+    first, second, _ = healthy.members
+    healthy.kill_all()
+    first.spawn()
+    second.start()
+    first.wait_ready()
+
+    def the_start_is_over():
+        now = second.status()
+        assert now["survives"]["drives"] == 0
+        assert "survives the loss" not in now["cluster"]["layout"]["survives"]
+        return not now["cluster"]["starting"]
+
+    eventually(the_start_is_over, WAIT)
+
+
 def test_the_leader_tells_a_machine_that_it_was_rolled_back(healthy):
     for member in healthy.members:
         take_copy(member)
