@@ -28,7 +28,11 @@ int link_destinations_get(struct store *store, const char *bucket,
                              &record, err);
 
     *out = (struct link_destinations){.count = 0};
-    rc = rc == 0 ? link_destinations_decode(&record, out, err) : rc;
+    if (rc != 0) {
+        buf_free(&record);
+        return rc;
+    }
+    rc = link_destinations_decode(&record, out, err);
     buf_free(&record);
     return rc;
 }

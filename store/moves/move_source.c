@@ -63,9 +63,13 @@ static int read_versioning(const struct move_source *s, enum versioning *out,
     int rc = s3_client_get_document(s->client, s->bucket, "versioning",
                                     &document, err);
 
-    *out = rc == 0 ? versioning_in(document) : VERSIONING_UNKNOWN;
+    *out = VERSIONING_UNKNOWN;
+    if (rc != 0) {
+        return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+    }
+    *out = versioning_in(document);
     free(document);
-    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
+    return 0;
 }
 
 /* A listing of objects would hide the older versions of a versioned bucket. */
