@@ -4,6 +4,7 @@ when it is idle.
 Method: an agent at a real store, with a relay between them that counts bytes, or
 with its data on a file system of its own.
 """
+import json
 import os
 import select
 import shutil
@@ -19,6 +20,8 @@ from rig import small_disk
 from rig import util
 from rig.edge.edge_at_store import offline
 from rig.server import free_port
+
+CLOCK = "noon"  # for tests/run.py: the count of traffic begins anew with each month
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -149,3 +152,19 @@ def test_a_read_only_disk_is_delivered_from(make_disk, make_device, tmp_path, wo
     util.eventually(lambda: len(d.versions()) == 2)
     assert {name: d.read(name)[0] for name in sent} == sent
     d.stop()
+
+
+def test_traffic_is_remembered_on_a_full_disk(make_disk, make_device):
+    disk = make_disk(16)
+    d = make_device()
+    d.stop()
+    shutil.move(d.data, disk.path)
+    os.symlink(os.path.join(disk.path, "data"), d.data)
+    d.start()
+    d.give("large", util.blob(300_000))
+    d.flush()
+    disk.fill()
+    used = d.status()["data_month"]
+    d.stop()
+    with open(os.path.join(d.data, "sync.json"), encoding="ascii") as file:
+        assert json.load(file)["month_bytes"] >= used > 300_000
