@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/latch.h"
@@ -11,7 +12,6 @@
 
 /* Free buffers are kept in as many size classes as the data path has. */
 #define CLASSES_MAX 12
-#define HUGE_PAGE ((size_t)2 << 20)
 
 struct free_block {
     struct free_block *next;
@@ -106,13 +106,36 @@ static void make_way_locked(struct pool *p, size_t size)
     }
 }
 
+/* Kernels before 6.7 do not align a mapping to huge pages by themselves. */
+static void *map_aligned(size_t size)
+{
+    size_t kept = mem_round_up(size, (size_t)sysconf(_SC_PAGESIZE));
+    uint8_t *all = mem_pages(kept + POOL_HUGE_PAGE);
+    size_t before;
+
+    if (all == NULL) {
+        return NULL;
+    }
+    before = mem_round_up((uintptr_t)all, POOL_HUGE_PAGE) - (uintptr_t)all;
+    if (before > 0) {
+        mem_pages_free(all, before);
+    }
+    mem_pages_free(all + before + kept, POOL_HUGE_PAGE - before);
+    return all + before;
+}
+
 /* A large buffer is filled whole, so huge pages save it most of its page faults
- * and of the work of pinning it for a direct write. The kernel may refuse. */
+ * and of the work of pinning it for direct I/O. A disk also gets it in one
+ * piece instead of hundreds. The kernel may refuse. */
 static void *new_buffer(size_t size)
 {
-    void *ptr = mem_pages(size);
+    void *ptr;
 
-    if (ptr != NULL && size >= HUGE_PAGE) {
+    if (size < POOL_HUGE_PAGE) {
+        return mem_pages(size);
+    }
+    ptr = map_aligned(size);
+    if (ptr != NULL) {
         madvise(ptr, size, MADV_HUGEPAGE);
     }
     return ptr;

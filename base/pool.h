@@ -29,6 +29,8 @@ struct pool;
 
 /* A larger buffer counts as large. This holds 1 MiB with its parity. */
 #define POOL_SMALL_BYTES ((size_t)2 << 20)
+/* A buffer of at least this size begins at a multiple of it. */
+#define POOL_HUGE_PAGE ((size_t)2 << 20)
 #define POOL_FIRST_ALLOWANCE_BYTES ((size_t)128 << 20)
 
 /* An entry of the wait queue. The caller owns it and must keep it valid until

@@ -335,7 +335,7 @@ static int read_range(struct reader *r, const struct found *f,
         status = read_for(r, file, all, 1, record, err);
         if (status == 0) {
             status =
-                read_for(r, file, c.iov, c.count, record + data + c.begin, err);
+                read_for(r, file, c.iov, c.count, place_of(f, c.begin), err);
         }
     }
     if (status != 0) {

@@ -22,8 +22,9 @@
 #define TASK_MAGIC 0x4b534154u
 /* Buffers of gets come in powers of two, so that the pool has few classes. */
 #define BUFFER_BYTES_MIN ((size_t)65536)
-/* Up to so much of the page cache is read by the thread that encrypts it. */
-#define NOW_BYTES_MAX ((uint32_t)1 << 20)
+/* Up to so much of the page cache is read by the thread that encrypts it. It is
+ * the most that a client's GET asks for at once. */
+#define NOW_BYTES_MAX POOL_HUGE_PAGE
 #define COUNTERS 256 /* drives with the same rest share one */
 
 struct shard_server {

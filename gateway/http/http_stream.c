@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/pool.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/http_loop.h"
 #include "gateway/http/pace.h"
@@ -19,7 +20,9 @@
 #include "object/object_bytes.h"
 
 #define STREAM_MAGIC 0x47535452u
-#define WINDOW_MAX ((size_t)1 << 20)
+/* A huge page, and a whole shard of a full chunk at 4+2. Half of it made reads
+ * from the disk less than half as fast. */
+#define WINDOW_MAX POOL_HUGE_PAGE
 #define WINDOW_MIN ((size_t)64 << 10)
 /* libmicrohttpd sends from a block of its own, which it zeroes first: at most
  * one part in this many of the bytes. */

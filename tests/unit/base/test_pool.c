@@ -71,6 +71,23 @@ static void buffers_are_pages_that_can_be_written(void **state)
     pool_free(NULL);
 }
 
+static void large_buffers_begin_at_a_huge_page(void **state)
+{
+    static const size_t sizes[] = {POOL_HUGE_PAGE, POOL_HUGE_PAGE + PAGE,
+                                   3 * POOL_HUGE_PAGE - PAGE};
+    struct pool *p = pool_new(8 * POOL_HUGE_PAGE);
+
+    (void)state;
+    for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
+        uint8_t *ptr = pool_get(p, sizes[i]);
+        assert_non_null(ptr);
+        assert_int_equal((uintptr_t)ptr % POOL_HUGE_PAGE, 0);
+        memset(ptr, 0xa5, sizes[i]);
+        pool_put(p, ptr, sizes[i]);
+    }
+    pool_free(p);
+}
+
 static void the_budget_is_the_end(void **state)
 {
     struct pool *p = pool_new(4 * PAGE);
@@ -468,6 +485,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(buffers_are_pages_that_can_be_written),
+        cmocka_unit_test(large_buffers_begin_at_a_huge_page),
         cmocka_unit_test(the_budget_is_the_end),
         cmocka_unit_test(the_whole_budget_is_usable_after_other_sizes),
         cmocka_unit_test(a_given_back_buffer_is_given_out_again),
