@@ -19,7 +19,9 @@
 
 #define APPLICATION_ID 0x47445754 /* "GDWT" */
 #define WRITER_CACHE_KIB 4096
-#define READER_CACHE_KIB 512
+/* With a quarter of it, GETs of a few hundred small objects cost an eighth more
+ * processor time. */
+#define READER_CACHE_KIB 2048
 #define WAL_LIMIT_BYTES (64 << 20)
 
 _Static_assert(META_DB_PAGE == PAGE_SUM_PAGE, "copies get checksums");
