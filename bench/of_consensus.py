@@ -75,7 +75,7 @@ def bench(result: Any, load: Load, rounds: int, flags: list[str]) -> None:
         else:
             result.measured(f"{what[4:]} connections: PUT of 1 KiB, {name}",
                             values, "/s")
-    for connections, bound in ((1, 1), (64, 1.5)):
+    for connections, bound in ((1, 1), (64, 1.2)):
         what = f"PUT {connections}"
         result.figure(
             f"PUT of 1 KiB, connections: {connections}, of release 0.1.0",

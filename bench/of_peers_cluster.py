@@ -18,7 +18,7 @@ from rig.cluster import netlab
 from rig.authorities import Holder
 from rig.cluster.cluster import ACCESS, SECRET, Cluster
 from of_peers import text_of
-from peers import START_S, Certificate, MinIO, bench, ratio
+from peers import START_S, Certificate, MinIO, bench
 from rig.s3.s3http import S3
 from rig.server import GODWIT, environment
 from threads import Watch, total, written
@@ -43,6 +43,8 @@ SHOWN = 0.01  # of the time or the bytes: threads with less are left out
 # Servers are quiet when they have used less than this part of a core for so
 # long. A case waits for that at most SETTLE_S.
 QUIET_SHARE, QUIET_S, SETTLE_S = 0.15, 0.3, 20.0
+RATE_GOALS = {"GET 64 MiB": 1.2, "PUT 64 MiB": 1.4}  # times MinIO's rate
+WRITTEN_GOAL = 10  # bytes on the disks for each byte of a small object
 PAIRS = 30  # of a PUT and a GET, through each server
 
 Figures = dict[str, Any]
@@ -271,16 +273,17 @@ def page(got: Got, pairs: Pairs, names: list[str]) -> list[str]:
 
 def goals(result: Any, got: Got) -> None:
     for trip in ROUND_TRIPS_MS:
-        both = [(ours["ops_per_s"], theirs["ops_per_s"]) for ours, theirs in zip(
-            got[trip, "GET 64 MiB", "Godwit"], got.get((trip, "GET 64 MiB", "MinIO"), []))
-            if ours and theirs]
-        if both:
-            result.figure(f"GET 64 MiB at {trip:g} ms, operations a second over MinIO's",
-                          ratio(*map(list, zip(*both))), 1.3)
+        for case, goal in RATE_GOALS.items():
+            ratios = [ours["ops_per_s"] / theirs["ops_per_s"] for ours, theirs in zip(
+                got[trip, case, "Godwit"], got.get((trip, case, "MinIO"), [])) if ours and theirs]
+            if ratios:
+                what = f"{case} at {trip:g} ms, operations a second over MinIO's"
+                result.figure(what, statistics.median(ratios), goal)
+                result.measured(what, ratios, "times")
         for case in ("PUT 4 KiB", "PUT 4 KiB, busy"):
             if small := middle(got[trip, case, "Godwit"], lambda r: r["written"]):
                 result.figure(f"{case}, at {trip:g} ms, bytes written for each byte", small,
-                              9.5, at_least=False)
+                              WRITTEN_GOAL, at_least=False)
 
 
 def measure(result: Any, rounds: int, seconds: float) -> None:

@@ -13,8 +13,11 @@ copies are verified and deleted after the last slot has moved; that rate is give
 What is possible follows from the model. A drive that is read at random places gives 113, 79 and 8 MB/s in
 shards of 2 MiB, 1 MiB and 64 KiB. A rebuild needs four shards from five drives for each one that it writes,
 so it reaches 70% only if they are read in order. They then pass over all their shards, and the rebuild
-is no faster than the time that clients leave to them. The shards of one slot are scattered, so filling
-reads at random places. With shards of 64 KiB, six sources then allow about 24%.
+is no faster than the time that clients leave to them. Each of the client's requests costs such a drive
+its own accesses, and one more to return. So the busiest of them sets the rate, and more memory for the
+rebuild does not raise it. The written drive syncs whenever nothing waits, so it looks busy at any rate.
+The shards of one slot are scattered, so filling reads at random places. With shards of 64 KiB, six
+sources then allow about 24%.
 A sync and the access after it leave a drive 84% with batches of 16 MiB. The slots here hold about 1 MiB,
 which keeps the batches smaller than in a full store.
 
@@ -49,6 +52,7 @@ ROTATING = os.path.join(os.path.dirname(GODWIT), "tests", "godwit-rotating")
 SLOWER = int(os.environ.get("ROTATING_SLOWER", "12"))
 SHARDS_KIB = [int(word) for word in os.environ.get("BENCH_SHARDS_KIB", "2048 1024 64").split()]
 DRIVE_RATE = 200e6 / SLOWER
+DRIVES = 2  # of each of the first three servers
 STORED = 768 << 20
 SMALL, SMALL_COUNT = 16 << 10, 200
 PAUSE = 0.020 * SLOWER
@@ -65,10 +69,12 @@ class Stretch(NamedTuple):
     rate_percent: float
     busy_percent: float
     mib_per_sync: float
+    source_busy_percent: float  # of the busiest other drive
 
     def report(self, result: Result, what: str) -> None:
         result.figure(f"{what}: rate", self.rate_percent, 70, unit="%")
         result.measured(f"{what}: the written drive was busy", [self.busy_percent], "%")
+        result.measured(f"{what}: the busiest other drive was busy", [self.source_busy_percent], "%")
         result.measured(f"{what}: written for each sync", [self.mib_per_sync], "MiB")
 
 
@@ -130,9 +136,9 @@ class Store:
             self.let_rotate(member).start(timeout=WAIT)
         self.cluster.settle(WAIT)
 
-    def counts_of(self, member: Member) -> tuple[int, int, int]:
-        """The bytes written, the syncs and the nanoseconds of work of the member's first drive."""
-        name = os.path.join(member.data, "drives", "0").replace("/", "_")
+    def counts_of(self, member: Member, drive: int = 0) -> tuple[int, int, int]:
+        """The bytes written, the syncs and the nanoseconds of work of one of the member's drives."""
+        name = os.path.join(member.data, "drives", str(drive)).replace("/", "_")
         try:
             with open(os.path.join(self.counts, name), "rb") as file:
                 _, _, written, syncs, busy_ns = struct.unpack("5Q", file.read())
@@ -142,10 +148,12 @@ class Store:
 
     def watch(self, member: Member, has_ended: Callable[[], bool]) -> Stretch:
         samples = []
+        others = [(m, drive) for m in self.cluster.members for drive in range(DRIVES) if (m, drive) != (member, 0)]
         asked = time.monotonic()
         deadline = asked + WAIT
         while True:
-            samples.append((time.monotonic(), *self.counts_of(member)))
+            samples.append((time.monotonic(), *self.counts_of(member),
+                            *(self.counts_of(*other)[2] for other in others)))
             assert samples[-1][0] < deadline, self.first.cli("status").stdout
             if samples[-1][0] > asked + 1:
                 asked = samples[-1][0]
@@ -155,9 +163,10 @@ class Store:
         before, after = samples[0][1], samples[-1][1]
         began, ended = (next(s for s in samples if s[1] >= before + (after - before) * part)
                         for part in (0.1, 0.9))
-        seconds, written, syncs, busy_ns = (b - a for a, b in zip(began, ended))
+        seconds, written, syncs, busy_ns, *others_ns = (b - a for a, b in zip(began, ended))
         return Stretch(began[0], ended[0], 100 * written / seconds / DRIVE_RATE,
-                       100 * busy_ns / 1e9 / seconds, written / syncs / (1 << 20))
+                       100 * busy_ns / 1e9 / seconds, written / syncs / (1 << 20),
+                       100 * max(others_ns) / 1e9 / seconds)
 
     def rebuild(self) -> Stretch:
         member = self.cluster.members[1]
@@ -196,7 +205,7 @@ class Store:
 def loaded(shard_kib: int) -> Iterator[Store]:
     with tempfile.TemporaryDirectory() as counts, Cluster(3, FLAGS, start=False) as cluster:
         for member in cluster.members:
-            member.more = ["--drives", "2"]
+            member.more = ["--drives", str(DRIVES)]
         cluster.start()
         store = Store(cluster, counts)
         store.load(shard_kib << 10)
