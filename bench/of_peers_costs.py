@@ -91,6 +91,7 @@ class Client:
         """A figure for each of GOALS."""
         put = self.cpu_ms(self.put, seconds)
         from_disk = self.cpu_ms(partial(self.get, self.peer.large_files()), seconds)
+        self.get([])  # Godwit caches a large object only at its second read.
         return [put, self.cpu_ms(partial(self.get, []), seconds), from_disk,
                 *[self.cpu_ms(partial(self.connect, resume, *flags), seconds) / CONNECTIONS
                   for flags in ((), ("--curves", "X25519")) for resume in (False, True)]]
