@@ -90,5 +90,6 @@ def bench(result: Any, load: Load, rounds: int, flags: list[str]) -> None:
         "the cores busy, so the ratio is that of their processor times. Most of "
         "that is HTTP and SQLite, which the log's pipeline does not shorten. "
         "The release also has no mirror and no checksums of pages; [mirror](cluster.md#mirror) and "
-        "[checksums](catalogue.md#checksums) have their cost.")
+        "[checksums](catalogue.md#checksums) have their cost. "
+        "[The profile](peers.md#profiles) shows where the time goes.")
     result.write()
