@@ -25,15 +25,17 @@ static int delete_there(struct sweep *s, const struct s3_version *v,
 {
     const struct link_comparison *c = s->c;
     const struct link_transfer *t = &c->transfer;
+    bool is_godwit = c->remote.kind == REMOTE_GODWIT;
     int rc;
 
     if (!c->mends) {
         return err_set(err, ERR_DENIED, "it is still there");
     }
     rc = task_check_site(t->store, t->rules, c->remote.site, err);
-    if (rc == 0 && v->is_latest && s->object_is_next) {
-        rc = link_hide_below(t, c->remote.kind == REMOTE_GODWIT, v,
-                             v->time_ms + LISTED_STEP_MS - 1, stays, err);
+    if (rc == 0 && v->is_latest &&
+        link_hide_is_needed(is_godwit, s->object_is_next, s->object_stays)) {
+        rc = link_hide_below(t, is_godwit, v, v->time_ms + LISTED_STEP_MS - 1,
+                             stays, err);
     }
     if (rc != 0 || *stays) {
         return rc;

@@ -70,11 +70,28 @@ int link_hide_below(const struct link_transfer *t, bool is_godwit,
     return 0;
 }
 
-/* @v are the two newest versions of a key. */
-static bool would_reveal(const struct s3_version v[2], const char *id)
+/* When its newest version is deleted, SeaweedFS makes the next object current,
+ * also one below a marker. So only a Godwit's older markers are relied on. */
+bool link_hide_is_needed(bool is_godwit, bool object_is_next,
+                         bool object_is_below)
 {
-    return !v[1].is_marker && v[0].version != NULL &&
-           strcmp(v[0].version, id) == 0;
+    return is_godwit ? object_is_next : object_is_below;
+}
+
+/* @page begins with at least two versions of one key. */
+static bool would_reveal(const struct s3_versions *page, bool is_godwit,
+                         const char *id)
+{
+    const struct s3_version *v = page->items;
+    bool object_is_below = false;
+
+    if (v[0].version == NULL || strcmp(v[0].version, id) != 0) {
+        return false;
+    }
+    for (size_t i = 1; i < page->count && !object_is_below; i++) {
+        object_is_below = !v[i].is_marker && strcmp(v[i].key, v[0].key) == 0;
+    }
+    return link_hide_is_needed(is_godwit, !v[1].is_marker, object_is_below);
 }
 
 /* Returns the time of the marker @v if tell_marker has made it, or else 0. */
@@ -153,7 +170,7 @@ int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
     s3_versions_interleave(&page);
     out->has_others =
         page.count > 1 && strcmp(page.items[1].key, t->owed->key) == 0;
-    if (out->has_others && would_reveal(page.items, id)) {
+    if (out->has_others && would_reveal(&page, is_godwit, id)) {
         rc = others ? LINK_LATER
                     : link_hide_below(t, is_godwit, &page.items[0],
                                       t->owed->modified_ms, &out->stays, err);

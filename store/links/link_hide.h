@@ -10,8 +10,12 @@
 
 struct s3_version;
 
-/* Call it before the remote's newest version @v is erased, if an object is next
- * below it. Unless the key has a current version here, the remote gets a delete
+/* Returns true if erasing a key's newest version at the remote could make an
+ * older object current there. The flags tell what stays below that version. */
+bool link_hide_is_needed(bool is_godwit, bool object_is_next,
+                         bool object_is_below);
+/* Call it before the remote's newest version @v is erased, if that is needed.
+ * Unless the key has a current version here, the remote gets a delete
  * marker. If @v is one itself, *@stays is set instead. @v was made by @made_ms.
  */
 int link_hide_below(const struct link_transfer *t, bool is_godwit,
