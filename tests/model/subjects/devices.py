@@ -3,7 +3,7 @@ import json
 import os
 import re
 
-from model.machines import ANONYMOUS, Daemon, Endpoint, succeeded
+from model.machines import ANONYMOUS, Daemon, Endpoint, refusal, succeeded
 from model.rules import Fault, Rule, at_end, begin, need, prepare, settings, step, wait_for
 from model.world import Trouble
 from rig.ports import free_port
@@ -164,7 +164,11 @@ def give_up_second_device(w):
 def add_spare_recipient(w):
     need(w.store.listing("sensors"))
     spare = w.store.order(f"identity add --output {w.ledger.name('spare')} --json").json["recipient"]
-    w.store.order(f"reseal --identity owner.key --recipient {w.devices.recipient} --recipient {spare} s3://sensors")
+    command = f"reseal --identity owner.key --recipient {w.devices.recipient} --recipient {spare} s3://sensors"
+    result = w.store.order(command, may_fail=True)
+    # The agent may still be delivering, and then the command has to ask for another run.
+    if not result.ok and "arrived or changed during the run" not in result.said:
+        raise refusal(command, result)
 
 
 @step("edge revoke", "edge enroll")
