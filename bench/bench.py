@@ -217,7 +217,8 @@ def bench_small():
     result.figure("PUT 64 KiB, times a file with two fsyncs",
                   ratio(got["godwit PUT 64KiB"], got["files PUT 64KiB"]), 4)
     result.figure("GET 4 KiB, of nginx",
-                  ratio(got["godwit GET 4KiB"], got["nginx GET 4KiB"]), 0.5)
+                  ratio(got["godwit GET 4KiB"], got["nginx GET 4KiB"]), 0.6)
+    result.text.append("[The profile](peers.md#profiles) shows where a small GET's time goes.")
     result.write()
 
 
