@@ -31,6 +31,7 @@ class Device(Endpoint, Daemon):
         self.policies = {target: {} for target in TARGETS}
         self.readings, self.files, self.erased = set(), {}, set()
         self.in_force = set()
+        self.ended = set()  # those that the last step has ended
 
     def order(self, command):
         return self.shell.run(f"godwit-edge {command} --data card/agent")
@@ -209,7 +210,8 @@ def policy_in_force(w):
     """Only what a policy turns on is watched, because a file may bring earlier settings back."""
     text = w.store.ask("edge policy dev show").out
     before, w.devices.in_force = w.devices.in_force, {name for name in POLICIES if f'"{name}"' in text}
-    return {f"device {name}": name in w.devices.in_force for name in before | w.devices.in_force}
+    just_ended, w.devices.ended = w.devices.ended, before - w.devices.in_force
+    return {f"device {name}": name in w.devices.in_force for name in (before | w.devices.in_force) - just_ended}
 
 
 @step("erase", weight=0.7)
