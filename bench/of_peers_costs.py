@@ -36,7 +36,7 @@ both stores. In a profile of Godwit on an AMD EPYC (`perf record -e cpu-clock`),
 of its time on the MD5 of the ETag, 19% in the kernel, 13% in GnuTLS, and 11% on CRCs and parity.
 A cached GET spends 48% in the kernel, 28% in GnuTLS, 9% on copies, and 4% on CRCs. So the ratios
 approach 1 where MD5, the cipher or the kernel's copies are slow beside the rest. Virtual machines
-have given 0.75 to 1.07 for the PUT, and 0.79 to 1.02 for the cached GET, so expect about MinIO's cost.
+have given 0.75 to 1.07 for the PUT, and 0.72 to 1.02 for the cached GET, so expect about MinIO's cost.
 """
 
 
