@@ -56,6 +56,9 @@ KIND(data_folder_low, "data-folder-low", ADVICE, NO_CHECK,
 KIND(catalogue_lagging, "catalogue-lagging", ADVICE, NO_CHECK,
      .title = "A server's catalogue is far behind.",
      .todo = "if it does not catch up, check its disk and its network");
+KIND(mirror_pending, "mirror-pending", DEGRADED, CATALOGUE,
+     .title = "The catalogue's mirror has not reached a drive yet.",
+     .todo = "wait: a new or returning drive gets its part automatically");
 KIND(clock_wrong, "clock-wrong", ADVICE, CLOCK,
      .title = "The clocks disagree.");
 KIND(certificate_unrenewed, "certificate-unrenewed", ADVICE, NO_CHECK,

@@ -190,6 +190,11 @@ static void judge_upkeep(const struct measured_server *s, struct findings *f)
     char says[TIME_SAYS_MAX], until[TEXT_TIME_MAX];
     const char *todo = time_advice(&r->time, says);
 
+    if (r->unmirrored_drives > 0) {
+        add(f, &mirror_pending, s->id,
+            "drives that wait for their part of the mirror: %" PRIu64,
+            r->unmirrored_drives);
+    }
     if (todo[0] != '\0') {
         add(f, &clock_wrong, s->id, "%s", says)->todo = todo;
     }

@@ -14,9 +14,11 @@
 #include "object/object_put.h"
 #include "store/events/event_sender.h"
 #include "store/keys/root_source.h"
+#include "store/mirror/mirror.h"
 #include "store/open/layout.h"
 #include "store/open/layout_move.h"
 #include "store/store.h"
+#include "store/upkeep/witness.h"
 
 /* ---- this server's record ---- */
 
@@ -104,8 +106,13 @@ static void measure(struct store *store, struct server_record *r)
         r->slots_homeless = moves.homeless;
         r->certificate_until_ms = cluster_certificate_until_ms(store->cluster);
     }
-    if (atomic_load(&store->ready)) {
-        event_sender_look(store->events, &r->targets_failing, &r->events_lost);
+    if (!atomic_load(&store->ready)) {
+        return;
+    }
+    event_sender_look(store->events, &r->targets_failing, &r->events_lost);
+    /* Beside a catalogue that was rolled back, no mirror is written. */
+    if (!witness_refuses_changes(store->witness)) {
+        r->unmirrored_drives = mirror_unseen_drives(store->mirror);
     }
 }
 

@@ -27,6 +27,7 @@
     X(gc_delay_ms)              \
     X(scrub_interval_ms)        \
     X(outage_chunks)            \
+    X(unmirrored_drives)        \
     X(slots_homeless)           \
     X(targets_failing)          \
     X(events_lost)

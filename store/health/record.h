@@ -66,7 +66,8 @@ struct server_record {
     uint64_t pool_percent; /* of --memory */
     uint64_t gc_delay_ms;
     uint64_t scrub_interval_ms;
-    uint64_t outage_chunks; /* see object/object_outage.h */
+    uint64_t outage_chunks;     /* see object/object_outage.h */
+    uint64_t unmirrored_drives; /* see mirror_unseen_drives */
     /* Only leaders count these. */
     uint64_t slots_homeless, targets_failing, events_lost;
 };

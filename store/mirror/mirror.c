@@ -429,6 +429,24 @@ void mirror_status(struct mirror *m, struct mirror_status *out)
     pthread_mutex_unlock(&m->mutex);
 }
 
+unsigned mirror_unseen_drives(struct mirror *m)
+{
+    struct drives *drives = m->store->drives;
+    struct mirror_status s;
+    unsigned unseen = 0;
+
+    mirror_status(m, &s);
+    if (s.unwanted) {
+        return 0;
+    }
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        bool in_service = drives_works(drives, i) && !drives_removed(drives, i);
+        bool seen = (s.serving | s.late) >> i & 1;
+        unseen += in_service && !seen;
+    }
+    return unseen;
+}
+
 /* ---- rounds ---- */
 
 static bool is_due(struct mirror *m)

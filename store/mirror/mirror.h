@@ -62,6 +62,9 @@ struct mirror_status {
     uint64_t setup, contents, looked_ms;
 };
 void mirror_status(struct mirror *m, struct mirror_status *out);
+/* Returns how many drives have entered service since the round that made the
+ * status. Neither the status nor the mirror's alarm says what they hold. */
+unsigned mirror_unseen_drives(struct mirror *m);
 /* Reads the shares, the files and all fragments of @partition, with @pace as in
  * chain.h. It blocks. A failure may only mean that @s is outdated. */
 int mirror_check(struct mirror *m, const struct mirror_status *s,

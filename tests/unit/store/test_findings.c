@@ -160,6 +160,8 @@ static void each_state_of_a_drive_has_its_finding(void **state)
     m.layout.lacking_bytes = 3 * GIB;
     m.layout.moves_left = 4;
     expect("degraded rebuild-lacks-space 0;degraded data-moving 0;", "GiB");
+    second->unmirrored_drives = 1;
+    expect("degraded mirror-pending 2;", "their part of the mirror: 1");
 }
 
 static void data_is_healthy_only_if_all_was_checked_and_repaired(void **state)
