@@ -180,16 +180,17 @@ static void print_draining(const struct json_node *json)
 /* The layout is empty until the server knows its cluster. */
 static void print_layout(const struct json_node *layout)
 {
-    bool whole = answer_u64(layout, "degraded?") == 0 &&
-                 answer_u64(layout, "lost?") == 0;
-
     answer_print_set(
         layout,
         "Layout     {groups?:n} placement groups; the data {survives?}\n");
-    if (!whole) {
+    if (answer_u64(layout, "lost?") > 0) {
         answer_print(layout,
                      "           {degraded:n} placement groups are missing "
                      "shards, {lost:n} CANNOT BE READ\n");
+    } else if (answer_u64(layout, "degraded?") > 0) {
+        answer_print(
+            layout,
+            "           {degraded:n} placement groups are missing shards\n");
     }
     print_moves(layout);
 }

@@ -81,6 +81,19 @@ def test_after_a_kill_no_server_is_well_until_all_have_checked(three):
     History(three, 3).check()
 
 
+def test_an_outage_that_loses_nothing_does_not_speak_of_unreadable_data(three):
+    """Scripts search the text for the words in capitals."""
+    killed, watcher, _ = three.machines
+    killed.server.kill9()
+
+    def outage():
+        said = watcher.cli("status").stdout
+        return "groups are missing shards" in said and said
+    assert "CANNOT BE READ" not in eventually(outage, WAIT)
+    three.start_all()
+    History(three, 5).check()
+
+
 def test_three_servers_are_well_only_with_all_shards(three):
     """This test is the last, because it stops the servers."""
     History(three, 4).run(["server_rolled_back", "full_drive", "loss_during_upload"])
