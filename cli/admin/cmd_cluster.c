@@ -14,6 +14,8 @@
 #define PLAN_MS 3000 /* the mover has planned by then */
 /* A drive that is being emptied, and loses no shard for this long, is stuck. */
 #define STILL_MS 300000
+/* A server that cannot open the catalogue stays in its start for ever. */
+#define START_MS 300000
 
 struct options {
     struct cli_options common;
@@ -37,6 +39,7 @@ struct progress {
     uint64_t silent;   /* those of them that do not */
     uint64_t starting; /* the id of a server that has not finished its start */
     bool incomplete; /* shards are missing, or the servers are still checking */
+    struct answer status;
 };
 
 static bool is_draining(const struct json_node *status,
@@ -51,21 +54,53 @@ static bool is_draining(const struct json_node *status,
     return answer_bool(drive, "draining?");
 }
 
+static bool is_starting(const struct json_node *record)
+{
+    return answer_bool(record, "starting?") ||
+           answer_is(record, "state", "awaited");
+}
+
 /* No plan counts the drives of a server before it has started. Returns the id
- * of a server that may be starting, or 0. One that is down is not waited for.
- */
+ * of a server that is starting, or 0. One that is down or stale may stay so,
+ * and is not waited for. */
 static uint64_t find_starting(const struct json_node *status)
 {
     ANSWER_EACH (r, status, "records?") {
-        if (answer_bool(r, "starting?") || answer_is(r, "state", "awaited") ||
-            answer_is(r, "state", "stale")) {
+        if (is_starting(r)) {
             return answer_u64(r, "server");
         }
     }
     return 0;
 }
 
-/* The layout is empty until the server knows its cluster. */
+static const char *name_of(const struct json_node *status, uint64_t server)
+{
+    ANSWER_EACH (s, status, "cluster.servers?") {
+        if (answer_u64(s, "id") == server) {
+            return answer_text(s, "name");
+        }
+    }
+    return "unnamed";
+}
+
+static void warn_of_servers(const struct json_node *status)
+{
+    ANSWER_EACH (r, status, "records?") {
+        uint64_t id = answer_u64(r, "server");
+
+        if (is_starting(r) || answer_is(r, "state", "stale")) {
+            fprintf(stderr,
+                    "warning: server %llu (%s) %s, so more data may move "
+                    "later; see godwit status\n",
+                    (unsigned long long)id, name_of(status, id),
+                    is_starting(r) ? "has not finished its start"
+                                   : "sends no health report");
+        }
+    }
+}
+
+/* The layout is empty until the server knows its cluster. The caller frees the
+ * last @p->status. */
 static int look(const struct options *o, struct progress *p, struct err *err)
 {
     struct answer a = {0};
@@ -88,7 +123,8 @@ static int look(const struct options *o, struct progress *p, struct err *err)
             p->silent += !answers;
         }
     }
-    answer_free(&a);
+    answer_free(&p->status);
+    p->status = a;
     return rc;
 }
 
@@ -142,11 +178,15 @@ static int follow(const struct options *o, struct err *err)
     bool terminal = isatty(STDOUT_FILENO) != 0, said = false;
     uint64_t most = 0, said_ms = 0, quiet_ms = clock_mono_ms();
     uint64_t behind = 0, changed_ms = quiet_ms;
+    uint64_t start_until_ms = quiet_ms + START_MS;
     struct progress p = {0};
     int rc;
 
     while ((rc = look(o, &p, err)) == 0) {
         uint64_t now = clock_mono_ms();
+        if (now >= start_until_ms) {
+            p.starting = 0;
+        }
         most = p.left > most ? p.left : most;
         if (p.left > 0 || p.starting != 0) {
             quiet_ms = now;
@@ -169,6 +209,10 @@ static int follow(const struct options *o, struct err *err)
     if (terminal && said) {
         putchar('\n');
     }
+    if (rc == 0) {
+        warn_of_servers(p.status.root);
+    }
+    answer_free(&p.status);
     if (rc == 0 && p.to_drain > 0) {
         return err_set(err, ERR_FULL,
                        "the drain is stuck, because no other drive can take "

@@ -3,19 +3,23 @@
 Method: a stand-in gives the answers that only such a store would give.
 """
 import json
+import os
+
+import pytest
 
 from rig.s3.scripted_store import Handler, ScriptedStore
+from rig.util import preload, run
 
 
 class Reader(Handler):
     do_GET = Handler.serve
 
 
-def ask(server, answer, *command):
+def ask(server, answer, *command, **env):
     with ScriptedStore() as store:
         store.RequestHandlerClass = Reader
         store.instead = lambda method, target: (200, answer() if method == "GET" else b"{}", {})
-        return server.cli(*command, env={"GODWIT_ENDPOINT": store.url})
+        return server.cli(*command, env={"GODWIT_ENDPOINT": store.url, **env})
 
 
 def test_a_receipt_of_many_long_keys_arrives_whole(server):
@@ -38,7 +42,7 @@ def test_rebalance_waits_for_the_last_shards_of_a_drain(server):
 
 
 def test_rebalance_waits_for_a_server_that_is_joining(server):
-    joining = [{"state": "fresh", "starting": True}] * 8 + [{"state": "stale"}, {"state": "awaited"}]
+    joining = [{"state": "fresh", "starting": True}] * 8 + [{"state": "awaited"}] * 8
     moves = [3]
 
     def status():
@@ -49,3 +53,18 @@ def test_rebalance_waits_for_a_server_that_is_joining(server):
 
     done = ask(server, status, "cluster", "rebalance")
     assert not moves and b"waiting for server 4 to start" in done.stdout, done
+    assert not done.stderr
+
+
+@pytest.mark.parametrize("record, said", [
+    ({"state": "stale"}, b"sends no health report"),
+    ({"state": "fresh", "starting": True}, b"has not finished its start")])
+def test_rebalance_ends_and_names_a_server_that_never_starts(server, tmp_path, record, said):
+    library = str(tmp_path / "instant_sleep.so")
+    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+        os.path.join(os.path.dirname(__file__), "instant_sleep.c"))
+    status = json.dumps({"records": [{"server": 4, **record}, {"server": 5, **record}],
+                         "cluster": {"servers": [{"id": 4, "name": "dora"}, {"id": 5, "name": "emil"}]}})
+    done = ask(server, status.encode, "cluster", "rebalance", "--json", LD_PRELOAD=preload(library))
+    assert json.loads(done.stdout)["state"] == "done"
+    assert b"server 4 (dora) " + said in done.stderr and b"server 5 (emil) " + said in done.stderr
