@@ -44,7 +44,7 @@ static void save(const struct budget *b)
     w = json_write_start(&json);
     json_write_u64(&w, "day", b->day);
     json_write_u64(&w, "flash_bytes", b->base);
-    if (state_file_write(b->path, &w, &err) != 0) {
+    if (state_file_write(b->path, STATE_FILE_SECTOR, &w, &err) != 0) {
         log_line(LOG_WARN,
                  "could not save today's count of bytes written to flash",
                  "err", err.text, NULL);

@@ -1,12 +1,10 @@
 #include "edge-agent/link/device_id.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -19,9 +17,6 @@
 #define CODE_PREFIX "gwe1."
 #define CODE_LEN (5 + 43 + 1 + DEVICE_ID_SECRET_TEXT)
 #define KEY_TEXT 43 /* of 32 bytes */
-/* sync.json is padded to one sector, so that overwriting it needs no new space,
- * and a disk writes all of it or nothing. */
-#define MEMORY_BYTES 512
 
 static char *path_in(const char *data, const char *folder, const char *name)
 {
@@ -448,21 +443,6 @@ void sync_memory_load(const char *data, struct sync_memory *out)
     free(path);
 }
 
-static int overwrite(const char *path, const struct buf *text, struct err *err)
-{
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    int code = 0;
-
-    if (fd < 0) {
-        return err_errno(err, "%s: open on a full disk", path);
-    }
-    if (fs_write_all(fd, text->data, text->len) != 0 || fdatasync(fd) != 0) {
-        code = err_errno(err, "%s: write", path);
-    }
-    close(fd);
-    return code;
-}
-
 int sync_memory_save(const char *data, const struct sync_memory *m,
                      struct err *err)
 {
@@ -480,15 +460,8 @@ int sync_memory_save(const char *data, const struct sync_memory *m,
     json_write_u64(&w, "month", m->data.month);
     json_write_u64(&w, "day_bytes", m->data.day_bytes);
     json_write_u64(&w, "month_bytes", m->data.month_bytes);
-    json_write_finish(&w);
-    CHECK(json.len < MEMORY_BYTES);
-    buf_printf(&json, "%*s", (int)(MEMORY_BYTES - json.len), "\n");
-    code = fs_write(path, json.data, json.len, 0600, err);
-    /* Otherwise each restart on a full disk would renew the data budget. */
-    if (code == ERR_FULL) {
-        code = overwrite(path, &json, err);
-    }
-    buf_free(&json);
+    /* A restart on a full disk must not renew the data budget. */
+    code = state_file_write(path, STATE_FILE_SECTOR, &w, err);
     free(path);
     return code;
 }

@@ -167,7 +167,9 @@ int update_state_save(const char *data, const struct update_state *s,
     json_write_u64(&w, "offer", s->offer);
     json_write_u64(&w, "starts", s->starts);
     json_write_text(&w, "error", s->phase == UPDATE_FAILED ? s->error : "");
-    code = state_file_write(path, &w, err);
+    /* It can span sectors. Torn, it would read as no update at all, and the
+     * next save would remove the programs that it named. */
+    code = state_file_write(path, STATE_FILE_REPLACED, &w, err);
     if (code == 0) {
         remove_others(data, s);
     }
