@@ -14,6 +14,7 @@ import signal
 import sys
 import tempfile
 import textwrap
+import threading
 import time
 
 sys.dont_write_bytecode = True
@@ -50,6 +51,7 @@ class Search:
         self.new = {}  # for each fault, the file and the finding of its shortest history
         self.known = collections.Counter()
         self.lengths, self.errors = [], 0
+        self.ending = threading.Event()
 
     def save(self, name, comment, lines):
         self.options.output.mkdir(parents=True, exist_ok=True)
@@ -106,10 +108,13 @@ class Search:
         found = [finding]
 
         def attempt(lines):
-            if time.monotonic() >= end:
+            if time.monotonic() >= end or self.ending.is_set():
                 return None
-            outcome = self.pool.apply(history.run, (lines, None, finding.what))
-            same = [each for each in outcome.findings if each.what == finding.what and self.is_new(each)]
+            result = self.pool.apply_async(history.run, (lines, None, finding.what))
+            while not result.ready():
+                if self.ending.wait(0.2):
+                    return None
+            same = [each for each in result.get().findings if each.what == finding.what and self.is_new(each)]
             found.extend(same)
             return same[0].lines if same else None
 
@@ -123,8 +128,11 @@ class Search:
     def report(self):
         end = time.monotonic() + 60 * self.options.shrink_minutes
         with concurrent.futures.ThreadPoolExecutor(self.options.jobs) as threads:
-            for text in threads.map(lambda pair: self.shrink(*pair, end), self.new.values()):
-                print(text)
+            try:
+                for text in threads.map(lambda pair: self.shrink(*pair, end), self.new.values()):
+                    print(text)
+            finally:
+                self.ending.set()  # a signal reaches only this thread, which then waits for the others
         for entry, count in self.known.most_common():
             print(f"Expected, {count} times: {entry.why}")
         print(f"{len(self.lengths)} histories, {sum(self.lengths)} steps: {len(self.new)} new faults, "

@@ -76,3 +76,30 @@ def test_a_fault_is_expected_only_after_its_cause(monkeypatch):
     assert entry_for("it is gone", "put", "restore", "again")
     assert not entry_for("it is gone", "restore", "put")
     assert not entry_for("it is back", "put", "restore")
+
+
+STUCK_SEARCH = """
+import os, signal, sys
+from model import history, rules, search
+
+def play(run, steps, dice):
+    if run.until:  # an attempt to shorten the history
+        run.w.shell.callback(print, "cleaned up", flush=True)
+        os.kill(os.getppid(), signal.SIGTERM)
+        history.time.sleep(600)
+    run.outcome.lines += steps
+    run.report(rules.Fault(rules.Rule.KEPT, "made up", ""))
+
+history.Run.play = play
+sys.exit(search.main())
+"""
+
+
+def test_a_search_ends_and_cleans_up_while_it_shrinks(tmp_path):
+    (tmp_path / "fault.txt").write_text("health objects\nput\nput\n")
+    done = subprocess.run([sys.executable, "-B", "-c", STUCK_SEARCH, "--jobs", "1", "--output", tmp_path,
+                           tmp_path / "fault.txt"], cwd=HERE.parent, capture_output=True, text=True,
+                          env={**os.environ, "TMPDIR": str(tmp_path)}, timeout=60)
+    assert (done.returncode, done.stderr) == (1, "") and done.stdout.endswith("cleaned up\n"), done
+    assert not list(tmp_path.glob("model.*"))
+    assert history.read(tmp_path / "fault-1.txt") == ["health objects", "put", "put"]

@@ -15,7 +15,7 @@ import urllib.request
 import boto3
 import botocore.config
 
-from rig import ROOT, counts, sanitizers
+from rig import ROOT, counts, parent_death, sanitizers
 from rig.ports import free_port
 from rig.s3.s3http import S3
 
@@ -83,7 +83,8 @@ class Server:
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, env=environment(**self.env),
-                start_new_session=self.own_session)
+                start_new_session=self.own_session,
+                preexec_fn=parent_death.with_this_process())
         if wait:
             self.wait_ready(timeout)
         return self

@@ -4,7 +4,10 @@ It also runs programs at another date, and notices what a sanitizer reports.
 Method: tests/run.py with a test whose thread never ends, as after an assertion
 that failed before the thread was told to.
 """
+import concurrent.futures
 import os
+import select
+import signal
 import subprocess
 import sys
 import time
@@ -12,6 +15,7 @@ import time
 import pytest
 
 from rig import ROOT
+from rig.server import Server
 
 RUN = os.path.join(ROOT, "tests/run.py")
 
@@ -47,6 +51,28 @@ def test_it():
     done = subprocess.run([sys.executable, RUN, "--jobs", "1", *sorted(tmp_path.glob("test_*.py"))],
                           text=True, capture_output=True)
     assert done.stdout.endswith("2 passed, 1 failed\n"), done.stdout + done.stderr
+
+
+def test_a_server_ends_with_a_test_that_is_killed(tmp_path):
+    code = "from rig.server import Server; print(Server().process.pid, flush=True); input()"
+    with subprocess.Popen([sys.executable, "-B", "-c", code], cwd=ROOT / "tests", stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, env={**os.environ, "TMPDIR": str(tmp_path)}) as test:
+        server = os.pidfd_open(int(test.stdout.readline()))
+        test.kill()
+    ended = select.select([server], [], [], 30)[0]
+    if not ended:
+        signal.pidfd_send_signal(server, signal.SIGKILL)
+    os.close(server)
+    assert ended
+
+
+def test_a_server_outlives_the_thread_that_started_it():
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        server = threads.submit(Server).result()
+    try:
+        server.client().list_buckets()
+    finally:
+        server.close()
 
 
 def test_programs_run_at_another_date(tmp_path):

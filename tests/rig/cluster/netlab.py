@@ -20,7 +20,6 @@ All goes away at the end; if the tests die, a child that watches over them
 removes what is left, and their servers die with them. If that child is killed
 too, the next lab removes it.
 """
-import ctypes
 import json
 import os
 import re
@@ -32,12 +31,10 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
-from rig import as_program, counts
+from rig import as_program, counts, parent_death
 from rig.ports import free_port
 
 _count = 0
-_libc = ctypes.CDLL(None, use_errno=True)
-PR_SET_PDEATHSIG = 1
 OUTSIDE = "02:00:00:00:00:00"
 NOWHERE = "02:00:00:00:00:fe"  # a machine that is not there
 
@@ -82,7 +79,7 @@ class Process:
             self.popen = subprocess.Popen(
                 argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 env=env, cwd=cwd, start_new_session=True,
-                preexec_fn=_die_with_parent)
+                preexec_fn=parent_death.die_with_thread)
 
     @property
     def pid(self):
@@ -111,10 +108,6 @@ class Process:
 
     def go_on(self):
         self.popen.send_signal(signal.SIGCONT)
-
-
-def _die_with_parent():
-    _libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
 class Host:
