@@ -223,6 +223,27 @@ def test_a_receipt_allows_for_a_clock_that_is_ahead(tmp):
         assert replicas_of(behind, number) == "incomplete"
 
 
+@pytest.mark.parametrize("remote, markers", [("godwit", 1), ("plain", 2)])
+def test_a_check_relies_on_an_older_marker_only_at_a_godwit(ends, remote, markers):
+    """Other stores may uncover the version below that marker when the newest one is erased."""
+    here, there = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    here.link(remote)
+    here.put("k", b"kept")
+    here.drain()
+    here.s3.delete_object(**here.bucket, Key="k")
+    here.drain()
+    newest = here.put("k", b"erased")
+    here.drain()
+    here.cli("link", "rm", name)  # so that the erasure is not queued
+    here.erase(f"s3://{name}/k", "--version-id", newest["VersionId"])
+    here.link(remote)
+    assert (there.keys(), there.keys("DeleteMarkers")) == (["k", "k"], ["k"])
+    here.cli("link", "check", name)
+    assert [row["Size"] for row in there.rows()] == [len(b"kept")]
+    assert there.keys("DeleteMarkers") == ["k"] * markers
+
+
 @pytest.mark.parametrize("by", ["queue", "check"])
 def test_an_erased_marker_goes_on_hiding_a_held_replica(ends, by):
     here, there = ends.new_bucket()
