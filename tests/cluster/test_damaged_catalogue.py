@@ -13,7 +13,7 @@ import pytest
 
 from rig.cluster import cluster as cluster_module
 from rig.cluster.cluster import Cluster, persist
-from rig.storage.damage import PAGE, alarms, databases, flip, flip_in
+from rig.storage.damage import PAGE, alarms, databases, flip, flip_in, fold
 from rig.server import run_godwit
 from rig.storage.traces import files_with
 from rig.util import blob, eventually
@@ -26,12 +26,18 @@ BODIES = {f"k{i}": blob(3000, i) for i in range(16)}
 REPLACED = "the damaged database was replaced"
 
 
+def stop(member):
+    """Afterwards no WAL hides a page of its database files."""
+    member.stop()
+    fold(member.data, "--drives", "1")
+
+
 def stop_all(c):
     """Afterwards the database files have everything, and no cache has it."""
     for member in c.members:
         persist(lambda: member.raw().request("GET", "bkt"))
     for member in c.members:
-        member.stop()
+        stop(member)
 
 
 def pause_mender(member):
@@ -89,7 +95,7 @@ def test_a_member_that_cannot_open_its_database_still_votes(c):
     damaged, intact, down = c.members
     before = replacements(damaged)
     down.stop()
-    damaged.stop()
+    stop(damaged)
     first, second = databases(damaged.data)
     flip(first, 20, 16)
     os.truncate(second, 5 * PAGE)
@@ -104,7 +110,7 @@ def test_a_member_that_cannot_open_its_database_still_votes(c):
 def test_an_erasure_leaves_nothing_in_a_damaged_copy(c):
     member = c.members[1]
     key, body = BODIES.popitem()
-    member.stop()
+    stop(member)
     flip_in(member.data, body)
     member.start()
     assert c.members[0].cli("erase", f"s3://bkt/{key}").returncode == 0

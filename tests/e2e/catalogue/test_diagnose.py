@@ -14,6 +14,7 @@ import pytest
 from rig import small_disk
 from rig.server import GODWIT, environment, run_godwit
 from rig.storage.advised import commands, contents, diagnose, follow
+from rig.storage.damage import fold
 from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base, fragments
 from rig.storage.mistakes import (alarms, asides, assert_has, copy_folder, fill, frozen,
                                   replace_folder, status)
@@ -118,6 +119,7 @@ def test_a_damaged_catalogue_comes_from_the_mirror_and_not_from_an_older_backup(
     s.cli("catalogue", "backup", "--output", f"{tmp}/backup")
     bodies = fill(s, "k", 2)
     s.stop()
+    fold(s.data, *s.flags)
     with open(f"{s.data}/meta/catalogue.db", "r+b") as file:
         file.seek(5000)
         file.write(b"damage")

@@ -15,6 +15,7 @@ import time
 
 import pytest
 
+from rig.storage.damage import fold
 from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base, mirror_bytes, fragments
 from rig.storage.mistakes import alarms, assert_has, copy_folder, fill, frozen, replace_folder, status
 from rig.server import free_port, run_godwit
@@ -364,6 +365,7 @@ def test_writes_that_a_damaged_catalogue_refused_stay_undone(store):
     s = store()
     bodies = fill_all_sizes(s, "k")
     s.restart().stop()
+    fold(s.data, *s.flags)
     path = pathlib.Path(s.data, "meta/catalogue.db")
     with contextlib.closing(sqlite3.connect(f"file:{path}?immutable=1", uri=True)) as db:
         (page,), = db.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'version'")

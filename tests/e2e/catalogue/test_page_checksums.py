@@ -12,7 +12,7 @@ import tarfile
 import pytest
 
 from rig import ROOT
-from rig.storage.damage import PAGE, alarms, databases, flip, flip_in
+from rig.storage.damage import PAGE, alarms, databases, flip, flip_in, fold
 from rig.s3.s3http import S3
 from rig.server import Server
 from rig.small_disk import SmallDisk
@@ -31,7 +31,9 @@ def filled(s):
     assert s.raw().request("PUT", "bkt").status == 200
     for key, body in BODIES.items():
         assert s.raw().put("bkt", key, body).status == 200
-    return s.restart()
+    assert s.stop() == 0
+    fold(s.data, *s.flags)
+    return s.start()
 
 
 def test_a_flipped_bit_is_found_and_never_served(make_server, tmp_path):
@@ -118,6 +120,7 @@ def test_a_released_catalogue_gets_checksums_once_there_is_room(tmp_path):
         after = status(s)["catalogue"]
         assert after["checksums"] and after["objects"] == before["objects"] > 0
         assert s.stop() == 0
+        fold(data, *s.flags)
         flip(databases(data)[0], 3 * PAGE + 2000)
         assert b"page 4 at offset" in s.verify(check=False).stdout
     finally:

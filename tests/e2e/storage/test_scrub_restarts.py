@@ -3,7 +3,7 @@ import pathlib
 import re
 import struct
 
-from rig.storage.damage import flip_in
+from rig.storage.damage import flip_in, fold
 from rig.storage.mistakes import alarms, fill, status
 from rig.util import MIB, blob, eventually
 
@@ -34,6 +34,7 @@ def test_an_interrupted_pass_over_the_catalogue_ends_and_hides_no_damage(make_se
     assert s.raw().request("PUT", "bkt").status == 200
     bodies = fill(s, "k", 8, 3000)
     s.restart().stop()
+    fold(s.data, *s.flags)
     _, page = flip_in(s.data, bodies["k3"])
     place = pathlib.Path(s.data, "scrubbing")
     for left in struct.pack("<II", 0, page), struct.pack("<II", 0, 2**32 - 1), b"torn":
@@ -48,6 +49,7 @@ def test_a_start_resumes_the_pass_over_the_catalogue(make_server):
     assert s.raw().request("PUT", "bkt").status == 200
     bodies = fill(s, "k", 8, 4096)
     s.restart().stop()
+    fold(s.data, *s.flags)
     # The end of such a body is in an overflow page, which the jobs that walk the rows do not read.
     early, late = sorted(flip_in(s.data, bodies[key][2048:])[1] for key in ("k2", "k5"))
     assert early < late

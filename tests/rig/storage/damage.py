@@ -2,12 +2,26 @@
 import glob
 import os
 
+from rig.server import run_godwit
+
 PAGE = 4096
 
 
 def databases(data):
     """The database of each partition."""
     return sorted(glob.glob(f"{data}/meta/**/catalogue.db", recursive=True))
+
+
+def fold(data, *flags):
+    """Moves all pages of a stopped server's WALs into its database files. @flags are the
+    server's. A stop does not promise that: on a busy machine it runs into its time limit.
+    Python's SQLite would not do, because it leaves remains of rows in the pages."""
+    def wals():
+        return [path for path in databases(data) if os.path.exists(f"{path}-wal")]
+
+    if wals():
+        said = run_godwit("verify", "--data", data, *flags)
+        assert not wals(), (said.stdout, said.stderr)
 
 
 def flip(path, offset, mask=1):
