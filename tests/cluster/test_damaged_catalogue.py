@@ -5,6 +5,7 @@ Method: three real servers with two partitions. Their databases are damaged whil
 they are stopped or running. No scrubber runs, so that each test decides what
 meets the damage first.
 """
+import contextlib
 import glob
 import json
 import os
@@ -24,6 +25,7 @@ pytestmark = pytest.mark.skipif(
 
 BODIES = {f"k{i}": blob(3000, i) for i in range(16)}
 REPLACED = "the damaged database was replaced"
+STALLED = "this server's copy of the catalogue is damaged"
 
 
 def stop(member):
@@ -40,9 +42,19 @@ def stop_all(c):
         stop(member)
 
 
-def pause_mender(member):
-    """It reads every object's row, so it could be the first to meet damage."""
-    assert member.cli("job", "pause", "mender").returncode == 0
+@contextlib.contextmanager
+def no_replacement(c):
+    """Meanwhile no member can fetch a copy of the first partition, because a folder is in
+    the way. Otherwise a job that reads the damaged page could have it replaced too early,
+    and some of those jobs cannot be paused."""
+    obstacles = [f"{member.data}/meta/copy.in" for member in c.members]
+    for path in obstacles:
+        os.mkdir(path)
+    try:
+        yield
+    finally:
+        for path in obstacles:
+            os.rmdir(path)
 
 
 @pytest.fixture(scope="module")
@@ -76,13 +88,40 @@ def key_in_first_partition(member):
     return next(key for key, body in BODIES.items() if body in content)
 
 
+def leader_and_term(members):
+    """Of the first partition, if one of @members says that it leads."""
+    for member in members:
+        said = member.status()["catalogue"]
+        if said["leader"] == member.number:
+            return member, said["term"]
+    return None
+
+
+def failed_in_apply(member, reply):
+    """Only the log tells why a request failed."""
+    request = f"req={reply.headers['x-amz-request-id']}"
+    return reply.status >= 500 and STALLED in eventually(
+        lambda: next((line for line in member.log(10000).splitlines() if request in line), None),
+        what="the request's line in the log")
+
+
 def test_the_leader_meets_damage_while_it_applies(c):
-    leader = c.leader()
-    key = key_in_first_partition(leader)
-    pause_mender(leader)
-    flip_in(leader.data, BODIES[key])
-    assert leader.raw().delete("bkt", key).status >= 500
-    del BODIES[key]
+    key = key_in_first_partition(c.members[0])
+    body = BODIES.pop(key)
+    with no_replacement(c):
+        leader, term = eventually(lambda: leader_and_term(c.members))
+        others = [member for member in c.members if member is not leader]
+        flip_in(leader.data, body)
+        reply = leader.raw().delete("bkt", key)
+        if not failed_in_apply(leader, reply):
+            # Nothing can rule out an election just then. The command was forwarded or lost.
+            assert leader.status()["catalogue"]["term"] > term, reply
+            persist(lambda: others[0].raw().delete("bkt", key))
+        eventually(lambda: leader_and_term(others), what="another leader")
+        for member in others:
+            persist(lambda: member.raw().get("bkt", key), wanted=(404,))
+        assert leader.raw().get("bkt", key).status >= 500
+        assert replacements(leader) == 0
     eventually(lambda: replacements(leader) == 1)
     for member in c.members:
         persist(lambda: member.raw().get("bkt", key), wanted=(404,))
