@@ -44,11 +44,12 @@ def test_a_flipped_bit_is_found_and_never_served(make_server, tmp_path):
     place = f"{os.path.realpath(path)}: page {page} at offset {(page - 1) * PAGE}"
     said = eventually(lambda: alarms(status(s)), what="the scrubber's alarm")
     assert place in said["catalogue-damaged"]
+    # A reader may have cached the page while it was intact. A write empties those caches.
+    assert s.raw().put("bkt", "large", blob(50000)).status == 200
     for key, body in BODIES.items():
         reply = s.raw().get("bkt", key)
         assert reply.status == 500 if key == "k3" else reply.body == body
     assert s.raw().delete("bkt", "k3").status >= 500
-    assert s.raw().put("bkt", "large", blob(50000)).status == 200
     refused = s.cli("catalogue", "backup", "--output", str(tmp_path / "bad"),
                     check=False)
     assert refused.returncode != 0 and not (tmp_path / "bad").exists()
