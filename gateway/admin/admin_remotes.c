@@ -95,50 +95,84 @@ static bool fits(const char *name, const char *text, size_t min, size_t max,
     return good;
 }
 
-/* Reads the body's member "ca", which is @text, into @out. Without that member,
- * a remote keeps the CA that it has. */
-static int read_ca(struct request *r, const char *text,
-                   const struct meta_remote *remote, struct buf *out,
-                   struct err *err)
-{
-    struct meta_remote old = {0};
-    int rc;
+/* A request to add or change a remote. What it does not name is NULL. */
+struct wish {
+    const char *name, *url, *region, *access_key, *secret, *users, *ca;
+    const char *accept, *assume;
+    struct meta_remote old; /* zeroed for a new remote */
+    bool overtaken; /* @old was replaced before the change could be stored */
+};
 
-    if (text != NULL) {
-        rc = remote_read_ca(r->store, "ca", text, remote->url, out, err);
-        return admin_show_error(r, rc, err);
+/* Has @change work on the stored remote, and start again if another change came
+ * first, so that neither undoes the other. */
+static int change_remote(struct request *r, struct wish *w,
+                         int (*change)(struct request *r, struct wish *w,
+                                       struct err *err),
+                         struct err *err)
+{
+    for (int i = 0; i < REMOTE_WRITE_ATTEMPTS; i++) {
+        int rc = meta_remote_get(r->store->meta, w->name, &w->old, err);
+        w->overtaken = false;
+        if (rc == 0 || rc == ERR_NOT_FOUND) {
+            rc = change(r, w, err);
+        }
+        meta_remote_free(&w->old);
+        if (!w->overtaken) {
+            return rc;
+        }
     }
-    rc = meta_remote_get(r->store->meta, remote->name, &old, err);
-    buf_str(out, rc == 0 ? old.ca : "");
-    meta_remote_free(&old);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return err_set(err, ERR_BUSY, "%s: too many changes at the same time",
+                   w->name);
 }
 
-static int save(struct request *r, const struct meta_remote *remote,
-                enum remote_kind kind, struct err *err)
+/* Reads the body's member "ca" into @out. Without that member, a remote keeps
+ * the CA that it has. */
+static int read_ca(struct request *r, const struct wish *w, const char *url,
+                   struct buf *out, struct err *err)
 {
-    struct meta_remote old = {0};
-    int rc = meta_remote_get(r->store->meta, remote->name, &old, NULL);
-    bool same_url = rc != 0 || http_endpoint_same(old.url, remote->url);
+    if (w->ca != NULL) {
+        int rc = remote_read_ca(r->store, "ca", w->ca, url, out, err);
+        return admin_show_error(r, rc, err);
+    }
+    buf_str(out, w->old.name != NULL ? w->old.ca : "");
+    return 0;
+}
+
+static int replace(struct request *r, const struct meta_remote *old,
+                   const struct meta_remote *remote, struct err *err)
+{
+    buf_clear(&r->command);
+    remote_put_command(r->store, old, remote, r->time_ms, &r->command);
+    return request_propose_wait(r, NULL, err);
+}
+
+static int save(struct request *r, struct wish *w,
+                const struct meta_remote *remote, enum remote_kind kind,
+                struct err *err)
+{
+    const struct meta_remote *old = &w->old;
+    bool same_url =
+        old->name == NULL || http_endpoint_same(old->url, remote->url);
+    int rc;
 
     if (!same_url && site_is_remote_name(remote->name) &&
         site_move(r->store, remote, err) != 0) {
-        meta_remote_free(&old);
         return err_wrap(err, ERR_BAD_INPUT, "%s: url", remote->name);
     }
-    remote_put_command(remote, r->time_ms, &r->command);
-    rc = request_propose_wait(r, NULL, err);
+    rc = replace(r, old, remote, err);
+    if (rc == ERR_PRECONDITION) {
+        w->overtaken = true;
+        return rc;
+    }
     if (rc == 0 && !site_owns_remote(remote) &&
         remote_accept(r->store, remote,
                       same_url ? REMOTE_SAME_URL : REMOTE_NEW_URL, NULL,
                       err) != 0) {
-        buf_clear(&r->command); /* nothing has counted at the new address */
-        remote_put_command(old.url != NULL ? &old : remote, r->time_ms,
-                           &r->command);
-        request_propose_wait(r, NULL, &(struct err){{0}});
+        /* Nothing has counted at the new address. */
+        replace(r, remote, old->name != NULL ? old : remote,
+                &(struct err){{0}});
         rc = err_wrap(err, ERR_BAD_INPUT, "%s: url", remote->name);
     }
-    meta_remote_free(&old);
     if (rc == ERR_LIMIT) {
         return admin_refuse(r, S3_PreconditionFailed,
                             "the limit of %d remotes is reached",
@@ -149,13 +183,6 @@ static int save(struct request *r, const struct meta_remote *remote,
     ca_bundle_describe(remote->ca, r->json, "ca");
     return rc;
 }
-
-/* A request to add or change a remote. What it does not name is NULL. */
-struct wish {
-    const char *name, *url, *region, *access_key, *secret, *users, *ca;
-    const char *accept, *assume;
-    struct meta_remote old; /* zeroed for a new remote */
-};
 
 static char *choose(const char *named, char *old, const char *otherwise)
 {
@@ -222,18 +249,22 @@ static bool has_consent(struct store *store, const struct wish *w)
            remote_kind_of(remote_marks_protocol(&m)) == REMOTE_PLAIN;
 }
 
-static int assume(struct request *r, const struct wish *w, struct err *err)
+static void set_assumed(const void *assume, struct remote_marks *m)
+{
+    m->of[MARK_ASSUMED] =
+        strcmp(assume, LITERAL_KEYS) == 0 ? REMOTE_LITERAL_KEYS : 0;
+}
+
+static int assume(struct request *r, const struct wish *w,
+                  const struct meta_remote *remote, struct err *err)
 {
     struct command_actor actor;
-    struct remote_marks m;
-    int rc = remote_recorded(r->store, w->name, "", &m, err);
+    int rc;
 
-    if (rc != 0) {
-        return rc;
-    }
     request_who(r, &actor);
-    m.of[MARK_ASSUMED] = w->assume[0] != '\0' ? REMOTE_LITERAL_KEYS : 0;
-    return remote_record(r->store, w->name, "", m, &actor, err);
+    rc = remote_change_marks(r->store, remote, "", set_assumed, w->assume,
+                             &actor, err);
+    return admin_show_error(r, rc, err);
 }
 
 struct new_key {
@@ -270,7 +301,7 @@ static void try_links(struct request *r, const struct meta_remote *remote)
 }
 
 /* Nothing is stored unless the store has passed the trials. */
-static int put_remote(struct request *r, const struct wish *w,
+static int put_remote(struct request *r, struct wish *w,
                       const struct meta_remote *remote, struct err *err)
 {
     enum remote_kind kind = REMOTE_PLAIN;
@@ -292,11 +323,11 @@ static int put_remote(struct request *r, const struct wish *w,
             "version ids and times. To allow this, add --accept " LOSES,
             remote->name);
     }
-    rc = save(r, remote, kind, err);
+    rc = save(r, w, remote, kind, err);
     if (rc == 0 && changes_key) {
         try_links(r, remote);
     }
-    return rc == 0 && w->assume != NULL ? assume(r, w, err) : rc;
+    return rc == 0 && w->assume != NULL ? assume(r, w, remote, err) : rc;
 }
 
 /* Scripts for releases up to 0.4.0 remove a remote's users by repeating all
@@ -323,18 +354,19 @@ static bool repeats_without_users(struct store *store, const struct wish *w,
     return same;
 }
 
-static int apply_wish(struct request *r, const struct wish *w, struct err *err)
+static int apply_wish(struct request *r, struct wish *w, struct err *err)
 {
     struct meta_remote remote = merge(w);
     struct buf ca = {0}, sealed = {0};
+    const char *users_removed = NULL;
     int rc = check_fields(w, &remote, err);
 
     if (rc == 0) {
-        rc = read_ca(r, w->ca, &remote, &ca, err);
+        rc = read_ca(r, w, remote.url, &ca, err);
         remote.ca = (char *)ca.data;
     }
     if (rc == 0 && repeats_without_users(r->store, w, &remote)) {
-        json_write_text(r->json, "users_removed", remote.users);
+        users_removed = remote.users;
         remote.users = (char *)"";
     }
     if (rc == 0 && w->secret != NULL) {
@@ -346,6 +378,9 @@ static int apply_wish(struct request *r, const struct wish *w, struct err *err)
     }
     if (rc == 0) {
         rc = put_remote(r, w, &remote, err);
+    }
+    if (rc == 0 && users_removed != NULL) {
+        json_write_text(r->json, "users_removed", users_removed);
     }
     buf_free(&sealed);
     buf_free(&ca);
@@ -374,27 +409,22 @@ int admin_remote_put(struct request *r, struct err *err)
             "assume: all servers of the cluster must be upgraded first");
     }
     rc = check_name(r, w.name, err);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_remote_get(r->store->meta, w.name, &w.old, err);
-    if (rc == 0 || rc == ERR_NOT_FOUND) {
-        rc = apply_wish(r, &w, err);
-    }
-    meta_remote_free(&w.old);
-    return rc;
+    return rc == 0 ? change_remote(r, &w, apply_wish, err) : rc;
 }
 
 /* ---- another CA ---- */
 
-/* @remote is a copy, which gets the CA in @text. */
-static int trust(struct request *r, const char *text, struct meta_remote remote,
-                 struct err *err)
+static int trust(struct request *r, struct wish *w, struct err *err)
 {
+    struct meta_remote remote = w->old;
     enum remote_kind kind = REMOTE_PLAIN;
     struct buf ca = {0};
-    int rc = read_ca(r, text, &remote, &ca, err);
+    int rc;
 
+    if (remote.name == NULL) { /* @err says so already */
+        return admin_show_error(r, ERR_NOT_FOUND, err);
+    }
+    rc = read_ca(r, w, remote.url, &ca, err);
     remote.ca = (char *)ca.data;
     if (rc == 0 && remote_try(r->store, &remote, &kind, err) != 0) {
         rc = err_wrap(err, ERR_BAD_INPUT, "%s", remote.name);
@@ -403,26 +433,23 @@ static int trust(struct request *r, const char *text, struct meta_remote remote,
         rc = site_trust(r->store, remote.name + strlen(SITE_REMOTE_PREFIX),
                         remote.ca, err);
     }
-    rc = rc == 0 ? save(r, &remote, kind, err) : rc;
+    rc = rc == 0 ? save(r, w, &remote, kind, err) : rc;
     buf_free(&ca);
     return rc;
 }
 
 int admin_remote_trust(struct request *r, struct err *err)
 {
-    const char *name = "", *ca = NULL;
-    const struct admin_member members[] = {{"name", &name}, {"ca", &ca}, {0}};
-    struct meta_remote remote = {0};
+    struct wish w = {.name = ""};
+    const struct admin_member members[] = {
+        {"name", &w.name}, {"ca", &w.ca}, {0}};
     int rc = admin_read_body(r, members, err);
 
-    if (rc == 0 && ca == NULL) {
+    if (rc == 0 && w.ca == NULL) {
         rc = err_set(err, ERR_BAD_INPUT, "ca: is missing");
     }
-    rc = rc == 0 ? check_name(r, name, err) : rc;
-    rc = rc == 0 ? meta_remote_get(r->store->meta, name, &remote, err) : rc;
-    rc = rc == 0 ? trust(r, ca, remote, err) : admin_show_error(r, rc, err);
-    meta_remote_free(&remote);
-    return rc;
+    rc = rc == 0 ? check_name(r, w.name, err) : rc;
+    return rc == 0 ? change_remote(r, &w, trust, err) : rc;
 }
 
 int admin_remote_accept(struct request *r, struct err *err)

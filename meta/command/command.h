@@ -234,6 +234,9 @@ struct command_more {
     /* A command on users, groups or keys records what it does in the ledger of
      * revocations, with this time (meta/tables/users/revocation.h). */
     uint64_t ledger_ms;
+    /* A command that writes a remote or its marks is refused unless it was
+     * formed from what is stored (meta/tables/replication/command_link.h). */
+    const uint8_t *basis;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command

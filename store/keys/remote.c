@@ -13,6 +13,7 @@
 #include "client/s3_client.h"
 #include "crypto/ca_bundle.h"
 #include "meta/meta.h"
+#include "meta/propose.h"
 #include "meta/tables/replication/command_link.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/keys/secret.h"
@@ -138,18 +139,35 @@ int remote_read_ca(struct store *store, const char *field, const char *text,
                : err_wrap(err, ERR_BAD_INPUT, "%s", field);
 }
 
-void remote_put_command(const struct meta_remote *r, uint64_t time_ms,
+static struct command_remote fields_of(const struct meta_remote *r)
+{
+    return (struct command_remote){.name = bytes_of(r->name),
+                                   .url = bytes_of(r->url),
+                                   .region = bytes_of(r->region),
+                                   .access_key = bytes_of(r->access_key),
+                                   .secret = bytes_at(r->secret, r->secret_len),
+                                   .users = bytes_of(r->users)};
+}
+
+static void add_basis(struct store *store, struct buf *out, size_t start,
+                      const uint8_t basis[META_BASIS])
+{
+    if (meta_format(store->meta) >= META_FORMAT_BASIS) {
+        command_add_more(out, start, &(struct command_more){.basis = basis});
+    }
+}
+
+void remote_put_command(struct store *store, const struct meta_remote *old,
+                        const struct meta_remote *r, uint64_t time_ms,
                         struct buf *out)
 {
-    const struct command_remote c = {
-        .name = bytes_of(r->name),
-        .url = bytes_of(r->url),
-        .region = bytes_of(r->region),
-        .access_key = bytes_of(r->access_key),
-        .secret = bytes_at(r->secret, r->secret_len),
-        .users = bytes_of(r->users)};
+    const struct command_remote before = fields_of(old), after = fields_of(r);
+    size_t start = out->len;
+    uint8_t basis[META_BASIS];
 
-    command_remote_put(out, &c, r->ca, time_ms);
+    command_remote_basis(&before, bytes_of(old->ca), basis);
+    command_remote_put(out, &after, r->ca, time_ms);
+    add_basis(store, out, start, basis);
 }
 
 int remote_recorded(struct store *store, const char *remote, const char *bucket,
@@ -159,28 +177,121 @@ int remote_recorded(struct store *store, const char *remote, const char *bucket,
                              err);
 }
 
-int remote_record(struct store *store, const char *remote, const char *bucket,
-                  struct remote_marks m, const struct command_actor *actor,
-                  struct err *err)
+static bool same_marks(const struct remote_marks *a,
+                       const struct remote_marks *b)
 {
-    uint8_t row[sizeof m];
-    struct remote_marks old = {{0}};
-    struct buf command = {0};
-    int rc = remote_recorded(store, remote, bucket, &old, err);
+    return memcmp(a, b, sizeof *a) == 0;
+}
 
+static struct remote_marks *row_of(struct remote_basis *b, const char *bucket)
+{
+    return bucket[0] == '\0' ? &b->store : &b->bucket;
+}
+
+static struct command_bytes encode_marks(const struct remote_marks *m,
+                                         uint8_t out[sizeof *m])
+{
     for (size_t i = 0; i < REMOTE_MARKS; i++) {
-        if (bucket[0] == '\0' && i >= MARK_SITE && i <= MARK_NAMING) {
-            m.of[i] = 0;
-        }
-        store_u64(row + 8 * i, m.of[i]);
+        store_u64(out + 8 * i, m->of[i]);
     }
-    COMMAND(&command, REMOTE_IDENTITY, .name = bytes_of(remote),
-            .bucket = bytes_of(bucket), .marks = bytes_at(row, sizeof row));
+    return bytes_at(out, sizeof *m);
+}
+
+/* Reads the marks of @b. Returns ERR_PRECONDITION if its address is outdated.
+ */
+static int read_basis(struct store *store, struct remote_basis *b,
+                      const char *bucket, struct err *err)
+{
+    struct meta_remote r = {0};
+    int rc = meta_remote_get(store->meta, b->remote, &r, err);
+
+    if (rc == ERR_NOT_FOUND || (rc == 0 && strcmp(r.url, b->url) != 0)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the remote was removed or got another address meanwhile");
+    }
+    meta_remote_free(&r);
+    rc = rc == 0 ? remote_recorded(store, b->remote, "", &b->store, err) : rc;
+    return rc == 0 && bucket[0] != '\0'
+               ? remote_recorded(store, b->remote, bucket, &b->bucket, err)
+               : rc;
+}
+
+/* The store's row has none of the marks that only a bucket has. */
+static struct remote_marks as_row(const char *bucket, struct remote_marks m)
+{
+    for (size_t i = MARK_SITE; i <= MARK_NAMING && bucket[0] == '\0'; i++) {
+        m.of[i] = 0;
+    }
+    return m;
+}
+
+static int propose_marks(struct store *store, struct remote_basis *b,
+                         const char *bucket, const struct remote_marks *m,
+                         const struct command_actor *actor, struct err *err)
+{
+    uint8_t of_store[sizeof *m], before[sizeof *m], after[sizeof *m];
+    uint8_t basis[META_BASIS];
+    struct buf command = {0};
+
+    if (meta_format(store->meta) < META_FORMAT_MARKS ||
+        (actor == NULL && same_marks(row_of(b, bucket), m))) {
+        return 0;
+    }
+    command_marks_basis(bytes_of(b->url), encode_marks(&b->store, of_store),
+                        encode_marks(row_of(b, bucket), before), sizeof *m,
+                        basis);
+    COMMAND(&command, REMOTE_IDENTITY, .name = bytes_of(b->remote),
+            .bucket = bytes_of(bucket), .marks = encode_marks(m, after));
+    add_basis(store, &command, 0, basis);
     command_add_actor(&command, 0, actor);
-    if (rc == 0 && meta_format(store->meta) >= META_FORMAT_MARKS &&
-        (actor != NULL || memcmp(&old, &m, sizeof m) != 0)) {
-        rc = meta_propose_wait(store->meta, &command, NULL, err);
+    return propose_and_free(store->meta, &command, err);
+}
+
+int remote_record(struct store *store, struct remote_basis *basis,
+                  const char *bucket, struct remote_marks m, struct err *err)
+{
+    struct remote_basis now = *basis;
+    int rc;
+
+    if (meta_format(store->meta) < META_FORMAT_MARKS) {
+        return 0;
     }
-    buf_free(&command);
+    m = as_row(bucket, m);
+    rc = read_basis(store, &now, bucket, err);
+    if (rc == 0 && !(same_marks(&now.store, &basis->store) &&
+                     same_marks(&now.bucket, &basis->bucket))) {
+        rc = err_set(err, ERR_PRECONDITION, "the marks have changed meanwhile");
+    }
+    rc = rc == 0 ? propose_marks(store, basis, bucket, &m, NULL, err) : rc;
+    if (rc == 0) {
+        *row_of(basis, bucket) = m;
+    }
     return rc;
+}
+
+int remote_change_marks(struct store *store, const struct meta_remote *r,
+                        const char *bucket, remote_marks_fn *change,
+                        const void *arg, const struct command_actor *actor,
+                        struct err *err)
+{
+    for (int i = 0; i < REMOTE_WRITE_ATTEMPTS; i++) {
+        struct remote_basis basis = {.remote = r->name, .url = r->url};
+        int rc = read_basis(store, &basis, bucket, err);
+        struct remote_marks m = *row_of(&basis, bucket);
+        if (rc != 0) {
+            return rc;
+        }
+        change(arg, &m);
+        m = as_row(bucket, m);
+        rc = propose_marks(store, &basis, bucket, &m, actor, err);
+        if (rc != ERR_PRECONDITION) {
+            return rc;
+        }
+    }
+    return err_set(err, ERR_BUSY, "too many changes at the same time");
+}
+
+void remote_replace_marks(const void *marks, struct remote_marks *m)
+{
+    *m = *(const struct remote_marks *)marks;
 }

@@ -4,6 +4,11 @@
  * A remote's secret key is sealed (store/keys/secret.h) with the remote's name
  * as its owner.
  *
+ * Whoever writes a remote or its marks has usually waited for the other store
+ * since reading them. So each write names its *basis*, which is what it was
+ * formed from, and the catalogue refuses it if that has changed. Before
+ * META_FORMAT_BASIS, only the writer itself compares, and only marks.
+ *
  * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_REMOTE_H
@@ -54,9 +59,13 @@ int remote_client_to_try(struct store *store, const struct meta_remote *r,
  * cluster cannot store a CA yet. */
 int remote_read_ca(struct store *store, const char *field, const char *text,
                    const char *url, struct buf *out, struct err *err);
-/* Appends the command that stores @r. */
-void remote_put_command(const struct meta_remote *r, uint64_t time_ms,
+/* Appends the command that stores @r in place of @old, which is zeroed for a
+ * new remote. It fails with ERR_PRECONDITION unless @old is what is stored. */
+void remote_put_command(struct store *store, const struct meta_remote *old,
+                        const struct meta_remote *r, uint64_t time_ms,
                         struct buf *out);
+/* A writer reads again this often at most. It loses only to one that wins. */
+#define REMOTE_WRITE_ATTEMPTS 16
 
 #define REMOTE_WRONG "the wrong store answers" /* begins such errors */
 /* The identity and abilities of a store and of its buckets. The order is that
@@ -90,9 +99,25 @@ int remote_guard_marks(struct s3_client *client, const char *bucket,
 /* Reads what remote_record has stored. */
 int remote_recorded(struct store *store, const char *remote, const char *bucket,
                     struct remote_marks *out, struct err *err);
-/* Records them once all servers are upgraded; @bucket "" means the store. */
-int remote_record(struct store *store, const char *remote, const char *bucket,
-                  struct remote_marks m, const struct command_actor *actor,
-                  struct err *err);
+/* What new marks of a bucket, or of the store, were formed from. */
+struct remote_basis {
+    const char *remote;
+    const char *url;                   /* the address that was asked */
+    struct remote_marks store, bucket; /* as they were recorded before that */
+};
+/* Records @m once all servers are upgraded, and updates @basis. @bucket ""
+ * means the store. Returns ERR_PRECONDITION if @basis is out of date. */
+int remote_record(struct store *store, struct remote_basis *basis,
+                  const char *bucket, struct remote_marks m, struct err *err);
+/* Records what @change makes of the present marks, for a decision that holds
+ * whatever contacts have found. @change may be called again. Returns
+ * ERR_PRECONDITION if the remote no longer has the address of @r. */
+typedef void remote_marks_fn(const void *arg, struct remote_marks *m);
+int remote_change_marks(struct store *store, const struct meta_remote *r,
+                        const char *bucket, remote_marks_fn *change,
+                        const void *arg, const struct command_actor *actor,
+                        struct err *err);
+/* The change that replaces all marks by the struct remote_marks at @marks. */
+void remote_replace_marks(const void *marks, struct remote_marks *m);
 
 #endif

@@ -38,7 +38,7 @@
 struct contact {
     struct store *store;
     struct s3_client *client;
-    const char *remote;
+    const char *remote, *url;      /* the client's address may be outdated */
     char bucket[META_KEY_MAX + 1]; /* "": only the store is of interest */
     bool is_site; /* the sites create and delete their buckets together */
     bool quick;   /* it spares MinIO's admin API */
@@ -49,6 +49,7 @@ struct contact {
     bool tried;            /* the store has not offered its protocol */
     bool unproved;         /* the store has refused to show what it has */
     bool numbered;         /* the store's answers have request ids */
+    bool overtaken;        /* the remote or its marks have changed meanwhile */
     uint64_t revision, began_us, ended_us;
     int rc;
     struct err err;
@@ -56,7 +57,7 @@ struct contact {
 
 struct guard {
     struct contact blank;
-    char remote[META_REMOTE_NAME_MAX + 1];
+    char remote[META_REMOTE_NAME_MAX + 1], url[META_REMOTE_URL_MAX + 1];
     pthread_mutex_t mutex; /* guards @last, also during a contact */
     struct contact last[SLOTS];
 };
@@ -251,9 +252,28 @@ static void take_marks(struct remote_marks *to, const struct remote_marks *from)
     }
 }
 
+/* If another write came first, the contact counts as one that ended just before
+ * it. It leaves no record, and the next request needs a new one. */
+static int record(struct contact *c, struct remote_basis *basis,
+                  struct err *err)
+{
+    struct remote_marks store = basis->store;
+    int rc = 0;
+
+    if (c->used) {
+        take_marks(&store, &c->seen);
+        rc = remote_record(c->store, basis, "", store, err);
+    }
+    if (rc == 0) {
+        rc = remote_record(c->store, basis, c->bucket, c->known, err);
+    }
+    c->overtaken = rc == ERR_PRECONDITION;
+    return c->overtaken ? 0 : rc;
+}
+
 /* Judges marks that are not all recorded, and records them. A bucket of the
  * right store is taken as it is if it has no use, because one is beginning. */
-static int meet(struct contact *c, struct remote_marks store, struct err *err)
+static int meet(struct contact *c, struct remote_basis *basis, struct err *err)
 {
     struct remote_marks row = {{0}};
     int rc = remote_uses_each(c->store, c->remote, judge_use, c, err);
@@ -264,7 +284,7 @@ static int meet(struct contact *c, struct remote_marks store, struct err *err)
         row = c->known;
     }
     if (!c->used) {
-        c->known = store;
+        c->known = basis->store;
     }
     if (rc != 0 || (rc = judge(c, &c->seen, true, err)) != 0) {
         return rc;
@@ -280,30 +300,23 @@ static int meet(struct contact *c, struct remote_marks store, struct err *err)
     if (only_date && c->followed) {
         return 0; /* the record would be copied, and change the date again */
     }
-    if (c->used) {
-        take_marks(&store, &c->seen);
-        rc = remote_record(c->store, c->remote, "", store, NULL, err);
-    }
-    if (rc != 0) {
-        return rc;
-    }
-    return remote_record(c->store, c->remote, c->bucket, c->known, NULL, err);
+    return record(c, basis, err);
 }
 
 static int make_contact(struct contact *c, struct err *err)
 {
-    struct remote_marks store = {{0}};
-    int rc = remote_recorded(c->store, c->remote, "", &store, err);
+    struct remote_basis basis = {.remote = c->remote, .url = c->url};
+    int rc = remote_recorded(c->store, c->remote, "", &basis.store, err);
     bool news = false;
 
     if (rc != 0 || c->bucket[0] == '\0') {
-        c->known = store;
+        c->known = basis.store;
         return rc;
     }
-    rc = remote_recorded(c->store, c->remote, c->bucket, &c->known, err);
-    c->recorded = remote_marks_exist(&c->known);
-    c->plain = store.of[MARK_PROTOCOL] == MARK_OF(REMOTE_PLAIN);
-    c->known = c->recorded ? c->known : store;
+    rc = remote_recorded(c->store, c->remote, c->bucket, &basis.bucket, err);
+    c->recorded = remote_marks_exist(&basis.bucket);
+    c->plain = basis.store.of[MARK_PROTOCOL] == MARK_OF(REMOTE_PLAIN);
+    c->known = c->recorded ? basis.bucket : basis.store;
     current = c;
     rc = rc == 0 ? ask(c, err) : rc;
     for (int i = 0; i < REMOTE_MARKS; i++) {
@@ -311,17 +324,18 @@ static int make_contact(struct contact *c, struct err *err)
     }
     if (rc == 0 && (news || c->known.of[MARK_NAMING] == 0 ||
                     judge(c, &c->seen, false, err))) {
-        rc = meet(c, store, err);
+        rc = meet(c, &basis, err);
     }
     current = NULL;
     return rc;
 }
 
-int remote_verify(struct store *store, const char *remote, const char *bucket,
-                  struct remote_marks *seen, struct err *err)
+int remote_verify(struct store *store, const struct meta_remote *r,
+                  const char *bucket, struct remote_marks *seen,
+                  struct err *err)
 {
-    struct contact c = {store, .remote = remote};
-    int rc = away_client_get(store, remote, &c.client, err);
+    struct contact c = {store, .remote = r->name, .url = r->url};
+    int rc = away_client_get(store, r->name, &c.client, err);
 
     snprintf(c.bucket, sizeof c.bucket, "%s", bucket);
     current = &c;
@@ -346,7 +360,7 @@ static int check(struct guard *g, const struct s3_exchange *x,
     pthread_mutex_lock(&g->mutex);
     same = c->ended_us != 0 && strcmp(c->bucket, bucket) == 0;
     good = same && c->rc == 0;
-    if (good ? c->began_us < since_us || c->revision < revision
+    if (good ? c->overtaken || c->began_us < since_us || c->revision < revision
              : !same || c->ended_us < came_us) {
         *c = g->blank;
         c->quick = good;
@@ -460,9 +474,10 @@ void remote_guard(struct store *store, const struct meta_remote *r,
 {
     struct guard *g = mem_alloc(sizeof *g);
 
-    *g = (struct guard){
-        {store, client, .remote = g->remote, .is_site = site_owns_remote(r)},
-        .mutex = PTHREAD_MUTEX_INITIALIZER};
+    *g = (struct guard){{store, client, .remote = g->remote, .url = g->url,
+                         .is_site = site_owns_remote(r)},
+                        .mutex = PTHREAD_MUTEX_INITIALIZER};
     snprintf(g->remote, sizeof g->remote, "%s", r->name);
+    snprintf(g->url, sizeof g->url, "%s", r->url);
     s3_client_guard(client, guard_exchange, g);
 }

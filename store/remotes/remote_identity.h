@@ -12,11 +12,12 @@
 
 #include "store/keys/remote.h"
 
-/* Checks now that @remote has its recorded @bucket, unless that is "". Returns
+/* Checks now that @r has its recorded @bucket, unless that is "". Returns
  * ERR_MISMATCH if not, and ERR_BUCKET_STATE if a use cannot accept what it has.
  */
-int remote_verify(struct store *store, const char *remote, const char *bucket,
-                  struct remote_marks *seen, struct err *err);
+int remote_verify(struct store *store, const struct meta_remote *r,
+                  const char *bucket, struct remote_marks *seen,
+                  struct err *err);
 
 /* A link, a move, a storage class or the followed copy. */
 struct remote_use {

@@ -260,7 +260,7 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
     struct remote_marks m;
     int rc = a->change == REMOTE_SAME_URL
                  ? ERR_EXISTS
-                 : remote_verify(a->store, a->remote->name, u.bucket, &m, err);
+                 : remote_verify(a->store, a->remote, u.bucket, &m, err);
     bool replaced = rc == ERR_MISMATCH || rc == ERR_NO_BUCKET;
 
     if (rc == ERR_NO_BUCKET && u.kind == USE_CLASS) {
@@ -281,8 +281,8 @@ static int accept_use(void *accepting, struct remote_use u, struct err *err)
     }
     if (a->stage == RELEASE && replaced) {
         a->released = true;
-        return remote_record(a->store, a->remote->name, u.bucket, a->seen, NULL,
-                             err);
+        return remote_change_marks(a->store, a->remote, u.bucket,
+                                   remote_replace_marks, &a->seen, NULL, err);
     }
     return replaced ? 0 : rc;
 }
@@ -307,6 +307,14 @@ static int lead_follow(struct store *store, const struct meta_remote *r,
     return rc;
 }
 
+static void replace_but_assumed(const void *seen, struct remote_marks *m)
+{
+    uint64_t assumed = m->of[MARK_ASSUMED];
+
+    remote_replace_marks(seen, m);
+    m->of[MARK_ASSUMED] = assumed;
+}
+
 int remote_accept(struct store *store, const struct meta_remote *r,
                   enum remote_change change, const struct command_actor *actor,
                   struct err *err)
@@ -314,9 +322,10 @@ int remote_accept(struct store *store, const struct meta_remote *r,
     struct accepting a = {store, r, .change = change};
     struct remote_marks known = {{0}};
     int rc = remote_recorded(store, r->name, "", &known, err);
+    bool same;
 
     if (rc == 0) {
-        rc = remote_verify(store, r->name, "", &a.seen, err);
+        rc = remote_verify(store, r, "", &a.seen, err);
     }
     for (; a.stage < DONE && rc == 0; a.stage++) {
         rc = remote_uses_each(store, r->name, accept_use, &a, err);
@@ -325,10 +334,10 @@ int remote_accept(struct store *store, const struct meta_remote *r,
         return change == REMOTE_SAME_URL && rc == ERR_EXISTS ? 0 : rc;
     }
     /* What the operator has stated of one store says nothing of another. */
-    if (!a.released && remote_marks_compare(&known, &a.seen) == REMOTE_SAME) {
-        a.seen.of[MARK_ASSUMED] = known.of[MARK_ASSUMED];
-    }
-    rc = remote_record(store, r->name, "", a.seen, actor, err);
+    same = !a.released && remote_marks_compare(&known, &a.seen) == REMOTE_SAME;
+    rc = remote_change_marks(store, r, "",
+                             same ? replace_but_assumed : remote_replace_marks,
+                             &a.seen, actor, err);
     return rc != 0 ? rc : lead_follow(store, r, err);
 }
 
@@ -351,13 +360,13 @@ static int accept_link(void *destination, struct remote_use u, struct err *err)
                               : ERR_PRECONDITION;
 }
 
-static bool is_recorded_store(struct store *store, const char *remote,
+static bool is_recorded_store(struct store *store, const struct meta_remote *r,
                               struct remote_marks *seen, struct err *err)
 {
     struct remote_marks known = {{0}};
 
-    if (remote_recorded(store, remote, "", &known, err) != 0 ||
-        remote_verify(store, remote, "", seen, err) != 0) {
+    if (remote_recorded(store, r->name, "", &known, err) != 0 ||
+        remote_verify(store, r, "", seen, err) != 0) {
         return false;
     }
     for (enum remote_mark i = MARK_GODWIT; i < MARK_SITE; i++) {
@@ -379,8 +388,8 @@ bool remote_accept_destination(struct store *store, const char *remote,
     bool good =
         meta_remote_get(store->meta, remote, &r, &err) == 0 &&
         !site_owns_remote(&r) &&
-        remote_verify(store, remote, bucket, &a->seen, &err) == ERR_MISMATCH &&
-        is_recorded_store(store, remote, &a->seen, &err);
+        remote_verify(store, &r, bucket, &a->seen, &err) == ERR_MISMATCH &&
+        is_recorded_store(store, &r, &a->seen, &err);
 
     for (; a->stage < DONE && good; a->stage++) {
         good = remote_uses_each(store, remote, accept_link, &d, &err) == 0;

@@ -488,13 +488,16 @@ static int put_new_remote(struct store *store, const struct site *own,
     int rc = remote_seal(store, name, own->secret, &sealed, err);
 
     if (rc == 0) {
-        const struct command_remote c = {.name = bytes_of(name),
-                                         .url = bytes_of(site->url),
-                                         .region = bytes_of(site->region),
-                                         .access_key = bytes_of(key),
-                                         .secret = bytes_of_buf(&sealed),
-                                         .users = bytes_of("")};
-        command_remote_put(command, &c, ca, store_date_ms(store));
+        const struct meta_remote none = {0};
+        const struct meta_remote r = {.name = (char *)name,
+                                      .url = (char *)site->url,
+                                      .region = (char *)site->region,
+                                      .access_key = key,
+                                      .secret = sealed.data,
+                                      .secret_len = sealed.len,
+                                      .users = (char *)"",
+                                      .ca = (char *)ca};
+        remote_put_command(store, &none, &r, store_date_ms(store), command);
     }
     buf_free(&sealed);
     free(key);
@@ -515,8 +518,28 @@ static void update_remote(struct store *store, const struct meta_remote *old,
         remote.ca = (char *)site_text(ca);
     }
     if (strcmp(remote.url, old->url) != 0 || strcmp(remote.ca, old->ca) != 0) {
-        remote_put_command(&remote, store_date_ms(store), command);
+        remote_put_command(store, old, &remote, store_date_ms(store), command);
     }
+}
+
+static int record_site(struct store *store, const char *name,
+                       const struct site *site, struct err *err)
+{
+    struct meta_remote remote = {.name = NULL};
+    uint8_t id[sizeof store->cluster_id];
+    int rc;
+
+    if (!text_unhex(site->cluster, strlen(site->cluster), id, sizeof id)) {
+        return 0;
+    }
+    rc = meta_remote_get(store->meta, name, &remote, err);
+    if (rc == 0) {
+        const struct remote_marks marks = {{[MARK_GODWIT] = replica_store(id)}};
+        rc = remote_change_marks(store, &remote, "", remote_replace_marks,
+                                 &marks, NULL, err);
+    }
+    meta_remote_free(&remote);
+    return rc;
 }
 
 int site_set_remote(struct store *store, const struct site *own,
@@ -528,7 +551,6 @@ int site_set_remote(struct store *store, const struct site *own,
         meta_format(store->meta) >= META_FORMAT_REMOTE_CA ? site->ca : NULL;
     struct meta_remote remote = {.name = NULL};
     struct buf command = {0};
-    uint8_t id[sizeof store->cluster_id];
     int rc = meta_remote_get(store->meta, name, &remote, err);
 
     if (rc == ERR_NOT_FOUND && own != NULL) {
@@ -542,12 +564,13 @@ int site_set_remote(struct store *store, const struct site *own,
     if (command.len > 0) {
         rc = site_propose(store, &command, err);
     }
-    if (rc == 0 && own != NULL &&
-        text_unhex(site->cluster, strlen(site->cluster), id, sizeof id)) {
-        struct remote_marks marks = {{[MARK_GODWIT] = replica_store(id)}};
-        rc = remote_record(store, name, "", marks, NULL, err);
+    if (rc == 0 && own != NULL) {
+        rc = record_site(store, name, site, err);
     }
     meta_remote_free(&remote);
     free(name);
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    /* If an operator's change came first, the job's next round starts from it.
+     */
+    return rc == ERR_NOT_FOUND || (rc == ERR_PRECONDITION && own != NULL) ? 0
+                                                                          : rc;
 }

@@ -164,6 +164,7 @@ int site_rotation_begin(struct store *store, const struct site_state *s,
 }
 
 static int try_and_save(struct store *store, struct job *job,
+                        const struct meta_remote *old,
                         const struct meta_remote *remote, struct err *err)
 {
     struct buf answer = {0}, command = {0};
@@ -181,7 +182,7 @@ static int try_and_save(struct store *store, struct job *job,
     if (rc != 0) {
         return rc;
     }
-    remote_put_command(remote, store_date_ms(store), &command);
+    remote_put_command(store, old, remote, store_date_ms(store), &command);
     return site_propose(store, &command, err);
 }
 
@@ -200,7 +201,7 @@ int site_rotation_end(struct store *store, struct job *job,
         struct meta_remote renewed = remote;
         renewed.secret = sealed.data;
         renewed.secret_len = sealed.len;
-        rc = try_and_save(store, job, &renewed, err);
+        rc = try_and_save(store, job, &remote, &renewed, err);
     }
     buf_free(&sealed);
     meta_remote_free(&remote);

@@ -26,6 +26,7 @@ class CutLine:
         self.down = False
         self.plain = False
         self.change = None
+        self.hold = None
         self.open = threading.Event()
         self.open.set()
         self.waiting = 0
@@ -51,6 +52,29 @@ class CutLine:
             for client in self.clients:
                 with contextlib.suppress(OSError):
                     client.shutdown(socket.SHUT_RDWR)
+
+    @contextlib.contextmanager
+    def holding(self, words):
+        """Keeps back the next answer with these words until the block ends, even if the line is led
+        elsewhere. Yields an event that is set when that answer has come."""
+        came, go = threading.Event(), threading.Event()
+        self.hold = words, came, go
+        try:
+            yield came
+        finally:
+            self.hold = None
+            go.set()
+
+    def wait_if_held(self, data, client):
+        with self.lock:
+            hold = self.hold
+            if hold is None or hold[0] not in data:
+                return
+            self.hold = None
+            self.clients.discard(client)
+        _, came, go = hold
+        came.set()
+        go.wait()
 
     def accept(self):
         while True:
@@ -94,6 +118,8 @@ class CutLine:
                 if self.is_cut(data, passed, answers):
                     break
                 passed += len(data)
+                if answers:
+                    self.wait_if_held(data, b)
                 if answers and self.plain:
                     data = data.replace(b"x-godwit-s", b"x-hidden-s")
                     data = data.replace(b"Server: Godwit", b"Server: Hidden")

@@ -14,6 +14,42 @@ void command_remote_put(struct buf *out, const struct command_remote *r,
     }
 }
 
+static void digest_parts(const struct command_bytes *parts, size_t count,
+                         uint8_t out[META_BASIS])
+{
+    struct buf all = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        put_blob(&all, parts[i].p, parts[i].len);
+    }
+    digest_of(DIGEST_SHA256, all.data, all.len, out);
+    buf_free(&all);
+}
+
+void command_remote_basis(const struct command_remote *r,
+                          struct command_bytes ca, uint8_t out[META_BASIS])
+{
+    const struct command_bytes parts[] = {r->url,    r->region, r->access_key,
+                                          r->secret, r->users,  ca};
+
+    digest_parts(parts, sizeof parts / sizeof parts[0], out);
+}
+
+void command_marks_basis(struct command_bytes url, struct command_bytes store,
+                         struct command_bytes row, size_t len,
+                         uint8_t out[META_BASIS])
+{
+    uint8_t a[META_REMOTE_MARKS_MAX], b[META_REMOTE_MARKS_MAX];
+    const struct command_bytes parts[] = {url, {a, len}, {b, len}};
+
+    CHECK(len <= META_REMOTE_MARKS_MAX);
+    for (size_t i = 0; i < len; i++) {
+        a[i] = i < store.len ? store.p[i] : 0;
+        b[i] = i < row.len ? row.p[i] : 0;
+    }
+    digest_parts(parts, sizeof parts / sizeof parts[0], out);
+}
+
 uint64_t command_replica_key(const void *key, size_t len)
 {
     return crc64nvme(0, key, len) & INT64_MAX;

@@ -63,6 +63,7 @@
 #define META_FORMAT_REMOTE_CA 9 /* a remote may have a CA */
 #define META_FORMAT_ORDER 10    /* for command_more.ordered */
 #define META_FORMAT_MARKS 10    /* a remote's identity is recorded */
+#define META_FORMAT_BASIS 11    /* a write of a remote names what it has read */
 #define META_REMOTE_MARKS_MAX 256
 #define META_REMOTES_MAX 100
 #define META_REMOTE_NAME_MAX 63
@@ -206,6 +207,19 @@ FIELD_LIST(remote_identity,
            FIELD_TEXT(name, 1, META_REMOTE_NAME_MAX, .role = AS_NAME),
            FIELD_TEXT(bucket, 0, META_KEY_MAX),
            FIELD_BLOB(marks, 1, META_REMOTE_MARKS_MAX))
+
+/* With the option "basis", the three commands above fail with ERR_PRECONDITION
+ * unless it is the digest of what is stored. These functions compute it. */
+#define META_BASIS 32
+/* For REMOTE_PUT and REMOTE_PUT_CA. @r is zeroed if there is no such remote. */
+void command_remote_basis(const struct command_remote *r,
+                          struct command_bytes ca, uint8_t out[META_BASIS]);
+/* For a REMOTE_IDENTITY with @len bytes of marks: the remote's address, the
+ * marks of its @store, and the @row that is replaced. Releases differ in how
+ * many marks they know, so both are cut or filled with zeros to @len. */
+void command_marks_basis(struct command_bytes url, struct command_bytes store,
+                         struct command_bytes row, size_t len,
+                         uint8_t out[META_BASIS]);
 
 /* Removes a remote store. Fails with ERR_NOT_FOUND, or with ERR_PRECONDITION if
  * a bucket's replication, a migration or a storage class still uses the remote

@@ -4,6 +4,7 @@ Method: three stores with the same root key. The first reaches the second by a l
 the first itself, to the third, or to a proxy without a route. A line can also hide that it leads to
 a Godwit. Each test has a remote, a line and a bucket of its own, all of one name.
 """
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -95,6 +96,23 @@ class Remote:
         wait(lambda: any(alarm["name"] == name and words in alarm["says"] and
                          self.name in alarm["says"] for alarm in status(self.here)["alarms"]))
 
+    def listed(self):
+        rows = json.loads(self.cli("remote", "ls", "--json").stdout)["remotes"]
+        return next((row for row in rows if row["name"] == self.name), None)
+
+    def contact(self):
+        """This route makes a contact of its own each time."""
+        return self.here.raw().request("POST", path="/-/remotes/bucket",
+                                       query={"name": self.name, "bucket": self.name})
+
+    @contextlib.contextmanager
+    def overtaking(self, words, slow):
+        """Runs the block while slow() waits for an answer with these words."""
+        with concurrent.futures.ThreadPoolExecutor() as pool, self.line.holding(words) as came:
+            late = pool.submit(slow)
+            assert came.wait(300)
+            yield late
+
     def refusal(self, *words):
         done = self.cli(*words, check=False, text=True, cwd=self.here.data)
         assert done.returncode != 0, done
@@ -154,6 +172,51 @@ def test_another_store_counts_once_it_is_accepted_and_gets_what_it_lacks(remote,
     with open(remote.here.data + "/receipt", "wb") as file:
         file.write(remote.cli("receipt", "get", str(number)).stdout)
     assert b"the store that was replaced" in remote.cli("receipt", "verify", file.name).stdout
+
+
+@pytest.mark.parametrize("how", ["accept", "url"])
+def test_a_late_contact_does_not_bring_back_the_marks_of_a_replaced_store(remote, how):
+    def contact_with_news():
+        remote.set_versioning(remote.there, "Suspended")
+        remote.contact()
+
+    remote.add(remote.there, remote.other)
+    remote.cli("class", "add", remote.name.upper(), "--remote", remote.name, "--bucket", remote.name)
+    remote.cli("remote", "add", remote.name, "--assume", "literal-keys")
+    with remote.overtaking(b">Suspended<", contact_with_news):
+        if how == "accept":
+            remote.line.lead_to(remote.other.port)
+            remote.cli("remote", "accept", remote.name)
+        else:
+            remote.cli("remote", "add", remote.name, "--url", f"http://127.0.0.1:{remote.other.port}")
+        assert remote.listed()["assume"] == ""
+    assert (remote.listed()["assume"], remote.contact().status) == ("", 200)
+
+
+def test_a_slow_change_of_a_remote_keeps_what_was_changed_meanwhile(remote):
+    remote.add()
+    url = f"http://127.0.0.1:{remote.other.port}"
+    with remote.overtaking(b"HTTP/", lambda: remote.cli("remote", "add", remote.name, "--users", "ann")) as late:
+        remote.cli("remote", "add", remote.name, "--url", url)
+    late.result()
+    assert (remote.listed()["url"], remote.listed()["users"]) == (url, "ann")
+
+
+def test_a_slow_change_does_not_bring_back_a_removed_remote(remote):
+    remote.add()
+    with remote.overtaking(b"HTTP/", lambda: remote.refusal("remote", "add", remote.name, "--users", "ann")) as late:
+        remote.cli("remote", "rm", remote.name)
+    assert remote.listed() is None
+    late.result()
+
+
+def test_a_slow_accept_does_not_bring_back_a_withdrawn_assumption(remote):
+    remote.add()
+    remote.cli("remote", "add", remote.name, "--assume", "literal-keys")
+    with remote.overtaking(b"HTTP/", lambda: remote.cli("remote", "accept", remote.name)) as late:
+        remote.cli("remote", "add", remote.name, "--assume", "")
+    late.result()
+    assert remote.listed()["assume"] == ""
 
 
 def test_a_bucket_that_was_created_anew_is_not_the_same(remote):

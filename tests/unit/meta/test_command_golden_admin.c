@@ -590,6 +590,16 @@ static void group_policies(void)
     sample();
 }
 
+static void remote_bases(void)
+{
+    COMMAND(out, REMOTE_IDENTITY, .name = bytes_of("name"),
+            .bucket = bytes_of("bucket"), .marks = bytes_of("marks"));
+    command_add_more(
+        out, 0,
+        &(struct command_more){.basis = (const uint8_t[META_BASIS]){1}});
+    sample();
+}
+
 static void the_samples_are_those_of_the_golden_file(void **state)
 {
     (void)state;
@@ -609,6 +619,7 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     remote_identities();
     revocations();
     group_policies();
+    remote_bases();
     assert_samples(GOLDEN);
 }
 

@@ -379,6 +379,70 @@ static void what_cannot_be_linked_is_refused(void **state)
     base_close(&b);
 }
 
+static int go_from(struct base *b, const uint8_t basis[META_BASIS])
+{
+    command_add_more(&b->command, 0, &(struct command_more){.basis = basis});
+    return go(b);
+}
+
+static int mark_from(struct base *b, const char *bucket, const char *url,
+                     const char *store, const char *row, const char *marks)
+{
+    uint8_t basis[META_BASIS];
+
+    command_marks_basis(bytes_of(url), bytes_of(store), bytes_of(row),
+                        strlen(marks), basis);
+    COMMAND(&b->command, REMOTE_IDENTITY, .name = bytes_of("dr"),
+            .bucket = bytes_of(bucket), .marks = bytes_of(marks));
+    return go_from(b, basis);
+}
+
+static int put_from(struct base *b, const struct command_remote *old,
+                    const char *old_ca, const struct command_remote *r,
+                    const char *ca)
+{
+    uint8_t basis[META_BASIS];
+
+    command_remote_basis(old, bytes_of(old_ca), basis);
+    command_remote_put(&b->command, r, ca, 1);
+    return go_from(b, basis);
+}
+
+static void a_remote_is_written_only_from_what_is_stored(void **state)
+{
+    const char *url = "https://there";
+    const struct command_remote none = {.name = BYTES("dr")};
+    const struct command_remote r = {BYTES("dr"),     bytes_of(url),
+                                     BYTES("region"), BYTES("key"),
+                                     BYTES("sealed"), BYTES("me")};
+    struct base b;
+
+    (void)state;
+    base_init(&b);
+    assert_int_equal(put_from(&b, &none, "", &r, "ca"), 0);
+    assert_int_equal(put_from(&b, &none, "", &r, ""), ERR_PRECONDITION);
+    assert_int_equal(put_from(&b, &r, "", &r, ""), ERR_PRECONDITION);
+    assert_int_equal(put_from(&b, &r, "ca", &r, ""), 0);
+
+    assert_int_equal(mark_from(&b, "", url, "", "", "s1"), 0);
+    assert_int_equal(mark_from(&b, "", url, "", "", "s2"), ERR_PRECONDITION);
+    assert_int_equal(mark_from(&b, "b", url, "", "", "b1"), ERR_PRECONDITION);
+    assert_int_equal(mark_from(&b, "b", "https://old", "s1", "", "b1"),
+                     ERR_PRECONDITION);
+    assert_int_equal(mark_from(&b, "b", url, "s1", "", "b1"), 0);
+    assert_int_equal(mark_from(&b, "b", url, "s1", "", "b2"), ERR_PRECONDITION);
+    /* Other releases know more marks, or fewer. */
+    assert_int_equal(mark_from(&b, "b", url, "s1", "b1", "b2+"), 0);
+    assert_int_equal(mark_from(&b, "b", url, "s1", "b2", "b3"), 0);
+
+    COMMAND(&b.command, REMOTE_REMOVE, .name = bytes_of("dr"));
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(put_from(&b, &r, "", &r, ""), ERR_PRECONDITION);
+    assert_int_equal(mark_from(&b, "", url, "", "", "s1"), ERR_PRECONDITION);
+    assert_int_equal(number(&b, "SELECT count(*) FROM remote"), 0);
+    base_close(&b);
+}
+
 static int keep_in_a_zone(struct base *b)
 {
     static const char policy[] =
@@ -609,6 +673,7 @@ static void every_change_gets_there_in_order(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_remote_is_written_only_from_what_is_stored),
         cmocka_unit_test(a_change_is_owed_until_it_is_confirmed),
         cmocka_unit_test(each_queue_is_confirmed_by_itself),
         cmocka_unit_test(a_scan_is_audited_only_until_the_upgrade),
