@@ -146,6 +146,26 @@ static int replace(struct request *r, const struct meta_remote *old,
     return request_propose_wait(r, NULL, err);
 }
 
+/* Puts @old in the place of @refused. If a later change has named other users
+ * or another address, that was reported as done, and so it stays. */
+static void take_back(struct request *r, const struct meta_remote *refused,
+                      const struct meta_remote *old)
+{
+    int rc = ERR_PRECONDITION;
+
+    for (int i = 0; i < REMOTE_WRITE_ATTEMPTS && rc == ERR_PRECONDITION; i++) {
+        struct meta_remote now = {0}, back = *old;
+        struct err ignored = {{0}}; /* the caller reports the refusal */
+        rc = meta_remote_get(r->store->meta, old->name, &now, &ignored);
+        if (rc == 0 && strcmp(now.url, refused->url) == 0) {
+            bool same_users = strcmp(now.users, refused->users) == 0;
+            back.users = same_users ? old->users : now.users;
+            rc = replace(r, &now, &back, &ignored);
+        }
+        meta_remote_free(&now);
+    }
+}
+
 static int save(struct request *r, struct wish *w,
                 const struct meta_remote *remote, enum remote_kind kind,
                 struct err *err)
@@ -168,9 +188,9 @@ static int save(struct request *r, struct wish *w,
         remote_accept(r->store, remote,
                       same_url ? REMOTE_SAME_URL : REMOTE_NEW_URL, NULL,
                       err) != 0) {
-        /* Nothing has counted at the new address. */
-        replace(r, remote, old->name != NULL ? old : remote,
-                &(struct err){{0}});
+        if (old->name != NULL) { /* nothing has counted at the new address */
+            take_back(r, remote, old);
+        }
         rc = err_wrap(err, ERR_BAD_INPUT, "%s: url", remote->name);
     }
     if (rc == ERR_LIMIT) {

@@ -202,6 +202,18 @@ def test_a_slow_change_of_a_remote_keeps_what_was_changed_meanwhile(remote):
     assert (remote.listed()["url"], remote.listed()["users"]) == (url, "ann")
 
 
+def test_a_refused_address_is_taken_back_from_under_a_later_change(remote):
+    remote.add(remote.there)
+    remote.cli("class", "add", remote.name.upper(), "--remote", remote.name, "--bucket", remote.name)
+    right, wrong = (f"http://127.0.0.1:{port}" for port in (remote.there.port, remote.line.port))
+    remote.cli("remote", "add", remote.name, "--url", right)
+    remote.line.lead_to(remote.other.port)
+    with remote.overtaking(b"NoSuchBucket", lambda: remote.refusal("remote", "add", remote.name, "--url", wrong)) as late:
+        remote.cli("remote", "add", remote.name, "--users", "ann")
+    assert "of the class" in late.result()
+    assert (remote.listed()["url"], remote.listed()["users"]) == (right, "ann")
+
+
 def test_a_slow_change_does_not_bring_back_a_removed_remote(remote):
     remote.add()
     with remote.overtaking(b"HTTP/", lambda: remote.refusal("remote", "add", remote.name, "--users", "ann")) as late:
