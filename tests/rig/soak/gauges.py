@@ -52,10 +52,12 @@ class Catalogue:
                 "SELECT tbl_name, sum(pgsize) FROM dbstat JOIN sqlite_schema USING (name)"
                 " GROUP BY tbl_name"))
             rows = {table: number(f'SELECT count(*) FROM "{table}"') for table in sizes}
+            erased = number("SELECT total(versions) FROM erasure")
             ledger = {
                 "timeline": causes.starts,
                 "erasure": causes.erasures,
-                "erased": number("SELECT total(versions) FROM erasure"),
+                "erased": erased,
+                "ledger": erased,  # the identity of each, so that it never returns
                 "audit": rows["erasure"],
                 "audit_checkpoint": rows["audit"],
                 # A remote remembers for a week which replicas were removed.
