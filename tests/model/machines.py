@@ -26,7 +26,8 @@ ROOT_KEYS = "model-root", "model-root-secret"
 ANONYMOUS = None, None
 NO_ANSWER = 0
 TIMED_OUT = 124
-OPTIONS = {"segment-bytes": "3MiB", "reserve": "4MiB", "workers": 4, "io-threads": 1,
+RESERVE_BYTES = 4 << 20
+OPTIONS = {"segment-bytes": "3MiB", "reserve": RESERVE_BYTES, "workers": 4, "io-threads": 1,
            "lifecycle-interval": "1s"}
 
 

@@ -21,6 +21,7 @@ class Trouble:
     server: Server | None = None  # whose hardware it is
     stops_server: bool = False    # clients cannot use that server
     bearable: bool = True         # the store must go on serving, if it has no other trouble
+    lasts: Callable = lambda: True  # false once the store has overcome it by itself
 
 
 class World:

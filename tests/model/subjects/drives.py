@@ -8,6 +8,7 @@ import shutil
 import types
 
 from model.ledger import BUCKET
+from model.machines import RESERVE_BYTES
 from model.rules import Fault, Rule, at_end, begin, need, prepare, soon, step, wait_for
 from model.world import SHARDS, Trouble
 from rig.util import MIB
@@ -57,9 +58,9 @@ def id_of(server, path):
     return next(row["id"] for row in server.admin("status")["drives"] if row["path"].endswith(path))
 
 
-def fail(w, how, server, path, mend):
+def fail(w, how, server, path, mend, **more):
     bearable = len(all_drives(w)) >= SHARDS and len(w.servers) != 2
-    w.troubles[f"{how} {path}"] = Trouble(mend, server, bearable=bearable)
+    w.troubles[f"{how} {path}"] = Trouble(mend, server, bearable=bearable, **more)
 
 
 def all_is_readable(w):
@@ -91,7 +92,10 @@ def fill_disk(w, drive):
     server, path = pick(w, drive)
     size = shutil.disk_usage(path).total
     w.shell.run(f"dd if=/dev/zero of={path}/filler bs=64K count={size >> 16}")
-    fail(w, "full", server, path, lambda: w.shell.must(f"rm {path}/filler"))
+    # The store may free space there afterwards, by deleting what it no longer needs. With half
+    # of the reserve, a drive is full only once a shard does not fit.
+    fail(w, "full", server, path, lambda: w.shell.must(f"rm {path}/filler"),
+         lasts=lambda: shutil.disk_usage(path).free < RESERVE_BYTES // 2)
 
 
 @step(drive=NUMBERS)

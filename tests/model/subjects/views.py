@@ -65,7 +65,7 @@ def disagreements(w, server, view, others):
     serves = view.reads and not view.write_error
     if content and not all(view.well.values()):
         yield Rule.TRUE, f"all is well only for {content}"
-    elif content and (w.failures or not serves):
+    elif content and (any(trouble.lasts() for trouble in w.failures) or not serves):
         yield Rule.TRUE, "all views say that all is well, but it is not"
     elif not content and not w.troubles:
         yield Rule.CALM, "no view calls a sound store well"
