@@ -396,13 +396,17 @@ def test_operate_day_by_day(machines):
     assert "clock" in op("godwit clock")
     assert "agree" in op("godwit clock set-back")
     # Users.
+    shown = re.search(r'\{"Version".*?\}\]\}', docs.texts["ACCOUNTS.md"], re.S)
     with open(os.path.join(m.folder, "policy.json"), "w") as f:
-        json.dump({"Version": "2012-10-17", "Statement": [
-            {"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}, f)
-    m.sh("echo secret-of-ci > secret")
-    op("godwit user add ci", {"--access-key K": "--access-key KEYOFTHECI"})
-    m.sh("AWS_ACCESS_KEY_ID=KEYOFTHECI AWS_SECRET_ACCESS_KEY=secret-of-ci "
-         "godwit cat s3://bucket/key | cmp - file")  # by its policy
+        f.write(shown[0])
+    op("openssl rand -hex 20")
+    op("godwit user add ci")
+    m.sh("godwit cp key1 s3://photos/")
+    assert "key1" in op("AWS_ACCESS_KEY_ID=ci-key")
+    as_ci = "AWS_ACCESS_KEY_ID=ci-key AWS_SECRET_ACCESS_KEY=$(<secret) godwit"
+    assert m.sh(f"{as_ci} cat s3://photos/key1") == "k\n"
+    for denied in "cp key1 s3://photos/", "ls s3://bucket":
+        assert "AccessDenied" in m.sh(f"{as_ci} {denied} 2>&1", ok=False)
     op("godwit group add /readers --policy")
     op("godwit group add /readers ci")
     assert row(op("godwit group ls"), "/readers") == ["own", "/ci"]
@@ -610,7 +614,7 @@ def test_operate_https_and_a_key_of_ones_own(machines):
     m.sh("mkdir -p srv keys")
     m.here.update({"/srv/godwit": "srv/godwit", "/run/keys/": "keys/",
                    "ca.crt": "srv/godwit/identity/ca.crt"})
-    m.run(OPERATING, "openssl rand")
+    m.run(OPERATING, "openssl rand -hex 32")
     m.sh("chmod 400 keys/godwit")
     words = m.text(OPERATING, "godwit server --master-key /", {"...": ""})
     command = m.text(OPERATING, "godwit server --data /srv/godwit --listen "
@@ -656,7 +660,7 @@ def test_links(machines):
     with open(os.path.join(m.folder, "rules.json"), "w") as f:
         f.write(shown.group(1))
     m.sh("godwit mb photos")
-    m.run("LINKS.md", "godwit bucket add", {"--profile dr": "--data there"})
+    m.run("LINKS.md", "godwit bucket add", {"photos": "photos --data there"})
     m.run("LINKS.md", "godwit bucket set")
     m.sh("echo before > before; godwit cp before s3://photos")
     m.run("REMOTES.md", "godwit remote add dr", {
@@ -759,7 +763,7 @@ def test_classes(machines):
     ran.add("classes")
     m = machines()
     m.daemon("IDENTITIES.md", "godwit server --data D --minio-admin",
-             {"--minio-admin": "--drives 12"})
+             {"--minio-admin": "--drives 12 --gc-delay 1s"})
     m.host.spawn(["bash", "-c", "exec build/godwit server --data there --listen "
                   "127.0.0.1:9300"], os.path.join(m.folder, "log-there"), m.env,
                  m.folder)
@@ -780,9 +784,10 @@ def test_classes(machines):
     classes = m.run("CLASSES.md", "godwit class ls")
     assert row(classes, "WIDE")[0] == "5+1" and "hdd" in " ".join(row(classes, "COLD"))
     assert row(classes, "VAULT")[0].startswith("aws/vault")
-    m.sh("godwit mb films && head -c 300000 /dev/urandom > film && "
-         "s3 films/film -T film -H 'x-amz-storage-class: VAULT'")
+    m.sh("godwit mb films && head -c 300000 /dev/urandom > film")
+    m.run("CLASSES.md", "godwit cp --storage-class")
     m.until("s3 films/film --head | grep -i 'storage-class: VAULT'")
+    m.until(m.text("CLASSES.md", "godwit explain", {}) + " | grep 'in bucket vault of remote aws'")
     m.run("CLASSES.md", "godwit class empty")
     m.until("godwit class rm VAULT")
     assert "VAULT" not in m.sh("s3 films/film --head")
