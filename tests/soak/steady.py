@@ -164,9 +164,10 @@ class Load:
 
     def measure(self) -> list[Reading]:
         flux, asked = round(self.options.rate * SAMPLE_EVERY), self.eraser.asked
+        erased = asked[self.eraser.store] * len(clients.SIZES)
         return self.world.measure(
-            gauges.Causes(len(self.world.servers) + self.kills, asked[self.eraser.store], flux),
-            gauges.Causes(1, asked[self.eraser.remote], flux))
+            gauges.Causes(len(self.world.servers) + self.kills, asked[self.eraser.store], erased, flux),
+            gauges.Causes(1, asked[self.eraser.remote], erased, flux))
 
     def harm(self) -> None:
         victim = self.rng.choice(self.world.servers[1:])

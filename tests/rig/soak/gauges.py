@@ -35,6 +35,7 @@ class Causes(NamedTuple):
     """What the load has done to a store."""
     starts: int
     erasures: int
+    erased_versions: int
     flux: int  # objects written between two samples, by which a sample may miss a floor
 
 
@@ -52,12 +53,12 @@ class Catalogue:
                 "SELECT tbl_name, sum(pgsize) FROM dbstat JOIN sqlite_schema USING (name)"
                 " GROUP BY tbl_name"))
             rows = {table: number(f'SELECT count(*) FROM "{table}"') for table in sizes}
-            erased = number("SELECT total(versions) FROM erasure")
             ledger = {
                 "timeline": causes.starts,
                 "erasure": causes.erasures,
-                "erased": erased,
-                "ledger": erased,  # the identity of each, so that it never returns
+                "erased": number("SELECT total(versions) FROM erasure"),
+                # The identity of each, so that it never returns. A link passes them on.
+                "ledger": causes.erased_versions,
                 "audit": rows["erasure"],
                 "audit_checkpoint": rows["audit"],
                 # A remote remembers for a week which replicas were removed.
