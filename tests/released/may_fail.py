@@ -11,18 +11,32 @@ import pytest
 
 LIST = pathlib.Path(__file__).with_name("may-fail.txt")
 KINDS = "corrected|reworded|internals"
+# What made a result wrong: a page of the release's manual, the manual of S3, or its effect on data.
+GROUNDS = r"docs/\S+\.(?:md|yaml)|README\.md|S3|loss|disclosure"
 
 
-def read() -> dict[str, str]:
+def parse(line: str) -> tuple[str, str]:
+    """Returns the PATH::TEST of a line, and its reason."""
+    found = re.fullmatch(rf"(tests/\S+\.py::.+?) +(({KINDS})(?: \((.*?)\))?: \S.*)", line)
+    if not found:
+        raise ValueError(f"expected PATH::TEST {KINDS}: what has changed")
+    test, reason, kind, ground = found.groups()
+    if kind == "corrected" and not re.fullmatch(GROUNDS, ground or ""):
+        raise ValueError("say why the result was wrong: corrected (docs/PAGE.md), (S3), (loss) or (disclosure)")
+    return test, reason
+
+
+def read(path: pathlib.Path = LIST) -> dict[str, str]:
     """Returns the reason for each PATH::TEST."""
     reasons = {}
-    for number, line in enumerate(LIST.read_text(encoding="utf-8").splitlines(), 1):
+    for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
         if not line or line.startswith("#"):
             continue
-        found = re.fullmatch(rf"(tests/\S+\.py::.+?) +((?:{KINDS}): \S.*)", line)
-        if not found:
-            raise ValueError(f"{LIST}:{number}: expected PATH::TEST {KINDS}: what has changed")
-        reasons[found[1]] = found[2]
+        try:
+            test, reason = parse(line)
+        except ValueError as error:
+            raise ValueError(f"{path}:{number}: {error}") from None
+        reasons[test] = reason
     return reasons
 
 
