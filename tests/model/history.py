@@ -12,14 +12,13 @@ import dataclasses
 import fnmatch
 import itertools
 import os
-import random
 import signal
 import sys
 import tempfile
 import time
 import traceback
 
-from model import scenes, subjects
+from model import scenes
 from model.machines import Shell
 from model.rules import STEPS, Fault, NotNow, Rule, need, wait_for
 from model.world import World
@@ -29,8 +28,6 @@ AGAIN = "again"  # repeats the step before it
 AGAIN_SHARE = 0.15
 LEFT_OUT_SHARE = 0.25  # of the light steps: some faults show only if no other step tidies up
 CLONE_NEWNS = 0x20000
-
-subjects.load()
 
 
 def read(path):
@@ -46,6 +43,13 @@ def parse(line):
 
 def spell(words, pairs):
     return " ".join([*words, *(f"{name}={value}" for name, value in pairs.items())])
+
+
+def traits_at_work(lines):
+    """A subject that has steps takes part in a history only if one of them was taken."""
+    acted = {STEPS[line.split()[0]].subject for line in lines[1:] if line != AGAIN}
+    idle = {step.subject for step in STEPS.values()} - set(scenes.with_required([*scenes.ALWAYS, *acted]))
+    return [trait for trait in lines[0].split() if acted and trait not in idle]
 
 
 @dataclasses.dataclass
@@ -213,11 +217,6 @@ def run(lines, dice=None, until=None):
             history.outcome.error = traceback.format_exc()
     history.outcome.seconds = time.monotonic() - began
     return history.outcome
-
-
-def run_seed(seed, wanted, lacking):
-    dice = random.Random(seed)
-    return run([spell(*scenes.draw(dice, wanted, lacking))], dice)
 
 
 def shrink(lines, attempt):

@@ -50,6 +50,20 @@ def wait_for(answer):
 
 
 @dataclasses.dataclass
+class Scope:
+    """A subject's module may have one as SCOPE. Without it, the subject meets all others, in every
+    setting. A trait is a subject or a value, such as "peer=minio". Spaces separate several names."""
+    # The subjects that every history with this one has too. Their hooks run first.
+    requires: str = ""
+    # The values of each setting. Histories that do not name a value get the first.
+    settings: dict = dataclasses.field(default_factory=dict)
+    # For a trait, what it needs of this machine, as peers.lacking() names it.
+    needs: dict = dataclasses.field(default_factory=dict)
+    # For "TRAITS with TRAITS", why none on the left makes sense with any on the right.
+    excused: dict = dataclasses.field(default_factory=dict)
+
+
+@dataclasses.dataclass
 class Step:
     act: Callable
     subject: str

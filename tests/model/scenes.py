@@ -1,59 +1,111 @@
-"""Which subjects and which setting a seed gets. With few subjects, their steps meet often."""
-import dataclasses
+"""Which subjects and which setting a seed gets.
 
-from model.world import SHARDS
+A trait is a subject, such as "links", or a value of a setting, such as "peer=minio". A scene is the
+traits of one history. It has few subjects, so that their steps meet often. A plan is a list of
+scenes in which every pair of traits occurs, unless a subject's Scope excuses that pair.
+"""
+import itertools
+import random
 
-# "single" is one server without --cluster.
-DEFAULTS = {"servers": "single", "drives": SHARDS, "bucket": "plain", "peer": "godwit", "key": "root",
-            "front": "none", "start": "plain", "card": "large", "full": "refuse", "source": "http"}
-ALWAYS = ["health", "objects"]
-ANY_BUCKET = ("plain", "versioned", "locked")
-VERSIONED = ("versioned", "locked")
-ANY_PEER = ("godwit", "godwit", "minio", "minio", "garage", "garage", "seaweedfs")
-REMOTE = {"key": ("root", "root", "least"), "front": ("none", "none", "nginx")}
-# What a subject or a value of the setting needs of this machine.
-NEEDS = {"drives": {"mount"}, "small": {"mount"}, "minio": {"minio", "mc"}, "garage": {"garage"},
-         "seaweedfs": {"weed"}, "nginx": {"nginx"}, "proxies": {"nginx"}, "mqtt": {"mosquitto", "mosquitto_pub"}}
+from model import subjects
 
+ALWAYS = ("health", "objects")
+WIDTH = 5  # the most subjects of a scene, beside those
+SEEDS_PER_PLAN = 1000
 
-@dataclasses.dataclass
-class Scene:
-    """A history has all @subjects, up to two of the @guests, and one value of each of the @choices."""
-    subjects: str
-    guests: str
-    choices: dict
-
-
-SCENES = [
-    Scene("erasure backups", "rights buckets", {"bucket": ANY_BUCKET}),
-    Scene("erasure locks", "backups policies", {"bucket": ["locked"]}),
-    Scene("policies", "erasure buckets events",
-          {"bucket": VERSIONED, "start": ("plain", "apply"), "servers": ("single", "single", 3)}),
-    Scene("rights buckets", "events", {"bucket": ANY_BUCKET}),
-    Scene("remotes links erasure", "locks proxies policies",
-          {"bucket": VERSIONED, "peer": ("godwit", "minio") * 3 + ("seaweedfs",), **REMOTE}),
-    Scene("remotes classes following", "proxies erasure", {"servers": [1], "peer": ANY_PEER, **REMOTE}),
-    Scene("remotes migration", "proxies", {"peer": ("minio",) * 3 + ANY_PEER, **REMOTE}),
-    Scene("sites rights", "buckets", {"bucket": ["versioned"]}),
-    Scene("sites erasure", "locks", {"bucket": VERSIONED}),
-    Scene("devices", "", {"card": ("large", "small"), "full": ("refuse", "oldest", "drop"),
-                          "source": ("http", "mqtt")}),
-    Scene("views drives", "root_key certificates", {"servers": ("single", 1), "drives": (6, 8)}),
-    Scene("views servers", "clocks root_key certificates", {"servers": (1, 2, 3, 3), "drives": [2]}),
-    Scene("views servers drives", "clocks", {"servers": [3], "drives": (2, 2, 3)}),
-]
+SCOPES = subjects.load()
+VALUES = {name: [f"{name}={value}" for value in values]
+          for scope in SCOPES.values() for name, values in scope.settings.items()}
+DEFAULTS = {name: values[0] for scope in SCOPES.values() for name, values in scope.settings.items()}
+NEEDS = {trait: set(words.split()) for scope in SCOPES.values() for trait, words in scope.needs.items()}
+# A value requires the subject that declares its setting.
+REQUIRES = {subject: scope.requires.split() for subject, scope in SCOPES.items()} | {
+    trait: [subject] for subject, scope in SCOPES.items() for name in scope.settings for trait in VALUES[name]}
+TRAITS = list(REQUIRES)
+EXCUSED = {frozenset(pair): why for scope in SCOPES.values() for names, why in scope.excused.items()
+           for pair in itertools.product(*(side.split() for side in names.split(" with ")))}
 
 
-def needs(subjects, setting):
-    return set().union(*(NEEDS.get(word, ()) for word in [*subjects, *setting.values()]))
+def pairs_of(traits):
+    return set(map(frozenset, itertools.combinations(traits, 2)))
 
 
-def draw(dice, wanted=(), lacking=()):
-    """Returns subjects, among them one of the @wanted, and a setting that needs nothing @lacking."""
-    for scene in dice.choices(SCENES, k=1000):
-        guests = scene.guests.split()
-        subjects = ALWAYS + scene.subjects.split() + dice.sample(guests, min(len(guests), dice.randrange(3)))
-        setting = {name: dice.choice(values) for name, values in scene.choices.items()}
-        if set(wanted or subjects) & set(subjects) and not needs(subjects, setting) & set(lacking):
-            return subjects, setting
-    raise ValueError(f"no history with {' or '.join(wanted)} can run here")
+CLASHES = set(EXCUSED).union(*map(pairs_of, VALUES.values()))
+
+
+def needs(traits):
+    return set().union(*(NEEDS.get(trait, ()) for trait in traits))
+
+
+def with_required(traits):
+    """Each trait comes after those that it requires, which is also the order in which hooks run."""
+    return list(dict.fromkeys(each for trait in traits for each in [*with_required(REQUIRES[trait]), trait]))
+
+
+def spell(scene):
+    """Returns the first line of a history."""
+    names = with_required([*ALWAYS, *sorted(SCOPES.keys() & scene)])
+    return " ".join(names + [trait for trait in TRAITS if trait in scene and trait not in names])
+
+
+class Planner:
+    """Every scene has the traits @wanted and at most @width subjects, and needs nothing @lacking."""
+
+    def __init__(self, wanted=(), lacking=(), width=WIDTH):
+        self.base, self.lacking = with_required([*ALWAYS, *wanted]), set(lacking)
+        self.most_subjects = max(len(ALWAYS) + width, len(SCOPES.keys() & self.base))
+        if not (self.extend([], *self.base) and self.fill_settings(self.base)):
+            raise ValueError(f"no history with {' and '.join(wanted)} can run here")
+        self.pairs = {pair for pair in pairs_of(TRAITS) if self.extend(self.base, *pair)}
+
+    def extend(self, scene, *traits):
+        """Returns @scene with the @traits, or None if they do not fit."""
+        new = [trait for trait in with_required(traits) if trait not in scene]
+        larger = scene + new
+        if needs(new) & self.lacking or len(SCOPES.keys() & larger) > self.most_subjects:
+            return None
+        return None if CLASHES.intersection(map(frozenset, itertools.product(new, larger))) else larger
+
+    def fill_settings(self, scene, prefer=list):
+        """Returns @scene with a value for each of its settings, or None if no values fit."""
+        unset = (VALUES[name] for subject in scene if subject in SCOPES for name in SCOPES[subject].settings
+                 if set(VALUES[name]).isdisjoint(scene))
+        if not (values := next(unset, None)):
+            return scene
+        choices = prefer(filter(None, (self.extend(scene, value) for value in values)))
+        return next(filter(None, (self.fill_settings(choice, prefer) for choice in choices)), None)
+
+    def scene_around(self, pair, unmet, dice):
+        """Adds to @pair whatever makes the most @unmet pairs meet."""
+        def best_first(choices):
+            return sorted(choices, key=lambda scene: (-len(pairs_of(scene) & unmet), dice.random()))
+
+        scene = self.extend(self.base, *pair)
+        while True:
+            choices = best_first(filter(None, (self.extend(scene, name) for name in SCOPES if name not in scene)))
+            if not (larger := next(filter(self.fill_settings, choices), None)):
+                return self.fill_settings(scene, best_first)
+            scene = larger
+
+    def plan(self, number):
+        dice, unmet, plan = random.Random(number), set(self.pairs), []
+        for pair in dice.sample(sorted(map(sorted, unmet)), len(unmet)):
+            if frozenset(pair) in unmet and (scene := self.scene_around(pair, unmet, dice)):
+                plan.append(scene)
+                unmet -= pairs_of(scene)
+        return plan
+
+    def heads(self, first):
+        """Yields each seed from @first on, with the first line of its history."""
+        for seed in itertools.count(first):
+            number, place = divmod(seed, SEEDS_PER_PLAN)
+            if seed == first or place == 0:
+                plan = self.plan(number)
+            yield seed, spell(plan[place % len(plan)])
+
+
+def describe(pairs):
+    """Yields lines in the form of an excuse, which name each of the @pairs once."""
+    for place, trait in enumerate(TRAITS):
+        if others := [other for other in TRAITS[place + 1:] if frozenset((trait, other)) in pairs]:
+            yield f"{trait} with {' '.join(others)}"

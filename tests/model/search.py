@@ -19,7 +19,7 @@ import time
 
 sys.dont_write_bytecode = True
 sys.path[0] = str(pathlib.Path(__file__).resolve().parents[1])
-from model import expected, history, peers, scenes, subjects  # noqa: E402
+from model import expected, history, peers, scenes  # noqa: E402
 from rig import ROOT  # noqa: E402
 from run import MEMORY, memory_has_room  # noqa: E402
 
@@ -30,10 +30,13 @@ def parse_options():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("files", nargs="*", type=pathlib.Path, help="histories to replay, instead of a search")
     parser.add_argument("--minutes", type=float, default=10, help="for how long to begin new histories")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**9), help="the first seed")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**6) * scenes.SEEDS_PER_PLAN,
+                        help="the first seed")
     parser.add_argument("--count", type=int, help="the most seeds to run")
-    parser.add_argument("--subjects", nargs="*", default=[], choices=subjects.NAMES, metavar="SUBJECT",
-                        help="only histories with one of these: " + " ".join(subjects.NAMES))
+    parser.add_argument("--subjects", nargs="*", default=[], choices=scenes.TRAITS, metavar="TRAIT",
+                        help="only histories with all of these subjects and values: " + " ".join(scenes.TRAITS))
+    parser.add_argument("--width", type=int, default=scenes.WIDTH,
+                        help="add other subjects until a history has this many, beside health and objects")
     parser.add_argument("--jobs", type=int, default=3 * os.cpu_count(), help="histories side by side")
     parser.add_argument("--shrink-minutes", type=float, default=10, help="for how long to shorten failed histories")
     parser.add_argument("--all", action="store_true", help="treat the expected faults as new ones")
@@ -51,6 +54,7 @@ class Search:
         self.new = {}  # for each fault, the file and the finding of its shortest history
         self.known = collections.Counter()
         self.lengths, self.errors = [], 0
+        self.unmet = set()  # the pairs of traits that no history has had yet
         self.ending = threading.Event()
 
     def save(self, name, comment, lines):
@@ -65,6 +69,7 @@ class Search:
     def record(self, name, outcome):
         self.lengths.append(len(outcome.lines) - 1)
         print(f"{name}, {outcome.seconds:.0f} s: {len(outcome.lines) - 1} steps of {outcome.lines[0]}")
+        self.unmet -= scenes.pairs_of(history.traits_at_work(outcome.lines))
         if outcome.error:
             self.errors += 1
             print(f"{self.save(name, 'The test itself failed.', outcome.lines)}: {outcome.error}")
@@ -90,16 +95,21 @@ class Search:
                 self.record(running.pop(result), result.get())
 
     def seeds(self, lacking):
+        try:
+            planner = scenes.Planner(self.options.subjects, lacking, self.options.width)
+        except ValueError as error:
+            sys.exit(str(error))
+        self.unmet = scenes.Planner(self.options.subjects, width=self.options.width).pairs
         end = time.monotonic() + 60 * self.options.minutes
-        for seed in itertools.islice(itertools.count(self.options.seed), self.options.count):
+        for seed, head in itertools.islice(planner.heads(self.options.seed), self.options.count):
             if time.monotonic() > end:
                 return
-            yield f"seed-{seed}", history.run_seed, seed, self.options.subjects, lacking
+            yield f"seed-{seed}", history.run, [head], random.Random(seed)
 
     def files(self, lacking):
         for path in self.options.files:
             lines = history.read(path)
-            if missing := scenes.needs(*history.parse(lines[0])) & lacking.keys():
+            if missing := scenes.needs(lines[0].split()) & lacking.keys():
                 sys.exit(f"{path} needs {', '.join(sorted(missing))}")
             yield path.stem, history.run, lines
 
@@ -133,10 +143,12 @@ class Search:
                     print(text)
             finally:
                 self.ending.set()  # a signal reaches only this thread, which then waits for the others
+        for line in scenes.describe(self.unmet):
+            print(f"Not reached: {line}")
         for entry, count in self.known.most_common():
             print(f"Expected, {count} times: {entry.why}")
         print(f"{len(self.lengths)} histories, {sum(self.lengths)} steps: {len(self.new)} new faults, "
-              f"{len(self.known)} expected ones, {self.errors} errors of the test")
+              f"{len(self.known)} expected ones, {self.errors} errors of the test, {len(self.unmet)} pairs not reached")
 
 
 def main():

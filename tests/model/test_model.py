@@ -1,13 +1,13 @@
 """Replays the short histories of the model test, and tests the model test's own parts."""
+import itertools
 import os
 import pathlib
-import random
 import subprocess
 import sys
 
 import pytest
 
-from model import commands, expected, history, peers, scenes, subjects
+from model import commands, expected, history, peers, scenes
 from model.rules import STEPS, Rule
 from rig import command_help
 from rig.server import GODWIT
@@ -25,7 +25,7 @@ def search(*arguments):
 @pytest.mark.parametrize("path", HISTORIES, ids=lambda path: path.stem)
 def test_a_recorded_history_breaks_no_rule(path, tmp_path):
     lines = history.read(path)
-    needs = scenes.needs(*history.parse(lines[0]))
+    needs = scenes.needs(lines[0].split())
     if needs & peers.CONDA.keys() and same_clock():
         pytest.skip("the peer keeps the real date")
     if missing := needs & peers.lacking().keys():
@@ -57,15 +57,42 @@ def test_each_command_that_changes_something_is_drawn_or_excused():
     assert not drawn & excused
 
 
-def test_each_subject_can_be_selected():
-    for name in subjects.NAMES:
-        assert name in scenes.draw(random.Random(1), [name])[0]
+def heads(planner, first, count):
+    return [head.split() for _, head in itertools.islice(planner.heads(first), count)]
+
+
+def test_every_pair_of_subjects_and_settings_meets_or_is_excused():
+    met = set().union(*map(scenes.pairs_of, heads(scenes.Planner(), 0, scenes.SEEDS_PER_PLAN)))
+    unmet = {pair for pair in scenes.pairs_of(scenes.TRAITS) - met
+             if not scenes.pairs_of(scenes.with_required(pair)) & scenes.CLASHES}
+    assert not list(scenes.describe(unmet)), "no scene can have these; excuse them in a subject's SCOPE"
+    assert not met & scenes.CLASHES
+    assert set().union(*met) == set(scenes.TRAITS)
+
+
+def test_excuses_and_needs_name_real_traits():
+    assert scenes.EXCUSED.keys() <= scenes.pairs_of(scenes.TRAITS)
+    assert scenes.NEEDS.keys() <= set(scenes.TRAITS)
+
+
+def test_a_seed_gets_the_wanted_traits_wherever_the_search_began():
+    planner = scenes.Planner(["following", "servers=3"], width=0)
+    drawn = heads(planner, scenes.SEEDS_PER_PLAN - 2, 5)
+    assert drawn[3:] == heads(planner, scenes.SEEDS_PER_PLAN + 1, 2)
+    for head in drawn:
+        assert "servers=3" in head
+        assert [trait for trait in head if "=" not in trait] == ["health", "objects", "remotes", "following"]
 
 
 def test_no_seed_needs_what_the_machine_lacks():
-    everything = set().union(*scenes.NEEDS.values())
-    for seed in range(100):
-        assert not scenes.needs(*scenes.draw(random.Random(seed), lacking=everything))
+    planner = scenes.Planner(lacking=scenes.needs(scenes.TRAITS))
+    assert not any(map(scenes.needs, planner.plan(0)))
+
+
+def test_a_subject_without_a_step_has_met_no_other():
+    head = "health objects backups events bucket=plain"
+    assert history.traits_at_work([head, "backup", "again"]) == ["health", "objects", "backups", "bucket=plain"]
+    assert history.traits_at_work([head]) == []
 
 
 def test_a_fault_is_expected_only_after_its_cause(monkeypatch):

@@ -65,6 +65,8 @@ class World:
             server.options |= {"cluster": f"127.0.0.1:{free_port()}", "name": server.name, "zone": server.name}
         if "drives" not in self.subjects:
             server.options["drives"] = self.setting["drives"]
+        if self.setting["partitions"] > 1:
+            server.options["partitions"] = self.setting["partitions"]
         for prepare in self.hooks("prepare"):
             prepare(self, server)
         server.start(self.invitation() if self.servers else "")

@@ -2,9 +2,10 @@
 import importlib
 import pkgutil
 
-NAMES = sorted(module.name for module in pkgutil.iter_modules(__path__))
+from model.rules import Scope
 
 
 def load():
-    for name in NAMES:
-        importlib.import_module(f"{__name__}.{name}")
+    """Returns the Scope of each subject, by its name."""
+    names = sorted(module.name for module in pkgutil.iter_modules(__path__))
+    return {name: getattr(importlib.import_module(f"{__name__}.{name}"), "SCOPE", Scope()) for name in names}

@@ -1,13 +1,15 @@
 """A storage class at the remote."""
 from model.ledger import KEYS
-from model.rules import Fault, Rule, begin, need, prepare, step, wait_for
+from model.rules import Fault, Rule, Scope, begin, need, prepare, step, wait_for
 from model.subjects.objects import write
 from model.subjects.remotes import KEEP_EVERYTHING, add_command, new_key
+
+SCOPE = Scope(requires="remotes")
 
 
 @prepare
 def collect_garbage_soon(w, server):
-    server.options |= {"gc-delay": "1s", "gc-interval": "1s"}
+    server.options = {"gc-delay": "1s", "gc-interval": "1s"} | server.options
 
 
 @begin

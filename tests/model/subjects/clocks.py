@@ -1,11 +1,13 @@
 """A member whose clock is wrong by more than a signature allows."""
 import os
 
-from model.rules import need, prepare, step
+from model.rules import Scope, need, prepare, step
 from model.subjects.servers import NUMBERS, VOTERS, pick
 from model.world import Trouble
 from rig.wall_clock import WallClock
 
+SCOPE = Scope(requires="views", excused={
+    "clocks with servers=single servers=1 servers=2": "Only a majority of right clocks can outvote a wrong one."})
 SKEW_S = 20 * 60
 
 

@@ -4,11 +4,14 @@ import os
 import re
 
 from model.machines import ANONYMOUS, Daemon, Endpoint, refusal, succeeded
-from model.rules import Fault, Rule, at_end, begin, need, prepare, settings, step, wait_for
+from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, settings, step, wait_for
 from model.world import Trouble
 from rig.ports import free_port
 from rig.util import MIB
 
+SCOPE = Scope(
+    settings={"card": ("large", "small"), "full": ("refuse", "oldest", "drop"), "source": ("http", "mqtt")},
+    needs={"card=small": "mount", "source=mqtt": "mosquitto mosquitto_pub"})
 PLACE = "sensors/fleet/dev"
 POLICIES = {"redact": {"json": ["gps"]}, "gather": [{"prefix": "s/"}], "rate": "64M"}
 TARGETS = {"group": "--group fleet", "device": "dev", "all": "--all"}

@@ -9,10 +9,11 @@ import types
 
 from model.ledger import BUCKET
 from model.machines import RESERVE_BYTES
-from model.rules import Fault, Rule, at_end, begin, need, prepare, soon, step, wait_for
+from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, soon, step, wait_for
 from model.world import SHARDS, Trouble
 from rig.util import MIB
 
+SCOPE = Scope(requires="views", needs={"drives": "mount"})
 DISK_BYTES = 40 * MIB
 LOAD_SHARE = 0.6
 LOAD_OBJECT_BYTES = 2_000_000

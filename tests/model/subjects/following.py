@@ -2,8 +2,10 @@
 import types
 
 from model.ledger import KEYS
-from model.rules import Fault, Rule, at_end, begin, check, need, step, wait_for
+from model.rules import Fault, Rule, Scope, at_end, begin, check, need, step, wait_for
 from model.subjects.objects import write
+
+SCOPE = Scope(requires="remotes")
 
 
 @begin

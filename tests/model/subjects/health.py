@@ -1,7 +1,11 @@
 """What every history has: harmless operations, the end of troubles, and a quiet status."""
 import re
 
-from model.rules import Fault, Rule, at_end, need, step, wait_for, watch
+from model.rules import Fault, Rule, Scope, at_end, need, step, wait_for, watch
+
+SCOPE = Scope(
+    # "single" is one server without --cluster.
+    settings={"servers": ("single", 1, 2, 3), "drives": (6, 2, 8), "partitions": (1, 4)})
 
 
 def complaints(result):

@@ -2,11 +2,13 @@
 import copy
 
 from model.ledger import BUCKET, KEYS, Fate
-from model.rules import Fault, Rule, begin, check, need, soon, step
+from model.rules import Fault, Rule, Scope, begin, check, need, soon, step
 from model.subjects.backups import go_back, restore_server
 from model.subjects.health import follow_advice
 from model.subjects.objects import pick, write
 from model.subjects.remotes import KEEP_EVERYTHING, add_command, new_key
+
+SCOPE = Scope(requires="remotes", excused={"links with bucket=plain peer=garage": "A link needs versions at both ends."})
 
 
 def is_connected(w):

@@ -1,8 +1,9 @@
 """Legal holds and retentions of single versions."""
 from model.ledger import BUCKET, KEYS
-from model.rules import Fault, Rule, need, step, wait_for
+from model.rules import Fault, Rule, Scope, need, step, wait_for
 from model.subjects.objects import AGES, pick
 
+SCOPE = Scope(excused={"locks with bucket=plain bucket=versioned": "Only a bucket with Object Lock takes locks."})
 BYPASS = {"x-amz-bypass-governance-retention": "true"}
 
 

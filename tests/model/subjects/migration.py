@@ -5,8 +5,9 @@ import json
 
 from model import peers
 from model.machines import ANONYMOUS, iam_policy, succeeded
-from model.rules import Fault, Rule, begin, check, need, step, wait_for
+from model.rules import Fault, Rule, Scope, begin, check, need, step, wait_for
 
+SCOPE = Scope(requires="remotes")
 APP = "app"
 NAMES = ("x", "y")
 Stage = enum.IntEnum("Stage", "BEFORE COPYING SWITCHED ENDED")

@@ -1,8 +1,9 @@
 """What clients do with objects, and that each acknowledged one is served."""
 from model.ledger import BUCKET, KEYS, PEOPLE, Content, Fate, Version
 from model.machines import succeeded
-from model.rules import Fault, Rule, check, need, step
+from model.rules import Fault, Rule, Scope, check, need, step
 
+SCOPE = Scope(settings={"bucket": ("plain", "versioned", "locked")})
 SIZES = (100, 100, 20_000, 300_000)  # in the catalogue, in a shared chunk, in a chunk of its own
 AGES = ("newest", "oldest")
 PART_BYTES = 9 * 600_000  # whole lines of a Content, and above the least size of a part

@@ -1,7 +1,9 @@
 """The bucket's rules, from commands and from the file of `--apply`."""
 from model.ledger import BUCKET
-from model.rules import Fault, Rule, begin, check, need, settings, step
+from model.rules import Fault, Rule, Scope, begin, check, need, settings, step
 
+SCOPE = Scope(settings={"start": ("plain", "apply")},
+              excused={"policies with bucket=plain": "A rule locks only versions."})
 LOCKS = {"hold": {"hold": True}, "minimum": {"minimum": "1y", "mode": "governance"}}
 
 

@@ -6,10 +6,13 @@ import types
 
 from model import peers
 from model.machines import Endpoint, iam_policy, refusal
-from model.rules import Fault, Rule, begin, need, settings, step
+from model.rules import Fault, Rule, Scope, begin, need, settings, step
 from rig.cut_line import CutLine
 from rig.nginx import nginx
 
+SCOPE = Scope(
+    settings={"peer": ("godwit", "minio", "garage", "seaweedfs"), "key": ("root", "least"), "front": ("none", "nginx")},
+    needs={"peer=minio": "minio mc", "peer=garage": "garage", "peer=seaweedfs": "weed", "front=nginx": "nginx"})
 KEEP_EVERYTHING = ("godwit", "minio")
 # The least rights that the manual names for each use.
 LEAST = {"links": ("s3:*", "data"), "classes": ("s3:*", "vault"), "migration": (["s3:Get*", "s3:List*"], "*"),

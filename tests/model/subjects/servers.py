@@ -1,11 +1,12 @@
 """Servers that are lost, replaced, added, retired and given new addresses."""
 import shlex
 
-from model.rules import Fault, Rule, need, soon, step, wait_for
+from model.rules import Fault, Rule, Scope, need, soon, step, wait_for
 from model.subjects.views import diagnose
 from model.world import Trouble
 from rig.ports import free_port
 
+SCOPE = Scope(requires="views", excused={"servers with servers=single": "Only a cluster has members."})
 NUMBERS = (0, 1, 2)
 VOTERS = 3
 

@@ -5,11 +5,13 @@ import types
 
 from model.ledger import BUCKET, KEYS, Fate
 from model.machines import Server
-from model.rules import Fault, Rule, begin, check, need, soon, step, wait_for
+from model.rules import Fault, Rule, Scope, begin, check, need, soon, step, wait_for
 from model.subjects.backups import restore_server
 from model.subjects.health import alarms
 from model.subjects.locks import lift_locks, shows_lock
 from model.subjects.objects import write
+
+SCOPE = Scope(excused={"sites with bucket=plain": "Sites replicate only buckets with versions."})
 
 
 def url(line):

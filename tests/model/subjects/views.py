@@ -87,7 +87,7 @@ def disagreements(w, server, view, others):
 
 @prepare
 def repair_and_collect_soon(w, server):
-    server.options |= {"repair-after": "5s", "gc-delay": "1s", "gc-interval": "1s"}
+    server.options = {"repair-after": "5s", "gc-delay": "1s", "gc-interval": "1s"} | server.options
 
 
 @begin
