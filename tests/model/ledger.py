@@ -5,6 +5,7 @@ import enum
 BUCKET = "data"
 PEOPLE = ("ann", "bob")
 KEYS = ("ann/a", "ann/b", "bob/a")
+CROWD = "many/"  # is in the keys of which there are so many that checks list them, and do not read each
 
 
 class Fate(enum.Enum):

@@ -12,8 +12,9 @@ import re
 import shlex
 import ssl
 import subprocess
+import urllib.parse
 
-from model.ledger import Content
+from model.ledger import CROWD, Content
 from model.rules import PATIENCE_S, Fault, Rule, wait_for
 from rig.ports import free_port
 from rig.s3.s3http import S3, Reply
@@ -137,19 +138,21 @@ class Endpoint:
     def url(self):
         return f"http{'s' if self.ca else ''}://127.0.0.1:{self.port}"
 
-    def request(self, method, path, query=(), headers=(), body=b"", keys=None, service="s3"):
+    def connect(self):
+        if not self.ca:
+            return http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
+        # The commands check the certificate. A probe may come before its CA's file.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
+
+    def request(self, method, path, query=(), headers=(), body=b"", keys=None, service="s3", host=None):
         keys = keys or self.keys
-        if self.ca:  # the commands check the certificate; a probe may come before its CA's file
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-            line = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
-        else:
-            line = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
-        with contextlib.closing(line):
+        with contextlib.closing(self.connect()) as line:
             try:
                 return S3("127.0.0.1", self.port, *keys).request(
-                    method, path="/" + path, query=query, headers=headers, body=body, connection=line,
-                    sign=keys != ANONYMOUS, signer=Signer(*keys, service=service))
+                    method, path="/" + urllib.parse.quote(path), query=query, headers=headers, body=body, host=host,
+                    connection=line, sign=keys != ANONYMOUS, signer=Signer(*keys, service=service))
             except (OSError, http.client.HTTPException) as error:
                 return Reply(NO_ANSWER, {}, repr(error).encode())
 
@@ -160,7 +163,8 @@ class Endpoint:
         """A request that changes something. @body is text or a Content."""
         query, headers, keys = query or {}, dict(headers or {}), keys or self.keys
         data = body.encode() if isinstance(body, str) else bytes(body)
-        words = ["curl", "-skX", method, f"{self.url}/{path}?{Signer.canonical_query(query.items())}".rstrip("?")]
+        target = f"{urllib.parse.quote(path)}?{Signer.canonical_query(query.items())}".rstrip("?")
+        words = ["curl", "-skX", method, f"{self.url}/{target}"]
         if keys != ANONYMOUS:
             words += ["--aws-sigv4", f"aws:amz:us-east-1:{service}", "-u", ":".join(keys)]
             words += ["-H", f"x-amz-content-sha256:{UNSIGNED}"] * (service == "s3")
@@ -182,21 +186,39 @@ class Endpoint:
             self.send("PUT", name, {"versioning": ""},
                       body="<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 
-    def listing(self, bucket, kinds=("Version", "DeleteMarker")):
+    def rows(self, bucket, query, markers):
+        """Yields the elements of all pages. @markers maps each parameter of the next page to its element."""
+        while True:
+            reply = self.get(bucket, query)
+            if not succeeded(reply):
+                raise Fault(Rule.CALM, f"a listing is refused with {reply.status} {reply.code}", reply.body)
+            yield from (page := reply.xml)
+            if page.findtext("IsTruncated") != "true":
+                return
+            following = query | {name: page.findtext(element, "") for name, element in markers.items()}
+            if following == query:
+                raise Fault(Rule.CALM, "a listing does not end", query)
+            query = following
+
+    def listing(self, bucket, kinds=("Version", "DeleteMarker"), prefix=""):
         """Returns the key and the id of each version."""
-        reply = self.get(bucket, {"versions": ""})
-        if not succeeded(reply):
-            raise Fault(Rule.CALM, f"a listing is refused with {reply.status} {reply.code}", reply.body)
-        return [(row.findtext("Key"), row.findtext("VersionId")) for row in reply.xml if row.tag in kinds]
+        rows = self.rows(bucket, {"versions": "", "prefix": prefix},
+                         {"key-marker": "NextKeyMarker", "version-id-marker": "NextVersionIdMarker"})
+        return [(row.findtext("Key"), row.findtext("VersionId")) for row in rows if row.tag in kinds]
+
+    def current_keys(self, bucket, prefix=""):
+        rows = self.rows(bucket, {"list-type": "2", "prefix": prefix}, {"continuation-token": "NextContinuationToken"})
+        return [row.findtext("Key") for row in rows if row.tag == "Contents"]
 
     def contents(self, bucket):
         """Returns the reply for each version by its bytes, because a replica may have another id."""
         replies = [self.get(f"{bucket}/{key}", {"versionId": version})
-                   for key, version in self.listing(bucket, ["Version"])]
+                   for key, version in self.listing(bucket, ["Version"]) if CROWD not in key]
         return {reply.body: reply for reply in replies if succeeded(reply)}
 
     def serves(self, version):
-        return self.get(version.path, version.query).body == bytes(version.content)
+        reply = self.get(version.path, version.query)
+        return succeeded(reply) and reply.body == bytes(version.content)
 
 
 class Server(Endpoint, Daemon):
