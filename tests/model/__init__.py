@@ -7,6 +7,7 @@
     ledger.py      what was acknowledged
     world.py       the state of one history
     machines.py    processes and clients, with a transcript of what they were told
+    lines.py       relays that can be cut
     peers.py       MinIO, Garage and SeaweedFS
     subjects/      the steps and checks
     commands.py    the commands that no step draws, and why

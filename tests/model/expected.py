@@ -1,5 +1,5 @@
-"""The faults that are known, and not yet mended. Whoever mends one deletes its entry, and puts
-its shortest history into histories/."""
+"""The faults that are known, and not yet mended. No step or check excuses a fault by itself.
+Whoever mends one deletes its entry, and puts its shortest history into histories/."""
 import dataclasses
 import re
 
@@ -11,12 +11,17 @@ class Entry:
     history: str  # a pattern that is found in the history's lines up to the fault, joined by "; "
 
 
+def during(step):
+    """Returns the pattern of a history in which the trouble of @step has not been mended."""
+    return f"; (?:{step})(?!.*; mend)"
 
-EXPECTED = [
-]
+
+# By the feature, in the words with which the README lists it as having known faults.
+EXPECTED = {
+}
 
 
 def entry_for(finding):
     history = "; ".join(line for line in finding.lines if line != "again")
-    return next((entry for entry in EXPECTED if re.search(entry.history, history) and
+    return next((entry for entries in EXPECTED.values() for entry in entries if re.search(entry.history, history) and
                  re.match(entry.fault, f"{finding.what}: {finding.detail}", re.S)), None)

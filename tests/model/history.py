@@ -130,6 +130,7 @@ class Run:
                                   f"from {before[name]} to {self.settings[name]}", self.outcome.lines[-1].split()[0]))
 
     def check(self, meant=()):
+        self.w.steer_balancers()
         self.settle("watch")
         if self.w.must_serve:
             self.compare_settings(meant)

@@ -107,3 +107,5 @@ soon = _hook("soon")        # the same, but not during an outage
 check = _hook("check")      # runs after those two, and its faults count at once
 at_end = _hook("at_end")    # as check, but only after the last step, when all troubles are mended
 settings = _hook("settings")  # returns settings by their names, for the rule APART
+remember = _hook("remember")  # returns a copy of the subject's state, when a backup is made
+restored = _hook("restored")  # gets that copy, or None, when the store and the ledger have gone back

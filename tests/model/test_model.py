@@ -99,7 +99,7 @@ def test_a_fault_is_expected_only_after_its_cause(monkeypatch):
     def entry_for(what, *steps):
         return expected.entry_for(history.Finding(Rule.KEPT, what, "", ["objects", *steps], []))
 
-    monkeypatch.setattr(expected, "EXPECTED", [expected.Entry("A restore loses it.", "it is gone", "; restore$")])
+    monkeypatch.setattr(expected, "EXPECTED", {"restores": [expected.Entry("A restore loses it.", "it is gone", "; restore$")]})
     assert entry_for("it is gone", "put", "restore", "again")
     assert not entry_for("it is gone", "restore", "put")
     assert not entry_for("it is back", "put", "restore")

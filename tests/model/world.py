@@ -3,12 +3,13 @@
 A subject keeps what only it needs in an attribute of its own name, which its `begin` sets.
 """
 import dataclasses
+import glob
 from collections.abc import Callable
 
 from model.ledger import BUCKET, Ledger
+from model.lines import Line
 from model.machines import Server
 from model.rules import HOOKS, need
-from rig.cut_line import CutLine
 from rig.ports import free_port
 
 SHARDS = 6  # of the default erasure code
@@ -24,6 +25,17 @@ class Trouble:
     lasts: Callable = lambda: True  # false once the store has overcome it by itself
 
 
+def start_together(servers):
+    for server in servers:
+        server.launch()
+    for server in servers:
+        server.await_ready()
+
+
+def drive_folders(server):
+    return server.drives or sorted(glob.glob(f"{server.data}/drives/*"))
+
+
 class World:
     def __init__(self, shell, subjects, setting, report):
         self.shell, self.subjects, self.setting = shell, subjects, setting
@@ -31,6 +43,7 @@ class World:
         self.ledger = Ledger()
         self.servers = []
         self.troubles = {}
+        self.balancers = []
         self.copies = {}  # the other stores to which the bucket is replicated now, by their role
 
     def hooks(self, kind):
@@ -66,7 +79,7 @@ class World:
         if "drives" not in self.subjects:
             server.options["drives"] = self.setting["drives"]
         if self.setting["partitions"] > 1:
-            server.options["partitions"] = self.setting["partitions"]
+            server.options["partitions"] = self.setting["partitions"]  # drawn
         for prepare in self.hooks("prepare"):
             prepare(self, server)
         server.start(self.invitation() if self.servers else "")
@@ -86,18 +99,31 @@ class World:
         for begin in self.hooks("begin"):
             begin(self)
 
-    def cut(self, name, *lines):
-        """Takes the relays @lines down, until the troubles are mended."""
-        def switch(down):
+    def cut(self, name, *lines, how="refuse", **more):
+        """Cuts the relays @lines in one of the ways of CUTS, until the troubles are mended."""
+        def mend():
             for line in lines:
-                self.shell.note(f"# {'Stop' if down else 'Start'} the relay on port {line.port}.")
-                line.down = down
+                self.shell.note(f"# Mend the relay on port {line.port}.")
+                line.mend()
 
         need(name not in self.troubles)
-        switch(True)
-        self.troubles[name] = Trouble(lambda: switch(False))
+        for line in lines:
+            self.shell.note(f"# Cut the relay on port {line.port}: {how} (tests/model/lines.py).")
+            line.cut(how)
+        self.troubles[name] = Trouble(mend, **more)
 
     def relay_to(self, port):
-        line = CutLine(port)
+        line = Line(port)
         self.shell.note(f"socat TCP-LISTEN:{line.port},bind=127.0.0.1,fork,reuseaddr TCP:127.0.0.1:{port} &")
         return line
+
+    def relay_to_store(self):
+        """Like a load balancer, this relay turns to another server when its own cannot be used."""
+        self.balancers.append(self.relay_to(self.store.port))
+        return self.balancers[-1]
+
+    def steer_balancers(self):
+        for line in self.balancers:
+            if line.target != self.store.port:
+                self.shell.note(f"# Lead the relay on port {line.port} to port {self.store.port}.")
+                line.lead_to(self.store.port)

@@ -3,10 +3,14 @@ import copy
 import dataclasses
 import datetime
 import glob
+import pathlib
+import re
 import types
 
 from model.ledger import BUCKET, Fate, Ledger
-from model.rules import Fault, Rule, begin, need, prepare, step
+from model.machines import refusal
+from model.rules import Fault, Rule, begin, need, prepare, step, subject_of, wait_for
+from model.world import drive_folders, start_together
 
 
 @dataclasses.dataclass
@@ -15,6 +19,10 @@ class Point:
     source: str  # the option of the restore that names it
     ledger: Ledger
     past: list   # the sources of the states that it continues, and its own
+    memories: dict  # by subject
+    hardware: set
+    root_key: str | None
+    is_outdated: bool = False  # status has asked for a new backup since
 
 
 @prepare
@@ -27,13 +35,30 @@ def no_backup_yet(w):
     w.backups = types.SimpleNamespace(files=[], moment=None, past=[])
 
 
+def hardware(w):
+    return {part for server in w.servers for part in (server, *server.drives)}
+
+
+def stored_root_key(server):
+    path = pathlib.Path(server.data, "master.key")
+    return path.read_text() if path.exists() else None
+
+
 def note_point(w, source):
     w.backups.past = [*w.backups.past, source]
-    return Point(source, copy.deepcopy(w.ledger), w.backups.past)
+    memories = {subject_of(remember): remember(w) for remember in w.hooks("remember")}
+    return Point(source, copy.deepcopy(w.ledger), w.backups.past, memories, hardware(w), stored_root_key(w.store))
 
 
-@step("catalogue backup", weight=2)
+def note_outdated_backups(w):
+    if "backup-needed" in w.store.ask("status").out:
+        for point in w.backups.files:
+            point.is_outdated = True
+
+
+@step("catalogue backup", weight=3)
 def backup(w):
+    note_outdated_backups(w)
     path = w.ledger.name("backup")
     w.store.order(f"catalogue backup --output {path}")
     w.backups.files.append(note_point(w, f"--from {path}"))
@@ -77,23 +102,89 @@ def is_public(w):
     return w.store.ask(f"bucket show {BUCKET} --json").json["public_read"] == "on"
 
 
-def restore_server(w, server, source, may_fail=False):
-    """Returns whether the catalogue was replaced."""
-    server.stop()
+def undone_changes(result):
+    return re.findall(r"^  \S.*", result.out, re.M)
+
+
+def replace_catalogue(w, server, source, may_fail):
+    """The operator reads the dry run, and goes no further if objects would become unreadable."""
+    command = f"catalogue restore {server.folders} {source}" + " --yes" * ("cluster" in server.options)
+    if key_command := server.options.get("master-key-command"):
+        command += f" --master-key-command '{key_command}'"
+    dry = server.order(f"{command} --dry-run", may_fail=True)
+    if dry.ok and re.search("unreadable|cannot be read|storage class", dry.said):
+        return False
+    real = server.order(f"{command} --force", may_fail=True)
+    if dry.ok != real.ok or undone_changes(dry) != undone_changes(real):
+        w.report(Fault(Rule.TRUE, "a restore differs from its dry run", [dry.said, real.said]))
+    if not (real.ok or may_fail):
+        raise refusal(command, real)
+    return real.ok
+
+
+def restore_members(w, members, source, may_fail=False, newcomers=()):
+    """Restores the first of the @members as the manual says, and returns whether that was done.
+    The @newcomers have joined since the backup, and then stay away."""
+    for server in [*members, *newcomers]:
+        server.stop()
     try:
-        done = server.order(f"catalogue restore {server.folders} {source} --force", may_fail).ok
-    finally:
-        server.start()
+        done = replace_catalogue(w, members[0], source, may_fail)
+        for server in members[1:] if done else ():
+            server.order(f"catalogue rejoin --data {server.data} --yes")
+    except Fault as fault:
+        fault.ends_history = True
+        raise
     if done:
-        server.order("catalogue resume --yes")
-        w.shell.must("rm -rf " + " ".join(glob.glob(f"{server.data}/meta.aside-*")))
+        members[0].start()
+        w.servers = [server for server in w.servers if server not in newcomers]
+    start_together(members[1:] if done else [*members, *newcomers])
     return done
 
 
+def accept_restore(w, members):
+    """The command refuses until all servers have caught up, and have found the small objects that had moved."""
+    if not wait_for(lambda: members[0].order("catalogue resume --yes", may_fail=True).ok):
+        raise Fault(Rule.CALM, "a restore cannot be accepted", w.shell.orders[-1][2].said, ends_history=True)
+    w.shell.must("rm -rf " + " ".join(path for server in members for path in glob.glob(f"{server.data}/meta.aside-*")))
+
+
+def restore_server(w, server, source, may_fail=False):
+    """Restores the store to which @server belongs. Returns whether the catalogue was replaced."""
+    members = w.servers if server in w.servers else [server]
+    if done := restore_members(w, members, source, may_fail):
+        accept_restore(w, members)
+    return done
+
+
+def root_key_option(w, point):
+    present = stored_root_key(w.store)
+    if point.root_key == present:
+        return ""
+    keys = point.root_key + present * point.source.startswith("--until")
+    return " --master-key " + w.shell.write("earlier.key", "\n".join(dict.fromkeys(keys.split())))
+
+
+def await_unchanged_objects(w, point):
+    def unreadable():
+        return [str(version) for version in unchanged if w.store.get(version.path, version.query).status >= 500]
+
+    unchanged = [now for now, old in zip(w.ledger.versions, point.ledger.versions) if now.fate is old.fate is Fate.KEPT]
+    if not wait_for(lambda: not unreadable()):
+        backup = "an outdated" if point.is_outdated else "a current"
+        raise Fault(Rule.TRUE, f"a dry run hides that the restore of {backup} backup makes objects unreadable",
+                    unreadable(), ends_history=True)
+
+
 def restore_to(w, point, may_fail=False):
+    need(point.hardware <= hardware(w))  # what was retired has been wiped
+    note_outdated_backups(w)
     was_public = is_public(w)
-    if not restore_server(w, w.store, point.source, may_fail):
+    members = [server for server in w.servers if server in point.hardware]
+    newcomers = [server for server in w.servers if server not in members]
+    if not restore_members(w, members, point.source + root_key_option(w, point), may_fail, newcomers):
         return
+    await_unchanged_objects(w, point)
+    accept_restore(w, members)
     # Whoever returns to an abandoned backup wants the grants that it has.
     if is_public(w) and not was_public and point.source in w.backups.past:
         raise Fault(Rule.FINAL, "a restore makes a bucket public again", point.source, ends_history=True)
@@ -104,6 +195,8 @@ def restore_to(w, point, may_fail=False):
     if point.source not in w.backups.past:
         await_locks(w.ledger, point.ledger)
     w.backups.past, w.backups.moment = point.past, None
+    for restored in w.hooks("restored"):
+        restored(w, point.memories.get(subject_of(restored)))
 
 
 @step("catalogue restore", "catalogue resume", changes=["*"], weight=2, which=("newest", "oldest", "middle"))
@@ -122,5 +215,6 @@ def restore_to_time(w):
 @step("catalogue restore", weight=0.5)
 def restore_mirror(w):
     need(not w.troubles)
-    restore_server(w, w.store, "--from-drives")
+    others = [f"--other-drive {path}" for server in w.servers[1:] for path in drive_folders(server)]
+    restore_server(w, w.store, " ".join(["--from-drives", *others]))
     w.backups.moment = None

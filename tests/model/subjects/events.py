@@ -2,8 +2,8 @@
 import types
 
 from model.ledger import BUCKET
-from model.rules import Fault, Rule, begin, need, soon, step
-from rig.cut_line import CutLine
+from model.lines import CUTS, Line
+from model.rules import Fault, Rule, begin, need, restored, soon, step
 from rig.events.receiver import Receiver
 
 RULE = ("<QueueConfiguration><Queue>arn:aws:sqs:::hook</Queue>"
@@ -13,7 +13,7 @@ RULE = ("<QueueConfiguration><Queue>arn:aws:sqs:::hook</Queue>"
 @begin
 def start_webhook(w):
     receiver = Receiver()
-    w.events = types.SimpleNamespace(receiver=receiver, line=CutLine(receiver.port), first=None)
+    w.events = types.SimpleNamespace(receiver=receiver, line=Line(receiver.port), first=None)
     w.shell.note(f"# Start a webhook on port {w.events.line.port}.")
 
 
@@ -38,9 +38,14 @@ def unsubscribe(w):
     w.store.order("event target rm hook")
 
 
-@step()
-def cut_off_webhook(w):
-    w.cut("webhook", w.events.line)
+@step(how=CUTS)
+def cut_off_webhook(w, how):
+    w.cut("webhook", w.events.line, how=how)
+
+
+@restored
+def follow_restored_rule(w, _):
+    w.events.first = len(w.ledger.versions) if b":hook" in w.store.get(BUCKET, {"notification": ""}).body else None
 
 
 @soon

@@ -1,8 +1,9 @@
 """The continuous backup of the catalogue at the remote."""
+import copy
 import types
 
 from model.ledger import KEYS
-from model.rules import Fault, Rule, Scope, at_end, begin, check, need, step, wait_for
+from model.rules import Fault, Rule, Scope, at_end, begin, check, need, remember, restored, step, wait_for
 from model.subjects.objects import write
 
 SCOPE = Scope(requires="remotes")
@@ -36,6 +37,16 @@ def confine_catalogue(w):
         "version": 1, "bucket": bucket,
         "residency": dict.fromkeys(("data", "catalogue", "keys", "repair"), zones) | {"strict": True}})
     w.following.confined = w.store.order(f"policy apply {path}", may_fail=w.following.on).ok
+
+
+@remember
+def note_following(w):
+    return copy.copy(w.following)
+
+
+@restored
+def follow_as_then(w, then):
+    w.following = copy.copy(then)
 
 
 @check
