@@ -13,6 +13,7 @@ class Line(CutLine):
 
     def __init__(self, port):
         self.requests_pass, self.answers_pass = threading.Event(), threading.Event()
+        self.request_bytes = 0
         self.mend()
         super().__init__(port)
 
@@ -31,4 +32,6 @@ class Line(CutLine):
 
     def is_cut(self, data, passed, answers):
         (self.answers_pass if answers else self.requests_pass).wait()
+        with self.lock:
+            self.request_bytes += 0 if answers else len(data)
         return super().is_cut(data, passed, answers)
