@@ -58,6 +58,7 @@ class Shell(contextlib.ExitStack):
         super().__init__()
         self.transcript, self.exported = [], {}
         self.orders = []  # (server, command, result) of the present step
+        self.observers = []  # see rules.observe
 
     def note(self, line, env=None):
         if news := {k: v for k, v in (env or {}).items() if self.exported.get(k) != v}:
@@ -130,6 +131,7 @@ class Daemon:
 
 class Endpoint:
     """An S3 store of any make."""
+    timeout_s = PATIENCE_S
 
     def __init__(self, shell, port, keys):
         self.shell, self.port, self.keys, self.ca = shell, port, keys, None
@@ -140,11 +142,11 @@ class Endpoint:
 
     def connect(self):
         if not self.ca:
-            return http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
+            return http.client.HTTPConnection("127.0.0.1", self.port, timeout=self.timeout_s)
         # The commands check the certificate. A probe may come before its CA's file.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=PATIENCE_S, context=context)
+        return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=self.timeout_s, context=context)
 
     def request(self, method, path, query=(), headers=(), body=b"", keys=None, service="s3", host=None):
         keys = keys or self.keys
@@ -267,7 +269,10 @@ class Server(Endpoint, Daemon):
 
     def order(self, command, may_fail=False):
         """Runs a command that changes something."""
+        conclusions = [observe(self, command) for observe in self.shell.observers]
         result = self.ask(command, quiet=False)
+        for conclude in filter(None, conclusions):
+            conclude(result)
         self.shell.orders.append((self, command, result))
         if result.status < 0:
             raise Fault(Rule.CALM, "a command crashes", command)

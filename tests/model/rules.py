@@ -109,3 +109,5 @@ at_end = _hook("at_end")    # as check, but only after the last step, when all t
 settings = _hook("settings")  # returns settings by their names, for the rule APART
 remember = _hook("remember")  # returns a copy of the subject's state, when a backup is made
 restored = _hook("restored")  # gets that copy, or None, when the store and the ledger have gone back
+# It gets the server and the command before any step runs one. It may return a function, which gets the result.
+observe = _hook("observe")

@@ -3,6 +3,7 @@
 A subject keeps what only it needs in an attribute of its own name, which its `begin` sets.
 """
 import dataclasses
+import functools
 import glob
 from collections.abc import Callable
 
@@ -98,6 +99,7 @@ class World:
         self.store.order(f"bucket add {BUCKET} {flags[self.setting['bucket']]}")
         for begin in self.hooks("begin"):
             begin(self)
+        self.shell.observers = [functools.partial(observe, self) for observe in self.hooks("observe")]
 
     def cut(self, name, *lines, how="refuse", **more):
         """Cuts the relays @lines in one of the ways of CUTS, until the troubles are mended."""
