@@ -32,7 +32,7 @@ def heal(cluster):
 
 
 def test_one_loss_after_the_other():
-    with three_mirrored() as c:
+    with three_mirrored(flags=("--partitions", "2")) as c:
         first, second, third = c.members
         for m in c.members:
             m.may_end = True  # one that starts with an outdated catalogue does
@@ -77,7 +77,7 @@ def await_status(member, words):
 
 
 def test_the_empty_catalogue_after_a_rejoin_is_no_way_back(tmp_path):
-    with three_mirrored() as c:
+    with three_mirrored(flags=("--partitions", "2")) as c:
         first, second, third = c.members
         await_shares(c.members)
         eventually(lambda: all(status(m)["mirror"]["state"] == "kept" for m in c.members), timeout=90)

@@ -21,7 +21,7 @@ SSE = {"x-amz-server-side-encryption": "AES256"}
 
 @pytest.fixture
 def three():
-    with three_mirrored() as c:
+    with three_mirrored(flags=("--partitions", "2")) as c:
         yield c
 
 

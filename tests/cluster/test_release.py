@@ -372,7 +372,7 @@ def test_what_the_release_could_do_works_in_a_mixed_cluster(
 def test_a_cluster_is_recovered_from_the_drives_of_the_release(released: str) -> None:
     """All data folders are lost. The release's archive has no mirror of a cluster, because
     that would double its size."""
-    with three_mirrored(released) as c:
+    with three_mirrored(released, ("--partitions", "2")) as c:
         first, *others = c.members
         await_shares(c.members)
         bodies = fill(first, "tiny", 4, 600) | fill(

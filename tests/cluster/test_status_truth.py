@@ -12,16 +12,18 @@ import pytest
 from rig.storage.shard_faults import BUCKET, WAIT, History, Store, flip_a_bit
 from rig.util import eventually
 
+SLOW_REPAIRS = ("--repair-rate", "3")
+
 
 def test_one_server_is_well_only_with_all_shards():
-    with Store(1) as store:
+    with Store(1, SLOW_REPAIRS) as store:
         History(store, 1).run([
             "rolled_back_while_up", "segments_deleted_while_up", "segments_cut_while_up",
             "segments_cut_while_down", "full_drive", "loss_during_upload"])
 
 
 def test_damage_that_a_scrub_found_is_not_forgotten_in_a_kill():
-    with Store(1, ["--scrub-interval", "200ms"]) as store:
+    with Store(1, [*SLOW_REPAIRS, "--scrub-interval", "200ms"]) as store:
         history, machine = History(store, 1), store.machines[0]
         history.put(machine, "k", 300_000)
         history.check()
@@ -40,7 +42,7 @@ def test_damage_that_a_scrub_found_is_not_forgotten_in_a_kill():
 
 @pytest.fixture(scope="module")
 def three():
-    with Store(3) as store:
+    with Store(3, SLOW_REPAIRS) as store:
         yield store
 
 

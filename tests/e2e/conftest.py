@@ -34,14 +34,6 @@ def impatient():
 
 
 @pytest.fixture(scope="session")
-def small_parts_server():
-    """A store that takes parts of any size."""
-    s = server_module.Server(flags=["--part-min", "1"])
-    yield s
-    s.close()
-
-
-@pytest.fixture(scope="session")
 def s3(server):
     return server.client()
 

@@ -30,6 +30,10 @@ PARTITIONS = os.environ.get("PARTITIONS")
 _session = threading.Lock()
 
 
+def partitions_of_this_run():
+    return ["--partitions", PARTITIONS] if PARTITIONS else []
+
+
 def scratch():
     """A new folder; whoever asks removes it."""
     return tempfile.mkdtemp(prefix="godwit-e2e.")
@@ -73,8 +77,8 @@ class Server:
                f"127.0.0.1:{self.port}"]
         if not any(f.startswith("--segment-bytes") for f in self.flags):
             out += ["--segment-bytes", SEGMENT]
-        if PARTITIONS and "--partitions" not in self.flags:
-            out += ["--partitions", PARTITIONS]
+        if "--partitions" not in self.flags:
+            out += partitions_of_this_run()
         return out + self.flags + list(more)
 
     def start(self, timeout=60, wait=True):

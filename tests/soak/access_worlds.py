@@ -21,7 +21,7 @@ def main() -> int:
     rules: collections.Counter = collections.Counter()
     differences = 0
     for seed in range(o.first, o.first + o.seeds):
-        with World(seed) as world:
+        with World(seed, "--minio-admin") as world:
             for _ in range(o.steps):
                 world.step()
         rules += world.rules

@@ -23,7 +23,7 @@ from rig.storage.shard_faults import History, Store  # noqa: E402
 
 def run(seed: int, servers: int, faults: int) -> None:
     began = time.monotonic()
-    with Store(servers) as store:
+    with Store(servers, ["--repair-rate", "3"]) as store:
         history = History(store, seed)
         try:
             history.run(random.Random(seed).choices(sorted(history.faults()), k=faults))

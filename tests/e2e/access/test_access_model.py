@@ -21,7 +21,7 @@ def test_the_model_knows_every_operation():
 
 
 def test_every_operation_needs_its_actions_and_no_others():
-    with World(0) as world:
+    with World(0, "--minio-admin") as world:
         world.sweep()
     assert not world.differences, world.report()
     for allowed, never in (True, CLOSED), (False, OPEN):
@@ -30,7 +30,7 @@ def test_every_operation_needs_its_actions_and_no_others():
 
 @pytest.mark.parametrize("seed", (1, 2, 3))
 def test_a_world_agrees_with_the_model(seed):
-    with World(seed) as world:
+    with World(seed, "--minio-admin") as world:
         for _ in range(STEPS):
             world.step()
     assert not world.differences, world.report()

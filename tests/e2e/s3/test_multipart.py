@@ -9,9 +9,18 @@ import pytest
 
 from rig.s3.multipart_calls import complete, create, multi_etag
 from rig.s3.s3http import b64, CHECKSUMS, checksum, crc64nvme
+from rig.server import Server
 from rig.util import MIB, blob, etag, eventually, md5, refused
 
 ON_DISK = True  # for tests/run.py
+
+
+@pytest.fixture(scope="module")
+def small_parts_server():
+    """A store that takes parts of any size."""
+    s = Server(flags=["--part-min", "1"])
+    yield s
+    s.close()
 
 
 def put_part(raw, bucket, key, upload, number, body, headers=()):

@@ -37,7 +37,8 @@ FREQUENT = (["GetObject"] * 6 + ["PutObject"] * 5 + ["AssumeRole", "PutObjectAcl
 
 
 class World:
-    def __init__(self, seed):
+    def __init__(self, seed, *flags):
+        self.flags = flags
         self.seed, self.random = seed, random.Random(seed)
         self.pick = self.random.choice
         self.differences = []
@@ -50,7 +51,7 @@ class World:
     def __enter__(self):
         with ExitStack() as stack:
             self.server = stack.enter_context(tls_server([
-                "--minio-admin", "--website-domain", calls.WEBSITES,
+                *self.flags, "--website-domain", calls.WEBSITES,
                 "--header-timeout", "1d"]))  # a device's connection may idle for long
             self.raw = self.server.raw()
             self.connection = self.raw.connect()

@@ -93,9 +93,8 @@ class Member:
                "--listen", f"{self.host.address}:{self.port}",
                "--cluster", self.listen or self.peer_address,
                "--zone", self.zone,
-               "--segment-bytes", server_module.SEGMENT]
-        if server_module.PARTITIONS:
-            out += ["--partitions", server_module.PARTITIONS]
+               "--segment-bytes", server_module.SEGMENT,
+               *server_module.partitions_of_this_run()]
         if join:
             out += ["--join", join, "--token", token]
         return out + list(self.cluster.flags) + self.more

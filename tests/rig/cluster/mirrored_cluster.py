@@ -8,9 +8,9 @@ from rig.util import eventually
 
 
 @contextlib.contextmanager
-def three_mirrored(program=GODWIT):
-    """Three servers of @program with two drives each, two partitions and the bucket `bkt`."""
-    with Cluster(3, flags=("--partitions", "2"), start=False) as c:
+def three_mirrored(program=GODWIT, flags=()):
+    """Three servers of @program with two drives each, and the bucket `bkt`."""
+    with Cluster(3, flags=flags, start=False) as c:
         for m in c.members:
             m.program = program
             m.drives = [f"{m.folder}/drive{i}" for i in range(2)]

@@ -103,7 +103,7 @@ class World:
         self.names = 0
         self.rotten = set()  # drives whose shards may have damage that nobody has met
         self.others_must_run = False
-        flags = [*HASTY, "--partitions", self.rng.choice("112")]
+        flags = [*HASTY, "--partitions", self.rng.choice("112")]  # drawn
         self.clustered = servers > 1 or self.rng.random() < 0.3
         try:
             for i in range(servers):

@@ -33,7 +33,7 @@ class Estate:
         self.waits = self.rng.random() < 0.6
         flags = [*HASTY[:4], "--gc-interval", "500ms", "--ec", code or self.rng.choice(CODES), "--segment-bytes", "32MiB",
                  "--partitions", self.rng.choice("112"),
-                 "--catalogue-mirror", "wait" if self.waits else "follow"]
+                 "--catalogue-mirror", "wait" if self.waits else "auto"]  # drawn; on one disk, auto follows
         self.hangs = hangs  # each costs a quarter of a minute
         self.best = [-1] * len(PROMISES)
         self.top = scratch()

@@ -2,7 +2,7 @@
 
 After each fault, a history asks a random server until it says that all is well. At
 that moment, every object acknowledged before the question must have all its shards.
-Repairs are slow on purpose, so that an answer that comes too early is caught.
+Tests slow the repairs down, so that an answer that comes too early is caught.
 """
 import contextlib
 import glob
@@ -21,7 +21,7 @@ from rig.util import MIB, eventually
 
 BUCKET = "bkt"
 SIZES = (5000, 70_000, 300_000)
-FLAGS = ["--repair-rate", "3", "--reserve", "16MiB"]
+FLAGS = ["--reserve", "16MiB"]
 WAIT = 120
 
 
