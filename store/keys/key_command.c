@@ -91,8 +91,9 @@ static int read_output(struct run *run, int fd, struct err *err)
     int rc;
 
     while ((rc = keep_waiting(run, err)) == 0) {
+        size_t len = run->len; /* gcc 14 forgets a field's bound at poll */
         ssize_t n;
-        if (run->len == OUTPUT_MAX) {
+        if (len >= OUTPUT_MAX) {
             return err_set(err, ERR_CORRUPT,
                            KEY_COMMAND_NAME ": printed %d bytes or more",
                            OUTPUT_MAX);
@@ -100,7 +101,7 @@ static int read_output(struct run *run, int fd, struct err *err)
         if (poll(&readable, 1, POLL_MS) <= 0) {
             continue;
         }
-        n = read(fd, run->output + run->len, OUTPUT_MAX - run->len);
+        n = read(fd, run->output + len, OUTPUT_MAX - len);
         if (n == 0) {
             return 0;
         }
