@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/own_keys.h"
@@ -355,9 +356,63 @@ static bool sees_missing(struct request *r, const char *bucket)
     return good;
 }
 
+static bool may_list_with(struct request *r, struct access_question *q,
+                          const char *prefix, const char *delimiter)
+{
+    struct buf values = {0};
+    enum audit_rule rule = r->rule;
+    bool good;
+
+    s3_values_add(&values, KEY_PREFIX, prefix);
+    s3_values_add(&values, KEY_DELIMITER, delimiter);
+    good = s3_judge_effect(r, q, &values).allow;
+    r->rule = good ? r->rule : rule;
+    buf_free(&values);
+    return good;
+}
+
+/* Each of these listings would show @key, so a caller who may make one of them
+ * can find out anyway whether it exists. */
+static bool may_list_by_prefix(struct request *r, struct access_question *q,
+                               const char *key)
+{
+    const uint64_t of_listing =
+        action_key_bit(KEY_PREFIX) | action_key_bit(KEY_DELIMITER);
+    const char *slash = strrchr(key, '/');
+    char *folder;
+    bool good;
+
+    s3_caller(r, q);
+    if ((access_asks(q) & of_listing) == 0) {
+        return false;
+    }
+    folder = mem_strndup(key, slash != NULL ? (size_t)(slash - key) + 1 : 0);
+    good = may_list_with(r, q, key, NULL) || may_list_with(r, q, key, "/") ||
+           may_list_with(r, q, folder, NULL) ||
+           may_list_with(r, q, folder, "/");
+    free(folder);
+    return good;
+}
+
+bool s3_may_list_key(struct request *r, const char *bucket, const char *key)
+{
+    struct access_bucket *b = NULL;
+    struct access_question q;
+    bool good;
+
+    CHECK(key != NULL);
+    if (find_bucket(r, bucket, &b, NULL) != 0) {
+        return false;
+    }
+    q = about(b, "s3:ListBucket", bucket, NULL);
+    good = s3_judge(r, &q).allow || may_list_by_prefix(r, &q, key);
+    access_bucket_free(b);
+    return good;
+}
+
 bool s3_may_be_told(struct request *r, const char *bucket, const char *key)
 {
-    bool good = s3_may(r, "s3:ListBucket", bucket, NULL);
+    bool good = s3_may_list_key(r, bucket, key);
     enum audit_rule rule = r->rule;
 
     if (!good) {

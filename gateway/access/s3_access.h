@@ -2,8 +2,7 @@
  *
  * Some answers depend on the object's ACL or tags. Such an operation goes ahead
  * until its object's row has been read (s3_target_allowed). Whoever may not
- * list the bucket gets the same answer for a missing key as for a forbidden
- * one.
+ * list a key gets the same answer whether it is missing or forbidden.
  *
  * Other answers depend on a body, a copy's source or an upload. Such an
  * operation goes ahead if any of these could be allowed, until its handler has
@@ -98,6 +97,9 @@ bool s3_listed_allowed(struct request *r, const char *action, const char *key,
 bool s3_listed_allowed_with(struct request *r, const char *action,
                             const char *key, const struct meta_object *o,
                             const struct buf *values);
+/* Returns true if the caller may list the whole bucket, or with @key or its
+ * folder as the prefix. It sends no reply. */
+bool s3_may_list_key(struct request *r, const char *bucket, const char *key);
 /* There is no such key, or version, in @bucket: may that be told? False: a
  * reply was made. */
 bool s3_may_be_told(struct request *r, const char *bucket, const char *key);

@@ -6,8 +6,8 @@
  * rule for the error; the error document with the status of the error; a page
  * that tells it. Each object is judged as GetObject of somebody without a name.
  *
- * Whoever may not list the bucket gets the same answer for a private object as
- * for a missing one.
+ * Whoever may not list a key gets the same answer for a private object as for a
+ * missing one.
  *
  * Source: AWS S3 User Guide, "Website endpoints", "Configuring an index
  * document", "Configuring a custom error document", "Configuring a webpage
@@ -54,10 +54,10 @@ static bool is_there(struct request *r, const char *key, bool may_list)
     return found;
 }
 
-static bool visitors_may_list(struct request *r)
+static bool visitors_may_list(struct request *r, const char *key)
 {
     enum audit_rule rule = r->rule;
-    bool may = s3_may(r, "s3:ListBucket", r->bucket, NULL);
+    bool may = s3_may_list_key(r, r->bucket, key);
 
     r->rule = rule;
     return may;
@@ -66,7 +66,8 @@ static bool visitors_may_list(struct request *r)
 /* The visitor was refused @key. A site whose pages are public says 404. */
 static bool seems_missing(struct request *r, const char *key)
 {
-    return visitors_may_list(r) ? !is_there(r, key, true) : r->permit.allow;
+    return visitors_may_list(r, key) ? !is_there(r, key, true)
+                                     : r->permit.allow;
 }
 
 /* Open @key to answer with it, and with @status if that is not 0. False: a
@@ -132,8 +133,8 @@ static bool folder_redirects(struct request *r, const struct s3_website *w,
         return false;
     }
     index = index_of(w, key);
-    found =
-        is_there(r, index, r->error == S3_NoSuchKey && visitors_may_list(r));
+    found = is_there(r, index,
+                     r->error == S3_NoSuchKey && visitors_may_list(r, index));
     free(index);
     if (found) {
         s3_website_folder(key, r->query, &location);

@@ -314,9 +314,15 @@ def opens(caller: Caller, bucket: Bucket) -> Verdict:
     return Verdict(False, "store policy") if closed else YES
 
 
+def may_list(caller: Caller, bucket: Bucket, key: str) -> bool:
+    listings = [{}] + [{"s3:prefix": prefix, **delimiter} for prefix in (key, key[:key.rfind("/") + 1])
+                       for delimiter in ({}, {"s3:delimiter": "/"})]
+    return any(on_bucket(caller, "s3:ListBucket", bucket, context=listing).allowed for listing in listings)
+
+
 def may_know(caller: Caller, bucket: Bucket, key: str) -> Verdict:
     """Whether the caller gets the object or NoSuchKey, and not AccessDenied."""
-    return Verdict(key in bucket.objects or on_bucket(caller, "s3:ListBucket", bucket).allowed
+    return Verdict(key in bucket.objects or may_list(caller, bucket, key)
                    or caller.who.kind == "device"
                    and on_bucket(caller, "s3:GetObject", bucket, key).allowed)
 
