@@ -29,6 +29,28 @@ const PHRASES = new Map([["*", "Do everything"], [String(LIST.slice(0, 2)), "Lis
   [String(READ), "Download objects and versions"],
   [String([...READ, ...WRITE, ...CHANGE]), "Download, upload and delete objects"]]);
 
+/** @type {Record<string, string>} Other actions with the same effect, which a Deny must name. */
+const ALIKE = {
+  GetObject: "GetObjectVersion",
+  GetObjectTagging: "GetObjectVersionTagging",
+  ListBucket: "ListBucketMultipartUploads",
+  PutObject: "ReplicateObject",
+  PutObjectTagging:
+    "PutObjectVersionTagging DeleteObjectTagging DeleteObjectVersionTagging ReplicateTags",
+  DeleteObject: "DeleteObjectVersion ReplicateDelete",
+};
+
+/** @param {string} effect @param {string[]} actions */
+function actionsFor(effect, actions) {
+  if (effect !== "Deny") return actions;
+  const more = actions.flatMap((action) => ALIKE[action.slice(3)]?.split(" ") ?? []);
+  // Lifecycle rules delete too, but can only be denied for a whole bucket.
+  if (actions.includes("s3:DeleteObject") && actions.includes(LIST[0])) {
+    more.push("PutLifecycleConfiguration");
+  }
+  return [...new Set([...actions, ...more.map((name) => `s3:${name}`)])];
+}
+
 /** @param {unknown} value @returns {any[]} */
 const listOf = (value) => [value ?? []].flat();
 /** @param {string} arn */
@@ -45,9 +67,10 @@ const either = (s, name, words) => s[`Not${name}`]
   : words(s[name]);
 /** @param {any} p @returns {string[]} */
 const principals = (p) => typeof p === "string" ? [p] : Object.values(p ?? {}).flatMap(listOf);
+/** @param {Statement} s @param {string[]} actions */
+const means = (s, actions) => String(actionsFor(s.Effect, actions)) === String(listOf(s.Action));
 /** @param {Statement} s */
-const levelOf = (s) => Object.keys(LEVELS)
-  .find((level) => String(LEVELS[level]) === String(listOf(s.Action)));
+const levelOf = (s) => Object.keys(LEVELS).find((level) => means(s, LEVELS[level]));
 
 /** @param {Statement} s */
 const who = (s) => either(s, "Principal", (p) => principals(p)
@@ -55,7 +78,7 @@ const who = (s) => either(s, "Principal", (p) => principals(p)
     .replace(/^arn:aws:iam:::user\/([^/]+)$/, "Account $1")
     .replace(/^arn:aws:iam::(\d+):user\/(.+)/, "$2 (in account $1)")).join(", "));
 /** @param {Statement} s */
-const phraseOf = (s) => levelOf(s) ?? PHRASES.get(String(listOf(s.Action)));
+const phraseOf = (s) => levelOf(s) ?? [...PHRASES].find(([list]) => means(s, list.split(",")))?.[1];
 /** @param {Statement} s */
 const what = (s) => phraseOf(s) ?? either(s, "Action", (actions) => listOf(actions).join(", "));
 /** @param {Statement} s */
@@ -150,7 +173,8 @@ function build({ effect, users, level, buckets, prefix }, old, bucket) {
   const ownSid = old?.Sid === ANY_OWNER ? undefined : old?.Sid;
   const Sid = ownSid ?? (opens ? ANY_OWNER : undefined);
   return statements(level, bucket ? [bucket] : namesIn(buckets), prefix).map((s, i) =>
-    ({ Sid: i === 0 ? Sid : undefined, ...s, Effect: effect, Principal }));
+    ({ Sid: i === 0 ? Sid : undefined, ...s, Effect: effect, Principal,
+      Action: actionsFor(effect, s.Action) }));
 }
 
 /**
@@ -182,6 +206,8 @@ function fitsForm(s, bucket) {
 
 /** @param {Statement} [old] @param {string} [bucket] */
 async function fields(old, bucket) {
+  // Saving a Deny of an earlier release completes it.
+  if (old?.Action) old = { ...old, Action: actionsFor(old.Effect, listOf(old.Action)) };
   if (old && !fitsForm(old, bucket)) return null;
   const now = formOf(old ?? { Action: LEVELS["List and download objects"] });
   return [
@@ -191,7 +217,8 @@ async function fields(old, bucket) {
     field("Actions", choice("level", Object.keys(LEVELS), now.level)),
     !bucket && await bucketsField(namesIn(now.buckets)),
     field("Prefix", h("input", { name: "prefix", value: now.prefix }),
-      "Optional: limits the permission to names that start with it, such as reports/.")];
+      "Optional: limits the permission to names that start with it, such as reports/. " +
+      "A Deny does not hide them from listings of the folders above.")];
 }
 
 // ---- editors ----

@@ -20,6 +20,7 @@ import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
+from rig.access import people, users
 from rig.as_minio import Minio
 from rig.console import browser as browser_module
 from rig.console import console_fixtures
@@ -620,6 +621,38 @@ def test_a_user_of_two_buckets_sees_these_two_and_opens_a_folder_by_name(page, s
         page.heard_refusal(403)
     finally:
         page.run("sessionStorage.clear()")
+
+
+def test_a_deny_covers_every_action_with_its_effect(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="wages")
+    s3.put_bucket_versioning(Bucket="wages", VersioningConfiguration={"Status": "Enabled"})
+    version = dict(Bucket="wages", Key="hr/k", VersionId=s3.put_object(Bucket="wages", Key="hr/k")["VersionId"])
+    temp = people.made(store, "user", "add", "temp", "--account", "root", "--attach", "readwrite")
+    s3.put_bucket_policy(Bucket="wages", Policy=people.document(people.statement(  # as 0.5.0 saved it
+        "Deny", ["s3:GetObject"], [people.arn("wages/*")], Principal={"AWS": [temp.identity()["Arn"]]})))
+    assert users.code(temp.s3.get_object, **version) == "OK"
+    page.go("#/bucket/wages")
+    page.sees("s3:GetObject")
+    page.press("Edit permission 1")
+    page.save()
+    page.sees("Download objects")
+    assert users.code(temp.s3.get_object, **version) == "AccessDenied"
+
+    for prefix, words in ("", "List, download, upload and delete"), ("hr/", "Download, upload and delete"):
+        page.press("Edit permission 1")
+        page.choose(level="List, download, upload and delete objects")
+        page.fill(prefix=prefix)
+        page.save()
+        page.sees(words)
+        assert {users.code(temp.s3.list_multipart_uploads, Bucket="wages", Prefix="hr/"),
+                users.code(temp.s3.put_object_tagging, **version, Tagging={"TagSet": []}),
+                *(users.code(call, **version) for call in (
+                    temp.s3.get_object, temp.s3.get_object_tagging, temp.s3.delete_object_tagging,
+                    temp.s3.delete_object))} == {"AccessDenied"}
+        assert b"temp" not in store.cli("access", "who", "s3://wages/hr/").stdout
+        assert users.code(temp.s3.delete_bucket_lifecycle, Bucket="wages") == ("OK" if prefix else "AccessDenied")
+    store.cli("user", "rm", "/temp")
 
 
 def test_a_deny_binds_the_user_that_it_names(page, store):
