@@ -2144,6 +2144,12 @@ components:
             names: {type: string, description: "The first 20, separated by commas"}
         access_advice: {type: array, items: {type: string}, description: "About public buckets that hide the uploads of other accounts"}
         idle_denials: {type: array, description: "Stored Denies with an action, key or ARN that never occurs. The last line may count those left out", items: {type: string}}
+        deny_gaps:
+          type: object
+          description: Stored Denies that a request can get around. The last line of a list may count those left out
+          properties:
+            grants: {type: array, description: "By grant headers in place of x-amz-acl", items: {type: string}}
+            versions: {type: array, description: "By naming a version", items: {type: string}}
         new_denials: {type: array, description: "Stored statements that are judged differently since the upgrade", items: {type: string}}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         redundancy:

@@ -17,13 +17,12 @@
 #include "gateway/http/request.h"
 #include "policy/action_keys.h"
 #include "policy/iam_check.h"
+#include "policy/iam_scope.h"
 #include "policy/pattern.h"
-#include "policy/s3_actions.h"
 #include "store/identity/principals.h"
 
 #define ACTIONS_MAX 512 /* there are about 400 rows */
 
-#define S3_ARN "arn:aws:s3:::"
 #define CHANGED "is judged differently since the upgrade"
 
 /* Release 0.3.0 judged these by another ARN, and let them tag without @tags. */
@@ -81,25 +80,6 @@ static void learn_all(void)
     }
 }
 
-/* Returns false if @resource cannot match any ARN that @action is judged by. */
-static bool can_name(const char *resource, const char *action)
-{
-    const char *arn = text_starts(action, "s3:")    ? S3_ARN
-                      : text_starts(action, "iam:") ? "arn:aws:iam::"
-                      : text_starts(action, "sts:") ? "arn:aws:"
-                                                    : "*";
-    size_t head = strcspn(resource, "*?$"), len = strlen(arn);
-    bool slash = resource[strcspn(resource, "/$")] == '/';
-
-    if (strncmp(resource, arn, head < len ? head : len) != 0) {
-        return false;
-    }
-    return !text_starts(action, "s3:") ||
-           (slash ? !s3_action_is_of_buckets(action + 3)
-                  : resource[head] != '\0' ||
-                        !s3_action_is_of_objects(action + 3));
-}
-
 static bool can_apply(const struct json_node *resources, const char *action)
 {
     const struct json_node *n;
@@ -108,7 +88,7 @@ static bool can_apply(const struct json_node *resources, const char *action)
         return true;
     }
     n = json_tree_first(resources);
-    while (n != NULL && !can_name(n->text, action)) {
+    while (n != NULL && !iam_scope_can_name(n->text, action)) {
         n = json_tree_next(resources, n);
     }
     return n != NULL;
@@ -223,20 +203,7 @@ static void check_actions(struct statement *s, const struct json_node *list,
 static bool applies(const struct statement *s, const struct json_node *n,
                     const char *action)
 {
-    const struct json_node *listed = json_tree_member(n, "Action");
-    const struct json_node *list =
-        listed != NULL ? listed : json_tree_member(n, "NotAction");
-    bool hit = false;
-
-    for (n = json_tree_first(list); n != NULL && !hit;
-         n = json_tree_next(list, n)) {
-        struct pattern p = {.literal = NULL};
-        hit =
-            pattern_make(&p, n->text, PATTERN_WILD | PATTERN_FOLD, NULL) == 0 &&
-            pattern_match(&p, action, strlen(action), NULL, NULL, NULL);
-        pattern_free(&p);
-    }
-    return hit == (listed != NULL) && can_apply(s->resources, action);
+    return iam_scope_has_action(n, action) && can_apply(s->resources, action);
 }
 
 static void check_changed(struct statement *s, const struct json_node *n)

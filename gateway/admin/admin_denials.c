@@ -1,5 +1,5 @@
 /* What `godwit status` says about the Denies in stored policies
- * (policy_lint.h), and its advice on access.
+ * (policy_lint.h, deny_gaps.h), and its advice on access.
  * New Denies are looked for at a data folder's first start with this release,
  * and stay in DATA/new-denials until they were shown.
  */
@@ -17,6 +17,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/users/meta_account.h"
 #include "meta/tables/users/meta_user.h"
+#include "policy/deny_gaps.h"
 #include "store/documents/public_read.h"
 #include "store/identity/iam_record.h"
 #include "store/identity/key_terms.h"
@@ -25,41 +26,90 @@
 
 #define IDLE_BYTES 2048      /* about 20 lines, which are shown each time */
 #define NEW_BYTES (64 << 10) /* the log has all */
+#define GAP_BYTES 8192       /* about 40 lines of each kind */
 #define STEP_MS 100          /* For each of these that a search took, */
 #define REST_MS 2000         /* the next one waits this long. */
 
+struct report {
+    size_t bytes_max, left_out;
+    struct buf lines; /* each ends with '\n' */
+};
+
 struct findings {
     enum policy_lint kind;
-    size_t bytes_max, left_out;
-    struct buf lines;                   /* each ends with '\n' */
+    struct report report;
     const char *holder, *name, *policy; /* that is being read */
     /* Only the search for idle Denies has these: */
     struct principals *everybody;
+    bool ignores_public_acls;
     struct buf half_public; /* names of buckets, each with its NUL */
+    struct buf open_acls;   /* pairs of a bucket's name and a line, likewise */
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards: */
-static struct findings idle = {.kind = LINT_IDLE_DENY, .bytes_max = IDLE_BYTES};
-static struct findings fresh = {.kind = LINT_NEW_DENY, .bytes_max = NEW_BYTES};
+static struct findings idle = {.kind = LINT_IDLE_DENY,
+                               .report.bytes_max = IDLE_BYTES};
+static struct findings fresh = {.kind = LINT_NEW_DENY,
+                                .report.bytes_max = NEW_BYTES};
 static uint64_t searched, rest_until_ms; /* the revision of @idle, plus 1 */
 static struct buf advice;                /* lines, as old as @idle */
+static struct report gaps[DENY_GAP_KINDS] = {{.bytes_max = GAP_BYTES},
+                                             {.bytes_max = GAP_BYTES}};
 static char *path;
+
+static void report_begin(struct report *report)
+{
+    buf_clear(&report->lines);
+    report->left_out = 0;
+}
+
+static void report_add(struct report *report, const char *line)
+{
+    if (report->lines.len < report->bytes_max) {
+        buf_printf(&report->lines, "%s\n", line);
+    } else {
+        report->left_out++;
+    }
+}
+
+static void report_end(struct report *report)
+{
+    if (report->left_out > 0) {
+        buf_printf(&report->lines, "and %zu more\n", report->left_out);
+    }
+}
+
+/* Puts the place of the policy before @text. The caller frees the result. */
+static char *line_of(const struct findings *f, const char *text)
+{
+    return mem_printf("%s %s%s%s, %s", f->holder, f->name,
+                      f->policy[0] != '\0' ? ", policy " : "", f->policy, text);
+}
 
 static void note(void *findings, enum policy_lint kind, const char *text)
 {
     struct findings *f = findings;
-    char *line =
-        mem_printf("%s %s%s%s, %s", f->holder, f->name,
-                   f->policy[0] != '\0' ? ", policy " : "", f->policy, text);
+    char *line = line_of(f, text);
 
     if (kind == f->kind && f == &fresh) {
         log_errf(LOG_WARN, "a policy may judge requests differently", "%s",
                  line);
     }
-    if (kind == f->kind && f->lines.len < f->bytes_max) {
-        buf_printf(&f->lines, "%s\n", line);
-    } else {
-        f->left_out += kind == f->kind;
+    if (kind == f->kind) {
+        report_add(&f->report, line);
+    }
+    free(line);
+}
+
+static void note_gap(void *findings, enum deny_gap kind, const char *text)
+{
+    struct findings *f = findings;
+    char *line = line_of(f, text);
+
+    if (kind == DENY_GAP_GRANTS && strcmp(f->holder, "bucket") == 0) {
+        buf_printf(&f->open_acls, "%s%c%s%c", f->name, '\0', line, '\0');
+    } else if (kind != DENY_GAP_GRANTS || !f->ignores_public_acls) {
+        report_add(&gaps[kind], line);
     }
     free(line);
 }
@@ -89,6 +139,7 @@ static void read_policy(struct findings *f, const char *name, const char *text)
     policy_lint(text, text != NULL ? strlen(text) : 0, note, f);
     if (f->everybody != NULL && text != NULL) {
         principals_check(f->everybody, text, strlen(text), note_unknown, f);
+        deny_gaps_find(text, note_gap, f);
     }
 }
 
@@ -128,12 +179,9 @@ static bool search(struct store *store, struct findings *f)
 {
     int rc;
 
-    buf_clear(&f->lines);
-    f->left_out = 0;
+    report_begin(&f->report);
     rc = meta_account_denials(store->meta, f == &fresh, read_row, f, NULL);
-    if (f->left_out > 0) {
-        buf_printf(&f->lines, "and %zu more\n", f->left_out);
-    }
+    report_end(&f->report);
     return rc == 0;
 }
 
@@ -153,6 +201,30 @@ static void advise_on_bucket(struct store *store, const char *name)
     access_bucket_free(b);
 }
 
+static bool stops_public_acls(struct store *store, const char *bucket)
+{
+    struct access_bucket *b = NULL;
+    bool stops = access_bucket(store, bucket, &b, NULL) == 0 &&
+                 (b->ownership == ACCESS_OWNER_ENFORCED ||
+                  (b->block & (ACCESS_BLOCK_ACLS | ACCESS_IGNORE_ACLS)) != 0);
+
+    access_bucket_free(b);
+    return stops;
+}
+
+/* A bucket's other settings can close the gap in its policy. */
+static void report_open_acls(struct store *store, const struct buf *pairs)
+{
+    for (size_t at = 0; at < pairs->len;) {
+        const char *bucket = (const char *)pairs->data + at;
+        const char *line = bucket + strlen(bucket) + 1;
+        if (!stops_public_acls(store, bucket)) {
+            report_add(&gaps[DENY_GAP_GRANTS], line);
+        }
+        at += strlen(bucket) + strlen(line) + 2;
+    }
+}
+
 /* Nothing else is read while the search holds a connection to the catalogue. */
 static bool search_idle(struct store *store)
 {
@@ -160,9 +232,16 @@ static bool search_idle(struct store *store)
     struct buf *buckets = &idle.half_public;
     bool done;
 
+    report_begin(&gaps[DENY_GAP_GRANTS]);
+    report_begin(&gaps[DENY_GAP_VERSIONS]);
     idle.everybody = &everybody;
+    idle.ignores_public_acls = store->options->ignore_public_acls;
     done = principals_load(&everybody, NULL) == 0 && search(store, &idle);
     idle.everybody = NULL;
+    report_open_acls(store, &idle.open_acls);
+    buf_free(&idle.open_acls);
+    report_end(&gaps[DENY_GAP_GRANTS]);
+    report_end(&gaps[DENY_GAP_VERSIONS]);
     buf_clear(&advice);
     for (size_t at = 0; at < buckets->len && advice.len < IDLE_BYTES;) {
         const char *name = (const char *)buckets->data + at;
@@ -178,9 +257,10 @@ static bool search_idle(struct store *store)
 void admin_denials_begin(struct store *store)
 {
     path = mem_printf("%s/new-denials", store->options->data);
-    if (fs_read(path, 2 * NEW_BYTES, &fresh.lines, NULL) != 0 &&
+    if (fs_read(path, 2 * NEW_BYTES, &fresh.report.lines, NULL) != 0 &&
         search(store, &fresh)) {
-        fs_write(path, fresh.lines.data, fresh.lines.len, 0600, NULL);
+        fs_write(path, fresh.report.lines.data, fresh.report.lines.len, 0600,
+                 NULL);
     }
 }
 
@@ -207,11 +287,15 @@ void admin_denials_json(struct request *r)
         searched = search_idle(r->store) ? revision : 0;
         rest_until_ms = now_ms + (clock_mono_ms() - now_ms) / STEP_MS * REST_MS;
     }
-    put_lines(r->json, "idle_denials", &idle.lines);
+    put_lines(r->json, "idle_denials", &idle.report.lines);
     put_lines(r->json, "access_advice", &advice);
-    put_lines(r->json, "new_denials", &fresh.lines);
-    if (request_param(r, "shown") != NULL && fresh.lines.len > 0) {
-        buf_clear(&fresh.lines);
+    put_lines(r->json, "new_denials", &fresh.report.lines);
+    json_write_object(r->json, "deny_gaps");
+    put_lines(r->json, "grants", &gaps[DENY_GAP_GRANTS].lines);
+    put_lines(r->json, "versions", &gaps[DENY_GAP_VERSIONS].lines);
+    json_write_end(r->json);
+    if (request_param(r, "shown") != NULL && fresh.report.lines.len > 0) {
+        buf_clear(&fresh.report.lines);
         fs_write(path, "", 0, 0600, NULL);
     }
     pthread_mutex_unlock(&mutex);
