@@ -23,6 +23,7 @@
 #include "base/text.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/access/s3_context.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/access/s3_version.h"
@@ -297,11 +298,13 @@ struct completion {
     uint32_t realm; /* the zones that its parts must be in; 0: any */
 };
 
-/* A device's parts are as small as its memory wants. */
+/* A device's parts are as small as its memory requires, and a replica has those
+ * of its source. */
 static uint64_t part_min(const struct request *r)
 {
-    return r->user != NULL && r->user->device != 0 ? 1
-                                                   : r->store->part_min_bytes;
+    bool is_device = r->user != NULL && r->user->device != 0;
+
+    return is_device || s3_is_replica(r) ? 1 : r->store->part_min_bytes;
 }
 
 static void completion_free(struct completion *c)

@@ -18,6 +18,7 @@
 #include "store/links/link_compare.h"
 #include "store/links/link_fate.h"
 #include "store/links/link_internal.h"
+#include "store/links/link_parts.h"
 #include "store/objects/sse.h"
 
 /* Some stores say so with an empty document. Another document proves nothing.
@@ -205,12 +206,33 @@ int link_ask_to_expect(struct link_comparison *c, const struct meta_object *o,
 
 /* ---- a version that is listed ---- */
 
+static int compare_content(const struct link_transfer *t,
+                           const struct meta_list_entry *e,
+                           const struct s3_info *info)
+{
+    const struct link_content content = {e->size_bytes, e->etag, e->attrs,
+                                         e->attrs_len};
+    const char *source = http_response_text(&info->response, LINK_SOURCE);
+    bool sealed = sse_kind_of(e->attrs, e->attrs_len) != SSE_NONE ||
+                  http_response_header(&info->response,
+                                       "x-amz-server-side-encryption") != NULL;
+
+    if (link_same_content(e, info->size, info->etag)) {
+        return 0;
+    }
+    if (link_plain_is_source(t, source, e->version, e->modified_ms) &&
+        link_parts_match(&content, info)) {
+        return 0;
+    }
+    return sealed && info->size == e->size_bytes ? ERR_UNSUPPORTED
+                                                 : ERR_MISMATCH;
+}
+
 int link_ask_content(struct link_comparison *c, const struct meta_list_entry *e,
                      const struct s3_version *v, struct err *err)
 {
     const struct link_transfer *t = &c->transfer;
     struct s3_info info;
-    bool sealed;
     int rc;
 
     if (link_same_content(e, v->size, v->etag)) {
@@ -225,12 +247,7 @@ int link_ask_content(struct link_comparison *c, const struct meta_list_entry *e,
     if (rc != 0) {
         return rc == ERR_NO_KEY ? ERR_MISMATCH : rc;
     }
-    sealed = sse_kind_of(e->attrs, e->attrs_len) != SSE_NONE ||
-             http_response_header(&info.response,
-                                  "x-amz-server-side-encryption") != NULL;
-    rc = link_same_content(e, info.size, info.etag) ? 0
-         : sealed && info.size == e->size_bytes     ? ERR_UNSUPPORTED
-                                                    : ERR_MISMATCH;
+    rc = compare_content(t, e, &info);
     s3_info_free(&info);
     return rc;
 }

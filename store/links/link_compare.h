@@ -66,8 +66,8 @@ int link_ask_fate(struct link_comparison *c, const struct meta_object *o,
 /* Has a Godwit accept the version @o although it has seen it before. */
 int link_ask_to_expect(struct link_comparison *c, const struct meta_object *o,
                        struct err *err);
-/* Returns 0 if the replica @v has the size and the ETag of @e, ERR_MISMATCH if
- * not, and ERR_UNSUPPORTED if encryption hides that. */
+/* Returns 0 if the replica @v has the content of @e, ERR_MISMATCH if not, and
+ * ERR_UNSUPPORTED if encryption hides that. */
 int link_ask_content(struct link_comparison *c, const struct meta_list_entry *e,
                      const struct s3_version *v, struct err *err);
 /* Sets *@what to the META_OWED_* flags that would make the tags, retention and

@@ -31,10 +31,11 @@ struct link_naming {
     /* The remote is a Godwit or MinIO. It reads the headers when an upload is
      * completed, and verifies checksums, so ETags need not be compared. */
     bool replica;
-    bool takes_sealed; /* it is a Godwit, which takes SSE-C objects */
+    bool takes_sealed;      /* it is a Godwit, which takes SSE-C objects */
+    unsigned refused_parts; /* LINK_PARTS_* that no such store takes */
 };
 
-/* Uploads @o in its own parts. */
+/* Uploads @o, in parts that the remote takes (link_parts.h). */
 int link_send_object(const struct link_transfer *t, const struct meta_object *o,
                      const struct link_naming *naming, struct err *err);
 /* Returns true if the ETag @there, with or without quotes, is @here. */
@@ -83,6 +84,10 @@ int link_site_send(const struct link_transfer *t, uint64_t site,
 int link_site_remove(const struct link_transfer *t,
                      const struct link_removal *what, struct err *err);
 
+/* Returns true if the replica that a link has uploaded, and that @info
+ * describes, has the bytes of @o. */
+bool link_plain_is_intact(const struct s3_info *info,
+                          const struct meta_object *o);
 /* Sends the owed tags, retention and hold of @o to the remote's version @id. */
 int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
                    const char *id, struct err *err);

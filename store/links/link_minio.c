@@ -16,6 +16,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
 #include "store/links/link_internal.h"
+#include "store/links/link_parts.h"
 
 static bool is_uuid(const char *id)
 {
@@ -97,7 +98,8 @@ static int send_new(const struct link_transfer *t, const struct meta_object *o,
                      o->is_marker ? "true" : o->etag}},
         .count = 4,
         .version = id,
-        .replica = true};
+        .replica = true,
+        .refused_parts = LINK_PARTS_SMALL};
 
     return o->is_marker ? call(t, "DELETE", &n, err)
                         : link_send_object(t, o, &n, err);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -15,6 +16,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_internal.h"
+#include "store/links/link_parts.h"
 #include "store/objects/sse.h"
 #include "store/objects/store_get.h"
 #include "store/store.h"
@@ -290,6 +292,9 @@ static int put_whole(const struct link_transfer *t, const struct meta_object *o,
     char *etag = NULL;
     int rc;
 
+    s->hashing = !s->naming->replica &&
+                 (sse_kind_of(o->attrs, o->attrs_len) == SSE_KMS ||
+                  !link_etag_is_md5(o->etag));
     p->body = s->sealed ? sealed_body_of(s, o->manifest, o->manifest_len,
                                          o->size_bytes)
                         : body_of(s, 0, o->size_bytes);
@@ -328,9 +333,9 @@ static struct link_upload take_upload(const struct link_transfer *t)
     return taken;
 }
 
-/* Returns false if there is no room for it. */
-static bool keep_upload(const struct link_transfer *t, uint64_t body,
-                        const char *id)
+/* Takes over the id of @upload, or returns false if no slot is free. */
+static bool keep_upload(const struct link_transfer *t,
+                        const struct link_upload *upload)
 {
     bool kept = false;
 
@@ -338,8 +343,7 @@ static bool keep_upload(const struct link_transfer *t, uint64_t body,
     for (unsigned i = 0; i < LINK_UPLOADS && !kept; i++) {
         kept = t->shared->uploads[i].id == NULL;
         if (kept) {
-            t->shared->uploads[i] = (struct link_upload){upload_digest(t->owed),
-                                                         body, mem_strdup(id)};
+            t->shared->uploads[i] = *upload;
         }
     }
     pthread_mutex_unlock(&t->shared->mutex);
@@ -371,36 +375,38 @@ static bool is_of_line(int rc)
            rc == ERR_BUSY || rc == ERR_IO;
 }
 
-/* Starts an upload or resumes the kept one, whose parts go into @parts. The
- * caller frees *@id, even after a failure. */
-static int begin_upload(const struct link_transfer *t, uint64_t body,
-                        const struct s3_put *p, struct s3_parts *parts,
-                        char **id, struct err *err)
+/* Starts @upload, or resumes the kept one if that has the same content. Its
+ * confirmed parts go into @sent. The caller frees the id, even after a failure.
+ */
+static int begin_upload(const struct link_transfer *t, const struct s3_put *p,
+                        struct link_upload *upload, struct s3_parts *sent,
+                        struct err *err)
 {
     struct link_upload kept = take_upload(t);
     struct s3_client_upload u = {
         .bucket = p->bucket, .key = p->key, .id = kept.id};
     struct s3_parts there = {.count = 0};
-    int rc = kept.id != NULL && kept.body == body
+    int rc = kept.id != NULL && kept.content == upload->content
                  ? s3_client_list_parts(t->client, &u, &there, err)
                  : ERR_NO_UPLOAD;
 
     for (size_t i = 0; i < there.count; i++) {
         struct s3_part *part = &there.items[i];
-        if (part->number >= 1 && part->number <= parts->count &&
-            parts->items[part->number - 1].etag == NULL) {
-            parts->items[part->number - 1] = *part;
+        CHECK(kept.confirmed <= sent->count);
+        if (part->number >= 1 && part->number <= kept.confirmed &&
+            sent->items[part->number - 1].etag == NULL) {
+            sent->items[part->number - 1] = *part;
             part->etag = NULL;
         }
     }
     s3_parts_free(&there);
     if (rc == 0 || is_of_line(rc)) {
-        *id = kept.id;
+        *upload = kept;
         return rc;
     }
     abort_upload(t, kept.id);
     free(kept.id);
-    return s3_client_create_upload(t->client, p, id, NULL, err);
+    return s3_client_create_upload(t->client, p, &upload->id, NULL, err);
 }
 
 static int put_sealed_part(const struct link_transfer *t,
@@ -424,64 +430,148 @@ static int put_sealed_part(const struct link_transfer *t,
     return rc;
 }
 
+/* Sends the part at @offset whose number and size are in @out. */
 static int put_part(const struct link_transfer *t, const struct meta_object *o,
-                    const struct s3_client_upload *u, uint32_t number,
+                    const struct s3_client_upload *u, uint64_t offset,
                     struct source *s, struct s3_part *out, struct err *err)
 {
     struct meta_part part = {0};
-    struct s3_body body;
-    int rc = meta_part_get(t->store->meta, o->body, number, &part, err);
+    int rc;
 
+    if (!s->sealed) {
+        const struct s3_body body = body_of(s, offset, out->size);
+        return s3_client_upload_part(t->client, u, out->number, &body, out,
+                                     err);
+    }
+    rc = meta_part_get(t->store->meta, o->body, out->number, &part, err);
     if (rc != 0) {
         return rc;
     }
-    if (out->etag == NULL || out->size != part.size_bytes) {
-        free(out->etag);
-        *out = (struct s3_part){.number = number, .size = part.size_bytes};
-        body = body_of(s, part.offset, part.size_bytes);
-        rc = s->sealed
-                 ? put_sealed_part(t, *u, &part, s, out, err)
-                 : s3_client_upload_part(t->client, u, number, &body, out, err);
-    }
+    rc = put_sealed_part(t, *u, &part, s, out, err);
     meta_part_free(&part);
+    return rc;
+}
+
+/* The client has each part confirmed by its checksum or its MD5. */
+static int upload_parts(const struct link_transfer *t,
+                        const struct meta_object *o, const struct s3_put *p,
+                        const struct link_parts *parts, struct source *s,
+                        struct err *err)
+{
+    struct link_upload upload = {
+        .version = upload_digest(t->owed),
+        .content = crc64nvme(o->body, parts->sizes,
+                             parts->count * sizeof *parts->sizes)};
+    struct s3_parts sent = {
+        .items = mem_calloc(parts->count, sizeof(struct s3_part)),
+        .count = parts->count};
+    int rc = begin_upload(t, p, &upload, &sent, err);
+    struct s3_client_upload u = {
+        .bucket = p->bucket, .key = p->key, .id = upload.id};
+    uint64_t offset = 0;
+
+    for (uint32_t i = 0; i < parts->count && rc == 0; i++) {
+        struct s3_part *part = &sent.items[i];
+        if (part->etag == NULL || part->size != parts->sizes[i]) {
+            free(part->etag);
+            *part = (struct s3_part){.number = i + 1, .size = parts->sizes[i]};
+            rc = put_part(t, o, &u, offset, s, part, err);
+        }
+        upload.confirmed = i + (rc == 0);
+        offset += parts->sizes[i];
+    }
+    u.headers = s->naming->headers;
+    u.header_count = s->naming->replica ? s->naming->count : 0;
+    if (rc == 0) {
+        rc = s3_client_complete_upload(t->client, &u, sent.items, sent.count,
+                                       err);
+    }
+    s3_parts_free(&sent);
+    if (upload.id != NULL && is_of_line(rc) && keep_upload(t, &upload)) {
+        return rc;
+    }
+    if (rc != 0) {
+        abort_upload(t, upload.id);
+    }
+    free(upload.id);
+    return rc;
+}
+
+/* An object without parts counts as one. The caller frees the sizes, even after
+ * a failure. */
+static int read_own_parts(const struct link_transfer *t,
+                          const struct meta_object *o, struct link_parts *out,
+                          struct err *err)
+{
+    out->count = o->parts > 0 ? o->parts : 1;
+    out->sizes = mem_calloc(out->count, sizeof *out->sizes);
+    out->sizes[0] = o->size_bytes;
+    for (uint32_t i = 0; i < o->parts; i++) {
+        struct meta_part part = {0};
+        int rc = meta_part_get(t->store->meta, o->body, i + 1, &part, err);
+        if (rc != 0) {
+            return rc;
+        }
+        out->sizes[i] = part.size_bytes;
+        meta_part_free(&part);
+    }
+    return 0;
+}
+
+/* Uploads @o in its @own parts, or in standard ones if the remote refuses
+ * those. S3 has no request that asks for a store's limits, so the link
+ * remembers a refusal. */
+static int upload_accepted_parts(const struct link_transfer *t,
+                                 const struct meta_object *o,
+                                 const struct s3_put *p,
+                                 const struct link_parts *own, struct source *s,
+                                 struct err *err)
+{
+    /* Each part of an SSE-C object has its own key, so none can be joined. */
+    unsigned traits = s->sealed ? 0 : link_parts_traits(own);
+    unsigned refused = LINK_PARTS_HUGE | s->naming->refused_parts |
+                       atomic_load(&t->shared->refused_parts);
+    struct link_parts standard;
+    int rc;
+
+    if ((traits & refused) == 0) {
+        rc = upload_parts(t, o, p, own, s, err);
+        refused = traits & link_parts_refused_by(rc);
+        if (refused == 0) {
+            return rc;
+        }
+        atomic_fetch_or(&t->shared->refused_parts, refused);
+    }
+    standard = link_parts_standard(o->size_bytes);
+    rc = upload_parts(t, o, p, &standard, s, err);
+    free(standard.sizes);
     return rc;
 }
 
 static int put_parts(const struct link_transfer *t, const struct meta_object *o,
                      struct s3_put *p, struct source *s, struct err *err)
 {
-    struct s3_client_upload u = {.bucket = p->bucket, .key = p->key};
-    struct s3_parts parts = {
-        .items = mem_calloc(o->parts, sizeof(struct s3_part)),
-        .count = o->parts};
+    struct link_parts own;
     struct s3_info info;
-    char *id = NULL;
-    int rc = begin_upload(t, o->body, p, &parts, &id, err);
+    int rc = read_own_parts(t, o, &own, err);
 
-    u.id = id;
-    for (uint32_t n = 1; n <= o->parts && rc == 0; n++) {
-        rc = put_part(t, o, &u, n, s, &parts.items[n - 1], err);
-    }
-    u.headers = s->naming->headers;
-    u.header_count = s->naming->replica ? s->naming->count : 0;
     if (rc == 0) {
-        rc = s3_client_complete_upload(t->client, &u, parts.items, parts.count,
-                                       err);
+        rc = upload_accepted_parts(t, o, p, &own, s, err);
     }
-    if (rc != 0 && id != NULL &&
-        !(is_of_line(rc) && keep_upload(t, o->body, id))) {
-        abort_upload(t, id);
-    }
-    s3_parts_free(&parts);
-    free(id);
-    if (rc != 0 || s->hashing || s->naming->replica) {
+    free(own.sizes);
+    if (rc != 0 || s->naming->replica) {
         return rc;
     }
     rc = s3_client_head_object(t->client, p->bucket, p->key, &info, err);
-    if (rc == 0) {
-        rc = judge_etag(t, info.etag, o->etag, err);
-        s3_info_free(&info);
+    if (rc != 0) {
+        return rc;
     }
+    if (!link_plain_is_intact(&info, o)) {
+        rc = err_set(err, ERR_MISMATCH,
+                     "the other store's copy differs from the data sent: it "
+                     "has another size or checksum");
+    }
+    s3_info_free(&info);
     return rc;
 }
 
@@ -490,7 +580,9 @@ static int put(const struct link_transfer *t, const struct meta_object *o,
                struct s3_put *p, struct said *said, struct source *s,
                struct err *err)
 {
-    int rc = (o->parts > 0 ? put_parts : put_whole)(t, o, p, s, err);
+    /* A migration can store an object of any size without parts. */
+    bool in_parts = o->parts > 0 || o->size_bytes > S3_CLIENT_PART_MAX;
+    int rc = (in_parts ? put_parts : put_whole)(t, o, p, s, err);
     bool may_be =
         rc == ERR_UNSUPPORTED ||
         (rc == ERR_BAD_INPUT && strcasestr(err->text, "class") != NULL);
@@ -530,7 +622,6 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
     if (how.kind != SSE_NONE && !s.sealed) {
         rc = sse_unwrap(t->store, o->attrs, o->attrs_len, NULL, true, key, err);
         s.reader.key = key;
-        s.hashing = how.kind == SSE_KMS;
     }
     if (rc == 0) {
         for (size_t i = 0; i < naming->count; i++) {

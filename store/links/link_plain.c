@@ -25,6 +25,7 @@
 #include "store/documents/version_id.h"
 #include "store/links/link_hide.h"
 #include "store/links/link_internal.h"
+#include "store/links/link_parts.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
@@ -145,6 +146,15 @@ static bool is_like(const struct s3_info *info, const struct meta_object *o)
             (sealed != NULL && text_starts(sealed, "aws:kms")));
 }
 
+bool link_plain_is_intact(const struct s3_info *info,
+                          const struct meta_object *o)
+{
+    const struct link_content source = {o->size_bytes, o->etag, o->attrs,
+                                        o->attrs_len};
+
+    return is_like(info, o) || link_parts_match(&source, info);
+}
+
 static bool is_original(const struct s3_info *info, const char *listed_id,
                         const struct search *s)
 {
@@ -170,8 +180,9 @@ static int look_at(const struct link_transfer *t, const char *version,
     value = http_response_header(&info.response, LINK_SOURCE);
     if ((value != NULL && strcmp(value, s->source) == 0) ||
         is_original(&info, version, s)) {
-        char **id =
-            s->like == NULL || is_like(&info, s->like) ? &s->id : &s->damaged;
+        char **id = s->like == NULL || link_plain_is_intact(&info, s->like)
+                        ? &s->id
+                        : &s->damaged;
         value = version != NULL
                     ? version
                     : http_response_header(&info.response, "x-amz-version-id");

@@ -29,6 +29,7 @@ void link_shared_reset(struct link_shared *s)
 {
     atomic_store(&s->site, LINK_SITE_UNKNOWN);
     atomic_store(&s->silent_until_ms, 0);
+    atomic_store(&s->refused_parts, 0);
     s->forms = (struct s3_key_trials){.tried = 0};
     for (unsigned i = 0; i < LINK_UPLOADS; i++) {
         free(s->uploads[i].id);

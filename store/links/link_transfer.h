@@ -2,9 +2,8 @@
  * remote store.
  *
  * A transfer sends the current state of the version, so ten changes to its tags
- * need only one request. A multipart object is sent with its original parts, so
- * that it gets the same ETag. The remote is another Godwit (link_site.c), a
- * MinIO (link_minio.c) or any other S3 store (link_plain.c).
+ * need only one request. The remote is another Godwit (link_site.c), a MinIO
+ * (link_minio.c) or any other S3 store (link_plain.c).
  *
  * Threads: a worker thread, which blocks while it waits for the remote.
  */
@@ -41,7 +40,8 @@ struct link_shared {
      * site id, see replica_name.h). If the remote is not a Godwit or has not
      * been asked yet, the field holds one of the LINK_SITE_* values. */
     atomic_ullong site;
-    atomic_bool ended; /* tells waiting transfers to give up */
+    atomic_uint refused_parts; /* LINK_PARTS_* that the remote has refused */
+    atomic_bool ended;         /* tells waiting transfers to give up */
     /* Until this time, transfers do not ask the next site in the replication
      * ring (link_ring.h) whether it has a version, because that site has
      * recently failed to answer. */
@@ -65,7 +65,9 @@ struct link_shared {
         /* Identifies the uploaded version. It is a hash of the object's key and
          * the version's number. */
         uint64_t version;
-        uint64_t body;
+        uint64_t content; /* a hash of its body's id and its parts' sizes */
+        /* So many parts are verified. A later one may have arrived damaged. */
+        uint32_t confirmed;
         /* The upload id, or NULL if this array element is unused. */
         char *id;
     } uploads[LINK_UPLOADS];

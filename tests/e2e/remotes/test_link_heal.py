@@ -56,7 +56,7 @@ def put_three(end):
 @pytest.fixture(scope="module")
 def loss():
     """Gives a function that selects a bucket, and returns both ends and what it held."""
-    ends, made = Ends(), {}
+    ends, made = Ends("--part-min", "1"), {}
     ends.here.cli("kms", "create", "near")
     for name, remote, fill in (("kinds", "godwit", put_kinds), ("kinds there", "plain", put_kinds),
                                ("packed", "godwit", put_packed), ("sealed", "godwit", put_sealed),

@@ -23,7 +23,7 @@ def picky(store, refusal):
 
 
 def test_a_link_does_without_a_class_and_checksums_that_the_remote_refuses(make_server, tmp_path):
-    server, classes = make_server("--part-min", "1"), set()
+    server, classes = make_server(), set()
     s3 = server.client()
 
     def refusal(headers, body):

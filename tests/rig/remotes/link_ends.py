@@ -29,7 +29,7 @@ class End:
     whose line hides that it leads to a Godwit."""
 
     def __init__(self, *flags):
-        self.server = Server(flags=("--part-min", "1", *flags))
+        self.server = Server(flags=flags)
         self.s3, self.cli = self.server.client(), self.server.cli
         self.lines = {name: CutLine(self.server.port) for name in ("godwit", "plain")}
         self.lines["plain"].plain = True

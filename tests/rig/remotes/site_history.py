@@ -87,7 +87,8 @@ class History:
         where = self.key()
         where["UploadId"] = site.s3.create_multipart_upload(**where)["UploadId"]
         parts = [{"PartNumber": n, "ETag": site.s3.upload_part(
-            **where, PartNumber=n, Body=self.dice.randbytes(60_000))["ETag"]} for n in (1, 2, 3)]
+            **where, PartNumber=n, Body=self.dice.randbytes(size))["ETag"]}
+            for n, size in ((1, 5 << 20), (2, 60_000))]
         done = site.s3.complete_multipart_upload(**where, MultipartUpload={"Parts": parts})
         self.made.add((where["Key"], done["VersionId"]))
 
@@ -310,7 +311,7 @@ def history_of(kind, seed, folder):
             clock = wall_clock.WallClock(folder)
             clock.set(300 * (n - 1))
             sites.append(Site(Server(env=clock.env(), flags=(
-                "--part-min", "1", "--partitions", str(n + 1), "--lifecycle-interval", "500ms"))))
+                "--partitions", str(n + 1), "--lifecycle-interval", "500ms"))))
             sites[-1].clock = clock
         history = kind(sites, seed)
         history.begin()

@@ -1,0 +1,58 @@
+/* link_parts.h: in which parts a link sends an object, and how it recognizes a
+ * replica that was assembled from parts.
+ *
+ * A replica keeps the parts of its source if the remote takes them. But S3
+ * takes no part below 5 MiB except the last, while devices send parts of 1 MiB.
+ * Such an object is sent in standard parts, which every store takes.
+ *
+ * Source: AWS, "Amazon S3 multipart upload limits"; Cloudflare R2, "Multipart
+ * upload".
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_STORE_LINK_PARTS_H
+#define GODWIT_STORE_LINK_PARTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct s3_info;
+
+/* The traits of a list of parts for which a store may refuse it. */
+enum {
+    LINK_PARTS_SMALL = 1, /* one before the last is below 5 MiB */
+    LINK_PARTS_UNEQUAL =
+        2,               /* they differ, and not only by a shorter last one */
+    LINK_PARTS_HUGE = 4, /* one is too large for a request */
+};
+
+struct link_parts {
+    uint64_t *sizes; /* free() */
+    uint32_t count;
+};
+
+/* Returns the LINK_PARTS_* flags of @parts. */
+unsigned link_parts_traits(const struct link_parts *parts);
+/* Returns the trait that a store refuses with the error @rc, or 0. */
+unsigned link_parts_refused_by(int rc);
+/* Returns parts without any of those traits for an object of @size_bytes. */
+struct link_parts link_parts_standard(uint64_t size_bytes);
+
+/* What the catalogue knows of a version's bytes. */
+struct link_content {
+    uint64_t size_bytes;
+    const char *etag;
+    const uint8_t *attrs;
+    size_t attrs_len;
+};
+
+/* Returns true if @etag has the form of the MD5 of a whole object. */
+bool link_etag_is_md5(const char *etag);
+/* Returns true if @replica, which a link has uploaded, is a good copy of
+ * @source although it has another ETag. Each store computes the ETag of parts
+ * in its own way, so the evidence is the checksum that confirmed each part, the
+ * size, and the checksum of the whole if both stores have one. */
+bool link_parts_match(const struct link_content *source,
+                      const struct s3_info *replica);
+
+#endif
