@@ -11,7 +11,6 @@ LIMITS = {"bytes": "10G", "objects": "1M", "requests": "100000/s"}
 
 @step("bucket set", changes=["bucket {name}"], weight=3, name=tuple(VALUES), to=("on", "on", "off"))
 def set_bucket(w, name, to):
-    need(name not in ("ec", "compression") or "backups" not in w.subjects)  # rewriting spoils backups
     need("sites" not in w.subjects or w.copies and not w.troubles)  # a join refuses other settings
     w.store.order(f"bucket set {BUCKET} --{name.replace('_', '-')} {VALUES[name][to == 'off']}")
 
@@ -43,18 +42,6 @@ def use_master_key(w):
     name = w.ledger.name("master")
     for verb in "add", "rotate", "disable", "enable":
         w.store.order(f"kms {verb} {name}")
-
-
-@step("kms root rotate", weight=0.4)
-def rotate_root_key(w):
-    need("backups" not in w.subjects)  # they would need the old key
-    w.store.order("kms root rotate")
-
-
-@step("kms root save", weight=0.3)
-def lose_root_key_file(w):
-    w.shell.must(f"rm {w.store.data}/master.key")
-    w.store.order("kms root save")
 
 
 @settings

@@ -64,7 +64,7 @@ def the_copy_follows(w):
         peer = w.remotes.peer
         return w.shell.run(
             f"godwit catalogue restore --dry-run --data trial --from s3://copies --endpoint {peer.url} "
-            f"--master-key {w.store.data}/master.key",
+            f"--master-key {'root.key' if 'master-key-command' in w.store.options else w.store.data + '/master.key'}",
             {"AWS_ACCESS_KEY_ID": peer.keys[0], "AWS_SECRET_ACCESS_KEY": peer.keys[1]}, quiet=True)
 
     if not w.following.on:
