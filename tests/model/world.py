@@ -60,6 +60,10 @@ class World:
         return len(self.failures) <= 1 and all(trouble.bearable for trouble in self.failures)
 
     @property
+    def bears_drive_loss(self):
+        return sum(len(drive_folders(server)) for server in self.servers) >= SHARDS and len(self.servers) != 2
+
+    @property
     def usable(self):
         stopped = [trouble.server for trouble in self.failures if trouble.stops_server]
         return [server for server in self.servers if server not in stopped]

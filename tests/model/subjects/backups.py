@@ -141,11 +141,15 @@ def restore_members(w, members, source, may_fail=False, newcomers=()):
     return done
 
 
+def remove_old_catalogues(w, servers):
+    w.shell.must("rm -rf " + " ".join(path for server in servers for path in glob.glob(f"{server.data}/meta.aside-*")))
+
+
 def accept_restore(w, members):
     """The command refuses until all servers have caught up, and have found the small objects that had moved."""
     if not wait_for(lambda: members[0].order("catalogue resume --yes", may_fail=True).ok):
         raise Fault(Rule.CALM, "a restore cannot be accepted", w.shell.orders[-1][2].said, ends_history=True)
-    w.shell.must("rm -rf " + " ".join(path for server in members for path in glob.glob(f"{server.data}/meta.aside-*")))
+    remove_old_catalogues(w, members)
 
 
 def restore_server(w, server, source, may_fail=False):
@@ -212,9 +216,14 @@ def restore_to_time(w):
     restore_to(w, point, may_fail=bool(w.store.admin("erasures")["erasures"] or w.ledger.rules))
 
 
+def restore_mirrors(w):
+    others = [f"--other-drive {path}" for server in w.servers[1:] for path in drive_folders(server)]
+    restore_server(w, w.servers[0], " ".join(["--from-drives", *others]))
+    if "backups" in w.subjects:
+        w.backups.moment = None
+
+
 @step("catalogue restore", weight=0.5)
 def restore_mirror(w):
     need(not w.troubles)
-    others = [f"--other-drive {path}" for server in w.servers[1:] for path in drive_folders(server)]
-    restore_server(w, w.store, " ".join(["--from-drives", *others]))
-    w.backups.moment = None
+    restore_mirrors(w)

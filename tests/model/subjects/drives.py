@@ -2,6 +2,8 @@
 
 Each disk is a tmpfs that is bound to its drive's path, so that it can go away and come back.
 """
+import contextlib
+import glob
 import os
 import re
 import shutil
@@ -11,10 +13,13 @@ from model.ledger import BUCKET
 from model.machines import RESERVE_BYTES
 from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, soon, step, wait_for
 from model.world import SHARDS, Trouble
+from rig.storage.damage import flip
 from rig.util import MIB
 
-SCOPE = Scope(requires="views", needs={"drives": "mount"})
-DISK_BYTES = 40 * MIB
+SCOPE = Scope(requires="views", needs={"drives": "mount"}, settings={"disks": ("small", "large")},
+              excused={"disks=small with devices backups": "Their data would not fit, or is kept for too long."})
+DISK_BYTES = {"small": 40 * MIB, "large": 600 * MIB}
+ROT_STRIDE_BYTES = 30_000
 LOAD_SHARE = 0.6
 LOAD_OBJECT_BYTES = 2_000_000
 NUMBERS = tuple(range(8))
@@ -29,7 +34,7 @@ def attach(w, path):
 
 
 def new_disk(w, path):
-    w.shell.mount(f"-t tmpfs -o size={DISK_BYTES},mode=700 disk", disk_of(path))
+    w.shell.mount(f"-t tmpfs -o size={DISK_BYTES[w.setting['disks']]},mode=700 disk", disk_of(path))
     attach(w, path)
 
 
@@ -51,17 +56,26 @@ def all_drives(w):
 
 def pick(w, drive):
     server, path = need(all_drives(w)[drive:])[0]
+    # The store cannot know of all the damage, so its promises need not hold beside it.
+    need(not any(name.startswith("rotten") for name in w.troubles))
     need(server in w.usable and not any(name.endswith(path) for name in w.troubles))
     return server, path
 
 
+def row_of(server, path):
+    return [row for row in server.admin("status")["drives"] if row["path"].endswith(path)][-1]
+
+
 def id_of(server, path):
-    return next(row["id"] for row in server.admin("status")["drives"] if row["path"].endswith(path))
+    return row_of(server, path)["id"]
+
+
+def is_out_of_service(server, path):
+    return not any(row["path"].endswith(path) and row["state"] == "up" for row in server.admin("status")["drives"])
 
 
 def fail(w, how, server, path, mend, **more):
-    bearable = len(all_drives(w)) >= SHARDS and len(w.servers) != 2
-    w.troubles[f"{how} {path}"] = Trouble(mend, server, bearable=bearable, **more)
+    w.troubles[f"{how} {path}"] = Trouble(mend, server, bearable=w.bears_drive_loss, **more)
 
 
 def all_is_readable(w):
@@ -82,7 +96,7 @@ def lose_drive(w, drive):
     w.shell.must(f"umount --lazy {path}")
     fail(w, "lost", server, path, lambda: attach(w, path))
     if promised:
-        wait_for(lambda: any(row["path"].endswith(path) and row["state"] != "up" for row in server.admin("status")["drives"]))
+        wait_for(lambda: is_out_of_service(server, path))
         if not wait_for(lambda: all_is_readable(w)):
             raise Fault(Rule.TRUE, "the store does not survive a loss that status promised it would", list(w.troubles))
 
@@ -109,9 +123,34 @@ def boot_with_read_only_disk(w, drive):
     server.launch()
 
 
+def replace_rotten_disk(w, server, path, was_noticed):
+    if was_noticed and not (result := server.order(f"drive rm {id_of(server, path)} --force", may_fail=True)).ok:
+        w.report(Fault(Rule.ADVICE, "a drive that has shown damage cannot be taken out of service", result.said))
+    w.shell.must(f"umount --lazy {path} {disk_of(path)}")
+    if not wait_for(lambda: is_out_of_service(server, path)):
+        raise Fault(Rule.TRUE, "a drive without a disk is shown as up", path, ends_history=True)
+    new_disk(w, path)
+
+
+@step(weight=2, drive=NUMBERS)
+def rot_drive(w, drive):
+    """Blocks all over a disk are damaged. That needs no finding, because they are rebuilt when they are read."""
+    server, path = pick(w, drive)
+    need(not w.failures and w.bears_drive_loss)
+    w.shell.note(f"# Flip a bit every {ROT_STRIDE_BYTES} bytes of {path}/*.seg.")
+    for segment in glob.glob(f"{path}/*.seg"):
+        with contextlib.suppress(FileNotFoundError, IndexError):  # compaction goes on meanwhile
+            for offset in range(ROT_STRIDE_BYTES, os.path.getsize(segment), ROT_STRIDE_BYTES):
+                flip(segment, offset)
+    if not all_is_readable(w):
+        w.report(Fault(Rule.KEPT, "one damaged disk makes objects unreadable", path))
+    was_noticed = row_of(server, path)["corrupt"] > 0
+    fail(w, "rotten", server, path, lambda: replace_rotten_disk(w, server, path, was_noticed), lasts=lambda: False)
+
+
 @step(weight=2)
 def replace_disk(w):
-    name = need([name for name in w.troubles if "-drive" in name])[0]
+    name = need([name for name in w.troubles if "-drive" in name and not name.startswith("rotten")])[0]
     how, path = name.split()
     if how != "lost":
         w.shell.must(f"umount --lazy {path}")
@@ -122,7 +161,7 @@ def replace_disk(w):
 
 @step(weight=1.5, drive=NUMBERS)
 def enlarge_disk(w, drive):
-    w.shell.must(f"mount -o remount,size={4 * DISK_BYTES} {pick(w, drive)[1]}")
+    w.shell.must(f"mount -o remount,size={2 * DISK_BYTES[w.setting['disks']]} {pick(w, drive)[1]}")
 
 
 @step(weight=0.5)
@@ -166,7 +205,7 @@ def load_store(w):
         return max(row["live_bytes"] / row["size_bytes"] for server in w.servers
                    for row in server.admin("status")["drives"] if row["size_bytes"])
 
-    need(not w.failures and not w.drives.load)
+    need(w.setting["disks"] == "small" and not w.failures and not w.drives.load)
     while fullest() < LOAD_SHARE:
         content = w.ledger.content(LOAD_OBJECT_BYTES)
         w.store.send("PUT", f"{BUCKET}/{content.name}", body=content)

@@ -1,7 +1,10 @@
 """What every history has: harmless operations, the end of troubles, and a quiet status."""
+import os
 import re
 
+from model.ledger import BUCKET, Fate
 from model.rules import Fault, Rule, Scope, at_end, need, step, wait_for, watch
+from model.subjects.locks import lift_locks, shows_lock
 
 SCOPE = Scope(
     # "single" is one server without --cluster.
@@ -27,7 +30,7 @@ def follow_advice(server):
 
 @step(weight=1.5, server=(0, 1, 2), signal=("TERM", "KILL"))
 def restart(w, server, signal):
-    need(server < len(w.servers) and not w.failures)
+    need(server < len(w.servers) and not any(trouble.lasts() for trouble in w.failures))
     w.servers[server].stop(signal)
     w.servers[server].start()
 
@@ -35,7 +38,7 @@ def restart(w, server, signal):
 @step(weight=0.15)
 def rename_data_folder(w):
     need(not w.failures and not w.store.ca)
-    server, name = w.store, w.ledger.name("folder")
+    server, name = w.store, os.path.join(os.path.dirname(w.store.data), w.ledger.name("folder"))
     server.stop()
     w.shell.must(f"mv {server.data} {name}")
     server.data = name
@@ -56,6 +59,13 @@ def shrink_catalogue(w):
     w.store.order("catalogue shrink")
 
 
+@step(in_outage=True)
+def be_slow_to_mend(w):
+    """The store's timers run out meanwhile, such as the one that hands partitions back."""
+    need(w.failures)
+    w.shell.must("sleep 15")
+
+
 @step(weight=3, in_outage=True)
 def mend(w):
     need(w.troubles)
@@ -74,16 +84,34 @@ def alarms(result):
     return set(re.findall(r"^ALARM +([\w-]+)", result.out, re.M))
 
 
-def is_calm(w):
-    """A device's real loss is shown for a day."""
-    result = w.store.ask("status")
-    return result.ok or alarms(result) - {"device-objects-rejected"} == {"device-data-lost"} and w.devices.may_have_lost
+def is_calm(w, *founded):
+    """Whether status asks for attention only with the alarms @founded. A device's real loss is shown for a day."""
+    if "devices" in w.subjects and w.devices.may_have_lost:
+        founded += ("device-data-lost", "device-loss-unplanned")
+    result = w.store.ask("status --json")
+    if result.ok or not result.out:
+        return result.ok
+    names = {row["name"] for row in result.json.get("findings", ()) if row["severity"] != "advice"}
+    return bool(names) and names <= set(founded)
+
+
+def delete_again(w):
+    """A restore lists deleted versions again, whose data may be gone. Status rightly says so until the
+    operator deletes them once more, for which later locks have to go."""
+    for version in w.ledger.versions:
+        if version.fate is Fate.OPEN and version.was_deleted and w.store.get(version.path, version.query).status >= 500:
+            if w.ledger.rules:
+                w.store.order(f"policy rm {BUCKET}")
+                w.ledger.rules = set()
+            if shows_lock(w.store, version):
+                lift_locks(w.store, version)
+            w.store.send("DELETE", version.path, version.query)
+            w.ledger.delete(version)
 
 
 @at_end
 def alarms_end(w):
-    if any(w.store.get(version.path, version.query).status >= 500 for version in w.ledger.versions):
-        return  # a restore lists deleted objects whose data is gone, and status is right to say so
+    delete_again(w)
     if "backup-needed" in w.store.ask("status").out:
         w.store.order(f"catalogue backup --output {w.ledger.name('backup')}")
     if not wait_for(lambda: is_calm(w)):

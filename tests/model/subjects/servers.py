@@ -1,13 +1,16 @@
 """Servers that are lost, replaced, added, retired and given new addresses."""
 import shlex
 
+from model.machines import refusal
 from model.rules import Fault, Rule, Scope, need, soon, step, wait_for
+from model.subjects.backups import remove_old_catalogues
 from model.subjects.views import diagnose
 from model.world import Trouble
 from rig.ports import free_port
 
 SCOPE = Scope(requires="views", excused={"servers with servers=single": "Only a cluster has members."})
 NUMBERS = (0, 1, 2)
+ROLES = ("leader", "follower")
 VOTERS = 3
 
 
@@ -17,6 +20,27 @@ def pick(w, server):
     return chosen
 
 
+def pick_by_role(w, role):
+    """The role is that in the first partition."""
+    if not w.is_cluster:
+        return need(role == "leader") and w.store
+    status = w.store.admin("status")
+    names = [row["name"] for row in status["cluster"]["servers"]
+             if (row["id"] == status["catalogue"]["leader"]) == (role == "leader")]
+    return need([server for server in w.usable if server.name in names])[0]
+
+
+def advertise_relay(w, server):
+    server.relay = w.relay_to(int(server.options["cluster"].rpartition(":")[2]))
+    server.options["advertise"] = f"127.0.0.1:{server.relay.port}"
+
+
+def give_new_address(w, server):
+    server.options["cluster"] = f"127.0.0.1:{free_port()}"
+    if "advertise" in server.options:
+        advertise_relay(w, server)
+
+
 def is_loaded(w):
     return "drives" in w.subjects and bool(w.drives.load)
 
@@ -24,6 +48,7 @@ def is_loaded(w):
 @step(weight=3, in_outage=True, server=NUMBERS)
 def lose_server(w, server):
     server = pick(w, server)
+    need(not any(name.startswith("rotten") for name in w.troubles))  # as in drives.pick
     need(len(w.usable) > 1 and not any(trouble.server is server for trouble in w.failures))
     server.stop("KILL")
     w.troubles[f"down {server.name}"] = Trouble(server.launch, server, stops_server=True, bearable=len(w.servers) >= VOTERS)
@@ -33,7 +58,9 @@ def lose_server(w, server):
 def await_rebuild(w):
     """The command may rightly say that the rest has too little space."""
     need(any(name.startswith("down") for name in w.troubles))
-    w.store.order("cluster rebalance", may_fail=True)
+    result = w.store.order("cluster rebalance", may_fail=True)
+    if not (result.ok or "space" in result.said):
+        raise refusal("cluster rebalance", result)
 
 
 @step("node rm", weight=2)
@@ -94,7 +121,7 @@ def change_address(w, server):
     server = pick(w, server)
     need(not w.troubles)
     server.stop()
-    server.options["cluster"] = f"127.0.0.1:{free_port()}"
+    give_new_address(w, server)
     server.start()
 
 
@@ -103,7 +130,7 @@ def change_all_addresses(w):
     need(len(w.servers) > 1 and not w.troubles)
     for server in w.servers:
         server.stop()
-        server.options["cluster"] = f"127.0.0.1:{free_port()}"
+        give_new_address(w, server)
     for server in w.servers:
         server.launch("" if server is w.store else f"--join {w.store.options['cluster']}")
     for server in w.servers:
@@ -117,6 +144,7 @@ def rejoin(w, server):
     server.stop()
     server.order(f"catalogue rejoin --data {server.data} --yes")
     server.start()
+    remove_old_catalogues(w, [server])
 
 
 @step(weight=0.7, server=NUMBERS)

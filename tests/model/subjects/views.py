@@ -1,5 +1,6 @@
 """status, /-/health, /-/ready, the metrics and diagnose must agree with each other, on every
 server, with what the history has broken, and with what clients experience."""
+import copy
 import dataclasses
 import json
 import re
@@ -7,10 +8,14 @@ import re
 from model.ledger import BUCKET, Content
 from model.machines import ANONYMOUS, succeeded
 from model.rules import Fault, Rule, begin, prepare, watch
-from model.subjects.health import complaints
+from model.subjects.health import complaints, is_calm
 from model.subjects.objects import write
 
+PROBES = "probes"  # a bucket without versions, locks or links
 PROBE = Content("probe", 150_000)
+SMALL_PROBES = 3  # for each further partition, so that all are likely to get one
+# How long a client waits for a server that is broken on purpose. The others get all the patience.
+BROKEN_SERVER_TIMEOUT_S = 8
 
 
 @dataclasses.dataclass
@@ -24,6 +29,7 @@ class View:
     lists: bool
     reads: bool
     write_error: str | None
+    changes: bool  # it takes at least a deletion
 
 
 def metric(text, name):
@@ -35,11 +41,30 @@ def diagnose(w, server, more=""):
     return result.json if result.ok else {"state": "error", "says": result.said, "next": []}
 
 
+def readable_versions(w):
+    """Leaves out what an erasure is taking, what is at a remote that is down, and what a rolled-back catalogue lacks."""
+    going = [version for erasure in w.ledger.erasures for version in erasure.covers]
+    return [version for version in w.ledger.kept() if version not in going and "rolled back" not in w.troubles and
+            not ("remote" in w.troubles and version.tiered)]
+
+
+def write_probes(w, server):
+    """Returns the first refusal, or the last reply."""
+    for number, body in enumerate([bytes(PROBE), *[b"small"] * SMALL_PROBES * (w.setting["partitions"] - 1)]):
+        if not succeeded(reply := server.request("PUT", f"{PROBES}/{number}", body=body)):
+            break
+    return reply
+
+
 def look(w, server):
-    listing = server.get(BUCKET)
+    if not (w.must_serve and server in w.usable):
+        server = copy.copy(server)
+        server.timeout_s = BROKEN_SERVER_TIMEOUT_S
+    listing = server.get(BUCKET, {"max-keys": "1"})
     lists = succeeded(listing)
-    reads = lists and all(map(server.serves, w.ledger.kept()))
-    written = server.request("PUT", f"{BUCKET}/probe", body=bytes(PROBE)) if lists else listing
+    reads = lists and all(map(server.serves, readable_versions(w)))
+    written = write_probes(w, server) if lists else listing
+    changes = succeeded(written) or lists and succeeded(server.request("DELETE", f"{PROBES}/0"))
     status = w.shell.run(f"godwit status --data {server.data}", server.env, quiet=True)
     reply = server.get("-/health", {"detail": ""}, ANONYMOUS)
     health = json.loads(reply.body) if reply.body.startswith(b"{") else {"state": "silent", "checks": []}
@@ -56,7 +81,8 @@ def look(w, server):
         health=health["state"], critical=not succeeded(reply), lost=metric(metrics, "godwit_chunks_lost") > 0,
         says=[diagnosis["state"], *(row["says"] for row in health["checks"] if row["state"] != "ok"),
               *([] if status.ok else [complaints(status)])],
-        lists=lists, reads=reads, write_error=None if succeeded(written) else f"{written.status} {written.code}")
+        lists=lists, reads=reads, changes=changes,
+        write_error=None if succeeded(written) else f"{written.status} {written.code}")
 
 
 def disagreements(w, server, view, others):
@@ -67,7 +93,7 @@ def disagreements(w, server, view, others):
         yield Rule.TRUE, f"all is well only for {content}"
     elif content and (any(trouble.lasts() for trouble in w.failures) or not serves):
         yield Rule.TRUE, "all views say that all is well, but it is not"
-    elif not content and not w.troubles:
+    elif not content and not w.troubles and not is_calm(w, "backup-needed"):
         yield Rule.CALM, "no view calls a sound store well"
     if len(set(view.ready.values())) > 1:
         yield Rule.TRUE, "/-/ready and godwit_ready disagree"
@@ -77,6 +103,8 @@ def disagreements(w, server, view, others):
         yield Rule.TRUE, "a server is ready, but refuses what the others serve"
     if view.lists and not view.reads and not (view.critical and view.lost):
         yield Rule.TRUE, "objects cannot be read, but /-/health or godwit_chunks_lost does not show it"
+    if not (view.critical or any(each.changes for each in [view, *others])):
+        yield Rule.TRUE, "every change fails, but /-/health is not critical"
     if view.lists and any(other.lists and other.health != view.health for other in others):
         yield Rule.TRUE, "the servers disagree on the store's health"
     if w.must_serve and server in w.usable and not serves:
@@ -92,12 +120,13 @@ def repair_and_collect_soon(w, server):
 
 @begin
 def store_something(w):
+    w.store.make_bucket(PROBES)
     write(w, "first", 300_000)
 
 
 @watch
 def views_agree(w):
-    views = {server: look(w, server) for server in w.servers if server.process}
+    views = {server: look(w, server) for server in w.servers if server.process and f"frozen {server.name}" not in w.troubles}
     for server, view in views.items():
         for rule, what in disagreements(w, server, view, [v for v in views.values() if v is not view]):
             yield Fault(rule, what, f"with {list(w.troubles)}, {server.name} has {view}",

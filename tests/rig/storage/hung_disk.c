@@ -2,8 +2,8 @@
  *
  * Calls for files below the folder HUNG_DISK wait while somebody holds a lock
  * on the file HUNG_LOCK. HUNG_CALLS lists the kinds that do: "look" for all
- * that take a path, "read", and "write". HUNG_NAME restricts that to paths that
- * contain it.
+ * that take a path, "read", "write", and "sync". HUNG_NAME restricts that to
+ * paths that contain it.
  */
 #include <dirent.h>
 #include <dlfcn.h>
@@ -113,4 +113,16 @@ ssize_t pwritev64(int fd, const struct iovec *iov, int count, off64_t at)
 {
     hang_file("write", fd);
     return NEXT(pwritev64)(fd, iov, count, at);
+}
+
+int fsync(int fd)
+{
+    hang_file("sync", fd);
+    return NEXT(fsync)(fd);
+}
+
+int fdatasync(int fd)
+{
+    hang_file("sync", fd);
+    return NEXT(fdatasync)(fd);
 }

@@ -1,0 +1,19 @@
+"""A member whose port for the cluster is cut, while its own calls to the others still pass."""
+from model.lines import CUTS
+from model.rules import Scope, need, prepare, step
+from model.subjects.servers import ROLES, VOTERS, advertise_relay, pick_by_role
+
+SCOPE = Scope(requires="views", excused={"network with servers=single servers=1": "One server calls no other."})
+
+
+@prepare
+def stand_behind_relay(w, server):
+    advertise_relay(w, server)
+
+
+@step(weight=4, role=ROLES, how=CUTS)
+def cut_cluster_port(w, role, how):
+    need(not w.failures and len(w.servers) > 1)
+    server = pick_by_role(w, role)
+    w.cut(f"port {server.name}", server.relay, how=how, server=server, stops_server=True,
+          bearable=len(w.servers) >= VOTERS)
