@@ -1,0 +1,145 @@
+"""The audit log has every change of every subject, at its true time and in the order of events."""
+import copy
+import dataclasses
+import json
+import pathlib
+import re
+import time
+import types
+
+from model.ledger import BUCKET
+from model.machines import succeeded
+from model.rules import Fault, Rule, at_end, begin, need, observe, restored, soon, step
+
+# The operation that is logged for each command that changes something whenever it succeeds.
+OPERATIONS = {
+    "audit level ": "AUDIT_SETTINGS", "(mb|bucket add) ": "BUCKET_CREATE", "(rb|bucket rm) ": "BUCKET_DELETE",
+    "user add ": "USER_PUT", "user rm ": "USER_REMOVE", "key add ": "KEY_(PUT|SET)", "key rm ": "KEY_REMOVE",
+    "group add ": "GROUP_PUT", "group rm ": "GROUP_REMOVE", "limit set ": "LIMIT_SET", "policy apply ": "BUCKET_CONFIG",
+    "erase '?s3:": "ERASE_BEGIN", "erase cancel ": "ERASE_CANCEL", "kms (add|rotate) ": "MASTER_KEY_PUT",
+    "kms (disable|enable) ": "MASTER_KEY_STATE", "kms root rotate": "ROOT_KEY", "remote add ": "REMOTE_PUT",
+    "remote rm ": "REMOTE_REMOVE", "class add ": "CLASS_PUT", "event target add ": "EVENT_TARGET",
+    "event target rm ": "EVENT_TARGET_REMOVE", "edge revoke ": "DEVICE_REVOKE", "edge rm ": "DEVICE_REMOVE",
+    "token add": "TOKEN_CREATE", "token revoke ": "TOKEN_REVOKE", "node rm ": "SERVER_REMOVE",
+    "node (drain|resume) ": "SERVER_STATE", "drive (drain|resume) ": "DRIVE_STATE",
+}
+LEVELS = ("none", "denied", "writes", "all")
+AUDITOR = "auditor", "secret-of-the-auditor"
+TOLERANCE_MS = 1000  # people read the log in whole seconds
+
+
+@dataclasses.dataclass
+class Event:
+    """Something that the log must have. @fields has patterns for the members of its entry."""
+    name: str
+    fields: dict
+    began_ms: float
+    ended_ms: float
+
+    def matches(self, entry):
+        return all(re.fullmatch(pattern, entry[name]) for name, pattern in self.fields.items())
+
+
+def now_ms():
+    return time.time() * 1000
+
+
+def entries(w):
+    if not (result := w.store.ask("audit ls --json")).ok:
+        raise Fault(Rule.CALM, "the audit log cannot be read", result.err)
+    return [row for row in map(json.loads, result.out.splitlines()) if row["type"] == "entry"]
+
+
+def hashes(log):
+    return {entry["number"]: entry["hash"] for entry in log}
+
+
+@begin
+def add_auditor(w):
+    policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "godwit:AdminAudit", "Resource": "*"}]}
+    w.store.order(f"user add {AUDITOR[0]} --account root --access-key {AUDITOR[0]} --secret-key {AUDITOR[1]} "
+                  f"--policy {w.shell.write('auditor.json', policy)}")
+    start_anew(w)
+
+
+@restored
+def start_anew(w, _=None):
+    w.audit = types.SimpleNamespace(changes=[], requests=[], seen=hashes(entries(w)))
+
+
+@observe
+def expect_change(w, server, command):
+    def note(result):
+        if result.ok:
+            w.audit.changes.append(Event(command, {"operation": operation, "user": server.keys[0]}, began_ms, now_ms()))
+
+    began_ms = now_ms()
+    operation = next((name for pattern, name in OPERATIONS.items() if re.match(pattern, command)), None)
+    return note if operation and server in w.servers else None
+
+
+@step("audit level all", "audit level writes", weight=2, level=("all", "writes"))
+def log_requests(w, level):
+    w.store.order(f"audit level {level}")
+
+
+@step(weight=3, kind=LEVELS[1:], count=(1, 300))
+def send_audited_requests(w, kind, count):
+    """They go to all servers in turn. @kind is the lowest level that records them."""
+    need(LEVELS.index(kind) <= LEVELS.index(w.store.ask("audit level --json").json["level"]))
+    method, query = ("GET", "location") if kind == "all" else ("DELETE", "website")
+    w.shell.note(f"# Send {method} /{BUCKET}?{query} {count} times, as {'the auditor' if kind == 'denied' else 'root'}.")
+    for number in range(count):
+        began_ms, server = now_ms(), w.usable[number % len(w.usable)]
+        reply = server.request(method, BUCKET, {query: ""}, keys=AUDITOR if kind == "denied" else None)
+        if not (reply.status == 403 if kind == "denied" else succeeded(reply)):
+            raise Fault(Rule.CALM, f"a request is refused with {reply.status} {reply.code}", reply.body)
+        fields = {"request": reply.headers["x-amz-request-id"].lower(), "kind": "decision"}
+        w.audit.requests.append(Event(f"{method} at {server.name}", fields, began_ms, now_ms()))
+
+
+@step(weight=1.5, who=("root", "auditor"))
+def export_audit_log(w, who):
+    reader, path = copy.copy(w.store), w.ledger.name("audit")
+    if who == "auditor":
+        reader.keys = AUDITOR
+    for command in f"audit export {path}", "audit verify":
+        if not (result := reader.ask(command, quiet=False)).ok:
+            raise Fault(Rule.CALM, f"{who} cannot export and verify the audit log", result.said)
+    exported = [row for row in map(json.loads, pathlib.Path(path).read_text().splitlines()) if row["type"] == "entry"]
+    if missing := w.audit.seen.items() - hashes(exported).items():
+        raise Fault(Rule.KEPT, "an export lacks entries of the audit log", sorted(missing))
+
+
+def find_entries(w, log):
+    """Yields each pending event with its entry, or with None. Changes must come in their order."""
+    later = (entry for entry in log if entry["number"] not in w.audit.seen)
+    for event in w.audit.changes:
+        yield event, next(filter(event.matches, later), None)
+    decisions = {entry["request"]: entry for entry in log if entry["kind"] == "decision"}
+    for event in w.audit.requests:
+        yield event, decisions.get(event.fields["request"])
+
+
+@soon
+def events_are_logged(w):
+    log = entries(w)
+    if changed := w.audit.seen.items() - hashes(log).items():
+        yield Fault(Rule.KEPT, "entries of the audit log change or go", sorted(dict(changed)), ends_history=True)
+    found = list(find_entries(w, log))
+    if missing := [event.name for event, entry in found if not entry]:
+        yield Fault(Rule.KEPT, "the audit log lacks an event, or has it out of order", missing, ends_history=True)
+        return
+    w.audit = types.SimpleNamespace(changes=[], requests=[], seen=hashes(log))
+    for event, entry in found:
+        shown_ms = entry["time_ms"] or entry["clock_ms"]
+        if not event.began_ms - TOLERANCE_MS <= shown_ms <= event.ended_ms + TOLERANCE_MS:
+            kind = "an entry" if entry["time_ms"] else "a change without a time of its own"
+            w.report(Fault(Rule.TRUE, f"the audit log misdates {kind}",
+                           f"{event.name}, by {(shown_ms - event.began_ms) / 1000:.1f} s"))
+
+
+@at_end
+def the_log_is_intact(w):
+    if not (result := w.store.ask("audit verify")).ok:
+        yield Fault(Rule.TRUE, "the audit log does not pass its check", result.said)
