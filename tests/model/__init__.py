@@ -8,7 +8,9 @@
     world.py       the state of one history
     machines.py    processes and clients, with a transcript of what they were told
     lines.py       relays that can be cut
-    peers.py       MinIO, Garage and SeaweedFS
+    peers.py       MinIO, Garage, SeaweedFS and rclone
+    clients.py     how real programs write and read
+    costs.py       what a job may ask of a remote
     subjects/      the steps and checks
     commands.py    the commands that no step draws, and why
     expected.py    the faults that are known, and not yet mended

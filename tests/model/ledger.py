@@ -6,6 +6,8 @@ BUCKET = "data"
 PEOPLE = ("ann", "bob")
 KEYS = ("ann/a", "ann/b", "bob/a")
 CROWD = "many/"  # is in the keys of which there are so many that checks list them, and do not read each
+SMALL_BYTES = 1 << 20
+ROOM_BYTES = 64 << 20  # for the larger objects of a history, which the checks read after each step
 
 
 class Fate(enum.Enum):
@@ -20,14 +22,17 @@ class Content:
     """Bytes that no other write has, and that a shell can make again."""
     name: str
     size: int
+    start: int = 0  # of a part, within the whole
 
     def __bytes__(self):
         line = self.name.encode() + b"\n"
-        return (line * (self.size // len(line) + 1))[:self.size]
+        skipped = self.start % len(line)
+        return (line * (self.size // len(line) + 2))[skipped:skipped + self.size]
 
     @property
     def command(self):
-        return f"yes {self.name} | head -c {self.size}"
+        skip = f" | tail -c +{self.start + 1}" if self.start else ""
+        return f"yes {self.name}{skip} | head -c {self.size}"
 
 
 @dataclasses.dataclass(eq=False)
@@ -40,6 +45,8 @@ class Version:
     held: bool = False
     retained: bool = False
     was_deleted: bool = False
+    tag: str | None = None
+    tiered: bool = False  # its bytes may be at the remote
 
     @property
     def path(self):
@@ -74,6 +81,7 @@ class Ledger:
         self.versions, self.erasures, self.secrets = [], [], []
         self.rules = set()  # the locks of the bucket's policy
         self.count = 0
+        self.room = ROOM_BYTES
 
     def name(self, stem):
         self.count += 1
@@ -81,6 +89,13 @@ class Ledger:
 
     def content(self, size):
         return Content(self.name("write"), size)
+
+    def has_room(self, size):
+        """Only one version is empty, because the checks tell versions apart by their bytes."""
+        sizes = [version.content.size for version in self.versions]
+        if size == 0:
+            return 0 not in sizes
+        return size <= SMALL_BYTES or size + sum(sizes) <= self.room
 
     def kept(self, key=None):
         return [v for v in self.versions if v.fate is Fate.KEPT and key in (None, v.key)]

@@ -4,20 +4,23 @@ import shutil
 import subprocess
 import urllib.parse
 
-from model.machines import PATH, Daemon, Endpoint, Server
+from model.machines import PATH, Daemon, Endpoint, Server, succeeded
 from model.rules import wait_for
 from rig.ports import free_port
 from soak import other_stores
 
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "godwit/peers")
-CONDA = {"minio": "minio-server", "mc": "minio-client", "garage": "garage", "weed": "seaweedfs"}
-DEBIAN = {"nginx": "nginx-light", "mosquitto": "mosquitto", "mosquitto_pub": "mosquitto-clients"}
+CONDA = {"minio": "minio-server", "mc": "minio-client", "garage": "garage", "weed": "seaweedfs", "rclone": "rclone",
+         "aws": "awscli"}
+TOO_OLD = ("/usr/bin/rclone", "/usr/bin/aws")  # Debian's serves no S3, and sends no checksums
+DEBIAN = {"nginx": "nginx-light", "mosquitto": "mosquitto", "mosquitto_pub": "mosquitto-clients",
+          "chromedriver": "chromium-driver"}
 
 
 def find(program):
     path = shutil.which(program, path=f"{CACHE}/{program}/bin:{PATH}")
     is_midnight_commander = program == "mc" and path and os.path.exists(path + "edit")
-    return None if is_midnight_commander else path
+    return None if is_midnight_commander or path and os.path.realpath(path) in TOO_OLD else path
 
 
 def install():
@@ -62,6 +65,15 @@ def start_garage(shell):
     return peer
 
 
+def start_rclone(shell):
+    peer = Endpoint(shell, free_port(), other_stores.KEYS)
+    shell.must("mkdir served")
+    Daemon(shell, "rclone").spawn(
+        f"{find('rclone')} serve s3 served --addr 127.0.0.1:{peer.port} --auth-key {','.join(peer.keys)}")
+    assert wait_for(lambda: succeeded(peer.get("")))
+    return peer
+
+
 class Seaweed(Endpoint):
     def make_bucket(self, name, kind="plain"):
         """Its first write to a bucket can take 20 seconds, which Godwit may take for an outage."""
@@ -77,6 +89,8 @@ def start(shell, make):
         return peer
     if make == "garage":
         return start_garage(shell)
+    if make == "rclone":
+        return start_rclone(shell)
     running = other_stores.minio(find("minio")) if make == "minio" else other_stores.seaweedfs(find("weed"))
     url = shell.enter_context(running).url
     shell.note(f"# Start {make} at {url}, with the keys {' and '.join(other_stores.KEYS)}.")

@@ -12,10 +12,9 @@ import types
 import pytest
 
 from model import peers
-from model.machines import ROOT_KEYS, Daemon, Endpoint, Server, Shell, succeeded
+from model.machines import Endpoint, Server, Shell
 from rig import ROOT
 from rig.nginx import nginx
-from rig.ports import free_port
 from rig.remotes import disguises
 from rig.util import eventually, same_clock
 
@@ -128,18 +127,6 @@ def shell(tmp_path):
         yield made
 
 
-def start(shell, make):
-    if make != "rclone":
-        return peers.start(shell, make)
-    rclone, peer = peers.find("rclone"), Endpoint(shell, free_port(), ROOT_KEYS)
-    if "--auth-key" not in shell.run(f"{rclone} serve s3 --help").said:
-        pytest.skip("needs rclone 1.65 or later")
-    os.mkdir("served")
-    Daemon(shell, "rclone").spawn(f"{rclone} serve s3 served --addr 127.0.0.1:{peer.port} --auth-key {','.join(peer.keys)}")
-    wait(lambda: succeeded(peer.get("")))
-    return peer
-
-
 def check_row(name, how, uses):
     cells = [uses.replication(), uses.migration(), uses.storage_class(), uses.catalogue_backup(), uses.mv()]
     assert uses.here.admin("status")["alarms"] == []
@@ -156,7 +143,7 @@ def test_a_real_store(shell, name):
     make, program = REAL[name]
     if not peers.find(program) or (make != "godwit" and same_clock()):
         pytest.skip(f"needs {program}, at the real date")
-    peer = start(shell, make)
+    peer = peers.start(shell, make)
     check_row(name, "directly", Uses(shell, peer, peer.port))
     with nginx(os.getcwd(), types.SimpleNamespace(port=peer.port, tls_ca=None)) as port:
         check_row(name, "behind nginx", Uses(shell, peer, port))
@@ -164,13 +151,13 @@ def test_a_real_store(shell, name):
 
 @pytest.mark.parametrize("name", MOCKS, ids=lambda name: MOCKS[name].__name__)
 def test_a_mock(shell, name):
-    peer = start(shell, "godwit")
+    peer = peers.start(shell, "godwit")
     with MOCKS[name](peer.port) as mock:
         check_row(name, "with a mock only", Uses(shell, peer, mock.port))
 
 
 def test_a_site_group_works_behind_nginx(shell):
-    peer = start(shell, "godwit")
+    peer = peers.start(shell, "godwit")
     with nginx(os.getcwd(), types.SimpleNamespace(port=peer.port, tls_ca=None)) as port:
         here = Server(shell, "here")
         here.start()

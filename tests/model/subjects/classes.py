@@ -1,10 +1,13 @@
 """A storage class at the remote."""
-from model.ledger import KEYS
-from model.rules import Fault, Rule, Scope, begin, need, prepare, step, wait_for
+from model import costs
+from model.ledger import BUCKET, KEYS
+from model.rules import Fault, Rule, Scope, begin, need, prepare, remember, restored, step, wait_for
 from model.subjects.objects import write
 from model.subjects.remotes import KEEP_EVERYTHING, add_command, new_key
+from rig.util import MIB
 
 SCOPE = Scope(requires="remotes")
+SIZES = (300_000, 300_000, 3 * MIB, 9 * MIB)
 
 
 @prepare
@@ -20,28 +23,39 @@ def make_vault(w):
 
 @step("class add", weight=4)
 def add_class(w):
-    need(not w.classes)
+    need(not w.classes and not w.troubles)
     name = w.ledger.name("VAULT")
     w.store.order(f"class add {name} --remote far --bucket vault")
     w.classes = name
 
 
-@step(weight=3, key=KEYS)
-def put_in_class(w, key):
-    write(w, key, 300_000, headers={"x-amz-storage-class": need(w.classes)})
+def is_at_remote(w, version):
+    return "remote" in w.store.ask(f"explain s3://{version.path}").out
 
 
-def vault_keys(w):
-    return {node.text for node in w.remotes.peer.get("vault").xml.iter("Key")}
+@step(weight=4, key=KEYS, size=SIZES)
+def put_in_class(w, key, size):
+    def put():
+        version = write(w, key, size, headers={"x-amz-storage-class": w.classes})
+        version.tiered = True
+        return version
+
+    need(w.classes and w.ledger.has_room(size))
+    if w.troubles or w.ledger.rules:  # a locked version stays here
+        put()
+        return
+    # Each object is read back. What an outage or a lock has kept here may go out in the same pass.
+    with costs.job(w, "tiering", ["vault"], lambda: costs.sizes_in(w.store, BUCKET, w.classes), transfers=2):
+        version = put()
+        if not wait_for(lambda: is_at_remote(w, version)):
+            raise Fault(Rule.CALM, "a class's data does not reach its remote", w.store.ask("class ls").said,
+                        ends_history=True)
 
 
 @step("remote add", weight=0.5, key=KEYS)
 def offer_key_that_cannot_read(w, key):
-    need(w.classes and w.setting["peer"] in KEEP_EVERYTHING and not w.troubles)
-    before = vault_keys(w)
-    put_in_class(w, key)
-    if not wait_for(lambda: vault_keys(w) - before):
-        raise Fault(Rule.CALM, "a class's data does not reach its remote", ends_history=True)
+    need(w.classes and w.setting["peer"] in KEEP_EVERYTHING and not w.troubles and not w.ledger.rules)
+    put_in_class(w, key, SIZES[0])
     keys = new_key(w, ["s3:List*", "s3:GetBucket*", "s3:Put*", "s3:Delete*", "s3:Abort*"])
     if w.store.order(add_command(w, "far", keys), may_fail=True).ok:
         raise Fault(Rule.KEPT, "a remote takes a key that cannot read a class's data", ends_history=True)
@@ -49,12 +63,26 @@ def offer_key_that_cannot_read(w, key):
 
 @step("class check")
 def check_class(w):
-    w.store.order(f"class check {need(w.classes)}")
+    w.store.order(f"class check {need(not w.troubles and w.classes)}")
 
 
 @step("class empty", "class rm", weight=0.4)
 def give_up_class(w):
-    name, w.classes = need(w.classes), None
+    name, w.classes = need(not w.troubles and w.classes), None
     w.store.order(f"class empty {name} --keep 0")
     if not wait_for(lambda: w.store.order(f"class rm {name}", may_fail=True).ok):
         raise Fault(Rule.CALM, "an emptied class cannot be removed", w.shell.orders[-1][2].said)
+    for version in w.ledger.versions:
+        version.tiered = False
+
+
+@remember
+def open_class(w):
+    return w.classes, [version.tiered for version in w.ledger.versions]
+
+
+@restored
+def take_earlier_class(w, then):
+    w.classes, tiered = then
+    for version, was_tiered in zip(w.ledger.versions, tiered):
+        version.tiered |= was_tiered

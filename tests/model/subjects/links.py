@@ -1,14 +1,16 @@
 """Replication to the remote. What it claims is checked at the peer itself."""
-import copy
+import types
 
-from model.ledger import BUCKET, KEYS, Fate
-from model.rules import Fault, Rule, Scope, begin, check, need, soon, step
-from model.subjects.backups import go_back, restore_server
+from model import clients, costs
+from model.ledger import BUCKET, KEYS
+from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for
 from model.subjects.health import follow_advice
 from model.subjects.objects import pick, write
-from model.subjects.remotes import KEEP_EVERYTHING, add_command, new_key
+from model.subjects.remotes import KEEP_EVERYTHING, add_command, cut_off_remote, new_key
 
-SCOPE = Scope(requires="remotes", excused={"links with bucket=plain peer=garage": "A link needs versions at both ends."})
+SCOPE = Scope(requires="remotes", excused={
+    "links with bucket=plain peer=garage peer=rclone": "A link needs versions at both ends.",
+    "links with sites": "A bucket replicates to one destination, which in a group is the other site."})
 
 
 def is_connected(w):
@@ -18,16 +20,40 @@ def is_connected(w):
 @begin
 def make_destination(w):
     w.remotes.peer.make_bucket(BUCKET, w.setting["bucket"])
-    w.links = None  # a backup of the store, the ledger of its time, and whether it has the link
+    w.links = types.SimpleNamespace(is_two_way=False)
 
 
-@step("link add", weight=15, removals=("no", "yes"))
-def link(w, removals):
+def unfinished(store, bucket):
+    return [row for row in store.admin("links")["links"]
+            if row["bucket"] == bucket and (row["owed"] or row["existing"] == "walking")]
+
+
+def await_link(store, bucket):
+    """Patience lasts for as long as the backlog shrinks."""
+    least = float("inf")
+    while not wait_for(lambda: not unfinished(store, bucket)):
+        for row in unfinished(store, bucket):
+            if row["owed"] >= least:
+                raise Fault(Rule.CALM, "a link's backlog does not drain", row["trouble"] or row, ends_history=True)
+            least = row["owed"]
+
+
+@step("link add", weight=5, removals=("no", "yes"), outage=("no", "no", "midway"))
+def link(w, removals, outage):
+    def add():
+        w.store.order(f"link add {BUCKET} far" + " --removals" * (removals == "yes"))
+        w.copies["replica"] = w.remotes.peer
+
     need("replica" not in w.copies and not w.troubles)
     has_locks = w.ledger.rules or any(map(w.ledger.is_locked, w.ledger.kept()))
     need(w.setting["bucket"] == "locked" or not has_locks)  # the command warns of that
-    w.store.order(f"link add {BUCKET} far" + " --removals" * (removals == "yes"))
-    w.copies["replica"] = w.remotes.peer
+    if outage == "midway":
+        add()
+        cut_off_remote(w, outage)
+        return
+    with costs.job(w, "a new link", [BUCKET], lambda: costs.sizes_in(w.store, BUCKET), transfers=1):
+        add()
+        await_link(w.store, BUCKET)
 
 
 @step("link add", weight=0.3)
@@ -43,22 +69,33 @@ def link_with_reading_key(w):
         raise Fault(Rule.TRUE, "link add is silent about a key that may only read", said)
 
 
-@step("link rm", weight=0.2)
+@step("link rm", weight=0.7)
 def unlink(w):
     need(w.copies.pop("replica", None))
     w.store.order(f"link rm {BUCKET}")
+    if w.links.is_two_way and w.troubles:  # the command asks for this if it cannot reach the other side
+        drop_way_back(w)
+    w.links.is_two_way = False
+
+
+def drop_way_back(w):
+    if w.remotes.peer.admin("links")["links"]:
+        w.remotes.peer.order(f"link rm {BUCKET}")
 
 
 @step("link check", weight=0.6)
 def check_link(w):
     need(is_connected(w))
-    w.store.order(f"link check {BUCKET}")
+    # A device delivers meanwhile.
+    with costs.job(w, "a link's check", [BUCKET], lambda: costs.sizes_in(w.store, BUCKET) + costs.sizes_in(w.remotes.peer, BUCKET),
+                   transfers=int("devices" in w.subjects)):
+        w.store.order(f"link check {BUCKET}")
 
 
 @step("link check", weight=0.4, key=KEYS)
 def lose_replica(w, key):
     version, peer = pick(w, key, "newest"), w.remotes.peer
-    need(is_connected(w) and w.setting["bucket"] == "versioned")
+    need(is_connected(w) and w.setting["bucket"] == "versioned" and not w.links.is_two_way)
     reply = peer.get(version.path)
     need(reply.body == bytes(version.content))
     peer.send("DELETE", version.path, {"versionId": reply.headers["x-amz-version-id"]})
@@ -68,6 +105,7 @@ def lose_replica(w, key):
 @step("remote accept", weight=0.3)
 def replace_destination(w):
     need(is_connected(w) and w.setting["bucket"] == "versioned" and w.setting["peer"] == "godwit")
+    need(not w.links.is_two_way)
     w.remotes.peer.order(f"rb --force --versions s3://{BUCKET}")
     make_destination(w)
     write(w, KEYS[0], 100)
@@ -75,34 +113,33 @@ def replace_destination(w):
     w.store.order(f"link check {BUCKET} --force")
 
 
-@step("catalogue backup", weight=1.5)
-def back_up_source(w):
-    """A restored lock would not be that of the replica."""
-    need(not w.troubles and w.setting["bucket"] == "versioned" and "policies" not in w.subjects)
-    path = w.ledger.name("backup")
-    w.store.order(f"catalogue backup --output {path}")
-    w.links = path, copy.deepcopy(w.ledger), "replica" in w.copies
+@remember
+def kind_of_link(w):
+    return "replica" in w.copies, w.links.is_two_way
 
 
-@step("catalogue restore", changes=["*"], weight=1.5)
-def restore_source(w):
-    """The peer keeps what the restore loses, even if that is the link. A version that was merely
-    deleted since may have lost its data."""
-    path, then, is_linked = need(not w.troubles and w.links)
-    need(all(now.fate in (old.fate, Fate.ERASED) for now, old in zip(w.ledger.versions, then.versions)))
-    restore_server(w, w.store, f"--from {path}")
-    go_back(w.ledger, then)
-    w.links = None
+@restored
+def settle_with_replica(w, then):
+    """The peer keeps what the restore loses, even if that is the link. The operator decides for the restored state."""
+    was_two_way, (is_linked, w.links.is_two_way) = w.links.is_two_way, then
     w.copies.pop("replica", None)
+    if was_two_way or w.links.is_two_way:
+        w.ledger.forget_deletions()
+    if was_two_way and not w.links.is_two_way:
+        drop_way_back(w)
+    if w.links.is_two_way and not was_two_way:
+        w.store.order(f"link add {BUCKET} far --both")
     if is_linked:
         w.copies["replica"] = w.remotes.peer
+        w.store.order(f"link check {BUCKET} --force")
 
 
 @soon
 def backlog_drains(w):
-    for row in w.store.admin("links")["links"] if is_connected(w) else ():
-        if row["owed"] or row["existing"] == "walking":
-            yield Fault(Rule.CALM, "a link's backlog does not drain", row["trouble"] or row, ends_history=True)
+    if is_connected(w):
+        for store in (w.store, w.remotes.peer, w.store) if w.links.is_two_way else (w.store,):
+            await_link(store, BUCKET)
+    return ()
 
 
 @check
@@ -119,3 +156,8 @@ def completed_means_replicated(w):
             yield Fault(Rule.TRUE, "an idle link has not replicated a version", f"{version} is {status}")
         elif status == "COMPLETED" and held != (replica.headers.get("x-amz-object-lock-legal-hold") == "ON"):
             yield Fault(Rule.TRUE, "a version is COMPLETED, but its replica has another legal hold", version)
+        elif status == "COMPLETED" and version.retained and not clients.locks_of(replica)[1]:
+            yield Fault(Rule.TRUE, "a version is COMPLETED, but its replica lacks its retention", version)
+        elif status == "COMPLETED" and version.tag and version.tag != clients.tag_of(
+                w.remotes.peer, version.path, {"versionId": replica.headers["x-amz-version-id"]}):
+            yield Fault(Rule.TRUE, "a version is COMPLETED, but its replica has other tags", version)

@@ -5,6 +5,8 @@ from model.subjects.objects import AGES, pick
 
 SCOPE = Scope(excused={"locks with bucket=plain bucket=versioned": "Only a bucket with Object Lock takes locks."})
 BYPASS = {"x-amz-bypass-governance-retention": "true"}
+# One moment, as the libraries of different languages print it.
+DATES = {"utc": "2099-01-01T00:00:00Z", "fraction": "2099-01-01T00:00:00.000Z", "offset": "2099-01-01T02:00:00+02:00"}
 
 
 def send_hold(store, version, held):
@@ -23,9 +25,9 @@ def lift_locks(store, version):
     store.send("PUT", version.path, {"retention": "", **version.query}, BYPASS, "<Retention></Retention>")
 
 
-def set_hold(w, version, held):
+def set_hold(w, version, held, store=None):
     need(w.setting["bucket"] == "locked" and version.held != held)
-    send_hold(w.store, version, held)
+    send_hold(store or w.store, version, held)
     version.held = held
 
 
@@ -39,13 +41,19 @@ def release(w, key, age):
     set_hold(w, pick(w, key, age), False)
 
 
-@step(key=KEYS, age=AGES)
-def retain(w, key, age):
-    version = pick(w, key, age)
+def set_retention(w, version, store, date=DATES["utc"]):
     need(w.setting["bucket"] == "locked")
-    w.store.send("PUT", version.path, {"retention": "", **version.query}, body=(
-        "<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>2099-01-01T00:00:00Z</RetainUntilDate></Retention>"))
+    store.send("PUT", version.path, {"retention": "", **version.query},
+               body=f"<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>{date}</RetainUntilDate></Retention>")
     version.retained = True
+    shown = store.request("HEAD", version.path, version.query).headers.get("x-amz-object-lock-retain-until-date", "")
+    if not shown.startswith(DATES["utc"].rstrip("Z")):
+        raise Fault(Rule.TRUE, "a retention ends at another time", shown, date)
+
+
+@step(weight=1.5, key=KEYS, age=AGES, date=tuple(DATES))
+def retain(w, key, age, date):
+    set_retention(w, pick(w, key, age), w.store, DATES[date])
 
 
 @step(weight=2, key=KEYS, age=AGES, call=("single", "batch"))

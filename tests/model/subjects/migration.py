@@ -1,46 +1,136 @@
 """An application moves in from the remote, with its users. It switches as soon as it is invited to."""
+import copy
 import dataclasses
 import enum
 import json
+import re
 
-from model import peers
-from model.machines import ANONYMOUS, iam_policy, succeeded
-from model.rules import Fault, Rule, Scope, begin, check, need, step, wait_for
+from model import clients, costs, peers
+from model.ledger import CROWD, Content
+from model.machines import ANONYMOUS, iam_policy, refusal, succeeded
+from model.rules import Fault, Rule, Scope, at_end, begin, check, need, remember, restored, step, wait_for
+from model.subjects.links import await_link
+from model.subjects.remotes import KEEP_EVERYTHING, KEEP_TAGS, KEEP_VERSIONS, cut_off_remote, write_profile
+from rig.util import MIB
 
 SCOPE = Scope(requires="remotes")
 APP = "app"
-NAMES = ("x", "y")
-Stage = enum.IntEnum("Stage", "BEFORE COPYING SWITCHED ENDED")
+NAMES = {"x": "x", "y": "y", "odd": clients.ODD_NAMES["spaces"]}
+CUSTOMERS = 20
+Stage = enum.IntEnum("Stage", "BEFORE COPYING SWITCHED ENDED LINKED_BACK")
+
+
+@dataclasses.dataclass(frozen=True)
+class Record:
+    """What the application expects under one key."""
+    content: Content | None  # None if it has deleted the key
+    tag: str | None = None
+    held: bool = False
 
 
 @dataclasses.dataclass
 class Migration:
+    kind: str  # of the bucket
     stage: Stage = Stage.BEFORE
-    objects: dict = dataclasses.field(default_factory=dict)
+    buckets: list = dataclasses.field(default_factory=lambda: [APP])
+    old: dict = dataclasses.field(default_factory=dict)  # the Record of each key at the old store
+    new: dict = dataclasses.field(default_factory=dict)  # and here, from the cut-over on
+    crowd: list = dataclasses.field(default_factory=list)
     secrets: list = dataclasses.field(default_factory=list)
     imported: bool = False  # since the last change of a user
     frozen: bool = False
     takes_uploads: bool = False
+    has_rule: bool = False
+    is_seeded: bool = False
 
 
 @begin
 def make_old_bucket(w):
-    w.remotes.peer.make_bucket(APP)
-    w.migration = Migration()
-    write_as_app(w, NAMES[0])
+    w.migration = Migration(w.setting["bucket"] if w.setting["peer"] in KEEP_VERSIONS else "plain")
+    w.remotes.peer.make_bucket(APP, w.migration.kind)
+    write_as_app(w, "x", 20_000)
 
 
 def reach(w, *stages):
     need(w.migration.stage in stages and not w.troubles)
 
 
-@step(weight=5, name=NAMES)
-def write_as_app(w, name):
-    switched = w.migration.stage >= Stage.SWITCHED
-    need(switched or not w.migration.frozen)
-    content = w.ledger.content(20_000)
-    (w.store if switched else w.remotes.peer).send("PUT", f"{APP}/{name}", body=content)
-    w.migration.objects[name] = content
+def home(w):
+    """Returns the store in which the application works now, and its records."""
+    if w.migration.stage >= Stage.SWITCHED:
+        return w.store, w.migration.new
+    need(not w.migration.frozen)
+    return w.remotes.peer, w.migration.old
+
+
+@step(weight=4, name=tuple(NAMES), size=(20_000, 300_000, 0))
+def write_as_app(w, name, size, tool=None):
+    (store, records), content = home(w), w.ledger.content(size)
+    clients.upload(store, f"{APP}/{NAMES[name]}", content, tool)
+    records[NAMES[name]] = Record(content)
+
+
+@step(weight=2, name=("y", "odd"), mib=(9, *clients.LARGE_MIB), tool=clients.TOOLS)
+def write_large_as_app(w, name, mib, tool):
+    clients.need_tool(tool)
+    need(w.ledger.has_room(mib * MIB) and w.migration.stage < Stage.SWITCHED)
+    write_as_app(w, name, mib * MIB, tool)
+    w.ledger.room -= mib * MIB
+
+
+@step(weight=5, change=("delete", "tag", "hold"), name=tuple(NAMES))
+def change_as_app(w, change, name):
+    (store, records), key = home(w), NAMES[name]
+    path, record = f"{APP}/{key}", need(records.get(key))
+    need(record.content)
+    if change == "delete":
+        store.send("DELETE", path)
+        records[key] = Record(None)
+    elif change == "tag":
+        need(store is w.store or w.setting["peer"] in KEEP_TAGS)
+        records[key] = dataclasses.replace(record, tag=w.ledger.name("v"))
+        clients.send_tag(store, path, {}, records[key].tag)
+    else:
+        need(w.migration.kind == "locked" and not record.held)
+        store.send("PUT", path, {"legal-hold": ""}, body="<LegalHold><Status>ON</Status></LegalHold>")
+        records[key] = dataclasses.replace(record, held=True)
+
+
+@step(weight=5)
+def write_crowd_as_app(w):
+    reach(w, Stage.BEFORE)
+    need("crowds" in w.subjects and not w.migration.crowd)
+    w.migration.crowd = [f"{CROWD}{number:04}" for number in range(2 * clients.CROWD_SIZE)]
+    clients.write_crowd(w.remotes.peer, [f"{APP}/{key}" for key in w.migration.crowd])
+
+
+@step(weight=0.7)
+def add_customers(w):
+    reach(w, Stage.BEFORE)
+    need(w.migration.buckets == [APP])
+    for number in range(CUSTOMERS):
+        w.migration.buckets.append(f"customer-{number:02}")
+        w.remotes.peer.send("PUT", w.migration.buckets[-1])
+
+
+@step("sync", weight=1.5)
+def seed_bucket(w):
+    """The operator has tried Godwit on a copy, before deciding to move."""
+    reach(w, Stage.BEFORE)
+    need(not w.migration.is_seeded)
+    w.store.make_bucket(APP, w.migration.kind)
+    w.migration.is_seeded = True
+    write_profile(w)
+    w.store.order(f"sync --from-profile far s3://{APP} s3://{APP}")
+
+
+@step("policy apply", weight=1.5)
+def set_old_rule(w):
+    reach(w, Stage.BEFORE)
+    need(w.setting["peer"] == "godwit")
+    rule = {"name": "yearly", "retention": {"maximum": "1y", "at_end": "erase"}}
+    w.remotes.peer.order("policy apply " + w.shell.write("old.json", {"version": 1, "bucket": APP, "rules": [rule]}))
+    w.migration.has_rule = True
 
 
 def set_old_policy(w, effect):
@@ -64,47 +154,132 @@ def freeze_old_bucket(w):
     w.migration.frozen = True
 
 
-@step("move start", weight=5)
-def start_move(w):
+def accept_if_doubted(w, said):
+    """Nobody replaces the old store, so such a doubt is a false alarm. Its advice must end it."""
+    if is_doubted := "remote accept far" in said:
+        w.report(Fault(Rule.CALM, "the old store is taken for another", said))
+        w.store.order("remote accept far")
+    return is_doubted
+
+
+def order_move(w, verb, options=""):
+    command = f"move {verb} far {' '.join(w.migration.buckets)} {options}"
+    result = w.store.order(command, may_fail=True)
+    if accept_if_doubted(w, result.said):
+        result = w.store.order(command, may_fail=True)
+    return result
+
+
+def advance(w, verb, options=""):
+    if not (result := order_move(w, verb, options)).ok:
+        raise Fault(Rule.CALM, f"godwit move {verb} is refused", result.err + result.out, ends_history=True)
+    return result
+
+
+def await_moves(w, is_done, what):
+    def are_done():
+        moves = w.store.admin("moves")["moves"]
+        accept_if_doubted(w, json.dumps(moves))
+        return all(map(is_done, moves))
+
+    if not wait_for(are_done):
+        raise Fault(Rule.CALM, what, w.store.ask("move status").said, ends_history=True)
+
+
+def await_listing(w):
+    await_moves(w, lambda move: move["last"]["done_ms"] and not move["read_trouble"], "a move never gets ready")
+
+
+def await_bytes(w):
+    await_moves(w, lambda move: not move["away_bytes"], "a move does not fetch all bytes")
+
+
+def metered(w, name, transfers):
+    return costs.job(w, name, w.migration.buckets, lambda: costs.sizes_in(w.store, APP), transfers)
+
+
+@step("move start", weight=3, then=("wait", "go_on", "outage"))
+def start_move(w, then):
     reach(w, Stage.BEFORE)
-    w.store.order(f"move start far {APP}")
-    w.migration.stage = Stage.COPYING
+    with metered(w, "a move", transfers=1):
+        said = advance(w, "start").said
+        w.migration.stage = Stage.COPYING
+        if then == "outage":
+            cut_off_remote(w, "midway")
+        elif then == "wait":
+            await_listing(w)
+            await_bytes(w)
+    if w.migration.has_rule and "yearly" not in w.store.ask(f"policy show {APP}").out and not re.search(r"\brules?\b", said):
+        raise Fault(Rule.KEPT, "a move neither copies nor names the rules of a bucket", said)
 
 
-@step("move cutover", weight=4)
+@step("move cutover", weight=3)
 def switch_clients(w):
+    """The operator deletes what the cut-over names as deleted at the old store."""
     reach(w, Stage.COPYING)
-    if not wait_for(lambda: "ready: clients may be switched after" in w.store.ask("move status").out):
-        raise Fault(Rule.CALM, "a move never gets ready", w.store.ask("move status").said, ends_history=True)
-    w.store.order(f"move cutover far {APP} --frozen")
-    w.migration.stage = Stage.SWITCHED
+    await_listing(w)
+    result = advance(w, "cutover", "--frozen")
+    w.migration.stage, w.migration.new = Stage.SWITCHED, dict(w.migration.old)
+    for key, record in w.migration.new.items():
+        if not record.content and re.search(rf"(?<!\w){re.escape(key)}(?!\w)", result.said):
+            w.store.send("DELETE", f"{APP}/{key}")
 
 
 @step("move switch")
 def switch_move(w):
     reach(w, Stage.SWITCHED)
-    w.store.order(f"move switch far {APP}")
+    advance(w, "switch")
 
 
-def await_bytes(w):
-    if not wait_for(lambda: not any(move["away_bytes"] for move in w.store.admin("moves")["moves"])):
-        raise Fault(Rule.CALM, "a move does not fetch all bytes", w.store.ask("move status").said, ends_history=True)
-
-
-@step("move prove")
+@step("move prove", weight=2)
 def prove_move(w):
-    """MinIO counts its objects in the background, and a proof rightly fails until it has."""
+    """MinIO counts its objects in the background, and the proof asks to be repeated until it has."""
+    def proof():
+        with metered(w, "a proof", transfers=1):
+            result = order_move(w, "prove", "--bytes")
+        return result.ok or "count" not in result.said
+
     reach(w, Stage.SWITCHED)
     await_bytes(w)
-    w.store.order(f"move prove far {APP} --bytes", may_fail=w.setting["peer"] == "minio")
+    wait_for(proof)
+    if not (result := w.shell.orders[-1][2]).ok:
+        raise refusal("move prove", result)
+    counted = next(move for move in w.store.admin("moves")["moves"] if move["bucket"] == APP)["proof"]["versions"]
+    there = len(existing(w, w.migration.old) if w.migration.kind == "plain" else w.remotes.peer.listing(APP))
+    if counted != there:
+        raise Fault(Rule.TRUE, "a proof miscounts the old store's versions", f"{counted} of {there}")
 
 
 @step("move end", weight=2)
 def end_move(w):
     reach(w, Stage.SWITCHED)
     await_bytes(w)
-    w.store.order(f"move end far {APP}")
+    advance(w, "end")
     w.migration.stage = Stage.ENDED
+
+
+@step("link add", weight=3)
+def replicate_back(w):
+    reach(w, Stage.ENDED)
+    need(w.setting["peer"] in KEEP_EVERYTHING and w.setting["key"] == "root" and "sites" not in w.subjects)
+    need(w.migration.kind != "plain" and not w.migration.frozen)
+    w.store.order(f"link add {APP} far")
+    w.migration.stage, w.migration.old = Stage.LINKED_BACK, w.migration.new
+
+
+@remember
+def state_of_move(w):
+    return copy.deepcopy(w.migration)
+
+
+@restored
+def go_on_from_earlier_state(w, then):
+    """The old store has not gone back. What the application has changed here since is given up, unless it is locked."""
+    now = w.migration
+    now.stage, now.is_seeded, now.imported = then.stage, then.is_seeded, False
+    now.new = {key: record for key, record in then.new.items() if now.new.get(key) == record}
+    if then.stage > Stage.BEFORE:
+        now.buckets, now.takes_uploads = list(then.buckets), then.takes_uploads
 
 
 @step(weight=2.5)
@@ -125,25 +300,78 @@ def disable_old_user(w):
     w.migration.imported = False
 
 
+@step(weight=2.5)
+def add_old_service_account(w):
+    need(w.migration.secrets)
+    keys = w.ledger.name("service"), w.ledger.name("secret-of-the-service-")
+    peers.mc(w.remotes.peer, f"admin user svcacct add peer ann --access-key {keys[0]} --secret-key {keys[1]}")
+    w.migration.secrets.append(keys)
+    w.migration.imported = False
+
+
+def export_users(w):
+    name = w.ledger.name("export")
+    peers.mc(w.remotes.peer, f"admin cluster iam export peer --output {name}.zip")
+    return name
+
+
+@step(weight=2)
+def restore_old_users(w):
+    """MinIO gets its users from its own export, as on new machines."""
+    need(w.migration.secrets)
+    peers.mc(w.remotes.peer, f"admin cluster iam import peer {export_users(w)}.zip")
+    w.migration.imported = False
+
+
 @step("move", weight=5)
 def import_users(w):
     need(w.migration.secrets and not w.migration.imported)
-    folder = w.ledger.name("export")
-    peers.mc(w.remotes.peer, f"admin cluster iam export peer --output {folder}.zip")
+    folder = export_users(w)
     w.shell.must(f"python3 -m zipfile -e {folder}.zip {folder}")
-    # It rightly refuses a service account of MinIO's root. The users' answers are checked all the same.
-    w.store.order(f"move --users {folder}/iam-assets", may_fail=True)
+    w.store.order(f"move --users {folder}/iam-assets")
     w.migration.imported = True
+
+
+def existing(w, records):
+    return w.migration.crowd + [key for key, record in records.items() if record.content]
+
+
+def differences(w, store, place):
+    for key, record in w.migration.new.items():
+        path = f"{APP}/{key}"
+        reply = store.get(path)
+        if not record.content:
+            if reply.status != 404:
+                yield Fault(Rule.TRUE, f"the application finds a deleted object {place}", reply.status, key)
+        elif (reply.status, reply.body) != (200, bytes(record.content)):
+            yield Fault(Rule.KEPT, f"the application misses a write {place}",
+                        f"{key} should be {record.content.name}, and is {reply.code or reply.body[:8]}", ends_history=True)
+        elif (found := (clients.tag_of(store, path), clients.locks_of(reply)[0])) != (record.tag, record.held):
+            yield Fault(Rule.KEPT, f"the application misses a tag or a hold {place}", f"{found} of {record}", key)
+        elif store is w.store:
+            yield from clients.faults_of_reading(store, path, {}, record.content)
+    if w.migration.crowd and (listed := store.current_keys(APP, CROWD)) != w.migration.crowd:
+        yield Fault(Rule.KEPT, f"the application misses keys {place}", f"{len(listed)} of {len(w.migration.crowd)}")
 
 
 @check
 def the_application_reads_its_writes(w):
-    if w.migration.stage < Stage.SWITCHED or w.troubles:
-        return
-    for name, content in w.migration.objects.items():
-        if (reply := w.store.get(f"{APP}/{name}")).body != bytes(content):
-            yield Fault(Rule.KEPT, f"the application misses a write at the stage {w.migration.stage.name}",
-                        f"{name} should be {content.name}, and is {reply.code or reply.body[:8]}")
+    """Until the move has ended, bytes may still come from the old store."""
+    stage = w.migration.stage
+    if stage >= Stage.ENDED or stage is Stage.SWITCHED and "remote" not in w.troubles:
+        yield from differences(w, w.store, "after the cut-over")
+    if stage is Stage.LINKED_BACK and not w.troubles:
+        await_link(w.store, APP)
+        yield from differences(w, w.remotes.peer, "on the way back")
+
+
+@at_end
+def a_move_can_be_completed(w):
+    if w.migration.stage is Stage.COPYING:
+        switch_clients(w)
+        yield from the_application_reads_its_writes(w)
+    if w.migration.stage is Stage.SWITCHED:
+        prove_move(w)
 
 
 def abilities(store, keys):

@@ -1,0 +1,75 @@
+"""`godwit cp`, `mv` and `sync` between the store and the remote. What they report as done must be there."""
+import shlex
+
+from model import clients, costs
+from model.ledger import BUCKET, KEYS
+from model.machines import refusal, succeeded
+from model.rules import Fault, Rule, Scope, begin, need, step
+from model.subjects.objects import ODD, is_out_of_reach, pick, record
+from model.subjects.remotes import KEEP_TAGS, write_profile
+from rig.util import MIB
+
+SCOPE = Scope(requires="remotes")
+SHELF = "shelf"
+SIZES = (20_000, *(mib * MIB for mib in clients.LARGE_MIB))
+
+
+@begin
+def make_shelf(w):
+    w.remotes.peer.make_bucket(SHELF)
+
+
+def transfer(w, command, content, may_refuse=False):
+    """Runs a command that carries @content over the line, and returns its result."""
+    write_profile(w)
+    if "remote" in w.troubles:
+        return w.store.order(command, may_fail=True)
+    with costs.job(w, f"godwit {command.split()[0]}", [SHELF], lambda: [content.size], transfers=1):
+        return w.store.order(command, may_fail=may_refuse)
+
+
+@step("cp", "mv", weight=5, command=("mv", "mv", "cp"), key=(*KEYS, ODD))
+def send_object(w, command, key):
+    version, peer = pick(w, key, "newest"), w.remotes.peer
+    need(not is_out_of_reach(w, version) and w.store.get(version.path).body == bytes(version.content))
+    target, tag = f"{SHELF}/{w.ledger.name('box')}/{version.key}", clients.tag_of(w.store, version.path)
+    loses_tag = bool(tag) and w.setting["peer"] not in KEEP_TAGS
+    line = shlex.join([command, "--to-profile=far", "--encryption=target", f"s3://{version.path}", f"s3://{target}"])
+    result = transfer(w, line, version.content, may_refuse=loses_tag)
+    is_gone = w.store.request("HEAD", version.path).status == 404
+    if is_gone and version.id is None:
+        w.ledger.delete(version)
+    if not (result.ok or "remote" in w.troubles or "tag" in result.said):
+        raise refusal(line, result)
+    if is_gone != (result.ok and command == "mv"):
+        raise Fault(Rule.TRUE, f"godwit {command} {'removes' if is_gone else 'keeps'} its source", result.said)
+    if result.ok and peer.get(target).body != bytes(version.content):
+        raise Fault(Rule.KEPT, f"the target of godwit {command} lacks the bytes", version)
+    if result.ok and (is_gone or "tags were copied" in result.said) and clients.tag_of(peer, target) != tag:
+        raise Fault(Rule.KEPT, f"the target of godwit {command} lacks the tags", result.said)
+
+
+@step("mv", "sync", weight=2, command=("mv", "sync"), size=SIZES)
+def send_file(w, command, size):
+    content = w.ledger.content(size)
+    w.shell.must(f"mkdir {content.name}")
+    path = w.shell.write(f"{content.name}/file", content)
+    result = transfer(w, f"{command} --profile far --endpoint {w.remotes.url} "
+                         f"{path if command == 'mv' else content.name} s3://{SHELF}/{content.name}/", content)
+    is_gone = not w.shell.run(f"rm {path}").ok
+    if (result.ok or is_gone) and w.remotes.peer.get(f"{SHELF}/{path}").body != bytes(content):
+        raise Fault(Rule.KEPT, f"the target of godwit {command} lacks the bytes", result.said)
+
+
+@step("cp", "mv", weight=2, command=("mv", "cp"), key=KEYS, size=SIZES[:2], tool=clients.TOOLS)
+def fetch_object(w, command, key, size, tool):
+    clients.need_tool(tool)
+    need(w.ledger.has_room(size))
+    content, peer, target = w.ledger.content(size), w.remotes.peer, f"{BUCKET}/{key}"
+    source = f"{SHELF}/{content.name}"
+    clients.upload(peer, source, content, tool)
+    result = transfer(w, f"{command} --from-profile far s3://{source} s3://{target}", content)
+    if (reply := w.store.get(target)).body == bytes(content):
+        record(w, key, content, reply)
+    elif result.ok or not succeeded(peer.request("HEAD", source)):
+        raise Fault(Rule.KEPT, f"the target of godwit {command} lacks the bytes", result.said)
