@@ -2,10 +2,8 @@
 release, so it imports nothing of this project."""
 from __future__ import annotations
 
-import gc
 import pathlib
 import re
-import sys
 
 import pytest
 
@@ -46,14 +44,3 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         name = f"tests/{item.nodeid}"
         if reason := reasons.get(name) or reasons.get(name.partition("[")[0]):
             item.add_marker(pytest.mark.xfail(reason=f"failed as listed, {reason}"))
-
-
-def pytest_runtest_logreport(report: pytest.TestReport) -> None:
-    """In release 0.4.0 a test that fails leaves its load running. The next test's cluster gets
-    the same addresses, and would receive those requests."""
-    history = sys.modules.get("rig.cluster.history")
-    if history is None or report.passed:
-        return
-    for each in gc.get_objects():
-        if type(each) is history.Load:
-            each.ending.set()
