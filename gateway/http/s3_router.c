@@ -53,18 +53,22 @@ static const char *const known[] = {
     "godwit-reseal",
 };
 
-/* What S3 has beside, with the sentence that refuses it. */
-#define ABSENT(X)                \
-    X("annotation")              \
-    X("append")                  \
-    X("metadataAnnotationTable") \
-    X("metadataConfiguration")   \
-    X("metadataInventoryTable")  \
-    X("metadataJournalTable")    \
-    X("metadataTable")           \
-    X("renameObject")            \
-    X("select")                  \
-    X("session")                 \
+/* What S3 or MinIO has beside, with the sentence that refuses it. */
+#define ABSENT(X)                 \
+    X("annotation")               \
+    X("append")                   \
+    X("default-storage-class")    \
+    X("metadataAnnotationTable")  \
+    X("metadataConfiguration")    \
+    X("metadataInventoryTable")   \
+    X("metadataJournalTable")     \
+    X("metadataTable")            \
+    X("renameObject")             \
+    X("replication-check")        \
+    X("replication-metrics")      \
+    X("replication-reset-status") \
+    X("select")                   \
+    X("session")                  \
     X("torrent")
 
 static const struct {
@@ -107,9 +111,6 @@ static const char *const complete[] = {
 
 /* Arguments of operations that have no name in the query. Clients also send
  * them empty. */
-static const char *const listing_arguments[] = {
-    "prefix",        "delimiter", "marker",   "max-keys",
-    "encoding-type", "query",     "calendar", NULL};
 static const char *const object_arguments[] = {
     "versionId",          "uploadId",      "partNumber", "max-parts",
     "part-number-marker", "encoding-type", NULL};
@@ -172,65 +173,48 @@ static enum s3_op judge_put(const struct s3_route_input *in, enum s3_op op,
     return op;
 }
 
-static bool has_any_param(const struct s3_route_input *in,
-                          const char *const *names)
-{
-    for (; *names != NULL; names++) {
-        if (find_param(in, *names) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns true if the request would also fit @found if it were meant for an
- * operation that is unknown here. */
-static bool is_ambiguous(const struct s3_route_input *in,
-                         const struct route *found)
-{
-    switch (found->op) {
-        /* Pages and probes add words such as ?download to these addresses, so
-         * only the names in ABSENT count there. */
-        case S3_OP_GetObject:
-        case S3_OP_HeadObject:
-        case S3_OP_HeadBucket:
-        case S3_OP_ListBuckets:
-            return false;
-        case S3_OP_ListObjects:
-            return !has_any_param(in, listing_arguments);
-        default: /* any operation on an upload has its uploadId */
-            return found->sub == NULL || strcmp(found->sub, "uploadId") == 0;
-    }
-}
-
 /* S3 names each new operation by a parameter without a value. */
-static bool is_operation_name(const struct request_param *p, bool is_read)
+static bool is_operation_name(const struct request_param *p)
 {
-    if (p->value[0] != '\0' || p->name[0] == '\0') {
-        return false;
-    }
-    if (is_read && !isalpha((unsigned char)p->name[0])) {
-        return false; /* such as a timestamp that bypasses a cache */
-    }
-    return !names_have(object_arguments, p->name) &&
+    return p->value[0] == '\0' && p->name[0] != '\0' &&
+           !names_have(object_arguments, p->name) &&
            strncasecmp(p->name, AMZ, strlen(AMZ)) != 0;
 }
 
 static bool names_unknown_operation(const struct s3_route_input *in)
 {
     for (size_t i = 0; i < in->param_count; i++) {
-        if (is_operation_name(&in->params[i], strcmp(in->method, "GET") == 0)) {
+        if (is_operation_name(&in->params[i])) {
             return true;
         }
     }
     return false;
 }
 
+/* Returns true if the request fits @found, but seems meant for an operation
+ * that is unknown here. Pages and probes add words such as ?nocache to what
+ * they read, so a read is refused only for a name that S3 is known to have. A
+ * write that is mistaken could destroy data. */
+static bool means_other_operation(const struct s3_route_input *in,
+                                  const struct route *found)
+{
+    if (found->op == S3_OP_ListParts) {
+        const char *get_part = find_param(in, "part");
+        return get_part != NULL && get_part[0] == '\0';
+    }
+    if (names_have(STRINGS("GET", "HEAD"), in->method)) {
+        return false;
+    }
+    /* Any operation on an upload has its uploadId. */
+    return (found->sub == NULL || strcmp(found->sub, "uploadId") == 0) &&
+           names_unknown_operation(in);
+}
+
 static enum s3_op judge(const struct s3_route_input *in,
                         const struct route *found, enum s3_error *refusal,
                         const char **why)
 {
-    if (is_ambiguous(in, found) && names_unknown_operation(in)) {
+    if (means_other_operation(in, found)) {
         return refuse(refusal, why, S3_NotImplemented, UNKNOWN);
     }
     switch (found->op) {

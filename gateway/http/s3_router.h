@@ -3,8 +3,8 @@
  * Pure functions. A request is an operation by its method, whether it names a
  * bucket and a key, and its sub-resource: the one query parameter that changes
  * what is meant (?acl, ?uploads). A sub-resource that S3 has and we have not is
- * refused by name, never taken for the plain operation. So is an unknown
- * parameter without a value, unless the request shows its operation otherwise.
+ * refused by name, never taken for the plain operation. So is a write with an
+ * unknown parameter without a value, unless it shows its operation otherwise.
  *
  * Source: AWS S3 API Reference, operations; "General purpose bucket naming
  * rules"; "Naming Amazon S3 objects"; "Virtual hosting of general purpose

@@ -50,6 +50,7 @@ def test_a_link_to_an_object_may_carry_other_parameters(raw, bucket, query):
 
 @pytest.mark.parametrize("query", [
     {"prefix": ""}, {"delimiter": "", "marker": "", "vendor-option": ""}, {"1699999999": ""},
+    {"nocache": ""}, {"k3x9": "", "v": "2"},
     {"metadata": "true"}, {"list-type": "2", "start-after": "", "vendor-option": ""},
     {"versions": "", "key-marker": ""}])
 def test_a_listing_may_carry_empty_and_unknown_parameters(raw, bucket, query):
@@ -60,4 +61,4 @@ def test_a_listing_may_carry_empty_and_unknown_parameters(raw, bucket, query):
 def test_an_unknown_operation_on_an_upload_does_not_abort_it(s3, raw, bucket):
     upload = {"uploadId": s3.create_multipart_upload(Bucket=bucket, Key="k")["UploadId"]}
     assert raw.request("DELETE", bucket, "k", {**upload, "part": "", "partNumber": "1"}).status == 501
-    assert raw.get(bucket, "k", query={**upload, "encoding-type": ""}).status == 200
+    assert raw.get(bucket, "k", query={**upload, "encoding-type": "", "nocache": ""}).status == 200

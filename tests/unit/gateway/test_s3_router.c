@@ -274,7 +274,7 @@ static void refusals_have_their_codes(void **state)
         {{"PUT", 1, 1, 0, {"uploadId=x"}}, S3_InvalidArgument},
         {{"PUT", 1, 1, 0, {"uploadId=x", "partNumber"}}, S3_InvalidArgument},
         {{"PUT", 1, 1, 0, {"partNumber=1"}}, S3_InvalidArgument},
-        {{"GET", 1, 0, 0, {"new", "id=x"}}, S3_NotImplemented},
+        {{"GET", 1, 0, 0, {"default-storage-class"}}, S3_NotImplemented},
         {{"POST", 1, 0, 0, {"new"}}, S3_NotImplemented},
         {{"POST", 1, 1, 0, {"new"}}, S3_NotImplemented},
         {{"GET", 1, 1, 0, {"part", "uploadId=x"}}, S3_NotImplemented},
