@@ -27,18 +27,29 @@ static const struct config_row table[] = {
     CLI_ROWS_END,
 };
 
+static void show_change(const struct options *o, struct answer *a)
+{
+    answer_warn(a);
+    answer_show(&o->common, a, NULL);
+}
+
 /* Make a group, or give one that is there another policy, or none. */
 static int put(const struct options *o, const char *name, bool update,
                struct err *err)
 {
     struct buf policy = {0};
+    struct answer a = {0};
     int rc = o->policy != NULL ? ready_policy_read(o->policy, &policy, err) : 0;
 
     if (rc == 0) {
-        rc = cli_show_post(&o->common, PATH,
-                           STRINGS("name", name, "update", update ? "" : NULL),
-                           &policy, NULL, err);
+        rc = cli_post(&o->common, PATH,
+                      STRINGS("name", name, "update", update ? "" : NULL),
+                      &policy, &a, err);
     }
+    if (rc == 0) {
+        show_change(o, &a);
+    }
+    answer_free(&a);
     buf_free(&policy);
     return rc;
 }
@@ -47,8 +58,15 @@ static int put(const struct options *o, const char *name, bool update,
 static int ask(const struct options *o, const char *method, const char *name,
                const char *user, struct err *err)
 {
-    return cli_show(&o->common, method, user != NULL ? PATH "/members" : PATH,
-                    STRINGS("name", name, "user", user), NULL, err);
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, method, user != NULL ? PATH "/members" : PATH,
+                     STRINGS("name", name, "user", user), &a, err);
+
+    if (rc == 0) {
+        show_change(o, &a);
+    }
+    answer_free(&a);
+    return rc;
 }
 
 static void print_groups(const struct json_node *json)

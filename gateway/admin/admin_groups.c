@@ -193,6 +193,41 @@ static int give_empty_policy(struct request *r, const char *account,
     return rc == ERR_PRECONDITION || rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* Returns true if the account @member has rights only from the group @name. */
+static bool depends_on_group(struct request *r, const struct meta_user *member,
+                             const char *name)
+{
+    struct meta_user *groups = NULL;
+    size_t count = 0;
+    bool depends = (member->policy == NULL ||
+                    strcmp(member->policy, ACCOUNTS_NO_RIGHTS) == 0) &&
+                   meta_groups_of(r->store->meta, member->name, false, &groups,
+                                  &count, NULL) == 0;
+
+    for (size_t i = 0; i < count && depends; i++) {
+        depends = groups[i].policy == NULL || strcmp(groups[i].name, name) == 0;
+    }
+    iam_call_free_rows(groups, count);
+    return depends;
+}
+
+static void warn_of_lost_rights(struct request *r, const char *first,
+                                size_t count)
+{
+    struct buf text = {0};
+
+    buf_printf(&text, "this leaves the account %s", first);
+    if (count > 1) {
+        buf_printf(&text, " and %zu more", count - 1);
+    }
+    buf_printf(&text,
+               " without rights, even in their own buckets; to give an owner's "
+               "rights back, run godwit user policy %s --clear",
+               count > 1 ? "NAME" : first);
+    admin_warn(r, (const char *)text.data);
+    buf_free(&text);
+}
+
 /* An account without any policy has an owner's rights. So before the member
  * @user, or every member if that is NULL, loses the policy of the group @name,
  * it gets one of its own that adds no right. */
@@ -201,17 +236,26 @@ static int keep_restricted(struct request *r, const char *name,
 {
     struct meta_user group = {.policy = NULL}, *members = NULL;
     bool holds_accounts = strchr(name, '/') == NULL;
-    size_t count = 0;
+    const char *first_dependent = NULL;
+    size_t count = 0, dependents = 0;
     int rc = meta_group_get(r->store->meta, name, &group, err);
 
     if (rc == 0 && holds_accounts && group.policy != NULL) {
         rc = meta_group_members(r->store->meta, name, &members, &count, err);
     }
     for (size_t i = 0; i < count && rc == 0; i++) {
-        if (members[i].policy == NULL &&
-            (user == NULL || strcmp(user, members[i].name) == 0)) {
+        if (user != NULL && strcmp(user, members[i].name) != 0) {
+            continue;
+        }
+        if (depends_on_group(r, &members[i], name) && dependents++ == 0) {
+            first_dependent = members[i].name;
+        }
+        if (members[i].policy == NULL) {
             rc = give_empty_policy(r, members[i].name, err);
         }
+    }
+    if (rc == 0 && first_dependent != NULL) {
+        warn_of_lost_rights(r, first_dependent, dependents);
     }
     iam_call_free_rows(members, count);
     meta_user_free(&group);

@@ -15,12 +15,21 @@ def test_losing_a_group_gives_no_right(server, kind, name, loss):
     server.cli("group", "add", name, "--policy", "writeonly")
     server.cli("group", "add", name, name)
     s3.put_object(**note)
-    assert server.cli("group", *loss.format(name).split()).stderr == b""
+    assert f"godwit user policy {name} --clear" in server.cli("group", *loss.format(name).split()).stderr.decode()
     for call in s3.get_object, s3.put_object:
         with refused(403):
             call(**note)
     server.cli("user", "policy", name, "--clear")
     s3.get_object(**note)
+
+
+def test_only_the_loss_of_the_last_policy_is_announced(server):
+    server.cli("user", "add", "twice")
+    for group in "first", "second":
+        server.cli("group", "add", group, "--policy", "readonly")
+        server.cli("group", "add", group, "twice")
+    assert server.cli("group", "rm", "first", "twice").stderr == b""
+    assert b"account twice without rights" in server.cli("group", "rm", "second", "twice").stderr
 
 
 def test_the_end_of_a_deny_is_announced(server, tmp_path):
