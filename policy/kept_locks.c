@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
+#include "base/text.h"
 #include "policy/store_policy.h"
 
 struct merge {
@@ -14,14 +15,45 @@ struct merge {
     unsigned renamed; /* the last number in a name that was made up */
 };
 
-static bool has_rule(const struct store_policy *p, const char *name)
+static const struct store_rule *find_rule(const struct store_policy *p,
+                                          const char *name)
 {
     for (size_t i = 0; p != NULL && i < p->count; i++) {
         if (strcmp(p->rules[i].name, name) == 0) {
+            return &p->rules[i];
+        }
+    }
+    return NULL;
+}
+
+static bool has_rule(const struct store_policy *p, const char *name)
+{
+    return find_rule(p, name) != NULL;
+}
+
+/* Where rules overlap, the longest minimum has the strictest mode. */
+static bool overlaps_compliance(const struct store_policy *p,
+                                const char *prefix)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const struct store_rule *r = &p->rules[i];
+        if (r->mode == STORE_MODE_COMPLIANCE &&
+            (text_starts(prefix, r->prefix) ||
+             text_starts(r->prefix, prefix))) {
             return true;
         }
     }
     return false;
+}
+
+static bool is_lowered(const struct merge *m, const struct store_rule *rule)
+{
+    const struct store_rule *namesake = find_rule(m->new, rule->name);
+
+    return namesake != NULL && namesake->minimum_ms != 0 &&
+           namesake->minimum_ms < rule->minimum_ms &&
+           text_starts(rule->prefix, namesake->prefix) &&
+           !overlaps_compliance(m->old, rule->prefix);
 }
 
 static bool is_kept(const struct merge *m, const struct store_rule *rule)
@@ -53,7 +85,8 @@ static void write_name(struct merge *m, const char *own)
     json_write_text(&m->w, "name", name);
 }
 
-static void write_lock(struct merge *m, const struct json_node *rule)
+static void write_lock(struct merge *m, const struct json_node *rule,
+                       bool with_minimum)
 {
     json_write_object(&m->w, NULL);
     write_name(m, json_text_or(rule, "name", ""));
@@ -61,8 +94,10 @@ static void write_lock(struct merge *m, const struct json_node *rule)
     copy(&m->w, json_at(rule, "prefix"));
     json_write_object(&m->w, "retention");
     copy(&m->w, json_at(rule, "retention.hold"));
-    copy(&m->w, json_at(rule, "retention.minimum"));
-    copy(&m->w, json_at(rule, "retention.mode"));
+    if (with_minimum) {
+        copy(&m->w, json_at(rule, "retention.minimum"));
+        copy(&m->w, json_at(rule, "retention.mode"));
+    }
     json_write_end(&m->w);
     json_write_end(&m->w);
 }
@@ -88,16 +123,18 @@ static void write_policy(struct merge *m, const char *present,
         copy(&m->w, rule);
     }
     JSON_EACH (rule, json_tree_root(tree), "rules") {
-        if (is_kept(m, &m->old->rules[i++])) {
-            write_lock(m, rule);
+        const struct store_rule *parsed = &m->old->rules[i++];
+        if (is_kept(m, parsed)) {
+            write_lock(m, rule, parsed->minimum_ms != 0);
         }
     }
     json_write_finish(&m->w);
     json_tree_free(tree);
 }
 
-void kept_locks_add(const char *present, const struct json_node *next,
-                    struct buf *out, struct buf *lines)
+/* Returns true if a minimum was lowered. */
+static bool merge_locks(const char *present, const struct json_node *next,
+                        bool may_lower, struct buf *out, struct buf *lines)
 {
     struct merge m = {.old = NULL};
     bool valid =
@@ -105,9 +142,15 @@ void kept_locks_add(const char *present, const struct json_node *next,
         (next == NULL ||
          store_policy_read(next->raw, next->raw_len, &m.new, NULL) == 0);
     size_t before = lines->len;
+    bool lowered = false;
 
     for (size_t i = 0; valid && i < m.old->count; i++) {
-        const struct store_rule *rule = &m.old->rules[i];
+        struct store_rule *rule = &m.old->rules[i];
+        if (may_lower && is_lowered(&m, rule)) { /* only its hold can stay */
+            rule->minimum_ms = 0;
+            rule->mode = STORE_MODE_NONE;
+            lowered = true;
+        }
         if (is_kept(&m, rule)) {
             buf_printf(
                 lines,
@@ -125,4 +168,17 @@ void kept_locks_add(const char *present, const struct json_node *next,
     }
     store_policy_free(m.old);
     store_policy_free(m.new);
+    return lowered;
+}
+
+void kept_locks_add(const char *present, const struct json_node *next,
+                    struct buf *out, struct buf *lines)
+{
+    (void)merge_locks(present, next, false, out, lines);
+}
+
+bool kept_locks_add_declared(const char *present, const struct json_node *next,
+                             struct buf *out, struct buf *lines)
+{
+    return merge_locks(present, next, true, out, lines);
 }

@@ -8,6 +8,8 @@
 #ifndef GODWIT_POLICY_KEPT_LOCKS_H
 #define GODWIT_POLICY_KEPT_LOCKS_H
 
+#include <stdbool.h>
+
 struct buf;
 struct json_node;
 
@@ -21,5 +23,10 @@ struct json_node;
  * refused. */
 void kept_locks_add(const char *present, const struct json_node *next,
                     struct buf *out, struct buf *lines);
+/* The same for the policy @next of a file, except that a rule of it may lower
+ * the governance minimum of its namesake. Returns true if one does. The
+ * existing versions must then be given that retention before @out is stored. */
+bool kept_locks_add_declared(const char *present, const struct json_node *next,
+                             struct buf *out, struct buf *lines);
 
 #endif

@@ -37,6 +37,8 @@
 #include "store/documents/s3_names.h"
 #include "store/identity/ready_policies.h"
 
+/* The versions of one request, which may have to change each of them. */
+#define RETAIN_SLICE "1000"
 #define SECRET_FILE_MAX 4096
 #define EACH(n, parent)                                                 \
     for (const struct json_node *n = (parent) != NULL ? (parent)->first \
@@ -248,16 +250,50 @@ static int apply_settings(struct declaration *d, const struct bucket *b,
     return rc;
 }
 
-/* The bucket's policy of godwit policy; @was is its present text. */
-static int apply_rules(struct declaration *d, const struct json_node *n,
-                       const struct bucket_wishes *w, const char *was,
-                       struct err *err)
+/* Lets all versions keep the retention that the policy @next would end. */
+static int retain_versions(struct declaration *d, const struct buf *next,
+                           struct err *err)
 {
+    struct answer slice = {0};
+    const char *after = NULL;
+    int rc;
+
+    do {
+        rc = answer_post(d->client, "/-/apply",
+                         STRINGS("bucket", d->name, "retain", "", "slice",
+                                 RETAIN_SLICE, "slice-after", after),
+                         next, &slice, err);
+        after = json_text_or(slice.root, "slice_next", NULL);
+        if (rc == 0 && after == NULL) { /* behind a load balancer */
+            rc = err_set(err, ERR_UNSUPPORTED,
+                         "upgrade all servers before you lower a minimum");
+        }
+    } while (rc == 0 && after != NULL && after[0] != '\0');
+    answer_free(&slice);
+    return rc;
+}
+
+/* The bucket's policy of godwit policy; @now is what the server says it has. */
+static int apply_rules(struct declaration *d, const struct json_node *n,
+                       const struct bucket_wishes *w,
+                       const struct json_node *now, struct err *err)
+{
+    const char *was = json_text_or(now, "document", "");
+    bool lowers = false;
     struct store_policy *policy = NULL;
     struct buf text = {0}, periods = {0}, locks = {0};
     int rc = store_policy_read(n->raw, n->raw_len, &policy, err);
 
-    kept_locks_add(was, n, &text, &locks);
+    if (json_is_true(now, "can_retain")) {
+        lowers = kept_locks_add_declared(was, n, &text, &locks);
+    } else {
+        kept_locks_add(was, n, &text, &locks);
+    }
+    if (lowers) {
+        buf_str(&locks,
+                "the lower minimum applies to new objects; existing versions "
+                "keep their retention\n");
+    }
     if (rc == 0 && strcmp(policy->bucket, d->name) != 0) {
         rc = err_set(err, ERR_BAD_INPUT, "bucket: must be %s", d->name);
     } else if (rc == 0 && store_policy_locks(policy) &&
@@ -275,9 +311,12 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
             lock_warnings_erasing(policy, &locks);
             lock_warnings_residency(policy, &locks);
         }
-        rc = d->writes
-                 ? answer_post(d->client, "/-/policy", NULL, &text, NULL, err)
-                 : 0;
+        if (d->writes && lowers) {
+            rc = retain_versions(d, &text, err);
+        }
+        if (rc == 0 && d->writes) {
+            rc = answer_post(d->client, "/-/policy", NULL, &text, NULL, err);
+        }
     }
     say(d, &d->warnings, "", locks.data);
     store_policy_free(policy);
@@ -472,8 +511,7 @@ static int apply_bucket(struct declaration *d, const struct json_node *n,
     w.public_read = access != NULL ? WISH_KEEP : public_read;
     rc = rc == 0 ? apply_settings(d, &b, n, &w, err) : rc;
     if (rc == 0 && rules != NULL) {
-        rc = apply_rules(d, rules, &w, json_text_or(now.root, "document", ""),
-                         err);
+        rc = apply_rules(d, rules, &w, now.root, err);
     }
     if (rc == 0) {
         rc = apply_s3_rules(d, &b, &cors_rules, n, err);

@@ -2,7 +2,9 @@
  *
  *     ?bucket=B   says what the bucket has, and whether the store could give it
  *                 &ec, &compression and the body's "policy"; changes nothing
- *     ?user=U     makes a user of root's account what the body says
+ *     ?bucket=B&retain   lets a slice of its versions keep the retention that
+ * the policy in the body would take from them ?user=U     makes a user of
+ * root's account what the body says
  *
  * With &check, it finds the same refusals and changes nothing.
  */
@@ -18,15 +20,19 @@
 #include "gateway/access/user_keys.h"
 #include "gateway/access/user_policies.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/rule_retention.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_class.h"
 #include "meta/meta.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/acl.h"
 #include "policy/iam_check.h"
+#include "policy/store_policy.h"
+#include "store/documents/bucket_policy.h"
 #include "store/documents/rules_json.h"
 #include "store/identity/principals.h"
 #include "store/identity/user_names.h"
+#include "store/jobs/key_slice.h"
 #include "store/keys/secret.h"
 #include "store/objects/bucket_rules.h"
 #include "store/sites/site_state.h"
@@ -164,6 +170,7 @@ static int judge_bucket(struct request *r, const char *name, struct err *err)
     put_or(r, "compression", b.config[META_CONFIG_COMPRESSION].value,
            "default");
     put_or(r, "document", b.config[META_CONFIG_STORE_POLICY].value, "");
+    json_write_bool(r->json, "can_retain", true);
     put_settings(r, b.config);
     put_unknown_principals(r);
     if (rc == 0) {
@@ -176,6 +183,38 @@ static int judge_bucket(struct request *r, const char *name, struct err *err)
     rc = rc == 0 ? admin_policy_judge(r, &b, request_param(r, "ec"),
                                       json_at(r->body, "policy"), err)
                  : rc;
+    meta_bucket_free(&b);
+    return rc;
+}
+
+static int retain_versions(struct request *r, const char *name, struct err *err)
+{
+    struct store_policy *present = NULL, *next = NULL;
+    struct meta_bucket b = {.owner = NULL};
+    struct key_slice slice;
+    int rc;
+
+    if (request_param(r, "check") != NULL) {
+        return err_set(err, ERR_BAD_INPUT, "give either retain or check");
+    }
+    if (!admin_read_slice(r, &slice)) {
+        return ADMIN_REPLIED;
+    }
+    if (store_policy_read(r->body->raw, r->body->raw_len, &next, err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, "policy");
+    }
+    rc = meta_bucket_get(r->store->meta, name, &b, err);
+    if (rc == 0) {
+        present = policy_of_bucket(&b);
+    }
+    if (present != NULL) {
+        rc = rule_retention_preserve(r, present, next, &slice, err);
+    }
+    json_write_bool(r->json, "exists", true);
+    put_or(r, "document", b.config[META_CONFIG_STORE_POLICY].value, "");
+    admin_write_slice(r, &slice);
+    store_policy_free(present);
+    store_policy_free(next);
     meta_bucket_free(&b);
     return rc;
 }
@@ -334,8 +373,14 @@ static int apply_user(struct request *r, const char *name, struct err *err)
 int admin_apply(struct request *r, struct err *err)
 {
     const char *bucket = request_param(r, "bucket");
-    int rc = bucket != NULL ? judge_bucket(r, bucket, err)
-                            : apply_user(r, request_param_text(r, "user"), err);
+    int rc;
 
+    if (bucket == NULL) {
+        rc = apply_user(r, request_param_text(r, "user"), err);
+    } else if (request_param(r, "retain") != NULL) {
+        rc = retain_versions(r, bucket, err);
+    } else {
+        rc = judge_bucket(r, bucket, err);
+    }
     return admin_identity_error(r, rc, err);
 }

@@ -582,7 +582,7 @@ static int judge_declared(struct request *r, const struct meta_bucket *b,
     struct buf text = {0}, lines = {0};
     int rc;
 
-    kept_locks_add(present, document, &text, &lines);
+    (void)kept_locks_add_declared(present, document, &text, &lines);
     rc = store_policy_read(text.data, text.len, &policy, err);
     if (rc == 0 && strcmp(present, (const char *)text.data) != 0) {
         rc = judge_new(r, b, old, policy, err);

@@ -1,6 +1,7 @@
 """Goal: the holds and minimums of a bucket's policy are reported, replicated and guarded as Object Lock is,
 and none ends in silence; P7. Method: two linked stores, of which the first has two partitions."""
 import contextlib
+import datetime
 import io
 import json
 import tarfile
@@ -113,15 +114,19 @@ def test_a_deletion_may_overtake_the_scan(pair, set_rules):
     eventually(lambda: keys_of(pair.far, "hasty") == [])
 
 
-def test_the_scan_reaches_the_end_of_a_long_bucket(pair, set_rules):
-    versioned(pair.root, "long")
+def fill_beyond_a_page(pair, bucket):
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w") as tar:
         for number in range(1200):
             tar.addfile(tarfile.TarInfo(f"a/{number}"))
-    pair.root.s3.put_object(Bucket="long", Key="all.tar", Body=archive.getvalue(),
+    pair.root.s3.put_object(Bucket=bucket, Key="all.tar", Body=archive.getvalue(),
                             Metadata={"snowball-auto-extract": "true"})
-    assert len(keys_of(pair.root, "long")) == 1000
+    assert len(keys_of(pair.root, bucket)) == 1000
+
+
+def test_the_scan_reaches_the_end_of_a_long_bucket(pair, set_rules):
+    versioned(pair.root, "long")
+    fill_beyond_a_page(pair, "long")
     pair.far.s3.create_bucket(Bucket="long", ObjectLockEnabledForBucket=True)
     pair.here.cli("link", "add", "long", "dr", "--prefix", "z")
     last = put(pair.root, "long", "z")
@@ -166,3 +171,59 @@ def test_no_restart_or_restore_ends_a_lock(set_rules, tmp_path):
         said = run_godwit("catalogue", "restore", "--data", server.data, "--from", backup, "--force")
         assert "Policies that keep a later hold or minimum: 1" in said.stdout
         assert json.loads(server.start().cli("policy", "show", "held").stdout)["rules"] == [HOLD, YEAR]
+
+
+@pytest.fixture
+def declare(pair, tmp_path):
+    def run(bucket, minimum, *flags):
+        policy = document(bucket, {"name": "keep", "retention": {"minimum": minimum}})
+        (tmp_path / "store.json").write_text(json.dumps({"buckets": {bucket: {"policy": policy}}}))
+        return pair.here.cli("apply", str(tmp_path / "store.json"), *flags, check=False)
+    return run
+
+
+def retained_days(caller, version):
+    head = caller.s3.head_object(**version)
+    return round((head["ObjectLockRetainUntilDate"] - head["LastModified"]) / datetime.timedelta(days=1))
+
+
+def test_a_file_lowers_a_minimum_only_for_new_objects(pair, declare):
+    pair.root.s3.create_bucket(Bucket="lowered")
+    fill_beyond_a_page(pair, "lowered")
+    old = [{"Bucket": "lowered", "Key": f"a/{number}", "VersionId": "null"} for number in range(0, 1200, 37)]
+    pair.here.cli("bucket", "set", "lowered", "--versioning", "on")
+    pair.far.s3.create_bucket(Bucket="lowered", ObjectLockEnabledForBucket=True)
+    pair.here.cli("link", "add", "lowered", "dr", "--prefix", "z")
+    replicated = [put(pair.root, "lowered", "z"), put(pair.root, "lowered", "z")]
+    pair.root.s3.delete_object(Bucket="lowered", Key="z")
+    assert declare("lowered", "900d").returncode == 0
+    replicated.append(put(pair.root, "lowered", "z-under-the-rule"))
+    settle(pair, "lowered")
+
+    assert b"existing versions keep" in declare("lowered", "30d", "--check").stderr
+    done = declare("lowered", "30d")
+    assert done.returncode == 0, done.stderr
+    assert retained_days(pair.root, put(pair.root, "lowered", "new")) == 30
+    assert {retained_days(pair.root, version) for version in old + replicated} == {900}
+    settle(pair, "lowered")
+    assert {retained_days(pair.far, version) for version in replicated} == {900}
+    again = declare("lowered", "30d")
+    assert (again.stdout, again.stderr) == (b"no difference\n", b"")
+
+
+def test_a_lowered_rule_keeps_its_hold(pair, declare, set_rules):
+    versioned(pair.root, "disputed")
+    set_rules(pair.here, "disputed", {"name": "keep", "retention": {"minimum": "900d", "hold": True}})
+    assert b"the hold of rule keep stays" in declare("disputed", "30d").stderr
+    new = put(pair.root, "disputed", "new")
+    assert (lock(pair.root, new), retained_days(pair.root, new)) == ((True, "GOVERNANCE"), 30)
+
+
+def test_a_minimum_stays_if_a_version_cannot_take_it_over(pair, declare):
+    pair.root.s3.create_bucket(Bucket="mixed", ObjectLockEnabledForBucket=True)
+    put(pair.root, "mixed", "strict", ObjectLockMode="COMPLIANCE",
+        ObjectLockRetainUntilDate=datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=2))
+    assert declare("mixed", "900d").returncode == 0
+    done = declare("mixed", "30d")
+    assert done.returncode == 1 and b"strict has another retention" in done.stderr, done
+    assert b"900d" in pair.here.cli("policy", "show", "mixed").stdout
