@@ -2,6 +2,7 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/check.h"
@@ -107,15 +108,25 @@ static void empty(struct slot *s)
 
 /* ---- opening ---- */
 
+static enum readings_outcome classify_failure(const struct slot *s)
+{
+    if (s->rc == ERR_NO_KEY) {
+        return READINGS_GONE;
+    }
+    /* Credentials that have expired give ERR_DENIED too. */
+    if (s->rc == ERR_DENIED && strstr(s->err.text, "AccessDenied") != NULL) {
+        return READINGS_DENIED;
+    }
+    return s->rc == ERR_LIMIT ? READINGS_UNREADABLE : READINGS_FAILED;
+}
+
 static enum readings_outcome open_slot(struct readings_fetcher *f,
                                        const struct slot *s,
                                        const struct buf **text, struct err *err)
 {
     if (s->rc != 0) {
         *err = s->err;
-        return s->rc == ERR_NO_KEY  ? READINGS_GONE
-               : s->rc == ERR_LIMIT ? READINGS_UNREADABLE
-                                    : READINGS_FAILED;
+        return classify_failure(s);
     }
     if (f->opener != NULL) {
         *text = &f->text;

@@ -19,6 +19,7 @@ enum readings_outcome {
     READINGS_READ,
     READINGS_GONE,       /* it was deleted after the listing */
     READINGS_UNREADABLE, /* it arrived, and is of no use with these keys */
+    READINGS_DENIED,     /* a policy forbids this user to read it */
     READINGS_FAILED,     /* it did not arrive */
 };
 

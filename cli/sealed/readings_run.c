@@ -33,7 +33,17 @@
 struct omitted {
     uint64_t objects;  /* that are unreadable */
     uint64_t readings; /* that were too large for a line */
+    /* Those of the @objects that no rule has gathered. Nothing shows that they
+     * are readings, so they fail no hour. */
+    uint64_t singles;
 };
+
+static void add_omitted(struct omitted *sum, const struct omitted *more)
+{
+    sum->objects += more->objects;
+    sum->readings += more->readings;
+    sum->singles += more->singles;
+}
 
 struct run {
     struct readings_job *job;
@@ -151,10 +161,14 @@ static void make_mark(const struct readings_job *job,
         digest_piece(&d, &b);
     }
     text_hex(sum, digest_final(&d, sum), mark);
-    snprintf(mark + strlen(mark), PARQUET_MARK_SIZE - strlen(mark),
-             omitted->readings > 0 ? " skipped %" PRIu64 " %" PRIu64
-                                   : " skipped %" PRIu64,
-             omitted->objects, omitted->readings);
+    buf_printf(&b, "%s skipped %" PRIu64, mark, omitted->objects);
+    if (omitted->readings > 0 || omitted->singles > 0) {
+        buf_printf(&b, " %" PRIu64, omitted->readings);
+    }
+    if (omitted->singles > 0) {
+        buf_printf(&b, " %" PRIu64, omitted->singles);
+    }
+    snprintf(mark, PARQUET_MARK_SIZE, "%s", (const char *)b.data);
     buf_free(&b);
 }
 
@@ -169,9 +183,9 @@ static bool is_current(const struct readings_job *job,
     *omitted = (struct omitted){0};
     if (job->folder == NULL ||
         !readings_folder_mark(job->folder, hour->start_ms, has) ||
-        sscanf(has, "%*s skipped %19" SCNu64 " %19" SCNu64, &omitted->objects,
-               &omitted->readings) < 1 ||
-        ((omitted->objects > 0 || omitted->readings > 0) &&
+        sscanf(has, "%*s skipped %19" SCNu64 " %19" SCNu64 " %19" SCNu64,
+               &omitted->objects, &omitted->readings, &omitted->singles) < 1 ||
+        ((omitted->objects > omitted->singles || omitted->readings > 0) &&
          !job->skip_unreadable)) {
         return false;
     }
@@ -218,9 +232,13 @@ static int take_reading(void *arg, const struct reading *r, struct err *err)
 }
 
 static bool stops_hour(const struct readings_job *job,
+                       const struct readings_object *o,
                        enum readings_outcome outcome)
 {
-    return outcome == READINGS_FAILED ||
+    if (o->kind != READINGS_LINES) {
+        return outcome == READINGS_FAILED;
+    }
+    return outcome == READINGS_FAILED || outcome == READINGS_DENIED ||
            (outcome == READINGS_UNREADABLE && !job->skip_unreadable);
 }
 
@@ -231,19 +249,23 @@ static int after_object(void *arg, const struct readings_object *o,
     const char *bucket = run->job->source.bucket;
 
     progress_add(run->progress, (int64_t)o->size);
-    if (stops_hour(run->job, outcome)) {
+    if (stops_hour(run->job, o, outcome)) {
         say("s3://%s/%s: %s", bucket, o->name, err->text);
         return err_set(err, ERR_IO, "%s",
-                       outcome == READINGS_FAILED
+                       outcome != READINGS_UNREADABLE
                            ? "an object could not be fetched"
                            : "an object is unreadable; --skip-unreadable omits "
                              "such objects");
     }
-    if (outcome == READINGS_UNREADABLE &&
-        run->omitted.objects + run->hour_omitted.objects++ < SKIPS_NAMED) {
+    /* The next run may find it, or have the right to read it. */
+    run->hour_shrank |= outcome == READINGS_GONE || outcome == READINGS_DENIED;
+    if (outcome == READINGS_READ || outcome == READINGS_GONE) {
+        return 0;
+    }
+    run->hour_omitted.singles += o->kind != READINGS_LINES;
+    if (run->omitted.objects + run->hour_omitted.objects++ < SKIPS_NAMED) {
         say("skipped s3://%s/%s: %s", bucket, o->name, err->text);
     }
-    run->hour_shrank |= outcome == READINGS_GONE;
     return 0;
 }
 
@@ -279,8 +301,7 @@ static void count_hour(struct run *run, const struct readings_hour *hour,
     }
     run->written += !is_needless(run, hour);
     run->readings += run->hour_readings;
-    run->omitted.objects += run->hour_omitted.objects;
-    run->omitted.readings += run->hour_omitted.readings;
+    add_omitted(&run->omitted, &run->hour_omitted);
 }
 
 static void begin_progress(struct run *run, const char *label, uint64_t bytes)
@@ -307,7 +328,7 @@ static int survey_object(void *arg, const struct readings_object *o,
 
     (void)err;
     progress_add(run->progress, (int64_t)o->size);
-    return stops_hour(run->job, outcome) ? ERR_IO : 0;
+    return stops_hour(run->job, o, outcome) ? ERR_IO : 0;
 }
 
 /* Surveys the first hours. Failures are reported when they are read again. */
@@ -405,8 +426,9 @@ static int write_hours(struct run *run, struct err *err)
         stale[i] =
             !is_current(run->job, &run->plan.hours[i], run->sealed, &omitted);
         bytes += stale[i] ? run->plan.hours[i].bytes : 0;
-        run->omitted.objects += stale[i] ? 0 : omitted.objects;
-        run->omitted.readings += stale[i] ? 0 : omitted.readings;
+        if (!stale[i]) {
+            add_omitted(&run->omitted, &omitted);
+        }
         run->current += !stale[i];
     }
     begin_progress(run, "readings", bytes);
@@ -603,6 +625,20 @@ static void print_counts(const struct run *run)
     fflush(stdout);
 }
 
+/* Returns true if objects were unreadable, and none is known to have opened. */
+static bool opened_nothing(const struct run *run)
+{
+    const struct omitted *omitted = &run->omitted;
+    size_t gathered = 0;
+
+    for (size_t i = 0; i < run->plan.count; i++) {
+        gathered += run->plan.objects[i].kind == READINGS_LINES;
+    }
+    return omitted->objects > 0 && run->readings == 0 &&
+           omitted->objects - omitted->singles >= gathered &&
+           omitted->objects + run->plan.puts >= run->plan.count;
+}
+
 int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
 {
     struct run run = {.job = job, .sealed = job->identities.count > 0};
@@ -626,8 +662,7 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
     if (rc == 0 && run.failed > 0) {
         rc = err_set(err, ERR_IO, "%" PRIu64 " of %zu hours failed", run.failed,
                      run.plan.hour_count);
-    } else if (rc == 0 && run.omitted.objects > 0 && run.readings == 0 &&
-               run.omitted.objects + run.plan.puts >= run.plan.count) {
+    } else if (rc == 0 && opened_nothing(&run)) {
         rc = err_set(err, ERR_IO,
                      "no object could be opened: is this the right key?");
     } else if (rc == 0 && !job->skip_unreadable &&

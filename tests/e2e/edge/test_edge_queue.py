@@ -7,6 +7,7 @@ import errno
 import json
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
@@ -16,6 +17,7 @@ import pytest
 from rig.cut_line import CutLine
 from rig.edge import edge_agent, edge_device
 from rig.edge.edge_mqtt import Broker
+from rig.server import run_godwit
 from rig.util import MIB, eventually, need
 
 make_agent = edge_agent.make_agent
@@ -479,3 +481,38 @@ def test_readings_from_before_their_rule_count_once(make_device, store):
     rows = sorted(map(json.loads, printed.splitlines()), key=lambda row: row["n"])
     assert [row["key"] for row in rows] == ["s/put", "s/topic", "s/large", "s/put"]
     assert (rows[0]["meta_unit"], rows[1]["time"]) == ("C", "2020-03-04T09:00:00.120Z")
+
+
+def test_an_unreadable_object_from_before_the_rule_fails_no_export(make_device, store, tmp_path):
+    def export(*flags):
+        return store.cli("readings", "--ca", store.tls_ca, *flags, "--json",
+                         "s3://sensors/" + d.key(""), "--output", str(tmp_path / "table"), check=False)
+
+    def counts(key):
+        done = export("--identity", str(key))
+        assert done.returncode == 0, done.stderr.decode()
+        return [json.loads(done.stdout)[name] for name in ("files_written", "objects_skipped")]
+
+    d = make_device()
+    set_policy(d, {"gather": [{"prefix": "s/"}]})
+    d.give("s/1", b'{"n": 1}')
+    flush(d)
+    trial_key, trial = tmp_path / "trial.key", d.key("s/topic/20200304T090000.120Z-00119f3a2b1c")
+    recipient = run_godwit("identity", "add", "--output", str(trial_key)).stdout.split()[-1]
+    (tmp_path / "trial").write_text('{"n": 0}')
+    run_godwit("seal", "-r", recipient, "--output", str(tmp_path / "sealed"), str(tmp_path / "trial"))
+    store.boto.put_object(Bucket="sensors", Key=trial, Body=(tmp_path / "sealed").read_bytes())
+    both_keys = tmp_path / "both.key"
+    both_keys.touch(0o600)
+    both_keys.write_text(pathlib.Path(d.owner).read_text() + trial_key.read_text())
+    assert export().returncode == 1
+    assert counts(d.owner) == [2, 1]
+    assert counts(d.owner) == [0, 1]
+    assert counts(both_keys) == [1, 0]
+
+    store.boto.put_bucket_policy(Bucket="sensors", Policy=json.dumps({"Statement": [
+        {"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::sensors/" + trial}]}))
+    shutil.rmtree(tmp_path / "table")
+    assert counts(both_keys) == [2, 1]
+    store.boto.delete_bucket_policy(Bucket="sensors")
+    assert counts(both_keys) == [1, 0]
