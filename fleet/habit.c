@@ -17,6 +17,7 @@ void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms)
     if (h->since_ms == 0 || h->since_ms > now_ms) {
         *h = (struct habit){.since_ms = now_ms,
                             .lost_ms = h->lost_ms,
+                            .unplanned_ms = h->unplanned_ms,
                             .rejected_ms = h->rejected_ms};
         return;
     }
@@ -36,14 +37,26 @@ static bool has_grown(const struct json_node *before,
     return json_u64_or(report, counter, 0) > json_u64_or(before, counter, 0);
 }
 
+/* The same for a counter that begins at 0 with each start of the agent. */
+static bool has_moved(const struct json_node *before,
+                      const struct json_node *report, const char *counter)
+{
+    uint64_t count = json_u64_or(report, counter, 0);
+
+    return count > 0 && count != json_u64_or(before, counter, 0);
+}
+
 void habit_note_losses(struct habit *h, const struct json_node *before,
                        const struct json_node *report, uint64_t now_ms)
 {
-    /* These are among the rejected ones. Each start counts them from 0. */
-    uint64_t discarded = json_u64_or(report, "discarded", 0);
-    bool discards =
-        discarded > 0 && discarded != json_u64_or(before, "discarded", 0);
+    /* These are among the rejected ones. */
+    bool discards = has_moved(before, report, "discarded");
+    bool over_budget = has_moved(before, report, "budget_refused_objects");
 
+    if ((discards && !over_budget) || has_grown(before, report, "damaged") ||
+        has_moved(before, report, "overwritten")) {
+        h->unplanned_ms = now_ms;
+    }
     if (discards || has_grown(before, report, "shed") ||
         has_grown(before, report, "damaged")) {
         h->lost_ms = now_ms;
@@ -79,6 +92,7 @@ void habit_put(const struct habit *h, const char *report, size_t len,
     if (h->lost_ms != 0 || h->rejected_ms != 0) {
         json_write_u64(&w, "lost_ms", h->lost_ms);
         json_write_u64(&w, "rejected_ms", h->rejected_ms);
+        json_write_u64(&w, "unplanned_ms", h->unplanned_ms);
     }
     json_write_finish(&w);
     /* Only an empty object has no quote. */
@@ -104,6 +118,7 @@ void habit_read(const char *stored, struct habit *out)
         .gap_ms = json_u64_or(habit, "gap_ms", 0),
         .earlier_gap_ms = json_u64_or(habit, "earlier_gap_ms", 0),
         .lost_ms = json_u64_or(habit, "lost_ms", 0),
+        .unplanned_ms = json_u64_or(habit, "unplanned_ms", 0),
         .rejected_ms = json_u64_or(habit, "rejected_ms", 0)};
     json_tree_free(tree);
 }

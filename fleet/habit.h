@@ -32,6 +32,8 @@ struct habit {
     uint64_t earlier_gap_ms;
     /* When a report last told of more lost, or rejected, objects; or 0. */
     uint64_t lost_ms, rejected_ms;
+    /* The same for a loss that none of the device's settings asks for. */
+    uint64_t unplanned_ms;
 };
 
 /* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the

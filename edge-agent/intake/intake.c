@@ -272,6 +272,9 @@ void intake_status(struct intake *in, struct json_writer *w)
     if (in->discarded > 0) {
         json_write_u64(w, "discarded", in->discarded);
     }
+    if (in->overwritten > 0) {
+        json_write_u64(w, "overwritten", in->overwritten);
+    }
     gather_status(in->gather, w);
 }
 
@@ -298,6 +301,13 @@ void intake_shed_file(struct intake *in, const char *name, uint64_t bytes)
     spool_count(in->spool, SPOOL_SHED, bytes);
     tally_add(&in->tallies[INTAKE_SHED], name, strlen(name),
               "a watched file on a full disk, or overwritten while it waited");
+}
+
+void intake_overwritten_file(struct intake *in, const char *name,
+                             uint64_t bytes)
+{
+    in->overwritten++;
+    intake_shed_file(in, name, bytes);
 }
 
 static void shorten(int *timeout_ms, uint64_t ms)

@@ -188,6 +188,9 @@ void intake_discarded(struct intake *in, const char *key, size_t key_len,
                       const char *why);
 /* Counts and logs a file that was dropped by the rule for a full spool. */
 void intake_shed_file(struct intake *in, const char *name, uint64_t bytes);
+/* The same for a file that was overwritten while it waited. */
+void intake_overwritten_file(struct intake *in, const char *name,
+                             uint64_t bytes);
 
 /* Call before the loop waits and before intake_commit. Logs the summaries and
  * stores the gathered readings that are due, and shortens *@timeout_ms (-1:

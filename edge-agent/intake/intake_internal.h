@@ -45,7 +45,7 @@ struct intake {
     void *changed_arg;
     struct budget budget;
     struct tally tallies[INTAKE_EVENTS];
-    uint64_t discarded;  /* since the start */
+    uint64_t discarded, overwritten; /* since the start */
     uint64_t counted_ms; /* when counters were last saved for their own sake */
     struct shrink *shrink; /* for small texts; NULL: none yet */
     unsigned streams;      /* large texts that are shrunk now */

@@ -33,7 +33,11 @@
  * servers of release 0.4.0 send no severity. */
 static const char *const advice_alarms[] = {"device-gathers-nothing",
                                             "device-objects-rejected",
-                                            "device-clock-wrong", NULL};
+                                            "device-clock-wrong",
+                                            "device-budget-spent",
+                                            "device-data-lost",
+                                            "link-replicas-unlocked",
+                                            NULL};
 
 const char *severity_name(enum severity s)
 {

@@ -52,6 +52,15 @@ static bool has_lost(const struct reported *r, struct buf *why)
     return is_recent(r->habit.lost_ms);
 }
 
+static bool has_unplanned_loss(const struct reported *r, struct buf *why)
+{
+    buf_printf(
+        why,
+        "%" PRIu64 " damaged, %" PRIu64 " discarded, %" PRIu64 " overwritten",
+        figure(r, "damaged"), figure(r, "discarded"), figure(r, "overwritten"));
+    return is_recent(r->habit.unplanned_ms);
+}
+
 static bool has_rejected(const struct reported *r, struct buf *why)
 {
     buf_printf(why, "%" PRIu64 " in all", figure(r, "rejected"));
@@ -123,6 +132,12 @@ static const struct trouble {
     {.test = has_lost,
      .alarm = {"device-data-lost",
                "A device has reported in the last day that it lost data.",
+               "The agent's log names the objects and the reasons. If the "
+               "device is not meant to drop them, give its spool more space."}},
+    {.test = has_unplanned_loss,
+     .alarm = {"device-loss-unplanned",
+               "A device has lost data in the last day that it was not told to "
+               "drop.",
                "The agent's log names the objects and the reasons. Give the "
                "spool more space, correct the sensor or the redact rule, or "
                "replace a failing card."}},

@@ -148,7 +148,7 @@ def test_the_store_counts_more_files_than_the_agent_has_entries_for(make_device,
     d.start()
     eventually(lambda: d.status()["objects"] == 100)
     assert set(d.keys("sensors")) == set(map(d.key, names[:100]))
-    eventually(lambda: findings(store) == {"device-budget-spent": "degraded"})
+    eventually(lambda: findings(store) == {"device-budget-spent": "advice"})
     assert "backlog       1200" in edge_device.edge(store, "show", d.name).replace(",", "")
     flush(d)
     assert d.status()["delivered_objects"] == 1200
@@ -366,7 +366,8 @@ def test_the_rule_for_a_full_spool_keeps_an_offline_camera_going(card, make_devi
     d.start()
     flush(d)
     d.proper({"new": files["new"]})
-    eventually(lambda: findings(store) == {"device-data-lost": "degraded"})
+    eventually(lambda: findings(store) == {"device-data-lost": "advice"})
+    store.cli("status", "--ca", store.tls_ca)
 
 
 def test_a_deadline_counts_from_when_a_file_is_taken(make_device, cam):
@@ -420,7 +421,7 @@ def test_discards_rejections_and_a_wrong_clock_are_findings(make_device, store, 
     assert d.ask("PUT", "/sensors/" + d.key("a"), b'{"t": NaN}')[0] == 400
     eventually(lambda: findings(store) == {"device-objects-rejected": "advice"})
     log.write_text('{"t": NaN}\n')
-    eventually(lambda: findings(store).get("device-data-lost") == "degraded")
+    eventually(lambda: findings(store).get("device-loss-unplanned") == "degraded")
     unset = edge_device.Device(store, "unset", "sensors")
     assert unset.ask("POST", "report", '{"time_ms": 5000}')[0] == 204
     unset.close()

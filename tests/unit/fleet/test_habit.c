@@ -66,7 +66,7 @@ static void a_report_comes_back_as_it_was_sent(void **state)
 {
     static const char *const reports[] = {
         "{}", "{\"a\":{}}", "{\"godwit_habit\":{\"gap_ms\":9},\"b\":1}"};
-    const struct habit habit = {1, 2, 3, 4, 5};
+    const struct habit habit = {1, 2, 3, 4, 5, 6};
 
     (void)state;
     for (size_t i = 0; i < sizeof reports / sizeof reports[0]; i++) {
@@ -86,14 +86,17 @@ static void only_new_losses_are_noted(void **state)
 {
     static const struct {
         const char *report;
-        uint64_t lost_ms, rejected_ms;
+        uint64_t lost_ms, rejected_ms, unplanned_ms;
     } steps[] = {
-        {"{\"shed\":2}", 1, 0},
-        {"{\"shed\":2,\"rejected\":1}", 1, 2},
-        {"{\"rejected\":4,\"discarded\":3}", 3, 2},
-        {"{\"rejected\":5,\"discarded\":1}", 4, 2}, /* after a restart */
-        {"{\"rejected\":5}", 4, 2},
-        {"{\"damaged\":1}", 6, 2},
+        {"{\"shed\":2}", 1, 0, 0},
+        {"{\"shed\":2,\"rejected\":1}", 1, 2, 0},
+        {"{\"rejected\":4,\"discarded\":3}", 3, 2, 3},
+        {"{\"rejected\":5,\"discarded\":1}", 4, 2, 4}, /* after a restart */
+        {"{\"rejected\":5}", 4, 2, 4},
+        {"{\"damaged\":1}", 6, 2, 6},
+        {"{\"discarded\":1,\"budget_refused_objects\":1}", 7, 2, 6},
+        {"{\"shed\":1,\"overwritten\":1}", 8, 2, 8},
+        {"{\"shed\":2,\"overwritten\":1}", 9, 2, 8},
     };
     struct json_tree *before = NULL;
     struct habit h = {0};
@@ -105,6 +108,7 @@ static void only_new_losses_are_noted(void **state)
                           i + 1);
         assert_int_equal(h.lost_ms, steps[i].lost_ms);
         assert_int_equal(h.rejected_ms, steps[i].rejected_ms);
+        assert_int_equal(h.unplanned_ms, steps[i].unplanned_ms);
         json_tree_free(before);
         before = report;
     }
