@@ -17,6 +17,7 @@
 #include "store/jobs/job.h"
 #include "store/links/link_compare.h"
 #include "store/links/link_internal.h"
+#include "store/links/link_locks.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 
@@ -236,6 +237,11 @@ static int judge_present(struct examination *x, size_t i,
     }
     if (content == 0 || content == ERR_UNSUPPORTED) {
         rc = link_ask_details(x->c, o, &f->traits, v, &f->what, &lifts, err);
+    }
+    if (rc == 0 && (f->what & META_OWED_LOCK) != 0 &&
+        link_locks_are_optional(o) &&
+        link_locks_unsupported(&x->c->transfer, NULL)) {
+        f->what &= ~(unsigned)META_OWED_LOCK;
     }
     if (rc == 0 && f->what != 0) {
         bool risky = x->c->remote.kind != REMOTE_GODWIT && !x->c->force &&

@@ -281,10 +281,10 @@ static int send_changes(const struct named *n, bool weakened, struct err *err)
         rc = post(n, pairs, &o, NULL, err);
     }
     hold = hold != 0 || !o.hold_said ? hold : least_stamp(n, META_OWED_LOCK);
-    if (rc == 0 && hold != 0) {
+    if (rc == 0 && hold != 0 && !t->without_locks) {
         rc = send_hold(n, hold, o.hold, err);
     }
-    if (rc == 0 && retains) {
+    if (rc == 0 && retains && !t->without_locks) {
         rc = send_retention(n, &o, retention, err);
     }
     meta_object_free(&o);

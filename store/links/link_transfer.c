@@ -15,7 +15,9 @@
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
 #include "store/links/link_internal.h"
+#include "store/links/link_locks.h"
 #include "store/links/link_remote.h"
+#include "store/links/link_result.h"
 #include "store/store.h"
 #include "store/tasks/task.h"
 
@@ -30,6 +32,7 @@ void link_shared_reset(struct link_shared *s)
     atomic_store(&s->site, LINK_SITE_UNKNOWN);
     atomic_store(&s->silent_until_ms, 0);
     atomic_store(&s->refused_parts, 0);
+    link_locks_clear_alarm(s);
     s->forms = (struct s3_key_trials){.tried = 0};
     for (unsigned i = 0; i < LINK_UPLOADS; i++) {
         free(s->uploads[i].id);
@@ -182,6 +185,15 @@ static int remove_there(const struct link_transfer *t, uint64_t site,
     return rc != 0 ? rc : link_plain_remove(t, what, err);
 }
 
+/* Returns true if a change has failed with @rc at a bucket without Object Lock.
+ */
+static bool is_refused_for_locks(const struct link_transfer *t, int rc,
+                                 const struct err *err)
+{
+    return rc > 0 && !link_result_is_outage(rc) &&
+           link_locks_unsupported(t, err);
+}
+
 static int send_removal(const struct link_transfer *t, struct err *err)
 {
     const char *key = t->owed->key;
@@ -208,6 +220,9 @@ static int send_removal(const struct link_transfer *t, struct err *err)
     rc = find_allowed_site(t, &site, err);
     if (rc == 0) {
         rc = of_one_key(remove_there(t, site, &what, err));
+    }
+    if (!what.remove && is_refused_for_locks(t, rc, err)) {
+        return 0; /* there is no hold to lift */
     }
     /* In a site group, a bucket's deletion can overtake its last removals. */
     return rc == ERR_NO_BUCKET && t->rules->options.group ? 0 : rc;
@@ -259,6 +274,37 @@ static int send_version(const struct link_transfer *t,
     return of_one_key(rc);
 }
 
+/* Sends @o with the locks of its rules if the destination can have them. One
+ * that has refused them before is asked first, so that no object is uploaded
+ * twice. */
+static int send_with_optional_locks(const struct link_transfer *t,
+                                    struct meta_object *o, struct err *err)
+{
+    struct link_transfer unlocked = *t;
+    int rc;
+
+    if (!atomic_load(&t->shared->omits_locks) ||
+        !link_locks_unsupported(t, NULL)) {
+        rc = send_version(t, o, err);
+        if (rc == 0) {
+            link_locks_clear_alarm(t->shared);
+        }
+        if (!is_refused_for_locks(t, rc, err)) {
+            return rc;
+        }
+        link_abort_upload(t); /* it was begun with the locks */
+        unlocked.tried = true;
+    }
+    if (o->hold || link_retention(o) != NULL) {
+        link_locks_raise_alarm(t);
+    } else { /* the rule has ended */
+        link_locks_clear_alarm(t->shared);
+    }
+    link_locks_strip(o);
+    unlocked.without_locks = true;
+    return send_version(&unlocked, o, err);
+}
+
 static int send_change(const struct link_transfer *t, struct err *err)
 {
     struct meta_object o = {0};
@@ -268,7 +314,8 @@ static int send_change(const struct link_transfer *t, struct err *err)
         return 0; /* it was removed meanwhile */
     }
     if (rc == 0) {
-        rc = send_version(t, &o, err);
+        rc = link_locks_are_optional(&o) ? send_with_optional_locks(t, &o, err)
+                                         : send_version(t, &o, err);
     }
     meta_object_free(&o);
     return rc;

@@ -42,6 +42,7 @@ struct link_shared {
     atomic_ullong site;
     atomic_uint refused_parts; /* LINK_PARTS_* that the remote has refused */
     atomic_bool ended;         /* tells waiting transfers to give up */
+    atomic_bool omits_locks;   /* the destination had no Object Lock lately */
     /* Until this time, transfers do not ask the next site in the replication
      * ring (link_ring.h) whether it has a version, because that site has
      * recently failed to answer. */
@@ -94,6 +95,7 @@ struct link_transfer {
     const struct meta_owed *owed;
     /* True if an earlier attempt may already have sent this change. */
     bool tried;
+    bool without_locks; /* see link_locks.h */
 
     /* The versions that this server is sending right now. The field is NULL
      * unless the bucket is replicated in a group of three sites

@@ -1,4 +1,6 @@
-"""A rule that turns Object Lock on does not stop the bucket's replication."""
+"""A rule that turns Object Lock on does not stop the bucket's replication, even if the
+destination has no Object Lock."""
+import io
 import json
 
 import pytest
@@ -6,7 +8,7 @@ import pytest
 from rig import server
 from rig.releases.release import V0_4
 from rig.remotes.linked import Linked, keys_of, versioned
-from rig.util import eventually
+from rig.util import MIB, eventually
 
 LOCKS = [{"hold": True}, {"minimum": "1y", "mode": "governance"}]
 
@@ -16,9 +18,7 @@ def link_then_lock_and_put(pair, retention, folder):
     pair.far.s3.create_bucket(Bucket="data", ObjectLockEnabledForBucket=True)
     pair.here.cli("link", "add", "data", "dr")
     pair.drain("data")
-    file = folder / "policy.json"
-    file.write_text(json.dumps({"version": 1, "bucket": "data", "rules": [{"name": "keep", "retention": retention}]}))
-    pair.here.cli("policy", "apply", str(file))
+    set_rule(pair, "data", retention, folder)
     pair.root.s3.put_object(Bucket="data", Key="later", Body=b"x")
     pair.drain("data")
 
@@ -43,3 +43,62 @@ def test_a_link_that_a_release_has_stopped_is_named_and_can_be_resumed(tmp_path,
         pair.here.cli("link", "check", "data")
         eventually(lambda: keys_of(pair.far, "data") == ["later"])
         assert pair.state("data")["failed"] == 0
+
+
+@pytest.fixture(scope="module")
+def stores():
+    with Linked() as both:
+        yield both
+
+
+def set_rule(pair, bucket, retention, folder):
+    file = folder / "policy.json"
+    file.write_text(json.dumps({"version": 1, "bucket": bucket, "rules": [{"name": "keep", "retention": retention}]}))
+    pair.here.cli("policy", "apply", str(file))
+
+
+def link_to_unlocked(pair, bucket):
+    versioned(pair.root, bucket)
+    versioned(pair.far, bucket)
+    pair.here.cli("link", "add", bucket, "dr")
+    pair.root.s3.put_object(Bucket=bucket, Key="earlier", Body=b"x")
+    pair.drain(bucket)
+
+
+def test_held_versions_reach_a_bucket_without_object_lock_and_can_be_locked_later(stores, tmp_path):
+    link_to_unlocked(stores, "held")
+    set_rule(stores, "held", LOCKS[0], tmp_path)
+    stores.root.s3.upload_fileobj(io.BytesIO(bytes(9 * MIB)), "held", "large")
+    stores.root.s3.put_object(Bucket="held", Key="small", Body=b"x")
+    stores.drain("held")
+    assert keys_of(stores.far, "held") == ["earlier", "large", "small"]
+    stores.here.cli("link", "check", "held")
+    assert b"link-replicas-unlocked" in stores.here.cli("status").stdout
+
+    stores.there.cli("bucket", "set", "held", "--object-lock", "on")
+    stores.here.cli("link", "check", "held")
+    stores.drain("held")
+    for key in keys_of(stores.far, "held"):
+        assert stores.far.s3.head_object(Bucket="held", Key=key)["ObjectLockLegalHoldStatus"] == "ON"
+    assert b"link-replicas-unlocked" not in stores.here.cli("status").stdout
+
+
+@pytest.mark.parametrize("bucket, retention", zip(("hold", "minimum"), LOCKS))
+def test_a_rule_begins_and_ends_although_the_key_may_not_ask_for_object_lock(stores, tmp_path, bucket, retention):
+    link_to_unlocked(stores, bucket)
+    stores.far.s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Statement": [
+        {"Effect": "Deny", "Principal": "*", "Action": "s3:GetBucketObjectLockConfiguration",
+         "Resource": f"arn:aws:s3:::{bucket}"}]}))
+    set_rule(stores, bucket, retention, tmp_path)
+    stores.drain(bucket)
+    stores.here.cli("policy", "rm", bucket)
+    stores.drain(bucket)
+    assert stores.root.s3.head_object(Bucket=bucket, Key="earlier")["ReplicationStatus"] == "COMPLETED"
+
+
+def test_a_version_never_goes_without_its_own_lock(stores, tmp_path):
+    link_to_unlocked(stores, "own")
+    set_rule(stores, "own", LOCKS[0], tmp_path)
+    stores.root.s3.put_object(Bucket="own", Key="evidence", Body=b"x", ObjectLockLegalHoldStatus="ON")
+    eventually(lambda: stores.root.s3.head_object(Bucket="own", Key="evidence")["ReplicationStatus"] == "FAILED")
+    assert keys_of(stores.far, "own") == ["earlier"]
