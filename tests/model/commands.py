@@ -23,5 +23,5 @@ EXCUSED = {
         "provider add", "provider set", "provider map", "provider unmap", "provider rm"},
     "No history has a remote with HTTPS.": {"remote trust"},
     "No history has a target that refuses events.": {"event retry", "event drop"},
-    "No history has signed programs or parcels.": {"edge update", "edge send"},
+    "No history has signed programs.": {"edge update"},
 }

@@ -1,51 +1,35 @@
-"""A device with a sensor and a camera, on a link that comes and goes."""
-import json
+"""A device with a sensor and a camera, on a link that comes and goes. It delivers into the bucket
+that the other subjects replicate, tier, lock and restore."""
 import os
 import re
+import time
+import types
 
-from model.machines import ANONYMOUS, Daemon, Endpoint, refusal, succeeded
-from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, settings, step, wait_for
+from model.fleet import PLACE, PREFIX, Device, holders, home, stores_are_sound
+from model.ledger import BUCKET, Fate
+from model.lines import CUTS
+from model.machines import Daemon, succeeded
+from model.rules import (Fault, Rule, Scope, at_end, begin, check, need, prepare, remember, restored, settings, step,
+                         wait_for)
 from model.world import Trouble
 from rig.ports import free_port
 from rig.util import MIB
 
 SCOPE = Scope(
-    settings={"card": ("large", "small"), "full": ("refuse", "oldest", "drop"), "source": ("http", "mqtt")},
-    needs={"card=small": "mount", "source=mqtt": "mosquitto mosquitto_pub"})
-PLACE = "sensors/fleet/dev"
+    settings={"seal": ("end-to-end", "age", "cluster"), "names": ("plain", "sealed"), "source": ("http", "mqtt"),
+              "card": ("large", "small"), "spool": ("default", "small"), "full": ("refuse", "oldest", "drop"),
+              "watch": ("flat", "subfolders")},
+    needs={"card=small": "mount", "source=mqtt": "mosquitto mosquitto_pub"},
+    excused={"seal=cluster with peer=minio peer=seaweedfs": "They encrypt a replica only with a key service."})
+OPTIONS = {"spool=small": "--max-bytes 4MiB", "watch=subfolders": "--watch-subfolders",  # drawn
+           "full=oldest": "--when-full oldest", "full=drop": "--when-full oldest --watch-drop"}
 POLICIES = {"redact": {"json": ["gps"]}, "gather": [{"prefix": "s/"}], "rate": "64M"}
 TARGETS = {"group": "--group fleet", "device": "dev", "all": "--all"}
-SPOOL_BYTES = {"large": 4 * MIB, "small": 256 * MIB}  # either the spool or the card fills first
 CARD_BYTES = 16 * MIB
-WHEN_FULL = {"refuse": "refuse", "oldest": "oldest", "drop": "oldest --watch-drop"}
-
-
-class Device(Endpoint, Daemon):
-    def __init__(self, w):
-        Endpoint.__init__(self, w.shell, free_port(), ANONYMOUS)
-        Daemon.__init__(self, w.shell, "agent")
-        self.line = w.relay_to(w.store.port)
-        self.gateway = f"--gateway https://127.0.0.1:{self.line.port}"
-        self.options = (f"--listen 127.0.0.1:{self.port} --watch card/camera --watch-subfolders "
-                        "--report 1s --idle-report 2s "
-                        f"--max-bytes {SPOOL_BYTES[w.setting['card']]} --when-full {WHEN_FULL[w.setting['full']]}")
-        self.broker = self.recipient = None
-        self.may_have_lost = False
-        self.policies = {target: {} for target in TARGETS}
-        self.readings, self.files, self.erased = set(), {}, set()
-        self.in_force = set()
-        self.ended = set()  # those that the last step has ended
-
-    def order(self, command):
-        return self.shell.run(f"godwit-edge {command} --data card/agent")
-
-    def start(self):
-        self.spawn(f"godwit-edge run --data card/agent {self.options}")
-        if not (wait_for(lambda: not self.runs or succeeded(self.get("-/status"))) and self.runs):
-            raise Fault(Rule.CALM, "the agent does not start", self.log(), ends_history=True)
-
-    def status(self):
-        return json.loads(self.get("-/status").body)
+DATA_BYTES_MAX = 24 * MIB
+VISITOR = "visitor"
+# What a device may send beside its data: for each item, and for its reports.
+OVERHEAD_BYTES, OVERHEAD_BYTES_PER_S = 4096, 20_000
 
 
 def waiting_files():
@@ -53,9 +37,20 @@ def waiting_files():
             for folder, _, names in os.walk("card/camera") for name in names}
 
 
-def card_is_full():
+def free_on_card():
     disk = os.statvfs("card")
-    return disk.f_bavail * disk.f_frsize < MIB
+    return disk.f_bavail * disk.f_frsize
+
+
+def may_be_full(w):
+    """Whether the card or the spool may have had no space for something."""
+    is_small = "small" in (w.setting["card"], w.setting["spool"])
+    return is_small and (free_on_card() < MIB or sum(item.size for item in w.devices.items) > MIB)
+
+
+def need_space_for(w, size):
+    """The owner reads everything after each step."""
+    need(size + sum(item.size for item in w.devices.items) < DATA_BYTES_MAX)
 
 
 @prepare
@@ -63,20 +58,24 @@ def serve_https(w, server):
     server.options["tls"], server.ca = "auto", f"{server.data}/identity/ca.crt"
 
 
-def enrol(w):
-    code = w.store.order("edge enroll dev --group fleet").out.split()[-1]
-    if not (result := w.devices.order(f"enroll {w.devices.gateway} --code {code}")).ok:
+def try_to_enrol(w, options="--group fleet"):
+    device = w.devices
+    device.code = home(w).order(f"edge enroll dev {options} {device.owner.names}").out.split()[-1]
+    return device.order(f"enroll --gateway https://127.0.0.1:{device.line.port} --code {device.code}")
+
+
+def enrol(w, *options):
+    if not (result := try_to_enrol(w, *options)).ok:
         raise Fault(Rule.CALM, "a device cannot enrol", result.said, ends_history=True)
 
 
 @begin
 def set_up_device(w):
-    device = w.devices = Device(w)
+    drawn = filter(None, (OPTIONS.get(f"{name}={w.setting[name]}") for name in SCOPE.settings))
+    device = w.devices = Device(w, " ".join(["--watch card/camera", *drawn]))
     if w.setting["card"] == "small":
         w.shell.mount(f"-t tmpfs -o size={CARD_BYTES} card", "card")
     w.shell.must("mkdir -p card/camera")
-    w.store.make_bucket("sensors")
-    device.recipient = w.store.order("identity add --output owner.key --json").json["recipient"]
     define_group(w)
     enrol(w)
     broker = Daemon(w.shell, "broker")
@@ -90,34 +89,45 @@ def set_up_device(w):
 
 @step("edge group", weight=0.3)
 def define_group(w):
-    w.store.order(f"edge group fleet --bucket sensors --recipient {w.devices.recipient}")
+    owner = w.devices.owner
+    home(w).order(f"edge group fleet --bucket {BUCKET} --seal {w.setting['seal']} {owner.names}" +
+                  f" --recipient {owner.recipient}" * owner.has_keys)
 
 
-@step(weight=8, value=("21.5", "22", "23", "NaN"))
-def measure(w, value):
+def publish(w, name, text):
     def seen():
-        status = device.status()
+        status = w.devices.status()
         return status["mqtt_taken"] + status["rejected_objects"]
 
-    device = w.devices
-    need(device.runs and not (device.broker and (waiting_files() or card_is_full())))  # a full spool takes no message
+    before = seen()
+    w.shell.must(f"mosquitto_pub -h 127.0.0.1 -p {w.devices.broker} -q 1 -t s/{name} -m '{text}'")
+    if not wait_for(lambda: seen() > before):
+        raise Fault(Rule.CALM, "the agent does not take a message", w.devices.log())
+
+
+@step(weight=7, value=("21.5", "22", "23", "NaN"), person=("none", VISITOR))
+def measure(w, value, person):
+    """NaN is not JSON, so a device that redacts refuses it."""
+    device, is_invalid = w.devices, value == "NaN"
+    need(device.runs)
+    if device.broker:  # a message has no metadata, and stays at the broker while the spool is full
+        need(person == "none" and not (may_be_full(w) and (device.backlog() or free_on_card() < MIB)))
     name = w.ledger.name("reading")
     text = f'{{"name": "{name}", "gps": "52.5,13.4", "celsius": {value}}}'
     if device.broker:
-        device.may_have_lost |= value == "NaN"
-        before = seen()
-        w.shell.must(f"mosquitto_pub -h 127.0.0.1 -p {device.broker} -q 1 -t s/{name} -m '{text}'")
-        wait_for(lambda: seen() > before)
-    elif not succeeded(device.send("PUT", f"{PLACE}/s/{name}", body=text,
-                                   may_fail=value == "NaN" or bool(device.files) or card_is_full())):
-        return
-    device.readings.add(name)
+        device.may_have_lost |= is_invalid
+        publish(w, name, text)
+        device.add("reading", name, len(text), may_be_lost=is_invalid)
+    elif succeeded(device.send("PUT", f"{PLACE}s/{name}", body=text, may_fail=is_invalid or may_be_full(w),
+                               headers={"x-amz-meta-person": person} if person == VISITOR else {})):
+        device.add("reading", name, len(text), person=person)
 
 
-@step(weight=4, count=(1, 6), size=(800_000, 800_000, 9_000_000), folder=("flat", "dated"))
+@step(weight=6, count=(1, 1, 6), size=(800_000, 0, 3 * MIB, 3 * MIB, 9_000_000), folder=("flat", "dated"))
 def film(w, count, size, folder):
-    disk = os.statvfs("card")
-    need(count * size < min(CARD_BYTES, disk.f_bavail * disk.f_frsize - MIB))
+    need("card" not in w.troubles and count * size < min(CARD_BYTES, free_on_card() - MIB))
+    need(folder == "flat" or w.setting["watch"] == "subfolders")
+    need_space_for(w, count * size)
     below = w.ledger.name("day") + "/front/" if folder == "dated" else ""
     w.shell.must(f"mkdir -p card/camera/{below}")
     for _ in range(count):
@@ -127,145 +137,278 @@ def film(w, count, size, folder):
         except OSError:  # the agent has taken the space meanwhile
             w.shell.must("rm card/recording")
             return
-        w.shell.must(f"mv card/recording card/camera/{below}{content.name}")
-        w.devices.files[below + content.name] = content
-        w.devices.may_have_lost |= w.setting["full"] != "refuse"
+        name = f"{below}{content.name}.mp4"
+        w.shell.must(f"mv card/recording card/camera/{name}")
+        w.devices.add("file", name, size, content=content)
 
 
-@step(weight=2)
+@step()
 def fill_card(w):
     """Another program takes all free space, and keeps it."""
-    need(w.setting["card"] == "small" and not card_is_full())
-    w.shell.run(f"head -c {CARD_BYTES} /dev/zero >> card/other")
-    w.devices.may_have_lost |= w.setting["full"] != "refuse"
+    need(w.setting["card"] == "small" and free_on_card() >= MIB)
+    w.shell.run(f"sh -c 'head -c {CARD_BYTES} /dev/zero >> card/other'")
 
 
-@step(weight=2)
-def go_offline(w):
-    w.cut("link", w.devices.line)
+@step(weight=1.5, how=CUTS)
+def go_offline(w, how):
+    w.cut("uplink", w.devices.line, how=how)
 
 
 @step(signal=("TERM", "KILL"))
 def stop_agent(w, signal):
     need(w.devices.runs)
     w.devices.stop(signal)
-    w.troubles["agent"] = Trouble(w.devices.start)
+    # Troubles are mended from last to first, so this one comes after that of the card.
+    w.troubles = {"agent": Trouble(w.devices.start), **w.troubles}
+
+
+@step(weight=4)
+def start_agent(w):
+    need("agent" in w.troubles)
+    if "card" not in w.troubles:
+        w.devices.start()
+    elif not w.devices.launch():
+        raise Fault(Rule.CALM, "the agent does not start without its watched folder", w.devices.log())
+    del w.troubles["agent"]
+
+
+@step(weight=2)
+def pull_card(w):
+    """The camera's folder is gone while the device is off. The spool stays."""
+    need("agent" in w.troubles and "card" not in w.troubles)
+    w.shell.must("mv card/camera card/pulled")
+    w.troubles["card"] = Trouble(lambda: w.shell.must("mv card/pulled card/camera"))
 
 
 @step("edge move", changes=["device *"], weight=0.3)
 def regroup_device(w):
-    w.store.order("edge move dev")
-    w.store.order("edge move dev --group fleet")
+    home(w).order("edge move dev")
+    home(w).order("edge move dev --group fleet")
 
 
 @step("edge rm", weight=0.3)
 def give_up_second_device(w):
-    w.store.order("edge enroll second --group fleet")
-    w.store.order("edge rm second")
+    home(w).order(f"edge enroll second --group fleet {w.devices.owner.names}")
+    home(w).order("edge rm second")
 
 
-@step("reseal", weight=0.3)
-def add_spare_recipient(w):
-    need(w.store.listing("sensors"))
-    spare = w.store.order(f"identity add --output {w.ledger.name('spare')} --json").json["recipient"]
-    command = f"reseal --identity owner.key --recipient {w.devices.recipient} --recipient {spare} s3://sensors"
-    result = w.store.order(command, may_fail=True)
-    # The agent may still be delivering, and then the command has to ask for another run.
-    if not result.ok and "arrived or changed during the run" not in result.said:
-        raise refusal(command, result)
+@step()
+def list_devices_on_server(w):
+    """The operator's shell trusts the certificate that browsers get."""
+    trusted = w.store.options.get("tls-cert", w.store.ca)
+    result = w.shell.run(f"godwit edge ls --data {w.store.data}", w.store.env | {"GODWIT_CA_BUNDLE": trusted})
+    if not result.ok:
+        raise Fault(Rule.CALM, "a command with --data fails in the operator's shell", result.said)
 
 
-@step("edge revoke", "edge enroll")
-def enrol_again(w):
-    need(list(w.troubles) == ["agent"])
-    w.store.order("edge revoke dev")
-    enrol(w)
+@step("edge revoke", "edge enroll", weight=1.5, reason=("revoked", "new_right"))
+def enrol_again(w, reason):
+    need(w.troubles.keys() <= {"agent", "card"})
+    if w.devices.runs:
+        stop_agent(w, "TERM")
+    if reason == "revoked":
+        home(w).order("edge revoke dev")
+        enrol(w)
+    else:
+        enrol(w, "--merge " + w.shell.write("right.json", {"read": True}))
 
 
-@step("edge policy", changes=["device {name}"], weight=3, target=("group", *TARGETS), name=tuple(POLICIES))
+@step("edge enroll", changes=["device *"], weight=3)
+def fail_over_device(w):
+    """Sites share no devices, so the device is enrolled anew. It stays if only its own site can open its backlog."""
+    device = w.devices
+    need("site" in w.copies and not device.site and "recipient" not in w.troubles and stores_are_sound(w))
+    if device.runs:
+        stop_agent(w, "TERM")
+    first_line = device.line
+    device.site, device.line = w.copies["site"], w.relay_to(w.copies["site"].port)
+    define_group(w)
+    if (result := try_to_enrol(w)).ok:
+        w.store.order("edge rm dev")
+        w.troubles.pop("uplink", None)
+        return
+    device.site.order("edge rm dev")
+    device.site, device.line = None, first_line
+    if device.owner.has_keys or "cannot open" not in result.said:
+        raise Fault(Rule.CALM, "a device cannot enrol", result.said, ends_history=True)
+
+
+@step("policy apply", weight=0.7)
+def forget_recipient_in_rule(w):
+    """The store refuses the device's objects until the operator has removed the rule."""
+    need(w.setting["seal"] == "end-to-end" and w.setting["names"] == "plain" and "policies" not in w.subjects)
+    need("recipient" not in w.troubles and not w.devices.site)
+    other = w.shell.must(f"godwit identity add --output {w.ledger.name('other')} --json").json["recipient"]
+    rule = {"name": "keys", "prefix": PREFIX, "privacy": {"sealing": "end-to-end", "recipients": [other]}}
+    w.store.order("policy apply " + w.shell.write("keys.json", {"version": 1, "bucket": BUCKET, "rules": [rule]}))
+    w.troubles = {"recipient": Trouble(lambda: w.store.order(f"policy rm {BUCKET}")), **w.troubles}
+
+
+@step(weight=4)
+def tier_device_data(w):
+    """The rule is removed once it has taken what is there, so that the class can be given up."""
+    def is_tiered():
+        return "remote" in w.store.ask(f"explain s3://{PLACE}{clip.name}").out
+
+    need("classes" in w.subjects and w.classes and w.setting["names"] == "plain" and stores_are_sound(w))
+    need("sites" not in w.subjects)  # they share lifecycle rules, but no classes
+    need(not w.devices.has_met_locks)  # a locked version stays here
+    clip = need([item for item in w.devices.arrived("file") if item.size])[-1]
+    w.store.send("PUT", BUCKET, {"lifecycle": ""}, body=(
+        f"<LifecycleConfiguration><Rule><ID>cold</ID><Status>Enabled</Status><Filter><Prefix>{PREFIX}</Prefix></Filter>"
+        f"<Transition><Date>2020-01-01T00:00:00Z</Date><StorageClass>{w.classes}</StorageClass></Transition>"
+        "</Rule></LifecycleConfiguration>"))
+    if not wait_for(is_tiered):
+        w.report(Fault(Rule.CALM, "a lifecycle rule does not tier a device's file", clip))
+    w.store.send("DELETE", BUCKET, {"lifecycle": ""})
+
+
+@step("edge policy", changes=["device {name}"], weight=1, target=("group", *TARGETS), name=tuple(POLICIES))
 def set_device_policy(w, target, name):
     """The operator keeps a file for each target, and adds one setting to it."""
     policy = w.devices.policies[target]
     policy[name] = POLICIES[name]
-    w.store.order(f"edge policy {TARGETS[target]} --set {w.shell.write('device.json', policy)}")
+    home(w).order(f"edge policy {TARGETS[target]} --set {w.shell.write('device.json', policy)}")
 
 
-@step("edge policy", changes=["device {name}"], weight=2, target=tuple(TARGETS), name=tuple(POLICIES))
+@step("edge policy", changes=["device {name}"], weight=1, target=tuple(TARGETS), name=tuple(POLICIES))
 def merge_device_policy(w, target, name):
-    w.store.order(f"edge policy {TARGETS[target]} --merge {w.shell.write('patch.json', {name: POLICIES[name]})}")
-    shown = w.store.ask("edge policy dev show").out
+    home(w).order(f"edge policy {TARGETS[target]} --merge {w.shell.write('patch.json', {name: POLICIES[name]})}")
+    shown = home(w).ask("edge policy dev show").out
     if lost := [kept for kept in w.devices.in_force if f'"{kept}"' not in shown]:
         raise Fault(Rule.APART, "a merged setting ends another", lost)
 
 
 @step("edge policy", weight=0.5, target=tuple(TARGETS))
 def clear_device_policy(w, target):
-    w.store.order(f"edge policy {TARGETS[target]} clear")
+    home(w).order(f"edge policy {TARGETS[target]} clear")
 
 
 @step("edge move", weight=0.3)
 def take_device_out_of_group(w):
-    w.store.order("edge move dev")
+    home(w).order("edge move dev")
 
 
 @settings
 def policy_in_force(w):
     """Only what a policy turns on is watched, because a file may bring earlier settings back."""
-    text = w.store.ask("edge policy dev show").out
+    text = home(w).ask("edge policy dev show").out
     before, w.devices.in_force = w.devices.in_force, {name for name in POLICIES if f'"{name}"' in text}
     just_ended, w.devices.ended = w.devices.ended, before - w.devices.in_force
     return {f"device {name}": name in w.devices.in_force for name in (before | w.devices.in_force) - just_ended}
 
 
-@step("erase", weight=0.7)
-def erase_device(w):
+@step("erase", weight=1.5, by=("device", "person"))
+def erase_device_data(w, by):
+    """Unless the command says that the device may still deliver, it has erased the backlog too."""
     device = w.devices
-    need(device.readings)
-    arrived = set(w.store.listing("sensors"))
-    result = w.store.order("erase s3://sensors --device dev --wait")
-    if left := arrived & set(w.store.listing("sensors")):
-        w.report(Fault(Rule.FINAL, "a device's erasure leaves what it has delivered", sorted(left)))
-    if not re.search("deliver|backlog|arrive", result.said):
-        device.erased |= device.readings
-    device.readings, device.files = set(), dict.fromkeys(device.files)
+    need(stores_are_sound(w) and holders(w) and not device.has_met_locks)
+    covers = need([item for item in device.items
+                   if item.fate is not Fate.ERASED and (by == "device" or item.person == VISITOR)])
+    selector = "--device dev" if by == "device" else f"--subject person={VISITOR}"
+    said = w.store.order(f"erase s3://{BUCKET} {selector} --wait").said
+    names_backlog = re.search("deliver|backlog|arrive", said)
+    for item in covers:
+        is_erased = item.fate is Fate.KEPT and (item.arrived or not names_backlog)
+        item.fate, item.erased_at = Fate.ERASED if is_erased else Fate.OPEN, tuple(holders(w).values())
 
 
-def delivered(w):
-    """Returns the names of the readings, and those of the files."""
-    keys = [key for key, _ in w.store.listing("sensors")]
-    urls = " ".join(f"s3://sensors/{key}" for key in keys if "/s/" in key)
-    text = urls and w.store.ask(f"cat --identity owner.key {urls}").out
-    return set(re.findall(r"reading\d+", text)), {f"sensors/{key}".removeprefix(PLACE + "/") for key in keys}
+@remember
+def deliveries_and_enrolment(w):
+    return w.devices.arrived(), w.devices.code
 
 
-def may_have_shed(w):
-    """The operator has chosen to lose the oldest objects to newer ones."""
-    return w.setting["full"] != "refuse" and bool(w.devices.files.keys() - waiting_files())
+@restored
+def bring_device_back(w, then):
+    """A device does not deliver again what a restore has undone. The operator repeats its settings."""
+    device, (arrived, code) = w.devices, then
+    device.has_met_restore = True
+    for item in set(device.items) - set(arrived):
+        if item.fate is Fate.KEPT:
+            item.fate = Fate.OPEN
+    if device.site:
+        return
+    define_group(w)
+    if code != device.code:
+        device.stop()
+        enrol(w)
+        device.start()
+    policy = {name: POLICIES[name] for name in sorted(device.in_force)}
+    w.store.order(f"edge policy dev --set {w.shell.write('device.json', policy)}")
 
 
-def missing(w):
-    readings, files = delivered(w)
-    wanted = {name for name, content in w.devices.files.items() if content}
-    if back := readings & w.devices.erased:
-        w.report(Fault(Rule.FINAL, "readings from before a device's erasure arrive after it", sorted(back)))
-    if may_have_shed(w):
-        return set(), wanted & waiting_files() - files
-    return w.devices.readings - readings, wanted - files
+def note_arrivals(w, got):
+    for item in w.devices.backlog():
+        item.arrived = item in got
+
+
+def reports_loss(w):
+    return re.search("device-(data-lost|objects-rejected)", home(w).ask("status").out)
 
 
 @step(weight=3)
 def flush(w):
-    need(not w.troubles)
-    if not (result := w.devices.order("flush")).ok:
+    device = w.devices
+    need(w.troubles.keys() <= {"recipient"})
+    result = device.order("flush")
+    if not result.ok and w.troubles:
+        return
+    if not result.ok:
         raise Fault(Rule.CALM, "a flush fails", result.said)
-    readings, files = missing(w)
-    if files:
-        w.report(Fault(Rule.TRUE, "a flush succeeds while watched files wait",
-                       f"{sorted(files)}; {w.devices.status()['watch_waiting']} wait for space"))
-    w.devices.readings -= readings
-    if readings and not wait_for(lambda: re.search("device-(data-lost|objects-rejected)", w.store.ask("status").out)):
-        raise Fault(Rule.KEPT, "acknowledged readings are lost without an alarm",
-                    [sorted(readings), {name: w.devices.status()[name] for name in ("rejected_objects", "shed_objects")}])
+    if device.site:
+        note_arrivals(w, device.owner.download(w.store))
+    note_arrivals(w, got := device.owner.download(home(w)))
+    missing, sheds = device.backlog(), w.setting["full"] != "refuse" and may_be_full(w)
+    for item in missing:
+        item.fate = Fate.OPEN
+    if waiting := waiting_files() & {item.name for item in missing}:
+        raise Fault(Rule.TRUE, "a flush succeeds while watched files wait", sorted(waiting))
+    if lost := [item for item in missing if not (item.may_be_lost or sheds)]:
+        raise Fault(Rule.KEPT, f"a flush succeeds, but the owner cannot open a {lost[0].kind}", f"{lost} {got.errors}")
+    if missing and not wait_for(lambda: reports_loss(w)):
+        raise Fault(Rule.KEPT, f"a device loses a {missing[0].kind} without a report", missing)
+
+
+def faults_at(w, role, store):
+    """Returns each fault with the items that have it."""
+    device, got = w.devices, w.devices.owner.download(store)
+    if role == "store":
+        note_arrivals(w, got)
+    back = [item for item in device.items if item.fate is Fate.ERASED and store in item.erased_at and item in got]
+    wrong = {
+        (Rule.KEPT, f"the owner cannot open a device's data at the {role}"): [i for i in device.arrived() if i not in got],
+        (Rule.KEPT, "a device's data arrives twice"): [i for i in device.arrived() if got.names[i.name] > 1],
+        (Rule.FINAL, f"a device's erased data is served at the {role}"): [i for i in back if i.arrived],
+        (Rule.FINAL, "a device delivers data from before an erasure that did not say so"): [i for i in back if not i.arrived]}
+    return [(Fault(*fault, f"{items[:9]} {got.errors}"), items) for fault, items in wrong.items() if items]
+
+
+@check
+def the_owner_opens_everything_at_every_copy(w):
+    w.devices.has_met_locks |= bool(w.ledger.rules)
+    for role, store in holders(w).items() if w.devices.items else ():
+        # The device delivers at any moment, so only the store that it delivers to is always up to date.
+        if (role != "store" or w.devices.site) and wait_for(lambda: not faults_at(w, role, store)):
+            continue
+        for fault, items in faults_at(w, role, store):
+            for item in items:
+                item.fate = Fate.OPEN
+            yield fault
+
+
+@check
+def traffic_is_in_proportion(w):
+    """An interruption may cost an object once more, so each stretch without one counts by itself."""
+    device, start = w.devices, w.devices.traffic
+    parties = [device.line, device.process, *(server.process for server in [*w.servers, home(w)])]
+    if not start or start.parties != parties or w.troubles.keys() - {"recipient"}:
+        device.traffic = types.SimpleNamespace(parties=parties, time=time.monotonic(), sent=device.line.request_bytes,
+                                               done={item for item in device.items if item.arrived})
+        return
+    data = sum(item.size + OVERHEAD_BYTES for item in set(device.items) - start.done)
+    sent = device.line.request_bytes - start.sent
+    if sent > 1.5 * data + OVERHEAD_BYTES_PER_S * (time.monotonic() - start.time) + MIB / 8:
+        yield Fault(Rule.CALM, "a device sends its data again and again", f"{sent} bytes for {data}")
 
 
 @at_end
@@ -273,11 +416,4 @@ def everything_arrives(w):
     flush(w)
     if not wait_for(lambda: not waiting_files()):
         yield Fault(Rule.CALM, "watched files stay on an online device", w.devices.log())
-    readings, files = delivered(w)
-    for name, content in w.devices.files.items():
-        if content and name in files and w.store.ask(f"cat --identity owner.key s3://{PLACE}/{name}").out.encode() != bytes(content):
-            yield Fault(Rule.KEPT, "a delivered file has other bytes", name)
-    table = w.store.ask("readings s3://sensors/ --identity owner.key")
-    left_out = readings - set(re.findall(r"reading\d+", table.out))
-    if table.ok and table.out and not table.err and left_out:
-        yield Fault(Rule.TRUE, "godwit readings leaves readings out in silence", sorted(left_out))
+    yield from the_owner_opens_everything_at_every_copy(w)

@@ -1,0 +1,50 @@
+"""A log that the agent follows, and that is rotated in each of logrotate's ways."""
+import os
+
+from model.rules import Scope, begin, need, step
+from model.subjects.devices import need_space_for
+
+SCOPE = Scope(requires="devices")
+LOG = "log/app.log"
+LINE_BYTES = {3: 50, 600: 8000}  # by the number of lines; the second fills a small spool
+
+
+@begin
+def follow_log(w):
+    w.shell.must("mkdir log")
+    w.logs = [[]]  # the lines of the log, and of each rotated file
+    write_log(w, 3)
+    w.devices.restart_with(f"--tail app={os.path.abspath(LOG)} --lines-wait 200ms")
+
+
+@step(weight=6, count=(3, 3, 600))
+def write_log(w, count):
+    size = LINE_BYTES[count]
+    need_space_for(w, count * size)
+    names = [w.ledger.name("line") for _ in range(count)]
+    first, last = (name.removeprefix("line") for name in (names[0], names[-1]))
+    w.shell.must(f"""sh -c 'printf "line%03d %0{size}d\\n" $(seq -f "%g 0" {first} {last}) >> {LOG}'""")
+    for name in names:
+        w.devices.add("line", name, size)
+    w.logs[0] += w.devices.items[-count:]
+
+
+def compress(w, number):
+    if os.path.exists(f"{LOG}.{number}"):
+        w.shell.must(f"gzip -1 {LOG}.{number}")
+        for item in w.logs[number]:
+            item.may_be_lost = True
+
+
+@step(weight=5, how=("create", "copytruncate"), compression=("none", "delayed", "prompt"))
+def rotate_log(w, how, compression):
+    need(w.logs[0])
+    for number in range(len(w.logs) - 1, 0, -1):
+        suffix = "" if os.path.exists(f"{LOG}.{number}") else ".gz"
+        w.shell.must(f"mv {LOG}.{number}{suffix} {LOG}.{number + 1}{suffix}")
+    w.shell.must(f"{'mv' if how == 'create' else 'cp'} {LOG} {LOG}.1")
+    w.shell.must(f"truncate -s 0 {LOG}")
+    w.logs.insert(0, [])
+    if compression != "none":
+        compress(w, 1 if compression == "prompt" else 2)
+        w.devices.may_have_lost |= any(item.may_be_lost for item in w.devices.backlog())

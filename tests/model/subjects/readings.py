@@ -1,0 +1,63 @@
+"""The owner turns gathered readings and log lines into tables, at every copy."""
+import collections
+import datetime
+
+from model.fleet import PLACE, holders, names_in
+from model.ledger import Fate
+from model.rules import Fault, Rule, Scope, at_end, begin, need, step
+from model.subjects.devices import flush, set_device_policy
+
+SCOPE = Scope(requires="devices")
+
+
+@begin
+def gather_readings(w):
+    set_device_policy(w, "group", "gather")
+    flush(w)
+    w.readings = None  # where the first period ends and the second begins
+
+
+@step(weight=1.5)
+def close_period(w):
+    need(w.devices.items)
+    w.readings = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="seconds")
+
+
+def expected_in_table(w, store):
+    """Readings from outside a gather rule count once that rule has delivered an object."""
+    objects = w.devices.owner.download(store).objects
+    gathered = names_in("".join(body.decode() for key, body in objects.items() if key.endswith(".jsonl")))
+    has_rule = any(name.startswith("reading") for name in gathered)
+    return w.devices.arrived("line", *["reading"] * has_rule)
+
+
+def faults_of_table(w, role, form, periods):
+    device, store, rows = w.devices, holders(w)[role], collections.Counter()
+    wanted = expected_in_table(w, store)
+    for period in periods:
+        result = device.owner.ask(store, f"readings s3://{PLACE} --format {form} {period}")
+        if wanted and not (result.ok or device.has_met_restore and "restore" in result.err):
+            yield Fault(Rule.CALM, f"godwit readings fails at the {role}", result.err)
+            return
+        rows += names_in(result.out)
+    if left_out := [item for item in wanted if not rows[item.name]]:
+        yield Fault(Rule.TRUE, f"godwit readings leaves a {left_out[0].kind} out in silence at the {role}", left_out)
+    if twice := [item for item in wanted if rows[item.name] > 1]:
+        yield Fault(Rule.TRUE, "godwit readings counts a reading twice", twice)
+    if back := [item for item in device.items
+                if item.fate is Fate.ERASED and item.arrived and store in item.erased_at and rows[item.name]]:
+        yield Fault(Rule.FINAL, "godwit readings shows an erased reading", back)
+
+
+@step(weight=4, role=("store", "replica", "site"), form=("jsonl", "csv"), periods=(1, 2))
+def make_table(w, role, form, periods):
+    need(role in holders(w) and w.devices.arrived("reading", "line") and (periods == 1 or w.readings))
+    options = [""] if periods == 1 else [f"--until {w.readings}", f"--since {w.readings}"]
+    for fault in faults_of_table(w, role, form, options):
+        w.report(fault)
+
+
+@at_end
+def each_reading_is_in_every_table_once(w):
+    for role in holders(w):
+        yield from faults_of_table(w, role, "jsonl", [""])
