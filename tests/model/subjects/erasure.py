@@ -1,11 +1,16 @@
 """Erasures by every selector, which may stay blocked, and their receipts."""
 import base64
 import json
+import pathlib
 import re
 
 from model.ledger import BUCKET, KEYS, PEOPLE, Erasure, Fate
 from model.machines import succeeded
 from model.rules import Fault, Rule, at_end, begin, check, need, soon, step, wait_for
+from model.subjects.objects import is_out_of_reach, pick
+
+ARCHIVE = "archive"
+JOINT = "joint-letter"
 
 
 def states(w):
@@ -62,6 +67,49 @@ def erase_by_rule(w, person):
     w.store.order(f"policy rm {BUCKET}")
     w.ledger.erasures.append(Erasure(max(states(w)), "rule", covers))
     w.erasure = before
+
+
+@step("mv", weight=3, key=KEYS, encryption=("off", "on"))
+def move_to_archive(w, key, encryption):
+    """With versions or several partitions, the manual asks for the erasure of both names."""
+    version = pick(w, key, "newest")
+    need(version.id is None and w.setting["partitions"] == 1 and not is_out_of_reach(w, version))
+    verb = "set" if succeeded(w.store.get(ARCHIVE)) else "add"
+    w.store.order(f"bucket {verb} {ARCHIVE} --encryption {encryption}")
+    w.store.order(f"mv s3://{version.path} s3://{ARCHIVE}/{version.content.name}")
+    w.ledger.delete(version)
+
+
+@step("erase", weight=4)
+def erase_archive(w):
+    need(not w.troubles and succeeded(w.store.get(ARCHIVE)))
+    names = need(dict(w.store.listing(ARCHIVE)))
+    w.store.order(f"erase s3://{ARCHIVE} --recursive --wait")
+    for version in w.ledger.versions:
+        if version.content.name in names:
+            version.fate = Fate.ERASED
+
+
+@step(weight=1.5)
+def put_joint_letter(w):
+    """It concerns both people, so the erasure of either leaves it."""
+    w.store.send("PUT", f"{BUCKET}/{JOINT}", headers={"x-amz-meta-person": ",".join(PEOPLE)}, body=JOINT)
+
+
+@step("cp", weight=1.5, person=PEOPLE)
+def export_person(w, person):
+    versions = need(not w.troubles and [v for v in w.ledger.versions if v.person == person])
+    folder = w.ledger.name("export")
+    need(all(version.fate is not Fate.OPEN for version in versions))  # a restore may list those without their data
+    result = w.store.order(f"cp -r --subject person={person} --skip-unsorted s3://{BUCKET} {folder}/")
+    exported = {path.read_bytes() for path in pathlib.Path(folder).iterdir()}
+    w.shell.must(f"rm -r {folder}")
+    for version in [v for v in w.ledger.versions if v.content.size]:
+        belongs = version in versions and version.fate is Fate.KEPT
+        if version.fate is not Fate.OPEN and belongs != (bytes(version.content) in exported):
+            raise Fault(Rule.TRUE, f"a person's export {'lacks a' if belongs else 'has a wrong'} version", version)
+    if succeeded(w.store.get(f"{BUCKET}/{JOINT}")) and JOINT.encode() not in exported and "among" not in result.said:
+        raise Fault(Rule.TRUE, "a person's export leaves a joint object out in silence", result.said)
 
 
 @step("erase cancel", weight=0.3)

@@ -1,6 +1,10 @@
 """The bucket's rules, from commands and from the file of `--apply`."""
-from model.ledger import BUCKET
+from model.ledger import BUCKET, KEYS
 from model.rules import Fault, Rule, Scope, begin, check, need, settings, step
+from model.subjects.links import await_link
+from model.subjects.locks import send_hold
+from model.subjects.objects import pick
+from model.world import Trouble
 
 SCOPE = Scope(settings={"start": ("plain", "apply")},
               excused={"policies with bucket=plain": "A rule locks only versions."})
@@ -47,6 +51,22 @@ def remove_policy(w):
 @step("apply", weight=0.5)
 def apply_file(w):
     w.store.order("apply store.json")
+
+
+@step(weight=6, key=KEYS)
+def hold_at_destination(w, key):
+    """The destination of a one-way link holds a replica for a reason of its own, and later releases it."""
+    def release():
+        await_link(w.store, BUCKET)
+        if b">ON<" not in peer.get(version.path, {"legal-hold": "", **version.query}).body:
+            w.report(Fault(Rule.FINAL, "a link lifts a hold that its destination has set", version, ends_history=True))
+        send_hold(peer, version, "hold" in w.ledger.rules)
+
+    peer, version = need(w.copies.get("replica")), pick(w, key, "newest")
+    need(w.setting["peer"] == "godwit" and w.setting["bucket"] == "locked" and "locks" not in w.subjects)
+    need(not w.troubles and "hold" not in w.ledger.rules and not w.links.is_two_way)
+    send_hold(peer, version, True)
+    w.troubles["own hold"] = Trouble(release)
 
 
 def locks_in_force(w):

@@ -1,6 +1,7 @@
 """Users, their keys and their rights. Every secret that was ever issued is tried after each step."""
 import dataclasses
 import json
+import urllib.parse
 
 from model.ledger import BUCKET, KEYS, Secret
 from model.machines import iam_policy, succeeded
@@ -10,6 +11,7 @@ from rig.access import sealed_body
 
 KINDS = ("member", "colleague")  # of root's account, or with an account of their own
 GROUP = "uploaders"
+STAFF = "staff"
 
 
 @dataclasses.dataclass
@@ -76,9 +78,13 @@ def add_by_console(w, name, secret):
                  body=json.dumps({"name": name, "account": "root", "access_key": name, "secret_key": secret}))
 
 
+def call_iam(store, action, fields, may_fail=False):
+    store.send("POST", "", headers={"content-type": "application/x-www-form-urlencoded"}, service="iam",
+               body=urllib.parse.urlencode({"Action": action, "Version": "2010-05-08", **fields}), may_fail=may_fail)
+
+
 def add_by_iam(w, name, secret):
-    w.store.send("POST", "", headers={"content-type": "application/x-www-form-urlencoded"}, service="iam",
-                 body=f"Action=CreateUser&Version=2010-05-08&UserName={name}")
+    call_iam(w.store, "CreateUser", {"UserName": name})
     w.store.order(f"key add {name} --access-key {name} --secret-key {secret}")
 
 
@@ -206,22 +212,56 @@ def put_as_user(w, kind, key):
 @step(weight=3)
 def tag_user_at_other_site(w):
     user = user_of(w, "member")
-    need(w.copies.get("site")).send(
-        "POST", "", headers={"content-type": "application/x-www-form-urlencoded"}, service="iam",
-        body=f"Action=TagUser&Version=2010-05-08&UserName={user.name}&Tags.member.1.Key=room&"
-             f"Tags.member.1.Value={w.ledger.name('room')}", may_fail=bool(w.troubles))
+    site = need(w.copies.get("site"))
+    tag = {"Tags.member.1.Key": "room", "Tags.member.1.Value": w.ledger.name("room")}
+    call_iam(site, "TagUser", {"UserName": user.name, **tag}, may_fail=bool(w.troubles))
+
+
+@step(weight=3)
+def rename_user(w):
+    user = user_of(w, "member")
+    name = w.ledger.name("member")
+    call_iam(w.store, "UpdateUser", {"UserName": user.name, "NewUserName": name})
+    for secret in secrets_of(w, "member"):
+        secret.user = name
+    user.name, user.spelled = name, f"/{name}"
+
+
+@step("policy apply", weight=1.5)
+def file_confidential_letter(w):
+    """Its bucket lets only root open objects, whatever rights others have."""
+    need(not w.troubles and not succeeded(w.store.get(STAFF)) and ("sites" not in w.subjects or "site" in w.copies))
+    w.store.make_bucket(STAFF, "versioned")
+    rule = {"name": "confidential", "privacy": {"sealing": "cluster", "may_open": ["root"]}}
+    w.store.order("policy apply " + w.shell.write("staff.json", {"version": 1, "bucket": STAFF, "rules": [rule]}))
+    w.store.send("PUT", f"{STAFF}/letter", body="confidential")
+
+
+def sites(w):
+    """The stores that have the same users now, by their role."""
+    return {"store": w.store} | ({"site": w.copies["site"]} if "site" in w.copies and not w.troubles else {})
+
+
+@check
+def only_listed_users_open_objects(w):
+    for role, store in sites(w).items():
+        for secret in w.ledger.secrets:
+            if succeeded(store.get(f"{STAFF}/letter", keys=secret.keys)):
+                yield Fault(Rule.TRUE, f"a user who is not in may_open reads an object at the {role}", secret.user)
 
 
 @check
 def secrets_have_their_rights(w):
     granted = {user.name for user in w.rights.values() if user.granted}
-    for store in [w.store, *([] if w.troubles else w.copies.values())]:
+    for store in sites(w).values():
         for secret in w.ledger.secrets:
             reply = store.get(BUCKET, {"max-keys": "1"}, secret.keys)
             detail = f"{secret.keys[0]} of {secret.user} gets {reply.status} {reply.code} at {store.name}"
             if secret.revoked:
                 if reply.code != "InvalidAccessKeyId":
                     yield Fault(Rule.FINAL, "a revoked key works again", detail)
+            elif reply.code == "InvalidAccessKeyId":
+                yield Fault(Rule.KEPT, "a key that nobody has revoked is gone", detail, ends_history=True)
             elif secret.user in granted:
                 if not succeeded(reply):
                     yield Fault(Rule.KEPT, "a granted right is gone", detail)

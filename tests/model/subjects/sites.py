@@ -1,21 +1,32 @@
 """A second site, which joins, is cut off, moves, leaves and joins again."""
+import pathlib
 import re
-import time
 import types
 
 from model.ledger import BUCKET, KEYS, Fate
+from model.lines import CUTS
 from model.machines import Server
-from model.rules import Fault, Rule, Scope, begin, check, need, soon, step, wait_for
+from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for
 from model.subjects.backups import restore_server
 from model.subjects.health import alarms
 from model.subjects.locks import lift_locks, shows_lock
 from model.subjects.objects import write
 
 SCOPE = Scope(excused={"sites with bucket=plain": "Sites replicate only buckets with versions."})
+SHARED_SUBJECTS = {"health", "objects", "sites", "rights", "erasure", "locks"}
 
 
-def url(line):
-    return f"http://127.0.0.1:{line.port}"
+def url(w, line):
+    return f"http{'s' if w.store.ca else ''}://127.0.0.1:{line.port}"
+
+
+def id_of(server):
+    own = re.search(r"(\w+)\*", server.ask("site ls").out)
+    return own and own[1]
+
+
+def authority(w):
+    return w.store.ca and pathlib.Path(w.store.ca).read_text()
 
 
 def is_connected(w):
@@ -25,40 +36,44 @@ def is_connected(w):
 @begin
 def start_site(w):
     other = Server(w.shell, "site")
+    if w.store.ca:
+        other.options["tls"], other.ca = "auto", f"{other.data}/identity/ca.crt"
     other.start()
-    w.sites = types.SimpleNamespace(other=other, here=w.relay_to(w.store.port), there=w.relay_to(other.port),
-                                    id=None, backup=None, has_moved=False, erased=[], revoked=set())
+    w.sites = types.SimpleNamespace(other=other, here=w.relay_to_store(), there=w.relay_to(other.port),
+                                    id=None, backup=None, changes=0, trusted=None, erased=[], revoked=set())
     w.shell.write("site.secret", w.store.keys[1])
 
 
 def join_command(w, line):
-    return (f"site join {url(w.sites.here)} --own-url {url(line)} "
-            f"--access-key {w.store.keys[0]} --secret-key-file site.secret")
+    return (f"site join {url(w, w.sites.here)} --own-url {url(w, line)} "
+            f"--access-key {w.store.keys[0]} --secret-key-file site.secret" + f" --remote-ca {w.store.ca}" * bool(w.store.ca))
 
 
 @step("site join", weight=5)
 def join_site(w):
     need("site" not in w.copies and not w.troubles)
+    need("following" not in w.subjects or not w.following.confined)  # residency forbids a site group
     w.sites.other.order(join_command(w, w.sites.there))
     w.copies["site"] = w.sites.other
-    w.sites.id = re.search(r"(\w+)\*", w.sites.other.ask("site ls").out)[1]
-    w.sites.backup = None
+    w.sites.id, w.sites.trusted, w.sites.backup = id_of(w.sites.other), authority(w), None
+    w.sites.changes += 1
     w.sites.revoked.clear()
     w.ledger.forget_deletions()
 
 
 @step("site leave", weight=1.5)
 def leave_site(w):
-    need(w.copies.pop("site", None))
-    if w.troubles:
+    need(("site" in w.troubles or not w.troubles) and w.copies.pop("site", None))
+    w.sites.changes += 1
+    if "site" in w.troubles:
         w.store.order(f"site leave {w.sites.id} --force")
-    w.sites.other.order("site leave" + " --force" * bool(w.troubles))
+    w.sites.other.order("site leave" + " --force" * ("site" in w.troubles))
 
 
-@step(weight=2.5)
-def cut_off_site(w):
+@step(weight=2.5, how=CUTS)
+def cut_off_site(w, how):
     need("site" in w.copies)
-    w.cut("site", w.sites.here, w.sites.there)
+    w.cut("site", w.sites.here, w.sites.there, how=how)
 
 
 @step(key=KEYS)
@@ -69,10 +84,9 @@ def put_at_other_site(w, key):
 
 @step("erase", weight=0.7)
 def erase_what_the_absent_site_has_written(w):
-    need(w.sites.id and "site" not in w.copies and not w.troubles and not w.sites.has_moved)
+    need(w.sites.id and "site" not in w.copies and not w.troubles)
     path = f"{BUCKET}/{w.ledger.name('absent')}"
     w.sites.other.send("PUT", path, body="personal")
-    time.sleep(1)  # a version seems younger by the time that it is on its way
     w.store.order(f"erase s3://{path} --recursive")
     w.sites.erased.append(path)
 
@@ -82,9 +96,10 @@ def give_site_new_address(w):
     need(is_connected(w))
     line = w.relay_to(w.sites.other.port)
     result = w.sites.other.order(join_command(w, line), may_fail=True)
-    if not (result.ok and wait_for(lambda: url(line) in w.store.ask("site ls").out)):
+    if not (result.ok and wait_for(lambda: url(w, line) in w.store.ask("site ls").out)):
         raise Fault(Rule.CALM, "a site cannot change its address", result.said)
-    w.sites.there.down, w.sites.there, w.sites.has_moved = True, line, True
+    w.sites.there.down, w.sites.there = True, line
+    w.sites.changes += 1
     if w.sites.backup and w.sites.backup[0] is w.store:
         w.sites.backup = None  # the operator would have to enter the address again
 
@@ -97,7 +112,8 @@ def rotate_site_keys(w):
 
 @step("catalogue backup", weight=1.5, site=("other", "first"))
 def back_up_site(w, site):
-    need(is_connected(w))
+    """The subject `backups` restores the first site beside what sites do not share."""
+    need(is_connected(w) and (site == "other" or set(w.subjects) <= SHARED_SUBJECTS))
     server, path = w.sites.other if site == "other" else w.store, w.ledger.name("backup")
     server.order(f"catalogue backup --output {path}")
     w.sites.backup = server, path, [v for v in w.ledger.versions if v.fate in (Fate.KEPT, Fate.OPEN)]
@@ -108,9 +124,27 @@ def restore_site(w):
     """A version that was merely deleted since would come back, and be left to the operator."""
     server, path, versions = need(is_connected(w) and w.sites.backup)
     need(all(version.fate in (Fate.KEPT, Fate.ERASED) for version in versions))
+    need("devices" not in w.subjects or not w.devices.site)  # it would forget the device
     restore_server(w, server, f"--from {path}")
     wait_for(lambda: not any(sites_get_in_sync(w)))  # it may have to catch up with a rotation of the keys
     server.order(f"link check {BUCKET}")
+
+
+@remember
+def state_of_group(w):
+    return w.sites.changes
+
+
+@restored
+def rebuild_group(w, changes):
+    """The other site brings back what a restore has undone. A group that has changed is formed anew."""
+    w.ledger.forget_deletions()
+    if changes == w.sites.changes:
+        return
+    w.sites.changes += 1
+    w.copies.pop("site", None)
+    for server in filter(id_of, (w.store, w.sites.other)):
+        server.order("site leave --force")
 
 
 def active_site_keys(w):
@@ -123,6 +157,14 @@ def remove_key_of_lost_site(w):
     key = need("site" in w.troubles and "site" in w.copies and active_site_keys(w))[0]
     if w.store.order(f"key rm {key}", may_fail=True).ok:
         w.sites.revoked.add(key)
+
+
+@soon
+def trust_renewed_certificate(w):
+    if is_connected(w) and w.sites.trusted != authority(w):
+        w.sites.other.order(f"remote trust site-{id_of(w.store)} --remote-ca {w.store.ca}")
+        w.sites.trusted = authority(w)
+    return ()
 
 
 @soon
@@ -159,9 +201,8 @@ def synced_sites_agree_with_the_ledger(w):
             yield Fault(Rule.TRUE, "a synced site lacks a version", version)
         if version.fate is Fate.ERASED and served:
             kind = "a deleted and then" if version.was_deleted else "an"
-            # No backlog has a version that was deleted before. A check finds it, without being asked.
-            if not (version.was_deleted and wait_for(lambda: not w.sites.other.serves(version))):
-                yield Fault(Rule.FINAL, f"a synced site serves {kind} erased version", version)
+            span = "for a while" if wait_for(lambda: not w.sites.other.serves(version)) else "for good"
+            yield Fault(Rule.FINAL, f"a synced site serves {kind} erased version {span}", version)
 
 
 @check
