@@ -18,6 +18,47 @@ def during(step):
 
 # By the feature, in the words with which the README lists it as having known faults.
 EXPECTED = {
+    "unusual forms of requests": [
+        Entry("A date of retention is read only if it ends in Z.",
+              "a request is refused with 400", "; retain [^;]*date=offset$"),
+        Entry("A listing at an unknown virtual host is answered as ListBuckets.",
+              "a listing does not show what is served: style=host", ""),
+    ],
+    "replication of existing versions": [
+        Entry("A new link takes the versions that both stores have for equal, whatever their tags and locks.",
+              "a version has lost its (lock|tag)|the application misses a tag or a hold on the way back",
+              "; fail_over.*; (lock|tag)_at_replica.*; mend$|change=(tag|hold).*; replicate_back$"),
+        Entry("A version has the time at which its upload began, and a copy orders versions by their times.",
+              "the (replica|site) has another current version", "; begin_upload.*; finish_upload"),
+    ],
+    "migration": [
+        Entry("The policy of a key from an export that MinIO has imported before is taken for a faulty one.",
+              "godwit move is refused: .*a statement has no Action", "; add_old_service_account.*; restore_old_users"),
+        Entry("A move from a Godwit knows nothing of a bucket's rules.",
+              "a move neither copies nor names the rules", "; set_old_rule"),
+        Entry("A move lists all buckets many times for each bucket.",
+              "a (move|proof) costs too many lists of all buckets", "; add_customers"),
+        Entry("A cut-over does not compare which version is current, so a seeded copy outlasts its deletion.",
+              "the application finds a deleted object", "bucket=(versioned|locked).*; seed_bucket.*change=delete"),
+        Entry("A hold moves an object's time at SeaweedFS, which the proof takes for a difference.",
+              "godwit move prove is refused: .*time", "peer=seaweedfs.*; start_move.*change=hold"),
+    ],
+    "rclone and Garage as remotes": [
+        Entry("rclone answers a range with status 200, which is taken for the whole object.",
+              "a range of an object cannot be read|a class's data does not reach its remote: .*bytes instead of|"
+              "a move does not fetch all bytes|a move never gets ready|the application misses a write.*ServiceUnavailable",
+              "peer=rclone.*; (put_in_class|write_as_app|write_large_as_app)"),
+        Entry("rclone's answer to the beginning of an upload in parts is not understood.",
+              r"godwit \w+ is refused: .*no UploadId", "peer=rclone"),
+        Entry("rclone lists by age, and a move relies on the order of names.",
+              "a move never gets ready|a proof miscounts|a (move|proof) costs too many", "peer=rclone.*; write_crowd_as_app"),
+        Entry("rclone moves a bucket's date with each change, which counts as a new bucket once no copied object is left.",
+              "the old store is taken for another", "peer=rclone"),
+        Entry("Garage's checksum of an object's parts is taken for that of its bytes.",
+              "an object's checksum is not|godwit (cp|mv|move prove) is refused: .*(CRC|checksum)", "peer=garage.*tool="),
+        Entry("cp and mv say that they have copied tags, without asking whether the target keeps any.",
+              "the target of godwit (cp|mv) lacks the tags", "peer=(garage|rclone)"),
+    ],
     "servers that are half alive": [
         Entry("Health is inferred from states, so no view notices that the catalogue's disk hangs.",
               "all views say that all is well|a server is ready, but refuses|every change fails, but",
