@@ -25,6 +25,7 @@ enum topic_id {
     TOPIC_INDEX,
     TOPIC_SURVIVAL,
     TOPIC_RECORD,
+    TOPIC_PINS,
     TOPICS
 };
 

@@ -23,6 +23,7 @@
 #include "store/keys/root_source.h"
 #include "store/logs/traffic.h"
 #include "store/open/folders.h"
+#include "store/upkeep/pin_poll.h"
 
 #define STOP_GRACE_MS 10000 /* for requests at hand */
 #define STOP_MS 1500        /* for all the rest */
@@ -92,6 +93,7 @@ static int open_http(struct gateway *g, struct err *err)
     topic_serve(g->store->cluster, &admin_index_topic, g->store);
     topic_serve(g->store->cluster, &admin_survival_topic, g->store);
     topic_serve(g->store->cluster, &measured_topic, g->store);
+    topic_serve(g->store->cluster, &pin_poll_topic, g->store);
     admin_trace_open(g);
     rc = http_open(g, &g->http, err);
     if (rc != 0) {

@@ -28,6 +28,7 @@ struct err;
 struct object_mend;
 struct packers;
 struct peer_info;
+struct pins;
 struct repair;
 
 #define OBJECT_REPAIRS_MAX 20000   /* and as many that wait for drives */
@@ -94,6 +95,7 @@ struct object_store {
     struct drive_pulse *pulse;
     struct object_mend *mend;
     struct packers *packers;
+    struct pins *pins;
     atomic_uint pending; /* shard requests that drives still hold */
     struct hedges hedges;
     struct turns turns;

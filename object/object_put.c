@@ -24,6 +24,7 @@
 #include "object/object_handoff.h"
 #include "object/object_internal.h"
 #include "object/object_mend.h"
+#include "object/object_pins.h"
 #include "object/pack.h"
 
 #define PUT_MAGIC 0x474f5055u
@@ -771,6 +772,9 @@ int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
     if (p->manifest.count == MANIFEST_CHUNKS_MAX) {
         return err_set(err, ERR_LIMIT, "an upload may have at most %u chunks",
                        MANIFEST_CHUNKS_MAX);
+    }
+    if (!p->how.frees) {
+        pins_await_space(p->store);
     }
     if (p->how.compress) {
         bytes = compress(p, buffer, bytes, &plain);

@@ -13,6 +13,7 @@
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/object_internal.h"
+#include "object/object_pins.h"
 #include "object/pace.h"
 #include "object/pack.h"
 
@@ -91,6 +92,7 @@ int object_store_open(const struct object_store_options *options,
     turns_init(&s->turns);
     list_init(&s->gets);
     s->mend = object_mend_new(s);
+    s->pins = pins_new();
     s->packers = packers_new();
     object_repair_start(s);
     *out = s;
@@ -155,6 +157,7 @@ void object_store_close(struct object_store *s)
     pthread_mutex_destroy(&s->mutex);
     drive_pulse_free(s->pulse);
     packers_free(s->packers);
+    pins_free(s->pins);
     free_tables(s->table);
     free(s);
 }

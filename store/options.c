@@ -189,8 +189,8 @@ const struct config_row server_table[] = {
     ROW("gc-interval", DURATION, gc_interval_ms, "5s", 50, DAY, "TIME",
         "How often garbage is collected."),
     ROW("gc-delay", DURATION, gc_delay_ms, "60s", 0, 7 * DAY, "TIME",
-        "How long deleted or replaced data is kept, so that running reads can "
-        "finish."),
+        "How long deleted or replaced data is kept. A running read keeps it "
+        "longer."),
     ROW("orphan-age", DURATION, orphan_age_ms, "1h", 0, 365 * DAY, "TIME",
         "Age at which the shards of interrupted uploads are deleted. An "
         "erasure deletes them sooner."),

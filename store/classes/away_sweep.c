@@ -4,10 +4,13 @@
 #include <string.h>
 
 #include "base/alarm.h"
+#include "base/check.h"
 #include "base/deletion.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/number.h"
 #include "base/units.h"
+#include "base/wire.h"
 #include "meta/meta.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
@@ -23,6 +26,7 @@
 #include "store/objects/away_remote.h"
 #include "store/objects/storage_class.h"
 #include "store/store.h"
+#include "store/upkeep/pin_poll.h"
 
 #define BATCH META_AWAY_BATCH_MAX
 #define ROUND_MS 5000
@@ -31,6 +35,7 @@
 struct sweep {
     struct store *store;
     struct job *job;
+    struct pin_poll poll;
     struct metric *bytes, *missing, *to_delete;
     /* The rounds that each class, by its place in the list, still rests. */
     unsigned rests[META_CLASSES_MAX];
@@ -38,40 +43,81 @@ struct sweep {
 
 /* ---- deleting ---- */
 
-static int doom_in(struct meta *one, const char *place,
-                   enum meta_away_state state, uint64_t from_ms,
-                   uint64_t before_ms, struct err *err)
+/* The rows of a class that entered @state from @from_ms on and before
+ * @before_ms. */
+struct unused {
+    struct store *store;
+    const char *place;
+    enum meta_away_state state;
+    uint64_t from_ms, before_ms;
+    struct pin_poll *poll; /* NULL if nobody can have read their bytes */
+};
+
+_Static_assert(BATCH <= PIN_POLL_RUNS_MAX, "a batch is one question");
+
+/* Dooms those of the @count @rows that no read needs, and adds the number of
+ * the others to *@kept. */
+static int doom_unpinned(const struct unused *u, struct meta *one,
+                         const struct meta_away_row *rows, size_t count,
+                         size_t *kept, struct err *err)
 {
     uint8_t ids[BATCH][META_AWAY_ID];
-    size_t count = BATCH;
+    struct pin_run runs[BATCH] = {{0}};
+    bool pinned[BATCH] = {false};
+    size_t due = 0;
+
+    CHECK(count <= BATCH);
+    for (size_t i = 0; i < count; i++) {
+        runs[i] =
+            (struct pin_run){load_u64(rows[i].id), load_u64(rows[i].id + 8)};
+    }
+    if (u->poll != NULL &&
+        !pin_poll_ask(u->poll, u->store, runs, count, pinned)) {
+        return ERR_BUSY;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!pinned[i]) {
+            memcpy(ids[due++], rows[i].id, META_AWAY_ID);
+        }
+    }
+    *kept += count - due;
+    if (due == 0) {
+        return 0;
+    }
+    return away_change(one, u->place, META_AWAY_DOOM, (const uint8_t *)ids, due,
+                       err);
+}
+
+/* Pinned rows stay at the head of the list, so the page grows with them. */
+static int doom_in(const struct unused *u, struct meta *one, struct err *err)
+{
+    size_t kept = 0;
     int rc = 0;
 
-    while (rc == 0 && count == BATCH) {
+    for (bool more = true; more && rc == 0;) {
         struct meta_away_row *rows = NULL;
-        count = 0;
-        rc = meta_away_unused(one, place, state, from_ms, before_ms, BATCH,
-                              &rows, &count, err);
-        for (size_t i = 0; i < count; i++) {
-            memcpy(ids[i], rows[i].id, META_AWAY_ID);
+        size_t count = 0, max = 2 * kept + BATCH;
+        rc = meta_away_unused(one, u->place, u->state, u->from_ms, u->before_ms,
+                              max, &rows, &count, err);
+        for (size_t at = kept; at < count && rc == 0; at += BATCH) {
+            rc = doom_unpinned(u, one, rows + at,
+                               (size_t)smaller_u64(count - at, BATCH), &kept,
+                               err);
         }
         meta_away_rows_free(rows, count);
-        if (count > 0) {
-            rc = away_change(one, place, META_AWAY_DOOM, (const uint8_t *)ids,
-                             count, err);
-        }
+        more = count == max;
     }
     return rc;
 }
 
-static int doom(struct store *store, const char *place,
-                enum meta_away_state state, uint64_t from_ms,
-                uint64_t before_ms, struct err *err)
+/* Returns ERR_BUSY while a server is waited for (pin_poll.h). */
+static int doom(const struct unused *u, struct err *err)
 {
+    struct meta *m = u->store->meta;
     int rc = 0;
 
-    for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {
-        rc = doom_in(meta_partition(store->meta, i), place, state, from_ms,
-                     before_ms, err);
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        rc = doom_in(u, meta_partition(m, i), err);
     }
     return rc;
 }
@@ -83,12 +129,14 @@ int away_doom_begun(struct store *store, const struct storage_class *c,
      * must outlast that, or the piece would stay at the remote. */
     uint64_t age_ms = store->options->orphan_age_ms;
     uint64_t now_ms = timekeeper_now_ms(store);
+    const struct unused begun = {
+        .store = store,
+        .place = c->name,
+        .state = META_AWAY_BEGUN,
+        .from_ms = asked ? 0 : meta_point_now(store->meta, 0).era,
+        .before_ms = now_ms > age_ms ? now_ms - age_ms : 0};
 
-    return store_may_send(store, NULL)
-               ? doom(store, c->name, META_AWAY_BEGUN,
-                      asked ? 0 : meta_point_now(store->meta, 0).era,
-                      now_ms > age_ms ? now_ms - age_ms : 0, err)
-               : 0;
+    return store_may_send(store, NULL) ? doom(&begun, err) : 0;
 }
 
 static int delete_pieces(struct s3_client *client,
@@ -157,9 +205,15 @@ static int delete_unused(struct sweep *s, const struct storage_class *c,
                          struct err *err)
 {
     struct meta *m = s->store->meta;
-    uint64_t delay_ms = s->store->options->gc_delay_ms; /* for running reads */
+    uint64_t delay_ms = s->store->options->gc_delay_ms;
     uint64_t keep_ms = c->keep_ms > delay_ms ? c->keep_ms : delay_ms;
     uint64_t now_ms = timekeeper_now_ms(s->store);
+    const struct unused released = {
+        .store = s->store,
+        .place = c->name,
+        .state = META_AWAY_RELEASED,
+        .before_ms = now_ms > keep_ms ? now_ms - keep_ms : 0,
+        .poll = &s->poll};
     struct s3_client *client = NULL;
     struct meta_away_count count;
     int rc = meta_away_count(m, c->name, true, &count, err);
@@ -167,9 +221,9 @@ static int delete_unused(struct sweep *s, const struct storage_class *c,
     if (rc != 0 || count.unused == 0 || !store_may_send(s->store, NULL)) {
         return rc;
     }
-    rc = doom(s->store, c->name, META_AWAY_RELEASED, 0,
-              now_ms > keep_ms ? now_ms - keep_ms : 0, err);
-    if (rc == 0) {
+    rc = doom(&released, err);
+    /* What is doomed already, as by an erasure, waits for no server. */
+    if (rc == 0 || rc == ERR_BUSY) {
         rc = away_client_get(s->store, c->remote, &client, err);
     }
     for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
@@ -317,6 +371,13 @@ static void sweep_begin(void *state)
                      "Objects and parts at remotes that no version refers to.");
 }
 
+static void sweep_close(void *state)
+{
+    struct sweep *s = state;
+
+    pin_poll_close(&s->poll);
+}
+
 const struct job_kind away_job = {
     JOB_NAME("away"),
     .purpose =
@@ -326,4 +387,5 @@ const struct job_kind away_job = {
     JOB_STATE(struct sweep),
     .begin = sweep_begin,
     .round = sweep_round,
+    .close = sweep_close,
 };

@@ -17,6 +17,7 @@
 #include "object/object_get.h"
 #include "object/object_put.h"
 #include "store/jobs/job.h"
+#include "store/jobs/timekeeper.h"
 #include "store/store.h"
 #include "store/upkeep/unknown_shards.h"
 
@@ -168,22 +169,55 @@ static bool any_open(struct purge_step *p, bool writes,
     return any;
 }
 
-/* Reads of garbage get as long as --gc-delay gives them anyway. What they have
- * read may be written elsewhere, so the writes come second. */
-static int settle(struct purge_step *p, void *arg, struct err *err)
+/* Keeps those of @runs that became garbage less than --gc-delay ago. */
+static int keep_recent_garbage(struct store *store, struct runs *runs,
+                               struct err *err)
+{
+    uint64_t now_ms = timekeeper_now_ms(store);
+    size_t kept = 0;
+
+    for (size_t i = 0; i < runs->count; i++) {
+        uint64_t since_ms;
+        int rc = meta_run_garbage_since(store->meta, &runs->items[i], &since_ms,
+                                        err);
+        if (rc != 0) {
+            return rc;
+        }
+        if (since_ms != 0 && now_ms < since_ms + store->options->gc_delay_ms) {
+            runs->items[kept++] = runs->items[i];
+        }
+    }
+    runs->count = kept;
+    return 0;
+}
+
+/* Reads of garbage get as long as --gc-delay gives them anyway. Their pins give
+ * them no more. */
+static int await_reads(struct purge_step *p, struct err *err)
 {
     struct runs earlier = open_runs(p, false);
     int rc = meta_runs_find(p->store->meta, earlier.items, earlier.count, err);
 
-    (void)arg;
-    while (rc == 0 && age_ms(p) < p->store->options->gc_delay_ms &&
-           any_open(p, false, &earlier)) {
-        rc = purge_step_wait(p, "deleted data is still being read")
-                 ? 0
-                 : ERR_CLOSED;
+    while (rc == 0 && age_ms(p) < p->store->options->gc_delay_ms) {
+        rc = keep_recent_garbage(p->store, &earlier, err);
+        if (rc != 0 || !any_open(p, false, &earlier)) {
+            break;
+        }
+        if (!purge_step_wait(p, "deleted data is still being read")) {
+            rc = ERR_CLOSED;
+        }
     }
     free(earlier.items);
-    earlier = open_runs(p, true);
+    return rc;
+}
+
+/* What was read may be written elsewhere, so the writes come second. */
+static int settle(struct purge_step *p, void *arg, struct err *err)
+{
+    int rc = await_reads(p, err);
+    struct runs earlier = open_runs(p, true);
+
+    (void)arg;
     while (rc == 0 && any_open(p, true, &earlier)) {
         rc = purge_step_wait(p,
                              "uploads or copies that began earlier are "

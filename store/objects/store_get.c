@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/tables/classes/command_away.h"
+#include "meta/tables/objects/meta_runs.h"
 #include "object/object_get.h"
 #include "store/objects/away_get.h"
 #include "store/objects/away_remote.h"
@@ -16,6 +17,8 @@
  * whoever wants more: with their tags they fit into a buffer of 1 MiB. */
 #define AHEAD_SEGMENTS 15
 #define SEALED_TAKE_MAX (AHEAD_SEGMENTS * AEAD_SEGMENT)
+/* An I/O loop can copy the rows of this many parts in about a millisecond. */
+#define LOOP_PARTS_MAX 2000
 
 static void close_run(struct store_get *s)
 {
@@ -25,7 +28,6 @@ static void close_run(struct store_get *s)
     }
     away_get_close(s->away);
     s->away = NULL;
-    meta_part_free(&s->part);
     aead_stream_free(s->stream);
     s->stream = NULL;
     if (s->ahead.p != NULL) {
@@ -215,31 +217,71 @@ static int take_sealed(struct store_get *s, size_t max,
     return 0;
 }
 
+/* Returns the manifest of the current run. It is NULL for inline bytes. */
+static struct command_bytes current_manifest(const struct store_get *s)
+{
+    if (s->object->parts > 0 || s->part.manifest != NULL) {
+        return (struct command_bytes){s->part.manifest, s->part.manifest_len};
+    }
+    return (struct command_bytes){s->object->manifest, s->object->manifest_len};
+}
+
+static struct pin_run current_run(const struct store_get *s)
+{
+    struct command_bytes manifest = current_manifest(s);
+
+    return read_plan_run(manifest.p, manifest.len);
+}
+
+/* Sets s->part to the part that holds s->offset. The catalogue goes before the
+ * plan, because the run that it names cannot be given up as garbage. */
+static int find_part(struct store_get *s, struct err *err)
+{
+    struct meta *meta = s->store->meta;
+    uint64_t body = s->object->body, end = s->offset + s->left;
+    struct meta_part planned = {0};
+    bool is_planned = read_plan_seek(&s->plan, s->offset, &planned);
+    int rc;
+
+    meta_part_free(&s->part);
+    rc = meta_part_at(meta, body, s->offset, &s->part, is_planned ? NULL : err);
+    if (rc != 0 && is_planned) {
+        s->part = planned;
+        return 0;
+    }
+    meta_part_free(&planned);
+    if (rc != 0 || s->for_store || s->begun || s->plan.count > 0 ||
+        end <= s->part.offset + s->part.size_bytes) {
+        return rc;
+    }
+    return read_plan_load(&s->plan, meta, body, s->part.number, end, err);
+}
+
 /* Open the run that holds s->offset. */
 static int open_run(struct store_get *s, struct err *err)
 {
     const struct meta_object *o = s->object;
     const uint8_t *inline_bytes = o->inline_bytes;
-    const uint8_t *manifest = o->manifest;
-    size_t manifest_len = o->manifest_len;
+    struct command_bytes manifest;
     uint64_t start = 0;
     uint64_t size = o->size_bytes;
 
     close_run(s);
     if (o->parts > 0) {
-        int rc =
-            meta_part_at(s->store->meta, o->body, s->offset, &s->part, err);
+        int rc = find_part(s, err);
         if (rc != 0) {
             return rc;
         }
         inline_bytes = s->part.inline_bytes;
-        manifest = s->part.manifest;
-        manifest_len = s->part.manifest_len;
         start = s->part.offset;
         size = s->part.size_bytes;
     }
+    manifest = current_manifest(s);
+    if (s->pin != NULL) {
+        pin_advance(s->pin, current_run(s), s->plan.passed);
+    }
     if (s->offset < start || s->offset - start >= size ||
-        (manifest == NULL && inline_bytes == NULL)) {
+        (manifest.p == NULL && inline_bytes == NULL)) {
         return err_set(err, ERR_CORRUPT,
                        "the object has no data at offset %llu",
                        (unsigned long long)s->offset);
@@ -248,12 +290,11 @@ static int open_run(struct store_get *s, struct err *err)
     s->run_left = s->run_left > s->left ? s->left : s->run_left;
     s->run_offset = s->offset - start;
     s->run_size = size;
-    if (manifest == NULL) {
+    if (manifest.p == NULL) {
         s->bytes = inline_bytes + (s->offset - start);
         return 0;
     }
-    return open_manifest(s, &(struct command_bytes){manifest, manifest_len},
-                         err);
+    return open_manifest(s, &manifest, err);
 }
 
 static void advance(struct store_get *s, size_t n)
@@ -262,10 +303,20 @@ static void advance(struct store_get *s, size_t n)
     s->offset += n;
     s->left -= n;
     s->run_left -= n;
+    /* A read that ends with its first bytes does not pay for a pin. */
+    if (n == 0 || s->left == 0 || s->for_store) {
+        return;
+    }
+    if (s->pin == NULL) {
+        s->pin = pin_new(s->store->objects, current_run(s), s->plan.runs,
+                         s->plan.count);
+    } else {
+        pin_renew(s->pin);
+    }
 }
 
-int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
-                   struct err *err)
+static int take_from_run(struct store_get *s, size_t max,
+                         struct object_bytes *out, struct err *err)
 {
     int rc = 0;
 
@@ -310,11 +361,65 @@ int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
     return 0;
 }
 
+/* A pin gives way to an erasure and to a lack of space. If the object was only
+ * recoded or tiered, another run has the same bytes. Returns true if the read
+ * has changed over to such a run. */
+static bool follow_moved_run(struct store_get *s)
+{
+    const struct meta_object *o = s->object;
+    struct meta *meta = s->store->meta;
+    struct pin_run old = current_run(s), now;
+    struct meta_part moved = {0};
+    int rc;
+
+    /* Another store's bytes get a new key when they come to the drives. */
+    if (s->for_store || o->body == 0 ||
+        (s->away != NULL && !away_get_place(s->away)->sealed)) {
+        return false;
+    }
+    rc = o->parts > 0 ? meta_part_at(meta, o->body, s->offset, &moved, NULL)
+                      : meta_body_manifest(meta, o->body, &moved.manifest,
+                                           &moved.manifest_len, NULL);
+    now = read_plan_run(moved.manifest, moved.manifest_len);
+    if (rc != 0 || (now.hi == old.hi && now.lo == old.lo)) {
+        meta_part_free(&moved);
+        return false;
+    }
+    close_run(s);
+    meta_part_free(&s->part);
+    s->part = moved;
+    s->run_left = 0;
+    return true;
+}
+
+int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
+                   struct err *err)
+{
+    int rc = take_from_run(s, max, out, err);
+
+    if (rc == 0 || !follow_moved_run(s)) {
+        return rc;
+    }
+    if (err != NULL) {
+        err->text[0] = '\0';
+    }
+    return take_from_run(s, max, out, err);
+}
+
+/* Estimates whether the plan is too long to be loaded by an I/O loop. */
+static bool has_long_plan(const struct store_get *s)
+{
+    const struct meta_object *o = s->object;
+
+    return !s->begun && o->parts > LOOP_PARTS_MAX &&
+           s->left / LOOP_PARTS_MAX > o->size_bytes / o->parts;
+}
+
 size_t store_get_now(struct store_get *s, void *out, size_t max)
 {
     size_t n;
 
-    if (s->left == 0 || s->key != NULL) {
+    if (s->left == 0 || s->key != NULL || has_long_plan(s)) {
         return 0;
     }
     if (s->run_left == 0 && open_run(s, NULL) != 0) {
@@ -345,6 +450,10 @@ struct workers *store_get_workers(struct store_get *s)
 void store_get_close(struct store_get *s)
 {
     close_run(s);
+    meta_part_free(&s->part);
+    pin_free(s->pin);
+    s->pin = NULL;
+    read_plan_close(&s->plan);
     if (s->segment != NULL) {
         mem_wipe(s->segment, SSE_SEALED);
         free(s->segment);

@@ -7,6 +7,9 @@
  * To read, set the fields store, object, offset and left of a zeroed struct
  * store_get, and call store_get_take. store_get_close frees the reader's state.
  *
+ * A read that takes more than one call pins its runs (object/object_pins.h), so
+ * it goes on if the object is deleted, overwritten, recoded or tiered.
+ *
  * Threads: one at a time; reads may block, so use a worker.
  */
 #ifndef GODWIT_STORE_STORE_GET_H
@@ -18,6 +21,7 @@
 
 #include "meta/meta.h"
 #include "object/object_bytes.h"
+#include "store/objects/read_plan.h"
 
 struct err;
 struct aead_stream;
@@ -35,11 +39,14 @@ struct store_get {
     uint64_t left;   /* bytes still to read */
     /* The object's data key (sse.h), or NULL if it is not encrypted. */
     const uint8_t *key;
-    /* True if the bytes are read for a background job and not for a client. */
+    /* True if the bytes are read for a background job and not for a client.
+     * Such a job has no use for replaced bytes, so it pins nothing. */
     bool for_store;
     /* The remaining fields are private. */
-    bool begun;             /* some bytes were returned */
-    struct meta_part part;  /* the current part */
+    bool begun;            /* some bytes were returned */
+    struct meta_part part; /* the current part, or a moved run */
+    struct read_plan plan; /* the parts after the first */
+    struct pin *pin;
     struct object_get *get; /* reads the current run */
     /* The reader for the current run of chunks, if that run is stored in a
      * remote S3 store. In that case the field @get is not used. */
@@ -61,9 +68,9 @@ struct store_get {
 
 /* Reads the next bytes, at most @max, into @out. An empty @out means that all
  * bytes have been read. Release @out with object_bytes_free. Returns
- * ERR_NOT_FOUND if the object was replaced and garbage-collected after its
- * catalogue row was read. It can also fail with ERR_CORRUPT, or an error of
- * object_get_take or away_get_take. */
+ * ERR_NOT_FOUND if the object was replaced, and its bytes were deleted before
+ * they were pinned, or in spite of the pin. It can also fail with ERR_CORRUPT,
+ * or an error of object_get_take or away_get_take. */
 int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
                    struct err *err);
 /* Reads without blocking, so any thread may call it. If the next bytes are

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/number.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/erasures/meta_purge.h"
@@ -18,10 +19,11 @@
 #include "store/jobs/job.h"
 #include "store/jobs/timekeeper.h"
 #include "store/objects/bundle_fill.h"
+#include "store/objects/read_plan.h"
 #include "store/objects/run_end.h"
 #include "store/store.h"
 
-#define BATCH 1000
+#define BATCH PIN_POLL_RUNS_MAX
 /* Runs for each wait for the drives. One at a time would be slower than many
  * clients make garbage. */
 #define TOGETHER 32
@@ -70,9 +72,18 @@ static int delete_runs(struct store *store, const struct meta_garbage *rows,
     return rc;
 }
 
-/* Collects and frees the @count @rows, which are at most BATCH. */
+static void free_rows(struct meta_garbage *rows, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        meta_garbage_free(&rows[i]);
+    }
+    free(rows);
+}
+
+/* Collects the @count @rows, which are at most BATCH. */
 static int collect(struct store *store, struct job *job,
-                   struct meta_garbage *rows, size_t count, struct err *err)
+                   const struct meta_garbage *rows, size_t count,
+                   struct err *err)
 {
     uint64_t ids[BATCH];
     size_t done = 0;
@@ -85,9 +96,7 @@ static int collect(struct store *store, struct job *job,
     }
     for (size_t i = 0; i < count; i++) {
         ids[i] = rows[i].id;
-        meta_garbage_free(&rows[i]);
     }
-    free(rows);
     if (done > 0) {
         int status = PROPOSE(store->meta, err, GARBAGE_DONE,
                              .ids = COMMAND_LIST(ids, done));
@@ -98,50 +107,129 @@ static int collect(struct store *store, struct job *job,
     return rc == 0 && done < count ? ERR_CLOSED : rc;
 }
 
-/* Collects a batch of the garbage that is older than @delay_ms: of the @kept
- * chunks, or of the rest. Returns how many runs were collected. */
-static size_t collect_batch(struct store *store, struct job *job, bool kept,
-                            uint64_t delay_ms)
+static bool is_space_low(const struct store *store)
 {
-    struct meta_garbage *rows = NULL;
-    size_t count = 0;
-    struct err err = {{0}};
-    uint64_t now = timekeeper_now_ms(store);
-    uint64_t before = now > delay_ms ? now - delay_ms : 0;
-    int rc = (kept ? meta_kept_list : meta_garbage_list)(
-        store->meta, before, BATCH, &rows, &count, &err);
-
-    rc = rc == 0 ? collect(store, job, rows, count, &err) : rc;
-    if (rc != 0 && rc != ERR_CLOSED) {
-        log_errf(LOG_WARN, "garbage", "%s", err.text);
-    }
-    return rc == 0 ? count : 0;
+    return pins_space(store->objects, store->options->reserve_bytes) !=
+           PIN_SPACE_AMPLE;
 }
 
-void garbage_begin(void)
+/* A walk through the garbage that is older than @delay_ms. */
+struct pass {
+    bool for_backups; /* through the chunks kept for backups, or the rest */
+    uint64_t delay_ms;
+    size_t collected, pinned;
+};
+
+/* Collects those of the @count @rows that no read needs. Returns ERR_BUSY while
+ * a server is waited for. */
+static int collect_unpinned(struct garbage *g, struct pass *pass,
+                            const struct meta_garbage *rows, size_t count,
+                            struct err *err)
 {
+    struct meta_garbage due[BATCH];
+    struct pin_run runs[BATCH] = {{0}};
+    bool pinned[BATCH], known, needs_space;
+    size_t due_count = 0, given_up = 0;
+    int rc;
+
+    CHECK(count <= BATCH);
+    for (size_t i = 0; i < count; i++) {
+        runs[i] = read_plan_run(rows[i].manifest, rows[i].manifest_len);
+    }
+    known = pin_poll_ask(&g->poll, g->store, runs, count, pinned);
+    needs_space = is_space_low(g->store);
+    if (!known && !needs_space) {
+        g->has_pinned = true;
+        return ERR_BUSY;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (pinned[i] && !needs_space) {
+            g->has_pinned = true;
+            pass->pinned++;
+        } else {
+            due[due_count++] = rows[i];
+            given_up += pinned[i];
+        }
+    }
+    if (given_up > 0) {
+        log_errf(LOG_WARN, "garbage",
+                 "a drive is short of space, so deleted or replaced data is "
+                 "removed although it is still being read (objects and parts: "
+                 "%zu)",
+                 given_up);
+    }
+    rc = collect(g->store, g->job, due, due_count, err);
+    pass->collected += rc == 0 ? due_count : 0;
+    return rc;
+}
+
+/* Collects the next rows of @pass, and returns true if more may follow. Pinned
+ * rows stay at the head of the list. The page grows with their number, so that
+ * listing them again is at most half of the work. */
+static bool collect_page(struct garbage *g, struct pass *pass)
+{
+    struct meta_garbage *rows = NULL;
+    size_t count = 0, max = 2 * pass->pinned + BATCH;
+    struct err err = {{0}};
+    uint64_t now = timekeeper_now_ms(g->store);
+    uint64_t before = now > pass->delay_ms ? now - pass->delay_ms : 0;
+    struct meta *m = g->store->meta;
+    int rc = pass->for_backups
+                 ? meta_kept_list(m, before, max, &rows, &count, &err)
+                 : meta_garbage_list(m, before, max, &rows, &count, &err);
+
+    for (size_t at = pass->pinned; at < count && rc == 0; at += BATCH) {
+        rc = collect_unpinned(g, pass, rows + at,
+                              (size_t)smaller_u64(count - at, BATCH), &err);
+    }
+    free_rows(rows, count);
+    if (rc != 0 && rc != ERR_CLOSED && rc != ERR_BUSY) {
+        log_errf(LOG_WARN, "garbage", "%s", err.text);
+    }
+    return rc == 0 && count == max && !garbage_is_urgent(g);
+}
+
+void garbage_init(struct garbage *g, struct store *store, struct job *job)
+{
+    *g = (struct garbage){.store = store, .job = job};
     runs_metric();
 }
 
-void garbage_collect_due(struct store *store, struct job *job)
+void garbage_close(struct garbage *g)
 {
-    uint64_t delay_ms = store->options->gc_delay_ms;
-    size_t early = 0;
+    pin_poll_close(&g->poll);
+}
 
-    while (collect_batch(store, job, false, delay_ms) == BATCH) {
+bool garbage_is_urgent(const struct garbage *g)
+{
+    return g->has_pinned && is_space_low(g->store);
+}
+
+void garbage_collect_due(struct garbage *g)
+{
+    struct store *store = g->store;
+    struct pass ordinary = {.delay_ms = store->options->gc_delay_ms};
+    struct pass kept = {.for_backups = true, .delay_ms = BUNDLE_KEEP_MS};
+    struct pass early = {.for_backups = true, .delay_ms = ordinary.delay_ms};
+
+    g->has_pinned = false;
+    while (collect_page(g, &ordinary)) {
     }
-    while (collect_batch(store, job, true, BUNDLE_KEEP_MS) == BATCH) {
+    while (collect_page(g, &kept)) {
     }
     /* Only the oldest batch in each round, because that may be enough. */
     if (object_space_is_short(store->objects, store->options->reserve_bytes)) {
-        early = collect_batch(store, job, true, delay_ms);
+        collect_page(g, &early);
     }
-    if (early > 0) {
+    if (g->has_pinned) {
+        pin_poll_announce(store);
+    }
+    if (early.collected > 0) {
         log_errf(LOG_WARN, "garbage",
                  "a drive is short of space, so %zu unused shared chunks were "
                  "deleted early. Existing catalogue backups may still refer to "
                  "them, so make a new backup",
-                 early);
+                 early.collected);
     }
 }
 
@@ -155,7 +243,11 @@ int garbage_collect_upto(struct store *store, struct job *job,
         struct meta_garbage *rows = NULL;
         rc = meta_garbage_upto(meta_partition(store->meta, partition), last,
                                BATCH, &rows, &count, err);
-        rc = rc == 0 ? collect(store, job, rows, count, err) : rc;
+        if (rc != 0) {
+            return rc;
+        }
+        rc = collect(store, job, rows, count, err);
+        free_rows(rows, count);
     }
     return rc;
 }

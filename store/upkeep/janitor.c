@@ -29,6 +29,7 @@
 struct janitor {
     struct store *store;
     struct job *job;
+    struct garbage garbage;
     uint64_t garbage_at_ms, uploads_at_ms;
     uint64_t buckets_at_ms;
     struct metric *uploads_aborted;
@@ -91,8 +92,9 @@ static void round_of(struct janitor *j)
     uint64_t now = clock_mono_ms();
     bool leader = store_leads(j->store);
 
-    if (leader && now >= j->garbage_at_ms && store_may_delete(j->store, NULL)) {
-        garbage_collect_due(j->store, j->job);
+    if (leader && (now >= j->garbage_at_ms || garbage_is_urgent(&j->garbage)) &&
+        store_may_delete(j->store, NULL)) {
+        garbage_collect_due(&j->garbage);
         j->garbage_at_ms = now + o->gc_interval_ms;
     }
     if (leader && job_goes_on(j->job)) {
@@ -133,10 +135,17 @@ static void janitor_begin(void *state)
 {
     struct janitor *j = state;
 
-    garbage_begin();
+    garbage_init(&j->garbage, j->store, j->job);
     j->uploads_aborted = metric_counter(
         "godwit_uploads_expired_total", NULL,
         "Unfinished multipart uploads aborted because of their age.");
+}
+
+static void janitor_close(void *state)
+{
+    struct janitor *j = state;
+
+    garbage_close(&j->garbage);
 }
 
 const struct job_kind janitor_job = {
@@ -146,4 +155,5 @@ const struct job_kind janitor_job = {
     JOB_STATE(struct janitor),
     .begin = janitor_begin,
     .round = janitor_round,
+    .close = janitor_close,
 };

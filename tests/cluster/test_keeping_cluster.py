@@ -1,5 +1,6 @@
 """Goal: what one server's drives know stops deletion on all servers; a cluster's
-restore can be undone, and keeps the erasures that any server remembers.
+restore can be undone, and keeps the erasures that any server remembers. What one
+server still reads is not deleted by another.
 
 Method: three servers with flags that make them delete at once what they think
 they may."""
@@ -11,10 +12,11 @@ import shutil
 import pytest
 
 from rig.cluster.cluster import Cluster
+from rig.storage import long_reads
 from rig.storage.mistakes import (HASTY, alarms, asides, assert_has, copy_folder, fill,
                                   let_jobs_run, replace_folder, shards, undo_restore)
 from rig.server import run_godwit
-from rig.util import eventually
+from rig.util import blob, eventually
 
 
 @pytest.fixture
@@ -121,3 +123,22 @@ def test_one_drive_that_knows_better_stops_every_server(c):
     ok(first.cli("catalogue", "resume", "--yes"))
     eventually(lambda: sum(map(shards, c.members)) == 12)
     c.settle()
+
+
+def test_a_download_from_a_server_without_drives_outlasts_its_object_and_the_leader():
+    flags = [*long_reads.FLAGS, "--partitions", "2", "--ec", "2+1", "--segment-bytes", "16MiB"]
+    with Cluster(3, flags=flags) as c:
+        gateway = c.add(c.members[0].zone)
+        gateway.more = ["--roles", "gateway"]
+        gateway.start(c.members[0].peer_address, c.members[0].token())
+        raw = gateway.raw()
+        assert raw.request("PUT", "bkt").status == 200
+        parts = [blob(long_reads.SIZE), blob(300000, 1)]
+        long_reads.put_parts(raw, "k", parts)
+        download = long_reads.Download(raw, "k")
+        assert raw.put("bkt", "k", b"new").status == 200
+        long_reads.await_collection(raw, pinned=2)
+        c.leader().stop()
+        long_reads.await_collection(raw, pinned=2)
+        assert download.yields(b"".join(parts))
+        long_reads.await_collection(raw, pinned=0)

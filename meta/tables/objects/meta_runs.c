@@ -1,6 +1,9 @@
 #include "meta/tables/objects/meta_runs.h"
 
+#include "base/err.h"
+#include "meta/db/meta_sql.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/objects/command_object.h"
 
 static int find_in(struct meta *one, bool current, struct meta_run *runs,
                    size_t count, struct err *err)
@@ -71,4 +74,66 @@ int meta_runs_find_locally(struct meta *m, struct meta_run *runs, size_t count,
                            struct err *err)
 {
     return find(m, false, runs, count, err);
+}
+
+int meta_run_garbage_since(struct meta *m, const struct meta_run *run,
+                           uint64_t *since_ms, struct err *err)
+{
+    uint64_t latest_ms = 0;
+
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        struct query q = meta_query_as(
+            meta_partition(m, i), READ_LOCAL, err,
+            SQL("SELECT since % " META_SQL_KEPT " FROM run"
+                " JOIN garbage ON id = run.garbage WHERE hi = ?1 AND lo = ?2",
+                U64(run->hi), U64(run->lo)));
+        uint64_t ms;
+        int rc = query_number(q, &ms);
+        if (rc != 0) {
+            return rc;
+        }
+        latest_ms = ms > latest_ms ? ms : latest_ms;
+    }
+    *since_ms = latest_ms;
+    return 0;
+}
+
+int meta_body_manifest(struct meta *m, uint64_t body, uint8_t **manifest,
+                       size_t *len, struct err *err)
+{
+    struct query q = meta_query_as(
+        meta_at_id(m, body), READ_LOCAL, err,
+        SQL("SELECT content FROM body WHERE id = ?1 AND kind = ?2", U64(body),
+            U64(COMMAND_MANIFEST)));
+
+    if (query_expect(&q, ERR_NOT_FOUND, "the object has no manifest")) {
+        *manifest = meta_column_bytes(q.row, 0, len);
+    }
+    return query_close(&q);
+}
+
+int meta_extents_each(struct meta *m, uint64_t body, uint32_t after,
+                      uint64_t end,
+                      void (*fn)(void *arg, const struct meta_extent *part),
+                      void *arg, struct err *err)
+{
+    struct query q = meta_query_as(
+        meta_at_id(m, body), READ_LOCAL, err,
+        SQL("SELECT offset, size, ifnull(checksum, ''), kind, content FROM part"
+            " WHERE body = ?1 AND number > ?2 AND size > 0 ORDER BY number",
+            U64(body), U64(after)));
+
+    /* Offsets have no index, so a condition on them would visit every row. */
+    while (query_next(&q) && column_u64(q.row, 0) < end) {
+        struct command_bytes content = column_bytes(q.row, 4);
+        const struct meta_extent part = {
+            .offset = column_u64(q.row, 0),
+            .size_bytes = column_u64(q.row, 1),
+            .check = (const char *)sqlite3_column_text(q.row, 2),
+            .is_inline = column_u64(q.row, 3) == COMMAND_INLINE,
+            .content = content.p,
+            .content_len = content.len};
+        fn(arg, &part);
+    }
+    return query_close(&q);
 }

@@ -27,4 +27,29 @@ int meta_runs_find(struct meta *m, struct meta_run *runs, size_t count,
 int meta_runs_find_locally(struct meta *m, struct meta_run *runs, size_t count,
                            struct err *err);
 
+/* Gets the cluster's time at which @run became garbage, or 0 if it is not
+ * listed as garbage. It reads this server's copy, as do the functions below. */
+int meta_run_garbage_since(struct meta *m, const struct meta_run *run,
+                           uint64_t *since_ms, struct err *err);
+
+/* Gives the present manifest of @body; the caller frees it. Returns
+ * ERR_NOT_FOUND if @body was deleted, or is not stored as a single run. */
+int meta_body_manifest(struct meta *m, uint64_t body, uint8_t **manifest,
+                       size_t *len, struct err *err);
+
+/* Where the bytes of one part of a multipart object are. */
+struct meta_extent {
+    uint64_t offset, size_bytes;
+    const char *check; /* as in struct meta_part, but "" for none */
+    bool is_inline;    /* @content is the bytes, and not their manifest */
+    const uint8_t *content;
+    size_t content_len;
+};
+/* Calls @fn, in order, for the parts of @body that follow the part @after,
+ * begin before the offset @end, and are not empty. */
+int meta_extents_each(struct meta *m, uint64_t body, uint32_t after,
+                      uint64_t end,
+                      void (*fn)(void *arg, const struct meta_extent *part),
+                      void *arg, struct err *err);
+
 #endif
