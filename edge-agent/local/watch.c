@@ -24,6 +24,7 @@
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_keys.h"
+#include "edge-agent/local/watch_lease.h"
 #include "edge-agent/local/watch_loss.h"
 #include "edge-agent/local/watch_name.h"
 #include "edge-agent/local/watch_queue.h"
@@ -511,7 +512,7 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
         f->state = stored ? WATCHED_STORED : f->state;
         return false;
     }
-    writer = watch_file_writer(f->fd);
+    writer = watch_lease_probe(f->fd, &f->seen);
     if (writer == WATCH_WRITER_OPEN) {
         wait_as(f, stored ? WATCHED_STORED : WATCHED_WRITTEN, WATCH_STABLE_MS);
         return false;

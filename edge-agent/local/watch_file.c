@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,18 +39,6 @@ bool watch_file_same(const struct stat *a, const struct stat *b)
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino &&
            a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec &&
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
-}
-
-enum watch_writer watch_file_writer(int fd)
-{
-    /* Who opens the file just now makes the kernel send a signal: one that does
-     * nothing, in place of SIGIO, which ends a process. */
-    if (fcntl(fd, F_SETSIG, SIGURG) == 0 &&
-        fcntl(fd, F_SETLEASE, F_RDLCK) == 0) {
-        fcntl(fd, F_SETLEASE, F_UNLCK);
-        return WATCH_WRITER_NONE;
-    }
-    return errno == EAGAIN ? WATCH_WRITER_OPEN : WATCH_WRITER_UNKNOWN;
 }
 
 static uint64_t time_of(const struct stat *st)

@@ -29,15 +29,6 @@ char *watch_file_identity(unsigned root, const char *name,
 /* Returns when it was last written, but at least 1. */
 uint64_t watch_file_time_ms(const struct stat *st);
 
-/* Does a process have the file open for writing? The kernel tells only the
- * file's owner and who has CAP_LEASE, and not on network file systems. */
-enum watch_writer {
-    WATCH_WRITER_NONE,
-    WATCH_WRITER_OPEN,
-    WATCH_WRITER_UNKNOWN
-};
-enum watch_writer watch_file_writer(int fd);
-
 /* The hidden name of @last, which was delivered as @st; free(). */
 char *watch_file_aside(const char *last, const struct stat *st);
 /* Returns the part of a hidden name that is the file's own, or NULL if @last is

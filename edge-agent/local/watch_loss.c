@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "edge-agent/local/watch_file.h"
+#include "edge-agent/local/watch_lease.h"
 #include "edge-agent/spool/spool_format.h"
 
 #define SAMPLE_BYTES 4096
@@ -40,7 +41,7 @@ static bool read_sample(int fd, off_t size, uint32_t *out)
 
 static bool is_complete(const struct watched *f, int fd)
 {
-    enum watch_writer writer = watch_file_writer(fd);
+    enum watch_writer writer = watch_lease_probe(fd, &f->seen);
 
     return writer == WATCH_WRITER_NONE ||
            (writer == WATCH_WRITER_UNKNOWN &&

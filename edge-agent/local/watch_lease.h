@@ -1,0 +1,43 @@
+/* watch_lease.h: finds out by a lease whether a file is being written.
+ *
+ * Linux refuses a read lease with EAGAIN while the file is open for writing
+ * (check_conflicting_open in fs/locks.c). But it counts only the writers that
+ * go through this kernel's inode, so the meaning depends on the file system:
+ *
+ *     file system               granted          EAGAIN
+ *     local                     no writer        a writer
+ *     NFS, SMB                  says nothing     says nothing
+ *     any other, such as sshfs  says nothing     a writer
+ *
+ * NFS and SMB also answer EAGAIN if their server has not let them cache the
+ * file (nfs4_add_lease, cifs_setlease). No other error says anything. For
+ * example, only the file's owner and a process with CAP_LEASE may ask.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_EDGE_WATCH_LEASE_H
+#define GODWIT_EDGE_WATCH_LEASE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct stat;
+
+enum watch_writer {
+    WATCH_WRITER_NONE,
+    WATCH_WRITER_OPEN,
+    WATCH_WRITER_UNKNOWN
+};
+
+struct watch_lease {
+    int error;        /* of F_SETLEASE, or 0 if the lease was granted */
+    uint32_t fs_type; /* of statfs(2), or 0 if that failed */
+    bool on_block_device;
+};
+
+enum watch_writer watch_lease_classify(const struct watch_lease *l);
+/* Probes the file @fd, which was just opened for reading. A file that differs
+ * from @seen has a writer, whatever the lease says. */
+enum watch_writer watch_lease_probe(int fd, const struct stat *seen);
+
+#endif
