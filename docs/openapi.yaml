@@ -1975,9 +1975,9 @@ paths:
       tags: [device itself]
       summary: A certificate for a code
       security: []
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [code, request]}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [code, request], properties: {sealed_to: {type: array, maxItems: 64, items: {type: string}}}}}}}
       responses:
-        "200": {description: "Number, certificate, CA and settings", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "Number, certificate, CA and settings, and in `opens` the keys of sealed_to that the store has", content: {application/json: {schema: {type: object}}}}
         "403": {$ref: "#/components/responses/EdgeError"}
   /-/edge/v1/renew:
     post:
@@ -2863,6 +2863,7 @@ components:
         bucket: {type: string}
         prefix: {type: string}
         recipients: {type: array, items: {type: string}}
+        former_keys: {type: string, description: "With the seal cluster: the ids of its former end-to-end keys, separated by commas"}
         group: {type: string}
         policy: {type: object, required: [version, document, signature]}
     Updates:

@@ -570,6 +570,9 @@ static int use_settings(struct agent *a, struct err *err)
     }
     if (!use_parcel(a) && c->recipient.count == 0) {
         c->recipient = s->recipients;
+        if (device_id_seals_to_cluster(s) && strcmp(c->format, "age") == 0) {
+            c->format = s->format; /* A cluster cannot open an age file. */
+        }
     }
     if (s->cipher != NULL && strcmp(c->cipher, "auto") == 0) {
         c->cipher = s->cipher;

@@ -161,7 +161,7 @@ static void print_used(const struct config_list *used,
                     s->recipients.items[i], source);
         }
     }
-    if (s->format != NULL && strcmp(s->format, "cluster") == 0) {
+    if (device_id_seals_to_cluster(s)) {
         fprintf(stderr, "the cluster can read this device's objects\n");
     }
 }

@@ -53,6 +53,21 @@ static char *copy_text(const struct json_node *n, const char *path)
     return text != NULL ? mem_strdup(text) : NULL;
 }
 
+static void read_held_keys(const struct json_node *root, struct held_keys *out)
+{
+    out->last_id = json_u64_or(root, "held_last_id", 0);
+    JSON_EACH (item, root, "held_keys") {
+        struct held_key k = {.stranded = json_is_true(item, "stranded")};
+
+        k.kind = (uint8_t)json_u64_or(item, "kind", HELD_KEY_UNKNOWN);
+        json_copy_text(item, "id", k.id.text, sizeof k.id.text);
+        json_copy_text(item, "ca", k.ca, sizeof k.ca);
+        if (out->count < KEY_IDS_MAX) {
+            out->items[out->count++] = k;
+        }
+    }
+}
+
 static int load_device(const char *data, struct device_id *id, struct err *err)
 {
     struct buf json = {0};
@@ -70,6 +85,7 @@ static int load_device(const char *data, struct device_id *id, struct err *err)
         }
         id->drop_outside = copy_text(root, "drop_outside");
         id->code_mark = copy_text(root, "code_mark");
+        read_held_keys(root, &id->held);
         if (*id->gateway == '\0' || id->number == 0) {
             code = err_set(err, ERR_CORRUPT, "device.json names no gateway");
         }
@@ -195,6 +211,26 @@ static int put_in_place(const char *data, struct err *err)
     return code;
 }
 
+static void put_held_keys(const struct held_keys *keys, struct json_writer *w)
+{
+    if (keys->count == 0) {
+        return;
+    }
+    json_write_u64(w, "held_last_id", keys->last_id);
+    json_write_array(w, "held_keys");
+    for (size_t i = 0; i < keys->count; i++) {
+        const struct held_key *k = &keys->items[i];
+
+        json_write_object(w, NULL);
+        json_write_text(w, "id", k->id.text);
+        json_write_u64(w, "kind", k->kind);
+        json_write_text(w, "ca", k->ca);
+        json_write_bool(w, "stranded", k->stranded);
+        json_write_end(w);
+    }
+    json_write_end(w);
+}
+
 int device_id_save(const char *data, const struct device_id *id,
                    struct err *err)
 {
@@ -219,6 +255,7 @@ int device_id_save(const char *data, const struct device_id *id,
     if (id->code_mark != NULL) {
         json_write_text(&w, "code_mark", id->code_mark);
     }
+    put_held_keys(&id->held, &w);
     json_write_u64(&w, "number", id->number);
     json_write_finish(&w);
     buf_char(&device, '\n');
@@ -310,6 +347,11 @@ void device_id_settings_free(struct device_id_settings *s)
 static bool is_same(const char *a, const char *b)
 {
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+bool device_id_seals_to_cluster(const struct device_id_settings *s)
+{
+    return is_same(s->format, "cluster");
 }
 
 const char *device_id_settings_differ(const struct device_id_settings *a,

@@ -6,7 +6,8 @@
  *     settings.json  the settings of its enrolment; only a new one changes them
  *     device.json    {"gateway":URL,"device":NAME,"number":N}, and "moved_from"
  *                    and "moved_to" after enroll --backlog move, or
- *                    "drop_outside" after --backlog drop; "code_mark"
+ *                    "drop_outside" after --backlog drop; "code_mark";
+ *                    "held_keys" and "held_last_id" if it had a backlog
  *
  * The folder comes whole or not at all: it is made as identity.new and renamed.
  * identity.new/key.pem stays when an enrolment fails half-way, so that the next
@@ -26,6 +27,7 @@
 
 #include "base/buf.h"
 #include "base/config.h"
+#include "fleet/key_id.h"
 
 struct err;
 struct json_tree;
@@ -36,6 +38,26 @@ struct seal_names;
 #define DEVICE_ID_VALUES_MAX 4096
 #define DEVICE_ID_CA_PIN 32
 #define DEVICE_ID_SECRET_TEXT 22
+
+/* A key that objects in the spool were sealed to at the time of the enrolment
+ * (edge-agent/sync/backlog_keys.h). */
+struct held_key {
+    struct key_id id;
+    enum {
+        HELD_KEY_UNKNOWN,
+        HELD_KEY_OWNER,
+        HELD_KEY_CLUSTER
+    } kind;      /* stored */
+    char ca[17]; /* the start of the CA's fingerprint at its time, in hex */
+    bool stranded;
+    uint64_t objects; /* counted by an enrolment, and not stored */
+};
+
+struct held_keys {
+    struct held_key items[KEY_IDS_MAX];
+    size_t count;
+    uint64_t last_id; /* of their objects */
+};
 
 struct device_id {
     struct buf key, cert, ca; /* PEM */
@@ -48,6 +70,7 @@ struct device_id {
     /* Objects outside this "BUCKET/PREFIX" are dropped. May be NULL. */
     char *drop_outside;
     char *code_mark; /* a digest of its enrolment code's secret; may be NULL */
+    struct held_keys held;
 };
 
 /* ERR_NOT_FOUND: the device is not enrolled. ERR_CORRUPT: a file is none of
@@ -73,6 +96,7 @@ struct device_id_settings {
 int device_id_settings_read(const struct buf *json,
                             struct device_id_settings *out, struct err *err);
 void device_id_settings_free(struct device_id_settings *s);
+bool device_id_seals_to_cluster(const struct device_id_settings *s);
 /* Names the first setting that differs, such as "recipients", or returns NULL.
  */
 const char *device_id_settings_differ(const struct device_id_settings *a,

@@ -658,7 +658,6 @@ static void retry_blocked(struct watch *w)
 static bool begin_sending(struct watched *f, struct spool_object *out)
 {
     struct watch *w = f->watch;
-    uint64_t held = 0;
 
     if (!advance(f, AIM_STORE) || f->state != WATCHED_OPEN) {
         return false;
@@ -666,9 +665,7 @@ static bool begin_sending(struct watched *f, struct spool_object *out)
     *out = intake_put_object(f->put);
     out->stored_size = intake_sealed_max((uint64_t)f->seen.st_size);
     /* An earlier version of the key must arrive first. */
-    if (spool_find(intake_spool(w->intake), out->key, out->key_len, &held,
-                   NULL) != ERR_NO_KEY ||
-        held != 0) {
+    if (sync_is_pending(w->sync, out->key, out->key_len)) {
         wait_as(f, WATCHED_NEEDS_LINK, WATCH_RETRY_MS);
         return false;
     }

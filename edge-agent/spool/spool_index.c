@@ -301,21 +301,34 @@ struct index_entry *spool_index_before(struct spool_index *x, uint64_t id)
     return NULL;
 }
 
-struct index_entry *spool_index_find(struct spool_index *x, uint32_t hash,
-                                     uint64_t below)
+static struct index_entry *find(struct spool_index *x, uint32_t hash,
+                                uint64_t below, bool with_stranded)
 {
     uint32_t p = *bucket_of(x, hash);
     uint32_t window = x->next - x->first;
 
     while (p - x->first < window) {
         struct index_entry *e = entry_at(x, p);
-        if (e->live && e->hash == hash && e->id < below) {
+        if (e->live && e->hash == hash && e->id < below &&
+            (with_stranded || !e->stranded)) {
             return e;
         }
         window = p - x->first; /* what follows is older */
         p = e->older;
     }
     return NULL;
+}
+
+struct index_entry *spool_index_find(struct spool_index *x, uint32_t hash,
+                                     uint64_t below)
+{
+    return find(x, hash, below, true);
+}
+
+struct index_entry *spool_index_find_sendable(struct spool_index *x,
+                                              uint32_t hash, uint64_t below)
+{
+    return find(x, hash, below, false);
 }
 
 void spool_index_rest(struct spool_index *x, uint32_t hash, uint64_t id)

@@ -34,6 +34,9 @@ struct index_entry {
      * object of its key. */
     bool resting : 1;
     bool overdue : 1; /* it counts as refused, but the store may yet take it */
+    /* This store cannot open it, so it rests for good, and nothing waits for it
+     * (edge-agent/sync/backlog_keys.h). */
+    bool stranded : 1;
     bool parts : 1;
     bool live : 1; /* the index's */
 };
@@ -62,6 +65,9 @@ struct index_entry *spool_index_before(struct spool_index *x, uint64_t id);
 /* The newest of @hash with an id below @below. */
 struct index_entry *spool_index_find(struct spool_index *x, uint32_t hash,
                                      uint64_t below);
+/* Does the same, but passes over stranded entries. */
+struct index_entry *spool_index_find_sendable(struct spool_index *x,
+                                              uint32_t hash, uint64_t below);
 /* Lets all entries of @hash rest whose ids are above @id. */
 void spool_index_rest(struct spool_index *x, uint32_t hash, uint64_t id);
 /* The oldest of a class. */

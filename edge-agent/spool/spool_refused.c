@@ -111,7 +111,7 @@ static struct blocker *list_blockers(struct spool *s, size_t *count)
     uint32_t step = 0;
 
     while (n < room && (e = spool_index_walk(s->index, &step)) != NULL) {
-        if (e->refusal != 0) {
+        if (e->refusal != 0 && !e->stranded) {
             list[n++] = (struct blocker){.hash = e->hash, .id = e->id};
         }
     }
@@ -136,12 +136,15 @@ void spool_refused_walk(struct spool *s, uint64_t id,
     struct blocker *list = list_blockers(s, &count);
     const struct index_entry *e;
 
-    while (count > 0 && (e = spool_index_after(s->index, id)) != NULL) {
+    while (spool_refused_count(s) > 0 &&
+           (e = spool_index_after(s->index, id)) != NULL) {
         const struct blocker key = {.hash = e->hash};
         const struct blocker *b =
             bsearch(&key, list, count, sizeof key, by_hash);
+        bool blocked = b != NULL && b->id <= e->id;
+
         id = e->id;
-        if (b != NULL && b->id <= id && !visit(arg, e, b->id)) {
+        if ((blocked || e->stranded) && !visit(arg, e, blocked ? b->id : id)) {
             break;
         }
     }

@@ -66,8 +66,9 @@ static char *place_of(const struct device_id *id, bool *sealed_names)
     return place;
 }
 
-static void count_in(struct spool *s, struct strays *out)
+static void count_in(struct spool *s, void *arg)
 {
+    struct strays *out = arg;
     size_t bucket = strcspn(out->to, "/") + 1;
     struct buf text = {0}, name = {0};
 
@@ -89,7 +90,8 @@ static void count_in(struct spool *s, struct strays *out)
     buf_free(&name);
 }
 
-static int count_strays(const char *data, struct strays *out, struct err *err)
+int backlog_inspect(const char *data, void (*visit)(struct spool *s, void *arg),
+                    void *arg, struct err *err)
 {
     const struct spool_options options = {.max_bytes = SPOOL_BYTES_MAX,
                                           .max_objects = UINT64_MAX,
@@ -104,7 +106,7 @@ static int count_strays(const char *data, struct strays *out, struct err *err)
         code = code == 0 ? spool_open(&disk, &options, &s, err) : code;
     }
     if (s != NULL) {
-        count_in(s, out);
+        visit(s, arg);
     }
     spool_close(s);
     spool_disk_close(&disk);
@@ -156,7 +158,7 @@ int backlog_judge(const char *data, enum backlog_fate fate,
     strays.from = from;
     strays.to = to = place_of(next, &strays.sealed_names);
     if ((fate != BACKLOG_DROP || strays.were_sealed) && *to != '\0') {
-        code = count_strays(data, &strays, err);
+        code = backlog_inspect(data, count_in, &strays, err);
         code = code == 0 ? decide(&strays, fate, err) : code;
     }
     if (fate == BACKLOG_DROP && *to != '\0') {

@@ -16,6 +16,7 @@
 struct buf;
 struct device_id;
 struct err;
+struct spool;
 
 enum backlog_fate { BACKLOG_ASK, BACKLOG_MOVE, BACKLOG_DROP };
 
@@ -27,6 +28,11 @@ bool backlog_rename(const char *from, const char *to, const char *key,
 
 /* Returns true if @place is not NULL, and @key is not below it. */
 bool backlog_is_outside(const char *place, const char *key, size_t len);
+
+/* Opens the spool in @data for reading, and calls @visit with it, unless there
+ * is none. Errors are those of spool_open. */
+int backlog_inspect(const char *data, void (*visit)(struct spool *s, void *arg),
+                    void *arg, struct err *err);
 
 /* Looks at the spool in @data before the identity @next replaces the present
  * one, and notes a move or a drop in @next. Returns ERR_PRECONDITION if objects

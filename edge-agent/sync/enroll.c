@@ -6,10 +6,12 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
+#include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -23,6 +25,7 @@
 #include "edge-agent/link/proxy.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/sync/backlog.h"
+#include "edge-agent/sync/backlog_keys.h"
 #include "fleet/obedience.h"
 
 #define REASON_MAX 200
@@ -40,6 +43,7 @@ struct enrolment {
     struct device_id id;
     struct sync_memory memory;
     enum backlog_fate backlog;
+    const struct config_list *own_recipients;
     bool only_ask;
 
     /* The exchange under way. */
@@ -145,6 +149,17 @@ static int find_ca(struct enrolment *e, struct err *err)
     return code;
 }
 
+static void put_sealed_to(const struct held_keys *keys, struct json_writer *w)
+{
+    json_write_array(w, "sealed_to");
+    for (size_t i = 0; i < keys->count; i++) {
+        if (keys->items[i].kind != HELD_KEY_OWNER) {
+            json_write_text(w, NULL, keys->items[i].id.text);
+        }
+    }
+    json_write_end(w);
+}
+
 /* Step 2. */
 static int ask(struct enrolment *e, struct err *err)
 {
@@ -170,6 +185,7 @@ static int ask(struct enrolment *e, struct err *err)
         if (e->sealed_prefix.len > 0) {
             json_write_text(&w, "sealed_prefix", (char *)e->sealed_prefix.data);
         }
+        put_sealed_to(&e->id.held, &w);
         json_write_text(&w, "request", (char *)request.data);
         json_write_finish(&w);
         r.body = body.data;
@@ -339,12 +355,44 @@ static uint64_t find_repeat(struct enrolment *e, const char *data)
     return number;
 }
 
+/* The present identity may be the only way to deliver stranded objects, so the
+ * owner must agree before it is replaced. */
+static int check_stranded(struct enrolment *e, struct err *err)
+{
+    struct json_tree *answer = device_id_parse((const char *)e->body.data);
+    unsigned long long count = backlog_keys_resolve(
+        &e->id, json_text_or(json_tree_root(answer), "opens", NULL));
+
+    json_tree_free(answer);
+    if (count == 0) {
+        return 0;
+    }
+    if (e->backlog == BACKLOG_ASK) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "this store cannot open %llu undelivered objects, which are sealed "
+            "for another cluster or to a lost key. Deliver them to the old "
+            "store first (godwit-edge flush), and repeat the command with the "
+            "same code. Or add --backlog move to enrol now; these objects then "
+            "stay on the device",
+            count);
+    }
+    log_line(LOG_WARN,
+             "this store cannot open some objects of the backlog; they stay on "
+             "the device (godwit-edge refused ls)",
+             "objects", DECIMAL(count), NULL);
+    return 0;
+}
+
 static int enroll_locked(struct enrolment *e, const char *data,
                          struct buf *name, struct err *err)
 {
     uint64_t repeated = find_repeat(e, data);
     int code = repeated != 0 ? 0 : device_id_new_key(data, &e->id.key, err);
 
+    if (code == 0 && !e->only_ask) {
+        code = backlog_keys_survey(data, e->own_recipients, &e->id.held, err);
+    }
     if (code == 0) {
         code = ask_any(e, err);
     }
@@ -354,6 +402,9 @@ static int enroll_locked(struct enrolment *e, const char *data,
     if (code == 0 && (e->only_ask || e->id.number == repeated)) {
         buf_str(name, e->id.device);
         return 0;
+    }
+    if (code == 0) {
+        code = check_stranded(e, err);
     }
     if (code == 0) {
         code = backlog_judge(data, e->backlog, &e->id, err);
@@ -418,6 +469,7 @@ int enroll(const struct agent_config *c, enum enroll_mode mode,
     struct enrolment e = {
         .backlog = mode == ENROLL_BY_HAND ? BACKLOG_ASK : BACKLOG_MOVE,
         .only_ask = mode == ENROLL_ONLY_ASK,
+        .own_recipients = &c->recipient,
         .name = c->name};
     char mark[OBEDIENCE_MARK_TEXT];
     const char *data = c->data;

@@ -18,10 +18,12 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/spool/spool_lane.h"
 #include "edge-agent/sync/backlog.h"
+#include "edge-agent/sync/backlog_keys.h"
 #include "edge-agent/sync/enroll.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_parcel.h"
 #include "edge-agent/sync/sync_update.h"
+#include "edge-agent/sync/sync_upload.h"
 
 /* The cursor: what it lags behind is sent once more. The first save comes soon,
  * so that an agent that never lives for long gets on, too. */
@@ -311,7 +313,7 @@ static void judge_floor(struct sync *s, const struct http_head *head)
     uint64_t floor;
 
     if (s->store == NULL && text != NULL && text_u64(text, &floor) &&
-        floor > spool_floor_max(s->spool)) {
+        floor > sync_upload_floor_max(s)) {
         s->overtaken = true;
     }
 }
@@ -381,6 +383,26 @@ int sync_object_name(const struct sync *s, const struct spool_object *o,
     code = sync_cloud_name(s, (char *)moved.data, moved.len, out, err);
     buf_free(&moved);
     return code;
+}
+
+const char *sync_key_headers(struct sync *s)
+{
+    const struct index_entry *e =
+        sync_plan_oldest(&s->plan, spool_held(s->spool));
+
+    return e != NULL && e->id <= s->id.held.last_id ? s->backlog_headers
+                                                    : s->usual_headers;
+}
+
+bool sync_is_pending(struct sync *s, const char *key, size_t len)
+{
+    uint64_t id = 0;
+
+    if (spool_index_find_sendable(spool_held(s->spool), spool_hash(key, len),
+                                  UINT64_MAX) == NULL) {
+        return false;
+    }
+    return spool_find(s->spool, key, len, &id, NULL) != ERR_NO_KEY || id != 0;
 }
 
 void sync_ask(struct sync *s, const struct uplink_request *r, uplink_done done,
@@ -671,6 +693,10 @@ static void make_flights(struct sync *s, const struct sync_options *o)
         s->flights[i].ids = mem_calloc(SYNC_BATCH_OBJECTS, sizeof(uint64_t));
     }
     s->reader = uplink_new(s->loop, &uo);
+    s->backlog_headers =
+        backlog_keys_headers(&s->id, &o->config->recipient, true);
+    s->usual_headers =
+        backlog_keys_headers(&s->id, &o->config->recipient, false);
     if (s->store == NULL && o->config->update_key.count > 0) {
         s->update = sync_update_new(s, o->config);
         s->parcel = sync_parcel_new(s, o);
@@ -738,6 +764,7 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     list_init(&s->waiters);
     loop_timer_init(&s->wake, on_wake);
     make_flights(s, o);
+    sync_strand(s, &c->recipient);
     sync_large_resume(s);
     sync_remember(s, true);
     loop_timer_set(loop, &s->wake, 0);
@@ -774,6 +801,8 @@ void sync_free(struct sync *s)
         free(s->flights[i].ids);
     }
     uplink_free(s->reader);
+    free(s->backlog_headers);
+    free(s->usual_headers);
     free(s->update);
     sync_parcel_free(s->parcel);
     tally_flush(&s->refusals);

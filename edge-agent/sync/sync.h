@@ -117,6 +117,9 @@ void sync_set_files(struct sync *s, const struct sync_files *files);
 /* Returns the identity of a file that may have arrived just before the start,
  * or NULL. That file must not be spooled until the doubt is settled. */
 const char *sync_file_in_doubt(const struct sync *s);
+/* Returns true if the spool may have a version of @key that is yet to be sent.
+ */
+bool sync_is_pending(struct sync *s, const char *key, size_t len);
 /* Returns true if files may go now, and the last delivery has not failed. */
 bool sync_is_delivering(const struct sync *s);
 bool sync_is_flushing(const struct sync *s);

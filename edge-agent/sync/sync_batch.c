@@ -361,6 +361,7 @@ bool sync_batch_start(struct flight *f, uint8_t priority_min, uint64_t *large)
         }
         buf_free(&f->body);
         batch_finish(w, sync_upload_floor(s), clock_real_ms(), &f->body);
+        r.fields = sync_key_headers(s);
         r.body = f->body.data;
         r.body_len = f->body.len;
         sync_send(f, FLIGHT_BATCH, &r, on_batch);

@@ -138,6 +138,9 @@ struct sync {
     struct loop_timer wake;
     struct list_node waiters;
 
+    /* The headers of a delivery, while objects from before the enrolment may be
+     * sent, and afterwards (backlog_keys.h). */
+    char *backlog_headers, *usual_headers;
     struct sync_aside aside;
     struct sync_stuck stuck;
     struct tally refusals, damages;
@@ -186,6 +189,8 @@ void sync_remember(struct sync *s, bool now);
 /* Appends the name under which a held object is delivered. */
 int sync_object_name(const struct sync *s, const struct spool_object *o,
                      struct buf *out, struct err *err);
+/* Returns the headers that tell the cluster whose keys the objects have. */
+const char *sync_key_headers(struct sync *s);
 /* @id goes out. */
 void sync_used(struct sync *s, uint64_t id);
 
@@ -238,6 +243,8 @@ void sync_flush_tell(struct sync *s);
 /* sync_refused.c: sets an object aside. @why is reported to the cluster, so it
  * must not name the object. */
 void sync_refused(struct sync *s, uint64_t id, const char *why);
+/* At the start, sets aside the objects that this store cannot open. */
+void sync_strand(struct sync *s, const struct config_list *recipients);
 /* Drops @id, and returns true, if `enroll --backlog drop` gave it up. */
 bool sync_drop_stray(struct sync *s, uint64_t id);
 /* Notes that the store has put @id off with s->error, while others may pass. */

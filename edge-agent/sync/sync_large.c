@@ -450,7 +450,8 @@ static void send_part(struct flight *f)
     char *more = mem_printf("partNumber=%zu&", l->done + 1);
     char *path = upload_path(l, more);
     char *fields =
-        mem_printf("Content-MD5: %s\r\n", text_base64(f->md5, PRIM_MD5, text));
+        mem_printf("Content-MD5: %s\r\n%s", text_base64(f->md5, PRIM_MD5, text),
+                   sync_key_headers(f->sync));
     struct uplink_request r = {.method = "PUT",
                                .path = path,
                                .fields = fields,
@@ -620,7 +621,8 @@ static void send_complete(struct flight *f)
                              (unsigned long long)l->sequence,
                              (unsigned long long)sync_upload_floor(s),
                              (unsigned long long)l->mark);
-    char *fields = mem_printf("Content-Type: application/xml\r\n%s", number);
+    char *fields = mem_printf("Content-Type: application/xml\r\n%s%s", number,
+                              sync_key_headers(s));
     struct uplink_request r = {
         .method = "POST", .path = path, .fields = fields};
 

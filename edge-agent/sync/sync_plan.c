@@ -142,7 +142,7 @@ static const struct index_entry *oldest_of_key(struct spool_index *x,
 {
     for (const struct index_entry *older;
          !e->resting &&
-         (older = spool_index_find(x, e->hash, e->id)) != NULL;) {
+         (older = spool_index_find_sendable(x, e->hash, e->id)) != NULL;) {
         e = older;
     }
     return e;
@@ -186,13 +186,25 @@ static const struct index_entry *next_of(struct sync_plan *p,
     return NULL;
 }
 
+const struct index_entry *sync_plan_oldest(struct sync_plan *p,
+                                           struct spool_index *x)
+{
+    const struct index_entry *e;
+
+    while ((e = spool_index_after(x, p->stranded_through)) != NULL &&
+           e->stranded) {
+        p->stranded_through = e->id;
+    }
+    return e;
+}
+
 /* Rule 3. */
 static const struct index_entry *or_oldest(struct sync_plan *p,
                                            struct spool_index *x,
                                            const struct index_entry *e,
                                            uint32_t size_max)
 {
-    const struct index_entry *oldest = spool_index_after(x, 0);
+    const struct index_entry *oldest = sync_plan_oldest(p, x);
 
     if (e->id - oldest->id < SYNC_WINDOW || hash_busy(p, oldest->hash) ||
         oldest->stored_size > size_max || oldest->withheld || oldest->resting) {

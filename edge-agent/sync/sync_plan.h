@@ -53,6 +53,7 @@ struct sync_plan {
     bool skipped[SPOOL_CLASSES];    /* since it began anew */
     bool some_rest; /* the caller sets this while objects may be resting */
     size_t skips;   /* in this batch */
+    uint64_t stranded_through; /* all held ids up to this one are stranded */
     struct sync_busy busy[SYNC_BUSY_MAX];
     size_t busy_count;
     uint16_t filter[SYNC_FILTER]; /* busy ones by their hash */
@@ -76,6 +77,9 @@ const struct index_entry *sync_plan_next(struct sync_plan *p,
                                          uint32_t size_max);
 /* It was not taken after all: the next one again. */
 void sync_plan_put_back(struct sync_plan *p, uint64_t id);
+/* Returns the oldest object that is not stranded, or NULL. */
+const struct index_entry *sync_plan_oldest(struct sync_plan *p,
+                                           struct spool_index *x);
 /* It was delivered or dropped, or is to go once more (@again). Returns whether
  * it was under way. */
 bool sync_plan_end(struct sync_plan *p, uint64_t id, bool again);

@@ -10,11 +10,14 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/json_write.h"
+#include "base/log.h"
 #include "base/names.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/backlog.h"
+#include "edge-agent/sync/backlog_keys.h"
 #include "edge-agent/sync/sync_internal.h"
 
 #define PROBE_FIRST_MS 4000
@@ -84,6 +87,19 @@ void sync_refused(struct sync *s, uint64_t id, const char *why)
     }
 }
 
+void sync_strand(struct sync *s, const struct config_list *recipients)
+{
+    static const char why[] = KEY_ID_MISSING;
+    uint64_t count = backlog_keys_strand(&s->id, recipients, s->spool, why);
+
+    if (count > 0) {
+        copy_reason(s->aside.why, why);
+        s->aside.events += count;
+        log_line(LOG_WARN, "keeping objects that this store cannot open",
+                 "objects", DECIMAL(count), NULL);
+    }
+}
+
 /* Wakes the objects that wait behind a refused one, and with @all the refused
  * ones, too. The plan lets the former rest again if they must still wait. */
 static void wake(struct sync *s, bool all)
@@ -92,7 +108,7 @@ static void wake(struct sync *s, bool all)
     uint32_t step = 0;
 
     while ((e = spool_index_walk(spool_held(s->spool), &step)) != NULL) {
-        e->resting = e->resting && e->refusal != 0 && !all;
+        e->resting = e->stranded || (e->resting && e->refusal != 0 && !all);
     }
     sync_plan_anew(&s->plan);
 }
@@ -106,6 +122,16 @@ void sync_retry_refused(struct sync *s)
     }
 }
 
+static struct index_entry *next_to_probe(struct sync *s, uint64_t after)
+{
+    struct index_entry *e = spool_refused_after(s->spool, after);
+
+    while (e != NULL && e->stranded) {
+        e = spool_refused_after(s->spool, e->id);
+    }
+    return e;
+}
+
 void sync_probe_refused(struct sync *s)
 {
     struct sync_aside *a = &s->aside;
@@ -115,15 +141,15 @@ void sync_probe_refused(struct sync *s)
     if (a->due_ms == 0 || clock_mono_ms() < a->due_ms) {
         return;
     }
-    if (spool_refused_count(s->spool) == 0) {
+    if (next_to_probe(s, 0) == NULL) {
         sync_retry_refused(s);
         return;
     }
-    if (spool_refused_after(s->spool, a->probed) == NULL) {
+    if (next_to_probe(s, a->probed) == NULL) {
         a->probed = 0;
     }
     while (count++ < PROBE_OBJECTS && bytes < PROBE_BYTES &&
-           (e = spool_refused_after(s->spool, a->probed)) != NULL) {
+           (e = next_to_probe(s, a->probed)) != NULL) {
         e->resting = false;
         bytes += e->stored_size < PROBE_BYTES ? e->stored_size : PROBE_BYTES;
         a->probed = e->id;

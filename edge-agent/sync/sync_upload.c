@@ -116,9 +116,37 @@ void sync_upload_number(struct sync *s)
     sync_used(s, l->sequence);
 }
 
-uint64_t sync_upload_floor(const struct sync *s)
+/* The spool's floor cannot pass a stranded object, and the cluster takes no id
+ * that is far above the floor. So the floor that it is told trails the oldest
+ * @id that may still be sent. It keeps a distance, because a start holds the
+ * latest deliveries again, and the cluster compares marks only above the floor.
+ */
+static uint64_t trailing_floor(const struct sync *s, uint64_t id)
 {
-    uint64_t floor = spool_floor(s->spool);
+    const uint64_t distance = SYNC_WINDOW / 2;
+
+    for (size_t i = 0; id > distance && i < s->id.held.count; i++) {
+        if (s->id.held.items[i].stranded) {
+            return id - distance;
+        }
+    }
+    return 0;
+}
+
+uint64_t sync_upload_floor_max(const struct sync *s)
+{
+    return larger_u64(spool_floor_max(s->spool),
+                      trailing_floor(s, spool_coming_id(s->spool)));
+}
+
+uint64_t sync_upload_floor(struct sync *s)
+{
+    const struct index_entry *oldest =
+        sync_plan_oldest(&s->plan, spool_held(s->spool));
+    uint64_t id = oldest != NULL ? oldest->id : s->memory.sequence;
+    uint64_t floor = larger_u64(
+        spool_floor(s->spool),
+        trailing_floor(s, smaller_u64(id, spool_coming_id(s->spool))));
 
     return is_numbered_file(s->large) ? smaller_u64(floor, s->large->sequence)
                                       : floor;

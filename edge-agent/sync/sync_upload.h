@@ -59,6 +59,8 @@ void sync_upload_free(struct large *l); /* NULL is nothing */
  * writes, the file goes without one: its delivery matters more. */
 void sync_upload_number(struct sync *s);
 /* Returns the floor that the cluster may be told. */
-uint64_t sync_upload_floor(const struct sync *s);
+uint64_t sync_upload_floor(struct sync *s);
+/* Returns the highest floor that this spool can have told. */
+uint64_t sync_upload_floor_max(const struct sync *s);
 
 #endif

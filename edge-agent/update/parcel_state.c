@@ -82,8 +82,7 @@ int parcel_state_judge(const struct parcel *next, const struct parcel *held,
             err, ERR_DENIED,
             "the parcel is not signed by any key given with --update-key");
     }
-    if (next->recipient_count > 0 && enrolled->format != NULL &&
-        strcmp(enrolled->format, "cluster") == 0) {
+    if (next->recipient_count > 0 && device_id_seals_to_cluster(enrolled)) {
         return err_set(err, ERR_DENIED,
                        "the parcel has recipients, but this device seals to "
                        "the cluster");

@@ -25,6 +25,7 @@
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/edge_seal_mode.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
@@ -268,6 +269,9 @@ static int store_device(struct request *r, const struct asked *a,
     } else if (exists || rc == ERR_NOT_FOUND) {
         rc = make_row(r->store, a, group, exists ? old.settings : "{}", &row,
                       err);
+    }
+    if (rc == 0 && exists) {
+        edge_seal_mode_inherit(&old, &row.settings);
     }
     rc = rc == 0 && !exists ? device_name_check_new(a->name, err) : rc;
     rc = rc == 0 && !exists ? check_namesake(r->store, a, err) : rc;

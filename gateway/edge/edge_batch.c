@@ -25,6 +25,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/edge_open.h"
+#include "gateway/s3/edge_seal_mode.h"
 #include "gateway/s3/envelope.h"
 #include "gateway/s3/s3_sse.h"
 #include "meta/tables/devices/meta_device.h"
@@ -57,7 +58,7 @@ struct batch {
     char *bucket;   /* that of the device */
     uint64_t floor; /* all below came, or never will */
     struct edge_opener *opener;
-    bool for_cluster;    /* its settings say that it seals to the cluster */
+    struct edge_seal_mode seal_mode;
     const void *foreign; /* the last header that was sealed to others */
     struct item *items;
     size_t count;
@@ -218,10 +219,13 @@ static bool bucket_seals(struct batch *b, const char *bucket, char *key,
     return ok;
 }
 
-/* The object's bytes; what is sealed to the cluster is opened. */
+/* The object's bytes; what is sealed to the cluster is opened. Returns
+ * ERR_POLICY if it must be opened and cannot be, so that the device sets it
+ * aside. */
 static int read_bytes(struct batch *b, const struct batch_object *o,
                       struct buf *out, bool *opened, struct err *err)
 {
+    bool for_cluster;
     int rc;
 
     *opened = false;
@@ -229,14 +233,19 @@ static int read_bytes(struct batch *b, const struct batch_object *o,
     if (o->segment == NULL || o->segment == b->foreign) {
         return 0;
     }
-    if (!b->for_cluster &&
+    for_cluster = edge_seal_mode_is_cluster(
+        &b->seal_mode, key_id_of_header(o->segment, o->segment_len));
+    if (!for_cluster &&
         !edge_open_names_cluster(b->r->store, o->segment, o->segment_len)) {
         b->foreign = o->segment;
         return 0;
     }
     rc = edge_open_bytes(b->opener, out, err);
     *opened = rc == 0;
-    if (edge_open_stays(rc)) {
+    if (edge_open_is_hopeless(rc)) {
+        if (for_cluster) {
+            return ERR_POLICY;
+        }
         log_line(LOG_WARN,
                  "could not decrypt a sealed object; stored as received",
                  "device", b->r->user->name, "key", o->key, "reason", err->text,
@@ -435,7 +444,7 @@ static int find_device(struct batch *b, struct err *err)
 
     if (rc == 0) {
         b->bucket = device_setting(&d, "bucket");
-        b->for_cluster = device_setting_is(&d, "format", EDGE_FORMAT_CLUSTER);
+        edge_seal_mode_init(&b->seal_mode, b->r, &d);
         b->opener = edge_opener_new(b->r->store);
     }
     meta_device_free(&d);
@@ -554,6 +563,7 @@ void edge_batch(struct request *r)
         }
         latch_close(&b.latch);
         edge_opener_free(b.opener);
+        edge_seal_mode_close(&b.seal_mode);
     }
     free(b.items);
     free(b.bucket);

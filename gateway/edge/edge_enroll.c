@@ -22,11 +22,13 @@
 #include "cluster/ca_cert.h"
 #include "crypto/digest.h"
 #include "crypto/pki.h"
+#include "fleet/key_id.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/edge_open.h"
 #include "gateway/tls_auto.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
@@ -37,8 +39,9 @@
 struct asked {
     struct json_tree *tree;
     const char *code, *request;
-    const char *name;          /* for the code of a group; may be "" */
-    const char *sealed_prefix; /* likewise, if the group seals names */
+    const char *name;                  /* for the code of a group; may be "" */
+    const char *sealed_prefix;         /* likewise, if the group seals names */
+    const struct json_node *sealed_to; /* the keys of its backlog, or NULL */
     uint8_t code_hash[DIGEST_MAX];
     uint8_t key[PKI_FINGERPRINT]; /* of the request */
 };
@@ -81,6 +84,13 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
     a->name = json_text_or(json_tree_root(a->tree), "name", "");
     a->sealed_prefix =
         json_text_or(json_tree_root(a->tree), "sealed_prefix", "");
+    a->sealed_to = json_at(json_tree_root(a->tree), "sealed_to");
+    if (a->sealed_to != NULL && (a->sealed_to->kind != JSON_ARRAY ||
+                                 a->sealed_to->count > KEY_IDS_MAX)) {
+        edge_error(r, 400, "sealed_to: must be a list of at most %d key ids",
+                   KEY_IDS_MAX);
+        return false;
+    }
     if (enrols && !read_code(r, a)) {
         return false;
     }
@@ -112,6 +122,31 @@ static int certify(struct request *r, const struct asked *a, uint64_t device,
     return rc;
 }
 
+/* Tells the device which keys of its backlog this store has. Says nothing if
+ * that cannot be known now. */
+static void put_opens(struct request *r, const struct asked *a,
+                      struct json_writer *w)
+{
+    struct buf opens = {0};
+    bool known = a->sealed_to != NULL;
+
+    JSON_EACH (item, a->sealed_to, "") {
+        enum edge_key_state state;
+        struct key_id id;
+
+        json_copy_text(item, "", id.text, sizeof id.text);
+        state = edge_open_key_state(r->store, id.text);
+        known = known && state != EDGE_KEY_UNAVAILABLE;
+        if (state == EDGE_KEY_HELD) {
+            key_id_append(&opens, id);
+        }
+    }
+    if (known) {
+        json_write_text(w, "opens", opens.len > 0 ? (char *)opens.data : "");
+    }
+    buf_free(&opens);
+}
+
 static void answer(struct request *r, const struct asked *a,
                    const struct meta_device *d)
 {
@@ -132,6 +167,7 @@ static void answer(struct request *r, const struct asked *a,
                     (const char *)tls_auto_ca(r->gateway->tls)->pem.data);
     json_write_raw(&w, "settings", "%s",
                    d->settings_len > 0 ? d->settings : "{}");
+    put_opens(r, a, &w);
     reply_json_finish(r, 200, &w);
     buf_free(&cert);
 }

@@ -5,13 +5,12 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/json_tree.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "crypto/seal.h"
+#include "fleet/key_id.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_sse.h"
-#include "meta/tables/devices/meta_device.h"
-#include "store/identity/access.h"
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 
@@ -58,73 +57,92 @@ int edge_open_recipient(struct store *store, char out[SEAL_RECIPIENT_TEXT],
     return rc;
 }
 
+/* Finds the version of the master key whose recipient is in the list @ids. */
+static enum edge_key_state find_version(struct store *store, const char *ids,
+                                        uint32_t *number)
+{
+    enum edge_key_state state = EDGE_KEY_FOREIGN;
+
+    *number = 0; /* The first turn replaces this by the newest number. */
+    do {
+        struct seal_identity own;
+        struct seal_recipient r;
+        uint8_t key[MASTER_KEY];
+
+        if (master_keys_derive_own(store, number, INFO, key, NULL) != 0) {
+            if (*number == 0) {
+                return EDGE_KEY_UNAVAILABLE;
+            }
+            state = EDGE_KEY_MAYBE_LOST;
+            continue;
+        }
+        seal_identity_from(key, &own);
+        seal_identity_recipient(&own, &r);
+        mem_wipe(key, sizeof key);
+        mem_wipe(&own, sizeof own);
+        if (key_id_is_in(key_id_of(&r), ids)) {
+            return EDGE_KEY_HELD;
+        }
+    } while (--*number > 0);
+    return state;
+}
+
+static enum edge_key_state find_version_of_header(struct store *store,
+                                                  const struct seal_header *h,
+                                                  uint32_t *number)
+{
+    enum edge_key_state state;
+    struct buf ids = {0};
+
+    for (size_t i = 0; i < h->count; i++) {
+        struct key_id id;
+
+        text_hex(h->recipients[i], SEAL_RECIPIENT_ID, id.text);
+        key_id_append(&ids, id);
+    }
+    state = find_version(store, (const char *)ids.data, number);
+    buf_free(&ids);
+    return state;
+}
+
+enum edge_key_state edge_open_key_state(struct store *store, const char *ids)
+{
+    uint32_t number;
+
+    return find_version(store, ids, &number);
+}
+
 int edge_open_identity(struct store *store, const void *header, size_t len,
                        struct seal_identity *out, struct err *err)
 {
-    struct seal_recipient r;
     struct seal_header h;
-    uint32_t number = 0;
+    uint32_t number;
     int rc = seal_header_parse(header, len, &h, err);
 
-    while (rc == 0) {
-        rc = identity(store, &number, out, err);
-        if (rc != 0) {
-            return rc == ERR_DENIED ? ERR_UNAVAILABLE : rc; /* disabled */
-        }
-        seal_identity_recipient(out, &r);
-        if (seal_header_names(&h, &r)) {
-            return 0;
-        }
-        mem_wipe(out, sizeof *out);
-        if (--number == 0) {
-            return err_set(
-                err, ERR_DENIED,
-                "the object is not encrypted with the cluster's key");
-        }
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    /* A key that is disabled, or a root key that is missing, may come back. */
+    if (master_keys_check(store, MASTER_S3, true, err) != 0) {
+        return ERR_UNAVAILABLE;
+    }
+    if (find_version_of_header(store, &h, &number) != EDGE_KEY_HELD) {
+        return err_set(err, ERR_DENIED, KEY_ID_MISSING);
+    }
+    return identity(store, &number, out, err) == 0 ? 0 : ERR_UNAVAILABLE;
 }
 
 bool edge_open_names_cluster(struct store *store, const void *header,
                              size_t len)
 {
-    struct seal_identity own;
-    struct seal_recipient r;
     struct seal_header h;
-    uint8_t key[MASTER_KEY];
-    uint32_t number = 0;
-    bool named = false, more = seal_header_parse(header, len, &h, NULL) == 0;
+    uint32_t number;
 
-    while (more &&
-           master_keys_derive_own(store, &number, INFO, key, NULL) == 0) {
-        seal_identity_from(key, &own);
-        seal_identity_recipient(&own, &r);
-        named = seal_header_names(&h, &r);
-        more = !named && --number > 0;
-    }
-    mem_wipe(key, sizeof key);
-    mem_wipe(&own, sizeof own);
-    return named;
+    return seal_header_parse(header, len, &h, NULL) == 0 &&
+           find_version_of_header(store, &h, &number) == EDGE_KEY_HELD;
 }
 
 /* ---- objects at hand ---- */
-
-bool edge_open_asked(struct request *r)
-{
-    struct meta_device d = {.policy = NULL};
-    struct json_tree *settings;
-    bool yes;
-
-    if (r->user == NULL || r->user->device == 0 ||
-        meta_device_local(r->store->meta, r->user->device, &d, NULL) != 0) {
-        return false;
-    }
-    settings = json_tree_of(d.settings);
-    yes = json_is_text(json_tree_root(settings), "format", EDGE_FORMAT_CLUSTER);
-    json_tree_free(settings);
-    meta_device_free(&d);
-    return yes;
-}
 
 struct edge_opener *edge_opener_new(struct store *store)
 {
@@ -210,7 +228,7 @@ int edge_open_bytes(struct edge_opener *o, struct buf *bytes, struct err *err)
     return 0;
 }
 
-bool edge_open_stays(int rc)
+bool edge_open_is_hopeless(int rc)
 {
     return rc == ERR_DENIED || rc == ERR_MISMATCH || rc == ERR_CORRUPT ||
            rc == ERR_VERSION || rc == ERR_UNSUPPORTED;

@@ -9,7 +9,8 @@
  * devices are told that of the newest number; those of all numbers open. What
  * comes is opened in memory and stored as its bucket has it, or else as SSE-S3,
  * so no disk of a server has the plain bytes (P7), and size, ETag, ranges and
- * rights are those of any other object. What does not open stays as it came.
+ * rights are those of any other object. What does not open is refused, so that
+ * the device keeps it, unless it is sealed end to end (edge_seal_mode.h).
  *
  * Threads: workers; an opener belongs to its request.
  */
@@ -39,8 +40,16 @@ struct sse;
 int edge_open_recipient(struct store *store, char out[SEAL_RECIPIENT_TEXT],
                         struct err *err);
 
-/* Is it asked by a device that seals to the cluster? */
-bool edge_open_asked(struct request *r);
+enum edge_key_state {
+    EDGE_KEY_HELD,
+    EDGE_KEY_FOREIGN, /* the catalogue has no such key */
+    /* It is none of the readable keys, but some were lost with a root key. */
+    EDGE_KEY_MAYBE_LOST,
+    EDGE_KEY_UNAVAILABLE, /* this server cannot read its keys now */
+};
+/* Tells whether this store has one of the keys in the list @ids
+ * (fleet/key_id.h), even if that is disabled. It does not wait. */
+enum edge_key_state edge_open_key_state(struct store *store, const char *ids);
 /* Returns true if @header names one of the cluster's recipients. A device that
  * has sealed to the cluster sends such objects even after its settings have
  * changed, and nobody else could open them. It neither waits nor makes a key.
@@ -52,9 +61,9 @@ void edge_opener_free(struct edge_opener *o); /* wipes */
 /* Put the text in the place of the envelope. ERR_DENIED: it is sealed to
  * others; ERR_UNAVAILABLE: later; else it is damaged. */
 int edge_open_bytes(struct edge_opener *o, struct buf *bytes, struct err *err);
-/* By what edge_open_bytes gave: damaged, or sealed to others. It is kept
- * sealed, as it came. */
-bool edge_open_stays(int rc);
+/* Returns true if edge_open_bytes failed because the envelope is damaged or
+ * sealed to others, so that a retry would not help. */
+bool edge_open_is_hopeless(int rc);
 /* What seals the text again: the bucket's default, or SSE-S3. False: a reply
  * was made. */
 bool edge_open_sse(struct request *r, struct sse **out);
@@ -78,6 +87,10 @@ struct edge_whole {
  * upload is to be completed as it came. A failure may have been replied to. */
 int edge_open_upload(struct request *r, struct edge_whole *w, bool *opened,
                      struct err *err);
+/* Refuses a device's first part if the upload could never be opened, so that
+ * the device does not send the rest with every retry. It does not wait. Returns
+ * false if a reply was made. */
+bool edge_open_check_first_part(struct request *r);
 /* The identity that @header is sealed to; ERR_DENIED: none of the cluster's. */
 int edge_open_identity(struct store *store, const void *header, size_t len,
                        struct seal_identity *out, struct err *err);

@@ -2,6 +2,7 @@
  * of one envelope. When all are there they are read once, opened, and stored
  * anew as one object; then the upload goes.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,10 +13,13 @@
 #include "crypto/seal.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/edge_open.h"
+#include "gateway/s3/edge_seal_mode.h"
 #include "gateway/s3/s3_sse.h"
+#include "gateway/s3/s3_upload.h"
 #include "meta/format.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/usage/meta_limit.h"
+#include "policy/object_facts.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/objects/s3_move.h"
@@ -37,6 +41,7 @@ struct source {
     struct buf first; /* bytes of the envelope that were read ahead */
     struct buf text;
     size_t text_at;
+    bool may_stay_sealed; /* it is known not to be meant for a cluster */
 };
 
 /* ---- the envelope ---- */
@@ -157,8 +162,78 @@ static int read_text(void *arg, uint8_t *out, size_t len, struct err *err)
 
 /* ---- judging ---- */
 
+/* Sets s->may_stay_sealed. Returns ERR_DENIED if there is nothing to open. */
+static int read_head(struct source *s, struct seal_head *head, struct err *err)
+{
+    struct key_id key = {""};
+    bool is_cluster = false;
+    int parsed, rc = take_sealed(s, &s->first, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    parsed = seal_head_parse(s->first.data, s->first.len, head, err);
+    if (parsed == 0) {
+        key = key_id_of_header(head->header, head->header_len);
+    }
+    if (seal_is_envelope(s->first.data, s->first.len) &&
+        edge_seal_mode_query(s->r, key, &is_cluster, err) != 0) {
+        return ERR_UNAVAILABLE;
+    }
+    s->may_stay_sealed = !is_cluster;
+    if (parsed == 0 && !is_cluster &&
+        !edge_open_names_cluster(s->r->store, head->header, head->header_len)) {
+        return ERR_DENIED;
+    }
+    return parsed;
+}
+
+/* Agents set an object aside for InvalidRequest. For AccessDenied, the oldest
+ * ones would drop it. */
+static void refuse(struct request *r, const char *why)
+{
+    reply_error(r, S3_InvalidRequest, "%s", why);
+}
+
+/* @ids are the recipients of an envelope. In doubt, the completion decides. */
+static bool lacks_key(struct request *r, const char *ids)
+{
+    enum edge_key_state state;
+    struct key_id first;
+    bool is_cluster = false;
+
+    snprintf(first.text, sizeof first.text, "%s", ids);
+    if (edge_seal_mode_query(r, first, &is_cluster, NULL) != 0 || !is_cluster) {
+        return false;
+    }
+    state = edge_open_key_state(r->store, ids);
+    return state == EDGE_KEY_FOREIGN || state == EDGE_KEY_MAYBE_LOST;
+}
+
+bool edge_open_check_first_part(struct request *r)
+{
+    struct buf attrs = {0};
+    bool refused;
+    char *ids;
+
+    if (r->user == NULL || r->user->device == 0) {
+        return true;
+    }
+    s3_attrs_begin(&attrs);
+    s3_upload_attrs(r->upload, &attrs);
+    ids = s3_attrs_get(attrs.data, attrs.len, OBJECT_ENVELOPE);
+    refused = ids != NULL && strcmp(ids, OBJECT_ENVELOPE_AGE) != 0 &&
+              lacks_key(r, ids);
+    if (refused) {
+        refuse(r, KEY_ID_MISSING);
+    }
+    free(ids);
+    buf_free(&attrs);
+    return !refused;
+}
+
 /* Is it sealed to the cluster? Then an opener is ready, and *@size known. */
-static int begin(struct source *s, bool asked, uint64_t *size, struct err *err)
+static int begin(struct source *s, uint64_t *size, struct err *err)
 {
     struct meta_object upload = {.attrs = s->w->upload->attrs,
                                  .attrs_len = s->w->upload->attrs_len};
@@ -169,14 +244,7 @@ static int begin(struct source *s, bool asked, uint64_t *size, struct err *err)
     if (!s3_sse_open(s->r, &upload, &s->sealed, s->upload_key)) {
         return ERR_PRECONDITION; /* replied */
     }
-    rc = take_sealed(s, &s->first, err);
-    if (rc == 0) {
-        rc = seal_head_parse(s->first.data, s->first.len, &head, err);
-    }
-    if (rc == 0 && !asked &&
-        !edge_open_names_cluster(s->r->store, head.header, head.header_len)) {
-        rc = ERR_DENIED;
-    }
+    rc = read_head(s, &head, err);
     if (rc == 0 && (head.flags != 0 || head.size > s->w->size_bytes)) {
         rc = err_set(err, ERR_CORRUPT,
                      "the cluster cannot decrypt this envelope format");
@@ -257,15 +325,14 @@ int edge_open_upload(struct request *r, struct edge_whole *w, bool *opened,
                         .kind = DIGEST_CRC64NVME,
                         .read = read_text,
                         .arg = &s};
-    bool asked = edge_open_asked(r);
     int rc;
 
     *opened = false;
     if (r->user == NULL || r->user->device == 0) {
         return 0;
     }
-    rc = begin(&s, asked, &m.reader.left, err);
-    if (!asked && edge_open_stays(rc)) {
+    rc = begin(&s, &m.reader.left, err);
+    if (s.may_stay_sealed && edge_open_is_hopeless(rc)) {
         source_free(&s);
         return 0;
     }
@@ -275,14 +342,16 @@ int edge_open_upload(struct request *r, struct edge_whole *w, bool *opened,
     if (rc == 0) {
         rc = s3_move_bytes(&m, err);
     }
-    *opened = !edge_open_stays(rc);
+    *opened = !(s.may_stay_sealed && edge_open_is_hopeless(rc));
     if (rc == 0) {
         rc = name_it(r, w, &m, err);
-    } else if (edge_open_stays(rc)) {
+    } else if (!*opened) {
         log_line(
             LOG_WARN, "could not decrypt a sealed object; stored as received",
             "device", r->user->name, "key", r->key, "reason", err->text, NULL);
         rc = 0;
+    } else if (edge_open_is_hopeless(rc) && r->status == 0) {
+        refuse(r, err->text);
     }
     s3_move_close(&m, rc == 0 || rc == ERR_UNKNOWN);
     sse_free(m.sse);

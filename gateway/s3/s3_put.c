@@ -11,6 +11,7 @@
 #include "gateway/access/s3_grants.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/edge_open.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/s3_conditions.h"
 #include "gateway/s3/s3_expiry.h"
@@ -188,7 +189,8 @@ void s3_put_part(struct request *r)
     const char *header, *checksum;
     char *check, *salted;
 
-    if (!request_upload_id(r, upload) || !part_number(r, &number)) {
+    if (!request_upload_id(r, upload) || !part_number(r, &number) ||
+        (number == 1 && !edge_open_check_first_part(r))) {
         request_done(r);
         return;
     }
