@@ -362,6 +362,42 @@ def drill(e: Estate, expect: Expect) -> None:
     expect["drill"] = e.contents("drill")
 
 
+def rule_locks(e: Estate, expect: Expect) -> None:
+    """The hold of a rule has reached the replicas. It blocks an erasure, which has an interim receipt."""
+    bucket(e, "one", "ruled", versioned=True)
+    e["far"].client().create_bucket(Bucket="ruled", ObjectLockEnabledForBucket=True)
+    e.cli("one", "link add ruled far")
+    for key in "held", "person/held", "person/free":
+        put(e, "one", f"ruled/{key}")
+    (e.folder / "ruled.json").write_text(json.dumps({"version": 1, "bucket": "ruled", "rules": [
+        {"name": name, "prefix": prefix, "retention": {"hold": True}}
+        for name, prefix in (("court", "held"), ("dispute", "person/held"))]}))
+    e.cli("one", "policy apply ruled.json")
+    eventually(lambda: e.is_held("far", "ruled/held") and e.is_held("far", "ruled/person/held"), timeout=60)
+    e.cli("one", "erase s3://ruled/person/ --recursive")
+    eventually(lambda: e.attempt("one", "receipt get 3").returncode == 0, timeout=90)
+    expect["interim"] = e.cli("one", "receipt get 3")
+
+
+def narrow_device(e: Estate, expect: Expect) -> None:
+    """It is write-only, and overrides a part of its group's policy."""
+    bucket(e, "one", "meters", versioned=True)
+    e.cli("one", "edge group meters --bucket meters --seal cluster --write-only")
+    e.cli("one", "edge policy --group meters --set device.json")
+    e.cli("one", "edge enroll meter --group meters")
+    (e.folder / "meter.json").write_text(json.dumps({"redact": {"json": ["gps"]}}))
+    e.cli("one", "edge policy meter --merge meter.json")
+    expect["meter"] = e.ask("one", "edge show meter")
+
+
+def revoked_user(e: Estate, expect: Expect) -> None:
+    """The ledger of revocations has a user of the site group."""
+    keys = expect["revoked"] = keys_of(e.ask("c1", "user add leaver --account root --attach readwrite"))
+    eventually(lambda: e.raw("twin", keys).request("GET").status == 200, timeout=60)
+    e.cli("c1", "user rm /leaver")
+    eventually(lambda: e.raw("twin", keys).request("GET").status == 403, timeout=60)
+
+
 def cluster(e: Estate, expect: Expect) -> None:
     e.start("c1")
     for name in MEMBERS[1:]:
@@ -408,6 +444,8 @@ def fill(e: Estate) -> None:
             e[name].flags += ["--catalogue-mirror", "off"]
     if e.release.format >= 10:
         steps = [drill, declared_upload, *steps]
+    if e.release.format >= 11:  # Before the followed copy, which an erasure would renew.
+        steps[-1:-1] = [narrow_device, revoked_user, rule_locks]
     flags, ca = one.flags, one.tls_ca
     one.flags, one.tls_ca = [flag for flag in flags if flag not in ("--tls", "auto")], None
     e.start("one", "far", "twin")

@@ -62,6 +62,8 @@ QUESTIONS = {8: {
             "explain --lost --heal s3://linked", "diagnose --data one"],
     "drill": ["catalogue rehearse", "kms root confirm", "catalogue resume",
               "diagnose --data lost --drive drill/drives/0 --drive drill/drives/1"],
+}, 11: {
+    "one": ["edge show meter", "erase show 2", "receipt get 3"],
 }}
 SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}

@@ -129,6 +129,9 @@ class Estate:
         return {shard["drive"] for chunk in self.ask("one", f"explain s3://{path}")["chunks"]
                 for shard in chunk["shards"]}
 
+    def is_held(self, name: str, path: str) -> bool:
+        return self.raw(name).head(*path.split("/", 1)).headers.get("x-amz-object-lock-legal-hold") == "ON"
+
     def device(self, line: str, data: str = "device") -> str:
         return run(self.edge, *line.split(), "--data", data, cwd=self.folder,
                    env=environment()).stdout

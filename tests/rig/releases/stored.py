@@ -4,6 +4,7 @@ CLOCK, and a class for each class here whose data that release stored:
     class TestStores(stored.Stores):
         release = V0_2
 """
+import base64
 import hmac
 import json
 import re
@@ -406,3 +407,32 @@ class Format10(NewCopies):
         estate.start("drill")
         assert (data / "master.key").read_bytes() == key
         check_contents(estate.contents("drill"), expect["drill"])
+
+
+class Format11(NewCopies):
+    """What releases store since program format 11."""
+
+    def test_the_end_of_a_rule_frees_its_replicas_and_the_erasure_that_waits(self, estate, expect):
+        estate.start("far", "one")
+        now, then = (json.loads(base64.urlsafe_b64decode(receipt.split(".")[1] + "=="))
+                     for receipt in (estate.cli("one", "receipt get 3"), expect["interim"]))
+        for member in "interim_of", "done", "erased", "locked":
+            assert as_recorded(now[member], then[member]) == then[member], member
+        assert estate.is_held("far", "ruled/held")
+        estate.cli("one", "policy rm ruled")
+        eventually(lambda: not estate.is_held("far", "ruled/held"), timeout=120)
+        eventually(lambda: b"person/" not in estate.raw("one").request("GET", "ruled", query={"versions": ""}).body,
+                   timeout=120)
+
+    def test_the_ledgers_and_the_terms_of_a_device_stay(self, estate, expect):
+        def ledgers():
+            return set(ledger_rows(estate["one"].data)), set(ledger_rows(estate["twin"].data, "revocation"))
+
+        before = ledgers()
+        estate.start("one", "twin")
+        assert all(then and then <= now for then, now in zip(before, ledgers()))
+        assert estate.raw("twin", expect["revoked"]).request("GET").code == "InvalidAccessKeyId"
+        settings, then = (shown["devices"][0]["settings"]
+                          for shown in (estate.ask("one", "edge show meter"), expect["meter"]))
+        assert as_recorded(settings, then) == then
+        assert settings["write_only"] and settings["policy"]["overrides"]
