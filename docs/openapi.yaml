@@ -490,7 +490,7 @@ paths:
       operationId: AdminApply
       tags: [users]
       summary: Judge a bucket, or create or update a user, of the file of godwit apply (docs/reference/APPLY.md)
-      description: Only for a permanent key of root. A request about a bucket changes nothing.
+      description: Only for a permanent key of root. A request about a bucket changes nothing, except with retain.
       parameters:
         - {name: bucket, in: query, description: "Give bucket or user", schema: {type: string}}
         - {name: user, in: query, description: "Its name in root's account", schema: {type: string}}
@@ -498,6 +498,9 @@ paths:
         - {name: ec, in: query, description: "What the bucket is to get", schema: {type: string}}
         - {name: compression, in: query, description: "What the bucket is to get", schema: {type: string}}
         - {name: unversioned, in: query, allowEmptyValue: true, description: "The bucket is to have no versioning", schema: {type: string}}
+        - {name: retain, in: query, allowEmptyValue: true, description: "The body is the bucket's next policy. Give each version the governance retention that it would lose by that", schema: {type: string}}
+        - {name: slice, in: query, description: "With retain: only about so many versions", schema: {type: integer}}
+        - {name: slice-after, in: query, description: "The slice_next of the previous answer", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -519,6 +522,8 @@ paths:
                 properties:
                   exists: {type: boolean}
                   document: {type: string, description: "The text of its policy, or empty"}
+                  can_retain: {type: boolean, description: The server knows the parameter retain}
+                  slice_next: {type: string, description: "Where the next slice begins; empty after the last one"}
                   ec: {type: string, description: "As it was set for the bucket, or default"}
                   compression: {type: string, description: "Likewise"}
                   settings: {type: object, description: "The bucket's versioning, object-lock, encryption, cors, lifecycle and publicAccessBlock as S3's documents, or empty; and an empty acl unless that is public"}
@@ -567,7 +572,7 @@ paths:
         description: The policy; empty for none
         content: {application/json: {schema: {type: object}}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/GroupChanged"}
         "412": {$ref: "#/components/responses/Error"}
     delete:
       operationId: AdminGroupRemove
@@ -576,7 +581,7 @@ paths:
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/GroupChanged"}
         "404": {$ref: "#/components/responses/Error"}
   /-/groups/members:
     post:
@@ -597,7 +602,7 @@ paths:
         - {name: name, in: query, required: true, schema: {type: string}}
         - {name: user, in: query, required: true, schema: {type: string}}
       responses:
-        "200": {$ref: "#/components/responses/Done"}
+        "200": {$ref: "#/components/responses/GroupChanged"}
         "404": {$ref: "#/components/responses/Error"}
   /-/keys:
     get:
@@ -2056,6 +2061,9 @@ components:
     Changed:
       description: It is done
       content: {application/json: {schema: {type: object, properties: {warning: {$ref: "#/components/schemas/Ended"}}}}}
+    GroupChanged:
+      description: It is done
+      content: {application/json: {schema: {type: object, properties: {warning: {type: string, description: "Accounts are left without rights"}}}}}
     Done:
       description: It is done
       content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}
@@ -2892,6 +2900,7 @@ components:
         shed: {$ref: "#/components/schemas/Count"}
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}
+        overwritten: {type: integer, description: "Watched files that were overwritten while they waited, since the agent's start"}
         discarded: {type: integer, description: "Rejected messages and lines that are lost, since the agent's start"}
         unredacted: {$ref: "#/components/schemas/Count"}
         recipients: {type: array, items: {type: string}, description: "The public keys that the device seals to"}
