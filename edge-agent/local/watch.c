@@ -101,7 +101,7 @@ static void has_changed(struct watched *f, const struct stat *now,
 
     if (watch_loss_is_overwritten(&w->queue, f,
                                   watch_tree_dir(w->tree, f->root))) {
-        intake_shed_file(w->intake, f->name, (uint64_t)f->seen.st_size);
+        intake_overwritten_file(w->intake, f->name, (uint64_t)f->seen.st_size);
     }
     watch_queue_update(&w->queue, f, now);
     f->closed = f->rewritten = f->sampled = false;

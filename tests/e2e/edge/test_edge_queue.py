@@ -447,7 +447,7 @@ def test_a_waiting_file_that_is_overwritten_is_a_loss(make_device, cam, store):
     flush(d)
     assert {name: d.read(name)[0] for name in files} == files
     assert d.status()["shed_objects"] == 2
-    eventually(lambda: "device-data-lost" in findings(store))
+    eventually(lambda: "device-loss-unplanned" in findings(store))
 
 
 def test_a_truncated_log_is_a_loss_only_with_unread_lines_and_no_copy(make_device, store, tmp_path):
