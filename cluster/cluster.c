@@ -19,6 +19,7 @@
 #include "crypto/tls.h"
 #include "meta/command/command.h"
 #include "meta/meta.h"
+#include "meta/meta_fitness.h"
 #include "node/peers.h"
 #include "object/drives.h"
 
@@ -436,7 +437,7 @@ void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
     CHECK(pthread_create(&c->mover, NULL, cluster_mover_main, c) == 0);
 }
 
-static void hand_over(struct cluster *c, unsigned partition)
+static void hand_over(struct cluster *c, unsigned partition, bool only_to_fit)
 {
     struct meta *m = meta_partition(c->meta, partition);
     struct meta_member members[META_MEMBERS_MAX];
@@ -448,7 +449,9 @@ static void hand_over(struct cluster *c, unsigned partition)
     for (size_t i = 0; i < count; i++) {
         uint32_t to = members[i].server;
         if (members[i].role == META_VOTER && to != c->identity.server &&
-            cluster_hears(c, to) && meta_give_lead(m, to)) {
+            cluster_hears(c, to) &&
+            (!only_to_fit || meta_is_successor(m, to)) &&
+            meta_give_lead(m, to)) {
             log_errf(LOG_INFO, "catalogue: this server is no longer the leader",
                      "partition %u: asked server %u to take over", partition,
                      to);
@@ -463,7 +466,9 @@ void cluster_hand_over(struct cluster *c)
         return;
     }
     for (unsigned i = 0; i < meta_partitions(c->meta); i++) {
-        hand_over(c, i);
+        hand_over(c, i, true);
+        /* For a server that stops, any successor is better than none. */
+        hand_over(c, i, false);
     }
 }
 

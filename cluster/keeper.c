@@ -19,6 +19,7 @@
 #include "meta/disk/meta_stop.h"
 #include "meta/format.h"
 #include "meta/meta.h"
+#include "meta/meta_fitness.h"
 #include "meta/tables/registry/command_clock.h"
 #include "node/peers.h"
 
@@ -27,11 +28,9 @@
 #define PING_TYPE 1
 #define PING_TIMEOUT_MS 2000
 #define CLOCK_EVERY_MS 15000
-#define CLOCK_AGAIN_MS 1000 /* while it is not taken: too few are heard */
-#define HEARD_MS 5000       /* a server that answered within is heard */
-#define START_MS 30000      /* a start is over at the latest */
-#define GIVE_AGAIN_MS \
-    60000 /* between two tries to let a server with room lead */
+#define CLOCK_AGAIN_MS 1000  /* while it is not taken: too few are heard */
+#define HEARD_MS 5000        /* a server that answered within is heard */
+#define START_MS 30000       /* a start is over at the latest */
 #define SPREAD_AFTER_MS 3000 /* that leads have stayed where they are */
 
 /* A new server normally catches up sooner, and raises no alarm. */
@@ -559,7 +558,8 @@ static void spread_lead(struct cluster *c, unsigned led)
         uint32_t to = members_lead(members, meta_members(m, members), i);
         meta_stats(m, &stats);
         if (stats.leader && to != 0 && to != c->identity.server &&
-            now - c->led_ms >= SPREAD_AFTER_MS && cluster_hears(c, to)) {
+            now - c->led_ms >= SPREAD_AFTER_MS && cluster_hears(c, to) &&
+            meta_is_successor(m, to)) {
             meta_give_lead(m, to);
             c->led_ms = clock_mono_ms();
             return;
@@ -723,44 +723,15 @@ static bool round_of(struct cluster *c)
     return more;
 }
 
-static bool leads_any(struct cluster *c)
-{
-    struct meta_stats stats = {.leader = false};
-
-    for (unsigned i = 0; i < meta_partitions(c->meta) && !stats.leader; i++) {
-        meta_stats(meta_partition(c->meta, i), &stats);
-    }
-    return stats.leader;
-}
-
-/* Who leads without room refuses what others could store. Not again for a
- * while: they may have no more room. */
-static void lead_only_with_room(struct cluster *c, uint64_t *gave_ms)
-{
-    uint64_t now = clock_mono_ms();
-    struct meta_stats stats;
-
-    meta_stats(c->meta, &stats);
-    if (stats.room == META_ROOM) {
-        *gave_ms = 0;
-    } else if ((*gave_ms == 0 || now - *gave_ms > GIVE_AGAIN_MS) &&
-               leads_any(c)) {
-        cluster_hand_over(c);
-        *gave_ms = now;
-    }
-}
-
 void *cluster_keeper_main(void *arg)
 {
     struct cluster *c = arg;
-    uint64_t gave_ms = 0;
 
     pthread_setname_np(pthread_self(), "cluster");
     pthread_mutex_lock(&c->mutex);
     while (!c->stopping) {
         bool more;
         pthread_mutex_unlock(&c->mutex);
-        lead_only_with_room(c, &gave_ms);
         more = round_of(c);
         pthread_mutex_lock(&c->mutex);
         if (!more && !c->stopping && !c->woken) {

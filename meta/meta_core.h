@@ -127,6 +127,8 @@ struct meta {
     atomic_bool filling; /* the reserve */
     atomic_uint format;  /* of the cluster, if there are no partitions */
     atomic_bool backing_up;
+    _Atomic(enum raft_fitness) fitness; /* meta_fitness.h */
+    _Atomic uint64_t stalled_ms;
     pthread_mutex_t export_mutex;  /* guards META_EXPORT_FILE */
     struct raft_tap *_Atomic tap;  /* meta_export_log; or NULL */
     _Atomic uint64_t export_clean; /* meta_export_clean */
@@ -201,6 +203,7 @@ struct meta {
     uint64_t leaderless_since_ms; /* 0: one is heard */
     uint64_t forgot_since_ms;     /* 0: it may vote; only the loop writes it */
     struct meta_member members[META_MEMBERS_MAX];
+    bool is_successor[META_MEMBERS_MAX];
     size_t member_count;
     bool ready;
     bool stopping;
@@ -259,6 +262,11 @@ uint64_t meta_file_bytes(const char *path);
 /* Like meta_propose, but accepts commands up to @format. */
 void meta_propose_up_to(struct meta *m, struct meta_proposal *p,
                         uint32_t format);
+
+/* ---- meta_fitness.c ---- */
+
+/* Gives Raft the time and the apply thread's progress. Loop. */
+void meta_pass_time(struct meta *m);
 
 /* ---- meta_forgot.c ---- */
 

@@ -466,7 +466,7 @@ static void on_tick(struct loop_timer *t)
     CHECK_OBJ(m, META_MAGIC);
     loop_timer_set(m->loop, t,
                    m->net != NULL ? CLUSTER_HEARTBEAT_MS : HEARTBEAT_MS);
-    raft_driver_time(m->driver);
+    meta_pass_time(m);
     show_state(m);
     meta_room_check(m);
     if (m->net != NULL) {
@@ -476,6 +476,7 @@ static void on_tick(struct loop_timer *t)
         meta_show_members(m);
         meta_show_lag(m);
         refuse_late(m);
+        meta_abandon_forwards(m->net_calls);
         meta_net_tick(m->net_calls);
         meta_copy_tick(m->copy);
     }
@@ -508,7 +509,7 @@ void meta_open_raft(struct meta *m)
     raft_store_start(m->store, m->driver);
     loop_timer_init(&m->tick, on_tick);
     loop_timer_set(m->loop, &m->tick, 0);
-    raft_driver_time(m->driver); /* alone: hands over what the log has */
+    meta_pass_time(m); /* alone: hands over what the log has */
 }
 
 void meta_close_raft(struct meta *m)

@@ -39,12 +39,14 @@ _Static_assert(META_MEMBERS_MAX == RAFT_SERVERS_MAX &&
 
 void meta_show_members(struct meta *m)
 {
-    const struct raft_servers *s =
-        raft_core_servers(raft_driver_core(m->driver));
+    const struct raft_core *core = raft_driver_core(m->driver);
+    const struct raft_servers *s = raft_core_servers(core);
 
     pthread_mutex_lock(&m->apply_mutex);
     m->member_count = 0;
     for (unsigned i = 0; i < s->count && i < META_MEMBERS_MAX; i++) {
+        m->is_successor[i] = s->list[i].role == RAFT_VOTER &&
+                             raft_core_is_successor(core, s->list[i].id);
         m->members[m->member_count++] =
             (struct meta_member){.server = (uint32_t)s->list[i].id,
                                  .role = role_of(s->list[i].role)};

@@ -20,6 +20,8 @@
 #define ERA_BYTES ((size_t)8)      /* in front of each head */
 #define ERA_SAY_AGAIN_MS 10000
 #define ASKED_MS 100 /* since then all have heard who leads now */
+/* A replaced leader that was only slow still answers within this time. */
+#define ABANDON_MS 500
 
 /* A frame that came, on its way to the loop. */
 struct inbound {
@@ -226,13 +228,51 @@ static bool take_answers(struct meta_entry *e, const struct buf *head)
     return wire_done(&r);
 }
 
+static struct meta_entry *end_forward(struct call *c)
+{
+    struct meta_entry *e = c->entry;
+
+    CHECK(c->n->forwards > 0);
+    c->n->forwards--;
+    list_remove(&c->node);
+    c->entry = NULL;
+    return e;
+}
+
+/* Their calls would take up to META_PROPOSE_TIMEOUT_MS, and keep all later
+ * proposals from the new leader. A leader that hands over in good health
+ * answers them, however long that takes. */
+void meta_abandon_forwards(struct meta_net *n)
+{
+    struct raft_core_view v = meta_raft(n->m);
+    uint64_t now_ms = clock_mono_ms();
+
+    LIST_EACH_SAFE (node, &n->forwarded) {
+        struct call *c = LIST_OF(node, struct call, node);
+        if (c->number > v.failed_term || v.leader == 0 || v.leader == c->to) {
+            continue;
+        }
+        if (c->abandon_ms == 0) {
+            c->abandon_ms = now_ms + ABANDON_MS;
+        } else if (now_ms >= c->abandon_ms) {
+            meta_refuse_entry(
+                n->m, end_forward(c), ERR_UNKNOWN,
+                "the leader failed before it confirmed the change");
+        }
+    }
+}
+
 static void on_proposed(struct loop_call *back)
 {
     struct call *c = LIST_OF(back, struct call, back);
     struct meta_net *n = c->n;
-    struct meta_entry *e = c->entry;
+    struct meta_entry *e;
 
-    n->forwards--;
+    if (c->entry == NULL) { /* It was abandoned. */
+        meta_call_free(c);
+        return;
+    }
+    e = end_forward(c);
     if (c->call.status == ERR_UNAVAILABLE || c->call.status == ERR_BUSY) {
         meta_requeue(n->m, e); /* nothing was done: the next leader's */
     } else if (c->call.status != 0) {
@@ -265,6 +305,9 @@ bool meta_net_forward(struct meta_net *n, struct meta_entry *e)
     }
     memset(at, 0, (size_t)(c->body.data + e->len - at));
     c->body.len = e->len;
+    c->to = leader;
+    c->number = meta_raft(n->m).term;
+    list_push(&n->forwarded, &c->node);
     n->forwards++;
     meta_call_send(c, leader);
     return true;
@@ -483,6 +526,7 @@ struct meta_net *meta_net_new(struct meta *m)
     n->m = m;
     n->net = m->net;
     n->opened_ms = clock_mono_ms();
+    list_init(&n->forwarded);
     meta_readers_init(n);
     CHECK(pthread_mutex_init(&n->mutex, NULL) == 0);
     if (m->partition == 0) { /* for all */

@@ -45,8 +45,9 @@ struct meta_net {
     /* The loop's. */
     struct list_node rounds, committing;
     uint64_t last_round;
-    unsigned index_calls;   /* READ_INDEX calls that await their answers */
-    uint64_t index_call_ms; /* when the last one was sent */
+    unsigned index_calls;       /* READ_INDEX calls that await their answers */
+    uint64_t index_call_ms;     /* when the last one was sent */
+    struct list_node forwarded; /* calls whose proposals await an answer */
     unsigned forwards;
     bool asking_target;   /* meta_forgot.c */
     uint64_t era_said_ms; /* clock_mono_ms */
@@ -69,7 +70,9 @@ struct call {
     struct meta_net *n;
     struct meta_entry *entry;
     uint64_t to;     /* the member that is asked, if the answer needs it */
-    uint64_t number; /* the round */
+    uint64_t number; /* the round, or the term of a forward */
+    struct list_node node; /* of a forward */
+    uint64_t abandon_ms;   /* of a forward to a leader that has failed, or 0 */
     struct buf head, body;
 };
 
@@ -80,6 +83,8 @@ struct call *meta_call_new(struct meta_net *n, uint8_t type,
                            uint64_t timeout_ms, void (*fn)(struct loop_call *));
 void meta_call_send(struct call *c, uint64_t to);
 void meta_call_free(struct call *c);
+/* Ends the wait for a leader that has failed and was replaced. */
+void meta_abandon_forwards(struct meta_net *n);
 /* The other member that leads; 0: none known, or we do. */
 uint64_t meta_other_leader(struct meta *m);
 /* Do we, and is our own first entry of the term committed? */

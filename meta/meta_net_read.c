@@ -326,6 +326,23 @@ static void take_late(struct meta_net *n, struct list_node *late,
     }
 }
 
+/* The apply thread sets no deadline, and may never return from its disk. */
+static void refuse_if_unfit(struct meta_net *n)
+{
+    enum raft_fitness fitness = atomic_load(&n->m->fitness);
+    struct list_node stuck;
+
+    if (raft_fitness_serves(fitness)) {
+        return;
+    }
+    list_init(&stuck);
+    list_move(&stuck, &n->committing);
+    pthread_mutex_lock(&n->m->apply_mutex);
+    list_move(&stuck, &n->applying);
+    pthread_mutex_unlock(&n->m->apply_mutex);
+    finish_all(&stuck, "this server's copy of the catalogue is not current");
+}
+
 void meta_net_tick(struct meta_net *n)
 {
     struct list_node late;
@@ -344,6 +361,7 @@ void meta_net_tick(struct meta_net *n)
     finish_all(
         &late,
         "the catalogue has no leader confirmed by a majority of the voters");
+    refuse_if_unfit(n);
     start_round(n);
 }
 

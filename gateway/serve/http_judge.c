@@ -27,6 +27,7 @@
 #include "gateway/s3/s3_upload.h"
 #include "gateway/serve/http_internal.h"
 #include "gateway/serve/http_message.h"
+#include "meta/meta_fitness.h"
 #include "store/documents/s3_names.h"
 
 struct header_walk {
@@ -408,10 +409,12 @@ static bool is_visit(const struct request *r)
            strstr(accept, "text/html") != NULL && http_serves_admin(r);
 }
 
-/* Returns false, after an error reply, if the server is still starting or was
- * removed from the cluster. */
+/* Returns false, after an error reply, if the server is still starting, was
+ * removed from the cluster, or would only let the request time out. */
 static bool is_serving(struct request *r)
 {
+    enum raft_fitness fitness = meta_fitness(r->store->meta);
+
     if (cluster_removed(r->store->cluster)) {
         return reply_refuse(r, S3_ServiceUnavailable,
                             "this server was removed from the cluster");
@@ -421,6 +424,11 @@ static bool is_serving(struct request *r)
             r, S3_ServiceUnavailable,
             "the server is starting, and is waiting for a majority of "
             "the catalogue's voters");
+    }
+    if (!raft_fitness_serves(fitness)) {
+        return reply_refuse(r, S3_ServiceUnavailable,
+                            "this server cannot serve requests, because %s",
+                            raft_fitness_text(fitness));
     }
     return true;
 }

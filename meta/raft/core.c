@@ -35,8 +35,10 @@ static void write_note(struct raft_core *c, struct raft_message *m)
 {
     const struct core_peer *p = core_peer(c, m->peer);
     unsigned from = m->type == RAFT_SNAPSHOT ? 0 : c->terms.count;
+    struct raft_health health = core_fitness_note(c, p);
 
-    if (m->type == RAFT_APPENDED && c->forgot.nonce == 0) {
+    if (m->type == RAFT_APPENDED && c->forgot.nonce == 0 &&
+        health.fitness == RAFT_FIT && health.delay_ms == 0) {
         return;
     }
     while (m->type == RAFT_APPEND && from > 0 &&
@@ -48,7 +50,8 @@ static void write_note(struct raft_core *c, struct raft_message *m)
                                  .terms = c->terms.list + from,
                                  .term_count = c->terms.count - from,
                                  .need = c->need,
-                                 .commit = c->commit};
+                                 .commit = c->commit,
+                                 .health = health};
     if (p != NULL) {
         m->note.held = p->held;
     }
@@ -370,6 +373,7 @@ static void take(struct raft_core *c, const struct raft_event *e)
 {
     switch (e->type) {
         case RAFT_TIME:
+            core_fitness_time(c, &e->machine);
             if (c->state == RAFT_LEADER) {
                 core_lead_time(c);
             } else {
@@ -459,6 +463,7 @@ void raft_core_step(struct raft_core *c, const struct raft_event *e,
                     struct raft_actions *out)
 {
     begin_step(c, e, out);
+    core_fitness_watch_leader(c);
     take(c, e);
     if (c->state == RAFT_LEADER) {
         core_lead_settle(c);
@@ -502,7 +507,10 @@ void raft_core_see(const struct raft_core *c, struct raft_core_view *out)
                                    .handing_over = c->heir != 0,
                                    .forgot = forgot,
                                    .read_term = confirms ? c->term : 0,
-                                   .leader_commit = c->leader_commit};
+                                   .leader_commit = c->leader_commit,
+                                   .fitness = raft_fitness_of(&c->fitness.own),
+                                   .stalled_ms = c->fitness.own.stalled_ms,
+                                   .failed_term = c->fitness.failed_term};
 }
 
 void raft_core_vote(const struct raft_core *c, struct raft_vote *out)

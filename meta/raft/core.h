@@ -155,7 +155,7 @@ struct raft_core_saved {
 enum raft_state { RAFT_FOLLOWER, RAFT_CANDIDATE, RAFT_LEADER };
 
 enum raft_event_type {
-    RAFT_TIME,    /* it is now_ms; at least every heartbeat_ms */
+    RAFT_TIME,    /* it is now_ms, with @machine; at least every heartbeat_ms */
     RAFT_RECEIVE, /* @message came */
     RAFT_SAVED,   /* @term and the vote for @server are stored */
     RAFT_STORED,  /* entries up to @index, appended in @term, are stored */
@@ -174,9 +174,17 @@ enum raft_event_type {
     RAFT_LOADED, /* @entries from @index on; none if that cannot be read */
 };
 
+/* How the state machine is doing (raft_fitness.h). */
+struct raft_machine {
+    uint64_t applied; /* the index that it has finished */
+    bool is_behind;   /* it was given more than that */
+    bool lacks_space;
+};
+
 struct raft_event {
     enum raft_event_type type;
     uint64_t now_ms; /* never goes back */
+    struct raft_machine machine;
     const struct raft_message *message;
     const struct raft_base *base;
     uint64_t term, index, filed;
@@ -250,6 +258,10 @@ struct raft_core_view {
     /* The term to name in CONFIRMED and in READ_INDEX. 0 confirms no leader. */
     uint64_t read_term;
     uint64_t leader_commit; /* as the leader last said; 0 if this one leads */
+    enum raft_fitness fitness;
+    uint64_t stalled_ms; /* as in struct raft_progress */
+    /* The last term whose leader has fallen silent or was unfit, or 0. */
+    uint64_t failed_term;
 };
 void raft_core_see(const struct raft_core *c, struct raft_core_view *out);
 /* Gives all that is to be saved with term and vote. */
@@ -260,6 +272,8 @@ const struct raft_servers *raft_core_servers(const struct raft_core *c);
 struct raft_need raft_core_need(const struct raft_core *c);
 /* Leading: does a member fetch the snapshot that it is offered (L3)? */
 bool raft_core_offer_is_fetched(const struct raft_core *c);
+/* Returns true if this member leads, and the voter @id is fit to do so. */
+bool raft_core_is_successor(const struct raft_core *c, uint64_t id);
 /* NULL: it is not in memory. */
 struct raft_entry *raft_core_entry(const struct raft_core *c, uint64_t index);
 /* The term of the entry at @index, which may be the one before the first in

@@ -142,6 +142,7 @@ void core_follow_append(struct raft_core *c, const struct raft_message *m)
     if (m->count == 0) { /* large messages come without their notes */
         c->need = m->note.need;
         c->leader_commit = m->note.commit;
+        core_fitness_heartbeat(c, &m->note.health);
     }
     if (c->installing) {
         acknowledge(c); /* that it was heard */

@@ -7,6 +7,7 @@
  *     core_lag.c      members that need more than is in memory
  *     core_change.c   changes of members, and of who leads
  *     core_forgot.c   a member that has forgotten what it stored
+ *     core_fitness.c  a member's progress, and a leader that makes none
  *     core_log.h      entries in memory
  *
  * Threads: the core's.
@@ -36,7 +37,7 @@ struct core_peer {
     uint64_t sure; /* what is in flight began behind this */
     uint64_t heard_ms, sent_ms;
     uint64_t snapshot_ms;
-    /* In this term, and even if it has forgotten; only core_lag.c asks. */
+    /* In this term, and even if it has forgotten. */
     bool answered;
     uint64_t answered_ms;  /* or when the term began */
     uint64_t needs;        /* the entries after this, as far as is known */
@@ -46,6 +47,23 @@ struct core_peer {
     /* Its number (struct raft_note) if it has forgotten, by its last answer to
      * entries, and by its answer in this election. */
     uint64_t forgot, abstains;
+    struct raft_health health; /* by its last answer to entries */
+};
+
+/* For how long pending work has stayed at the index @done. */
+struct core_stall {
+    uint64_t done, ms;
+};
+
+struct core_fitness {
+    struct raft_progress own;
+    struct core_stall storing, applying;
+    uint64_t delay_ms;    /* this member's longest recent wait */
+    uint64_t measured_ms; /* when those were updated */
+    uint64_t compared_ms; /* when the majority's delay was */
+    uint64_t yield_ms;    /* no hand-over for unfitness begins before this */
+    uint64_t failed_term; /* as in struct raft_core_view */
+    bool is_unheard;      /* by the last heartbeat */
 };
 
 /* Zeros unless this member has forgotten. */
@@ -106,6 +124,7 @@ struct raft_core {
     enum raft_state state;
     uint64_t leader, heard_ms, deadline_ms;
     struct raft_need need; /* by the last leader, which may be this member */
+    struct core_fitness fitness;
 
     /* Following. */
     uint64_t vouched; /* the leader of this term has the same log up to here */
@@ -190,6 +209,17 @@ void core_forgot_target(struct raft_core *c, const struct raft_message *m);
 void core_forgot_answer(struct raft_core *c, struct raft_message m);
 /* Does this candidate win although the only other voter has forgotten? */
 bool core_forgot_pair_elects(const struct raft_core *c);
+
+/* ---- core_fitness.c ---- */
+
+void core_fitness_time(struct raft_core *c, const struct raft_machine *machine);
+/* Returns what a message to @to, which may be NULL, says of progress. */
+struct raft_health core_fitness_note(const struct raft_core *c,
+                                     const struct core_peer *to);
+/* The leader of this term has sent @h. */
+void core_fitness_heartbeat(struct raft_core *c, const struct raft_health *h);
+/* Notes a silent leader. Call it before an event can end that leader's term. */
+void core_fitness_watch_leader(struct raft_core *c);
 
 /* ---- core_lead.c ---- */
 

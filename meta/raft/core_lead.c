@@ -116,13 +116,21 @@ static struct core_peer *answered(struct raft_core *c,
     if (c->state != RAFT_LEADER || m->term < c->term || p == NULL) {
         return NULL;
     }
-    p->forgot = core_holds(c, RAFT_RULE_FORGOT_COUNT) ? m->note.forgot : 0;
+    return p;
+}
+
+/* Only an answer to entries shows that a member can call the leader. One to
+ * CONFIRM comes back on the leader's own connection. */
+static void note_heard(struct raft_core *c, struct core_peer *p,
+                       const struct raft_note *note)
+{
+    p->forgot = core_holds(c, RAFT_RULE_FORGOT_COUNT) ? note->forgot : 0;
     if (p->forgot == 0 || p->forgot == p->abstains) {
         p->heard_ms = c->now;
     }
     p->answered = true;
     p->answered_ms = c->now;
-    return p;
+    p->health = note->health;
 }
 
 static void go_back(const struct raft_core *c, struct core_peer *p,
@@ -158,6 +166,7 @@ void core_lead_appended(struct raft_core *c, const struct raft_message *m)
     if (p == NULL) {
         return;
     }
+    note_heard(c, p, &m->note);
     if (m->rejected != 0) {
         go_back(c, p, m);
         return;

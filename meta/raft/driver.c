@@ -106,9 +106,9 @@ static void step(struct raft_driver *d, struct raft_event e)
 
 /* ---- events ---- */
 
-void raft_driver_time(struct raft_driver *d)
+void raft_driver_time(struct raft_driver *d, const struct raft_machine *machine)
 {
-    step(d, (struct raft_event){.type = RAFT_TIME});
+    step(d, (struct raft_event){.type = RAFT_TIME, .machine = *machine});
 }
 
 int raft_driver_receive(struct raft_driver *d, uint64_t from, const void *bytes,

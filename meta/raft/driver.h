@@ -77,7 +77,8 @@ void raft_driver_free(struct raft_driver *d); /* NULL is nothing */
 const struct raft_core *raft_driver_core(const struct raft_driver *d);
 
 /* At least every heartbeat_ms. */
-void raft_driver_time(struct raft_driver *d);
+void raft_driver_time(struct raft_driver *d,
+                      const struct raft_machine *machine);
 /* ERR_BAD_INPUT: that is no message. */
 int raft_driver_receive(struct raft_driver *d, uint64_t from, const void *bytes,
                         size_t len, const void *note, size_t note_len,

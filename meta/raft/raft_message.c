@@ -258,6 +258,9 @@ void raft_note_encode(const struct raft_note *n, struct buf *out)
     put_u64(out, n->need.server);
     put_u64(out, n->need.index);
     put_u64(out, n->commit);
+    put_u8(out, (uint8_t)n->health.fitness);
+    put_u8(out, n->health.is_unheard);
+    put_u64(out, n->health.delay_ms);
 }
 
 int raft_note_decode(const void *p, size_t len, struct raft_note *out,
@@ -282,6 +285,11 @@ int raft_note_decode(const void *p, size_t len, struct raft_note *out,
         n.need.server = get_u64(&r);
         n.need.index = get_u64(&r);
         n.commit = get_u64(&r);
+    }
+    if (r.left > 0) {
+        n.health.fitness = get_u8(&r);
+        n.health.is_unheard = get_u8(&r) != 0;
+        n.health.delay_ms = get_u64(&r);
     }
     if (!wire_ok(&r)) {
         return err_set(err, ERR_BAD_INPUT,

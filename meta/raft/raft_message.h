@@ -24,6 +24,7 @@
  *     u64 forgot; u64 admitted; u64 target; u64 term, u64 index and u64 term of
  *     that entry, as held; terms (raft_terms.h)
  *     since 0.4: u64 server and u64 index, as needed; u64 commit
+ *     since 0.6: u8 fitness; u8 unheard; u64 delay
  *
  * Threads: any.
  */
@@ -34,6 +35,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/raft/raft_fitness.h"
 #include "meta/raft/raft_servers.h"
 #include "meta/raft/raft_terms.h"
 
@@ -85,6 +87,14 @@ struct raft_need {
     uint64_t server, index;
 };
 
+/* What members tell each other of their progress. Zeros mean all is well. */
+struct raft_health {
+    enum raft_fitness fitness; /* the sender's */
+    bool is_unheard;           /* the leader does not hear the recipient */
+    /* The sender's longest recent wait. A leader sends that of a majority. */
+    uint64_t delay_ms;
+};
+
 /* core.h explains F1 to F6, and L2. */
 struct raft_note {
     bool present;
@@ -99,6 +109,7 @@ struct raft_note {
     unsigned term_count;
     struct raft_need need; /* L2 */
     uint64_t commit;       /* the sender's, which C1 keeps out of an APPEND */
+    struct raft_health health;
 };
 
 /* What a type does not need is zero. */

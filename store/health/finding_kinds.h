@@ -50,6 +50,11 @@ KIND(data_folder_full, "data-folder-full", DEGRADED, CATALOGUE,
      .todo =
          "free some space on that disk, or remount it if it is read-only; "
          "writes then resume automatically");
+KIND(catalogue_stalled, "catalogue-stalled", DEGRADED, CATALOGUE,
+     .fails_server = true, .title = "The catalogue's disk does not answer.",
+     .todo =
+         "check the disk of that server's data folder, and the kernel's log; "
+         "the server goes on by itself when the disk answers");
 KIND(data_folder_low, "data-folder-low", ADVICE, NO_CHECK,
      .title = "The catalogue's disk is running out of space.",
      .todo = "free some space on that disk, or enlarge it");

@@ -18,6 +18,8 @@
 /* An election takes less when a majority is there, so neither people nor load
  * balancers need hear of it. */
 #define ELECTION_MS 5000
+/* A cluster refuses a write that has waited for so long. */
+#define STALLED_MS 10000
 #define FREE_LOW_PERCENT 10
 /* Large uploads wait when they have nearly three quarters (base/pool.h). */
 #define POOL_HIGH_PERCENT 70
@@ -99,7 +101,8 @@ static struct totals sum_up(const struct measured *m)
             t.led++;
         }
         t.serving += findings_unready(&r->service) == NULL &&
-                     !r->data_folder.refuses_deletes;
+                     !r->data_folder.refuses_deletes &&
+                     r->data_folder.stalled_ms <= STALLED_MS;
         t.applied_index = MAX(t.applied_index, r->applied_index);
         t.gc_delay_ms = MAX(t.gc_delay_ms, r->gc_delay_ms);
         t.outage_chunks = MAX(t.outage_chunks, r->outage_chunks);
@@ -131,6 +134,9 @@ const char *findings_unready(const struct service_record *s)
         return "its clock is over 15 minutes away from that of most servers, "
                "so it refuses signed requests";
     }
+    if (!raft_fitness_serves(s->fitness)) {
+        return raft_fitness_text(s->fitness);
+    }
     return NULL;
 }
 
@@ -161,6 +167,12 @@ static void judge_service(const struct measured_server *s,
         struct finding *added = add(f, &server_not_ready, s->id, "%s", unready);
         if (r->service.clock_outvoted) {
             added->todo = "correct that server's clock";
+        } else if (r->service.fitness == RAFT_UNHEARD) {
+            added->todo =
+                "check the firewall and the network between that server and "
+                "the others";
+        } else if (r->service.fitness == RAFT_STALLED) {
+            added->todo = catalogue_stalled.todo;
         }
     }
     if (!r->has_leader && t->led > 0) {
@@ -179,6 +191,11 @@ static void judge_data_folder(const struct measured_server *s,
     const struct data_folder_record *d = &s->record.data_folder;
     uint64_t percent = free_percent(d->free_bytes, d->size_bytes);
 
+    if (d->stalled_ms > STALLED_MS && !d->refuses_deletes) {
+        add(f, &catalogue_stalled, s->id,
+            "changes have been waiting for %" PRIu64 " seconds",
+            d->stalled_ms / 1000);
+    }
     if (d->refuses_writes) {
         add(f, &data_folder_full, s->id, "%s", d->why.text)->fails_server =
             d->refuses_deletes;

@@ -9,6 +9,7 @@
 #include "cluster/cluster.h"
 #include "cluster/topics.h"
 #include "meta/meta.h"
+#include "meta/meta_fitness.h"
 #include "object/drives.h"
 #include "object/object_outage.h"
 #include "object/object_put.h"
@@ -46,6 +47,7 @@ struct service_record measured_service(struct store *store)
     meta_stats(store->meta, &meta);
     return (struct service_record){.phase = phase_of(store),
                                    .leaderless_ms = meta.leaderless_ms,
+                                   .fitness = meta_fitness(store->meta),
                                    .clock_outvoted = cluster_clock_is_outvoted(
                                        store->cluster, TIMEKEEPER_APART_MS)};
 }
@@ -79,6 +81,7 @@ static struct data_folder_record measure_data_folder(
         .size_bytes = disk.size_bytes,
         .free_bytes = disk.free_bytes,
         .write_age_ms = meta->write_age_ms,
+        .stalled_ms = meta_stalled_ms(store->meta),
         .refuses_writes = meta->room != META_ROOM,
         .refuses_deletes = meta->room == META_ROOM_NONE,
         .why = meta->room_why};

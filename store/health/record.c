@@ -32,6 +32,9 @@
     X(targets_failing)          \
     X(events_lost)
 
+/* These follow the text. A record of release 0.5.0 ends before them. */
+#define LATER_NUMBERS(X) X(data_folder.stalled_ms)
+
 #define PUT_FLAG(field) put_u8(out, r->field);
 #define PUT_NUMBER(field) put_u64(out, r->field);
 #define GET_FLAG(field) r.field = get_u8(&in) != 0;
@@ -44,6 +47,8 @@ void record_encode(const struct server_record *r, struct buf *out)
     FLAGS(PUT_FLAG)
     NUMBERS(PUT_NUMBER)
     put_text(out, r->data_folder.why.text);
+    put_u8(out, (uint8_t)r->service.fitness);
+    LATER_NUMBERS(PUT_NUMBER)
 }
 
 bool record_decode(const void *p, size_t len, struct server_record *out)
@@ -59,8 +64,12 @@ bool record_decode(const void *p, size_t len, struct server_record *out)
     FLAGS(GET_FLAG)
     NUMBERS(GET_NUMBER)
     why = get_text(&in, ERR_TEXT_SIZE);
-    valid =
-        why != NULL && r.service.phase < PHASES && r.key_source < KEY_SOURCES;
+    if (in.left > 0) {
+        r.service.fitness = get_u8(&in);
+        LATER_NUMBERS(GET_NUMBER)
+    }
+    valid = why != NULL && wire_ok(&in) && r.service.phase < PHASES &&
+            r.key_source < KEY_SOURCES;
     if (valid) {
         snprintf(r.data_folder.why.text, ERR_TEXT_SIZE, "%s", why);
         *out = r;

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "meta/raft/raft_fitness.h"
 #include "store/jobs/timekeeper.h"
 
 struct buf;
@@ -45,11 +46,14 @@ struct service_record {
     uint64_t leaderless_ms;
     /* A majority of the servers agree on another time (cluster/clocks.h). */
     bool clock_outvoted;
+    enum raft_fitness fitness;
 };
 
 struct data_folder_record {
     uint64_t disk, size_bytes, free_bytes;
     uint64_t write_age_ms; /* since the catalogue last stored a change */
+    uint64_t
+        stalled_ms; /* changes have been waiting for it, without progress */
     bool refuses_writes, refuses_deletes;
     struct err why; /* it refuses them */
 };

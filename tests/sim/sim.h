@@ -136,7 +136,7 @@ struct sim_disk {
 
 /* What a member knows of itself. */
 struct sim_view {
-    bool leads;
+    bool leads, serves;
     uint64_t term, commit, last, stored, applied;
     struct sim_server servers[SIM_MEMBERS_MAX];
     unsigned server_count;
@@ -152,7 +152,9 @@ struct sim_member {
     uint64_t life; /* counts starts; events of an older one are forgotten */
     uint64_t rate_ppm, offset_us;
     uint64_t paused_until;
-    uint64_t slow_until; /* its disk */
+    uint64_t slow_until;  /* its disk */
+    uint64_t hangs_until; /* its disk finishes no write */
+    bool lacks_space;     /* but its writes still succeed */
     bool old; /* of release 0.2: it knows no notes, and never goes back */
     bool was_only_voter;
 
@@ -355,6 +357,9 @@ bool sim_forget_may_stall(struct sim *s);
 /* After a history that ended well: all members but one are rolled back and go
  * on without it. When it meets them, it must end with its disk unchanged. */
 void sim_diverge(struct sim *s);
+/* In a sound cluster of three or more voters under load, one member becomes
+ * half alive, or all become slow (sim_stall.c). */
+void sim_stall(struct sim *s);
 
 /* The steps by which a member gets its target. */
 #define SIM_READ_OF_TARGET ((uint64_t)1 << 63) /* and the proposal's number */

@@ -690,6 +690,7 @@ void sim_core_see(const struct sim_member *m, struct sim_view *out)
 
     raft_core_see(core, &v);
     *out = (struct sim_view){.leads = v.state == RAFT_LEADER,
+                             .serves = raft_fitness_serves(v.fitness),
                              .term = v.term,
                              .commit = v.commit,
                              .last = v.last,
@@ -759,7 +760,9 @@ void sim_core_event(struct sim_member *m, struct sim_event *e)
     raft_core_see(core, &before);
     switch (e->kind) {
         case SIM_TICK:
-            raft_driver_time(m->core->driver);
+            raft_driver_time(
+                m->core->driver,
+                &(struct raft_machine){.lacks_space = m->lacks_space});
             sim_forget_check_heard(m);
             break;
         case SIM_MESSAGE:

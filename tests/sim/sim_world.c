@@ -387,7 +387,10 @@ static void fault(struct sim *s)
             }
             break;
         case 4:
-            if (k->slow) {
+            if (k->slow && s->options.seed % 4 == 1) {
+                m->hangs_until = s->now + sim_draw(s, 12 * SIM_SECOND);
+                sim_trace(s, m, "has a disk that hangs");
+            } else if (k->slow) {
                 m->slow_until = s->now + sim_draw(s, 5 * SIM_SECOND);
                 sim_trace(s, m, "has a slow disk");
             }
@@ -535,6 +538,11 @@ static void step(struct sim *s)
         sim_member_start(m);
     } else if (!m->up) {
         /* as above */
+    } else if (m->hangs_until > s->now &&
+               (e->kind == SIM_WRITTEN || e->kind == SIM_KEPT)) {
+        e->at += SIM_HEARTBEAT_MS * SIM_MS;
+        heap_add(s, e);
+        return;
     } else if (m->paused_until > s->now) {
         /* The order stays for each sender, but any of them may be first. */
         e->at = m->paused_until +
@@ -600,6 +608,7 @@ static void end_well(struct sim *s)
     for (unsigned i = 1; i <= k->servers; i++) {
         s->members[i].paused_until = 0;
         s->members[i].slow_until = 0;
+        s->members[i].hangs_until = 0;
         s->members[i].full = false;
     }
     end = s->now + LOAD_SECONDS * SIM_SECOND;
@@ -611,6 +620,12 @@ static void end_well(struct sim *s)
     if (!s->failed && s->last_acked_at + LOAD_SECONDS / 2 * SIM_SECOND < end) {
         sim_fail(s, "nothing was acknowledged for %.1f s, without a fault",
                  (double)(end - s->last_acked_at) / 1e6);
+    }
+    if (!s->failed && k->voters >= 3 && !k->members_change && !k->mixed &&
+        !k->diverge && !k->real_state && s->options.broken == 0 &&
+        sim_draw(s, 2) == 0) {
+        sim_stall(s);
+        end = s->now;
     }
     s->load_over = true;
     if (s->options.seed % 2 == 0) {

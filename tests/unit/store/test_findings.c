@@ -117,6 +117,21 @@ static void a_servers_fault_is_critical_if_no_other_one_serves(void **state)
     expect("critical server-not-ready 1;critical data-folder-full 2;", "");
 }
 
+static void a_stalled_catalogue_fails_its_server(void **state)
+{
+    (void)state;
+    second->service.fitness = RAFT_LACKS_SPACE;
+    second->data_folder.stalled_ms = 9000;
+    expect("", "");
+    second->service.fitness = RAFT_UNHEARD;
+    expect("degraded server-not-ready 2;", "cannot reach");
+    second->data_folder.stalled_ms = 11000;
+    expect("degraded catalogue-stalled 2;", "11 seconds");
+    servers[0].record.data_folder.stalled_ms = 11000;
+    m.server_count = 1;
+    expect("critical catalogue-stalled 1;", "");
+}
+
 static void be_leaderless(uint64_t ms)
 {
     m.server_count = 1;
@@ -231,6 +246,7 @@ static void planning_and_tuning_are_only_advice(void **state)
 static void a_record_may_grow_but_not_end_early(void **state)
 {
     struct buf sent = {0}, again = {0};
+    const size_t len_of_0_5 = 2 + 5 + 18 * 8 + 4 + strlen("it is full");
     struct server_record read;
 
     (void)state;
@@ -238,7 +254,8 @@ static void a_record_may_grow_but_not_end_early(void **state)
     strcpy(second->data_folder.why.text, "it is full");
     record_encode(second, &sent);
     for (size_t len = 0; len < sent.len; len++) {
-        assert_false(record_decode(sent.data, len, &read));
+        assert_int_equal(record_decode(sent.data, len, &read),
+                         len == len_of_0_5);
     }
     buf_char(&sent, 'x');
     assert_true(record_decode(sent.data, sent.len, &read));
@@ -259,6 +276,7 @@ int main(void)
         TEST(a_healthy_store_has_no_finding_even_during_an_upgrade),
         TEST(a_missing_record_is_a_finding),
         TEST(a_servers_fault_is_critical_if_no_other_one_serves),
+        TEST(a_stalled_catalogue_fails_its_server),
         TEST(an_election_or_a_start_is_no_lost_quorum),
         TEST(each_state_of_a_drive_has_its_finding),
         TEST(data_is_healthy_only_if_all_was_checked_and_repaired),

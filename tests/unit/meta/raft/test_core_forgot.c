@@ -421,16 +421,19 @@ static void only_the_newest_terms_are_kept(void **state)
 static void a_note_is_decoded_whole_or_refused(void **state)
 {
     struct raft_term terms[] = {{2, 3, 9, 77}, {4, 10, 10, 0}};
-    struct raft_note n = {true, 1, 2, 3, {4, 5, 6}, terms, 2, {7, 8}, 9}, got;
+    struct raft_note n = {true,  1, 2,      3, {4, 5, 6},
+                          terms, 2, {7, 8}, 9, {RAFT_STALLED, true, 10}};
+    struct raft_note got;
     struct raft_terms room;
     struct buf b = {0};
 
     (void)state;
     raft_note_encode(&n, &b);
     for (size_t len = 1; len < b.len; len++) {
-        bool of_0_3 = len == b.len - 24; /* it ends with its terms */
+        bool of_0_3 = len == b.len - 34; /* it ends with its terms */
+        bool of_0_5 = len == b.len - 10;
         assert_int_equal(raft_note_decode(b.data, len, &got, &room, NULL),
-                         of_0_3 ? 0 : ERR_BAD_INPUT);
+                         of_0_3 || of_0_5 ? 0 : ERR_BAD_INPUT);
         assert_true(!of_0_3 || got.need.server == 0);
     }
     buf_char(&b, 1); /* as a later release may */
@@ -439,6 +442,8 @@ static void a_note_is_decoded_whole_or_refused(void **state)
                 got.target == 3);
     assert_memory_equal(&got.held, &n.held, sizeof n.held);
     assert_true(got.need.server == 7 && got.need.index == 8 && got.commit == 9);
+    assert_true(got.health.fitness == RAFT_STALLED && got.health.is_unheard &&
+                got.health.delay_ms == 10);
     assert_int_equal(got.term_count, 2);
     assert_memory_equal(got.terms, terms, sizeof terms);
     terms[1].first = 9;
