@@ -8,7 +8,7 @@
 struct key_id key_id_of(const struct seal_recipient *r)
 {
     uint8_t bytes[SEAL_RECIPIENT_ID];
-    struct key_id id;
+    struct key_id id = {""};
 
     seal_recipient_id(r, bytes);
     text_hex(bytes, sizeof bytes, id.text);

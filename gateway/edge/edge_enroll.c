@@ -132,7 +132,7 @@ static void put_opens(struct request *r, const struct asked *a,
 
     JSON_EACH (item, a->sealed_to, "") {
         enum edge_key_state state;
-        struct key_id id;
+        struct key_id id = {""};
 
         json_copy_text(item, "", id.text, sizeof id.text);
         state = edge_open_key_state(r->store, id.text);

@@ -95,7 +95,7 @@ static enum edge_key_state find_version_of_header(struct store *store,
     struct buf ids = {0};
 
     for (size_t i = 0; i < h->count; i++) {
-        struct key_id id;
+        struct key_id id = {""};
 
         text_hex(h->recipients[i], SEAL_RECIPIENT_ID, id.text);
         key_id_append(&ids, id);

@@ -199,7 +199,7 @@ static void refuse(struct request *r, const char *why)
 static bool lacks_key(struct request *r, const char *ids)
 {
     enum edge_key_state state;
-    struct key_id first;
+    struct key_id first = {""};
     bool is_cluster = false;
 
     snprintf(first.text, sizeof first.text, "%s", ids);
