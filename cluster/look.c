@@ -198,7 +198,6 @@ void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
     out->epoch = r->epoch;
     look_now(c, r, &now);
     s = map_list_survives(maps, now.list, now.count);
-    map_survives_text(&s, out->survives);
     out->groups_degraded = s.groups_degraded;
     out->groups_lost = s.groups_lost;
     space = judge_space(c, r, maps, &now);

@@ -114,8 +114,7 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
                         const struct map_list *maps, size_t i,
                         struct cluster_drive *out);
 
-/* A summary of the layout. It includes how many failures the data would
- * survive, given the current state of the drives. */
+/* A summary of the layout, given the current state of the drives. */
 struct cluster_layout {
     uint32_t epoch, groups;
     uint32_t groups_degraded, groups_lost;
@@ -127,7 +126,6 @@ struct cluster_layout {
     uint64_t lacking_bytes;
     uint32_t unabsorbed_server;
     uint64_t unabsorbed_bytes;
-    char survives[160];
 };
 void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
                          const struct map_list *maps,

@@ -1,7 +1,5 @@
 // Renders the findings of /-/status and the store's redundancy as notices. Pure functions.
 
-import { some } from "./format.js";
-
 // The drives of a server time out before its heartbeat does.
 export const silent = (s) => (s.cluster?.servers ?? []).filter((x) => !x.awaited &&
   (!x.heard ||
@@ -25,51 +23,16 @@ export const hasParity = (s) => !/^\d+(\+0)+$/.test(s.ec);
 
 // ---- redundancy ----
 
-function ofDisks(s) {
-  if (s.survives.disks > 0) {
-    return `The store survives the failure of any ${some(s.survives.disks, "disk")}.`;
-  }
-  if (!hasParity(s)) return "The store has no redundancy.";
-  if (s.redundancy?.state === "checking") return "Redundancy is being checked.";
-  if ((s.redundancy?.state ?? "complete") !== "complete") return "Redundancy is reduced.";
-  return "One failed disk can lose data.";
-}
-
-function ofDrives(s) {
-  if (!hasParity(s)) {
-    return `Objects have no parity (${s.ec}), so a failed disk loses data. Keep a backup.`;
-  }
-  // Drives that may fail are no comfort if their disk may not. The caveats give the reason.
-  if (s.survives.disks === 0 && s.survives.drives > 0 && limits(s).length > 0) return false;
-  const said = s.cluster?.layout?.survives;
-  if (said) return `The data ${said.replace(/\bnode/, "server")}.`;
-  return s.survives.drives > 0 &&
-    `The data survives the loss of any ${some(s.survives.drives, "drive")}.`;
-}
-
-const ofQuorum = (s) => s.cluster?.servers.length > 1 && spareVoters(s) === 0 &&
-  "If a voting server stops now, the cluster loses its quorum.";
-
-const ofFolders = (s) => hasParity(s) && s.survives.drives_with_data_folders === null &&
-  "If all data folders are lost, the drives cannot restore the store.";
-
-// The server's own reasons are more exact.
-const limits = (s) => s.survives.says.length > 0 ? s.survives.says : [ofFolders(s)].filter(Boolean);
-
-// What the number of drives that may fail does not tell.
-export const caveats = (s) =>
-  s.survives ? [ofDisks(s), ofFolders(s), ...s.survives.says].filter(Boolean) : [];
-
 /**
  * The notice on which failures the store survives now. A healthy store may survive none.
  * @param {any} s the status
  */
 export function redundancy(s) {
-  if (!s.survives) {
+  if (!s.survives?.title) {
     return { level: "warn", title: "Redundancy is unknown.", advice: "This server cannot tell yet." };
   }
-  return { level: s.survives.disks > 0 ? "good" : "warn", title: ofDisks(s),
-    advice: [ofDrives(s), ofQuorum(s), ...limits(s)].filter(Boolean).join(" ") };
+  return { level: s.survives.disks > 0 ? "good" : "warn", title: s.survives.title,
+    advice: [`The store survives ${s.survives.summary}.`, ...s.survives.details].join(" ") };
 }
 
 // ---- health ----

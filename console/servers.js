@@ -5,7 +5,7 @@ import { admin, adminMaybe } from "./api.js";
 import { ask, badge, button, changed, check, command, facts, h, head, hint, live, redraw,
   say, small, table, told } from "./dom.js";
 import { count, size, some, span, time } from "./format.js";
-import { caveats, drivesOf, silent, spareVoters } from "./health.js";
+import { drivesOf, redundancy, silent, spareVoters } from "./health.js";
 import { condition } from "./overview.js";
 
 const LEVELS = { up: "good", draining: "warn", full: "warn", awaited: "warn", removed: "off" };
@@ -20,13 +20,9 @@ const post = ({ kind, id }, action, more) =>
 
 // ---- what the cluster survives ----
 
-/** @param {{ drives: number, servers: number, zones: number, lost: number }} f */
-const survives = (f) => f.lost > 0 ? h("b", { class: "wrong" }, "Some objects cannot be read.")
-  : f.drives === 0 ? h("b", { class: "warn" }, "All objects can be read, but one more failed " +
-    "drive can lose data.")
-    : `The data survives the loss of any ${[[f.drives, "drive"], [f.servers, "server"],
-      [f.zones, "zone"]].filter(([n]) => n > 0).map(([n, what]) => some(n, what)).join(" or ")}${
-      f.servers === 0 ? ", but not of a whole server" : ""}.`;
+/** @param {{ drives: number, lost: number, says?: string }} f */
+const survives = ({ drives, lost, says = "This is unknown until all servers are upgraded." }) =>
+  drives > 0 ? says : h("b", { class: lost > 0 ? "wrong" : "warn" }, says);
 
 /** @param {Part} part @param {boolean} isDown */
 async function forecast(part, isDown) {
@@ -45,7 +41,7 @@ async function forecast(part, isDown) {
     isServer && others < VOTERS_SAFE && others < voters.length && h("b", { class: "warn" },
       others === 0 ? " No other server can hold the catalogue."
         : ` With only ${some(others, "voting server")}, one failure stops the cluster.`)]],
-    ["Disks and data folders", caveats(s).join(" ")]]);
+    ["Disks and data folders", redundancy(s).advice]]);
 }
 
 // ---- actions ----

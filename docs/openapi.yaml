@@ -2144,6 +2144,11 @@ components:
             disks: {type: integer, description: "The loss of any so many disks"}
             drives_with_data_folders: {type: [integer, "null"], description: "The loss of every data folder and so many drives; null if not even with all drives"}
             says: {type: array, items: {type: string}, description: "Sentences on what lowers these numbers"}
+            servers: {type: integer, description: "The loss of any so many servers, with a quorum left"}
+            zones: {type: integer, description: "The loss of any so many zones, with a quorum left"}
+            title: {type: string, description: "A headline"}
+            summary: {type: string, description: "The numbers in words, which follow 'The store survives'"}
+            details: {type: array, items: {type: string}, description: "The sentences of says, and those on the erasure code and the data folders"}
         undecided_accounts:
           type: object
           description: Accounts of an earlier release whose policies can grant access to other accounts
@@ -2788,6 +2793,7 @@ components:
         servers: {type: integer}
         zones: {type: integer}
         lost: {type: integer, description: "Placement groups that cannot be read"}
+        says: {type: string, description: "The same as a sentence"}
     Usage:
       type: object
       required: [account, counted, bytes, objects, versions, delete_markers, uploads, upload_bytes, warning, limits]

@@ -19,6 +19,7 @@
 #include "gateway/tls_files.h"
 #include "meta/tables/devices/meta_device.h"
 #include "store/health/measured.h"
+#include "store/health/survival_facts.h"
 #include "store/identity/credentials.h"
 #include "store/keys/root_source.h"
 #include "store/logs/traffic.h"
@@ -91,7 +92,7 @@ static int open_http(struct gateway *g, struct err *err)
     admin_denials_begin(g->store);
     topic_serve(g->store->cluster, &admin_support_topic, g->store);
     topic_serve(g->store->cluster, &admin_index_topic, g->store);
-    topic_serve(g->store->cluster, &admin_survival_topic, g->store);
+    topic_serve(g->store->cluster, &survival_facts_topic, g->store);
     topic_serve(g->store->cluster, &measured_topic, g->store);
     topic_serve(g->store->cluster, &pin_poll_topic, g->store);
     admin_trace_open(g);

@@ -180,9 +180,7 @@ static void print_draining(const struct json_node *json)
 /* The layout is empty until the server knows its cluster. */
 static void print_layout(const struct json_node *layout)
 {
-    answer_print_set(
-        layout,
-        "Layout     {groups?:n} placement groups; the data {survives?}\n");
+    answer_print_set(layout, "Layout     {groups?:n} placement groups\n");
     if (answer_u64(layout, "lost?") > 0) {
         answer_print(layout,
                      "           {degraded:n} placement groups are missing "
@@ -253,15 +251,14 @@ static void print_mirror(const struct json_node *mirror, size_t drives)
     } else if (state[0] != '\0' && answer_u64(mirror, "needed") == 0) {
         printf("Mirror     has not begun yet\n");
     } else if (state[0] != '\0') {
-        answer_print(mirror,
-                     "Mirror     {state}: {bytes:size} on {drives:n} drive");
-        fputs(answer_u64(mirror, "drives") == 1 ? ", " : "s, ", stdout);
-        answer_print(mirror,
-                     answer_is(mirror, "restores?", "nothing")
-                         ? "which would NOT bring the catalogue back"
-                     : answer_is(mirror, "restores?", "older")
-                         ? "which may lack the latest changes"
-                         : "of which any {needed:n} can restore the catalogue");
+        answer_print(
+            mirror,
+            "Mirror     {state}: {bytes:size} on {drives:n} drive{drives:s}");
+        if (answer_is(mirror, "restores?", "nothing")) {
+            fputs(", which would NOT bring the catalogue back", stdout);
+        } else if (answer_is(mirror, "restores?", "older")) {
+            fputs(", which may lack the latest changes", stdout);
+        }
         printf("\n           ");
         answer_print(mirror,
                      answer_bool(mirror, "waits")
@@ -282,48 +279,14 @@ static void print_mirror(const struct json_node *mirror, size_t drives)
     }
 }
 
-static void print_failures(const char *before, uint64_t count, const char *what)
+static void print_rehearsal(const struct json_node *json)
 {
-    if (count == 0) {
-        printf("%sno %s failure", before, what);
-        return;
-    }
-    printf("%s%llu %s failure%s", before, (unsigned long long)count, what,
-           count == 1 ? "" : "s");
-}
-
-static const char *failures_joint(uint64_t drives, uint64_t disks)
-{
-    if (drives == 0 && disks == 0) {
-        return " and ";
-    }
-    return drives > 0 && disks > 0 ? " or " : ", but ";
-}
-
-static void print_survival(const struct json_node *json)
-{
-    const struct json_node *s = answer_at(json, "survives");
-    uint64_t drives = answer_u64(s, "drives"), disks = answer_u64(s, "disks");
-
     answer_print(json, answer_u64(json, "rehearsal.succeeded_ms?") != 0
                            ? "Rehearsed  {rehearsal.succeeded_ms:time} (the "
                              "last successful recovery check)\n"
                            : "Rehearsed  not yet: no recovery check has "
                              "succeeded; godwit catalogue rehearse runs one\n");
     answer_print_set(json, "           {rehearsal.untested?}\n");
-    print_failures("Survives   ", drives, "drive");
-    print_failures(failures_joint(drives, disks), disks, "disk");
-    putchar('\n');
-    /* These give the reasons for the numbers, so they come right after them. */
-    answer_print_each(s, "says", "           {}\n");
-    fputs("           If all data folders are lost, ", stdout);
-    if (answer_at(s, "drives_with_data_folders")->kind == JSON_NULL) {
-        puts("the drives cannot restore the store.");
-    } else {
-        print_failures("the drives can restore the store, and tolerate ",
-                       answer_u64(s, "drives_with_data_folders"), "drive");
-        puts(".");
-    }
 }
 
 /* Earlier releases do not report on the index. */
@@ -421,16 +384,57 @@ static void print_finding(const struct json_node *f)
     }
 }
 
+/* Returns the first of the most severe findings, or NULL if all are advice. */
+static const struct json_node *worst_finding(const struct json_node *findings)
+{
+    const struct json_node *worst = NULL;
+
+    JSON_EACH (f, findings, "") {
+        if (answer_is(f, "severity", "critical")) {
+            return f;
+        }
+        if (worst == NULL && !answer_is(f, "severity", "advice")) {
+            worst = f;
+        }
+    }
+    return worst;
+}
+
+static void print_verdict(const struct json_node *json,
+                          const struct json_node *worst)
+{
+    struct answer translated = {0};
+    const struct json_node *survival = status_survival(json, &translated);
+
+    if (worst == NULL) {
+        puts("Health     The store is healthy.");
+    } else {
+        answer_print(worst,
+                     "Health     The store is NOT healthy ({severity}).");
+        answer_print_set(worst, " {title}");
+        putchar('\n');
+    }
+    if (survival != NULL) {
+        answer_print(survival, "Survives   {summary}\n");
+        answer_print_each(survival, "details", "           {}\n");
+    }
+    answer_free(&translated);
+}
+
 /* Returns true if there is nothing but advice. */
-static bool print_findings(const struct json_node *json)
+static bool print_health(const struct json_node *json)
 {
     struct answer translated = {0};
     const struct json_node *findings = status_findings(json, &translated);
-    bool healthy = true;
+    const struct json_node *worst = worst_finding(findings);
+    bool healthy = worst == NULL;
 
+    print_verdict(json, worst);
+    if (answer_at(json, "cluster?") != NULL) {
+        print_cluster(json);
+    }
     JSON_EACH (f, findings, "") {
         print_finding(f);
-        healthy = healthy && answer_is(f, "severity", "advice");
     }
     answer_free(&translated);
     return healthy;
@@ -446,10 +450,7 @@ static bool print_status(const char *endpoint, const struct json_node *json)
     answer_print(json, "  godwit {version}  erasure code {ec}  up ");
     print_uptime(answer_u64(json, "uptime_s"));
     putchar('\n');
-    if (answer_at(json, "cluster?") != NULL) {
-        print_cluster(json);
-    }
-    healthy = print_findings(json);
+    healthy = print_health(json);
     print_warnings(json);
     print_drives(json);
     print_labels(json);
@@ -464,8 +465,8 @@ static bool print_status(const char *endpoint, const struct json_node *json)
     puts(answer_bool(json, "catalogue.shrinking?") ? "; shrinking" : "");
     follow_print(json);
     print_mirror(answer_at(json, "mirror?"), count_drives(json));
-    if (answer_at(json, "survives?") != NULL) {
-        print_survival(json);
+    if (answer_at(json, "rehearsal?") != NULL) {
+        print_rehearsal(json);
     }
     answer_print(json,
                  "Memory     {memory.pool_used:size} of "

@@ -2,6 +2,7 @@
 
 #include "base/json_write.h"
 #include "cli/frame/answer.h"
+#include "store/health/survival_text.h"
 
 #define ELECTION_MS 5000
 
@@ -153,4 +154,48 @@ const struct json_node *status_findings(const struct json_node *status,
     json_write_finish(&t.w);
     answer_parse(translated);
     return answer_list(translated->root, "findings");
+}
+
+static struct survival survival_of(const struct json_node *numbers)
+{
+    struct survival s = {
+        .store.drives = (unsigned)answer_u64(numbers, "drives"),
+        .store.disks = (unsigned)answer_u64(numbers, "disks")};
+    uint64_t with_folders =
+        json_u64_or(numbers, "drives_with_data_folders", UINT64_MAX);
+
+    if (with_folders == UINT64_MAX) {
+        s.obstacle = OBSTACLE_UNKNOWN;
+    } else {
+        s.drives_with_data_folders = (unsigned)with_folders;
+    }
+    return s;
+}
+
+const struct json_node *status_survival(const struct json_node *status,
+                                        struct answer *translated)
+{
+    const struct json_node *given = answer_at(status, "survives?");
+    struct buf summary = {0}, restore = {0};
+    struct json_writer w;
+    struct survival s;
+
+    if (given == NULL || answer_at(given, "summary?") != NULL) {
+        return given;
+    }
+    s = survival_of(given);
+    survival_text_summary(&s, &summary);
+    survival_text_restore(&s, &restore);
+    w = json_write_start(&translated->text);
+    json_write_text(&w, "summary", (const char *)summary.data);
+    json_write_array(&w, "details");
+    ANSWER_EACH (sentence, given, "says") {
+        json_write_text(&w, NULL, answer_text(sentence, ""));
+    }
+    json_write_text(&w, NULL, (const char *)restore.data);
+    json_write_finish(&w);
+    buf_free(&summary);
+    buf_free(&restore);
+    answer_parse(translated);
+    return translated->root;
 }

@@ -16,5 +16,10 @@ struct json_node;
  * must be zeroed and which the caller frees. */
 const struct json_node *status_findings(const struct json_node *status,
                                         struct answer *translated);
+/* The same for an object with the "summary" and the "details" of what the store
+ * survives, which servers up to release 0.5.0 do not word. Returns NULL if the
+ * server does not even send the numbers. */
+const struct json_node *status_survival(const struct json_node *status,
+                                        struct answer *translated);
 
 #endif

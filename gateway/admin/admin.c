@@ -19,6 +19,7 @@
 #include "object/drives.h"
 #include "object/object_store.h"
 #include "store/health/health.h"
+#include "store/health/survival_text.h"
 #include "store/jobs/timekeeper.h"
 #include "store/mirror/mirror.h"
 #include "store/options.h"
@@ -183,7 +184,11 @@ void admin_status_json(struct store *store, const struct health *health,
     const char *unready = health_unready(store);
     char policy[EC_POLICY_TEXT_MAX];
     enum standing standing;
+    struct survival_facts facts;
+    struct survival survival;
 
+    survival_facts_gather(store, health, &facts);
+    survival = survival_evaluate(&facts);
     json_write_text(w, "version", format_program());
     json_write_u64(w, "uptime_s", (clock_mono_ms() - store->start_ms) / 1000);
     json_write_bool(w, "ready", unready == NULL);
@@ -196,7 +201,7 @@ void admin_status_json(struct store *store, const struct health *health,
     }
     json_write_end(w);
     if (store->cluster != NULL) {
-        admin_cluster_json(store, health, w);
+        admin_cluster_json(store, health, &survival, w);
     } else {
         json_write_u64(w, "moves_left", m->layout.moves_left);
     }
@@ -206,6 +211,8 @@ void admin_status_json(struct store *store, const struct health *health,
     admin_limits_json(store, w);
     admin_access_json(store, w);
     admin_findings_json(store, health, w);
+    survival_text_json(&facts, &survival, w);
+    survival_facts_free(&facts);
     admin_records_json(m, w);
     catalogue_json(w, store->meta);
     if (standing_get(store, &standing, NULL) == 0) {
@@ -245,8 +252,6 @@ int admin_status(struct request *r, struct err *err)
 
     health_take(r->store, &health);
     admin_status_json(r->store, &health, r->json);
-    admin_survival_json(r->store, &health.measured.maps,
-                        &health.measured.shards, r->json);
     health_free(&health);
     admin_index_json(r->store, r->json);
     admin_denials_json(r);

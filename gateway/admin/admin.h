@@ -30,6 +30,7 @@ struct map_list;
 struct meta_registry;
 struct request;
 struct store;
+struct survival;
 struct topic_answer;
 
 /* ---- admin_dispatch.c ---- */
@@ -84,7 +85,8 @@ bool admin_may_manage_sites(struct request *r);
 
 /* ---- admin.c ---- */
 
-/* Writes the members of /-/status. Each admin_*_json below writes a part. */
+/* Writes the members of /-/status. It asks all servers, and blocks. Each
+ * admin_*_json below writes a part. */
 void admin_status_json(struct store *store, const struct health *health,
                        struct json_writer *w);
 /* Appends the text of /-/metrics. */
@@ -124,14 +126,6 @@ void admin_records_json(const struct measured *m, struct json_writer *w);
 extern const struct topic admin_index_topic;
 /* Writes the member "index" of /-/status. It asks all servers, and blocks. */
 void admin_index_json(struct store *store, struct json_writer *w);
-
-/* ---- admin_survival.c ---- */
-
-extern const struct topic admin_survival_topic;
-/* Writes the member "survives". It asks all servers, and blocks. @maps must
- * have been read before @shards were surveyed. */
-void admin_survival_json(struct store *store, const struct map_list *maps,
-                         const struct survey *shards, struct json_writer *w);
 
 /* ---- admin_trace.c ---- */
 
@@ -204,7 +198,7 @@ void admin_usage_metrics(struct store *store, struct buf *b);
 
 /* Writes the member "cluster". */
 void admin_cluster_json(struct store *store, const struct health *health,
-                        struct json_writer *w);
+                        const struct survival *survival, struct json_writer *w);
 
 /* ---- admin_labels.c ---- */
 

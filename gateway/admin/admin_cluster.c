@@ -17,6 +17,7 @@
 #include "meta/command/command.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "store/health/health.h"
+#include "store/health/survival_text.h"
 #include "store/open/layout_move.h"
 #include "store/store.h"
 
@@ -157,24 +158,22 @@ static uint64_t eta_s(const struct cluster_progress *p)
 }
 
 static void layout_json(struct store *store, struct json_writer *w,
-                        const struct health *health)
+                        const struct health *health,
+                        const struct survival *survival)
 {
     const struct cluster_layout l = health->measured.layout;
-    const char *survives = l.survives;
+    struct buf survives = {0};
     struct cluster_progress p;
 
-    if (!health->found.layout_holds && l.groups > 0 && l.groups_lost == 0) {
-        survives =
-            "may not survive the loss of a drive until its shards are checked "
-            "and rebuilt";
-    }
+    survival_text_layout(survival, &survives);
     cluster_progress(store->cluster, &p);
     json_write_object(w, "layout");
     json_write_u64(w, "epoch", l.epoch);
     json_write_u64(w, "groups", l.groups);
     json_write_u64(w, "degraded", l.groups_degraded);
     json_write_u64(w, "lost", l.groups_lost);
-    json_write_text(w, "survives", survives);
+    json_write_text(w, "survives", (const char *)survives.data);
+    buf_free(&survives);
     json_write_u64(w, "moves_left", l.moves_left);
     json_write_u64(w, "moves_made", p.moves_made);
     json_write_u64(w, "moved_bytes", p.bytes);
@@ -184,7 +183,7 @@ static void layout_json(struct store *store, struct json_writer *w,
 }
 
 void admin_cluster_json(struct store *store, const struct health *health,
-                        struct json_writer *w)
+                        const struct survival *survival, struct json_writer *w)
 {
     const struct meta_registry *r = &health->measured.registry;
     char hex[33];
@@ -197,7 +196,7 @@ void admin_cluster_json(struct store *store, const struct health *health,
     if (r->server_count > 0) {
         servers_json(store, w, r);
         drives_json(store, w, r, &health->measured.maps);
-        layout_json(store, w, health);
+        layout_json(store, w, health, survival);
     } else {
         json_write_raw(w, "servers", "[]");
         json_write_raw(w, "drives", "[]");
@@ -293,12 +292,17 @@ static enum cluster_remove how_to_remove(const struct request *r)
 static void survival_json(struct json_writer *w, const char *name,
                           const struct map_survival *s)
 {
+    struct buf says = {0};
+
+    survival_text_forecast(s, &says);
     json_write_object(w, name);
     json_write_u64(w, "drives", s->drives);
     json_write_u64(w, "servers", s->nodes);
     json_write_u64(w, "zones", s->zones);
     json_write_u64(w, "lost", s->groups_lost);
+    json_write_text(w, "says", (const char *)says.data);
     json_write_end(w);
+    buf_free(&says);
 }
 
 /* This is an action of its own and not a dry run of "drain": an older server

@@ -24,7 +24,8 @@ static const char status_texts[] =
     " clock.says clock.todo checks.name"
     " checks.state checks.todo findings.name findings.severity findings.title"
     " findings.todo records.state records.key_source records.data_folder.disk"
-    " records.drives.state records.drives.disk ";
+    " records.drives.state records.drives.disk survives.says survives.title"
+    " survives.summary survives.details ";
 
 static const char setting_texts[] =
     " data listen admin-listen drive catalogue-mirror ec cluster advertise join"

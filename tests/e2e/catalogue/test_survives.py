@@ -107,6 +107,22 @@ def test_the_numbers_are_printed_as_sentences(store):
     assert "can restore the store, and tolerate 1 drive failure.\n" in shown
 
 
+def test_status_begins_with_a_verdict_that_nothing_contradicts(make_server):
+    def lines():
+        return s.cli("status", check=False, text=True).stdout.splitlines()[1:]
+
+    s = make_server()
+    eventually(lambda: lines()[:2] == ["Health     The store is healthy.",
+                                       "Survives   2 drive failures, but no disk failure"])
+    [restore] = [line for line in lines() if "restore" in line]
+    assert "cannot restore the store: drives inside a data folder" in restore
+    for drive in status(s)["drives"][:2]:
+        os.rename(drive["path"], drive["path"] + ".gone")
+    eventually(lambda: "2 drives are out of service" in says(s))
+    health, survives, *_ = lines()
+    assert health.startswith("Health     The store is NOT healthy") and survives.startswith("Survives   nothing")
+
+
 def test_a_weaker_code_is_named(store):
     s = store(*LARGE_SEGMENTS)
     assert s.raw().request("PUT", "bkt").status == 200

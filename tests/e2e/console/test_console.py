@@ -1017,20 +1017,17 @@ def test_it_says_what_is_wrong_and_what_to_do(page):
 
 
 def test_redundancy_is_a_fact_beside_health(page):
-    def told(ec, drives, disks, state="complete"):
+    """The console shows the server's words, and guesses none for a server that sends only numbers."""
+    def told(**survives):
         return page.driver.execute_async_script("""
             const [status, done] = arguments;
             import("/-/console/health.js").then(({redundancy}) =>
-                done(Object.values(redundancy(status)).join("|")));""", {
-            "ec": ec, "redundancy": {"state": state}, "survives": {
-                "drives": drives, "disks": disks, "drives_with_data_folders": 0, "says": ["So."]}})
+                done(Object.values(redundancy(status)).join("|")));""", {"survives": survives})
 
-    assert told("4+2", 2, 1) == ("good|The store survives the failure of any 1 disk.|"
-                                 "The data survives the loss of any 2 drives. So.")
-    assert told("4+2", 2, 0) == "warn|One failed disk can lose data.|So."
-    assert told("4+2", 0, 0, "checking") == "warn|Redundancy is being checked.|So."
-    assert told("4+2", 0, 0, "repairing") == "warn|Redundancy is reduced.|So."
-    assert told("1+0", 0, 0).startswith("warn|The store has no redundancy.|")
+    words = {"title": "Title.", "summary": "this", "details": ["A.", "B."]}
+    assert told(disks=1, **words) == "good|Title.|The store survives this. A. B."
+    assert told(disks=0, **words).startswith("warn|Title.|")
+    assert told(disks=1).startswith("warn|Redundancy is unknown.|")
 
 
 def test_a_session_that_ended_asks_to_sign_in_and_goes_on(page, store):

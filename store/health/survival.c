@@ -1,0 +1,311 @@
+#include "store/health/survival.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "base/check.h"
+#include "base/mem.h"
+
+/* A margin is the number of drives that may be lost. This one means that even
+ * all drives do not suffice. */
+#define NO_MARGIN (-1)
+
+static bool works(const struct survival_drive *d)
+{
+    return (d->flags & SURVIVAL_WORKS) != 0;
+}
+
+static bool outlasts_data_folder(const struct survival_drive *d)
+{
+    return works(d) && !(d->flags & SURVIVAL_NESTED);
+}
+
+static unsigned drives_with_any(const struct survival_facts *f, unsigned flags)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < f->drive_count; i++) {
+        count += (f->drives[i].flags & flags) != 0;
+    }
+    return count;
+}
+
+static unsigned drives_on_disk(const struct survival_facts *f, uint64_t disk)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < f->drive_count; i++) {
+        count += works(&f->drives[i]) && f->drives[i].disk == disk;
+    }
+    return count;
+}
+
+/* ---- the servers ---- */
+
+struct census {
+    bool all_answered;
+    unsigned voters, voters_up;
+    unsigned voters_per_disk, voters_per_zone, drives_per_disk; /* at most */
+    bool drives_share_data_disk;
+    unsigned key_flags; /* of any server */
+};
+
+static void count_voter(const struct survival_facts *f,
+                        const struct survival_server *voter, struct census *c)
+{
+    unsigned same_disk = 0, same_zone = 0;
+
+    for (size_t i = 0; i < f->server_count; i++) {
+        const struct survival_server *s = &f->servers[i];
+        same_disk += s->votes && s->data_disk == voter->data_disk;
+        same_zone += s->votes && s->zone == voter->zone;
+    }
+    c->voters++;
+    c->voters_up += voter->answered;
+    c->voters_per_disk = MAX(c->voters_per_disk, same_disk);
+    c->voters_per_zone = MAX(c->voters_per_zone, same_zone);
+}
+
+static struct census take_census(const struct survival_facts *f)
+{
+    struct census c = {.all_answered = true,
+                       .voters_per_disk = 1,
+                       .voters_per_zone = 1,
+                       .drives_per_disk = 1};
+
+    for (size_t i = 0; i < f->server_count; i++) {
+        const struct survival_server *s = &f->servers[i];
+        c.all_answered &= s->answered;
+        c.key_flags |= s->key_flags;
+        c.drives_share_data_disk |= drives_on_disk(f, s->data_disk) > 0;
+        if (s->votes) {
+            count_voter(f, s, &c);
+        }
+    }
+    for (size_t i = 0; i < f->drive_count; i++) {
+        unsigned sharing = drives_on_disk(f, f->drives[i].disk);
+        CHECK(f->drives[i].server < f->server_count);
+        c.drives_per_disk = MAX(c.drives_per_disk, sharing);
+    }
+    return c;
+}
+
+static unsigned quorum(const struct census *c)
+{
+    return c->voters / 2 + 1;
+}
+
+static unsigned spare_voters(const struct census *c)
+{
+    return c->voters_up > quorum(c) ? c->voters_up - quorum(c) : 0;
+}
+
+/* ---- the objects ---- */
+
+enum node_kind { NODE_IS_SERVER, NODE_IS_DISK };
+
+static uint16_t disk_index(const struct survival_facts *f, uint64_t disk)
+{
+    uint16_t first = 0;
+
+    while (f->drives[first].disk != disk) {
+        first++;
+    }
+    return first;
+}
+
+/* The drives that are not @present count as lost already. */
+static struct map_survival objects_survive(
+    const struct survival_facts *f, enum node_kind nodes,
+    bool (*present)(const struct survival_drive *d))
+{
+    struct map_drive *list = mem_calloc(f->drive_count + 1, sizeof *list);
+    struct map_survival result;
+    size_t count = 0;
+
+    for (size_t i = 0; i < f->drive_count; i++) {
+        const struct survival_drive *d = &f->drives[i];
+        if (!present(d)) {
+            continue;
+        }
+        list[count].id = d->id;
+        if (nodes == NODE_IS_DISK) {
+            list[count].node = disk_index(f, d->disk);
+        } else {
+            list[count].node = d->server;
+            list[count].zone = f->servers[d->server].zone;
+        }
+        count++;
+    }
+    result = map_list_survives(f->maps, list, count);
+    free(list);
+    return result;
+}
+
+static unsigned weakest_code_tolerates(const struct map_list *maps)
+{
+    unsigned least = UINT_MAX;
+
+    for (unsigned i = 0; i < maps->count; i++) {
+        least = MIN(least, ec_policy_tolerates(maps->maps[i].policy));
+    }
+    return least;
+}
+
+/* A silent server may be the only one that knows of a missing shard. */
+static bool shards_may_be_missing(const struct survey *s)
+{
+    return s->silent.count > 0 || s->unchecked.count > 0 ||
+           s->chunks_queued > 0 || s->chunks_lost > 0;
+}
+
+/* ---- the catalogue and the root key ---- */
+
+/* A restore fails once as many mirrors are broken as make a quorum. At worst,
+ * the losses strike the weakest mirrors. */
+static int mirror_margin(const struct survival_facts *f, const struct census *c)
+{
+    unsigned broken = 0, fatal = 0;
+
+    for (unsigned losses = 0; losses <= UINT8_MAX; losses++) {
+        for (size_t i = 0; i < f->server_count && broken < quorum(c); i++) {
+            if (f->servers[i].mirror_fatal_losses == losses) {
+                fatal += losses;
+                broken++;
+            }
+        }
+    }
+    return (int)fatal - 1;
+}
+
+/* Returns the first server with a share of the root key, or NULL. Only the
+ * shares of its round count, because different rounds do not combine. */
+static const struct survival_server *first_shareholder(
+    const struct survival_facts *f)
+{
+    for (size_t i = 0; i < f->drive_count; i++) {
+        if (f->drives[i].flags & SURVIVAL_HAS_SHARE) {
+            return &f->servers[f->drives[i].server];
+        }
+    }
+    return NULL;
+}
+
+static int key_margin(const struct survival_facts *f, const struct census *c)
+{
+    const struct survival_server *first = first_shareholder(f);
+    int shares = 0;
+
+    if (c->key_flags & SURVIVAL_KEY_PROVIDED &&
+        c->key_flags & SURVIVAL_KEY_CONFIRMED) {
+        return INT_MAX;
+    }
+    if (first == NULL) {
+        return NO_MARGIN;
+    }
+    for (size_t i = 0; i < f->drive_count; i++) {
+        const struct survival_drive *d = &f->drives[i];
+        shares += d->flags & SURVIVAL_HAS_SHARE && outlasts_data_folder(d) &&
+                  f->servers[d->server].share_round == first->share_round;
+    }
+    return MAX(shares - (int)MAX(first->share_threshold, 1), NO_MARGIN);
+}
+
+static bool key_needs_copy(const struct survival_facts *f,
+                           const struct census *c)
+{
+    const struct survival_server *first = first_shareholder(f);
+
+    if (!c->all_answered || !(c->key_flags & SURVIVAL_KEY_EXISTS) ||
+        c->key_flags & SURVIVAL_KEY_CONFIRMED) {
+        return false;
+    }
+    return first == NULL ||
+           drives_with_any(f, SURVIVAL_HAS_SHARE) < first->share_threshold;
+}
+
+/* The catalogue outlasts disks on a majority of the voters, or in its mirrors.
+ * The mirrors are only needed once the disk of a data folder has failed. */
+static unsigned catalogue_disks(const struct census *c, int margin)
+{
+    unsigned by_voters = spare_voters(c) / c->voters_per_disk, by_mirrors;
+
+    if (margin == NO_MARGIN) {
+        return by_voters;
+    }
+    by_mirrors =
+        (unsigned)margin / c->drives_per_disk + !c->drives_share_data_disk;
+    return MAX(by_voters, by_mirrors);
+}
+
+/* ---- all together ---- */
+
+/* Call it only if the drives cannot restore the store. */
+static enum restore_obstacle find_obstacle(const struct survival_facts *f,
+                                           const struct census *c,
+                                           const struct map_survival *objects)
+{
+    if (!c->all_answered || f->maps->count == 0) {
+        return OBSTACLE_UNKNOWN;
+    }
+    if (f->shards.chunks_lost > 0 || objects->groups_lost > 0) {
+        return OBSTACLE_SHARDS;
+    }
+    if (drives_with_any(f, SURVIVAL_NESTED) > 0) {
+        return OBSTACLE_NESTED_DRIVES;
+    }
+    return mirror_margin(f, c) == NO_MARGIN ? OBSTACLE_MIRROR
+                                            : OBSTACLE_ROOT_KEY;
+}
+
+static void promise(const struct survival_facts *f, const struct census *c,
+                    int margin, struct survival *s)
+{
+    unsigned object_disks = objects_survive(f, NODE_IS_DISK, works).nodes;
+    bool intact = s->objects.groups_degraded + s->objects.groups_lost == 0;
+
+    CHECK(!s->is_uncertain);
+    s->store = (struct tolerance){
+        .drives = s->objects.drives,
+        .disks = MIN(object_disks, catalogue_disks(c, margin)),
+        .servers = MIN(s->objects.nodes, spare_voters(c)),
+        .zones = MIN(s->objects.zones, spare_voters(c) / c->voters_per_zone)};
+    s->catalogue_limits_disks = s->store.disks < object_disks;
+    s->shards_share_drives =
+        intact && s->objects.drives < weakest_code_tolerates(f->maps);
+    s->shards_share_servers = intact && s->is_distributed &&
+                              s->objects.drives > 0 && s->objects.nodes == 0;
+}
+
+struct survival survival_evaluate(const struct survival_facts *f)
+{
+    const struct census c = take_census(f);
+    const struct map_survival outside =
+        objects_survive(f, NODE_IS_SERVER, outlasts_data_folder);
+    const int margin = MIN(mirror_margin(f, &c), key_margin(f, &c));
+    size_t seen = drives_with_any(f, SURVIVAL_WORKS | SURVIVAL_HANGS);
+    struct survival s = {
+        .objects = objects_survive(f, NODE_IS_SERVER, works),
+        .is_uncertain = !c.all_answered || f->maps->count == 0 ||
+                        shards_may_be_missing(&f->shards),
+        .has_lost_data = f->shards.chunks_lost > 0,
+        .is_distributed = f->server_count > 1,
+        .drives_down = (unsigned)(MAX(f->drives_expected, seen) - seen),
+        .drives_per_disk = c.drives_per_disk,
+        .quorum_has_no_spare = f->server_count > 1 && c.voters_up == quorum(&c),
+        .key_needs_copy = key_needs_copy(f, &c)};
+
+    if (margin == NO_MARGIN || s.has_lost_data || outside.groups_lost > 0) {
+        s.obstacle = find_obstacle(f, &c, &s.objects);
+    }
+    if (s.is_uncertain) {
+        s.objects = (struct map_survival){.groups_lost = f->groups_lost};
+        return s;
+    }
+    promise(f, &c, margin, &s);
+    if (s.obstacle == OBSTACLE_NONE) {
+        s.drives_with_data_folders = MIN(outside.drives, (unsigned)margin);
+    }
+    return s;
+}
