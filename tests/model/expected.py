@@ -60,14 +60,8 @@ EXPECTED = {
               "the target of godwit (cp|mv) lacks the tags", "peer=(garage|rclone)"),
     ],
     "servers that are half alive": [
-        Entry("Health is inferred from states, so no view notices that the catalogue's disk hangs.",
-              "all views say that all is well|a server is ready, but refuses|every change fails, but",
-              "hangs=catalogue.*" + during("hang_disk")),
-        Entry("A leader whose disk hangs is still heard, so it keeps the lead.",
-              "a store that should bear its trouble|a sound server does not serve",
-              f"hangs=catalogue.*{during('hang_disk role=leader')}|partitions=4.*hangs=catalogue.*{during('hang_disk')}"),
-        Entry("A server whose data disk is full is given partitions to lead.",
-              ".*(507|InsufficientStorage)", "partitions=4.*" + during("fill_data_disk")),
+        Entry("A drive that hangs is named among the limits of what the store survives, but is no finding.",
+              "all views say that all is well", "hangs=drive.*" + during("hang_disk")),
         Entry("An alarm is never critical, even that of a rolled-back store, which refuses every change.",
               "every change fails, but", during("roll_catalogue_back")),
     ],
@@ -134,8 +128,8 @@ EXPECTED = {
               "auditor cannot export and verify the audit log: .*AdminAuditSet", ""),
     ],
     "the console's warnings": [
-        Entry("The console words its own warnings, and leaves out the end of a hold.",
-              "the console lacks a warning of policy (rm|apply): this ends a hold", ""),
+        Entry("The console words its own warnings, and leaves out the end of a rule's lock.",
+              "the console lacks a warning of policy (rm|apply): this ends (a hold|or shortens a minimum)", ""),
     ],
 }
 

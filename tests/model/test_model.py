@@ -1,15 +1,21 @@
 """Replays the short histories of the model test, and tests the model test's own parts."""
+import ast
+import contextlib
 import itertools
 import os
 import pathlib
+import re
+import select
+import socket
 import subprocess
 import sys
 
 import pytest
 
 from model import commands, expected, history, peers, scenes
+from model.lines import Line
 from model.rules import STEPS, Rule
-from rig import command_help
+from rig import ROOT, command_help
 from rig.server import GODWIT
 from rig.util import same_clock
 
@@ -104,6 +110,42 @@ def test_a_fault_is_expected_only_after_its_cause(monkeypatch):
     assert entry_for("it is gone", "put", "restore", "again")
     assert not entry_for("it is gone", "restore", "put")
     assert not entry_for("it is back", "put", "restore")
+
+
+def hidden_excuses(source):
+    """Yields the lines that sleep, unless being slow is their job, and those that accept any failure."""
+    for function in ast.parse(source).body:
+        for node in ast.walk(function):
+            if not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Call)):
+                continue
+            sleeps = re.search(r"\bsleep\b", ast.unparse(node)) and "slow" not in getattr(function, "name", "")
+            if sleeps or "may_fail=True" in map(ast.unparse, node.value.keywords):
+                yield node.lineno
+
+
+def test_no_step_sleeps_over_a_fault_or_ignores_a_failure():
+    assert list(hidden_excuses("def step(w):\n time.sleep(1)\n w.order('x', may_fail=True)\n w.order('y')")) == [2, 3]
+    found = [f"{path.name}:{line}" for path in HERE.glob("subjects/*.py") for line in hidden_excuses(path.read_text())]
+    assert not found, "mend the cause, or list it in tests/model/expected.py"
+
+
+def test_the_readme_names_each_feature_with_known_faults():
+    item = re.search(r"\*\*With known faults.*?\n(?! )", (ROOT / "README.md").read_text(), re.S)[0]
+    assert not [feature for feature in expected.EXPECTED if feature not in " ".join(item.split())]
+
+
+@pytest.mark.parametrize("how", ["silent", "one_way"])
+def test_a_line_drops_packets_without_a_sign_until_it_is_mended(how):
+    with socket.create_server(("127.0.0.1", 0)) as listener, contextlib.closing(Line(listener.getsockname()[1])) as line:
+        line.cut(how)
+        with socket.create_connection(("127.0.0.1", line.port)) as client, listener.accept()[0] as server:
+            client.sendall(b"?")
+            server.sendall(b"!")
+            if how == "one_way":
+                assert server.recv(1) == b"?"
+            assert not select.select([client, server], [], [], 0.1)[0]
+            line.mend()
+            assert client.recv(1) == b"!"
 
 
 STUCK_SEARCH = """
