@@ -1,5 +1,5 @@
 /* reserve.h: disk space that a device keeps for its policy, its identity,
- * and the records that prevent a second delivery.
+ * its recipients, and the records that prevent a second delivery.
  *
  * The file DATA/reserve holds nothing. It is removed when one of those files
  * meets a full disk, and then takes back what is left.

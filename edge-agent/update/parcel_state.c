@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/link/device_id.h"
+#include "edge-agent/link/reserve.h"
 #include "edge-agent/update/update_state.h"
 
 #define HEAD_MAX 128 /* a number and a digest */
@@ -59,11 +60,14 @@ int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
                       struct err *err)
 {
     char *path = mem_printf("%s/parcel", data);
-    char *text = mem_printf("%llu %s\n%s", (unsigned long long)number,
-                            p->sha256, p->text);
-    int code = fs_write(path, text, strlen(text), 0600, err);
+    struct buf b = {0};
+    int code;
 
-    free(text);
+    buf_printf(&b, "%llu %s\n%s", (unsigned long long)number, p->sha256,
+               p->text);
+    /* A full disk must not keep a retired key in use. */
+    code = reserve_write(data, path, &b, 0600, err);
+    buf_free(&b);
     free(path);
     return code;
 }
