@@ -149,7 +149,7 @@ def fill_card(w):
     w.shell.run(f"sh -c 'head -c {CARD_BYTES} /dev/zero >> card/other'")
 
 
-@step(weight=1.5, how=CUTS)
+@step(weight=3, how=CUTS)
 def go_offline(w, how):
     w.cut("uplink", w.devices.line, how=how)
 
@@ -162,9 +162,12 @@ def stop_agent(w, signal):
     w.troubles = {"agent": Trouble(w.devices.start), **w.troubles}
 
 
-@step(weight=4)
-def start_agent(w):
+@step(weight=10, uplink=("unchanged", "down"))
+def start_agent(w, uplink):
+    """A device is often up before its network."""
     need("agent" in w.troubles)
+    if uplink == "down":
+        go_offline(w, "refuse")
     if "card" not in w.troubles:
         w.devices.start()
     elif not w.devices.launch():
@@ -172,7 +175,7 @@ def start_agent(w):
     del w.troubles["agent"]
 
 
-@step(weight=2)
+@step(weight=3)
 def pull_card(w):
     """The camera's folder is gone while the device is off. The spool stays."""
     need("agent" in w.troubles and "card" not in w.troubles)
@@ -201,7 +204,7 @@ def list_devices_on_server(w):
         raise Fault(Rule.CALM, "a command with --data fails in the operator's shell", result.said)
 
 
-@step("edge revoke", "edge enroll", weight=1.5, reason=("revoked", "new_right"))
+@step("edge revoke", "edge enroll", weight=2.5, reason=("revoked", "new_right"))
 def enrol_again(w, reason):
     need(w.troubles.keys() <= {"agent", "card"})
     if w.devices.runs:
@@ -213,11 +216,12 @@ def enrol_again(w, reason):
         enrol(w, "--merge " + w.shell.write("right.json", {"read": True}))
 
 
-@step("edge enroll", changes=["device *"], weight=3)
+@step("edge enroll", changes=["device *"], weight=15)
 def fail_over_device(w):
     """Sites share no devices, so the device is enrolled anew. It stays if only its own site can open its backlog."""
     device = w.devices
     need("site" in w.copies and not device.site and "recipient" not in w.troubles and stores_are_sound(w))
+    need(device.backlog())  # else nobody misses anything
     if device.runs:
         stop_agent(w, "TERM")
     first_line = device.line
@@ -233,7 +237,7 @@ def fail_over_device(w):
         raise Fault(Rule.CALM, "a device cannot enrol", result.said, ends_history=True)
 
 
-@step("policy apply", weight=0.7)
+@step("policy apply", weight=1.5)
 def forget_recipient_in_rule(w):
     """The store refuses the device's objects until the operator has removed the rule."""
     need(w.setting["seal"] == "end-to-end" and w.setting["names"] == "plain" and "policies" not in w.subjects)
@@ -244,7 +248,7 @@ def forget_recipient_in_rule(w):
     w.troubles = {"recipient": Trouble(lambda: w.store.order(f"policy rm {BUCKET}")), **w.troubles}
 
 
-@step(weight=4)
+@step(weight=10)
 def tier_device_data(w):
     """The rule is removed once it has taken what is there, so that the class can be given up."""
     def is_tiered():
@@ -298,7 +302,7 @@ def policy_in_force(w):
     return {f"device {name}": name in w.devices.in_force for name in (before | w.devices.in_force) - just_ended}
 
 
-@step("erase", weight=1.5, by=("device", "person"))
+@step("erase", weight=2, by=("device", "person"))
 def erase_device_data(w, by):
     """Unless the command says that the device may still deliver, it has erased the backlog too."""
     device = w.devices

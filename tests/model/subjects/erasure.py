@@ -69,7 +69,7 @@ def erase_by_rule(w, person):
     w.erasure = before
 
 
-@step("mv", weight=3, key=KEYS, encryption=("off", "on"))
+@step("mv", weight=5, key=KEYS, encryption=("off", "on", "on"))
 def move_to_archive(w, key, encryption):
     """With versions or several partitions, the manual asks for the erasure of both names."""
     version = pick(w, key, "newest")
@@ -80,7 +80,7 @@ def move_to_archive(w, key, encryption):
     w.ledger.delete(version)
 
 
-@step("erase", weight=4)
+@step("erase", weight=8)
 def erase_archive(w):
     need(not w.troubles and succeeded(w.store.get(ARCHIVE)))
     names = need(dict(w.store.listing(ARCHIVE)))
@@ -96,11 +96,12 @@ def put_joint_letter(w):
     w.store.send("PUT", f"{BUCKET}/{JOINT}", headers={"x-amz-meta-person": ",".join(PEOPLE)}, body=JOINT)
 
 
-@step("cp", weight=1.5, person=PEOPLE)
+@step("cp", weight=2.5, person=PEOPLE)
 def export_person(w, person):
     versions = need(not w.troubles and [v for v in w.ledger.versions if v.person == person])
+    fates = {version.fate for version in versions}
+    need(Fate.KEPT in fates and Fate.OPEN not in fates)  # a restore may list the latter without their data
     folder = w.ledger.name("export")
-    need(all(version.fate is not Fate.OPEN for version in versions))  # a restore may list those without their data
     result = w.store.order(f"cp -r --subject person={person} --skip-unsorted s3://{BUCKET} {folder}/")
     exported = {path.read_bytes() for path in pathlib.Path(folder).iterdir()}
     w.shell.must(f"rm -r {folder}")
