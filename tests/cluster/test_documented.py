@@ -56,6 +56,30 @@ def ready(machine, words=""):
     machine.until(f"godwit status {words}")
 
 
+@pytest.fixture(params=[False, pytest.param(True, marks=pytest.mark.slow)], ids=["single", "cluster"])
+def serve(request):
+    """Gives a function that starts a server's command, and waits for it. In a cluster, that server
+    joins two others, so the guide's commands reach a follower. All three share the @drives."""
+    def start(m, command, drives=6):
+        data = re.search(r"--data (\S+)", command)[1]
+        if not request.param:
+            m.background(f"{command} --drives {drives}")
+            ready(m, f"--data {data}")
+            return
+        joining = ""
+        for n, folder in enumerate(("peer0", "peer1", data)):
+            line = command
+            if folder != data:
+                line = re.sub(r" --(data|listen) \S+", "", command) + f" --data {folder} --listen 127.0.0.1:920{n}"
+            m.background(f"{line} --drives {drives // 3} --cluster 127.0.0.1:910{n} {joining}")
+            ready(m, f"--ready --data {folder}")
+            joining = "--join 127.0.0.1:9100 --token " + m.sh("godwit token add --data peer0").split()[-1]
+        m.sh(f"godwit cluster rebalance --data {data}")
+        ready(m, f"--data {data}")
+
+    return start
+
+
 def stop(process):
     assert process.term() == 0, open(process.log).read()[-3000:]
 
@@ -140,11 +164,6 @@ def test_the_first_hour(machines):
     m.sh("echo {} > reading.json; godwit cp reading.json s3://photos/")
     found = m.run("S3.md", "godwit find s3://photos")
     assert "README.md" in found and "reading.json" not in found
-    m.run("EVENTS.md", "godwit event target add")
-    m.run("EVENTS.md", "aws --endpoint-url http://127.0.0.1:9000 s3api")
-    waiting = int(row(m.sh("godwit event ls"), "thumbs")[0])
-    m.sh("godwit cp reading.json s3://photos/again.json")  # nobody takes its event
-    assert int(row(m.run("EVENTS.md", "godwit event ls"), "thumbs")[0]) == waiting + 1
     assert server.term() == 0
 
 
@@ -159,16 +178,15 @@ def a_device(m, document, gateway, code, more=""):
     return agent
 
 
-def test_edge(machines, tmp_path):
+def test_edge(machines, serve):
     ran.add("edge")
     m = machines()
     m.here.update({"s3.example.org:9000": "127.0.0.1:9443",
                    "s3.example.org": "127.0.0.1:9443"})
+    serve(m, m.text("SENSOR.md", "build/godwit server --data S", {" > S.log 2>&1 &": ""}))
     m.env["GODWIT_CA_BUNDLE"] = "S/identity/ca.crt"
     m.env["GODWIT_ENDPOINT"] = "https://127.0.0.1:9443"
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "S/credentials"
-    m.daemon("SENSOR.md", "build/godwit server --data S")
-    ready(m)
     m.sh("godwit mb s3://sensors")
     recipient = m.run(DEVICES, "godwit identity add").split()[-1]
     code = m.run(DEVICES, "godwit edge enroll dev42",
@@ -642,15 +660,14 @@ def test_operate_https_and_a_key_of_ones_own(machines):
         assert not os.path.exists(f"{m.folder}/srv/{way}/master.key")
 
 
-def test_links(machines):
+def test_links(machines, serve):
     ran.add("links")
     m = machines()
     m.host.spawn(["bash", "-c", "exec build/godwit server --data there --listen "
                   "127.0.0.1:9300"], os.path.join(m.folder, "log-there"), m.env,
                  m.folder)
-    m.daemon("S3.md", "godwit server --data D --website-domain")
+    serve(m, "godwit server --data D")
     ready(m, "--data there")
-    ready(m, "--data D")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     keys = secrets(m, "there/credentials")
     with open(os.path.join(m.folder, "secret"), "w") as f:
@@ -699,11 +716,10 @@ def test_links(machines):
              "godwit cat s3://photos/old", ok=may)
 
 
-def test_buckets(machines):
+def test_buckets(machines, serve):
     ran.add("buckets")
     m = machines()
-    m.daemon("S3.md", "godwit server --data D --website-domain")
-    ready(m, "--data D")
+    serve(m, m.text("S3.md", "godwit server --data D --website-domain", {}))
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     for start in "add photos", "set photos", "add records":
         m.run("BUCKETS.md", f"godwit bucket {start}")
@@ -718,11 +734,22 @@ def test_buckets(machines):
     assert "s3://records" not in m.sh("godwit ls")
 
 
-def test_websites(machines):
+def test_events(machines, serve):
+    m = machines()
+    serve(m, "godwit server --data D")
+    m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
+    m.sh("godwit mb photos && echo {} > reading.json")
+    m.run("EVENTS.md", "godwit event target add")
+    m.run("EVENTS.md", "aws --endpoint-url http://127.0.0.1:9000 s3api")
+    waiting = int(row(m.sh("godwit event ls"), "thumbs")[0])
+    m.sh("godwit cp reading.json s3://photos/again.json")  # nobody takes its event
+    assert int(row(m.run("EVENTS.md", "godwit event ls"), "thumbs")[0]) == waiting + 1
+
+
+def test_websites(machines, serve):
     ran.add("websites")
     m = machines()
-    m.daemon("S3.md", "godwit server --data D --website-domain")
-    ready(m, "--data D")
+    serve(m, m.text("S3.md", "godwit server --data D --website-domain", {}))
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.use_aws("http://127.0.0.1:9000")
     with open(os.path.join(ROOT, "docs/reference/S3.md"), encoding="utf-8") as f:
@@ -737,11 +764,10 @@ def test_websites(machines):
         == "a guide\n"
 
 
-def test_limits(machines):
+def test_limits(machines, serve):
     ran.add("limits")
     m = machines()
-    m.daemon("S3.md", "godwit server --data D --website-domain")
-    ready(m, "--data D")
+    serve(m, m.text("S3.md", "godwit server --data D --website-domain", {}))
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.sh("godwit mb s3://photos && godwit user add science")
     m.sh("mkdir bare && ln -s $(command -v godwit) bare")
@@ -759,16 +785,14 @@ def test_limits(machines):
     m.sh("godwit cp cat.jpg s3://photos/new && s3 photos/new --head | grep -i side-encryption")
 
 
-def test_classes(machines):
+def test_classes(machines, serve):
     ran.add("classes")
     m = machines()
-    m.daemon("IDENTITIES.md", "godwit server --data D --minio-admin",
-             {"--minio-admin": "--drives 12 --gc-delay 1s"})
+    serve(m, "godwit server --data D --gc-delay 1s", drives=12)
     m.host.spawn(["bash", "-c", "exec build/godwit server --data there --listen "
                   "127.0.0.1:9300"], os.path.join(m.folder, "log-there"), m.env,
                  m.folder)
     ready(m, "--data there")
-    ready(m, "--data D")
     m.sh(f"{THERE} godwit mb vault")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     keys = secrets(m, "there/credentials")
@@ -794,11 +818,10 @@ def test_classes(machines):
     m.sh("godwit cat s3://films/film | cmp - film")
 
 
-def test_accounts(machines):
+def test_accounts(machines, serve):
     ran.add("accounts")
     m = machines()
-    m.daemon("IDENTITIES.md", "godwit server --data D --minio-admin")
-    ready(m, "--data D")
+    serve(m, m.text("IDENTITIES.md", "godwit server --data D --minio-admin", {}))
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "D/credentials"
     m.run("ACCOUNTS.md", "godwit account add")
     m.run("ACCOUNTS.md", "godwit user add ann")
@@ -821,7 +844,7 @@ def test_accounts(machines):
 
 def drill(m):
     """Restores the store in D beside it. tests/e2e/catalogue/test_drill.py looks closer."""
-    restore, serve, look, resume, take_over = docs.commands["TESTRESTORE.md"]
+    restore, serve, look, resume, take_over = docs.commands["TESTRESTORE.md"][:5]
     m.here["/srv/drill"] = "drill"
     m.sh("godwit catalogue backup --data D --output nightly")
     m.run(OPERATING, restore, {"FILE": "nightly"})
@@ -861,9 +884,81 @@ def test_follow_the_catalogue(machines):
     m.run(OPERATING, end)
     stop(server)
     m.run(OPERATING, restore, {"--profile": "--dry-run --profile"})
-    look, back = docs.commands["PITR.md"]
+    look, back, _ = docs.commands["PITR.md"]
     assert "nothing was changed" in m.run(OPERATING, look, {"10m ago": "0s ago"})
-    assert "restored as of" in m.run(OPERATING, back, {"2026-11-23 14:05": now})
+    assert "restored as of" in m.run(OPERATING, back, {
+        "2026-11-23 14:05:00 UTC": now, "--force": "--from s3://catalogues/prod --force"})
+
+
+def drill_a_cluster(made, processes, spare):
+    """Restores the cluster of the machines @made on @spare, first one server and then all."""
+    restore, _, look, resume, _, first, other = docs.commands["TESTRESTORE.md"]
+    originals = [f"{m.folder}/srv/godwit" for m in made]
+    spare.here = {"/srv/godwit": originals[0], "/srv/drill": "drill", "FILE": "nightly"}
+    spare.env.update(AWS_SHARED_CREDENTIALS_FILE="drill/credentials", GODWIT_ENDPOINT="http://127.0.0.1:9400")
+    made[0].sh(f"godwit catalogue backup --output {spare.folder}/nightly")
+    spare.sh(f"mkdir drill && cp -r {originals[0]}/identity drill")
+    spare.run(OPERATING, restore)
+    servers = [spare.daemon(OPERATING, first)]
+    ready(spare, "--ready")
+    assert "remote offsite" in spare.run(OPERATING, look, ok=False)
+    assert "this is a drill" in spare.run(OPERATING, resume)
+    assert row(spare.sh("godwit usage --data drill"), "kept")
+    for n, original in enumerate(originals[1:], 2):
+        processes[n - 1].stop()  # so that the copy is a snapshot
+        spare.sh(f"mkdir drill{n} && cp -r {original}/identity drill{n} && cp -r {original}/drives copy{n}")
+        processes[n - 1].go_on()
+        servers.append(spare.daemon(OPERATING, other, {
+            "02 ": f"0{n} ", "drill2": f"drill{n}",
+            "--drive /mnt/copy2/d1 --drive /mnt/copy2/d2": " ".join(f"--drive copy{n}/{i}" for i in range(6))}))
+    spare.until("godwit cat s3://kept/ls | cmp - /bin/ls")
+    for server in servers:
+        stop(server)
+
+
+def test_backups_of_a_cluster(machines, lab):
+    """CONTINUOUS.md, TESTRESTORE.md and PITR.md."""
+    ran.add("backups")
+    made, processes, lines = a_cluster(machines, 3)
+    m, offsite, spare = made[1], machines(), machines()
+    lab.isolate(spare.host)
+    url, ca = f"https://{offsite.host.address}:9000", f"{offsite.folder}/data/identity/ca.crt"
+    offsite.background(f"godwit server --data data --listen {offsite.host.address}:9000 --tls auto")
+    offsite.until("godwit bucket add catalogues --data data")
+    key, secret = secrets(offsite).values()
+    m.sh(f"godwit remote add offsite --url {url} --remote-ca {ca} --access-key {key} --secret-file <(echo {secret})")
+    m.sh("godwit cluster rebalance && godwit mb kept && godwit cp /bin/ls s3://kept/")
+    ready(m)  # which waits for late shards
+    start, show, end, from_the_copy = docs.commands["CONTINUOUS.md"]
+    m.run(OPERATING, start)
+    eventually(lambda: any(" s behind" in each.run(OPERATING, show) for each in made), 60, what="the copy")
+    drill_a_cluster(made, processes, spare)
+    look, back, rejoin = docs.commands["PITR.md"]
+
+    def rejoin_and_resume():
+        for other in made[0], made[2]:
+            other.run("PITR.md", rejoin)
+        processes[:] = map(again, made, lines)
+        for each in made:
+            each.until("godwit cat s3://kept/ls | cmp - /bin/ls")
+        m.run("RESTORE.md", "godwit catalogue resume")
+        ready(m)
+
+    for process in processes:
+        stop(process)
+    m.sh(f"sed s/default/offsite/ {offsite.folder}/data/credentials > profiles")
+    m.sh(f"AWS_SHARED_CREDENTIALS_FILE=profiles GODWIT_CA_BUNDLE={ca} " + m.text(
+        OPERATING, from_the_copy, {"https://s3.example.com": url, "FILE": "srv/godwit/master.key"}))
+    rejoin_and_resume()
+    before = m.sh("date -u '+%F %T.%N'").strip()
+    m.sh("godwit rm -r s3://kept/")
+    for process in processes:
+        stop(process)
+    for each in made:
+        assert "listed again: 1" in each.run("PITR.md", look, {"10m ago": f"{before} UTC"})
+    m.run("PITR.md", back, {"2026-11-23 14:05:00": before})
+    rejoin_and_resume()
+    m.run(OPERATING, end)
 
 
 def test_a_lost_data_folder(machines):
@@ -914,12 +1009,10 @@ def test_a_lost_data_folder(machines):
     m.until("godwit ls s3://three")
 
 
-def test_sync(machines):
+def test_sync(machines, serve):
     ran.add("sync")
     m = machines()
-    m.host.spawn(["bash", "-c", "exec godwit server --data data"],
-                 os.path.join(m.folder, "log"), m.env, m.folder)
-    ready(m, "--data data")
+    serve(m, "godwit server --data data")
     m.sh("godwit mb photos && mkdir album && echo 1 >album/a.jpg && echo 2 >album/b.tmp"
          " && godwit cp album/a.jpg s3://photos/album/old.jpg")
     assert "would delete s3://photos/album/old.jpg" in m.run("SYNC.md", "godwit sync --dry-run")

@@ -186,7 +186,9 @@ class Machine:
             self.env[name] = value
 
     def daemon(self, document, start, replaced=None):
-        command = self.text(document, start, replaced or {}).rstrip("& ")
+        return self.background(self.text(document, start, replaced or {}).rstrip("& "))
+
+    def background(self, command):
         self.started += 1
         log = os.path.join(self.folder, f"log-{self.started}")
         process = Process(self._argv("exec " + command), log, self.env,
