@@ -1,6 +1,6 @@
 #!/bin/sh
 # Lint Python (pyflakes), shell (shellcheck) and the console's JavaScript (tsc, by
-# its JSDoc types), and refuse imports of test files and crowded folders.
+# its JSDoc types), and refuse imports of test files, crowded folders, and rigs that hide defaults.
 # usage: lint.sh
 #
 # tests/lint-later.txt names files that have findings. They are let pass until
@@ -34,6 +34,8 @@ if [ -n "$crowded" ]; then
     echo "$crowded"
     exit 1
 fi
+
+tests/rig_options.py || exit 1
 
 # Findings as "file:line: what".
 {

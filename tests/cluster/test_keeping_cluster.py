@@ -126,7 +126,8 @@ def test_one_drive_that_knows_better_stops_every_server(c):
 
 
 def test_a_download_from_a_server_without_drives_outlasts_its_object_and_the_leader():
-    flags = [*long_reads.FLAGS, "--partitions", "2", "--ec", "2+1", "--segment-bytes", "16MiB"]
+    flags = [*long_reads.QUICK_COLLECTION, "--body-rate", "0",  # the download waits
+             "--partitions", "2", "--ec", "2+1", "--segment-bytes", "16MiB"]
     with Cluster(3, flags=flags) as c:
         gateway = c.add(c.members[0].zone)
         gateway.more = ["--roles", "gateway"]

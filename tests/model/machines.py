@@ -28,8 +28,7 @@ ANONYMOUS = None, None
 NO_ANSWER = 0
 TIMED_OUT = 124
 RESERVE_BYTES = 4 << 20
-OPTIONS = {"segment-bytes": "3MiB", "reserve": RESERVE_BYTES, "workers": 4, "io-threads": 1,
-           "lifecycle-interval": "1s"}
+OPTIONS = {"segment-bytes": "3MiB", "reserve": RESERVE_BYTES, "lifecycle-interval": "1s"}
 
 
 @dataclasses.dataclass

@@ -25,7 +25,7 @@ OF_ANN = ("--subject", "person=ann")
 
 @pytest.fixture(scope="module")
 def ends():
-    made = Ends()
+    made = Ends(there=("--partitions", "2"))
     yield made
     made.close()
 

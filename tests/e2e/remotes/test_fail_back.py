@@ -11,7 +11,7 @@ from rig.util import eventually
 
 @pytest.fixture(scope="module")
 def ends():
-    made = Ends()
+    made = Ends(there=("--partitions", "2"))
     yield made
     made.close()
 

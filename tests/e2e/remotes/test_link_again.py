@@ -14,7 +14,7 @@ from rig.terminal import on_terminal
 
 @pytest.fixture(scope="module")
 def ends():
-    made = Ends("--partitions", "2")
+    made = Ends("--partitions", "2", there=("--partitions", "2"))
     yield made
     made.close()
 

@@ -10,9 +10,12 @@ import pytest
 from rig import small_disk
 from rig.remotes.vault import Vault
 from rig.server import Server
-from rig.storage.long_reads import FLAGS, SIZE, Download, await_collection, garbage, put_parts
+from rig.storage.long_reads import QUICK_COLLECTION, SIZE, Download, await_collection, garbage, put_parts
 from rig.storage.sharing import explain
 from rig.util import MIB, blob, eventually
+
+# A download that a test keeps waiting must not be cut for its rate.
+FLAGS = (*QUICK_COLLECTION, "--body-rate", "0", "--part-min", "1KiB")
 
 make_disk = small_disk.make_disk  # a fixture
 BODY = blob(SIZE)

@@ -21,7 +21,7 @@ def write_file(w):
     w.shell.write("store.json", {"buckets": {BUCKET: {"policy": document([])}}})
     if w.setting["start"] == "apply":
         for server in w.servers:
-            server.options["apply"] = "store.json"
+            server.options["apply"] = "store.json"  # drawn
             server.stop()
             server.start()
 

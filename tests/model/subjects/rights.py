@@ -24,7 +24,7 @@ class User:
 
 @prepare
 def serve_minios_api(w, server):
-    server.options["minio-admin"] = "true"
+    server.options["minio-admin"] = "true"  # drawn with this subject
 
 
 @begin

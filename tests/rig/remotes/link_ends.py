@@ -109,8 +109,8 @@ class End:
 
 
 class Ends:
-    def __init__(self, *flags):
-        self.here, self.there = End(*flags), End("--partitions", "2")
+    def __init__(self, *flags, there=()):
+        self.here, self.there = End(*flags), End(*there)
         self.here.add_remotes(self.there)
         self.there.add_remotes(self.here)
         self.numbers = itertools.count()

@@ -311,7 +311,7 @@ def history_of(kind, seed, folder):
             clock = wall_clock.WallClock(folder)
             clock.set(300 * (n - 1))
             sites.append(Site(Server(env=clock.env(), flags=(
-                "--partitions", str(n + 1), "--lifecycle-interval", "500ms"))))
+                "--partitions", str((seed - 1 + n) % 3 + 1), "--lifecycle-interval", "500ms"))))  # drawn
             sites[-1].clock = clock
         history = kind(sites, seed)
         history.begin()

@@ -6,8 +6,7 @@ from rig.s3.multipart_calls import complete, create
 from rig.s3.s3http import head_bytes
 from rig.util import MIB, blob, eventually
 
-# A download that a test keeps waiting must not be cut for its rate.
-FLAGS = ("--gc-delay", "0s", "--gc-interval", "50ms", "--body-rate", "0", "--part-min", "1KiB")
+QUICK_COLLECTION = ("--gc-delay", "0s", "--gc-interval", "50ms")
 SIZE = 32 * MIB  # more than the server reads ahead and the sockets hold
 
 
