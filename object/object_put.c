@@ -529,8 +529,16 @@ static void send_shards(struct chunk_write *w)
     }
 }
 
-/* Wait until every drive has answered; once the quorum stands, for at most
- * GRACE_MS more; in all for put_timeout_ms. */
+/* Returns true if an answer may still make the chunk safer. That of a slow
+ * drive does not, once a substitute has its shard. Lock held. */
+static bool awaits_answer(const struct chunk_write *w)
+{
+    return w->answered < w->sent &&
+           (wanting(w, true) != wanting(w, false) || !is_safe(w, false));
+}
+
+/* Waits for those answers for put_timeout_ms, but for at most GRACE_MS once the
+ * quorum stands. */
 static void wait_for_drives(struct chunk_write *w)
 {
     uint64_t now = clock_mono_ms();
@@ -539,7 +547,7 @@ static void wait_for_drives(struct chunk_write *w)
     bool stands = false;
 
     pthread_mutex_lock(&w->mutex);
-    while (w->answered < w->sent && now < deadline) {
+    while (awaits_answer(w) && now < deadline) {
         if (!stands && is_safe(w, false)) {
             stands = true;
             deadline = now + GRACE_MS < deadline ? now + GRACE_MS : deadline;
