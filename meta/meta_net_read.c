@@ -41,6 +41,7 @@ struct barrier {
 struct round {
     struct list_node node;
     uint64_t id;
+    uint64_t leader; /* the other member that was asked, or 0 */
     struct list_node readers;
     struct net_request *remote; /* another member's question, or NULL */
 };
@@ -155,6 +156,7 @@ static void end_round(struct meta_net *n, struct round *round, bool ok,
                       uint64_t index)
 {
     list_remove(&round->node);
+    n->index_calls -= round->leader != 0;
     if (round->remote != NULL) {
         answer_member(n, round->remote, ok, index);
     } else if (ok) {
@@ -175,7 +177,7 @@ void meta_net_read(void *arg, const struct raft_read *read)
 {
     struct meta_net *n = ((struct meta *)arg)->net_calls;
 
-    LIST_EACH (node, &n->rounds) { /* not found if the catalogue is closing */
+    LIST_EACH (node, &n->rounds) { /* It may have been given up. */
         struct round *round = LIST_OF(node, struct round, node);
         if (round->id == read->read) {
             end_round(n, round, read->ok, read->index);
@@ -196,7 +198,6 @@ static void on_index(struct loop_call *back)
     if (read.ok) {
         read.index = load_u64(c->call.reply_head.data);
     }
-    c->n->index_calls--;
     meta_net_read(c->n->m, &read);
     if (read.ok) {
         start_round(c->n);
@@ -247,6 +248,7 @@ static void start_round(struct meta_net *n)
         return;
     }
     round = round_new(n);
+    round->leader = leader;
     list_move(&round->readers, &readers);
     if (leader != 0) {
         ask_leader(n, leader, round->id);
@@ -326,6 +328,19 @@ static void take_late(struct meta_net *n, struct list_node *late,
     }
 }
 
+/* A former leader may never answer, and a read can safely ask again. */
+static void leave_former_leader(struct meta_net *n)
+{
+    uint64_t leader = meta_raft(n->m).leader;
+
+    LIST_EACH_SAFE (node, &n->rounds) {
+        struct round *round = LIST_OF(node, struct round, node);
+        if (leader != 0 && round->leader != 0 && round->leader != leader) {
+            end_round(n, round, false, 0);
+        }
+    }
+}
+
 /* The apply thread sets no deadline, and may never return from its disk. */
 static void refuse_if_unfit(struct meta_net *n)
 {
@@ -362,6 +377,7 @@ void meta_net_tick(struct meta_net *n)
         &late,
         "the catalogue has no leader confirmed by a majority of the voters");
     refuse_if_unfit(n);
+    leave_former_leader(n);
     start_round(n);
 }
 
