@@ -14,8 +14,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A sound but busy disk can take a second or two for a sync. */
-#define RAFT_STALL_MS 4000
+/* This exceeds the five seconds after which the log goes on without a drive of
+ * its mirror that hangs (store/mirror/mirror_drive.h). */
+#define RAFT_STALL_MS 6000
 /* An unfit member waits at least so many times as long as the majority. */
 #define RAFT_STALL_RATIO 4
 

@@ -3,8 +3,8 @@
 #include "tests/sim/sim.h"
 
 #define SETTLE_SECONDS 10
-#define HANG_SECONDS 10 /* the goals for a new leader */
-#define CUT_SECONDS 4
+#define HANG_SECONDS 10 /* for a new leader, even after split votes */
+#define CUT_SECONDS 6
 
 static void run_for(struct sim *s, unsigned seconds)
 {
@@ -64,7 +64,7 @@ static void cut_one_way(struct sim_member *m, bool outgoing)
         s->blocked[i][m->id] = !outgoing;
     }
     check_replaced(m, CUT_SECONDS);
-    run_for(s, CUT_SECONDS);
+    run_for(s, HANG_SECONDS);
     if (outgoing && serves(m)) {
         sim_fail(s, "member %u is fit, although nobody hears it", m->id);
     }
@@ -97,8 +97,8 @@ static void slow_all_disks(struct sim *s)
     uint64_t elections = s->elections;
 
     sim_trace(s, NULL, "all disks are slow");
-    s->knobs.write_min = 4 * SIM_SECOND;
-    s->knobs.write_max = 6 * SIM_SECOND;
+    s->knobs.write_min = 7 * SIM_SECOND;
+    s->knobs.write_max = 9 * SIM_SECOND;
     for (unsigned second = 0; second < 30; second++) {
         run_for(s, 1);
         check_others_serve(s, NULL);
