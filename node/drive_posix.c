@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/direct_io.h"
 #include "base/disk.h"
 #include "base/fs.h"
 #include "base/mem.h"
@@ -285,15 +286,6 @@ static int skip(struct iovec *iov, int count, size_t done)
     return count - i;
 }
 
-/* Some file systems take O_DIRECT at open and refuse the write. */
-static bool undirect(int fd)
-{
-    int flags = fcntl(fd, F_GETFL);
-
-    return flags >= 0 && (flags & O_DIRECT) != 0 &&
-           fcntl(fd, F_SETFL, flags & ~O_DIRECT) == 0;
-}
-
 static int posix_write(void *data, struct drive_file *file,
                        const struct iovec *iov, int count, uint64_t offset,
                        struct err *err)
@@ -306,9 +298,8 @@ static int posix_write(void *data, struct drive_file *file,
     CHECK(count > 0 && count <= DRIVE_IOV_MAX);
     memcpy(left, iov, (size_t)count * sizeof *iov);
     while (count > 0) {
-        n = pwritev(file->fd, left, count, (off_t)offset);
-        if (n < 0 &&
-            (errno == EINTR || (errno == EINVAL && undirect(file->fd)))) {
+        n = direct_io_pwritev(file->fd, left, count, (off_t)offset);
+        if (n < 0 && errno == EINTR) {
             continue;
         }
         if (n <= 0) {
@@ -334,9 +325,8 @@ static int posix_read(void *data, struct drive_file *file,
     CHECK(count > 0 && count <= DRIVE_IOV_MAX);
     memcpy(left, iov, (size_t)count * sizeof *iov);
     while (count > 0) {
-        n = preadv(file->fd, left, count, (off_t)(offset + total));
-        if (n < 0 &&
-            (errno == EINTR || (errno == EINVAL && undirect(file->fd)))) {
+        n = direct_io_preadv(file->fd, left, count, (off_t)(offset + total));
+        if (n < 0 && errno == EINTR) {
             continue;
         }
         if (n < 0) {

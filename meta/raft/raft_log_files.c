@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/direct_io.h"
 #include "meta/raft/raft_log.h"
 
 static int posix_open(void *data, const char *path, int flags)
@@ -30,7 +31,7 @@ static ssize_t posix_pwrite(void *data, int fd, const void *p, size_t n,
                             off_t at)
 {
     (void)data;
-    return pwrite(fd, p, n, at);
+    return direct_io_pwrite(fd, p, n, at);
 }
 
 static int posix_fdatasync(void *data, int fd)
