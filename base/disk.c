@@ -137,7 +137,7 @@ static bool has_attribute(const char *sys, dev_t device, const char *name)
     return has;
 }
 
-static bool rotates(const char *sys, dev_t device)
+static bool is_rotational(const char *sys, dev_t device)
 {
     bool is_partition = has_attribute(sys, device, "partition");
     char *path = attribute_path(
@@ -189,13 +189,44 @@ static bool is_disk(const char *sys, dev_t device)
            has_attribute(sys, device, "loop");
 }
 
+/* This also finds the disks of a virtio SCSI controller. */
+static bool is_virtio(const char *sys, dev_t device)
+{
+    char *link = attribute_path(sys, device, "device");
+    char *path = realpath(link, NULL);
+    bool is = path != NULL && strstr(path, "/virtio") != NULL;
+
+    free(path);
+    free(link);
+    return is;
+}
+
+/* Linux marks virtio disks as rotational by default, and volumes inherit that.
+ * So only the mark of another disk below @device counts. */
+static bool has_rotating_disk(const char *sys, dev_t device)
+{
+    struct devices below = {.sys = sys};
+    bool found = false;
+
+    add_device(&below, device);
+    for (size_t i = 0; i < below.count && !found; i++) {
+        dev_t one = below.all[i];
+        found = is_disk(sys, one) && is_rotational(sys, one) &&
+                !is_virtio(sys, one);
+        add_below(&below, one);
+    }
+    free(below.all);
+    return found;
+}
+
 /* Takes @set, which holds the devices of one file system. */
 static void trace(struct devices *set, struct disk *out)
 {
     size_t disks = 0;
     dev_t lowest = 0;
 
-    out->rotates = set->count > 0 && rotates(set->sys, set->all[0]);
+    out->may_rotate = set->count > 0 && is_rotational(set->sys, set->all[0]);
+    out->rotates = out->may_rotate && has_rotating_disk(set->sys, set->all[0]);
     for (size_t i = 0; i < set->count; i++) {
         dev_t device = set->all[i];
         add_below(set, device);

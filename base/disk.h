@@ -26,6 +26,7 @@ struct disk {
     uint64_t size_bytes, free_bytes; /* of the file system */
     bool ambiguous;                  /* @id may stand for several disks */
     bool rotates;
+    bool may_rotate; /* a virtio disk says so, whatever lies behind it */
     bool unwritable; /* read-only, or this process may not write there */
 };
 
@@ -40,8 +41,8 @@ uint64_t disk_untraced_id(void);
 /* Returns true if two folders certainly depend on the same disks. */
 bool disk_is_same(const struct disk *a, const struct disk *b);
 
-/* Sets @id, @ambiguous and @rotates for a block device. @sys is "/sys", except
- * in tests. */
+/* Sets @id, @ambiguous, @rotates and @may_rotate for a block device. @sys is
+ * "/sys", except in tests. */
 void disk_trace(const char *sys, dev_t device, struct disk *out);
 
 #endif

@@ -50,7 +50,8 @@ struct mirror_pace plan_pace(enum mirror_option option, struct disk data,
         return (struct mirror_pace){JOURNAL_WRITTEN,
                                     "all folders are on one disk"};
     }
-    if (rotate && !data.rotates) {
+    /* Durability is given up only where waiting is known to be slow. */
+    if (rotate && !data.rotates && !data.may_rotate) {
         return (struct mirror_pace){
             JOURNAL_NO_WAIT, "the drives rotate, and the data folder does not"};
     }

@@ -124,6 +124,32 @@ static void a_device_without_a_disk_is_untraced(void **state)
     assert_int_not_equal(disk_untraced_id(), 0);
 }
 
+static void a_virtio_disk_is_not_known_to_rotate(void **state)
+{
+    static const unsigned marked[] = {A, B, VOLUME};
+    char *device = mem_printf("%s/b/device", sys);
+
+    (void)state;
+    for (size_t i = 0; i < sizeof marked / sizeof marked[0]; i++) {
+        char *path =
+            mem_printf("%s/%s/queue/rotational", sys, names[marked[i]]);
+        mark(marked[i], "queue");
+        assert_int_equal(fs_write(path, "1\n", 2, 0600, NULL), 0);
+        free(path);
+    }
+    mark(B, "virtio2/host0");
+    assert_int_equal(rmdir(device), 0);
+    assert_int_equal(symlink("virtio2/host0", device), 0);
+    stack(VOLUME, B2);
+    assert_true(of(A1).rotates);
+    assert_false(of(B1).rotates);
+    assert_false(of(VOLUME).rotates);
+    assert_true(of(VOLUME).may_rotate);
+    stack(VOLUME, A2);
+    assert_true(of(VOLUME).rotates);
+    free(device);
+}
+
 static void a_real_folder_is_measured(void **state)
 {
     char *inner = mem_printf("%s/inner", sys);
@@ -150,6 +176,7 @@ int main(void)
         TEST(a_volume_over_two_disks_joins_them),
         TEST(a_mirror_leaves_its_disks_apart),
         TEST(a_device_without_a_disk_is_untraced),
+        TEST(a_virtio_disk_is_not_known_to_rotate),
         TEST(a_real_folder_is_measured),
     };
 

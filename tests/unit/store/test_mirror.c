@@ -194,6 +194,7 @@ static void entries_that_the_base_has_replaced_do_not_count(void **state)
 static void writes_wait_only_where_that_adds_safety(void **state)
 {
     const struct disk flash = {.id = 1}, other = {.id = 2};
+    const struct disk virtio = {.id = 5, .may_rotate = true};
     const struct disk rotating = {.id = 3, .rotates = true},
                       rotating_too = {.id = 4, .rotates = true};
 
@@ -205,6 +206,10 @@ static void writes_wait_only_where_that_adds_safety(void **state)
     assert_int_equal(plan_pace(MIRROR_AUTO, flash, &rotating, 1).wait,
                      JOURNAL_NO_WAIT);
     assert_int_equal(plan_pace(MIRROR_AUTO, rotating, &rotating_too, 1).wait,
+                     JOURNAL_SYNCED);
+    assert_int_equal(plan_pace(MIRROR_AUTO, flash, &virtio, 1).wait,
+                     JOURNAL_SYNCED);
+    assert_int_equal(plan_pace(MIRROR_AUTO, virtio, &rotating, 1).wait,
                      JOURNAL_SYNCED);
     assert_int_equal(plan_pace(MIRROR_WAIT, flash, &rotating, 1).wait,
                      JOURNAL_SYNCED);
