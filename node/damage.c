@@ -3,13 +3,16 @@
  *
  * The mark is in the index. The file "damaged" (docs/internals/DISK.md) repeats
  * the keys, because a scrub may take weeks to find the same damage again after
- * a restart.
+ * a restart. The file "damage-count" outlasts the repairs too, because a
+ * growing count is how an operator recognizes a failing disk.
  */
 #include "node/shard_store_private.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
@@ -18,6 +21,8 @@
 #define FILE_NAME "damaged"
 #define RECORD_BYTES 24
 #define RECORDS_AT_ONCE 256
+#define COUNT_NAME "damage-count"
+#define COUNT_BYTES 12
 
 /* The callback runs under the mutex, so that no call is under way after
  * shard_store_on_bad(s, NULL, NULL). */
@@ -76,28 +81,95 @@ void damage_load(struct volume *v)
     v->has_damage_file = true;
 }
 
-/* The records overwrite one that a crash has cut short. */
-static int append(struct shard_store *s, uint8_t *records, size_t count)
+void damage_load_count(struct shard_store *s, bool is_new)
 {
     const struct drive_ops *ops = s->ops;
-    struct iovec iov = {records, count * RECORD_BYTES};
+    uint8_t record[COUNT_BYTES] = {0};
+    struct iovec iov = {record, sizeof record};
     struct drive_file *file;
-    uint64_t end = 0;
-    int rc = drive_identity_check(ops, s->path, s->drive, s->cluster, NULL);
+    uint64_t saved = 0, unsaved;
+    size_t got;
 
-    if (rc == 0) {
-        rc =
-            ops->open(ops->data, s->path, FILE_NAME, DRIVE_CREATE, &file, NULL);
+    if (ops->open(ops->data, s->path, COUNT_NAME, 0, &file, NULL) == 0) {
+        ops->read(ops->data, file, &iov, 1, 0, &got, NULL);
+        ops->close(ops->data, file);
     }
+    if (load_u32(record + 8) == crc32c(0, record, 8)) {
+        saved = load_u64(record);
+    }
+    pthread_mutex_lock(&s->mutex);
+    CHECK(s->count_corrupt >= s->saved_corrupt);
+    unsaved = is_new ? 0 : s->count_corrupt - s->saved_corrupt;
+    s->saved_corrupt = MIN(saved, INT64_MAX); /* so the count cannot wrap */
+    s->count_corrupt = s->saved_corrupt + unsaved;
+    pthread_mutex_unlock(&s->mutex);
+}
+
+/* Another disk may have been mounted in the folder's place, and must stay
+ * empty. */
+static int open_own(struct shard_store *s, const char *name,
+                    struct drive_file **out)
+{
+    int rc = drive_identity_check(s->ops, s->path, s->drive, s->cluster, NULL);
+
     if (rc != 0) {
         return rc;
     }
-    rc = ops->size(ops->data, file, &end, NULL);
-    end -= end % RECORD_BYTES;
-    rc = rc != 0 ? rc : ops->write(ops->data, file, &iov, 1, end, NULL);
-    rc = rc != 0 ? rc : ops->sync(ops->data, file, NULL);
-    ops->close(ops->data, file);
-    return rc != 0 ? rc : ops->sync_dir(ops->data, s->path, NULL);
+    return s->ops->open(s->ops->data, s->path, name, DRIVE_CREATE, out, NULL);
+}
+
+static int write_durably(struct shard_store *s, struct drive_file *file,
+                         struct iovec iov, uint64_t offset)
+{
+    const struct drive_ops *ops = s->ops;
+    int rc;
+
+    if ((rc = ops->write(ops->data, file, &iov, 1, offset, NULL)) != 0 ||
+        (rc = ops->sync(ops->data, file, NULL)) != 0) {
+        return rc;
+    }
+    return ops->sync_dir(ops->data, s->path, NULL);
+}
+
+/* The records overwrite one that a crash has cut short. */
+static int append(struct shard_store *s, uint8_t *records, size_t count)
+{
+    struct iovec iov = {records, count * RECORD_BYTES};
+    struct drive_file *file;
+    uint64_t end = 0;
+    int rc = open_own(s, FILE_NAME, &file);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = s->ops->size(s->ops->data, file, &end, NULL);
+    if (rc == 0) {
+        rc = write_durably(s, file, iov, end - end % RECORD_BYTES);
+    }
+    s->ops->close(s->ops->data, file);
+    return rc;
+}
+
+/* The lock is held, and released for the I/O. */
+static void save_count(struct shard_store *s)
+{
+    uint64_t count = s->count_corrupt;
+    uint8_t record[COUNT_BYTES];
+    struct drive_file *file;
+    int rc;
+
+    pthread_mutex_unlock(&s->mutex);
+    store_u64(record, count);
+    store_u32(record + 8, crc32c(0, record, 8));
+    rc = open_own(s, COUNT_NAME, &file);
+    if (rc == 0) {
+        rc = write_durably(s, file, (struct iovec){record, sizeof record}, 0);
+        s->ops->close(s->ops->data, file);
+    }
+    pthread_mutex_lock(&s->mutex);
+    if (rc == 0) {
+        s->saved_corrupt = count;
+    }
 }
 
 /* The lock is held, and released for the I/O. */
@@ -135,6 +207,9 @@ void damage_save(struct shard_store *s)
         v->unsaved_count = 0;
     } else if (v != NULL && v->unsaved_count > 0) {
         save_new_keys(s, v);
+    }
+    if (v != NULL && s->count_corrupt > s->saved_corrupt) {
+        save_count(s);
     }
     pthread_mutex_unlock(&s->mutex);
     if (obsolete) { /* if it stays, good shards are only rebuilt once more */

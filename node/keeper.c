@@ -168,6 +168,7 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
         return err_wrap(err, status, "%s", s->path);
     }
     damage_load(v);
+    damage_load_count(s, made);
     scrub_load(s);
     space =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, &why);

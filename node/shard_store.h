@@ -240,7 +240,7 @@ struct shard_store_stats {
     uint64_t size_bytes; /* likewise */
     uint64_t segments;
     uint64_t puts, gets, deletes, syncs;
-    uint64_t corrupt; /* damaged blocks found since startup */
+    uint64_t corrupt; /* damaged blocks ever found on this disk */
     uint64_t scrubbed_bytes;
     uint64_t compacted_bytes;
     /* Servers up to release 0.4 do not report the next fields, which are then

@@ -164,6 +164,7 @@ struct shard_store {
 
     uint64_t count_puts, count_gets, count_deletes, count_syncs;
     uint64_t count_corrupt, count_scrubbed, count_compacted, count_wiped;
+    uint64_t saved_corrupt; /* the part of count_corrupt that is on the disk */
 
     pthread_t writer, supply, keeper, sweeper;
     pthread_t readers[READERS_MAX];
@@ -277,8 +278,11 @@ void store_report_bad(struct shard_store *s, const struct segment *g,
                       const struct segment_entry *e);
 /* Marks the shards that were known to be damaged when @v was last open. */
 void damage_load(struct volume *v);
-/* Makes new marks durable. If that fails, the next call tries again. Only the
- * keeper may call this function. */
+/* Keeper, no lock held: reads the drive's count of damaged blocks. A drive that
+ * @is_new inherits nothing from the disk that it replaces. */
+void damage_load_count(struct shard_store *s, bool is_new);
+/* Makes new marks and the count durable. If that fails, the next call tries
+ * again. Only the keeper may call this function. */
 void damage_save(struct shard_store *s);
 
 /* Returns how much background work reads or writes with one call. Lock held. */

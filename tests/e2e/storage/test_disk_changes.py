@@ -168,6 +168,20 @@ def test_a_disk_is_replaced_without_a_restart(s, mount, clustered, spoil):
     assert_has(s, bodies)
 
 
+def test_the_count_of_damage_stays_with_its_disk(s, mount):
+    make_failing(s, start(s, mount, False, 30))
+    s.await_well()
+    count, saved = first_drive(s)["corrupt"], pathlib.Path(s.drives[0], "damage-count")
+    eventually(lambda: saved.exists() and int.from_bytes(saved.read_bytes()[:8], "little") >= count)
+    assert first_drive(s.restart(kill=True))["corrupt"] >= count
+    s.await_well()
+    s.cli("drive", "rm", "0", "--force")
+    eventually(lambda: succeeds("umount", s.drives[0]), what="the release of the disk")
+    new_disk(mount, s.drives[0])
+    eventually(lambda: first_drive(s)["state"] == "up")
+    assert first_drive(s)["corrupt"] == 0
+
+
 def test_a_full_drive_is_not_removed_while_objects_need_it(s, mount):
     bodies = start(s, mount, False, 10)
     make_full(s, bodies)
