@@ -15,6 +15,7 @@
 #include "crypto/digest.h"
 #include "crypto/pki.h"
 #include "gateway/tls_cert.h"
+#include "store/health/frontend.h"
 #include "store/jobs/job.h"
 #include "store/options.h"
 
@@ -106,6 +107,7 @@ static void check_validity(const struct tls_files *f)
     char texts[2][TEXT_TIME_MAX];
 
     tls_cert_validity(TLS_OPERATOR, &from, &until);
+    frontend_set_certificate(&(struct certificate_record){from, until, f->why});
     warning = (until - from) / WARNING_SHARE;
     warning = warning < WARNING_MAX_MS ? warning : WARNING_MAX_MS;
     if (now >= from && now + warning < until) {

@@ -56,6 +56,7 @@
 #ifndef GODWIT_GATEWAY_REQUEST_H
 #define GODWIT_GATEWAY_REQUEST_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -83,6 +84,7 @@ struct store;
 struct gateway;
 struct http_connection;
 struct http_loop;
+struct request_watch;
 struct s3_node;
 struct s3_upload;
 struct session;
@@ -207,7 +209,12 @@ struct request {
         bool counted; /* it was allowed, so the limits apply to it */
         bool refused; /* it was one request too many */
     } pace;
-    struct list_node node; /* in http.c's list of requests */
+    /* For http_health.c. @watch is NULL if the request says nothing about the
+     * store's health. */
+    struct request_watch *watch;
+    uint64_t seen_waiting_us; /* since when ticks have seen its present wait */
+    atomic_bool reads_remote; /* so a fault may be another store's */
+    struct list_node node;    /* in http.c's list of requests */
     struct buf values; /* of its effect on its bucket or object: s3_effect.h */
     bool values_stated;
     const char *tls_version; /* of the client, such as "1.3"; NULL: unknown */

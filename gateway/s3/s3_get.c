@@ -292,8 +292,10 @@ static size_t now(struct request *r, void *out, size_t max)
 static struct workers *workers_of(struct request *r)
 {
     struct get *g = r->state;
+    struct workers *workers = store_get_workers(&g->reader);
 
-    return store_get_workers(&g->reader);
+    atomic_store(&r->reads_remote, workers != r->store->workers);
+    return workers;
 }
 
 static const struct reply_source bytes = {next, now, workers_of};

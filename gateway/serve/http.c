@@ -567,9 +567,11 @@ static enum MHD_Result take_body(struct request *r, const char *data,
 
 static enum MHD_Result first_call(struct request *r)
 {
+    bool admitted = http_judge_headers(r) && http_admit_batch(r);
     const char *expect;
 
-    if (http_judge_headers(r) && http_admit_batch(r)) {
+    http_health_note_start(r);
+    if (admitted) {
         request_move(r, REQUEST_RECEIVING);
         return MHD_YES;
     }
@@ -722,6 +724,7 @@ void http_on_completed(void *cls, struct MHD_Connection *c, void **con_cls,
         if (is_of_s3((int)r->op) && r->status < 400 && !r->http->is_devices) {
             backlog_note_client(r->conn->since_us);
         }
+        http_health_note_end(r, r->conn->since_us);
         log_request(r);
         access_line_request(r);
         if (r->answer_us == 0) { /* done, though nobody waited for it */

@@ -314,6 +314,9 @@ void http_on_tick(struct loop_timer *t)
     LIST_EACH_SAFE (node, &l->connections) {
         struct http_connection *conn =
             LIST_OF(node, struct http_connection, node);
+        if (conn->request != NULL) {
+            http_health_note_tick(conn->request, now);
+        }
         if (is_overdue(conn, now, l->http) || is_gone(conn)) {
             cut(conn);
         }

@@ -65,6 +65,13 @@ bool http_admit_batch(struct request *r);
 /* Hands a device's request, whose body has come, to a worker. */
 void http_start_for_device(struct request *r);
 
+/* ---- http_health.c ---- */
+
+/* Call these once the operation is known, at each tick, and after the reply. */
+void http_health_note_start(struct request *r);
+void http_health_note_tick(struct request *r, uint64_t now_us);
+void http_health_note_end(const struct request *r, uint64_t now_us);
+
 /* ---- http_wire.c ---- */
 
 /* Makes GnuTLS read and write through the batches of @conn. */

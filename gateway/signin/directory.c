@@ -13,6 +13,7 @@
 #include "base/wire.h"
 #include "gateway/signin/dn.h"
 #include "gateway/signin/ldap_link.h"
+#include "store/health/frontend.h"
 #include "store/identity/provider.h"
 
 #define USER_FILTER "(|(uid=%s)(sAMAccountName=%s)(userPrincipalName=%s))"
@@ -171,6 +172,14 @@ static int look_for_chains(struct directory *d, struct err *err)
     return rc == ERR_UNAVAILABLE ? rc : 0; /* it may hide its root entry */
 }
 
+static void report_outage(const struct record_row *p, const struct err *err)
+{
+    struct err why;
+
+    err_set(&why, ERR_UNAVAILABLE, "%.64s: %s", provider_label(p), err->text);
+    frontend_set_outage(p->stored.name, &why);
+}
+
 int directory_open(struct store *store, const struct record_row *p,
                    const atomic_bool *stop, struct directory **out,
                    struct err *err)
@@ -205,9 +214,11 @@ int directory_open(struct store *store, const struct record_row *p,
         rc = look_for_chains(d, err);
     }
     if (rc != 0) {
+        report_outage(p, err);
         directory_close(d);
         return rc;
     }
+    frontend_set_outage(p->stored.name, NULL);
     *out = d;
     return 0;
 }

@@ -47,7 +47,8 @@ void directory_person_free(struct directory_person *who);
 int directory_check(const struct record_row *p, struct err *err);
 
 /* Connects and binds as the reader. @p must outlive the directory. Setting
- * *@stop, if that is given, makes all calls fail soon. */
+ * *@stop, if that is given, makes all calls fail soon. The outcome becomes a
+ * part of the server's health, so @err must not be NULL. */
 int directory_open(struct store *store, const struct record_row *p,
                    const atomic_bool *stop, struct directory **out,
                    struct err *err);

@@ -2,13 +2,16 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/signin/directory.h"
+#include "store/health/frontend.h"
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"
 #include "store/identity/sign_out.h"
@@ -26,8 +29,9 @@ struct recheck {
     atomic_bool stop;
     uint64_t looked_at; /* 1 + the revision at which @every_ms was read */
     uint64_t every_ms;
-    uint64_t began_ms; /* of the last pass, on the elapsed clock; 0: none */
-    bool failed;       /* in that pass */
+    uint64_t began_ms;  /* of the last pass, on the elapsed clock; 0: none */
+    bool failed;        /* in that pass */
+    uint64_t probed_ms; /* on the same clock */
 };
 
 /* All rows of providers, people and sign-outs. */
@@ -249,7 +253,46 @@ static bool is_due(const struct recheck *c)
     uint64_t pause_ms =
         c->failed && c->every_ms > RETRY_MS ? RETRY_MS : c->every_ms;
 
+    if (!store_leads(c->store)) {
+        return false;
+    }
     return c->began_ms == 0 || clock_elapsed_ms() >= c->began_ms + pause_ms;
+}
+
+/* Ends the outage of a directory that was removed or, if it may @connect, that
+ * answers again. */
+static void probe_directory(struct recheck *c, const char *row, bool connect)
+{
+    struct directory *d = NULL;
+    struct err err = {{0}};
+    struct record_row p;
+    int rc = record_row_read(c->store, row, true, &p, &err);
+
+    if (rc == ERR_NOT_FOUND) {
+        frontend_set_outage(row, NULL);
+    }
+    if (rc == 0 && connect &&
+        directory_open(c->store, &p, &c->stop, &d, &err) == 0) {
+        directory_close(d);
+    }
+    record_row_free(&p);
+}
+
+/* Otherwise an outage would be shown until the next sign-in at this server. */
+static void probe_outages(struct recheck *c)
+{
+    char *rows[FRONTEND_OUTAGES_MAX];
+    size_t count = frontend_list_outages(rows);
+    bool connect =
+        clock_elapsed_ms() >= c->probed_ms + MIN(c->every_ms, RETRY_MS);
+
+    for (size_t i = 0; i < count && job_goes_on(c->job); i++) {
+        probe_directory(c, rows[i], connect);
+    }
+    if (connect) {
+        c->probed_ms = clock_elapsed_ms();
+    }
+    names_free_each(rows, count);
 }
 
 static uint64_t recheck_round(void *state)
@@ -268,6 +311,7 @@ static uint64_t recheck_round(void *state)
         }
         record_rows_free(rows.list, rows.count);
     }
+    probe_outages(c);
     return c->every_ms < LOOK_MS ? c->every_ms : LOOK_MS;
 }
 
@@ -283,11 +327,13 @@ static void recheck_leave(void *state)
     atomic_store(&((struct recheck *)state)->stop, true);
 }
 
-static bool leads(void *arg)
+/* Only the leader checks people, but each server probes its own outages. */
+static bool has_work(void *arg)
 {
     struct store *store = arg;
 
-    return atomic_load(&store->ready) && store_leads(store);
+    return atomic_load(&store->ready) &&
+           (store_leads(store) || frontend_has_outages());
 }
 
 static const struct job_kind recheck_job = {
@@ -305,5 +351,5 @@ static const struct job_kind recheck_job = {
 
 struct job *recheck_start(struct store *store)
 {
-    return job_start(&recheck_job, store, leads);
+    return job_start(&recheck_job, store, has_work);
 }

@@ -81,6 +81,34 @@ KIND(scrub_late, "scrub-late", ADVICE, NO_CHECK,
          "keep the server running; if it does run, check whether a drive is "
          "slow");
 
+/* ---- requests ---- */
+
+KIND(requests_failing, "requests-failing", DEGRADED, READY,
+     .fails_server = true,
+     .title = "Requests fail through the store's own fault.",
+     .todo = "remove the cause, which the server's log gives for each request");
+KIND(requests_waiting, "requests-waiting", DEGRADED, READY,
+     .fails_server = true, .title = "Requests wait, and none makes progress.",
+     .todo =
+         "check the disks, the kernel's log, and the network between the "
+         "servers");
+KIND(certificate_invalid, "certificate-invalid", DEGRADED, READY,
+     .fails_server = true, .title = "Clients refuse a server's certificate.",
+     .todo =
+         "put a valid certificate into the file of --tls-cert, or correct the "
+         "server's clock");
+KIND(certificate_unusable, "certificate-unusable", ADVICE, NO_CHECK,
+     .is_private = true,
+     .title = "The files of --tls-cert and --tls-key cannot be used.",
+     .todo =
+         "put a certificate and its key into them; the server keeps the "
+         "previous pair, but could not start again");
+KIND(
+    directory_unreachable, "directory-unreachable", ADVICE, NO_CHECK,
+    .is_private = true,
+    .title = "An LDAP directory cannot be asked, so its people cannot sign in.",
+    .todo = "check the directory, the network, and the provider's settings");
+
 /* ---- drives and space ---- */
 
 KIND(drive_failed, "drive-failed", DEGRADED, DRIVES, .is_private = true,

@@ -20,6 +20,9 @@
 #define ELECTION_MS 5000
 /* A cluster refuses a write that has waited for so long. */
 #define STALLED_MS 10000
+/* A change of the leader fails or holds up requests for less than this. */
+#define FAILING_MS 5000
+#define WAITING_MS 10000
 #define FREE_LOW_PERCENT 10
 /* Large uploads wait when they have nearly three quarters (base/pool.h). */
 #define POOL_HIGH_PERCENT 70
@@ -40,6 +43,11 @@ static const char *const advice_alarms[] = {"device-gathers-nothing",
                                             "device-data-lost",
                                             "link-replicas-unlocked",
                                             NULL};
+
+/* While one of these is raised, the store refuses every change. */
+static const char *const critical_alarms[] = {"catalogue-rolled-back",
+                                              "catalogue-all-damaged",
+                                              "catalogue-wal-damaged", NULL};
 
 const char *severity_name(enum severity s)
 {
@@ -81,7 +89,7 @@ static uint64_t free_percent(uint64_t free_bytes, uint64_t size_bytes)
 struct totals {
     size_t led;        /* servers that know a leader */
     size_t leaderless; /* for longer than an election */
-    size_t serving;    /* servers at which no requests are known to fail */
+    size_t full;       /* servers whose data folder refuses writes */
     uint64_t applied_index, gc_delay_ms, outage_chunks, slots_homeless;
 };
 
@@ -91,7 +99,6 @@ static struct totals sum_up(const struct measured *m)
 
     for (size_t i = 0; i < m->server_count; i++) {
         const struct server_record *r = &m->servers[i].record;
-        t.serving += m->servers[i].state == RECORD_OLDER;
         if (m->servers[i].state != RECORD_FRESH) {
             continue;
         }
@@ -100,9 +107,7 @@ static struct totals sum_up(const struct measured *m)
         } else if (r->has_leader) {
             t.led++;
         }
-        t.serving += findings_unready(&r->service) == NULL &&
-                     !r->data_folder.refuses_deletes &&
-                     r->data_folder.stalled_ms <= STALLED_MS;
+        t.full += r->data_folder.refuses_writes;
         t.applied_index = MAX(t.applied_index, r->applied_index);
         t.gc_delay_ms = MAX(t.gc_delay_ms, r->gc_delay_ms);
         t.outage_chunks = MAX(t.outage_chunks, r->outage_chunks);
@@ -235,6 +240,66 @@ static void judge_upkeep(const struct measured_server *s, struct findings *f)
     }
 }
 
+static bool fails_requests(const struct findings *f, uint32_t server)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->items[i].fails_server && f->items[i].server == server) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void judge_requests(const struct measured_server *s, struct findings *f)
+{
+    static const char *const names[REQUEST_KINDS] = {
+        [KIND_READS] = "download",
+        [KIND_UPLOADS] = "upload",
+        [KIND_DELETIONS] = "deletion"};
+    /* Slow clients can hold the memory for which others wait. */
+    bool lacks_memory = s->record.pool_percent >= POOL_HIGH_PERCENT;
+
+    if (fails_requests(f, s->id)) {
+        return; /* an earlier finding names the cause */
+    }
+    for (size_t i = 0; i < REQUEST_KINDS; i++) {
+        const struct request_record *r = &s->record.frontend.requests[i];
+        if (r->failing_ms >= FAILING_MS) {
+            add(f, &requests_failing, s->id,
+                "every %s has failed for %" PRIu64 " seconds", names[i],
+                r->failing_ms / 1000);
+        } else if (r->waiting_ms >= WAITING_MS && !lacks_memory) {
+            add(f, &requests_waiting, s->id,
+                "no %s has advanced for over %" PRIu64 " seconds", names[i],
+                r->waiting_ms / 1000);
+        }
+    }
+}
+
+static void judge_frontend(const struct measured_server *s, struct findings *f)
+{
+    const struct frontend_record *r = &s->record.frontend;
+    const struct certificate_record *c = &r->certificate;
+    uint64_t now_ms = s->record.time.own_ms;
+    char date[TEXT_TIME_MAX];
+
+    judge_requests(s, f);
+    if (c->until_ms != 0 && now_ms > c->until_ms) {
+        add(f, &certificate_invalid, s->id, "the certificate expired at %s",
+            text_iso8601(c->until_ms, date));
+    } else if (now_ms < c->from_ms) {
+        add(f, &certificate_invalid, s->id,
+            "the certificate is not valid before %s",
+            text_iso8601(c->from_ms, date));
+    }
+    if (c->refusal.text[0] != '\0') {
+        add(f, &certificate_unusable, s->id, "%s", c->refusal.text);
+    }
+    if (r->directory_outage.text[0] != '\0') {
+        add(f, &directory_unreachable, s->id, "%s", r->directory_outage.text);
+    }
+}
+
 static void judge_server(const struct measured_server *s,
                          const struct totals *t, struct findings *f)
 {
@@ -242,6 +307,7 @@ static void judge_server(const struct measured_server *s,
         case RECORD_FRESH:
             judge_service(s, t, f);
             judge_data_folder(s, f);
+            judge_frontend(s, f);
             judge_upkeep(s, f);
             break;
         case RECORD_OLDER:
@@ -370,6 +436,9 @@ static void judge_space(const struct measured *m, const struct totals *t,
     if (m->lacks_write_quorum && !has_drive(m, CONDITION_AWAITED)) {
         add(f, &writes_refused, 0,
             "too few drives are writable for the store's erasure code");
+    } else if (t->full == m->server_count) {
+        add(f, &writes_refused, 0, "no server can add to its catalogue")->todo =
+            data_folder_full.todo;
     }
     if (m->garbage > 0 && has_drive(m, CONDITION_FULL)) {
         add(f, &space_pending, 0,
@@ -410,9 +479,6 @@ static void judge_shards(const struct measured *m, const struct totals *t,
     }
     redundancy_judge(&shards, r);
     f->chunks_lost = shards.chunks_lost;
-    /* A silent server may be the only one that knows of a missing shard. */
-    f->layout_holds = shards.silent.count == 0 && shards.unchecked.count == 0 &&
-                      shards.chunks_queued == 0 && shards.chunks_lost == 0;
     if (r->state != REDUNDANCY_COMPLETE) {
         add(f, kinds[r->state], 0, "%s", r->says)->todo = r->todo;
     }
@@ -441,7 +507,8 @@ static void judge_moves(const struct measured *m, const struct totals *t,
     }
 }
 
-static void judge_alarm(const struct alarm *a, struct findings *f)
+static void judge_alarm(const struct measured *m, const struct alarm *a,
+                        struct findings *f)
 {
     struct finding kind = {.name = a->name,
                            .severity = SEVERITY_DEGRADED,
@@ -451,6 +518,11 @@ static void judge_alarm(const struct alarm *a, struct findings *f)
                            .is_private = true,
                            .is_alarm = true};
 
+    /* A member of a cluster goes on writing without its database's file. */
+    if (names_have(critical_alarms, a->name) ||
+        (m->servers[0].id == 0 && strcmp(a->name, "catalogue-missing") == 0)) {
+        kind.severity = SEVERITY_CRITICAL;
+    }
     if (names_have(advice_alarms, a->name)) {
         kind.severity = SEVERITY_ADVICE;
         kind.check = HEALTH_NO_CHECK;
@@ -459,6 +531,19 @@ static void judge_alarm(const struct alarm *a, struct findings *f)
 }
 
 /* ---- all together ---- */
+
+static bool any_server_serves(const struct measured *m,
+                              const struct findings *f)
+{
+    for (size_t i = 0; i < m->server_count; i++) {
+        const struct measured_server *s = &m->servers[i];
+        bool answers = s->state == RECORD_FRESH || s->state == RECORD_OLDER;
+        if (answers && !fails_requests(f, s->id)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 /* Within a severity, causes stay before their effects. */
 static void sort_by_severity(struct findings *f)
@@ -481,6 +566,7 @@ static void sort_by_severity(struct findings *f)
 void findings_judge(const struct measured *m, struct findings *out)
 {
     const struct totals t = sum_up(m);
+    bool served;
 
     CHECK(m->server_count > 0);
     *out = (struct findings){0};
@@ -494,12 +580,13 @@ void findings_judge(const struct measured *m, struct findings *out)
     judge_shards(m, &t, out);
     judge_space(m, &t, out);
     for (size_t i = 0; i < m->alarms.count; i++) {
-        judge_alarm(&m->alarms.items[i], out);
+        judge_alarm(m, &m->alarms.items[i], out);
     }
     judge_moves(m, &t, out);
+    served = any_server_serves(m, out);
     for (size_t i = 0; i < out->count; i++) {
         CHECK(out->items[i].todo != NULL);
-        if (out->items[i].fails_server && t.serving == 0) {
+        if (out->items[i].fails_server && !served) {
             out->items[i].severity = SEVERITY_CRITICAL;
         }
     }

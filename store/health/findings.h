@@ -56,9 +56,6 @@ struct findings {
     size_t count;
     struct redundancy redundancy;
     uint64_t chunks_lost;
-    /* No shard is known or suspected to be missing on a drive that works, so
-     * the layout tells which further losses the data would survive. */
-    bool layout_holds;
 };
 
 /* @out borrows from @m. */

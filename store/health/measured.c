@@ -102,6 +102,7 @@ static void measure(struct store *store, struct server_record *r)
         .gc_delay_ms = store->options->gc_delay_ms,
         .scrub_interval_ms = store->options->scrub_interval_ms,
         .outage_chunks = atomic_load(&store->outage_chunks)};
+    frontend_measure(&r->frontend);
     timekeeper_facts(store, &r->time);
     if (store->cluster != NULL) {
         struct cluster_progress moves;

@@ -33,7 +33,16 @@
     X(events_lost)
 
 /* These follow the text. A record of release 0.5.0 ends before them. */
-#define LATER_NUMBERS(X) X(data_folder.stalled_ms)
+#define LATER_NUMBERS(X)                            \
+    X(data_folder.stalled_ms)                       \
+    X(frontend.requests[KIND_READS].failing_ms)     \
+    X(frontend.requests[KIND_READS].waiting_ms)     \
+    X(frontend.requests[KIND_UPLOADS].failing_ms)   \
+    X(frontend.requests[KIND_UPLOADS].waiting_ms)   \
+    X(frontend.requests[KIND_DELETIONS].failing_ms) \
+    X(frontend.requests[KIND_DELETIONS].waiting_ms) \
+    X(frontend.certificate.from_ms)                 \
+    X(frontend.certificate.until_ms)
 
 #define PUT_FLAG(field) put_u8(out, r->field);
 #define PUT_NUMBER(field) put_u64(out, r->field);
@@ -49,6 +58,20 @@ void record_encode(const struct server_record *r, struct buf *out)
     put_text(out, r->data_folder.why.text);
     put_u8(out, (uint8_t)r->service.fitness);
     LATER_NUMBERS(PUT_NUMBER)
+    put_text(out, r->frontend.certificate.refusal.text);
+    put_text(out, r->frontend.directory_outage.text);
+}
+
+static bool get_reason(struct wire_reader *in, struct err *out)
+{
+    char *text = get_text(in, ERR_TEXT_SIZE);
+
+    if (text == NULL) {
+        return false;
+    }
+    snprintf(out->text, sizeof out->text, "%s", text);
+    free(text);
+    return true;
 }
 
 bool record_decode(const void *p, size_t len, struct server_record *out)
@@ -56,24 +79,23 @@ bool record_decode(const void *p, size_t len, struct server_record *out)
     struct server_record r = {0};
     struct wire_reader in;
     bool valid;
-    char *why;
 
     wire_init(&in, p, len);
     r.service.phase = get_u8(&in);
     r.key_source = get_u8(&in);
     FLAGS(GET_FLAG)
     NUMBERS(GET_NUMBER)
-    why = get_text(&in, ERR_TEXT_SIZE);
-    if (in.left > 0) {
+    valid = get_reason(&in, &r.data_folder.why);
+    if (valid && in.left > 0) {
         r.service.fitness = get_u8(&in);
         LATER_NUMBERS(GET_NUMBER)
+        valid = get_reason(&in, &r.frontend.certificate.refusal) &&
+                get_reason(&in, &r.frontend.directory_outage);
     }
-    valid = why != NULL && wire_ok(&in) && r.service.phase < PHASES &&
+    valid = valid && wire_ok(&in) && r.service.phase < PHASES &&
             r.key_source < KEY_SOURCES;
     if (valid) {
-        snprintf(r.data_folder.why.text, ERR_TEXT_SIZE, "%s", why);
         *out = r;
     }
-    free(why);
     return valid;
 }

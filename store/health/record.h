@@ -17,6 +17,7 @@
 
 #include "base/err.h"
 #include "meta/raft/raft_fitness.h"
+#include "store/health/frontend.h"
 #include "store/jobs/timekeeper.h"
 
 struct buf;
@@ -64,6 +65,7 @@ struct server_record {
     uint64_t applied_index;
     struct time_facts time;
     struct data_folder_record data_folder;
+    struct frontend_record frontend;
     /* When the certificate for other servers expires; 0 without a cluster. */
     uint64_t certificate_until_ms;
     enum key_source key_source;

@@ -15,6 +15,7 @@ from rig.access.iam_client import document, iam_of
 from rig.server import Server, free_port
 from rig.access.signin import (PATIENT, Session, by_password, code_for, failure, refusal, run_section,
                                sts, with_photos)
+from rig.storage.mistakes import status
 from rig.util import eventually
 
 from rig.access.issuer import Issuer
@@ -264,6 +265,25 @@ def test_nothing_needs_the_directory_to_start(store, raw, office):
     finally:
         office.start()
     assert session(raw, "ann").may() == "get"
+
+
+def test_a_directory_that_is_down_is_advice_until_it_answers_or_is_removed(store, raw, office):
+    def findings():
+        return [(f["severity"], f["says"].split(":")[0]) for f in status(store)["findings"]
+                if f["name"] == "directory-unreachable"]
+
+    store.cli("provider", "set", "office", "--recheck", "1s")
+    assert refusal(by_password(raw, "stranger")) == WRONG and findings() == []
+    for removed in False, True:
+        office.stop()
+        try:
+            assert refusal(by_password(raw, "ann"))[0] == "IDPCommunicationError"
+            assert findings() == [("advice", "office")]
+            if removed:
+                store.cli("provider", "rm", "office")
+        finally:
+            office.start()
+        eventually(lambda: findings() == [])
 
 
 def test_a_hanging_directory_starves_nothing(store, raw, office, silent):

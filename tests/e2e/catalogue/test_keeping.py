@@ -69,7 +69,7 @@ def test_a_rolled_back_catalogue_is_read_only_until_the_new_one_is_back(
         assert store.metrics()["godwit_kept_shards"] == 18
         assert store.metrics()["godwit_deletion_paused"] == 1
         health = store.raw().request("GET", path="/-/health", sign=False)
-        assert json.loads(health.body)["state"] == "warning"
+        assert (health.status, json.loads(health.body)["state"]) == (503, "failing")
         said = store.cli("status", check=False)
         assert said.returncode == 1 and b"godwit diagnose" in said.stdout
         said = store.cli("catalogue", "resume", "--yes", check=False)

@@ -12,7 +12,7 @@ from rig.edge import edge_agent
 from rig.edge import edge_device
 from rig import util
 from rig.authorities import Holder
-from rig.storage.mistakes import alarms
+from rig.storage.mistakes import alarms, status
 from rig.server import run_godwit
 
 
@@ -71,6 +71,22 @@ def test_a_certificate_that_ends_soon_or_is_not_valid_raises_an_alarm(store, tmp
         (tmp_path / "key.pem").write_bytes(holder.key_bytes())
         store.process.send_signal(signal.SIGHUP)
         util.eventually(lambda: ("certificate-expiring" in alarms(store)) == raised)
+
+
+def test_an_expired_certificate_is_critical_and_a_wrong_key_is_advice(store, tmp_path):
+    def install(certificate, key, expected):
+        (tmp_path / "cert.pem").write_bytes(certificate.pem)
+        (tmp_path / "key.pem").write_bytes(key.key_bytes())
+        store.process.send_signal(signal.SIGHUP)
+        util.eventually(lambda: expected == {f["name"]: f["severity"] for f in status(store)["findings"]
+                                             if f["name"].startswith("certificate") and not f["alarm"]})
+        return store.raw().request("GET", path="/-/health").status
+
+    add_certificate(store, tmp_path)
+    good, expired = (Holder("server", host="localhost", valid=(-9, days)) for days in (90, -1))
+    assert install(good, expired, {"certificate-unusable": "advice"}) == 200
+    assert install(expired, expired, {"certificate-invalid": "critical"}) == 503
+    assert install(good, good, {}) == 200
 
 
 def test_a_wrong_name_is_told_with_advice_that_works(make_server, tmp_path):

@@ -132,6 +132,45 @@ static void a_stalled_catalogue_fails_its_server(void **state)
     expect("critical catalogue-stalled 1;", "");
 }
 
+static void requests_that_fail_or_wait_fail_their_server(void **state)
+{
+    struct request_record *uploads = &second->frontend.requests[KIND_UPLOADS];
+
+    (void)state;
+    *uploads = (struct request_record){.failing_ms = 4000, .waiting_ms = 9000};
+    expect("", "");
+    uploads->failing_ms = 6000;
+    expect("degraded requests-failing 2;", "every upload has failed for 6 s");
+    uploads->waiting_ms = 11000;
+    second->pool_percent = 75;
+    expect("advice memory-short 2;", "");
+    uploads->waiting_ms = second->data_folder.stalled_ms = 11000;
+    expect("degraded catalogue-stalled 2;", "");
+    uploads->waiting_ms = 11000;
+    servers[0].record.frontend.certificate.from_ms = 1;
+    m.server_count = 2;
+    expect("critical certificate-invalid 1;critical requests-waiting 2;", "");
+}
+
+static void a_store_that_refuses_every_write_is_critical(void **state)
+{
+    struct alarm alarm = {0, "catalogue-all-damaged", "title", "todo", "says"};
+
+    (void)state;
+    m.alarms = (struct alarms){&alarm, 1};
+    expect("critical catalogue-all-damaged 0;", "");
+    alarm.name = "catalogue-missing";
+    m.alarms = (struct alarms){&alarm, 1};
+    expect("degraded catalogue-missing 0;", "");
+    m.alarms = (struct alarms){&alarm, 1};
+    m.server_count = 1;
+    servers[0].id = 0;
+    expect("critical catalogue-missing 0;", "");
+    m.server_count = 1;
+    servers[0].record.data_folder.refuses_writes = true;
+    expect("critical writes-refused 0;degraded data-folder-full 1;", "");
+}
+
 static void be_leaderless(uint64_t ms)
 {
     m.server_count = 1;
@@ -277,6 +316,8 @@ int main(void)
         TEST(a_missing_record_is_a_finding),
         TEST(a_servers_fault_is_critical_if_no_other_one_serves),
         TEST(a_stalled_catalogue_fails_its_server),
+        TEST(requests_that_fail_or_wait_fail_their_server),
+        TEST(a_store_that_refuses_every_write_is_critical),
         TEST(an_election_or_a_start_is_no_lost_quorum),
         TEST(each_state_of_a_drive_has_its_finding),
         TEST(data_is_healthy_only_if_all_was_checked_and_repaired),
