@@ -47,6 +47,8 @@ class Meter(Line):
     def carry(self, a, b, answers):
         self.direction.client = id(b if answers else a)
         super().carry(a, b, answers)
+        if not answers:
+            a.close()  # only this resets a sender whose bytes are not read any more
 
     def is_cut(self, data, passed, answers):
         with self.counting:

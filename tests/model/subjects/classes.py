@@ -70,10 +70,15 @@ def check_class(w):
 def give_up_class(w):
     name, w.classes = need(not w.troubles and w.classes), None
     w.store.order(f"class empty {name} --keep 0")
-    if not wait_for(lambda: w.store.order(f"class rm {name}", may_fail=True).ok):
-        raise Fault(Rule.CALM, "an emptied class cannot be removed", w.shell.orders[-1][2].said)
+    if not wait_for(lambda: not any(row["runs"] for row in w.store.admin("classes")["classes"] if row["name"] == name)):
+        raise Fault(Rule.CALM, "a class's data does not come back", w.store.ask("class ls").said, ends_history=True)
     for version in w.ledger.versions:
         version.tiered = False
+    # The remote keeps its data for --gc-delay, and that of a broken upload for --orphan-age. No history lasts an hour.
+    if w.store.options["gc-delay"] != "1s" or w.remotes.was_cut:
+        return
+    if not wait_for(lambda: w.store.order(f"class rm {name}", may_fail=True).ok):
+        raise Fault(Rule.CALM, "an emptied class cannot be removed", w.shell.orders[-1][2].said)
 
 
 @remember

@@ -64,7 +64,7 @@ def send_file(w, command, size):
 @step("cp", "mv", weight=2, command=("mv", "cp"), key=KEYS, size=SIZES[:2], tool=clients.TOOLS)
 def fetch_object(w, command, key, size, tool):
     clients.need_tool(tool)
-    need(w.ledger.has_room(size))
+    size = size if w.ledger.has_room(size) else SIZES[0]  # "again" must not repeat the command unrecorded
     content, peer, target = w.ledger.content(size), w.remotes.peer, f"{BUCKET}/{key}"
     source = f"{SHELF}/{content.name}"
     clients.upload(peer, source, content, tool)

@@ -1,6 +1,4 @@
 """A link in both directions, and clients that fail over to the replica and back, as TWOWAY.md describes."""
-import types
-
 from model.ledger import BUCKET, KEYS
 from model.rules import Scope, begin, need, step
 from model.subjects.links import is_connected
@@ -9,22 +7,23 @@ from model.subjects.objects import AGES, pick, set_tag, write
 from model.world import Trouble, start_together
 
 SCOPE = Scope(requires="links", excused={
-    "failover with peer=minio peer=seaweedfs": "Only two Godwit stores are linked in both directions.",
-    "failover with key=least": "A key for one bucket may not use the other store's remote, which the way back needs."})
+    "failover with peer=minio peer=seaweedfs": "Only two Godwit stores are linked in both directions."})
 
 
 @begin
 def open_way_back(w):
-    w.failover = types.SimpleNamespace(line=w.relay_to_store())
-    w.remotes.lines_back.append(w.failover.line)
+    w.failover = w.relay_to_store()
+    w.remotes.lines_back.append(w.failover)
 
 
 def add_way_back(w):
-    store = w.store
+    """The user of the store's key becomes the author of the opposite direction."""
+    store, peer = w.store, w.remotes.peer
+    trust = f"--remote-ca {store.ca}" if store.ca else ""
+    users = f"--users /{w.remotes.keys[0]}" if w.remotes.keys != peer.keys else ""
     w.steer_balancers()
-    w.remotes.peer.order(
-        f"remote add home --url {store.url.rpartition(':')[0]}:{w.failover.line.port} --access-key {store.keys[0]} "
-        f"--secret-key-file {w.shell.write('home.secret', store.keys[1])}" + f" --remote-ca {store.ca}" * bool(store.ca))
+    peer.order(f"remote add home --url {store.url.rpartition(':')[0]}:{w.failover.port} --access-key {store.keys[0]} "
+               f"--secret-key-file {w.shell.write('home.secret', store.keys[1])} {trust} {users}")
 
 
 def join(w, at):

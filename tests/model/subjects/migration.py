@@ -41,7 +41,6 @@ class Migration:
     frozen: bool = False
     takes_uploads: bool = False
     has_rule: bool = False
-    is_seeded: bool = False
 
 
 @begin
@@ -92,6 +91,7 @@ def change_as_app(w, change, name):
         clients.send_tag(store, path, {}, records[key].tag)
     else:
         need(w.migration.kind == "locked" and not record.held)
+        need(store is not w.store or "backups" not in w.subjects)  # the records cannot follow what a restore then keeps
         store.send("PUT", path, {"legal-hold": ""}, body="<LegalHold><Status>ON</Status></LegalHold>")
         records[key] = dataclasses.replace(record, held=True)
 
@@ -117,9 +117,8 @@ def add_customers(w):
 def seed_bucket(w):
     """The operator has tried Godwit on a copy, before deciding to move."""
     reach(w, Stage.BEFORE)
-    need(not w.migration.is_seeded)
+    need(w.store.request("HEAD", APP).status == 404)
     w.store.make_bucket(APP, w.migration.kind)
-    w.migration.is_seeded = True
     write_profile(w)
     w.store.order(f"sync --from-profile far s3://{APP} s3://{APP}")
 
@@ -261,7 +260,8 @@ def end_move(w):
 @step("link add", weight=3)
 def replicate_back(w):
     reach(w, Stage.ENDED)
-    need(w.setting["peer"] in KEEP_EVERYTHING and w.setting["key"] == "root" and "sites" not in w.subjects)
+    need(w.setting["peer"] in KEEP_EVERYTHING and w.setting["key"] == "root")
+    need(not {"sites", "backups"} & set(w.subjects))  # a group has the bucket's link, and a restore may undo the move
     need(w.migration.kind != "plain" and not w.migration.frozen)
     w.store.order(f"link add {APP} far")
     w.migration.stage, w.migration.old = Stage.LINKED_BACK, w.migration.new
@@ -274,9 +274,9 @@ def state_of_move(w):
 
 @restored
 def go_on_from_earlier_state(w, then):
-    """The old store has not gone back. What the application has changed here since is given up, unless it is locked."""
+    """The old store has not gone back. What the application has changed here since is given up."""
     now = w.migration
-    now.stage, now.is_seeded, now.imported = then.stage, then.is_seeded, False
+    now.stage, now.imported = then.stage, False
     now.new = {key: record for key, record in then.new.items() if now.new.get(key) == record}
     if then.stage > Stage.BEFORE:
         now.buckets, now.takes_uploads = list(then.buckets), then.takes_uploads

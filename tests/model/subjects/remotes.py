@@ -33,6 +33,7 @@ class Remote:
     url: str
     accepts: str = ""
     has_proxy: bool = False
+    was_cut: bool = False
     lines_back: list = dataclasses.field(default_factory=list)  # by which the peer reaches the store
 
 
@@ -129,16 +130,17 @@ def cut_off_remote(w, how):
     # In a silent cut, each read of tiered bytes and each copy would wait for its time-out.
     need(how in ("refuse", "midway") or not {"classes", "copying"} & set(w.subjects))
     w.cut("remote", w.remotes.line, *(w.remotes.lines_back if how in CUTS else ()), how=how)
+    w.remotes.was_cut = True
 
 
 @remember
-def address(w):
-    return w.remotes.url
+def address_and_keys(w):
+    return w.remotes.url, w.remotes.keys
 
 
 @restored
-def take_earlier_address(w, then):
-    w.remotes.url = then
+def take_earlier_address_and_keys(w, then):
+    w.remotes.url, w.remotes.keys = then
 
 
 @settings
