@@ -39,21 +39,6 @@ int cluster_layout_get(struct cluster *c, struct meta_registry *r,
     return rc;
 }
 
-static uint32_t slots_on(const struct map_list *maps, uint16_t drive)
-{
-    uint32_t slots = 0;
-
-    for (unsigned p = 0; p < maps->count; p++) {
-        const struct placement_map *map = &maps->maps[p];
-        for (uint32_t i = 0; i < map->count; i++) {
-            for (unsigned n = 0; n < map_slots(map); n++) {
-                slots += map->groups[i].slots[n] == drive;
-            }
-        }
-    }
-    return slots;
-}
-
 /* What keeps the drive from being removed without force. One that does not
  * answer cannot be known to be empty. */
 static void judge_empty(struct cluster_drive *d)
@@ -107,8 +92,9 @@ void cluster_drive_look(struct cluster *c, const struct meta_registry *r,
 {
     struct shard_store_stats s = {0};
 
-    *out = (struct cluster_drive){.row = &r->drives[i],
-                                  .slots = slots_on(maps, r->drives[i].id)};
+    *out = (struct cluster_drive){
+        .row = &r->drives[i],
+        .slots = map_list_slots_on(maps, r->drives[i].id)};
     out->awaited = is_awaited(c, out->row->server, out->row->id);
     if (c->drive_peers == NULL ||
         !peers_stats(c->drive_peers, out->row->id, &s)) {

@@ -1,5 +1,6 @@
 #include "cluster/plan_drives.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -131,4 +132,28 @@ void plan_drives_free(struct plan_drives *p)
     free(p->list);
     free(p->silent_ms);
     *p = (struct plan_drives){0};
+}
+
+void plan_drives_warn_of_drain(const char *name,
+                               const struct map_survival *before,
+                               const struct map_survival *after,
+                               size_t homeless, char *out, size_t size)
+{
+    char text[MAP_SURVIVES_MAX];
+
+    out[0] = '\0';
+    if (homeless > 0) {
+        snprintf(
+            out, size,
+            "%zu placement group slots have no other drive to move to, so %s "
+            "cannot be drained completely: add a drive or a server",
+            homeless, name);
+    } else if ((after->nodes == 0 && before->nodes > 0) ||
+               (after->drives == 0 && before->drives > 0)) {
+        snprintf(out, size, "without %s, the data %s%s", name,
+                 map_survives_text(after, text),
+                 after->drives > 0 && after->nodes == 0
+                     ? ", but not the loss of a server"
+                     : "");
+    }
 }

@@ -34,4 +34,11 @@ void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
 void plan_drives_forget(struct plan_drives *p);
 void plan_drives_free(struct plan_drives *p);
 
+/* Writes the warning for a drain of @name, or "" if it needs none. @homeless is
+ * the number of slots that no other drive can take. */
+void plan_drives_warn_of_drain(const char *name,
+                               const struct map_survival *before,
+                               const struct map_survival *after,
+                               size_t homeless, char *out, size_t size);
+
 #endif

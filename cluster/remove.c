@@ -115,11 +115,10 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
 {
     struct plan_drives now = {0};
     struct map_survival before, after;
-    char text[MAP_SURVIVES_MAX], name[32];
+    char name[32];
     const char *risk = catalogue_risk(v, l->server);
-    size_t homeless, at = 0;
+    size_t homeless, at;
 
-    out[0] = '\0';
     name_leaver(l, name);
     plan_drives_look(&now, &v->r, c->drive_peers, c->repair_after_ms,
                      clock_mono_ms());
@@ -129,21 +128,9 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     set_state(&now, v, l, MAP_DRIVE_GONE);
     after = map_list_survives(&v->maps, now.list, now.count);
     plan_drives_free(&now);
-    if (homeless > 0) {
-        at = (size_t)snprintf(
-            out, CLUSTER_WARNING_MAX,
-            "%zu placement group slots have no other drive to move to, so %s "
-            "cannot be drained completely: add a drive or a server",
-            homeless, name);
-    } else if ((after.nodes == 0 && before.nodes > 0) ||
-               (after.drives == 0 && before.drives > 0)) {
-        at = (size_t)snprintf(out, CLUSTER_WARNING_MAX,
-                              "without %s, the data %s%s", name,
-                              map_survives_text(&after, text),
-                              after.drives > 0 && after.nodes == 0
-                                  ? ", but not the loss of a server"
-                                  : "");
-    }
+    plan_drives_warn_of_drain(name, &before, &after, homeless, out,
+                              CLUSTER_WARNING_MAX);
+    at = strlen(out);
     if (risk != NULL) {
         snprintf(out + at, CLUSTER_WARNING_MAX - at, "%swithout %s, %s",
                  at > 0 ? "; " : "", name, risk);

@@ -450,3 +450,18 @@ struct map_survival map_list_survives(const struct map_list *l,
     }
     return all;
 }
+
+uint32_t map_list_slots_on(const struct map_list *maps, uint16_t drive)
+{
+    uint32_t slots = 0;
+
+    for (unsigned p = 0; p < maps->count; p++) {
+        const struct placement_map *map = &maps->maps[p];
+        for (uint32_t i = 0; i < map->count; i++) {
+            for (unsigned n = 0; n < map_slots(map); n++) {
+                slots += map->groups[i].slots[n] == drive;
+            }
+        }
+    }
+    return slots;
+}

@@ -131,4 +131,7 @@ struct map_survival map_list_survives(const struct map_list *l,
                                       const struct map_drive *drives,
                                       size_t count);
 
+/* Counts the slots of @drive, which reads all maps. */
+uint32_t map_list_slots_on(const struct map_list *maps, uint16_t drive);
+
 #endif

@@ -27,7 +27,7 @@ struct place {
     void *arg;
     atomic_bool asks;   /* an empty folder waits for drives_permit */
     atomic_uint permit; /* what it may become, once; or PLACEMENT_NO_DRIVE */
-    atomic_bool removed;
+    atomic_bool removed, draining;
     uint64_t wiped; /* the attachment for which drives_wipe_once has begun */
 };
 
@@ -294,6 +294,19 @@ bool drives_removed(const struct drives *d, size_t i)
 {
     CHECK(i < d->count);
     return atomic_load(&d->places[i].removed);
+}
+
+void drives_note_draining(struct drives *d, size_t i, bool draining)
+{
+    CHECK(d->alone);
+    CHECK(i < d->count);
+    atomic_store(&d->places[i].draining, draining);
+}
+
+bool drives_draining(const struct drives *d, size_t i)
+{
+    CHECK(i < d->count);
+    return atomic_load(&d->places[i].draining);
 }
 
 struct peers *drives_peers(struct drives *d)

@@ -104,6 +104,10 @@ void drives_permit(struct drives *d, uint16_t id, uint16_t as);
 void drives_note_removed(struct drives *d, uint16_t id, bool removed);
 /* Returns true if the @i-th drive has been removed from the cluster. */
 bool drives_removed(const struct drives *d, size_t i);
+/* A single server notes here which drives it is emptying. A cluster has that in
+ * its registry. */
+void drives_note_draining(struct drives *d, size_t i, bool draining);
+bool drives_draining(const struct drives *d, size_t i);
 /* Lets go of the @i-th drive's disk (shard_store_release). */
 void drives_release(struct drives *d, size_t i);
 /* Removes the bytes of deleted shards from the @i-th drive. One thread calls

@@ -160,10 +160,11 @@ static int act_on(void *options, int rest, char **argv, struct err *err)
                              "with another --drive PATH");
     }
     if (!node && strcmp(argv[1], "replace") == 0) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "to replace a failed drive, mount the new disk with an "
-                       "empty folder at the drive's path; if the drive still "
-                       "works, first remove it (see godwit help drive)");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "to replace a failed drive, mount the new disk with an "
+            "empty folder at the drive's path; if the drive still "
+            "works, first drain and remove it (see godwit help drive)");
     }
     return err_set(err, ERR_BAD_INPUT,
                    "expected ls, or drain, resume or rm followed by %s",
@@ -191,7 +192,8 @@ const struct cli_command cli_drive = {
     "and resume cancels that. rm permanently removes a drive that is empty "
     "or, with --force, lost. To add a drive, restart its server with one more "
     "--drive.\n\n"
-    "label gives drives a label such as hdd, and unlabel removes it. Both work "
+    "label gives drives a label such as hdd, and unlabel removes it. All but "
+    "ls work "
     "on a single server too, and godwit status shows the labels. A storage "
     "class can reserve the drives of a label (godwit class add --drives). "
     "After that, a drive's data is moved whenever the drive gains or loses the "

@@ -61,7 +61,7 @@ static void print_drives(const struct json_node *json)
     ANSWER_EACH (d, json, "drives") {
         table_row(columns, d, NULL);
         if (!answer_is(d, "state", "up") && !answer_is(d, "state", "removed")) {
-            answer_print(d, "       {reason}\n");
+            answer_print_set(d, "       {reason}\n");
         }
     }
 }

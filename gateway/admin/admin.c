@@ -105,6 +105,9 @@ static void drive_json(struct json_writer *w, struct drives *drives,
     state = is_removed(r, s.drive) || drives_removed(drives, i)
                 ? "removed"
                 : state_name(s.state);
+    if (s.state == DRIVE_UP && drives_draining(drives, i)) {
+        state = "draining";
+    }
     json_write_object(w, NULL);
     json_write_u64(w, "id", s.drive);
     json_write_text(w, "path", drives_path(drives, i));

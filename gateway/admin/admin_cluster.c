@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "cluster/cluster.h"
 #include "cluster/forecast.h"
@@ -365,6 +366,29 @@ int admin_rebalance(struct request *r, struct err *err)
     return show_error(r, cluster_rebalance(r->store->cluster, err), err);
 }
 
+/* Drains, resumes or removes a drive of a single server. */
+static int act_alone(struct request *r, const char *action, uint16_t drive,
+                     struct err *err)
+{
+    const struct drives *drives = r->store->drives;
+    enum cluster_remove how = how_to_remove(r);
+
+    if (strcmp(action, "remove") != 0) {
+        char warning[CLUSTER_WARNING_MAX];
+        int rc = layout_drain_drive(r->store, drive,
+                                    strcmp(action, "drain") == 0, warning, err);
+        admin_warn(r, warning);
+        return show_error(r, rc, err);
+    }
+    if (how == CLUSTER_REMOVE_EMPTY &&
+        (drive >= drives_count(drives) || !drives_draining(drives, drive))) {
+        return admin_refuse(r, S3_InvalidRequest,
+                            "no such drive is being drained: drain it first, "
+                            "or add --force if it is lost");
+    }
+    return show_error(r, layout_remove_drive(r->store, drive, how, err), err);
+}
+
 /* What it needs of the server depends on the action. */
 int admin_drive(struct request *r, struct err *err)
 {
@@ -380,22 +404,9 @@ int admin_drive(struct request *r, struct err *err)
     if (!request_param_u64(r, "drive", UINT16_MAX, 0, UINT16_MAX, &id)) {
         return ADMIN_REPLIED;
     }
-    if (c == NULL && strcmp(action, "remove") == 0 &&
-        admin_param_is_true(r, "force")) {
-        return admin_is_ready(r)
-                   ? show_error(
-                         r,
-                         layout_remove_drive(
-                             r->store, id,
-                             how_to_remove(r) == CLUSTER_REMOVE_LOSING, err),
-                         err)
-                   : ADMIN_REPLIED;
-    }
-    if (c == NULL && strcmp(action, "remove") == 0) {
-        return admin_refuse(
-            r, S3_InvalidRequest,
-            "this server is not in a cluster, so it removes only a "
-            "drive that is lost: add --force");
+    if (c == NULL && names_have(STRINGS("drain", "resume", "remove"), action)) {
+        return admin_is_ready(r) ? act_alone(r, action, (uint16_t)id, err)
+                                 : ADMIN_REPLIED;
     }
     return admin_is_in_cluster(r)
                ? show_error(r, act(r, 0, (uint16_t)id, err), err)

@@ -1,5 +1,8 @@
 #include "store/open/layout_move.h"
 
+#include <errno.h>
+#include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -22,14 +25,22 @@
 /* Moves are committed at least this often, so a restart repeats little. */
 #define BATCH_MS 3000
 
-/* ---- drives that are lost ---- */
+/* ---- drives that are lost, drained or removed ---- */
+
+/* Two removals that are each safe may not be safe together. */
+static pthread_mutex_t drive_change_mutex = PTHREAD_MUTEX_INITIALIZER;
+
+static char *drain_path(const struct store *store, size_t drive)
+{
+    return mem_printf("%s/draining-drive-%zu", store->options->data, drive);
+}
 
 static char *removal_path(const struct store *store, size_t drive)
 {
     return mem_printf("%s/removed-drive-%zu", store->options->data, drive);
 }
 
-void layout_load_removals(struct store *store)
+static void follow_removals(struct store *store)
 {
     for (size_t i = 0; i < drives_count(store->drives); i++) {
         char *path = removal_path(store, i);
@@ -43,6 +54,24 @@ void layout_load_removals(struct store *store)
         }
         free(path);
     }
+}
+
+void layout_load_removals(struct store *store)
+{
+    follow_removals(store);
+    for (size_t i = 0; i < drives_count(store->drives); i++) {
+        char *path = drain_path(store, i);
+        drives_note_draining(store->drives, i, access(path, F_OK) == 0);
+        free(path);
+    }
+}
+
+static uint8_t state_of(const struct drives *drives, size_t i)
+{
+    if (drives_removed(drives, i)) {
+        return META_DRIVE_REMOVED;
+    }
+    return drives_draining(drives, i) ? META_DRIVE_DRAINING : META_DRIVE_UP;
 }
 
 /* Disks of nearly one size count as equal. A drive whose size is not known
@@ -73,13 +102,11 @@ static void look(const struct store *store, struct plan_drives *p,
 
     weigh(store->drives, weights);
     for (size_t i = 0; i < r.drive_count; i++) {
-        drives[i] = (struct meta_drive){
-            .id = (uint16_t)i,
-            .zone_id = 1,
-            .server = 1,
-            .weight = weights[i],
-            .state = drives_removed(store->drives, i) ? META_DRIVE_REMOVED
-                                                      : META_DRIVE_UP};
+        drives[i] = (struct meta_drive){.id = (uint16_t)i,
+                                        .zone_id = 1,
+                                        .server = 1,
+                                        .weight = weights[i],
+                                        .state = state_of(store->drives, i)};
     }
     meta_layout_local(store->meta, &r.epoch, &r.layout, NULL);
     plan_drives_look(p, &r, drives_peers(store->drives), grace_ms,
@@ -127,40 +154,168 @@ static unsigned groups_lost_without(const struct store *store, uint16_t id)
     return lost;
 }
 
-int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
-                        struct err *err)
+static int check_exists(const struct store *store, uint16_t id, struct err *err)
+{
+    if (id >= drives_count(store->drives)) {
+        return err_set(err, ERR_NOT_FOUND, "there is no drive %u", id);
+    }
+    return 0;
+}
+
+static int save_draining(struct store *store, uint16_t id, bool on,
+                         struct err *err)
+{
+    char *path = drain_path(store, id);
+    int rc = 0;
+
+    if (on) {
+        rc = fs_write(path, "", 0, 0600, err);
+    } else if (unlink(path) == 0) {
+        rc = fs_sync_dir(store->options->data, err);
+    } else if (errno != ENOENT) {
+        rc = err_errno(err, "remove %s", path);
+    }
+    free(path);
+    if (rc == 0) {
+        drives_note_draining(store->drives, id, on);
+    }
+    return rc;
+}
+
+static void forecast_drain(const struct store *store, uint16_t id,
+                           char warning[CLUSTER_WARNING_MAX])
+{
+    struct map_survival before, after;
+    struct plan_drives now = {0};
+    struct map_list maps = {0};
+    char name[sizeof "drive 65535"];
+    size_t homeless;
+
+    look(store, &now, UINT64_MAX);
+    layout_read_local(store, &maps);
+    before = map_list_survives(&maps, now.list, now.count);
+    for (size_t i = 0; i < now.count; i++) {
+        if (now.list[i].id == id) {
+            now.list[i].state = MAP_DRIVE_DRAINING;
+        }
+    }
+    homeless = map_list_play(&maps, now.list, now.count);
+    after = map_list_survives(&maps, now.list, now.count);
+    snprintf(name, sizeof name, "drive %u", id);
+    plan_drives_warn_of_drain(name, &before, &after, homeless, warning,
+                              CLUSTER_WARNING_MAX);
+    plan_drives_free(&now);
+    map_list_free(&maps);
+}
+
+int layout_drain_drive(struct store *store, uint16_t id, bool on,
+                       char warning[CLUSTER_WARNING_MAX], struct err *err)
+{
+    int rc = check_exists(store, id, err);
+
+    warning[0] = '\0';
+    if (rc != 0) {
+        return rc;
+    }
+    if (on) {
+        forecast_drain(store, id, warning);
+    }
+    pthread_mutex_lock(&drive_change_mutex);
+    if (drives_removed(store->drives, id)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "drive %u was removed: mount a new disk at its path", id);
+    } else {
+        rc = save_draining(store, id, on, err);
+    }
+    pthread_mutex_unlock(&drive_change_mutex);
+    return rc;
+}
+
+static int check_drained(const struct store *store, uint16_t id,
+                         struct err *err)
 {
     struct shard_store_stats drive;
-    char *path;
-    unsigned lost;
-    int rc;
+    struct map_list maps = {0};
+    uint32_t epoch, slots;
+    int rc = layout_read(store, &epoch, &maps, err);
 
-    if (id >= drives_count(store->drives)) {
-        return err_set(err, ERR_NOT_FOUND, "there is no drive %u",
-                       (unsigned)id);
+    if (rc != 0) {
+        return rc;
     }
+    slots = map_list_slots_on(&maps, id);
+    map_list_free(&maps);
     drives_stats(store->drives, id, &drive);
-    if (drive.state == DRIVE_UP && drive.corrupt == 0) {
+    if (drive.state == DRIVE_FAILED) {
         return err_set(err, ERR_PRECONDITION,
-                       "drive %u is healthy, and a single server removes only "
-                       "a drive that is lost, full, unwritable or damaged",
-                       (unsigned)id);
+                       "drive %u has failed, so it may still have shards that "
+                       "are needed: add --force",
+                       id);
     }
-    lost = groups_lost_without(store, (uint16_t)id);
-    if (lost > 0 && !accept_loss) {
+    if (slots > 0 || drive.shards > 0 || !drives_draining(store->drives, id)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "drive %u is not empty yet: wait for the drain, or add "
+                       "--force to rebuild its shards from the other drives",
+                       id);
+    }
+    return 0;
+}
+
+static int check_removal(const struct store *store, uint16_t id,
+                         enum cluster_remove how, struct err *err)
+{
+    struct shard_store_stats drive;
+    unsigned lost;
+
+    if (how == CLUSTER_REMOVE_EMPTY) {
+        return check_drained(store, id, err);
+    }
+    /* A mistyped number must not cost a sound drive's shards. */
+    drives_stats(store->drives, id, &drive);
+    if (drive.state == DRIVE_UP && drive.corrupt == 0 &&
+        !drives_draining(store->drives, id)) {
+        return err_set(err, ERR_PRECONDITION,
+                       "drive %u is healthy: run `godwit drive drain %u` first",
+                       id, id);
+    }
+    lost = groups_lost_without(store, id);
+    if (lost > 0 && how != CLUSTER_REMOVE_LOSING) {
         return err_set(
             err, ERR_PRECONDITION,
             "%u placement groups are unreadable without it: bring drives back "
             "first, wait for repairs, or use --accept-loss",
             lost);
     }
-    path = removal_path(store, id);
-    rc = fs_write(path, "", 0, 0600, err);
+    return 0;
+}
+
+static int save_removal(struct store *store, uint16_t id, struct err *err)
+{
+    char *path = removal_path(store, id);
+    int rc = fs_write(path, "", 0, 0600, err);
+
     free(path);
-    if (rc == 0) {
-        drives_release(store->drives, id); /* or it would be taken back */
-        drives_note_removed(store->drives, (uint16_t)id, true);
+    if (rc != 0) {
+        return rc;
     }
+    drives_release(store->drives, id); /* or it would be taken back */
+    drives_note_removed(store->drives, id, true);
+    return save_draining(store, id, false, err); /* the next disk takes data */
+}
+
+int layout_remove_drive(struct store *store, uint16_t id,
+                        enum cluster_remove how, struct err *err)
+{
+    int rc = check_exists(store, id, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    pthread_mutex_lock(&drive_change_mutex);
+    rc = check_removal(store, id, how, err);
+    if (rc == 0) {
+        rc = save_removal(store, id, err);
+    }
+    pthread_mutex_unlock(&drive_change_mutex);
     return rc;
 }
 
@@ -188,8 +343,10 @@ static void plan_map(const struct store *store, const struct plan_drives *now,
 
     for (size_t n = 0; n < now->count; n++) {
         drives[n] = now->list[n];
-        drives[n].state = rebuilds ? drives[n].state : MAP_DRIVE_UP;
-        plans = plans || drives[n].state == MAP_DRIVE_GONE ||
+        if (!rebuilds && drives[n].state == MAP_DRIVE_GONE) {
+            drives[n].state = MAP_DRIVE_UP;
+        }
+        plans = plans || drives[n].state != MAP_DRIVE_UP ||
                 drives[n].weight != drives[0].weight;
     }
     if (plans) {
@@ -227,7 +384,9 @@ uint64_t layout_lacking_bytes(const struct store *store,
                     map_survives(map, now.list, now.count).groups_degraded > 0;
     }
     for (size_t i = 0; i < now.count && !rebuilds; i++) {
-        now.list[i].state = MAP_DRIVE_UP;
+        if (now.list[i].state == MAP_DRIVE_GONE) {
+            now.list[i].state = MAP_DRIVE_UP;
+        }
     }
     bytes = map_space_judge(maps, now.list, now.count).lacking_bytes;
     plan_drives_free(&now);
@@ -268,7 +427,7 @@ static bool is_gone(const struct plan_drives *now, uint16_t id)
 /* Returns true if the drives call for a new plan. */
 static bool look_again(struct store *store, struct layout_mover *v)
 {
-    layout_load_removals(store);
+    follow_removals(store);
     look(store, &v->drives, store->options->repair_after_ms);
     v->done_epoch = v->drives.changed ? 0 : v->done_epoch;
     return v->drives.upset;

@@ -2,8 +2,8 @@
  * one of the k+m positions of a placement group, and all shards of a slot are
  * on one drive.
  *
- * Slots move when a drive is lost, removed, back or enlarged, and when a
- * storage class reserves drives or releases them (erasure/map_label.h). The
+ * Slots move when a drive is lost, drained, removed, back or enlarged, and when
+ * a storage class reserves drives or releases them (erasure/map_label.h). The
  * drives are judged and the moves are planned as in a cluster, where
  * cluster/mover.c makes them. object/object_move.h describes the steps of a
  * move.
@@ -19,6 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster/operate.h"
 #include "cluster/plan_drives.h"
 
 struct err;
@@ -31,12 +32,15 @@ struct layout_mover {
     uint32_t done_epoch;
 };
 
+/* Like cluster_drain, for a drive of a single server. */
+int layout_drain_drive(struct store *store, uint16_t id, bool on,
+                       char warning[CLUSTER_WARNING_MAX], struct err *err);
 /* Gives up and closes a drive, until a disk works in its folder again. Returns
- * ERR_NOT_FOUND, or ERR_PRECONDITION if it is healthy, or if objects would be
- * unreadable and @accept_loss is false. */
-int layout_remove_drive(struct store *store, uint64_t id, bool accept_loss,
-                        struct err *err);
-/* Tells the drives, once they are open, which of them were removed. */
+ * ERR_NOT_FOUND, or ERR_PRECONDITION if @how does not allow the removal. */
+int layout_remove_drive(struct store *store, uint16_t id,
+                        enum cluster_remove how, struct err *err);
+/* Tells the drives, once they are open, which of them were removed or drained.
+ */
 void layout_load_removals(struct store *store);
 
 /* Returns how many placement group slots still have to move to another drive.
