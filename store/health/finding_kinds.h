@@ -133,6 +133,13 @@ KIND(drive_full, "drive-full", DEGRADED, SPACE, .is_private = true,
          "delete objects, enlarge the disk, or add drives. Uploads that a "
          "crash has interrupted keep their space for --orphan-age; to free it "
          "sooner, restart the drives' servers once with --orphan-age 5m");
+KIND(drive_unused, "drive-unused", ADVICE, NO_CHECK,
+     .title = "A drive is not in use.",
+     .todo =
+         "`godwit status` of its server shows the drives. Resume or remove a "
+         "drained drive. To use a removed drive's place again, mount an empty "
+         "disk there. In a cluster, drives need the role node, and you can "
+         "drop an unwanted --drive option");
 KIND(writes_refused, "writes-refused", CRITICAL, SPACE,
      .title = "The store refuses uploads.",
      .todo =

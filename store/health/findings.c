@@ -373,6 +373,11 @@ static void judge_drive(const struct measured *m,
     switch (d->condition) {
         case CONDITION_UP:
             judge_scrub(d, s->record.scrub_interval_ms, f);
+            /* A new drive gets its slots by moves. */
+            if (d->unassigned && m->layout.moves_left == 0) {
+                add(f, &drive_unused, d->server,
+                    "drive %u is empty, and gets no data", d->stats.drive);
+            }
             break;
         case CONDITION_FULL:
         case CONDITION_UNWRITABLE:
@@ -394,6 +399,24 @@ static void judge_drive(const struct measured *m,
                     "drive %u has not answered", d->stats.drive);
             }
             break;
+    }
+}
+
+static void judge_given_drives(const struct measured *m,
+                               const struct measured_server *s,
+                               struct findings *f)
+{
+    uint64_t listed = 0;
+
+    for (size_t i = 0; i < m->drive_count; i++) {
+        listed += m->drives[i].server == s->id;
+    }
+    /* Without any drive, the registry has not arrived here yet. */
+    if (m->drive_count > 0 && s->record.drives_given > listed) {
+        add(f, &drive_unused, s->id,
+            "the store uses only %" PRIu64 " of the %" PRIu64
+            " drives that the server was given",
+            listed, s->record.drives_given);
     }
 }
 
@@ -573,6 +596,7 @@ void findings_judge(const struct measured *m, struct findings *out)
     judge_quorum(m, &t, out);
     for (size_t i = 0; i < m->server_count; i++) {
         judge_server(&m->servers[i], &t, out);
+        judge_given_drives(m, &m->servers[i], out);
     }
     for (size_t i = 0; i < m->drive_count; i++) {
         judge_drive(m, &m->drives[i], out);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "base/pool.h"
@@ -113,6 +114,9 @@ static void measure(struct store *store, struct server_record *r)
     if (!atomic_load(&store->ready)) {
         return;
     }
+    /* A server without the role node opens none of its drives. */
+    r->drives_given =
+        MAX(store->options->drive.count, drives_count(store->drives));
     event_sender_look(store->events, &r->targets_failing, &r->events_lost);
     /* Beside a catalogue that was rolled back, no mirror is written. */
     if (!witness_refuses_changes(store->witness)) {
@@ -175,6 +179,14 @@ static enum drive_condition condition_of(const struct shard_store_stats *s)
     return s->state == DRIVE_UP ? CONDITION_UP : CONDITION_FAILED;
 }
 
+/* Most drives have shards, which spares the look through the layout. */
+static bool is_unassigned(const struct measured *m,
+                          const struct measured_drive *d)
+{
+    return d->stats.shards == 0 && m->maps.count > 0 &&
+           map_list_slots_on(&m->maps, d->stats.drive) == 0;
+}
+
 static void gather_own_drives(struct store *store, struct measured *m)
 {
     m->drives = mem_calloc(drives_count(store->drives) + 1, sizeof *m->drives);
@@ -183,6 +195,8 @@ static void gather_own_drives(struct store *store, struct measured *m)
             struct measured_drive *d = &m->drives[m->drive_count++];
             drives_stats(store->drives, i, &d->stats);
             d->condition = condition_of(&d->stats);
+            d->unassigned = is_unassigned(m, d);
+            d->emptying = drives_draining(store->drives, i) && !d->unassigned;
         }
     }
     m->layout.moves_left = layout_moves_left(store, &m->maps);
@@ -210,6 +224,7 @@ static struct measured_drive drive_of(struct cluster *c,
                                 .emptying = draining && seen.holds[0] != '\0',
                                 .stats = seen.stats};
     d.stats.drive = row->id;
+    d.unassigned = is_unassigned(m, &d);
     if (!seen.reached) {
         d.condition = seen.awaited ? CONDITION_AWAITED : CONDITION_UNREACHABLE;
     }

@@ -40,7 +40,8 @@ enum drive_condition {
 struct measured_drive {
     uint32_t server;
     enum drive_condition condition;
-    bool emptying; /* it is being drained, and is not empty yet */
+    bool emptying;   /* it is being drained, and is not empty yet */
+    bool unassigned; /* it has neither shards nor slots */
     struct shard_store_stats stats;
 };
 

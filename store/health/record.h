@@ -74,6 +74,7 @@ struct server_record {
     uint64_t scrub_interval_ms;
     uint64_t outage_chunks;     /* see object/object_outage.h */
     uint64_t unmirrored_drives; /* see mirror_unseen_drives */
+    uint64_t drives_given;      /* by the options, in use or not */
     /* Only leaders count these. */
     uint64_t slots_homeless, targets_failing, events_lost;
 };

@@ -74,6 +74,10 @@ def first_drive(s):
     return status(s)["drives"][0]
 
 
+def unused(s):
+    return [found["says"] for found in status(s)["findings"] if found["name"] == "drive-unused"]
+
+
 @both
 def test_an_enlarged_disk_gets_more_data(s, mount, clustered):
     bodies = start(s, mount, clustered, 60)
@@ -158,6 +162,7 @@ def test_a_disk_is_replaced_without_a_restart(s, mount, clustered, spoil):
     remove = ["drive", "rm", "0"] + ([] if clustered else ["--force"])
     eventually(lambda: s.cli(*remove, check=False).returncode == 0, timeout=60)
     eventually(lambda: "can be unmounted" in first_drive(s)["reason"])
+    assert "only 3 of the 4 drives" in str(unused(s))
     if clustered and spoil is make_failing:
         left = b"".join(path.read_bytes() for path in pathlib.Path(s.drives[0]).glob("*.seg"))
         assert not any(body[:64] in left for body in bodies.values())
@@ -165,6 +170,41 @@ def test_a_disk_is_replaced_without_a_restart(s, mount, clustered, spoil):
     eventually(lambda: succeeds("umount", s.drives[0]), what="the release of the disk")
     new_disk(mount, s.drives[0])
     eventually(lambda: first_drive(s)["state"] == "up" and first_drive(s)["shards"] > 0 and is_whole(s), timeout=60)
+    assert not unused(s)
+    assert_has(s, bodies)
+
+
+@pytest.mark.parametrize("code", ["2+2", "2+0"], ids=["no spare", "no parity"])
+def test_a_single_server_replaces_a_healthy_disk(s, mount, code):
+    s.more += ["--ec", code]
+    bodies = start(s, mount, False, 20)
+    s.cli("drive", "drain", "3")
+    bodies |= fill(s, "during", 10, SIZE)
+    s.await_well()
+    assert unused(s) == ["drive 3 is empty, and gets no data"]
+    s.cli("drive", "rm", "3")
+    eventually(lambda: succeeds("umount", s.drives[3]), what="the release of the disk")
+    assert_has(s, bodies)
+    bodies |= fill(s, "without", 30, SIZE)
+    new_disk(mount, s.drives[3])
+    eventually(lambda: status(s)["drives"][3]["shards"] > 0 and is_whole(s), timeout=60)
+    assert_has(s, bodies)
+
+
+def test_a_drain_outlasts_a_crash_and_can_be_cancelled_or_cut_short(s, mount):
+    bodies = start(s, mount, False, 10)
+    s.cli("job", "pause", "strays")
+    s.cli("drive", "drain", "0")
+    assert b"without drive 2, the data" in s.cli("drive", "drain", "2").stderr
+    s.cli("drive", "resume", "2")
+    assert b"no drive 4" in s.cli("drive", "drain", "4", check=False).stderr
+    assert b"not empty yet" in s.cli("drive", "rm", "0", check=False).stderr
+    eventually(lambda: s.cli("drive", "rm", "0", "--force", check=False).returncode == 0)
+    assert b"was removed" in s.cli("drive", "resume", "0", check=False).stderr
+    s.cli("drive", "drain", "1")
+    assert b"unreadable without it" in s.cli("drive", "rm", "1", "--force", check=False).stderr
+    s.restart(kill=True)
+    assert [d["state"] for d in status(s)["drives"][1:]] == ["draining", "up", "up"]
     assert_has(s, bodies)
 
 

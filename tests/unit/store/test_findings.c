@@ -251,6 +251,20 @@ static void an_outage_is_critical_while_it_lasts_and_affects_chunks(
     expect("degraded shards-missing 0;", "server 3 cannot use every drive");
 }
 
+static void a_drive_that_is_not_in_use_is_advice(void **state)
+{
+    (void)state;
+    second->drives_given = 1;
+    expect("", "");
+    second->drives_given = 2;
+    expect("advice drive-unused 2;", "only 1 of the 2 drives");
+    drives[2].unassigned = true;
+    expect("advice drive-unused 3;", "drive 2 is empty");
+    drives[2].unassigned = true;
+    m.layout.moves_left = 1;
+    expect("degraded data-moving 0;", "");
+}
+
 static void planning_and_tuning_are_only_advice(void **state)
 {
     struct alarm raised[] = {{0, "device-gathers-nothing", "T.", "Act.", ""},
@@ -322,6 +336,7 @@ int main(void)
         TEST(each_state_of_a_drive_has_its_finding),
         TEST(data_is_healthy_only_if_all_was_checked_and_repaired),
         TEST(an_outage_is_critical_while_it_lasts_and_affects_chunks),
+        TEST(a_drive_that_is_not_in_use_is_advice),
         TEST(planning_and_tuning_are_only_advice),
         TEST(a_record_may_grow_but_not_end_early),
     };
