@@ -19,8 +19,7 @@ SCOPE = Scope(
     settings={"seal": ("end-to-end", "age", "cluster"), "names": ("plain", "sealed"), "source": ("http", "mqtt"),
               "card": ("large", "small"), "spool": ("default", "small"), "full": ("refuse", "oldest", "drop"),
               "watch": ("flat", "subfolders")},
-    needs={"card=small": "mount", "source=mqtt": "mosquitto mosquitto_pub"},
-    excused={"seal=cluster with peer=minio peer=seaweedfs": "They encrypt a replica only with a key service."})
+    needs={"card=small": "mount", "source=mqtt": "mosquitto mosquitto_pub"})
 OPTIONS = {"spool=small": "--max-bytes 4MiB", "watch=subfolders": "--watch-subfolders",  # drawn
            "full=oldest": "--when-full oldest", "full=drop": "--when-full oldest --watch-drop"}
 POLICIES = {"redact": {"json": ["gps"]}, "gather": [{"prefix": "s/"}], "rate": "64M"}
@@ -240,12 +239,16 @@ def fail_over_device(w):
 @step("policy apply", weight=1.5)
 def forget_recipient_in_rule(w):
     """The store refuses the device's objects until the operator has removed the rule."""
+    def remove_rule():
+        w.store.await_ready()  # it may just have been mended itself
+        w.store.order(f"policy rm {BUCKET}")
+
     need(w.setting["seal"] == "end-to-end" and w.setting["names"] == "plain" and "policies" not in w.subjects)
     need("recipient" not in w.troubles and not w.devices.site)
     other = w.shell.must(f"godwit identity add --output {w.ledger.name('other')} --json").json["recipient"]
     rule = {"name": "keys", "prefix": PREFIX, "privacy": {"sealing": "end-to-end", "recipients": [other]}}
     w.store.order("policy apply " + w.shell.write("keys.json", {"version": 1, "bucket": BUCKET, "rules": [rule]}))
-    w.troubles = {"recipient": Trouble(lambda: w.store.order(f"policy rm {BUCKET}")), **w.troubles}
+    w.troubles = {"recipient": Trouble(remove_rule), **w.troubles}
 
 
 @step(weight=10)

@@ -1,5 +1,5 @@
 """The bucket's rules, from commands and from the file of `--apply`."""
-from model.ledger import BUCKET, KEYS
+from model.ledger import BUCKET, KEYS, Fate
 from model.rules import Fault, Rule, Scope, begin, check, need, settings, step
 from model.subjects.links import await_link
 from model.subjects.locks import send_hold
@@ -26,7 +26,7 @@ def write_file(w):
             server.start()
 
 
-@step("policy apply", changes=["policy {lock}"], weight=2, lock=tuple(LOCKS))
+@step("policy apply", changes=["policy {lock}"], weight=4, lock=tuple(LOCKS))
 def add_rule(w, lock):
     said = w.store.order("policy apply " + w.shell.write("policy.json", document(w.ledger.rules | {lock}))).said
     if "locked versions can fail" in said and w.setting["bucket"] != "locked" and w.copies.pop("replica", None):
@@ -35,7 +35,7 @@ def add_rule(w, lock):
         raise Fault(Rule.TRUE, "an applied rule is not in force", lock)
 
 
-@step("policy apply", changes=["policy {lock}"], weight=1.5, lock=tuple(LOCKS))
+@step("policy apply", changes=["policy {lock}"], weight=6, lock=tuple(LOCKS))
 def drop_rule(w, lock):
     need(lock in w.ledger.rules)
     w.store.order("policy apply " + w.shell.write("policy.json", document(w.ledger.rules - {lock})))
@@ -53,11 +53,13 @@ def apply_file(w):
     w.store.order("apply store.json")
 
 
-@step(weight=6, key=KEYS)
+@step(weight=10, key=KEYS)
 def hold_at_destination(w, key):
     """The destination of a one-way link holds a replica for a reason of its own, and later releases it."""
     def release():
-        await_link(w.store, BUCKET)
+        w.store.await_ready()  # it may just have been mended itself
+        if version.fate is Fate.KEPT:  # else the hold keeps its deletion in the backlog
+            await_link(w.store, BUCKET)
         if b">ON<" not in peer.get(version.path, {"legal-hold": "", **version.query}).body:
             w.report(Fault(Rule.FINAL, "a link lifts a hold that its destination has set", version, ends_history=True))
         send_hold(peer, version, "hold" in w.ledger.rules)

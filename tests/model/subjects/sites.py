@@ -5,7 +5,7 @@ import types
 
 from model.ledger import BUCKET, KEYS, Fate
 from model.lines import CUTS
-from model.machines import Server
+from model.machines import Server, refusal
 from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for
 from model.subjects.backups import restore_server
 from model.subjects.health import alarms
@@ -67,7 +67,9 @@ def leave_site(w):
     w.sites.changes += 1
     if "site" in w.troubles:
         w.store.order(f"site leave {w.sites.id} --force")
-    w.sites.other.order("site leave" + " --force" * ("site" in w.troubles))
+    result = w.sites.other.order("site leave" + " --force" * ("site" in w.troubles), may_fail="site" in w.troubles)
+    if not result.ok and "in no site group" not in result.said:  # a cut of one direction lets it hear of its removal
+        raise refusal("site leave", result)
 
 
 @step(weight=2.5, how=CUTS)
