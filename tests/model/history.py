@@ -75,10 +75,10 @@ class Over(Exception):
 
 
 class Run:
-    def __init__(self, shell, head, until):
+    def __init__(self, shell, head, until, length):
         names, setting = parse(head)
         self.w = World(shell, names, scenes.DEFAULTS | setting, self.report)
-        self.outcome, self.until = Outcome([head]), until
+        self.outcome, self.until, self.length = Outcome([head]), until, length
         self.reported, self.settings = set(), {}
 
     def is_new(self, fault):
@@ -175,13 +175,13 @@ class Run:
     def draw(self, dice):
         names = [name for name, step in STEPS.items()
                  if step.subject in self.w.subjects and (step.weight > 1 or dice.random() > LEFT_OUT_SHARE)]
-        for name in dice.choices(names, [STEPS[name].weight for name in names], k=20 * LENGTH):
+        for name in dice.choices(names, [STEPS[name].weight for name in names], k=20 * max(LENGTH, self.length)):
             choices = STEPS[name].choices
             lines = [spell([name], dict(zip(choices, values))) for values in itertools.product(*choices.values())]
             dice.shuffle(lines)
             if any(map(self.take, lines)) and dice.random() < AGAIN_SHARE:
                 self.take(AGAIN)
-            if len(self.outcome.lines) > LENGTH:
+            if len(self.outcome.lines) > self.length:
                 return
 
     def play(self, steps, dice):
@@ -198,7 +198,7 @@ class Run:
             self.report(fault)
 
 
-def run(lines, dice=None, until=None):
+def run(lines, dice=None, until=None, length=LENGTH):
     """Runs the history @lines, and goes on at random if it has @dice. It ends early at the fault
     @until. The calling process serves no other history, because it gets mounts of its own."""
     os.setsid()  # Ctrl-C reaches only the search, which then ends each history in good order
@@ -209,7 +209,7 @@ def run(lines, dice=None, until=None):
         os.umask(0o077)
         if ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0:
             shell.run("mount --make-rprivate /", quiet=True)
-        history = Run(shell, lines[0], until)
+        history = Run(shell, lines[0], until, length)
         try:
             history.play(lines[1:], dice)
         except Over:

@@ -37,6 +37,7 @@ def parse_options():
                         help="only histories with all of these subjects and values: " + " ".join(scenes.TRAITS))
     parser.add_argument("--width", type=int, default=scenes.WIDTH,
                         help="add other subjects until a history has this many, beside health and objects")
+    parser.add_argument("--steps", type=int, default=history.LENGTH, help="in each history")
     parser.add_argument("--jobs", type=int, default=3 * os.cpu_count(), help="histories side by side")
     parser.add_argument("--shrink-minutes", type=float, default=10, help="for how long to shorten failed histories")
     parser.add_argument("--all", action="store_true", help="treat the expected faults as new ones")
@@ -104,7 +105,7 @@ class Search:
         for seed, head in itertools.islice(planner.heads(self.options.seed), self.options.count):
             if time.monotonic() > end:
                 return
-            yield f"seed-{seed}", history.run, [head], random.Random(seed)
+            yield f"seed-{seed}", history.run, [head], random.Random(seed), None, self.options.steps
 
     def files(self, lacking):
         for path in self.options.files:
