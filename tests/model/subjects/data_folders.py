@@ -3,7 +3,7 @@ import os
 import shutil
 
 from model.machines import RESERVE_BYTES, succeeded
-from model.rules import Scope, begin, need, prepare, restored, step, wait_for
+from model.rules import Scope, begin, need, observe, prepare, step, wait_for
 from model.subjects.backups import hardware, restore_mirrors, stored_root_key
 from model.subjects.servers import NUMBERS, ROLES, VOTERS, pick, pick_by_role
 from model.world import Trouble
@@ -23,9 +23,14 @@ def mount_data_disk(w, server):
 
 
 @begin
-@restored
-def forget_snapshot(w, _=None):
+def forget_snapshot(w):
     w.data_folders = None  # a server, the copy of its catalogue, and the store's hardware and root key at that time
+
+
+@observe
+def a_restore_outdates_the_snapshot(w, server, command):
+    if command.startswith("catalogue restore") and server in w.servers:
+        forget_snapshot(w)
 
 
 @step(weight=3, role=ROLES)

@@ -12,6 +12,7 @@ import types
 from model.ledger import BUCKET
 from model.machines import RESERVE_BYTES
 from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, soon, step, wait_for
+from model.subjects.views import readable_versions
 from model.world import SHARDS, Trouble
 from rig.storage.damage import flip
 from rig.util import MIB
@@ -79,7 +80,7 @@ def fail(w, how, server, path, mend, **more):
 
 
 def all_is_readable(w):
-    return all(map(w.store.serves, w.ledger.kept())) and all(
+    return all(map(w.store.serves, readable_versions(w))) and all(
         w.store.get(f"{BUCKET}/{content.name}").body == bytes(content) for content in w.drives.load)
 
 

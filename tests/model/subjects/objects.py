@@ -22,7 +22,7 @@ def keys_of(person):
 
 @begin
 def give_each_person_a_folder(w):
-    if "drives" in w.subjects:
+    if "drives" in w.subjects and w.setting["disks"] == "small":
         w.ledger.room = SMALL_DISKS_ROOM_BYTES
     for person in PEOPLE:
         policy = iam_policy(["s3:GetObject", "s3:PutObject", "s3:PutObjectTagging"], f"{BUCKET}/{person}/*")

@@ -41,6 +41,11 @@ def give_new_address(w, server):
         advertise_relay(w, server)
 
 
+def takes_new_zones(w):
+    """Each server has a zone of its own, which an earlier residency rule rightly keeps out."""
+    return not ("following" in w.subjects and w.following.confined)
+
+
 def is_loaded(w):
     return "drives" in w.subjects and bool(w.drives.load)
 
@@ -66,6 +71,7 @@ def await_rebuild(w):
 @step("node rm", weight=2)
 def replace_lost_server(w):
     name = need([name for name in w.troubles if name.startswith("down")])[0]
+    need(takes_new_zones(w))
     lost = w.troubles[name].server
     w.add_server()
     if not wait_for(lambda: w.store.order(f"node rm {lost.name} --force", may_fail=True).ok):
@@ -77,7 +83,7 @@ def replace_lost_server(w):
 
 @step("token add", "cluster rebalance", weight=1.5)
 def add_server(w):
-    need(len(w.servers) < VOTERS and not w.troubles)
+    need(len(w.servers) < VOTERS and not w.troubles and takes_new_zones(w))
     w.add_server()
     w.store.order("cluster rebalance")
 
