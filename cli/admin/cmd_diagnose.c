@@ -3,18 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/decimal.h"
 #include "base/fs.h"
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "cli/admin/diagnosis.h"
 #include "cli/admin/follow.h"
 #include "cli/admin/older_status.h"
-#include "cli/admin/running_state.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "meta/meta_rebuild.h"
 #include "store/follow/piece.h"
-#include "store/mirror/plan.h"
 #include "store/open/folders.h"
 #include "store/open/stopped.h"
 #include "store/options.h"
@@ -24,17 +24,6 @@
     "with --other-data, and their drives with --other-drive."
 #define CORRECT_OWNER \
     "Mount its disk, or correct the owner and the permissions."
-#define USUAL_FOLDERS                                                         \
-    "Pass the server's usual --data and --drive options, with an empty "      \
-    "folder for each lost drive. If a start with the wrong options has made " \
-    "the data folder, move that folder away."
-
-struct seen {
-    const char *data;
-    struct sight sight;
-    struct answer status; /* if it runs, and answers */
-    bool is_ignored;      /* it is no further server of this cluster */
-};
 
 struct findings {
     struct server_options server; /* first, for the rows of server_table */
@@ -42,11 +31,13 @@ struct findings {
     struct config_list other_data, other_drive;
     char *from;
     struct meta_backup_info copy; /* where @from ends */
-    int copy_status;              /* of store_check_copy */
-    struct seen *seen;            /* this server, and then the others */
-    const struct seen *led;       /* another one that runs and has a leader */
-    const struct seen *best; /* the newest sound catalogue of a stopped one */
-    bool others_run, has_majority;
+    struct err copy_refusal;
+    struct inspected_server *seen; /* this server, and then the others */
+    struct answer *statuses;       /* one for each of them */
+    struct answer translated;      /* the findings of an older server */
+    struct err obstacle;           /* what a start would refuse */
+    struct evidence evidence;
+    struct diagnosis diagnosis;
     struct json_writer *w;
 };
 
@@ -67,72 +58,8 @@ static const struct config_row table[] = {
 
 /* ---- looking ---- */
 
-static bool has_alarm(const struct json_node *status, const char *name)
-{
-    return answer_find(status, "alarms?", "name", name) != NULL;
-}
-
-static bool is_further(const struct survivor_end *a,
-                       const struct survivor_end *b)
-{
-    return a->era != b->era               ? a->era > b->era
-           : a->last.term != b->last.term ? a->last.term > b->last.term
-                                          : a->last.index > b->last.index;
-}
-
-static bool may_vote(const struct findings *f, const struct seen *s,
-                     uint64_t era)
-{
-    const struct survivor_end *own = &s->sight.own;
-    bool listed = s->sight.server == 0;
-
-    if (s->status.root != NULL) {
-        ANSWER_EACH (row, s->status.root, "cluster.servers?") {
-            if (answer_u64(row, "id") == s->sight.server &&
-                answer_is(row, "catalogue", "stands by")) {
-                return false;
-            }
-        }
-        return !has_alarm(s->status.root, "catalogue-needs-voter") ||
-               f->best != NULL;
-    }
-    for (size_t i = 0; i < SURVIVOR_VOTERS_MAX; i++) {
-        listed |= own->voter[i] == s->sight.server;
-    }
-    return s->sight.state == SIGHT_SOUND
-               ? own->voters > 0 && listed && own->era == era
-               : s->sight.state <= SIGHT_UNREADABLE;
-}
-
-/* A server that is not named, or not seen, may have a sound catalogue. */
-static void count_voters(struct findings *f)
-{
-    const struct sight *own = &f->seen->sight;
-    const struct survivor_end *best =
-        f->best != NULL ? &f->best->sight.own : &own->own;
-    uint64_t named = 0, able = 0;
-    uint64_t servers =
-        best->voters > 0 ? best->servers : own->mirror.server.index;
-    uint64_t voters =
-        best->voters > 0 ? best->voters : own->mirror.server.applied;
-
-    for (size_t i = 0; i <= f->other_data.count; i++) {
-        named += !f->seen[i].is_ignored;
-        able += !f->seen[i].is_ignored && may_vote(f, &f->seen[i], best->era);
-    }
-    /* Who names only the others' drives has no better catalogue either. */
-    if (servers > named && (named > 1 || f->other_drive.count == 0 ||
-                            f->others_run || own->state == SIGHT_SOUND)) {
-        able += servers - named;
-    }
-    if (voters == 1 && best->voter[0] == own->mirror.server.server) {
-        able = own->state == SIGHT_SOUND;
-    }
-    f->has_majority =
-        f->led != NULL || able > (voters > 0 ? voters : named) / 2;
-}
-
-static bool is_further_server(const struct findings *f, struct seen *s)
+static bool is_further_server(const struct findings *f,
+                              struct inspected_server *s)
 {
     if (s->sight.state >= SIGHT_BEHIND && f->seen->sight.has_drives &&
         store_ids_differ(f->seen->sight.cluster, s->sight.cluster)) {
@@ -140,7 +67,7 @@ static bool is_further_server(const struct findings *f, struct seen *s)
                 "it belongs to another store than %s", f->seen->data);
         return false;
     }
-    for (const struct seen *t = f->seen; t < s; t++) {
+    for (const struct inspected_server *t = f->seen; t < s; t++) {
         if (!t->is_ignored && s->sight.server != 0 &&
             t->sight.server == s->sight.server) {
             err_set(&s->sight.why, ERR_MISMATCH, "it is the same server as %s",
@@ -151,7 +78,8 @@ static bool is_further_server(const struct findings *f, struct seen *s)
     return true;
 }
 
-static void look_at(struct findings *f, const char *data, struct seen *s)
+static void look_at(struct findings *f, const char *data,
+                    struct inspected_server *s, struct answer *status)
 {
     struct server_options o = f->server;
     struct buf dirs = {0};
@@ -168,6 +96,7 @@ static void look_at(struct findings *f, const char *data, struct seen *s)
         &o, &(struct config_list){(void *)dirs.data, dirs.len / sizeof(char *)},
         &s->sight);
     buf_free(&dirs);
+    s->has_files = fs_has(data, "meta") || fs_has(data, "home");
     s->is_ignored = !is_further_server(f, s);
     if (s->is_ignored) {
         s->sight.state = SIGHT_UNREADABLE;
@@ -175,18 +104,36 @@ static void look_at(struct findings *f, const char *data, struct seen *s)
     }
     if (s->sight.state == SIGHT_RUNNING) {
         cli_ask(&(struct cli_options){.data = o.data}, "GET", "/-/status", NULL,
-                &s->status, &s->sight.why);
+                status, &s->sight.why);
+        s->status = status->root;
     }
-    f->others_run |=
-        s == f->seen ? s->sight.others_run : s->sight.state == SIGHT_RUNNING;
-    if (s != f->seen && s->status.root != NULL &&
-        answer_u64(s->status.root, "catalogue.leader") != 0) {
-        f->led = s;
+}
+
+static void gather_evidence(struct findings *f)
+{
+    const struct server_options *o = &f->server;
+    struct evidence *e = &f->evidence;
+
+    *e = (struct evidence){
+        .servers = f->seen,
+        .server_count = f->other_data.count + 1,
+        .address = o->advertise != NULL ? o->advertise : o->cluster,
+        .has_peers = o->peer.count > 0,
+        .other_drive_count = f->other_drive.count};
+    for (size_t i = 0; i < e->server_count; i++) {
+        look_at(f, i == 0 ? o->data : f->other_data.items[i - 1], &f->seen[i],
+                &f->statuses[i]);
     }
-    if (s->sight.state == SIGHT_SOUND && s->sight.own.voters > 0 &&
-        !s->sight.diverged &&
-        (f->best == NULL || is_further(&s->sight.own, &f->best->sight.own))) {
-        f->best = s;
+    if (f->seen->status != NULL) {
+        e->findings = status_findings(f->seen->status, &f->translated);
+    }
+    if (f->seen->sight.state == SIGHT_SOUND) {
+        e->obstacle = store_obstacle(o, &f->seen->sight, &f->obstacle);
+    }
+    if (f->from != NULL) {
+        e->backup = &f->copy;
+        e->backup_status =
+            store_check_copy(o, &f->seen->sight, &f->copy, &f->copy_refusal);
     }
 }
 
@@ -217,13 +164,6 @@ static void way(struct findings *f, const char *name, const char *why,
     json_write_u64(f->w, "entry", why == NULL ? entry : 0);
     json_write_u64(f->w, "as_of_ms", why == NULL ? as_of_ms : 0);
     json_write_end(f->w);
-}
-
-/* Every diagnosis has one of these, and then its steps. */
-static void conclude(struct findings *f, const char *state, const char *says)
-{
-    cli_write_texts(f->w, STRINGS("state", state, "says", says));
-    json_write_array(f->w, "next");
 }
 
 static void words(struct findings *f, const char *const *list)
@@ -298,99 +238,69 @@ static void mend(struct findings *f, const char *text, const char *const *verb)
     start(f);
 }
 
-/* ---- a stopped server ---- */
+/* ---- the state ---- */
 
-static const char *const troubles[][2] = {
-    [SIGHT_MISSING] = {"catalogue-lost", "The data folder has no catalogue."},
-    [SIGHT_DAMAGED] = {"catalogue-damaged", "The catalogue is damaged."},
-    [SIGHT_BEHIND] = {"rolled-back", "The catalogue is older than the drives."},
-    [SIGHT_SOUND] = {
-        "majority-lost",
-        "Too few voting servers have an intact catalogue to form a quorum."}};
+/* The other states are explained by their finding, or by an error. */
+static const struct {
+    const char *state, *says;
+} explanations[] = {
+    {"well", "The server runs, and nothing needs to be recovered."},
+    {"stopped", "The server is stopped. Its catalogue is intact."},
+    {"no-store", "Nothing shows that these folders have ever held a store."},
+    {"catalogue-lost", "The data folder has no catalogue."},
+    {"catalogue-damaged", "The catalogue is damaged."},
+    {"rolled-back", "The catalogue is older than the drives."},
+    {"majority-lost",
+     "Too few voting servers have an intact catalogue to form a quorum."},
+    {"no-leader", "The catalogue has no leader."},
+    {"paused", "The store was restored or copied."},
+    {"diverged",
+     "This server's catalogue has diverged from the majority's (split brain). "
+     "Each side may have writes that the other lacks."},
+    {"outdated",
+     "Another server has a restored or recovered catalogue, which may lack "
+     "writes that this one has. If that was a mistake, undo it there instead, "
+     "by putting its DATA/meta.aside-N back."},
+};
 
-/* Chooses the way that loses least, when no other server can give a copy. */
-static void advise_rebuild(struct findings *f)
+static void explain(const struct findings *f, struct buf *out)
 {
+    const struct json_node *finding = f->diagnosis.finding;
     const struct sight *s = &f->seen->sight;
-    const struct prospect *p = &s->mirror;
-    /* A copy without entries is what a start after a rejoin has left. */
-    const struct sight *kept =
-        f->best != NULL                                     ? &f->best->sight
-        : s->state == SIGHT_BEHIND && s->own.last.index > 0 ? s
-                                                            : NULL;
-    bool mirror = p->status == 0 && (kept == NULL || kept->mirror.newer);
-    bool whole =
-        p->server.server == 0 ||
-        plan_has_every_write(p->server.index, p->server.applied, p->current);
-    uint64_t era = mirror ? p->era : kept != NULL ? kept->own.era : 0;
-    uint64_t entry = mirror         ? p->entry
-                     : kept != NULL ? kept->own.last.index
-                                    : 0;
-    bool copy =
-        f->copy_status != ERR_MISMATCH &&
-        (f->copy.era > era || (f->copy.era == era && f->copy.applied > entry));
 
-    if (f->others_run) {
-        say(f, "Stop the other servers, and run godwit diagnose again.");
-    } else if (p->status != 0 && s->unseen.text[0] != '\0') {
-        say(f, CORRECT_OWNER);
-        say(f, s->unseen.text);
-    } else if (p->status == ERR_MISMATCH ||
-               (p->status == ERR_DENIED && f->best == NULL)) {
-        say(f, p->why.text);
-    } else if (copy && f->copy_status != 0) {
-        say(f,
-            "Pass the copy's root key with --master-key, and run godwit "
-            "diagnose again.");
-    } else if (copy) {
-        mend(f, "Restore the copy. Later changes are lost.",
-             STRINGS("restore", "--from", f->from, "--force"));
-    } else if (mirror ? !s->has_mirror : kept != NULL && kept != s) {
-        say(f,
-            "Continue on another server, which has a better copy of the "
-            "catalogue.");
-    } else if (mirror && !whole &&
-               p->mirrors + s->others_empty < p->server.index) {
-        say(f,
-            "Other servers may have later writes: name all their drives with "
-            "--other-drive, and an empty folder for each that is lost.");
-    } else if (mirror) {
-        mend(f,
-             whole ? "Restore the catalogue from its mirror on the drives."
-                   : "Restore the catalogue from the remaining mirrors. The "
-                     "last writes may be lost.",
-             STRINGS("restore", "--from-drives", "--force",
-                     whole ? NULL : "--incomplete"));
-    } else if (kept != NULL) {
-        mend(f, "Continue with this catalogue. Changes that it lacks are lost.",
-             STRINGS("recover"));
-    } else {
-        say(f,
-            "No usable copy of the catalogue was found. Mount the disks, pass "
-            "the usual options, or name a backup with --from. If some drives "
-            "are older copies, try only those. If the server is new, start "
-            "it.");
-        if (f->server.cluster != NULL && f->server.peer.count == 0) {
-            say(f,
-                "If its cluster still runs, a start without --join would "
-                "create a second one. If its drives are lost too, remove this "
-                "server from the cluster with godwit node rm N --force on "
-                "another server. Then start it with --join and a token from "
-                "godwit token add.");
+    for (size_t i = 0; i < sizeof explanations / sizeof explanations[0]; i++) {
+        if (strcmp(explanations[i].state, f->diagnosis.state) == 0) {
+            buf_str(out, explanations[i].says);
+            return;
         }
     }
+    if (finding != NULL) {
+        if (answer_u64(finding, "server") != 0) {
+            answer_format(finding, "server {server:n}: ", out);
+        }
+        answer_format(
+            finding, answer_bool(finding, "alarm") ? "{title}" : "{says}", out);
+    } else if (s->state <= SIGHT_UNREADABLE) {
+        buf_str(out, s->why.text);
+    } else if (s->foreign.text[0] != '\0') {
+        buf_str(out, s->foreign.text);
+    } else {
+        buf_str(out, f->obstacle.text);
+    }
 }
+
+/* ---- the remedy ---- */
 
 /* Lets a server that has lost its identity join through one that runs. */
 static void advise_join(struct findings *f)
 {
-    const struct server_options *o = &f->server;
-    const char *own = o->advertise != NULL ? o->advertise : o->cluster,
-               *through = "ADDR:PORT";
+    const struct inspected_server *led = f->diagnosis.led;
+    const char *own = f->evidence.address, *through = "ADDR:PORT";
 
-    ANSWER_EACH (row, f->led->status.root, "cluster.servers") {
+    CHECK(led != NULL);
+    ANSWER_EACH (row, led->status, "cluster.servers") {
         if (answer_u64(row, "id") ==
-            answer_u64(f->led->status.root, "cluster.server")) {
+            answer_u64(led->status, "cluster.server")) {
             through = answer_text(row, "address");
         } else if (!f->seen->sight.has_drives && own != NULL &&
                    answer_is(row, "address", own) &&
@@ -400,229 +310,255 @@ static void advise_join(struct findings *f)
                  "unmounted, remove this server from the cluster.",
                  NULL,
                  STRINGS("godwit", "node", "rm", DECIMAL(answer_u64(row, "id")),
-                         "--force", "--data", f->led->data));
+                         "--force", "--data", led->data));
         }
     }
     step(f, "Create a join token.", NULL,
-         STRINGS("godwit", "token", "add", "--data", f->led->data));
+         STRINGS("godwit", "token", "add", "--data", led->data));
     step(f, "Start the server once with that TOKEN, and its usual options.",
          "start", STRINGS("--join", through, "--token", "TOKEN"));
 }
 
-static void advise_diverged(struct findings *f)
+static void advise_mount(struct findings *f)
 {
-    conclude(f, "diverged",
-             "This server's catalogue has diverged from the majority's (split "
-             "brain). Each side may have writes that the other lacks.");
-    say(f,
-        "To keep this server's history, stop all servers. Then run godwit "
-        "catalogue recover here, and godwit catalogue rejoin on the others.");
-    mend(f,
-         "To keep the majority's history, set this server's catalogue aside.",
-         STRINGS("rejoin"));
+    say(f, CORRECT_OWNER);
+    say(f, f->seen->sight.unseen.text);
 }
 
-static void advise_stopped(struct findings *f)
+/* A start that fails sends its reader here, so "start it" is not enough. */
+static void advise_start(struct findings *f)
 {
-    const struct sight *s = &f->seen->sight;
-    bool member =
-        s->member || s->mirror.server.server != 0 || f->other_data.count > 0;
-    bool outdated =
-        s->member && s->state >= SIGHT_BEHIND &&
-        ((f->best != NULL && f->best->sight.own.era > s->own.era) ||
-         (f->others_run && s->mirror.era > s->own.era) ||
-         (s->outdated && (f->others_run || f->other_data.count == 0)));
-    bool helped = member ? f->has_majority : s->state == SIGHT_SOUND;
-    struct err why = s->foreign;
-    int obstacle = why.text[0] != '\0' ? ERR_MISMATCH
-                   : !outdated && helped && s->state == SIGHT_SOUND
-                       ? store_obstacle(&f->server, s, &why)
-                       : 0;
-
-    /* A start that fails sends its reader here, so "start it" is not enough. */
-    if (obstacle == ERR_MISMATCH || obstacle == ERR_IO) {
-        conclude(f, obstacle == ERR_IO ? "unreadable" : "wrong-folders",
-                 why.text);
-        say(f, obstacle == ERR_IO ? CORRECT_OWNER : USUAL_FOLDERS);
-        return;
+    if (f->evidence.obstacle != 0) {
+        say(f, f->obstacle.text);
     }
-    if (s->diverged && !outdated) {
-        advise_diverged(f);
-        return;
+    if (f->seen->sight.unseen.text[0] != '\0') {
+        advise_mount(f);
     }
-    if (outdated) {
-        conclude(
-            f, "outdated",
-            "Another server has a restored or recovered catalogue, which may "
-            "lack writes that this one has. If that was a mistake, undo it "
-            "there instead, by putting its DATA/meta.aside-N back.");
-    } else if (helped && s->state == SIGHT_SOUND) {
-        conclude(f, "stopped",
-                 "The server is stopped. Its catalogue is intact.");
-    } else {
-        conclude(f, troubles[s->state][0], troubles[s->state][1]);
-    }
-    if (outdated || (helped && s->member && s->state == SIGHT_DAMAGED)) {
-        mend(f,
-             "Set its catalogue aside, so that it fetches a new copy from the "
-             "cluster.",
-             STRINGS("rejoin"));
-    } else if (!helped) {
-        advise_rebuild(f);
-    } else if (member && !s->member && f->led == NULL) {
-        say(f,
-            "Start the other servers, and then this one with --join and a "
-            "token from godwit token add, or with --peer. " NAME_OTHERS);
-    } else if (member && !s->member && f->server.peer.count == 0) {
-        advise_join(f);
-    } else {
-        if (obstacle != 0) {
-            say(f, why.text);
-        }
-        if (s->unseen.text[0] != '\0') {
-            say(f, CORRECT_OWNER);
-            say(f, s->unseen.text);
-        }
-        start(f);
-    }
+    start(f);
 }
 
-/* ---- a running server ---- */
-
-static void advise_stop(struct findings *f, const struct json_node *status,
-                        int trouble)
+static void advise_stop(struct findings *f)
 {
-    conclude(f, troubles[trouble][0], troubles[trouble][1]);
     step(f,
-         answer_is(status, "mirror.state", "off")
+         answer_is(f->seen->status, "mirror.state", "off")
              ? "Copy out the objects that no backup has, and stop the server."
              : "Stop the server.",
          "stop", NULL);
 }
 
-/* Most remedies are the finding's own. Those of a recovery need more steps. */
-static void advise_on(struct findings *f, const struct json_node *status,
-                      const char *state, const struct json_node *finding)
+static void warn_of_second_cluster(struct findings *f)
 {
-    if (strcmp(state, "rolled-back") == 0) {
-        advise_stop(f, status, SIGHT_BEHIND);
-    } else if (strcmp(state, "catalogue-damaged") == 0) {
-        advise_stop(f, status, SIGHT_DAMAGED);
-    } else if (strcmp(state, "no-leader") == 0 && !f->has_majority &&
-               f->other_data.count > 0) {
-        advise_stop(f, status, SIGHT_SOUND);
-    } else if (strcmp(state, "no-leader") == 0) {
-        conclude(f, state, "The catalogue has no leader.");
+    if (f->server.cluster != NULL && !f->evidence.has_peers) {
         say(f,
-            "Start the other servers, and wait. If their addresses have "
-            "changed, start this one with --join and another one's new "
-            "address. " NAME_OTHERS
-            " If a majority of the voters is permanently lost, with their "
-            "drives, recover the quorum with godwit catalogue recover. That "
-            "can lose the latest writes, so read godwit help catalogue first.");
-    } else if (strcmp(state, "paused") == 0) {
-        conclude(f, state, "The store was restored or copied.");
-        step(f,
-             "Check its contents, and then accept it permanently. If the "
-             "original store still runs, add --drill for a test restore.",
-             NULL,
-             STRINGS("godwit", "catalogue", "resume", "--yes", "--data",
-                     f->server.data));
-    } else {
-        struct buf says = {0};
-        if (answer_u64(finding, "server") != 0) {
-            answer_format(finding, "server {server:n}: ", &says);
-        }
-        answer_format(finding,
-                      answer_bool(finding, "alarm") ? "{title}" : "{says}",
-                      &says);
-        conclude(f, state, (const char *)says.data);
-        say(f, answer_text(finding, "todo"));
-        buf_free(&says);
-    }
-    if (strcmp(state, "lost") == 0) {
-        say(f,
-            "If they are lost for good, godwit explain --lost s3://BUCKET "
-            "lists the objects, and --heal fetches them from replicas. "
-            "Upload the others again, and delete their lost versions. A locked "
-            "version stays lost until its lock ends.");
+            "If it was a member of a cluster that still runs, a start without "
+            "--join would create a second one. If its drives are lost too, "
+            "remove this server from the cluster with godwit node rm N --force "
+            "on another server. Then start it with --join and a token from "
+            "godwit token add.");
     }
 }
 
-/* The cause comes first, but the operator must know what it costs. */
-static void mention_critical(struct findings *f, const struct json_node *list)
+static void advise_on_finding(struct findings *f)
 {
-    JSON_EACH (finding, list, "") {
+    CHECK(f->diagnosis.finding != NULL);
+    say(f, answer_text(f->diagnosis.finding, "todo"));
+}
+
+/* The cause comes first, but the operator must know what it costs. */
+static void advise_on_drive(struct findings *f)
+{
+    advise_on_finding(f);
+    JSON_EACH (finding, f->evidence.findings, "") {
         if (answer_is(finding, "severity", "critical")) {
             say(f, answer_text(finding, "title"));
         }
     }
 }
 
-static void advise_running(struct findings *f, const struct json_node *status)
+static void advise_heal(struct findings *f)
 {
-    struct answer translated = {0};
-    const struct json_node *list = status_findings(status, &translated);
-    struct running_state first = running_state(status, list);
+    advise_on_finding(f);
+    say(f,
+        "If they are lost for good, godwit explain --lost s3://BUCKET lists "
+        "the objects, and --heal fetches them from replicas. Upload the others "
+        "again, and delete their lost versions. A locked version stays lost "
+        "until its lock ends.");
+}
 
-    if (first.finding == NULL) {
-        conclude(f, first.name,
-                 "The server runs, and nothing needs to be recovered.");
-    } else {
-        advise_on(f, status, first.name, first.finding);
-        if (strcmp(first.name, "drive-down") == 0) {
-            mention_critical(f, list);
-        }
+static void advise_resume(struct findings *f)
+{
+    step(f,
+         "Check its contents, and then accept it permanently. If the original "
+         "store still runs, add --drill for a test restore.",
+         NULL,
+         STRINGS("godwit", "catalogue", "resume", "--yes", "--data",
+                 f->server.data));
+}
+
+static void advise_on_mirror(struct findings *f)
+{
+    say(f, f->seen->sight.mirror.why.text);
+}
+
+static void advise_backup(struct findings *f)
+{
+    mend(f, "Restore the copy. Later changes are lost.",
+         STRINGS("restore", "--from", f->from, "--force"));
+}
+
+static void advise_majority_history(struct findings *f)
+{
+    mend(f,
+         "To keep the majority's history, set this server's catalogue aside.",
+         STRINGS("rejoin"));
+}
+
+/* Each part of a remedy is optional. */
+static const struct wording {
+    const char *say;
+    const char *verb[5]; /* the words after "godwit catalogue", and a NULL */
+    void (*then)(struct findings *f);
+} remedies[] = {
+    [REMEDY_OF_FINDING] = {.then = advise_on_finding},
+    [REMEDY_FIX_DRIVE] = {.then = advise_on_drive},
+    [REMEDY_HEAL] = {.then = advise_heal},
+    [REMEDY_UNDO_RESTORE] =
+        {.say = "The restored catalogue cannot find data that has moved since. "
+                "To get it back, do not resume, and empty no drive: stop all "
+                "servers, and put each one's DATA/meta.aside-N back.",
+         .then = advise_heal},
+    [REMEDY_RESUME] = {.then = advise_resume},
+    [REMEDY_STOP] = {.then = advise_stop},
+    [REMEDY_START_VOTERS] =
+        {.say = "Start the other servers, and wait. If their addresses have "
+                "changed, start this one with --join and another one's new "
+                "address. " NAME_OTHERS
+                " If a majority of the voters is permanently lost, with their "
+                "drives, recover the quorum with godwit catalogue recover. "
+                "That can lose the latest writes, so read godwit help "
+                "catalogue first."},
+    [REMEDY_WAIT] = {.say = "Wait, and read the server's log."},
+    [REMEDY_FIX_ACCESS] = {.say = CORRECT_OWNER},
+    [REMEDY_FIX_OPTIONS] =
+        {.say = "Pass the server's usual --data and --drive options, with an "
+                "empty folder for each lost drive. If a start with the wrong "
+                "options has made the data folder, move that folder away."},
+    [REMEDY_FIRST_START] =
+        {.say = "If the server is new, correct what its start has reported, "
+                "such as a port that is in use, and start it again. If it has "
+                "run before, mount its disks, pass its usual options, or name "
+                "a backup with --from.",
+         .then = warn_of_second_cluster},
+    [REMEDY_CHOOSE_HISTORY] =
+        {.say = "To keep this server's history, stop all servers. Then run "
+                "godwit catalogue recover here, and godwit catalogue rejoin on "
+                "the others.",
+         .then = advise_majority_history},
+    [REMEDY_REJOIN] = {.say = "Set its catalogue aside, so that it fetches a "
+                              "new copy from the cluster.",
+                       .verb = {"rejoin"}},
+    [REMEDY_START_OTHERS] =
+        {.say = "Start the other servers, and then this one with --join and a "
+                "token from godwit token add, or with --peer. " NAME_OTHERS},
+    [REMEDY_JOIN] = {.then = advise_join},
+    [REMEDY_START] = {.then = advise_start},
+    [REMEDY_STOP_OTHERS] =
+        {.say = "Stop the other servers, and run godwit diagnose again."},
+    [REMEDY_MOUNT_DRIVE] = {.then = advise_mount},
+    [REMEDY_FIX_MIRROR] = {.then = advise_on_mirror},
+    [REMEDY_PASS_BACKUP_KEY] =
+        {.say = "Pass the copy's root key with --master-key, and run godwit "
+                "diagnose again."},
+    [REMEDY_RESTORE_BACKUP] = {.then = advise_backup},
+    [REMEDY_USE_OTHER_SERVER] = {.say = "Continue on another server, which has "
+                                        "a better copy of the catalogue."},
+    [REMEDY_NAME_DRIVES] =
+        {.say =
+             "Other servers may have later writes: name all their drives with "
+             "--other-drive, and an empty folder for each that is lost."},
+    [REMEDY_RESTORE_MIRROR] =
+        {.say = "Restore the catalogue from its mirror on the drives.",
+         .verb = {"restore", "--from-drives", "--force"}},
+    [REMEDY_RESTORE_PARTIAL_MIRROR] =
+        {.say = "Restore the catalogue from the remaining mirrors. The last "
+                "writes may be lost.",
+         .verb = {"restore", "--from-drives", "--force", "--incomplete"}},
+    [REMEDY_RECOVER] =
+        {.say = "Continue with this catalogue. Changes that it lacks are lost.",
+         .verb = {"recover"}},
+    [REMEDY_FIND_COPY] =
+        {.say = "No usable copy of the catalogue was found. Mount the disks, "
+                "pass the usual options, or name a backup with --from. If some "
+                "drives are older copies, try only those. If the server is "
+                "new, start it.",
+         .then = warn_of_second_cluster},
+};
+
+static void write_remedy(struct findings *f)
+{
+    const struct wording *r;
+
+    CHECK(f->diagnosis.remedy < sizeof remedies / sizeof remedies[0]);
+    r = &remedies[f->diagnosis.remedy];
+    json_write_array(f->w, "next");
+    if (r->verb[0] != NULL) {
+        mend(f, r->say, r->verb);
+    } else if (r->say != NULL) {
+        say(f, r->say);
     }
-    answer_free(&translated);
+    if (r->then != NULL) {
+        r->then(f);
+    }
+    json_write_end(f->w);
 }
 
 /* ---- the command ---- */
 
-static void advise(struct findings *f)
+static void write_ways(struct findings *f)
 {
     const struct sight *own = &f->seen->sight;
 
     json_write_array(f->w, "ways");
-    for (size_t i = 0; i <= f->other_data.count; i++) {
-        struct seen *s = &f->seen[i];
-        look_at(f, i == 0 ? f->server.data : f->other_data.items[i - 1], s);
-        way(f, s->data,
-            s->status.root != NULL || s->sight.state >= SIGHT_BEHIND
-                ? NULL
-                : s->sight.why.text,
-            s->status.root != NULL
-                ? answer_u64(s->status.root, "catalogue.applied_index")
-                : s->sight.own.last.index,
-            0);
+    for (size_t i = 0; i < f->evidence.server_count; i++) {
+        const struct inspected_server *s = &f->seen[i];
+        if (s->status != NULL) {
+            way(f, s->data, NULL,
+                answer_u64(s->status, "catalogue.applied_index"), 0);
+        } else {
+            way(f, s->data,
+                s->sight.state >= SIGHT_BEHIND ? NULL : s->sight.why.text,
+                s->sight.own.last.index, 0);
+        }
     }
     if (own->state != SIGHT_RUNNING) {
         way(f, "mirror", own->mirror.status == 0 ? NULL : own->mirror.why.text,
             own->mirror.entry, own->mirror.as_of_ms);
     }
     if (f->from != NULL) {
-        struct err why;
-        f->copy_status = store_check_copy(&f->server, own, &f->copy, &why);
-        way(f, f->from, f->copy_status == 0 ? NULL : why.text, f->copy.applied,
-            f->copy.made_ms);
+        way(f, f->from,
+            f->evidence.backup_status == 0 ? NULL : f->copy_refusal.text,
+            f->copy.applied, f->copy.made_ms);
     }
     json_write_end(f->w);
-    count_voters(f);
-    if (f->seen->status.root != NULL) {
-        advise_running(f, f->seen->status.root);
-    } else if (own->state > SIGHT_UNREADABLE) {
-        advise_stopped(f);
-    } else {
-        conclude(f, own->state == SIGHT_RUNNING ? "not-ready" : "unreadable",
-                 own->why.text);
-        say(f, own->state == SIGHT_RUNNING ? "Wait, and read the server's log."
-                                           : CORRECT_OWNER);
-    }
 }
 
-static void print_advice(const struct json_node *json)
+static void advise(struct findings *f)
 {
-    answer_print(json, "{state}: {says}\n\n");
+    struct buf says = {0};
+
+    gather_evidence(f);
+    f->diagnosis = diagnosis_of(&f->evidence);
+    write_ways(f);
+    explain(f, &says);
+    cli_write_texts(f->w, STRINGS("state", f->diagnosis.state, "says",
+                                  (const char *)says.data));
+    write_remedy(f);
+    buf_free(&says);
+}
+
+static void print_ways(const struct json_node *json)
+{
+    putchar('\n');
     ANSWER_EACH (w, json, "ways") {
         answer_print(w, answer_is(w, "way", "mirror") ? "The copy in the mirror"
                                                       : "The copy in {way}");
@@ -632,6 +568,14 @@ static void print_advice(const struct json_node *json)
                    : " cannot be used: {why_not}");
         answer_print_set(w, ", as of {as_of_ms:time} UTC");
         putchar('\n');
+    }
+}
+
+static void print_advice(const struct json_node *json)
+{
+    answer_print(json, "{state}: {says}\n");
+    if (!answer_is(json, "state", "no-store")) {
+        print_ways(json);
     }
     ANSWER_EACH (s, json, "next") {
         const char *before = "\n    ";
@@ -671,6 +615,7 @@ static int run(int argc, char **argv)
     rc = rc == 0 ? folders_check(&f.server, &err) : rc;
     rc = rc == 0 && f.from != NULL ? look_at_copy(&f, &err) : rc;
     f.seen = mem_calloc(f.other_data.count + 1, sizeof *f.seen);
+    f.statuses = mem_calloc(f.other_data.count + 1, sizeof *f.statuses);
     if (rc == 0) {
         advise(&f);
         json_write_finish(&w);
@@ -678,8 +623,10 @@ static int run(int argc, char **argv)
         answer_show(&f.common, &a, print_advice);
     }
     for (size_t i = 0; i <= f.other_data.count; i++) {
-        answer_free(&f.seen[i].status);
+        answer_free(&f.statuses[i]);
     }
+    answer_free(&f.translated);
+    free(f.statuses);
     free(f.seen);
     answer_free(&a);
     config_free((const void *)rows.data, &f);

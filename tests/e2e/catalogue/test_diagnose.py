@@ -7,6 +7,7 @@ import glob
 import os
 import shlex
 import shutil
+import socket
 import subprocess
 
 import pytest
@@ -416,3 +417,13 @@ def test_a_catalogue_behind_a_link_is_not_left_behind(s, tmp):
     os.rename(s.data + "/meta", tmp + "/elsewhere")
     os.symlink(tmp + "/elsewhere", s.data + "/meta")
     s.start().cli(*erase)
+
+
+@pytest.mark.parametrize("option", [["--listen"], ["--listen", "127.0.0.1:0", "--cluster"]])
+def test_a_new_server_whose_port_is_taken_has_lost_nothing(tmp, option):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        options = "--data", f"{tmp}/new", *option, f"127.0.0.1:{taken.getsockname()[1]}"
+        assert "already in use" in run_godwit("server", *options).stderr
+        advice = diagnose(*options)
+    assert (advice["state"], commands(advice)) == ("no-store", [])
+    assert "port that is in use" in said(advice)
