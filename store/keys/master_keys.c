@@ -19,6 +19,7 @@
 #include "crypto/aead.h"
 #include "crypto/prim.h"
 #include "crypto/root_key.h"
+#include "meta/meta_rebuild.h"
 #include "meta/propose.h"
 #include "meta/tables/keys/command_master_key.h"
 #include "meta/tables/users/meta_user.h"
@@ -793,23 +794,40 @@ static void fetch_roots(struct store *store, struct root_keys *out)
     buf_wipe(&keys);
 }
 
-/* The keys are stored only if they open the master keys. */
+/* The keys are stored only if they open the master keys. Those in the file stay
+ * in front, so that a restore can be undone until the next rotation. */
 static int get_from_others(struct store *store, const char *path,
                            struct err *err)
 {
     struct root_keys roots = {.count = 0};
-    int rc;
+    int rc = root_keys_load(path, NULL, &roots, err);
+    size_t had = roots.count;
 
+    if (rc != 0 && rc != ERR_NOT_FOUND) {
+        return rc;
+    }
     fetch_roots(store, &roots);
     master_keys_use(store, &roots);
     rc = judge_start(store, err);
-    if (rc == 0 && roots.count > 0 && fs_lacks(path)) {
+    if (rc == 0 && roots.count > had && (had > 0 || fs_lacks(path))) {
         rc = root_keys_save(path, &roots, err);
         log_line(LOG_WARN, "the root key was missing; another server gave it",
                  "path", path, NULL);
     }
     mem_wipe(&roots, sizeof roots);
     return rc;
+}
+
+/* A catalogue that was set aside explains a key that does not fit. Without one,
+ * the key may be another store's, which a rotation here would destroy. */
+static bool has_rejoined(const struct store *store)
+{
+    char *dir = mem_printf("%s/meta", store->options->data), *aside = NULL;
+    bool found = meta_find_aside(dir, &aside, NULL) == 0 && aside != NULL;
+
+    free(aside);
+    free(dir);
+    return found;
 }
 
 /* Does nothing unless the catalogue certainly has no master key. */
@@ -853,7 +871,8 @@ int master_keys_begin(struct store *store, struct err *err)
     }
     own = root_source_own(store);
     rc = judge_start(store, err);
-    if (rc == ERR_NOT_FOUND && store->cluster != NULL && own != NULL) {
+    if (store->cluster != NULL && own != NULL &&
+        (rc == ERR_NOT_FOUND || (rc == ERR_MISMATCH && has_rejoined(store)))) {
         rc = get_from_others(store, own, err);
     }
     if (rc == 0) {

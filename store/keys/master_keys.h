@@ -60,9 +60,10 @@ void master_keys_free(struct master_keys *k); /* wipes; accepts NULL */
 int master_keys_load(struct store *store, bool make, struct err *err);
 /* Creates the master key "s3" if needed, and checks that the root keys can
  * decrypt the stored master keys. Call it once the catalogue is readable. A
- * member of a cluster that has no key file asks the other servers for the keys.
- * The call blocks. Returns ERR_NOT_FOUND if root keys are needed but missing,
- * and ERR_MISMATCH if the root keys are wrong. */
+ * member of a cluster asks the other servers for the keys if it has no key
+ * file, or has rejoined a catalogue with another key. The call blocks. Returns
+ * ERR_NOT_FOUND if root keys are needed but missing, and ERR_MISMATCH if the
+ * root keys are wrong. */
 int master_keys_begin(struct store *store, struct err *err);
 
 /* Copies the current root key to @out, which the caller must wipe. Returns

@@ -58,12 +58,28 @@ static void give(void *arg, struct buf *out)
     mem_wipe(&own, sizeof own);
 }
 
+static bool knows_master_keys(struct store *store)
+{
+    struct master_roots own;
+    bool knows;
+
+    master_keys_roots(store, &own);
+    knows = own.is_needed;
+    mem_wipe(&own, sizeof own);
+    return knows;
+}
+
 static int give_stored(void *arg, struct buf *out, struct err *err)
 {
     if (root_source_is_provided(arg)) {
         return err_set(err, ERR_PRECONDITION,
                        "the operator provides its root key, so provide it here "
                        "in the same way");
+    }
+    /* After a rejoin, this server's key may be as wrong as the asker's. */
+    if (!knows_master_keys(arg)) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "it has no copy of the catalogue yet");
     }
     if (has(arg)) {
         give(arg, out);

@@ -2,6 +2,7 @@
 import pathlib
 
 from rig.cluster.cluster import Cluster, persist
+from rig.server import run_godwit
 from rig.util import eventually
 
 S3 = [("x-amz-server-side-encryption", "AES256")]
@@ -64,3 +65,29 @@ def test_lost_files_come_back_and_a_lost_key_is_replaced(tmp_path):
         restart(two, [])
         persist(lambda: two.raw().put("bkt", "new", b"new", S3))
         assert persist(lambda: one.raw().get("bkt", "new")).body == b"new"
+
+
+def test_servers_that_rejoin_get_the_earlier_key_and_keep_the_later_one(tmp_path):
+    def catalogue(member, *words):
+        done = run_godwit("catalogue", *words, "--data", member.data)
+        assert done.returncode == 0, done
+
+    with Cluster(3, flags=["--drives", "2"]) as c:
+        *others, restored = c.members  # the others ask each other first
+        persist(lambda: restored.raw().request("PUT", "bkt"))
+        persist(lambda: restored.raw().put("bkt", "k", b"secret", S3))
+        c.settle()
+        catalogue(restored, "backup", "--output", f"{tmp_path}/backup")
+        earlier = key_file(restored).read_text()
+        (tmp_path / "key").write_text(earlier)
+        assert restored.cli("kms", "root", "rotate").returncode == 0
+        eventually(lambda: all(len(key_file(m).read_text().split()) == 1 for m in c.members), timeout=120)
+        c.kill_all()
+        later = key_file(restored).read_text()
+        catalogue(restored, "restore", "--from", f"{tmp_path}/backup", "--force", "--master-key", f"{tmp_path}/key")
+        for member in others:
+            catalogue(member, "rejoin", "--yes")
+        c.start_all()
+        for member in others:
+            assert persist(lambda: member.raw().get("bkt", "k")).body == b"secret"
+            assert key_file(member).read_text() == later + earlier
