@@ -128,9 +128,11 @@ static void set_removed(struct cluster *c, bool removed)
     }
     if (removed) {
         log_line(LOG_ERROR, "this server was removed from the cluster", "err",
-                 "it no longer serves requests. Stop it; to add it again, use "
-                 "an empty folder and a new token. If it has returned with "
-                 "another data folder, this one is void",
+                 "it no longer serves requests. Stop it. If the cluster was "
+                 "restored, its drives may have the only shards, so keep them "
+                 "until all objects can be read. To add it again, use other "
+                 "folders and a new token. If it has returned with another "
+                 "data folder, this one is void",
                  NULL);
     } else {
         log_line(LOG_INFO, "this server is a member of the cluster again",

@@ -34,7 +34,9 @@ static const struct meta_server *find_server(const struct meta_registry *r,
         if (s == NULL) {
             err_set(err, ERR_MISMATCH,
                     "the catalogue does not know drive %u, so it is older "
-                    "than that drive: pass an empty folder instead",
+                    "than that drive, which may have the only copy of some "
+                    "shards: keep its contents. If objects cannot be read, "
+                    "undo the restore. Otherwise pass another, empty folder",
                     (unsigned)id);
             return NULL;
         }

@@ -665,7 +665,9 @@ static int survey_all(const struct meta_rebuild *r, struct survey *s,
             &s->report,
             "No catalogue here shows what happened after %s. Later "
             "erasures, removals of users and keys, locks and legal holds "
-            "are undone: repeat them from your own records.\n",
+            "are undone: repeat them from your own records. Data may have "
+            "moved since, so empty no drive until godwit verify has found all "
+            "objects.\n",
             when);
     }
     return rc;

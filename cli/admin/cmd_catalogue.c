@@ -455,7 +455,8 @@ static int restore(struct options *o, struct err *err)
             printf(
                 "on each other server: stop it, run godwit catalogue rejoin "
                 "--data DIR --yes, and start it; one that has lost DIR needs "
-                "--join and a new token instead\n");
+                "--join and a new token instead; leave one that joined after "
+                "that time stopped, and keep its drives\n");
         }
         printf(PAUSED_TEXT);
     }

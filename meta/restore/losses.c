@@ -114,6 +114,11 @@ static const struct loss_kind kinds[] = {
     {"buckets that get their old policy, lock or other settings back", OF_NEWER,
      false, "SELECT name, name, " SETTINGS " FROM bucket b",
      "SELECT 1 FROM bucket b WHERE name = ?1 AND ?2 IS NOT " SETTINGS},
+    {"new servers that are no members any more", OF_NEWER, false,
+     "SELECT name, id FROM server WHERE state <> 2",
+     NONE("server WHERE id = ?1")},
+    {"new drives that are forgotten", OF_NEWER, false,
+     "SELECT id, id FROM drive WHERE state <> 2", NONE("drive WHERE id = ?1")},
     {"new buckets that are lost", OF_NEWER, false,
      "SELECT name, name FROM bucket", NONE("bucket WHERE name = ?1")},
     {"new users that are lost", OF_NEWER, false, "SELECT name, name FROM user",
@@ -149,6 +154,14 @@ _Static_assert(sizeof kinds / sizeof kinds[0] == LOSS_KINDS, "a sum for each");
 /* Their rows above. */
 enum { KEYS_KIND = 1, RULES_KIND, LISTED_AGAIN_KIND = LOSS_KINDS - 1 };
 
+#define UNCHANGED "unchanged versions that become unreadable, because "
+static const char *const unreadable_kinds[UNREADABLE_CAUSES] = {
+    [UNREADABLE_SHARDS_MOVED] = UNCHANGED "their shards are on other drives",
+    [UNREADABLE_DATA_REPLACED] = UNCHANGED
+    "they were recoded, resealed, repacked or moved to a storage class",
+    [UNREADABLE_ROOT_KEY] = UNCHANGED "the earlier root key was not given",
+};
+
 struct sum {
     uint64_t *count;
     struct buf *names;
@@ -157,11 +170,8 @@ struct sum {
     size_t kind;
 };
 
-static bool add_row(void *arg, sqlite3_stmt *row)
+static void add_name(const struct sum *s, const char *name)
 {
-    const struct sum *s = arg;
-    const char *name = (const char *)sqlite3_column_text(row, 0);
-
     if (name != NULL && *s->count < NAMES_MAX) {
         size_t at = s->names->len;
         buf_printf(s->names, "%s%.*s", at > 0 ? ", " : "", NAME_BYTES_MAX,
@@ -174,6 +184,11 @@ static bool add_row(void *arg, sqlite3_stmt *row)
         buf_str(s->names, " and more");
     }
     ++*s->count;
+}
+
+static bool add_row(void *arg, sqlite3_stmt *row)
+{
+    add_name(arg, (const char *)sqlite3_column_text(row, 0));
     return true;
 }
 
@@ -296,20 +311,65 @@ int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
     return first;
 }
 
+static void add_unreadable(void *arg, enum unreadable_cause cause,
+                           const char *name)
+{
+    struct losses *l = arg;
+
+    add_name(&(struct sum){.count = &l->unreadable_count[cause],
+                           .names = &l->unreadable_names[cause]},
+             name);
+}
+
+int losses_add_unreadable(struct losses *l, unsigned partition,
+                          struct meta_db *newer, struct meta_db *backup,
+                          struct err *err)
+{
+    stage_begin("finding what could not be read afterwards");
+    if (partition == 0) {
+        int rc =
+            unreadable_begin(&l->unreadable, newer, backup, l->keys.roots, err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return unreadable_find(&l->unreadable, newer, backup, add_unreadable, l,
+                           err);
+}
+
+static void print_sum(const char *what, uint64_t count, const struct buf *names,
+                      struct buf *out)
+{
+    if (count == 0) {
+        return;
+    }
+    buf_printf(out, "  %s: %llu", what, (unsigned long long)count);
+    if (names->len > 0) {
+        buf_printf(out, " (%s)", (const char *)names->data);
+    }
+    buf_char(out, '\n');
+}
+
 bool losses_print(const struct losses *l, struct buf *out)
 {
     size_t before = out->len;
 
+    for (size_t i = 0; i < UNREADABLE_CAUSES; i++) {
+        print_sum(unreadable_kinds[i], l->unreadable_count[i],
+                  &l->unreadable_names[i], out);
+    }
     for (size_t i = 0; i < LOSS_KINDS; i++) {
-        if (l->count[i] == 0) {
-            continue;
-        }
-        buf_printf(out, "  %s: %llu", kinds[i].what,
-                   (unsigned long long)l->count[i]);
-        if (l->names[i].len > 0) {
-            buf_printf(out, " (%s)", (const char *)l->names[i].data);
-        }
-        buf_char(out, '\n');
+        print_sum(kinds[i].what, l->count[i], &l->names[i], out);
+    }
+    if (l->unreadable.lacks_root_key) {
+        buf_str(out,
+                "  The root key was replaced. Pass the earlier one with "
+                "--master-key.\n");
+    }
+    if (l->unreadable.has_moved) {
+        buf_str(out,
+                "  The layout has changed. Empty no server or drive, because "
+                "it may have the only copy of a shard.\n");
     }
     return out->len > before;
 }
@@ -319,4 +379,8 @@ void losses_free(struct losses *l)
     for (size_t i = 0; i < LOSS_KINDS; i++) {
         buf_free(&l->names[i]);
     }
+    for (size_t i = 0; i < UNREADABLE_CAUSES; i++) {
+        buf_free(&l->unreadable_names[i]);
+    }
+    unreadable_free(&l->unreadable);
 }

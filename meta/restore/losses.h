@@ -10,23 +10,32 @@
 
 #include "base/buf.h"
 #include "meta/meta_rebuild.h"
+#include "meta/restore/unreadable.h"
 
 struct err;
 struct meta_db;
 
-#define LOSS_KINDS 25
+#define LOSS_KINDS 27
 
 /* The sums over all partitions. They start zeroed. */
 struct losses {
     struct meta_rebuild_keys keys; /* the caller's input */
     uint64_t count[LOSS_KINDS];
     struct buf names[LOSS_KINDS]; /* the first few */
+    struct unreadable unreadable;
+    uint64_t unreadable_count[UNREADABLE_CAUSES];
+    struct buf unreadable_names[UNREADABLE_CAUSES];
 };
 
 /* Adds the losses in one @partition. It goes on after an error, and returns the
  * first. */
 int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
                struct meta_db *backup, struct err *err);
+/* Adds the unchanged versions that become unreadable. Call it for the first
+ * @partition first. Here, @newer need not continue @backup. */
+int losses_add_unreadable(struct losses *l, unsigned partition,
+                          struct meta_db *newer, struct meta_db *backup,
+                          struct err *err);
 /* Appends an indented line for each kind of loss. Returns false if there is
  * none. */
 bool losses_print(const struct losses *l, struct buf *out);

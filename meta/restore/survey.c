@@ -67,6 +67,8 @@ static void compare(struct survey *s, struct visit *v, unsigned partition,
     era_used_add(&s->used[partition], &old->db);
     continues = survivor_continues(old, made);
     note(v, undone_add(s->undone, &old->db, made, continues, &err), &err);
+    note(v, losses_add_unreadable(&v->losses, partition, &old->db, made, &err),
+         &err);
     if (continues) {
         v->continues = true;
         note(v, losses_add(&v->losses, partition, &old->db, made, &err), &err);

@@ -17,6 +17,8 @@ from rig.cluster import cluster as cluster_module
 from rig import server as server_module
 from rig.cluster.cluster import Cluster
 from rig.storage.advised import diagnose, follow
+from rig.storage.mistakes import assert_has, fill, undo_restore
+from rig.storage.restore_report import failing, unreadable
 from rig.util import eventually
 
 ON_DISK = True  # for tests/run.py
@@ -292,3 +294,25 @@ def test_a_server_that_rejoins_brings_the_removals_that_the_survivor_missed(thre
     answers = [answer(third, keys_of(name)) for name in ("dismissed", "again", "renamed")]
     assert answers + [answer(third, keys_of("leaver"), bucket="own")] == [GONE, "OK", "OK", DENIED]
     assert not os.path.exists(f"{first.data}/revoke-again")
+
+
+def test_a_restore_counts_the_objects_whose_shards_a_new_server_has(tmp_path):
+    with Cluster(1, flags=["--drives", "6", "--partitions", "2"]) as c:
+        first, = c.members
+        assert first.raw().request("PUT", "bkt").status == 200
+        bodies = fill(first, "large", 3, 300_000) | fill(first, "inline", 1, 10)
+        catalogue("backup", "--data", first.data, "--output", f"{tmp_path}/backup")
+        second = c.add("later").start(first.peer_address, first.token())
+        c.spread()
+        eventually(lambda: sum(drive["shards"] for drive in first.status()["drives"]) == 9, timeout=120)
+        c.kill_all()
+        counted, report = unreadable(first, tmp_path / "backup")
+        assert "no members any more: 1" in report and "Empty no server" in report
+        assert counted == failing(first.start(), bodies) == set(bodies) - {"inline0"}
+        eventually(lambda: "empty no drive" in str(diagnose("--data", first.data)), timeout=120)
+
+        first.stop()
+        undo_restore(first.data)
+        c.start_all()
+        eventually(lambda: not failing(second, bodies), timeout=120)
+        assert_has(second, bodies)

@@ -69,12 +69,6 @@ EXPECTED = {
         Entry("A restart forgets a drive's damage, and a single server gives up no drive that seems sound.",
               "a drive that has shown damage cannot", "servers=single.*; rot_drive.*; restart"),
     ],
-    "restores after a change of servers or keys": [
-        Entry("The dry run of a restore does not know the reasons of the alarm backup-needed.",
-              "a dry run hides that the restore of an outdated backup", "; restore [^;]*$"),
-        Entry("Servers that rejoin a restored cluster do not get its earlier root key.",
-              "a server does not become ready: .*root key", "; rotate_root_key.*; restore[^;]*$"),
-    ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
               "the agent does not start without its watched folder", during("pull_card")),

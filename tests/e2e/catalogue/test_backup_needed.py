@@ -1,13 +1,15 @@
 """Goal: `status` says that a new backup is needed exactly while there is a backup
-that a restore could not rely on.
+that a restore could not rely on, and the restore counts the objects that it would lose.
 
 Method: a server is backed up, running or stopped. Then objects are recoded, the
 layout changes or the root key is replaced, and the alarm is watched."""
 import json
+import shutil
 
 import pytest
 
 from rig.server import run_godwit
+from rig.storage.restore_report import failing, unreadable
 from rig.util import blob, eventually
 
 ALARM = 'godwit_alarm{kind="backup-needed"}'
@@ -91,3 +93,38 @@ def test_a_restored_catalogue_knows_the_backup_that_it_came_from(s, tmp_path):
     assert s.raw().put("bkt", "wide", blob(300000),
                        {"x-amz-storage-class": "WIDE"}).status == 200
     await_alarm(s, "Since the last backup, objects were moved to a storage class")
+
+
+@pytest.mark.parametrize("delay, lost", [("1h", set()), ("100ms", {"k", "sealed"})])
+def test_a_restore_counts_rewritten_objects_once_their_old_data_is_gone(make_server, tmp_path, delay, lost):
+    s = make_server("--partitions", "3", "--segment-bytes", "16MiB", "--gc-interval", "100ms", "--gc-delay", delay)
+    old, new = (s.cli("identity", "create", "--output", f"{tmp_path}/{name}").stdout.decode().strip()
+                for name in ("old", "new"))
+    (tmp_path / "text").write_bytes(blob(300000))
+    sealed = s.cli("seal", f"{tmp_path}/text", "--output", "-", "-r", old).stdout
+    for bucket, keys in ("bkt", ("k", "deleted")), ("other", ("sealed", "same")):
+        assert s.raw().request("PUT", bucket).status == 200
+        for key in keys:
+            assert s.raw().put(bucket, key, sealed).status == 200
+    back_up(s, tmp_path / "backup")
+    assert s.raw().delete("bkt", "deleted").status == 204
+    recode(s, "2+1")
+    s.cli("reseal", "s3://other/sealed", "--identity", f"{tmp_path}/old", "--identity", f"{tmp_path}/new", "-r", new)
+    eventually(lambda: not lost or s.metrics()["godwit_catalogue_garbage"] == 0, timeout=120)
+    s.stop()
+    assert unreadable(s, tmp_path / "backup")[0] == lost
+    s.start()
+    assert failing(s, ["k"]) | failing(s, ["sealed", "same"], "other") == lost
+
+
+def test_a_restore_counts_what_needs_the_earlier_root_key(s, tmp_path):
+    assert s.raw().put("bkt", "secret", b"text", {"x-amz-server-side-encryption": "AES256"}).status == 200
+    s.stop()
+    earlier = shutil.copy(f"{s.data}/master.key", tmp_path)
+    s.cli("catalogue", "backup", "--data", s.data, "--output", f"{tmp_path}/plain", "--master-key", "none")
+    s.start().cli("kms", "root", "rotate")
+    eventually(lambda: len(open(f"{s.data}/master.key").readlines()) == 1, timeout=120)
+    s.stop()
+    assert unreadable(s, tmp_path / "plain")[0] == {"secret"}
+    assert unreadable(s, tmp_path / "plain", "--master-key", earlier)[0] == set()
+    assert not failing(s.start(), ["k", "secret"])

@@ -170,7 +170,10 @@ def test_a_restored_catalogue_reads_what_was_moved_since(make_server, tmp_path, 
     eventually(lambda: metric(s, GARBAGE) == 0, timeout=120,
                what="the old chunks are deleted")
     slots = explain(s, key)["chunks"][0]["shards"]  # the first has the index
+    s.cli("class", "add", "WIDE", "--ec", "5+1")  # a new layout makes the restore examine each object
     s.stop()
+    said = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "backup"), "--dry-run").stdout
+    assert "has moved" in said and "become unreadable" not in said, said
     shutil.rmtree(f"{s.data}/meta")
     restored = run_godwit("catalogue", "restore", "--data", s.data, "--from",
                           str(tmp_path / "backup"))

@@ -176,6 +176,12 @@ def test_a_restore_names_the_objects_that_have_moved_since(store, tmp):
     said = run_godwit("catalogue", "restore", "--data", store.server.data, "--from",
                       f"{tmp}/backup", "--dry-run").stdout
     assert "may be unreadable: 1 (photos/cold)" in said, said
+    store.server.start()
+    wait(lambda: store.server.metrics()["godwit_catalogue_garbage"] == 0)
+    store.server.stop()
+    said = run_godwit("catalogue", "restore", "--data", store.server.data, "--from",
+                      f"{tmp}/backup", "--dry-run").stdout
+    assert "moved to a storage class: 1 (photos/cold)" in said, said
 
 
 def test_objects_move_out_unseen_and_read_back(store, vault):
