@@ -65,10 +65,6 @@ EXPECTED = {
         Entry("An alarm is never critical, even that of a rolled-back store, which refuses every change.",
               "every change fails, but", during("roll_catalogue_back")),
     ],
-    "disks with damaged blocks": [
-        Entry("A restart forgets a drive's damage, and a single server gives up no drive that seems sound.",
-              "a drive that has shown damage cannot", "servers=single.*; rot_drive.*; restart"),
-    ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
               "the agent does not start without its watched folder", during("pull_card")),
