@@ -9,7 +9,6 @@
 #include "meta/tables/replication/meta_link.h"
 #include "store/links/link_transfer.h"
 
-#define AGAIN_MAX_MS 3600000
 /* A change that waits for another site to pass it on does so for over an hour.
  * That site may not be able to send it. */
 #define LATER_MAX_MS 4000
@@ -61,7 +60,7 @@ void link_result_command(const struct link_result *r, struct buf *out)
             clock_real_ms() +
             rng_pause_ms(row->fails % ONE_LATER, LINK_AGAIN_MIN_MS,
                          link_result_is_outage(r->rc) ? LINK_OUTAGE_AGAIN_MAX_MS
-                                                      : AGAIN_MAX_MS);
+                                                      : LINK_AGAIN_MAX_MS);
     }
     COMMAND(out, OWED_TOLD, .bucket = bytes_of(r->bucket), .owed = told);
 }

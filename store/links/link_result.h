@@ -13,6 +13,7 @@ struct err;
 struct meta_owed;
 
 #define LINK_AGAIN_MIN_MS 1000
+#define LINK_AGAIN_MAX_MS 3600000
 #define LINK_OUTAGE_AGAIN_MAX_MS 60000 /* while the remote takes nothing */
 #define LINK_LATER_MIN_MS 250
 

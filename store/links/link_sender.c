@@ -78,6 +78,9 @@ struct lane {
     uint32_t format;      /* of the cluster, likewise */
     uint64_t term, begun; /* others may have sent what is older */
     struct link_shared shared;
+    /* Until this lane has put off a change itself, it ignores the delays of
+     * earlier failures: a restart or an upgrade may have ended their cause. */
+    atomic_bool has_put_off;
 
     /* The looker's. */
     bool allowed;                       /* by task_check_link */
@@ -136,6 +139,9 @@ static void tell(struct lane *l, const struct meta_owed *row, int rc,
         .err = err};
     struct buf command = {0};
 
+    if (rc != 0 && rc != LINK_SKIPPED) {
+        atomic_store(&l->has_put_off, true);
+    }
     link_result_command(&result, &command);
     if (propose_and_free(l->base.part, &command, NULL) != 0) {
         pthread_mutex_lock(&s->base.mutex);
@@ -567,6 +573,8 @@ static int list_rows(const struct lane *l, struct meta_owed **list,
     free(*list);
     if (l->client == NULL) { /* what is discarded need not wait for its retry */
         now_ms = META_OWED_PARKED - 1;
+    } else if (!atomic_load(&l->has_put_off)) {
+        now_ms += LINK_AGAIN_MAX_MS;
     }
     return meta_owed(l->base.part, l->id,
                      now_ms > cluster_ms ? now_ms : cluster_ms, ROWS_MAX, list,

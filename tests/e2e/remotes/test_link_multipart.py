@@ -18,6 +18,7 @@ from rig.edge.edge_agent import Device, versioned_bucket
 from rig.releases.release import V0_5
 from rig.remotes import disguises
 from rig.util import eventually, same_clock
+from rig.wall_clock import WallClock
 
 MIB = 1 << 20
 BUCKET = {"Bucket": "sensors"}
@@ -200,7 +201,11 @@ def test_what_failed_in_0_5_goes_out_after_the_upgrade_of_its_source_alone(monke
     assert "EntityTooSmall" in scene.first_attempt(key := scene.record(9 * MIB))
     scene.here.stop()
     monkeypatch.undo()
+    clock = WallClock(scene.folder)
+    clock.set(-600)  # The next retry is then as far away as after many failures.
+    scene.here.env |= clock.env()
     scene.here.start()
     eventually(lambda: scene.status(key) == "COMPLETED", timeout=120)
+    clock.set(0)
     scene.assert_replicated(there)
     assert versions(there) == versions(scene.here.boto)
