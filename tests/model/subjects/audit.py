@@ -54,17 +54,32 @@ def hashes(log):
     return {entry["number"]: entry["hash"] for entry in log}
 
 
+def note_as_seen(w, log):
+    w.audit.changes, w.audit.requests, w.audit.seen = [], [], hashes(log)
+
+
+def note_signer(w):
+    """Each root key has a signing key of its own, which the operator records."""
+    w.audit.signers.add(re.search("[0-9a-f]{64}", w.store.ask("audit level").out)[0])
+
+
+def verify_command(w):
+    return "audit verify" + "".join(f" --key {key}" for key in sorted(w.audit.signers))
+
+
 @begin
 def add_auditor(w):
     policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "godwit:AdminAudit", "Resource": "*"}]}
     w.store.order(f"user add {AUDITOR[0]} --account root --access-key {AUDITOR[0]} --secret-key {AUDITOR[1]} "
                   f"--policy {w.shell.write('auditor.json', policy)}")
+    w.audit = types.SimpleNamespace(signers=set())
     start_anew(w)
 
 
 @restored
 def start_anew(w, _=None):
-    w.audit = types.SimpleNamespace(changes=[], requests=[], seen=hashes(entries(w)))
+    note_signer(w)
+    note_as_seen(w, entries(w))
 
 
 @observe
@@ -72,6 +87,8 @@ def expect_change(w, server, command):
     def note(result):
         if result.ok:
             w.audit.changes.append(Event(command, {"operation": operation, "user": server.keys[0]}, began_ms, now_ms()))
+        if operation == "ROOT_KEY":
+            note_signer(w)
 
     began_ms = now_ms()
     operation = next((name for pattern, name in OPERATIONS.items() if re.match(pattern, command)), None)
@@ -103,7 +120,7 @@ def export_audit_log(w, who):
     reader, path = copy.copy(w.store), w.ledger.name("audit")
     if who == "auditor":
         reader.keys = AUDITOR
-    for command in f"audit export {path}", "audit verify":
+    for command in f"audit export {path}", verify_command(w):
         if not (result := reader.ask(command, quiet=False)).ok:
             raise Fault(Rule.CALM, f"{who} cannot export and verify the audit log", result.said)
     exported = [row for row in map(json.loads, pathlib.Path(path).read_text().splitlines()) if row["type"] == "entry"]
@@ -130,7 +147,7 @@ def events_are_logged(w):
     if missing := [event.name for event, entry in found if not entry]:
         yield Fault(Rule.KEPT, "the audit log lacks an event, or has it out of order", missing, ends_history=True)
         return
-    w.audit = types.SimpleNamespace(changes=[], requests=[], seen=hashes(log))
+    note_as_seen(w, log)
     for event, entry in found:
         shown_ms = entry["time_ms"] or entry["clock_ms"]
         if not event.began_ms - TOLERANCE_MS <= shown_ms <= event.ended_ms + TOLERANCE_MS:
@@ -141,5 +158,5 @@ def events_are_logged(w):
 
 @at_end
 def the_log_is_intact(w):
-    if not (result := w.store.ask("audit verify")).ok:
+    if not (result := w.store.ask(verify_command(w))).ok:
         yield Fault(Rule.TRUE, "the audit log does not pass its check", result.said)

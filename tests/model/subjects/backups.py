@@ -9,7 +9,7 @@ import types
 
 from model.ledger import BUCKET, Fate, Ledger
 from model.machines import refusal
-from model.rules import Fault, Rule, begin, need, prepare, step, subject_of, wait_for
+from model.rules import Fault, Rule, begin, need, observe, prepare, step, subject_of, wait_for
 from model.world import drive_folders, start_together
 
 
@@ -70,6 +70,13 @@ def note_time(w):
     w.backups.moment = note_point(w, f"--until {now.isoformat(timespec='milliseconds')}")
 
 
+@observe
+def some_commands_end_the_mirrors_history(w, server, command):
+    """A rotation wipes all traces of the old key, and a member that rejoins begins a new mirror."""
+    if command.startswith(("kms root rotate", "catalogue rejoin")) and server in w.servers:
+        w.backups.moment = None
+
+
 def go_back(ledger, then):
     """The operator gives up the changes since the backup, but no erasure, no lock, and no revocation."""
     for version, old in zip(ledger.versions, then.versions):
@@ -114,6 +121,7 @@ def replace_catalogue(w, server, source, may_fail):
     dry = server.order(f"{command} --dry-run", may_fail=True)
     if dry.ok and re.search("unreadable|cannot be read|storage class", dry.said):
         return False
+    may_fail = may_fail or "--incomplete" in dry.said  # the refusal to go back to data that has moved or gone
     real = server.order(f"{command} --force", may_fail=True)
     if dry.ok != real.ok or undone_changes(dry) != undone_changes(real):
         w.report(Fault(Rule.TRUE, "a restore differs from its dry run", [dry.said, real.said]))
@@ -161,11 +169,9 @@ def restore_server(w, server, source, may_fail=False):
 
 
 def root_key_option(w, point):
-    present = stored_root_key(w.store)
-    if point.root_key == present:
+    if point.root_key == stored_root_key(w.store):
         return ""
-    keys = point.root_key + present * point.source.startswith("--until")
-    return " --master-key " + w.shell.write("earlier.key", "\n".join(dict.fromkeys(keys.split())))
+    return " --master-key " + w.shell.write("earlier.key", point.root_key)
 
 
 def await_unchanged_objects(w, point):

@@ -12,6 +12,7 @@ import types
 from model.ledger import BUCKET
 from model.machines import RESERVE_BYTES
 from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, soon, step, wait_for
+from model.subjects.servers import rebalance_as_far_as_it_fits
 from model.subjects.views import readable_versions
 from model.world import SHARDS, Trouble
 from rig.storage.damage import flip
@@ -125,6 +126,9 @@ def boot_with_read_only_disk(w, drive):
 
 
 def replace_rotten_disk(w, server, path, was_noticed):
+    if was_noticed and w.is_cluster:
+        server.order(f"drive drain {id_of(server, path)}")
+        rebalance_as_far_as_it_fits(w)
     if was_noticed and not (result := server.order(f"drive rm {id_of(server, path)} --force", may_fail=True)).ok:
         w.report(Fault(Rule.ADVICE, "a drive that has shown damage cannot be taken out of service", result.said))
     w.shell.must(f"umount --lazy {path} {disk_of(path)}")

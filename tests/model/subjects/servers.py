@@ -59,13 +59,17 @@ def lose_server(w, server):
     w.troubles[f"down {server.name}"] = Trouble(server.launch, server, stops_server=True, bearable=len(w.servers) >= VOTERS)
 
 
-@step("cluster rebalance", weight=2)
-def await_rebuild(w):
+def rebalance_as_far_as_it_fits(w):
     """The command may rightly say that the rest has too little space."""
-    need(any(name.startswith("down") for name in w.troubles))
     result = w.store.order("cluster rebalance", may_fail=True)
     if not (result.ok or "space" in result.said):
-        raise refusal("cluster rebalance", result)
+        w.report(refusal("cluster rebalance", result))
+
+
+@step("cluster rebalance", weight=2)
+def await_rebuild(w):
+    need(any(name.startswith("down") for name in w.troubles))
+    rebalance_as_far_as_it_fits(w)
 
 
 @step("node rm", weight=2)
