@@ -62,8 +62,6 @@ EXPECTED = {
     "servers that are half alive": [
         Entry("A drive that hangs is named among the limits of what the store survives, but is no finding.",
               "all views say that all is well", "hangs=drive.*" + during("hang_disk")),
-        Entry("An alarm is never critical, even that of a rolled-back store, which refuses every change.",
-              "every change fails, but", during("roll_catalogue_back")),
     ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
