@@ -279,11 +279,16 @@ model: deps ## random histories of the whole product, with real peers, for MODEL
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/model/search.py \
 	    --minutes $(MODEL_MINUTES) --subjects $(MODEL_SUBJECTS)
 
-.PHONY: soak soak-brokers
+.PHONY: soak journey soak-brokers
 SOAK_MINUTES ?= 60
 soak: deps ## three servers and some devices under load for SOAK_MINUTES (60): does anything grow?
 	$(Q)$(MAKE) --no-print-directory $(JOBS) all
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/soak/steady.py --minutes $(SOAK_MINUTES)
+
+journey: deps ## a year in a small company, with default settings and real programs; needs root
+	$(Q)packaging/deps.sh journey
+	$(Q)$(MAKE) --no-print-directory $(JOBS) all
+	$(Q)PATH="$$PATH:/usr/sbin" GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) -B tests/journey/year.py
 
 soak-brokers: deps all events ## events to the real Kafka and RabbitMQ, which are killed under load
 	$(Q)packaging/deps.sh soak
