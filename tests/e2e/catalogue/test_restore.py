@@ -257,6 +257,25 @@ def test_it_names_the_rights_that_come_back(tmp):
         assert line in said, said
 
 
+def test_it_names_the_devices_and_groups_whose_policy_is_undone(tmp_path):
+    backup, policy = tmp_path / "backup", tmp_path / "policy"
+    policy.write_text('{"rate": 1000000}')
+    with edge_device.tls_server() as s:
+        def cli(*words):
+            return s.cli(*words, "--ca", s.tls_ca)
+
+        cli("mb", "bkt")
+        for verb, name in ("enroll", "dev"), ("enroll", "same"), ("group", "cams"), ("group", "unchanged"):
+            cli("edge", verb, name, "--bucket", "bkt", "--seal", "cluster")
+        cli("catalogue", "backup", "--output", backup)
+        cli("edge", "policy", "dev", "--set", policy)
+        cli("edge", "policy", "--group", "cams", "--set", policy)
+        s.stop()
+        said = run_godwit("catalogue", "restore", "--data", s.data, "--from", backup, "--dry-run").stdout
+    assert "devices that get their old policy or settings back: 1 (dev)" in said
+    assert "groups of devices that are lost or as before: 1 (cams)" in said
+
+
 def test_the_log_tells_what_a_lost_database_had(store):
     store.cli("user", "add", "eve")
     back_up(store)
