@@ -68,8 +68,10 @@ def fetch_object(w, command, key, size, tool):
     content, peer, target = w.ledger.content(size), w.remotes.peer, f"{BUCKET}/{key}"
     source = f"{SHELF}/{content.name}"
     clients.upload(peer, source, content, tool)
+    if tag := w.ledger.name("v") if w.setting["peer"] in KEEP_TAGS else None:
+        clients.send_tag(peer, source, {}, tag)
     result = transfer(w, f"{command} --from-profile far s3://{source} s3://{target}", content)
     if (reply := w.store.get(target)).body == bytes(content):
-        record(w, key, content, reply)
+        record(w, key, content, reply).tag = tag
     elif result.ok or not succeeded(peer.request("HEAD", source)):
         raise Fault(Rule.KEPT, f"the target of godwit {command} lacks the bytes", result.said)
