@@ -52,6 +52,8 @@ EXPECTED = {
               r"godwit \w+ is refused: .*no UploadId", "peer=rclone"),
         Entry("rclone lists by age, and a move relies on the order of names.",
               "a move never gets ready|a proof miscounts|a (move|proof) costs too many", "peer=rclone.*; write_crowd_as_app"),
+        Entry("rclone answers a request for tags with the object, and a move asks it for those of every object.",
+              "a (move|proof) costs too many bytes", "peer=rclone"),
         Entry("rclone moves a bucket's date with each change, which counts as a new bucket once no copied object is left.",
               "the old store is taken for another", "peer=rclone"),
         Entry("Garage's checksum of an object's parts is taken for that of its bytes.",

@@ -1,9 +1,12 @@
 """A link in both directions, and clients that fail over to the replica and back, as TWOWAY.md describes."""
+import types
+
 from model.ledger import BUCKET, KEYS
-from model.rules import Scope, begin, need, step
+from model.rules import Scope, begin, need, step, watch
 from model.subjects.links import is_connected
 from model.subjects.locks import set_hold, set_retention
 from model.subjects.objects import AGES, pick, set_tag, write
+from model.subjects.sites import authority
 from model.world import Trouble, start_together
 
 SCOPE = Scope(requires="links", excused={
@@ -12,8 +15,8 @@ SCOPE = Scope(requires="links", excused={
 
 @begin
 def open_way_back(w):
-    w.failover = w.relay_to_store()
-    w.remotes.lines_back.append(w.failover)
+    w.failover = types.SimpleNamespace(line=w.relay_to_store(), trusted=None)
+    w.remotes.lines_back.append(w.failover.line)
 
 
 def add_way_back(w):
@@ -22,8 +25,17 @@ def add_way_back(w):
     trust = f"--remote-ca {store.ca}" if store.ca else ""
     users = f"--users /{w.remotes.keys[0]}" if w.remotes.keys != peer.keys else ""
     w.steer_balancers()
-    peer.order(f"remote add home --url {store.url.rpartition(':')[0]}:{w.failover.port} --access-key {store.keys[0]} "
+    peer.order(f"remote add home --url {store.url.rpartition(':')[0]}:{w.failover.line.port} --access-key {store.keys[0]} "
                f"--secret-key-file {w.shell.write('home.secret', store.keys[1])} {trust} {users}")
+    w.failover.trusted = authority(w)
+
+
+@watch
+def hand_over_new_certificate(w):
+    if w.failover.trusted and not w.troubles and w.failover.trusted != authority(w):
+        w.remotes.peer.order(f"remote trust home --remote-ca {w.store.ca}")
+        w.failover.trusted = authority(w)
+    return ()
 
 
 def join(w, at):
@@ -67,7 +79,7 @@ def replica(w):
 
 @step(weight=2, in_outage=True, key=KEYS, size=(100, 300_000))
 def put_at_replica(w, key, size):
-    write(w, key, size, replica(w)).retained = False  # the store's rules do not bind the replica
+    write(w, key, size, replica(w))
 
 
 @step(in_outage=True, key=KEYS)
