@@ -111,6 +111,10 @@ KIND(
 
 /* ---- drives and space ---- */
 
+KIND(drive_hangs, "drive-hangs", DEGRADED, DRIVES, .title = "A drive hangs.",
+     .todo =
+         "check its cable and the kernel's log, or replace the disk; `godwit "
+         "status` names the drive");
 KIND(drive_failed, "drive-failed", DEGRADED, DRIVES, .is_private = true,
      .title = "A drive has failed.",
      .todo =

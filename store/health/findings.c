@@ -216,6 +216,10 @@ static void judge_upkeep(const struct measured_server *s, struct findings *f)
     char says[TIME_SAYS_MAX], until[TEXT_TIME_MAX];
     const char *todo = time_advice(&r->time, says);
 
+    if (r->hung_drives > 0) {
+        add(f, &drive_hangs, s->id, "drives that do not answer: %" PRIu64,
+            r->hung_drives);
+    }
     if (r->unmirrored_drives > 0) {
         add(f, &mirror_pending, s->id,
             "drives that wait for their part of the mirror: %" PRIu64,

@@ -88,6 +88,20 @@ static struct data_folder_record measure_data_folder(
         .why = meta->room_why};
 }
 
+/* The mirror writes to every drive, so it notices one that no client uses. */
+static unsigned count_hung_drives(struct store *store)
+{
+    struct mirror_status mirror;
+    unsigned count = 0;
+
+    mirror_status(store->mirror, &mirror);
+    for (size_t i = 0; i < drives_count(store->drives); i++) {
+        count += (mirror.late >> i & 1) && drives_works(store->drives, i) &&
+                 !drives_removed(store->drives, i);
+    }
+    return count;
+}
+
 static void measure(struct store *store, struct server_record *r)
 {
     struct meta_stats meta;
@@ -121,6 +135,7 @@ static void measure(struct store *store, struct server_record *r)
     /* Beside a catalogue that was rolled back, no mirror is written. */
     if (!witness_refuses_changes(store->witness)) {
         r->unmirrored_drives = mirror_unseen_drives(store->mirror);
+        r->hung_drives = count_hung_drives(store);
     }
 }
 

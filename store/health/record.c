@@ -35,6 +35,7 @@
 /* These follow the text. A record of release 0.5.0 ends before them. */
 #define LATER_NUMBERS(X)                            \
     X(data_folder.stalled_ms)                       \
+    X(hung_drives)                                  \
     X(drives_given)                                 \
     X(frontend.requests[KIND_READS].failing_ms)     \
     X(frontend.requests[KIND_READS].waiting_ms)     \

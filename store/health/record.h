@@ -53,8 +53,7 @@ struct service_record {
 struct data_folder_record {
     uint64_t disk, size_bytes, free_bytes;
     uint64_t write_age_ms; /* since the catalogue last stored a change */
-    uint64_t
-        stalled_ms; /* changes have been waiting for it, without progress */
+    uint64_t stalled_ms;   /* as in struct raft_progress */
     bool refuses_writes, refuses_deletes;
     struct err why; /* it refuses them */
 };
@@ -74,7 +73,9 @@ struct server_record {
     uint64_t scrub_interval_ms;
     uint64_t outage_chunks;     /* see object/object_outage.h */
     uint64_t unmirrored_drives; /* see mirror_unseen_drives */
-    uint64_t drives_given;      /* by the options, in use or not */
+    uint64_t
+        hung_drives; /* in service, but silent at the mirror's last round */
+    uint64_t drives_given; /* by the options, in use or not */
     /* Only leaders count these. */
     uint64_t slots_homeless, targets_failing, events_lost;
 };

@@ -25,8 +25,8 @@ def library(tmp_path_factory):
     return hung_disk.build_library(tmp_path_factory.mktemp("library"))
 
 
-def sound_disk(library, data):
-    disk = hung_disk.HungDisk(library, data, "write sync", "/meta/")
+def sound_disk(library, data, name="/meta/"):
+    disk = hung_disk.HungDisk(library, data, "write sync", name)
     disk.wake()
     return disk
 
@@ -104,15 +104,30 @@ def test_a_full_server_gives_up_its_partitions_and_stays_ready(make_disk):
         assert full.health("ready") == 200
 
 
-def test_a_single_server_whose_disk_hangs_is_critical(make_server, library, tmp_path):
-    def severities():
-        status = json.loads(server.raw().request("GET", path="/-/status").body)
-        return {found["name"]: found["severity"] for found in status["findings"]}
+def severities(server):
+    status = json.loads(server.raw().request("GET", path="/-/status").body)
+    return {found["name"]: found["severity"] for found in status["findings"]}
 
+
+def test_a_drive_that_hangs_is_a_finding_although_no_shard_is_missing(make_server, library, tmp_path):
+    disk = sound_disk(library, data := str(tmp_path / "data"), "/drive0/")
+    disk.env["HUNG_DISK"] = str(tmp_path)
+    drives = [tmp_path / f"drive{n}" for n in range(6)]
+    for drive in drives:
+        drive.mkdir()
+    server = make_server(*(f"--drive={drive}" for drive in drives), data=data, env=disk.env)
+    eventually(lambda: server.cli("status", check=False).returncode == 0, timeout=60)
+    with hanging(disk):
+        assert server.raw().request("PUT", "bucket").status == 200
+        eventually(lambda: severities(server).get("drive-hangs") == "degraded", timeout=120, every=0.5)
+    eventually(lambda: "drive-hangs" not in severities(server), timeout=120, every=0.5)
+
+
+def test_a_single_server_whose_disk_hangs_is_critical(make_server, library, tmp_path):
     disk = sound_disk(library, data := str(tmp_path / "data"))
     server = make_server(data=data, env=disk.env)
     with hanging(disk), server.raw().socket() as client:
         client.sendall(head_bytes("PUT", "/bucket", server.raw().signed_head("PUT", "/bucket")))
-        eventually(lambda: severities().get("catalogue-stalled") == "critical", timeout=60, every=0.5)
+        eventually(lambda: severities(server).get("catalogue-stalled") == "critical", timeout=60, every=0.5)
         assert (server.health("health"), server.health("ready")) == (503, 200)
     eventually(lambda: server.health("health") == 200, timeout=60)
