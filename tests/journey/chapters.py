@@ -132,7 +132,7 @@ def replace_a_server(c):
         c.balancer.boot()
         c.admin.wait(f"godwit node rm {lost.name} --force")
         c.admin.sh("godwit cluster rebalance", timeout=WAIT_S)
-        c.admin.wait("godwit status | grep -E 'any 1 (node|zone)'")
+        c.admin.wait("godwit status | grep 'Survives .* 1 server failure'")
 
 
 def rotate_keys(c):
