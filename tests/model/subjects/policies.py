@@ -62,7 +62,7 @@ def hold_at_destination(w, key):
             await_link(w.store, BUCKET)
         if b">ON<" not in peer.get(version.path, {"legal-hold": "", **version.query}).body:
             w.report(Fault(Rule.FINAL, "a link lifts a hold that its destination has set", version, ends_history=True))
-        send_hold(peer, version, "hold" in w.ledger.rules)
+        send_hold(peer, version, version.fate is Fate.KEPT and "hold" in w.ledger.rules)
 
     peer, version = need(w.copies.get("replica")), pick(w, key, "newest")
     need(w.setting["peer"] == "godwit" and w.setting["bucket"] == "locked" and "locks" not in w.subjects)

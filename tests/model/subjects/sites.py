@@ -5,7 +5,7 @@ import types
 
 from model.ledger import BUCKET, KEYS, Fate
 from model.lines import CUTS
-from model.machines import Server, refusal
+from model.machines import Server, refusal, succeeded
 from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for
 from model.subjects.backups import restore_server
 from model.subjects.health import alarms
@@ -49,11 +49,29 @@ def join_command(w, line):
             f"--access-key {w.store.keys[0]} --secret-key-file site.secret" + f" --remote-ca {w.store.ca}" * bool(w.store.ca))
 
 
-@step("site join", weight=5)
+def align_setting(w, bucket, setting):
+    """A setting has changed while the sites were apart. The first site's counts, but Object Lock cannot end."""
+    query = {setting.lower().replace("_", "-"): ""}
+    if setting == "OBJECT_LOCK":
+        for site in w.store, w.sites.other:
+            site.order(f"bucket set {bucket} --object-lock on")
+    elif succeeded(reply := w.store.get(bucket, query)):
+        w.sites.other.send("PUT", bucket, query, body=reply.body.decode())
+    else:
+        w.sites.other.send("DELETE", bucket, query)
+
+
+@step("site join", weight=7)
 def join_site(w):
     need("site" not in w.copies and not w.troubles)
     need("following" not in w.subjects or not w.following.confined)  # residency forbids a site group
-    w.sites.other.order(join_command(w, w.sites.there))
+    aligned = set()
+    while not (result := w.sites.other.order(join_command(w, w.sites.there), may_fail=True)).ok:
+        conflict = re.search(r"bucket (\S+): its setting (\w+) differs", result.said)
+        if not conflict or conflict[0] in aligned or not w.sites.id:
+            raise refusal("site join", result)
+        align_setting(w, *conflict.groups())
+        aligned.add(conflict[0])
     w.copies["site"] = w.sites.other
     w.sites.id, w.sites.trusted, w.sites.backup = id_of(w.sites.other), authority(w), None
     w.sites.changes += 1
