@@ -41,6 +41,7 @@ class Migration:
     frozen: bool = False
     takes_uploads: bool = False
     has_rule: bool = False
+    seeded: dict = dataclasses.field(default_factory=dict)  # the records that were copied before the move
 
 
 @begin
@@ -119,6 +120,7 @@ def seed_bucket(w):
     reach(w, Stage.BEFORE)
     need(w.store.request("HEAD", APP).status == 404)
     w.store.make_bucket(APP, w.migration.kind)
+    w.migration.seeded = dict(w.migration.old)
     write_profile(w)
     w.store.order(f"sync --from-profile far s3://{APP} s3://{APP}")
 
@@ -169,8 +171,29 @@ def order_move(w, verb, options=""):
     return result
 
 
+def settle_conflicts(w, said):
+    """A seeded key that the application has written since was changed in both stores. Returns whether @said names one."""
+    old = w.migration.old
+    keys = [key for key, record in w.migration.seeded.items() if record != old[key] and f"{key}: conflict" in said]
+    if not keys or w.migration.stage is not Stage.COPYING:
+        return False
+    for key in keys:
+        if not old[key].content:
+            w.store.send("DELETE", f"{APP}/{key}")
+            continue
+        headers = {"x-amz-tagging": f"k={old[key].tag}"} if old[key].tag else {}
+        headers |= {"x-amz-object-lock-legal-hold": "ON"} if old[key].held else {}
+        w.store.send("PUT", f"{APP}/{key}", headers=headers, body=old[key].content)
+    await_bytes(w)
+    prove(w, "--force")
+    return True
+
+
 def advance(w, verb, options=""):
-    if not (result := order_move(w, verb, options)).ok:
+    result = order_move(w, verb, options)
+    if not result.ok and settle_conflicts(w, result.said):
+        result = order_move(w, verb, options)
+    if not result.ok:
         raise Fault(Rule.CALM, f"godwit move {verb} is refused", result.err + result.out, ends_history=True)
     return result
 
@@ -230,19 +253,23 @@ def switch_move(w):
     advance(w, "switch")
 
 
-@step("move prove", weight=2)
-def prove_move(w):
+def prove(w, option):
     """MinIO counts its objects in the background, and the proof asks to be repeated until it has."""
-    def proof():
+    def is_final():
         with metered(w, "a proof", transfers=1):
-            result = order_move(w, "prove", "--bytes")
-        return result.ok or "count" not in result.said
+            result = order_move(w, "prove", option)
+        return result.ok or w.setting["peer"] != "minio" or "count" not in result.said
 
-    reach(w, Stage.SWITCHED)
-    await_bytes(w)
-    wait_for(proof)
+    wait_for(is_final)
     if not (result := w.shell.orders[-1][2]).ok:
         raise refusal("move prove", result)
+
+
+@step("move prove", weight=2)
+def prove_move(w):
+    reach(w, Stage.SWITCHED)
+    await_bytes(w)
+    prove(w, "--bytes")
     counted = next(move for move in w.store.admin("moves")["moves"] if move["bucket"] == APP)["proof"]["versions"]
     there = len(existing(w, w.migration.old) if w.migration.kind == "plain" else w.remotes.peer.listing(APP))
     if counted != there:
