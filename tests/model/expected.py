@@ -66,10 +66,6 @@ EXPECTED = {
         Entry("cp and mv say that they have copied tags, without asking whether the target keeps any.",
               "the target of godwit (cp|mv) lacks the tags", "peer=(garage|rclone)"),
     ],
-    "servers that are half alive": [
-        Entry("A drive that hangs is named among the limits of what the store survives, but is no finding.",
-              "all views say that all is well", "hangs=drive.*" + during("hang_disk")),
-    ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
               "the agent does not start without its watched folder", during("pull_card")),

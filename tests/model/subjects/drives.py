@@ -135,6 +135,8 @@ def replace_rotten_disk(w, server, path, was_noticed):
     if not wait_for(lambda: is_out_of_service(server, path)):
         raise Fault(Rule.TRUE, "a drive without a disk is shown as up", path, ends_history=True)
     new_disk(w, path)
+    if not wait_for(lambda: not is_out_of_service(server, path)):
+        raise Fault(Rule.CALM, "a new disk is not taken into service", path, ends_history=True)
 
 
 @step(weight=2, drive=NUMBERS)
