@@ -111,6 +111,8 @@ EXPECTED = {
               "a link lifts a hold that its destination has set", "; hold_at_destination.*; add_rule lock=hold"),
     ],
     "exports and erasures of a person's data": [
+        Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
+              "an abandoned backup brings back an erased version with its lock", ""),
         Entry("An export words its own warnings, and has none for an object of several people.",
               "a person's export leaves a joint object out in silence", ""),
         Entry("An erasure does not follow bytes that a move has encrypted, so a restore serves them under the old name.",

@@ -97,12 +97,14 @@ def go_back(ledger, then):
     ledger.secrets = [secret for secret in ledger.secrets if secret.revoked]
 
 
-def await_locks(ledger, then):
-    """An abandoned backup may have a version that was gone before its erasure. If that is locked,
-    nothing proves that the lock has ended, and a new erasure waits for it."""
-    for version, old in zip(ledger.versions, then.versions):
-        if version.fate is Fate.ERASED and version.was_deleted and (then.is_locked(old) or ledger.rules):
-            version.fate = Fate.OPEN
+def report_returned_versions(w, then):
+    """An abandoned backup may have a locked version that was gone before its erasure."""
+    for version, old in zip(w.ledger.versions, then.versions):
+        was_locked = then.is_locked(old) or w.ledger.rules
+        if version.fate is Fate.ERASED and version.was_deleted and was_locked:
+            if (version.key, version.id) in w.store.listing(BUCKET):
+                w.report(Fault(Rule.FINAL, "an abandoned backup brings back an erased version with its lock", version))
+                version.fate = Fate.OPEN
 
 
 def is_public(w):
@@ -203,7 +205,7 @@ def restore_to(w, point, may_fail=False):
         raise Fault(Rule.FINAL, "a restore ends a rule's lock", ended, ends_history=True)
     go_back(w.ledger, point.ledger)
     if point.source not in w.backups.past:
-        await_locks(w.ledger, point.ledger)
+        report_returned_versions(w, point.ledger)
     w.backups.past, w.backups.moment = point.past, None
     for restored in w.hooks("restored"):
         restored(w, point.memories.get(subject_of(restored)))
