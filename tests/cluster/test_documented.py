@@ -367,7 +367,7 @@ def test_the_first_cluster(machines):
     c.export("OPERATE.md", export)
     for command in uses:
         c.run("OPERATE.md", command)
-    c.until("godwit status > status && grep -E 'any 1 (node|zone)' status")
+    c.until("godwit status > status && grep 'Survives .* 1 server failure' status")
     c.until("test $(godwit node ls | grep -cE 'votes|leads') = 3")
     assert sorted(columns(c.sh("godwit drive ls"), "ZONE", "STATE")) == [
         (f"rack{n}", "up") for n in (1, 1, 2, 2, 3, 3)]
@@ -593,7 +593,7 @@ def test_recover_what_the_code_bears(machines):
     ran.add("recover")
     made, processes, lines = a_cluster(machines, 3, "--ec 1+2")
     m = made[2]
-    m.until("godwit status | grep 'any 2 nodes'")
+    m.until("godwit status --json | grep 'any 2 nodes'")
     m.sh("godwit mb s3://kept; head -c 300000 /dev/urandom > file; "
          "godwit cp file s3://kept/k")
     m.until("test $(godwit explain s3://kept/k | grep -c ' here ') = 3")
