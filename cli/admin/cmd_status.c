@@ -180,7 +180,9 @@ static void print_draining(const struct json_node *json)
 /* The layout is empty until the server knows its cluster. */
 static void print_layout(const struct json_node *layout)
 {
-    answer_print_set(layout, "Layout     {groups?:n} placement groups\n");
+    answer_print_set(
+        layout,
+        "Layout     {groups?:n} placement groups; the data {survives?}\n");
     if (answer_u64(layout, "lost?") > 0) {
         answer_print(layout,
                      "           {degraded:n} placement groups are missing "

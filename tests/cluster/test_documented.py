@@ -593,7 +593,7 @@ def test_recover_what_the_code_bears(machines):
     ran.add("recover")
     made, processes, lines = a_cluster(machines, 3, "--ec 1+2")
     m = made[2]
-    m.until("godwit status --json | grep 'any 2 nodes'")
+    m.until("godwit status | grep 'any 2 nodes'")
     m.sh("godwit mb s3://kept; head -c 300000 /dev/urandom > file; "
          "godwit cp file s3://kept/k")
     m.until("test $(godwit explain s3://kept/k | grep -c ' here ') = 3")
