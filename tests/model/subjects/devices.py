@@ -305,7 +305,7 @@ def policy_in_force(w):
     return {f"device {name}": name in w.devices.in_force for name in (before | w.devices.in_force) - just_ended}
 
 
-@step("erase", weight=2, by=("device", "person"))
+@step("erase", by=("device", "person"))
 def erase_device_data(w, by):
     """Unless the command says that the device may still deliver, it has erased the backlog too."""
     device = w.devices
@@ -313,9 +313,13 @@ def erase_device_data(w, by):
     covers = need([item for item in device.items
                    if item.fate is not Fate.ERASED and (by == "device" or item.person == VISITOR)])
     selector = "--device dev" if by == "device" else f"--subject person={VISITOR}"
+    out_of_reach = device.backlog() if device.line.down or not device.runs else []
+    for store in holders(w).values() if out_of_reach else ():
+        got = device.owner.download(store)
+        out_of_reach = [item for item in out_of_reach if item not in got]
     said = w.store.order(f"erase s3://{BUCKET} {selector} --wait").said
     names_backlog = re.search("deliver|backlog|arrive", said)
-    for item in covers:
+    for item in set(covers) - set(out_of_reach if names_backlog else ()):
         is_erased = item.fate is Fate.KEPT and (item.arrived or not names_backlog)
         item.fate, item.erased_at = Fate.ERASED if is_erased else Fate.OPEN, tuple(holders(w).values())
 

@@ -26,7 +26,7 @@ def close_period(w):
 def expected_in_table(w, store):
     """Readings from outside a gather rule count once that rule has delivered an object."""
     objects = w.devices.owner.download(store).objects
-    gathered = names_in("".join(body.decode() for key, body in objects.items() if key.endswith(".jsonl")))
+    gathered = names_in("".join(body.decode(errors="replace") for key, body in objects.items() if key.endswith(".jsonl")))
     has_rule = any(name.startswith("reading") for name in gathered)
     return w.devices.arrived("line", *["reading"] * has_rule)
 
