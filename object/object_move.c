@@ -10,6 +10,7 @@
 #include "node/peers.h"
 #include "node/shard_wire.h"
 #include "object/drive_pulse.h"
+#include "object/object_index.h"
 #include "object/object_internal.h"
 
 #define PAGE 1024
@@ -24,6 +25,7 @@ struct batch {
     atomic_uint refs;
     unsigned count;
     struct batch_item {
+        struct shard_key key; /* of the copy */
         struct shard_get get;
         struct shard_put put;
         struct pulse_ask pulse;
@@ -121,6 +123,7 @@ static bool batch_add(struct batch *b, const struct shard_info *info)
         return false;
     }
     item->all = b;
+    item->key = info->key;
     item->length = info->length;
     item->group = info->group;
     item->get = (struct shard_get){.key = info->key,
@@ -171,7 +174,7 @@ static int batch_run(struct batch *b, uint16_t from, uint16_t to,
             }
             continue;
         }
-        item->put = (struct shard_put){.key = item->get.key,
+        item->put = (struct shard_put){.key = item->key,
                                        .group = item->group,
                                        .data = item->data,
                                        .length = item->length,
@@ -340,18 +343,41 @@ static int check_there(struct settle *w, const struct shard_info *info,
     return rc == 0 && there.length != info->length ? ERR_CORRUPT : rc;
 }
 
-static bool copy_there(struct settle *w, const struct shard_info *info,
-                       uint16_t to)
+/* Writes the shard to drive @to, with the bytes of @slot on drive @from. */
+static bool copy_from(struct settle *w, const struct shard_info *info,
+                      uint8_t slot, uint16_t from, uint16_t to)
 {
     struct batch *b = batch_new(w->store);
-    bool done = batch_add(b, info) && batch_run(b, w->drive, to, NULL) == 0 &&
-                b->items[0].status == 0;
+    bool done = batch_add(b, info);
 
+    if (done) {
+        b->items[0].get.key.slot = slot;
+        done = batch_run(b, from, to, NULL) == 0 && b->items[0].status == 0;
+    }
     batch_unref(b);
     if (done) {
         object_pace(w->store, info->length, NULL, NULL);
     }
     return done;
+}
+
+static bool copy_there(struct settle *w, const struct shard_info *info,
+                       uint16_t to)
+{
+    if (copy_from(w, info, info->key.slot, w->drive, to)) {
+        return true;
+    }
+    if (!info->damaged || !object_is_index(&info->key)) {
+        return false;
+    }
+    /* Nobody rebuilds an index, but its other slots hold the same bytes. */
+    for (uint8_t slot = 0; slot < GEOMETRY_SLOTS_MAX; slot++) {
+        uint16_t from = object_group_drive(w->store, info->group, slot);
+        if (from != PLACEMENT_NO_DRIVE && copy_from(w, info, slot, from, to)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Is the shard good on drive @to, or can it be made so now? What was just

@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "object/drive_pulse.h"
+#include "object/object_index.h"
 #include "object/object_move.h"
 #include "tests/lib/object_world.h"
 #include "tests/lib/place_group.h"
@@ -260,6 +261,43 @@ static void a_stray_goes_only_when_its_home_has_a_good_copy(void **state)
     assert_int_equal(shard_store_verify(w->stores[home], &key, NULL), 0);
     manifest_free(&m);
     buf_free(&manifest);
+    world_close(w);
+}
+
+static void a_damaged_stray_index_is_replaced_by_another_copy(void **state)
+{
+    struct world *w = *state;
+    struct buf manifest = {0}, got = {0};
+    struct object_copied copied;
+    struct shard_info info;
+    struct manifest m;
+    struct shard_key key;
+    uint16_t home, other;
+
+    world_open(w, 0);
+    assert_int_equal(world_put(w, 1, MIB, MIB, &manifest, NULL), 0);
+    assert_int_equal(manifest_decode(manifest.data, manifest.len, &m, NULL), 0);
+    assert_true(object_index_put(w->objects, &m, &manifest, false));
+    key = manifest_shard(&m, MANIFEST_CHUNK_LO_MASK, 0);
+    home = world_drive_of(w, &m, 0);
+    other = world_drive_of(w, &m, 5);
+    assert_int_equal(object_copy_slot(w->objects, m.group, 0, home, other,
+                                      go_on, NULL, &copied, NULL),
+                     0);
+    world_damage(w, home, key, 1);
+    world_damage(w, other, key, 1);
+    /* The first search finds the damage, and the second mends it. */
+    assert_int_equal(object_settle(w->objects, NULL, NULL, NULL), 2);
+    object_settle(w->objects, NULL, NULL, NULL);
+    assert_true(shard_store_stat(w->stores[home], &key, &info));
+    assert_int_equal(object_index_get(w->objects, home, &info, &got, NULL), 0);
+    assert_memory_equal(got.data, manifest.data, manifest.len);
+    while (object_settle(w->objects, NULL, NULL, NULL) > 0) {
+        clock_sleep_ms(20); /* deletes are not waited for */
+    }
+    manifest_free(&m);
+    buf_free(&manifest);
+    buf_free(&got);
     world_close(w);
 }
 
@@ -667,6 +705,7 @@ int main(void)
         TEST(shards_handed_on_are_spread),
         TEST(what_is_being_copied_to_a_drive_is_no_stray),
         TEST(a_stray_goes_only_when_its_home_has_a_good_copy),
+        TEST(a_damaged_stray_index_is_replaced_by_another_copy),
         TEST(a_stray_whose_home_hangs_is_waited_for_in_time),
         TEST(shards_handed_on_are_found_when_they_are_needed),
         TEST(too_many_hung_drives_are_refused_in_time),
