@@ -7,6 +7,11 @@
  * remembers the runs that were unknown, and that no server was writing. It lets
  * their proposals arrive, and commits one of its own behind them. Those that
  * are still unknown then are abandoned.
+ *
+ * A drain cannot wait either. A damaged shard cannot be moved, and if its
+ * object is deleted, nobody rebuilds it. So once a drive has only damaged
+ * shards left, their unknown runs, the "leftovers", are abandoned in the same
+ * way.
  */
 #include <stdlib.h>
 
@@ -19,6 +24,7 @@
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/meta_runs.h"
+#include "object/drives.h"
 #include "object/object_gc.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
@@ -30,10 +36,12 @@
 /* A proposal of another server reaches the leader within this time. It is twice
  * the time after which that server gives up. */
 #define ARRIVAL_MS 30000
-#define ALONE_MS 1000    /* between searches for a purge on a single server */
+#define ALONE_MS 1000    /* between urgent searches on a single server */
 #define REFUSED_MS 60000 /* the same anywhere, if the witness keeps orphans */
 /* Runs that are remembered, in 24 MiB. The next search notes the rest. */
 #define RUNS_MAX ((size_t)1 << 20)
+#define LEFTOVERS_EVERY_MS 2000
+#define LEFTOVERS_REST_TIMES 100 /* so the looks use at most 1% of a core */
 
 struct orphans {
     struct store *store;
@@ -46,6 +54,9 @@ struct orphans {
     bool was_paused;      /* deletion was, as after a restore */
     struct buf unknown;   /* struct meta_run */
     struct buf abandoned; /* the same, sorted; only during a search */
+
+    struct buf leftovers; /* struct meta_run */
+    uint64_t leftovers_due_ms;
 };
 
 static int find_run(struct store *store, struct meta_run *run)
@@ -107,11 +118,11 @@ static int flush_proposals(struct meta *meta)
     return rc;
 }
 
-static void abandon_unknown(struct orphans *o)
+static void abandon(struct orphans *o, struct buf *runs)
 {
-    if (o->unknown.len > 0 && flush_proposals(o->store->meta) == 0) {
-        o->abandoned = o->unknown;
-        o->unknown = (struct buf){0};
+    if (runs->len > 0 && flush_proposals(o->store->meta) == 0) {
+        o->abandoned = *runs;
+        *runs = (struct buf){0};
         qsort(o->abandoned.data, o->abandoned.len / sizeof(struct meta_run),
               sizeof(struct meta_run), unknown_shards_order);
     }
@@ -140,7 +151,7 @@ static void search(struct orphans *o)
     o->worked_us = count > 0 ? 0 : clock_worked_us() - began_us;
 }
 
-static uint64_t rest_for_purge_ms(const struct orphans *o)
+static uint64_t shortest_rest_ms(const struct orphans *o)
 {
     /* A resume has answered the witness's refusal. */
     bool resumed = o->was_paused && store_may_delete(o->store, NULL);
@@ -151,6 +162,78 @@ static uint64_t rest_for_purge_ms(const struct orphans *o)
     return o->store->cluster != NULL ? ARRIVAL_MS : ALONE_MS;
 }
 
+static bool has_only_damaged_shards(struct drives *drives, size_t i)
+{
+    struct shard_info shard;
+    struct shard_key after;
+    const struct shard_key *from = NULL;
+
+    while (drives_list(drives, i, from, &shard, 1) > 0) {
+        if (!shard.damaged) {
+            return false;
+        }
+        after = shard.key;
+        from = &after;
+    }
+    return from != NULL;
+}
+
+static int note_leftover(void *arg, uint16_t drive,
+                         const struct shard_info *shard, struct err *err)
+{
+    struct orphans *o = arg;
+    struct meta_run run = unknown_shards_run(&shard->key);
+    int rc;
+
+    (void)drive;
+    (void)err;
+    if (o->leftovers.len >= RUNS_MAX * sizeof run ||
+        object_put_in_flight(o->store->objects, run.hi, run.lo)) {
+        return 0;
+    }
+    rc = find_run(o->store, &run);
+    if (rc == 0 && !run.known) {
+        buf_append(&o->leftovers, &run, sizeof run);
+    }
+    return rc;
+}
+
+static void find_leftovers(struct orphans *o)
+{
+    const struct unknown_shards unknown = {
+        .store = o->store, .job = o->job, .found = note_leftover, .arg = o};
+    struct drives *drives = o->store->drives;
+
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        struct shard_store_stats stats;
+        if (!has_only_damaged_shards(drives, i)) {
+            continue;
+        }
+        drives_stats(drives, i, &stats);
+        if (stats.state == DRIVE_UP && store_may_delete(o->store, NULL)) {
+            /* After an error, the next look finds the rest. */
+            unknown_shards_find(&unknown, i, NULL);
+        }
+    }
+}
+
+/* Deletes the leftovers that the last call found, and looks for more. */
+static void collect_leftovers(struct orphans *o)
+{
+    uint64_t began_us, rest_ms;
+
+    if (o->leftovers.len > 0) {
+        abandon(o, &o->leftovers);
+        search(o);
+        buf_free(&o->leftovers);
+    }
+    began_us = clock_worked_us();
+    find_leftovers(o);
+    rest_ms = o->leftovers.len > 0 ? shortest_rest_ms(o) : LEFTOVERS_EVERY_MS;
+    rest_ms += (clock_worked_us() - began_us) * LEFTOVERS_REST_TIMES / 1000;
+    o->leftovers_due_ms = clock_mono_ms() + rest_ms;
+}
+
 static uint64_t orphans_round(void *state)
 {
     struct orphans *o = state;
@@ -158,13 +241,16 @@ static uint64_t orphans_round(void *state)
     uint64_t rested_ms = clock_mono_ms() - o->searched_ms;
 
     if (atomic_load(&o->store->purge_awaits_orphans) &&
-        rested_ms >= rest_for_purge_ms(o)) {
-        abandon_unknown(o);
+        rested_ms >= shortest_rest_ms(o)) {
+        abandon(o, &o->unknown);
         search(o);
     } else if (o->searched_ms == 0 ||
                rested_ms >=
                    search_pace_ms(options->orphan_age_ms, o->worked_us)) {
         search(o);
+    }
+    if (clock_mono_ms() >= o->leftovers_due_ms) {
+        collect_leftovers(o);
     }
     return options->gc_interval_ms < ROUND_EVERY_MS ? options->gc_interval_ms
                                                     : ROUND_EVERY_MS;
@@ -183,6 +269,7 @@ static void orphans_close(void *state)
     struct orphans *o = state;
 
     buf_free(&o->unknown);
+    buf_free(&o->leftovers);
 }
 
 const struct job_kind orphans_job = {

@@ -32,8 +32,9 @@ struct strays {
     uint64_t look_at_ms;
     uint32_t settled_epoch; /* of the layout that has no strays here */
     struct layout_mover mover;
-    bool keeps; /* deletion was found paused during this search */
-    bool waits; /* slots were moving at the last look */
+    uint64_t handed_on; /* verified and free to go, during this search */
+    bool keeps;         /* deletion was found paused during this search */
+    bool waits;         /* slots were moving at the last look */
 };
 
 static uint32_t epoch_of(struct store *store)
@@ -94,6 +95,7 @@ static bool may_delete(void *arg)
     struct strays *w = arg;
 
     w->keeps = w->keeps || !store_may_delete(w->store, NULL);
+    w->handed_on += !w->keeps;
     return !w->keeps;
 }
 
@@ -112,6 +114,7 @@ static void settle(struct strays *w, bool anyway)
     }
     own = epoch_of(store);
     w->keeps = !store_may_delete(store, NULL);
+    w->handed_on = 0;
     began_us = clock_worked_us();
     strays = object_settle(store->objects, may_delete, ask_arrivals, w);
     if (strays == 0) {
@@ -121,10 +124,11 @@ static void settle(struct strays *w, bool anyway)
     }
     w->settled_epoch =
         strays == 0 || (w->keeps && !w->waits) ? own : UINT32_MAX;
-    if (strays > 0 && !w->keeps && !w->waits) {
-        log_errf(LOG_INFO, "strays",
-                 "%llu shards were moved to their assigned drives",
-                 (unsigned long long)strays);
+    if (w->handed_on > 0) {
+        log_errf(
+            LOG_INFO, "strays",
+            "%llu of %llu misplaced shards have reached their assigned drives",
+            (unsigned long long)w->handed_on, (unsigned long long)strays);
     }
 }
 

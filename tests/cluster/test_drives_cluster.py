@@ -11,6 +11,8 @@ import pytest
 from rig.cluster import cluster as cluster_module
 from rig.cluster.changing import (all_there, at_rest, drives_of, fill, shards_of, until,
                                   whole)
+from rig.server import free_port
+from rig.storage.damaged_drain import assert_damaged_drive_drains
 from rig.storage.drive_loss import destroy
 
 pytestmark = pytest.mark.skipif(
@@ -163,3 +165,7 @@ def test_a_drive_added_at_a_restart_gets_its_share(three):
           lambda: three.members[0].cli("drive", "list").stdout)
     whole(three, count)
     all_there(three, count)
+
+
+def test_a_drain_gives_up_only_the_damaged_shards_of_deleted_objects(tmp_path):
+    assert_damaged_drive_drains(str(tmp_path), "--cluster", f"127.0.0.1:{free_port()}")

@@ -66,10 +66,6 @@ EXPECTED = {
         Entry("cp and mv say that they have copied tags, without asking whether the target keeps any.",
               "the target of godwit (cp|mv) lacks the tags", "peer=(garage|rclone)"),
     ],
-    "draining a damaged drive": [
-        Entry("The damaged shards of a draining drive are moved again and again, and it does not become empty.",
-              "godwit cluster rebalance is refused: the command does not end", "; rot_drive(?!.*; mend;).*; mend$"),
-    ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
               "the agent does not start without its watched folder", during("pull_card")),

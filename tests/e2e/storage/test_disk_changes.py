@@ -12,6 +12,7 @@ import pytest
 
 from rig import small_disk
 from rig.server import free_port
+from rig.storage.damaged_drain import assert_damaged_drive_drains
 from rig.storage.mirrored import Mirrored
 from rig.storage.mistakes import assert_has, fill, status
 from rig.util import MIB, eventually
@@ -287,3 +288,7 @@ def test_subvolumes_share_their_own_disk(s, mount, tmp):
         s.drives += [f"{pool}/{n}" for n in range(4)]
     assert all(succeeds("btrfs", "subvolume", "create", folder) for folder in s.drives)
     assert_share_one_disk(s)
+
+
+def test_a_drain_gives_up_only_the_damaged_shards_of_deleted_objects(tmp):
+    assert_damaged_drive_drains(tmp)
