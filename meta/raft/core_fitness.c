@@ -9,6 +9,9 @@
 #define YIELD_PAUSE_ELECTIONS 4
 /* Before a leader yields, the members learn why, and say if they fare alike. */
 #define YIELD_NOTICE_BEATS 5
+/* A long outage must not excuse the next member that stalls for just as long.
+ */
+#define REMEMBERED_MAX_MS (2 * RAFT_STALL_MS)
 
 /* ---- this member ---- */
 
@@ -41,6 +44,7 @@ static void measure(struct raft_core *c, const struct raft_machine *machine)
     /* A long wait fades slowly, so that members which are equally slow know
      * that of each other. That of an unfit member says nothing about others. */
     if (raft_fitness_serves(raft_fitness_of(&f->own))) {
+        f->delay_ms = MIN(f->delay_ms, REMEMBERED_MAX_MS);
         f->delay_ms -= MIN(f->delay_ms, elapsed_ms / 2);
     } else {
         f->delay_ms = 0;

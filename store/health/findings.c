@@ -197,9 +197,14 @@ static void judge_data_folder(const struct measured_server *s,
     uint64_t percent = free_percent(d->free_bytes, d->size_bytes);
 
     if (d->stalled_ms > STALLED_MS && !d->refuses_deletes) {
-        add(f, &catalogue_stalled, s->id,
-            "changes have been waiting for %" PRIu64 " seconds",
-            d->stalled_ms / 1000);
+        struct finding *added =
+            add(f, &catalogue_stalled, s->id,
+                "changes have been waiting for %" PRIu64 " seconds",
+                d->stalled_ms / 1000);
+        /* It stays fit only if no majority can go on without it. */
+        if (raft_fitness_serves(s->record.service.fitness)) {
+            added->severity = SEVERITY_CRITICAL;
+        }
     }
     if (d->refuses_writes) {
         add(f, &data_folder_full, s->id, "%s", d->why.text)->fails_server =

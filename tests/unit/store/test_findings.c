@@ -126,7 +126,10 @@ static void a_stalled_catalogue_fails_its_server(void **state)
     second->service.fitness = RAFT_UNHEARD;
     expect("degraded server-not-ready 2;", "cannot reach");
     second->data_folder.stalled_ms = 11000;
-    expect("degraded catalogue-stalled 2;", "11 seconds");
+    expect("critical catalogue-stalled 2;", "11 seconds");
+    second->data_folder.stalled_ms = 11000;
+    second->service.fitness = RAFT_STALLED;
+    expect("degraded server-not-ready 2;degraded catalogue-stalled 2;", "");
     servers[0].record.data_folder.stalled_ms = 11000;
     m.server_count = 1;
     expect("critical catalogue-stalled 1;", "");
