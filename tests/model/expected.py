@@ -25,6 +25,8 @@ EXPECTED = {
               "a listing does not show what is served: style=host", ""),
     ],
     "replication of existing versions": [
+        Entry("A link learns only at the end of an upload that a remote refuses a device's small parts, and sends it again.",
+              "a new link costs too many bytes", r"; film [^;]*size=\d{7}"),
         Entry("A new link takes the versions that both stores have for equal, whatever their tags and locks.",
               "a version has lost its (lock|tag)|the application misses a tag or a hold on the way back",
               "; fail_over.*; (lock|tag)_at_replica.*; mend$|change=(tag|hold).*; replicate_back$"),

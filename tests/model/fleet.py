@@ -30,6 +30,7 @@ class Item:
     may_be_lost: bool = False       # provided that the store reports a loss
     fate: Fate = Fate.KEPT
     arrived: bool = False
+    may_arrive_again: bool = False  # the device got a new identity, perhaps before the confirmation
     erased_at: tuple = ()
 
     def __repr__(self):
@@ -90,6 +91,7 @@ class Device(Endpoint, Daemon):
         self.site = None  # the second site, once the device has failed over to it
         self.broker = self.code = self.traffic = None
         self.items, self.retired_keys = [], ()
+        self.confirmed = 0  # the number of items at the last flush
         self.may_have_lost = self.has_met_locks = self.has_met_restore = False
         self.policies = collections.defaultdict(dict)  # the operator's file for each target
         self.in_force = set()

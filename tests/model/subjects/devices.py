@@ -59,6 +59,8 @@ def serve_https(w, server):
 
 def try_to_enrol(w, options="--group fleet"):
     device = w.devices
+    for item in device.items[device.confirmed:]:
+        item.may_arrive_again = True
     device.code = home(w).order(f"edge enroll dev {options} {device.owner.names}").out.split()[-1]
     return device.order(f"enroll --gateway https://127.0.0.1:{device.line.port} --code {device.code}")
 
@@ -366,6 +368,7 @@ def flush(w):
         return
     if not result.ok:
         raise Fault(Rule.CALM, "a flush fails", result.said)
+    device.confirmed = len(device.items)
     if device.site:
         note_arrivals(w, device.owner.download(w.store))
     note_arrivals(w, got := device.owner.download(home(w)))
@@ -389,7 +392,8 @@ def faults_at(w, role, store):
     wrong = {
         (Rule.KEPT, f"the owner cannot open a device's data at the {role}"): [i for i in device.arrived() if i not in got],
         (Rule.KEPT, "a device's data arrives twice"): [i for i in device.arrived() if got.names[i.name] > 1],
-        (Rule.FINAL, f"a device's erased data is served at the {role}"): [i for i in back if i.arrived],
+        (Rule.FINAL, f"a device's erased data is served at the {role}"):
+            [i for i in back if i.arrived and not i.may_arrive_again],
         (Rule.FINAL, "a device delivers data from before an erasure that did not say so"): [i for i in back if not i.arrived]}
     return [(Fault(*fault, f"{items[:9]} {got.errors}"), items) for fault, items in wrong.items() if items]
 
