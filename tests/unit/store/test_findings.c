@@ -148,7 +148,7 @@ static void requests_that_fail_or_wait_fail_their_server(void **state)
     second->pool_percent = 75;
     expect("advice memory-short 2;", "");
     uploads->waiting_ms = second->data_folder.stalled_ms = 11000;
-    expect("degraded catalogue-stalled 2;", "");
+    expect("critical catalogue-stalled 2;", "");
     uploads->waiting_ms = 11000;
     servers[0].record.frontend.certificate.from_ms = 1;
     m.server_count = 2;
