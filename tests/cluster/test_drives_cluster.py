@@ -168,4 +168,4 @@ def test_a_drive_added_at_a_restart_gets_its_share(three):
 
 
 def test_a_drain_gives_up_only_the_damaged_shards_of_deleted_objects(tmp_path):
-    assert_damaged_drive_drains(str(tmp_path), "--cluster", f"127.0.0.1:{free_port()}")
+    assert_damaged_drive_drains(str(tmp_path), "--ec", "2+1", "--cluster", f"127.0.0.1:{free_port()}")

@@ -291,4 +291,4 @@ def test_subvolumes_share_their_own_disk(s, mount, tmp):
 
 
 def test_a_drain_gives_up_only_the_damaged_shards_of_deleted_objects(tmp):
-    assert_damaged_drive_drains(tmp)
+    assert_damaged_drive_drains(tmp, "--ec", "2+1")

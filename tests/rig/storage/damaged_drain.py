@@ -25,7 +25,7 @@ def assert_damaged_drive_drains(tmp, *flags):
     def left():
         return status(s)["drives"][0]["shards"]
 
-    with contextlib.closing(Mirrored(tmp, "--ec", "2+1", "--segment-bytes", "5MiB", "--gc-delay", "0s",
+    with contextlib.closing(Mirrored(tmp, "--segment-bytes", "5MiB", "--gc-delay", "0s",
                                      "--gc-interval", "50ms", *flags, drives=4, start=False)) as s:
         assert s.start().raw().request("PUT", "bkt").status == 200
         bodies = fill(s, "k", 100, 150_000)
