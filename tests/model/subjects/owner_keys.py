@@ -46,7 +46,7 @@ def reseal(w):
     """The command refuses linked buckets and locked versions, and a restore would undo its work."""
     device = w.devices
     need(device.retired_keys and device.arrived() and stores_are_sound(w) and not device.has_met_locks)
-    need({"links", "sites", "backups"}.isdisjoint(w.subjects))
+    need({"links", "sites", "backups"}.isdisjoint(w.subjects) and "recipient" not in w.troubles)
     command = f"reseal {device.owner.options()} --recipient {device.owner.recipient} s3://{PLACE}"
     result = w.store.order(command, may_fail=True)
     # The agent may still be delivering, and then the command has to ask for another run.
