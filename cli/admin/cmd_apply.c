@@ -256,7 +256,7 @@ static int retain_versions(struct declaration *d, const struct buf *next,
 {
     struct answer slice = {0};
     const char *after = NULL;
-    int rc;
+    int rc = 0;
 
     do {
         rc = answer_post(d->client, "/-/apply",
