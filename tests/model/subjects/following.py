@@ -70,7 +70,8 @@ def the_copy_follows(w):
     if not w.following.on:
         return
     w.shell.must("mkdir trial")
-    w.shell.must(f"cp -r {w.store.data}/identity trial/")
+    if w.is_cluster:
+        w.shell.must(f"cp -r {w.store.data}/identity trial/")
     before = files()
     write(w, KEYS[0], 100)
     if not wait_for(lambda: files() - before):
