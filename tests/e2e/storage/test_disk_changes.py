@@ -93,11 +93,11 @@ def test_an_enlarged_disk_gets_more_data(s, mount, clustered):
 
 @both
 def test_a_smaller_disk_gives_up_the_share_that_does_not_fit(s, mount, clustered):
-    s.more += ["--reserve", "4MiB"]  # compaction needs it, to free the space of what has moved
+    s.more += ["--reserve", "6MiB"]  # compaction needs more than a segment, to free the space of what has moved
     bodies = start(s, mount, clustered, 160)  # about 9 MB on each drive
     assert succeeds("umount", "--lazy", s.drives[0])
     eventually(lambda: first_drive(s)["state"] == "failed")
-    mount(s.drives[0], "-t", "tmpfs", "-o", "size=13m", "none")
+    mount(s.drives[0], "-t", "tmpfs", "-o", "size=15m", "none")
     eventually(lambda: first_drive(s)["state"] == "up" and is_whole(s), timeout=60)
     assert_has(s, bodies)
 
