@@ -606,6 +606,12 @@ def bench_cores():
             ROUNDS, SHORT)
 
 
+def bench_failures():
+    import of_failures
+    of_failures.measure(Result("failures", "Servers that are half alive",
+                               float(os.environ.get("BENCH_SECONDS", "15"))))
+
+
 def bench_peers_cluster():
     """Three servers, at two distances from each other."""
     import of_peers_cluster
@@ -701,6 +707,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "encryption": bench_encryption, "seal": bench_seal,
            "audit": bench_audit, "peers": bench_peers,
            "peers-plain": bench_peers_plain, "peers-costs": bench_peers_costs,
+           "failures": bench_failures,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links, "fleet": bench_fleet,

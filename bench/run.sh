@@ -4,7 +4,7 @@
 #
 # NAME: codec small large memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves peers peers-plain
-# peers-costs peers-cluster ceilings growth readings proxy sync checksums hardening fleet;
+# peers-costs peers-cluster ceilings growth readings proxy sync checksums hardening fleet failures;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.
@@ -22,6 +22,7 @@
 # proxy needs ffmpeg, and takes BENCH_LARGE_MIB as the size of its video.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
 # the sizes of its fleets.
+# failures needs root and nftables, and lets each failure last for 15 seconds by default.
 # size-census needs Chromium and about 45 GB; CENSUS_OBJECTS has its two sizes.
 set -eu
 cd "$(dirname "$0")/.."
