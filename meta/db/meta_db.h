@@ -24,7 +24,7 @@ struct err;
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
-#define DB_FORMAT 15
+#define DB_FORMAT 16
 /* The oldest format whose programs can use a database of DB_FORMAT. Later
  * formats only add tables, indexes, and columns that stay 0 until a command
  * arrives that no older program has to apply (format.h). This matters because
