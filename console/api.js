@@ -1,7 +1,7 @@
 // Requests to the server: S3 in XML and the admin API in JSON. Each is signed with the
 // temporary credentials of the user who signed in. The user's secret key is never stored.
 
-import { say } from "./dom.js";
+import { say, warn } from "./dom.js";
 import { encode, encodePath, queryText, signHeaders, signLink, UNSIGNED } from "./sign.js";
 import { hex, sha256 } from "./sha256.js";
 
@@ -211,7 +211,9 @@ export async function admin(method, name, query, { body, signal } = {}) {
   const reply = await send(method, `/-/${name}`, { query, body,
     signal: method !== "GET" ? signal
       : AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)].filter(Boolean)) });
-  return reply.json();
+  const answer = await reply.json();
+  if (method !== "GET" && !("dry-run" in (query ?? {}))) warn(answer.notices);
+  return answer;
 }
 
 const SLICE_VERSIONS = 100_000; // take about a second

@@ -157,6 +157,19 @@ export function say(message, level = "good", outlastsDialog = false) {
   if (level !== "bad") setTimeout(() => line.remove(), MESSAGE_MS);
 }
 
+const sentence = (words) => `Warning: ${words}.`;
+
+// The server words all warnings. A dialog shows those of a dry run.
+export const warnings = (notices = []) =>
+  notices.map((words) => h("p", { class: "warn" }, sentence(words)));
+
+// Shows the warnings of a change, except those that the open dialog has shown already.
+export function warn(notices = []) {
+  const shown = [...document.querySelectorAll("dialog[open] .warn")].map((p) => p.textContent);
+  const fresh = notices.map(sentence).filter((words) => !shown.includes(words));
+  if (fresh.length > 0) say(fresh.join(" "), "bad", true);
+}
+
 // Thrown when the user cancels a confirmation. It is no error to report.
 export class Declined extends Error {}
 

@@ -12,6 +12,8 @@ info:
     a body is an error, except in a device's own requests. Errors are S3's: XML
     with Code and Message; nothing has changed then. Members may come to be more: who
     reads an answer leaves out what he does not know.
+
+    Any JSON answer may have `notices`, a list of warnings in words, which a front end should show.
 servers:
   - url: http://127.0.0.1:9000
 security:

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 
 /* A list of 100,000 users or devices has about a million values. */
@@ -32,32 +33,25 @@ void answer_free(struct answer *a)
 
 /* ---- requests ---- */
 
-static void warn_of(const struct answer *a, const char *member)
-{
-    const char *text = json_text_or(a->root, member, "");
-
-    if (text[0] != '\0') {
-        fprintf(stderr, "warning: %s\n", text);
-    }
-}
-
 /* A request with a @body is a POST. */
 static int request(struct s3_client *c, const char *method, const char *path,
                    const char *const *pairs, const struct buf *body,
                    struct answer *out, struct err *err)
 {
-    struct buf text = {0};
+    struct answer a = {0};
     int rc = body != NULL ? s3_client_tell(c, path, pairs, body->data,
-                                           body->len, &text, err)
-                          : s3_client_ask(c, method, path, pairs, &text, err);
+                                           body->len, &a.text, err)
+                          : s3_client_ask(c, method, path, pairs, &a.text, err);
 
+    if (rc == 0) {
+        answer_parse(&a);
+        warnings_show_answer(a.root);
+    }
     if (rc == 0 && out != NULL) {
         answer_free(out);
-        out->text = text;
-        answer_parse(out);
-        warn_of(out, "name_warning");
+        *out = a;
     } else {
-        buf_wipe(&text);
+        answer_free(&a);
     }
     return rc;
 }
@@ -327,7 +321,7 @@ void answer_print_raw(const struct json_node *n)
 
 void answer_warn(const struct answer *a)
 {
-    warn_of(a, "warning");
+    warnings_show(json_text_or(a->root, "warning", ""));
 }
 
 bool answer_show(const struct cli_options *o, const struct answer *a,

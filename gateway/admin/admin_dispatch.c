@@ -9,6 +9,7 @@
 #include "cluster/topics.h"
 #include "gateway/access/identities.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "store/identity/access.h"
 #include "store/jobs/key_slice.h"
@@ -65,18 +66,18 @@ static int parse_body(struct request *r, struct json_tree **tree,
 void admin_dispatch(struct request *r)
 {
     struct buf answer = {0};
-    struct json_writer w = json_write_start(&answer);
+    struct noticed_answer a = {.json = json_write_start(&answer)};
     struct json_tree *tree = NULL;
     struct err err = {{0}};
     int rc = may_run(r) ? 0 : ADMIN_REPLIED;
 
-    r->json = &w;
+    r->json = &a.json;
     if (rc == 0 && s3_op_has(r->op, ROUTE_JSON)) {
         rc = parse_body(r, &tree, &err);
     }
     rc = rc == 0 ? s3_operation(r->op)->admin(r, &err) : rc;
     if (r->status == 0 && rc == 0) {
-        json_write_finish(&w);
+        notices_finish(&a);
         reply_json(r);
         buf_append(&r->reply_body, answer.data, answer.len);
         buf_char(&r->reply_body, '\n');
@@ -86,6 +87,7 @@ void admin_dispatch(struct request *r)
     r->json = NULL;
     r->body = NULL;
     json_tree_free(tree);
+    buf_free(&a.notices);
     buf_wipe(&answer); /* it may hold a secret that was not sent */
 }
 

@@ -1,0 +1,53 @@
+#include "cli/frame/warnings.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/json_tree.h"
+
+#define SHOWN_BYTES_MAX (64 << 10) /* beyond this, a warning may be repeated \
+                                    */
+
+static struct buf shown; /* each text ends with a NUL */
+static struct buf *collected;
+
+static bool was_shown(const char *text)
+{
+    const char *all = (const char *)shown.data;
+
+    for (size_t at = 0; at < shown.len; at += strlen(all + at) + 1) {
+        if (strcmp(all + at, text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void warnings_show(const char *text)
+{
+    if (text[0] == '\0' || was_shown(text)) {
+        return;
+    }
+    if (collected != NULL) {
+        buf_printf(collected, "%s\n", text);
+        return;
+    }
+    if (shown.len < SHOWN_BYTES_MAX) {
+        buf_append(&shown, text, strlen(text) + 1);
+    }
+    fprintf(stderr, "warning: %s\n", text);
+}
+
+void warnings_show_answer(const struct json_node *root)
+{
+    warnings_show(json_text_or(root, "name_warning", ""));
+    JSON_EACH (notice, root, "notices") {
+        warnings_show(json_text_or(notice, "", ""));
+    }
+}
+
+void warnings_collect(struct buf *lines)
+{
+    collected = lines;
+}

@@ -1,0 +1,20 @@
+/* warnings.h: shows the warnings that the server has worded.
+ *
+ * Threads: the one that asks the admin API.
+ */
+#ifndef GODWIT_CLI_WARNINGS_H
+#define GODWIT_CLI_WARNINGS_H
+
+struct buf;
+struct json_node;
+
+/* Prints @text on standard error, unless it is empty or was printed before. A
+ * dry run, its slices and the change itself all repeat their warnings. */
+void warnings_show(const char *text);
+/* Shows the "notices" of an answer. Every request of answer.h does that. */
+void warnings_show_answer(const struct json_node *root);
+/* From now on, appends warnings to @lines instead of printing them. It keeps
+ * @lines until it is called with NULL. */
+void warnings_collect(struct buf *lines);
+
+#endif
