@@ -234,6 +234,10 @@ struct command_more {
     /* A command on users, groups or keys records what it does in the ledger of
      * revocations, with this time (meta/tables/users/revocation.h). */
     uint64_t ledger_ms;
+    /* The ledger also records a removal by the user's id, whatever its name. */
+    bool ledger_ids;
+    /* An enum lock_setter (meta/tables/replication/lock_setter.h), or 0. */
+    uint8_t lock_setter;
     /* A command that writes a remote or its marks is refused unless it was
      * formed from what is stored (meta/tables/replication/command_link.h). */
     const uint8_t *basis;

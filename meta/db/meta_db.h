@@ -60,8 +60,9 @@ enum {
     VERSION_IS_UNSENT = 256, /* its link has skipped it: apply_link.c */
     /* It has a row in the table retention_stamp: apply_retention.c. */
     VERSION_RETENTION_STAMPED = 512,
-    VERSION_IS_WEAKENED = 1024, /* that row records a bypass */
-    VERSION_IS_RESEALED = 2048, /* its size may have changed: apply_reseal.c */
+    VERSION_IS_WEAKENED = 1024,  /* that row records a bypass */
+    VERSION_IS_RESEALED = 2048,  /* its size may have changed: apply_reseal.c */
+    VERSION_HAS_SETTERS = 16384, /* its locks record who has set them */
     VERSION_HAS_RULE_LOCK = 32768, /* it has a row in the table rule_lock */
 };
 /* The higher bits hold the time in ms until which governance mode retains the
