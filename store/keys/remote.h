@@ -81,6 +81,7 @@ enum remote_mark {
     MARK_NAMING,     /* MARK_OF the protocol that links use; a bucket's last */
     MARK_PROTOCOL,   /* MARK_OF its enum remote_kind */
     MARK_ASSUMED,    /* what the operator has stated of the store */
+    MARK_LACKS,      /* what a bucket cannot keep (remote_abilities.h) */
     REMOTE_MARKS
 };
 #define MARK_OF(value) (1u + (value))

@@ -1,9 +1,8 @@
 #include "store/links/link_remote.h"
 
-#include <string.h>
-
 #include "base/err.h"
 #include "base/text.h"
+#include "client/s3_abilities.h"
 #include "client/s3_client.h"
 #include "meta/tables/objects/version_name.h"
 #include "store/documents/replica_name.h"
@@ -62,8 +61,8 @@ int remote_ask_bucket(struct s3_client *client, const char *bucket,
         .kind = kind_without_site(known.of[MARK_PROTOCOL]),
         .naming = kind_without_site(known.of[MARK_NAMING]),
         .versioned = response.body.len > 0 &&
-                     strstr((char *)response.body.data,
-                            "<Status>Enabled</Status>") != NULL};
+                     s3_abilities_versioning((char *)response.body.data) ==
+                         S3_VERSIONS_ENABLED};
     if (text_u64(http_response_text(&response, REPLICA_SITE_HEADER),
                  &out->site) &&
         out->site > REPLICA_SITE_FOREIGN && out->site <= INT64_MAX) {
