@@ -8,13 +8,13 @@ import pathlib
 import pty
 import re
 import select
-import signal
 import subprocess
 import tarfile
 
 import pytest
 
 from rig.server import GODWIT, Server, environment
+from rig.storage.mistakes import frozen
 from rig.util import eventually
 
 KEYS = [f"k{i:04}" for i in range(3100)]
@@ -111,15 +111,6 @@ def test_only_a_terminal_shows_progress(store, words):
         os.write(theirs, b"end\n")
         shown = terminal.readline()
     assert re.search(rb"looked at [1-9]\d* objects\033\[K\r\033\[K", shown)  # wiped
-
-
-@contextlib.contextmanager
-def frozen(server):
-    server.process.send_signal(signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        server.process.send_signal(signal.SIGCONT)
 
 
 @contextlib.contextmanager

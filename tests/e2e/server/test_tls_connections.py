@@ -14,6 +14,7 @@ import pytest
 from rig.authorities import Holder
 from rig.s3.s3http import head_bytes, read_all
 from rig.server import Server
+from rig.storage.mistakes import frozen
 from rig.util import MIB, blob, eventually, need, run
 
 V12, V13 = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
@@ -163,16 +164,14 @@ def test_a_request_that_comes_with_a_key_update_is_answered(site):
             client.stdin.write(b"GET /-/ready HTTP/1.1\r\nHost: x\r\n\r\n")
             assert answer(client.stdout)[0] == 200
             eventually(site.loop_sleeps)
-            os.kill(site.server.pid, signal.SIGSTOP)  # so that it finds both at once
-            client.stdin.write(b"k\n")
-            assert b"KEYUPDATE\n" in iter(client.stderr.readline, b"")
-            client.stdin.write(READY)
-            eventually(lambda: unread() > len(READY))
-            os.kill(site.server.pid, signal.SIGCONT)
+            with frozen(site.server):  # so that it finds both at once
+                client.stdin.write(b"k\n")
+                assert b"KEYUPDATE\n" in iter(client.stderr.readline, b"")
+                client.stdin.write(READY)
+                eventually(lambda: unread() > len(READY))
             eventually(lambda: client.poll() is not None, what="the end of the answer")
             assert b"HTTP/1.1 200" in client.stdout.read()
         finally:
-            os.kill(site.server.pid, signal.SIGCONT)
             client.kill()
 
 
