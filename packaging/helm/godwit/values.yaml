@@ -66,7 +66,10 @@ ingress:
   tlsSecret: ""
   # With tls.enabled, the controller must pass TLS through, which devices need, or speak HTTPS
   # to the servers. Each controller has its own annotations for that.
-  annotations: {}
+  annotations:
+    # Otherwise ingress-nginx refuses bodies above 1 MiB, and first writes others to its disk.
+    nginx.ingress.kubernetes.io/proxy-body-size: "0"
+    nginx.ingress.kubernetes.io/proxy-request-buffering: "off"
 
 # Kubernetes evicts only one server at a time.
 podDisruptionBudget:
@@ -84,6 +87,9 @@ serviceMonitor:
 # After every start, its pod becomes ready only that much later.
 minReadySeconds: 30
 
+# For OpenShift, which assigns the ids of the user and its groups: leaves the three ids below
+# out. Choose this at the installation, because the volumes' files belong to that user.
+arbitraryUser: false
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000

@@ -9,12 +9,16 @@ import re
 import shutil
 import socket
 import subprocess
+import tempfile
 
 import pytest
 
 from reference import read
 from rig import ROOT
-from rig.server import Server, free_port
+from rig.nginx import nginx
+from rig.s3.s3http import S3
+from rig.server import GODWIT, Server, free_port
+from rig.util import MIB, blob
 
 CHART = "packaging/helm/godwit"
 
@@ -54,6 +58,58 @@ def test_the_chart_passes_off_as_written():
         service: {ipFamilyPolicy: PreferDualStack}""")
     assert {"catalogue-mirror = off", "minio-admin = on", "bundle = 0",
             "ipFamilyPolicy: PreferDualStack"} <= {line.strip() for line in made.splitlines()}
+
+
+@pytest.mark.skipif(not shutil.which("helm"), reason="PATH must have helm")
+def test_the_chart_suits_openshift_and_ingress_nginx():
+    made = subprocess.check_output(["helm", "template", "store", f"{ROOT}/{CHART}", "-f", "-"], text=True, input="""
+        arbitraryUser: true
+        ingress: {enabled: true, hosts: [s3.example.org], annotations: {mine: kept}}""")
+    assert set(json.loads(re.search(r"securityContext: ({.*})", made)[1])) == {
+        "runAsNonRoot", "fsGroupChangePolicy", "seccompProfile"}
+    assert '"mine":"kept","nginx.ingress.kubernetes.io/proxy-body-size":"0"' in made
+
+
+def test_the_charts_annotations_let_a_large_body_through_nginx(make_server, tmp_path):
+    settings = {"proxy-body-size": "1m", "proxy-request-buffering": "on",  # These are the controller's defaults.
+                **dict(re.findall(r'nginx.ingress.kubernetes.io/(.*): "(.*)"', read(f"{CHART}/values.yaml")))}
+    store, body = make_server(), blob(8 * MIB)
+    with nginx(tmp_path, store, more="proxy_http_version 1.1; client_max_body_size {proxy-body-size}; "
+               "proxy_request_buffering {proxy-request-buffering};".format(**settings)) as port:
+        front = S3("127.0.0.1", port, *store.credentials)
+        front.request("PUT", "large")
+        assert front.put("large", "part", body).status == 200
+    assert store.raw().get("large", "part").body == body
+    assert "buffered to a temporary file" not in (tmp_path / "error.log").read_text()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_a_server_runs_as_a_user_that_openshift_has_made_up():
+    """That user has no name and no home, and reaches root's volume and secret through a group."""
+    user = 1000680000
+    with tempfile.TemporaryDirectory(dir="/tmp") as pod:
+        program, volume, key = shutil.copy(GODWIT, pod), f"{pod}/volume", f"{pod}/rootKey"
+        os.mkdir(volume)
+        with open(key, "w") as file:
+            file.write(os.urandom(32).hex())
+        for path, mode in (pod, 0o755), (volume, 0o2775), (key, 0o440):
+            os.chown(path, 0, user)
+            os.chmod(path, mode)
+
+        class Pod(Server):
+            def command(self, *more):
+                return ["setpriv", f"--reuid={user}", "--regid=0", f"--groups={user}", "--pdeathsig=keep",
+                        program, *super().command(*more)[1:]]
+
+        store = Pod(data=volume, flags=["--master-key", key], env={"HOME": "/"})
+        try:
+            store.cli("mb", "kept")
+            assert store.raw().put("kept", "key", blob(MIB)).status == 200
+            store.restart()
+            assert store.raw().get("kept", "key").body == blob(MIB)
+            assert os.stat(f"{volume}/meta").st_uid == user
+        finally:
+            store.close()
 
 
 def test_the_agents_example_command_works_with_the_proc_of_its_unit():

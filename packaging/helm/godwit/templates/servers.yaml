@@ -27,7 +27,11 @@ spec:
       terminationGracePeriodSeconds: 90
       automountServiceAccountToken: false
       enableServiceLinks: false
+      {{- if .Values.arbitraryUser }}
+      securityContext: {{ omit .Values.podSecurityContext "runAsUser" "runAsGroup" "fsGroup" | toJson }}
+      {{- else }}
       securityContext: {{ toJson .Values.podSecurityContext }}
+      {{- end }}
       {{- range $name := list "nodeSelector" "tolerations" "affinity" }}
       {{- with get $.Values $name }}
       {{ $name }}: {{ toJson . }}
