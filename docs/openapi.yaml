@@ -2630,6 +2630,7 @@ components:
         clients: {type: array, items: {type: string, maxLength: 255}}
         client_secret: {type: string, maxLength: 1024, writeOnly: true}
         jwks: {type: string, maxLength: 8192, description: A key set or its URL}
+        hosts: {type: string, maxLength: 1000, description: "Other hosts of the keys and the token endpoint, separated by commas"}
         policy_claim: {type: string, maxLength: 255}
         scopes: {type: string, maxLength: 255}
         console: {type: boolean}

@@ -20,7 +20,7 @@
 
 struct options {
     struct cli_options common;
-    char *oidc, *clients, *secret_file, *jwks, *policy_claim, *scopes;
+    char *oidc, *clients, *secret_file, *jwks, *hosts, *policy_claim, *scopes;
     char *ldap, *base, *bind_dn, *bind_password_file, *user_filter, *group_base;
     bool console, starttls, nested, keys;
     uint64_t timeout_ms, recheck_ms;
@@ -43,6 +43,9 @@ static const struct config_row table[] = {
         "jwks", jwks, "FILE|URL",
         "The issuer's signing keys (JWKS), if OpenID Connect discovery cannot "
         "find them."),
+    CLI_TEXT("hosts", hosts, "LIST",
+             "Other hosts than the issuer's on which the provider has its keys "
+             "or its token endpoint, separated by commas."),
     CLI_TEXT(
         "policy-claim", policy_claim, "CLAIM",
         "Also grant the policies whose names are listed in this claim of the "
@@ -53,7 +56,7 @@ static const struct config_row table[] = {
     CLI_FLAG(
         "console", console,
         "Show a sign-in button in the console. A new provider gets a button "
-        "unless --no-console or --jwks is given."),
+        "by default, unless it is Google or --jwks is given."),
     CLI_TEXT(
         "remote-ca", remote_ca, "FILE",
         "add, set: the CA certificates (PEM) that the servers trust for the "
@@ -215,9 +218,9 @@ static int put_settings(const struct options *o, struct json_writer *w,
 
     cli_write_texts(
         w, STRINGS("jwks", jwks_is_url ? o->jwks : NULL, "policy_claim",
-                   o->policy_claim, "scopes", o->scopes, "base", o->base,
-                   "bind_dn", o->bind_dn, "user_filter", o->user_filter,
-                   "group_base", o->group_base));
+                   o->policy_claim, "hosts", o->hosts, "scopes", o->scopes,
+                   "base", o->base, "bind_dn", o->bind_dn, "user_filter",
+                   o->user_filter, "group_base", o->group_base));
     put_flag(w, "console", o->console, from_on.console);
     put_flag(w, "starttls", o->starttls, from_on.starttls);
     put_flag(w, "nested", o->nested, from_on.nested);

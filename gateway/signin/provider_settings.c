@@ -33,6 +33,7 @@ static const struct setting {
 } settings[] = {
     {PROVIDER_CA, OIDC | DIRECTORY, DOCUMENT, DOCUMENT_MAX},
     {PROVIDER_JWKS, OIDC, DOCUMENT, DOCUMENT_MAX},
+    {PROVIDER_HOSTS, OIDC, TEXT, 1000},
     {PROVIDER_SCOPES, OIDC, TEXT, 255},
     {PROVIDER_POLICY_CLAIM, OIDC, TEXT, 255},
     {PROVIDER_STARTTLS, DIRECTORY, FLAG, 0},
@@ -275,24 +276,36 @@ static const char *first_client(const struct json_node *body,
     return "";
 }
 
-/* A new provider gets a button if it can have one. */
+/* Says whether a provider gets a button if @body does not ask for one. Given
+ * keys and public issuers mostly serve programs, not people. */
+static bool has_console_by_default(const struct json_node *body,
+                                   const struct record_row *p)
+{
+    if (json_text_or(body, PROVIDER_JWKS, "")[0] != '\0') {
+        return false;
+    }
+    if (p->stored.policy != NULL) {
+        return record_row_has(p, PROVIDER_CONSOLE);
+    }
+    return !provider_is_public(p);
+}
+
 static int take_console(const struct json_node *body, struct record_row *p,
                         struct err *err)
 {
     const struct json_node *n = json_tree_member(body, PROVIDER_CONSOLE);
     const char *client = first_client(body, p);
     bool possible = record_row_has(p, PROVIDER_NAME) && client[0] != '\0' &&
-                    !record_row_has(p, PROVIDER_JWKS) && !provider_is_public(p);
+                    provider_serves_people(p);
     bool had = record_row_has(p, PROVIDER_CONSOLE);
     bool wanted =
-        n != NULL ? n->kind == JSON_TRUE : had || p->stored.policy == NULL;
+        n != NULL ? n->kind == JSON_TRUE : has_console_by_default(body, p);
 
     if (n != NULL && wanted && !possible) {
         return err_set(
             err, ERR_BAD_INPUT,
             "console: sign-in to the console requires a provider with a name "
-            "and a client id. GitHub, Google and providers with the \"jwks\" "
-            "setting cannot be used for it");
+            "and a client id. GitHub cannot be used for it");
     }
     if (wanted && possible) {
         return had ? 0 : put(p, PROVIDER_CONSOLE, client, err);
@@ -309,6 +322,9 @@ static int check_oidc(const struct record_row *p, struct err *err)
 
     if (rc != 0) {
         return err_wrap(err, ERR_BAD_INPUT, PROVIDER_JWKS);
+    }
+    if (issuer_check_hosts(record_row_text(p, PROVIDER_HOSTS), err) != 0) {
+        return err_wrap(err, ERR_BAD_INPUT, PROVIDER_HOSTS);
     }
     if (record_row_has(p, PROVIDER_POLICY_CLAIM) && provider_is_public(p)) {
         return err_set(

@@ -32,9 +32,8 @@ struct named_key {
 struct key_set {
     struct named_key keys[KEYS_MAX];
     size_t count;
-    /* From the discovery document; NULL if it names no usable one. */
-    char *sign_in_page; /* a URL */
-    char *token_path;   /* on the issuer's host */
+    /* From the discovery document, unchecked; NULL if that was not read. */
+    char *sign_in_page, *token_endpoint;
 };
 
 struct issuer {
@@ -63,7 +62,7 @@ static void key_set_free(struct key_set *s)
             jwt_key_free(s->keys[i].key);
         }
         free(s->sign_in_page);
-        free(s->token_path);
+        free(s->token_endpoint);
         free(s);
     }
 }
@@ -155,6 +154,25 @@ int issuer_check_url(const char *url, struct err *err)
     return rc;
 }
 
+int issuer_check_hosts(const char *list, struct err *err)
+{
+    char *host;
+    int rc = 0;
+
+    while (rc == 0 && (host = provider_list_next(&list)) != NULL) {
+        char *url = mem_printf("https://%s", host);
+        if (strpbrk(host, "/*;'") != NULL || issuer_check_url(url, NULL) != 0) {
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "\"%.100s\" is not HOST or HOST:PORT; separate "
+                         "several with commas",
+                         host);
+        }
+        free(url);
+        free(host);
+    }
+    return rc;
+}
+
 static int take(void *arg, const struct http_response *r, const void *p,
                 size_t len, struct err *err)
 {
@@ -214,6 +232,9 @@ static int open_client(const struct record_row *p, const char *url,
     int rc = provider_ca_open(p, &ca, err);
 
     http_url_split(url, &endpoint, path);
+    if (**path == '\0') {
+        *path = "/";
+    }
     options.endpoint = endpoint;
     options.ca_file = ca.path;
     if (rc == 0) {
@@ -224,42 +245,25 @@ static int open_client(const struct record_row *p, const char *url,
     return rc == 0 ? 0 : ERR_UNAVAILABLE;
 }
 
-/* Returns the path of @url if that is on the host of @issuer, or NULL. */
-static const char *path_at(const char *issuer, const char *url)
+static int get_url(const struct record_row *p, const char *url,
+                   struct json_tree **out, struct err *err)
 {
-    const char *path, *ignored;
-    char *here, *there;
-    bool same;
+    struct http_client *c = NULL;
+    const char *path = NULL;
+    int rc = open_client(p, url, &c, &path, err);
 
-    http_url_split(issuer, &here, &ignored);
-    http_url_split(url, &there, &path);
-    same = text_ieq(here, there) && path[0] == '/';
-    free(here);
-    free(there);
-    return same ? path : NULL;
-}
-
-/* A browser is sent to the sign-in page, so it must be a web address. */
-static void take_endpoints(const char *issuer, const struct json_node *root,
-                           struct key_set *set)
-{
-    const char *page = json_text_or(root, "authorization_endpoint", "");
-    const char *token =
-        path_at(issuer, json_text_or(root, "token_endpoint", ""));
-    char *bare = mem_strndup(page, strcspn(page, "?"));
-
-    if (token != NULL && issuer_check_url(bare, NULL) == 0) {
-        set->sign_in_page = mem_strdup(page);
-        set->token_path = mem_strdup(token);
+    if (rc == 0) {
+        rc = get(c, path, out, err);
     }
-    free(bare);
+    http_client_free(c);
+    return rc;
 }
 
-static int get_set(struct http_client *c, const char *path,
+static int get_set(const struct record_row *p, const char *url,
                    struct key_set **out, struct err *err)
 {
     struct json_tree *tree = NULL;
-    int rc = get(c, path, &tree, err);
+    int rc = get_url(p, url, &tree, err);
 
     if (rc == 0) {
         rc = read_set(json_tree_root(tree), out, err);
@@ -268,56 +272,144 @@ static int get_set(struct http_client *c, const char *path,
     return rc;
 }
 
-static int discover(struct http_client *c, const char *url, const char *path,
-                    struct key_set **out, struct err *err)
-{
-    size_t len = strlen(path);
-    char *target = mem_printf(
-        "%.*s" ISSUER_DISCOVERY,
-        (int)(len > 0 && path[len - 1] == '/' ? len - 1 : len), path);
-    struct json_tree *tree = NULL;
-    int rc = get(c, target, &tree, err);
+/* ---- discovery ---- */
 
-    free(target);
-    if (rc == 0) {
-        const struct json_node *root = json_tree_root(tree);
-        const char *keys = path_at(url, json_text_or(root, "jwks_uri", ""));
-        if (strcmp(json_text_or(root, "issuer", ""), url) != 0) {
-            rc = err_set(
-                err, ERR_UNAVAILABLE,
-                "its discovery document names a different issuer, \"%.200s\"",
-                json_text_or(root, "issuer", ""));
-        } else if (keys == NULL) {
-            rc = err_set(err, ERR_UNAVAILABLE,
-                         "its signing keys are on a different host, "
-                         "\"%.200s\"; to trust them, pass that URL with --jwks",
-                         json_text_or(root, "jwks_uri", ""));
-        } else if ((rc = get_set(c, keys, out, err)) == 0) {
-            take_endpoints(url, root, *out);
-        }
-        json_tree_free(tree);
+static bool has_same_origin(const char *a, const char *b)
+{
+    const char *ignored;
+    char *here, *there;
+    bool same;
+
+    http_url_split(a, &here, &ignored);
+    http_url_split(b, &there, &ignored);
+    same = text_ieq(here, there);
+    free(here);
+    free(there);
+    return same;
+}
+
+/* The operator names a host in the list, or in the URL of the key set. */
+static bool is_named(const struct record_row *p, const struct http_endpoint *e)
+{
+    const char *list = record_row_text(p, PROVIDER_HOSTS);
+    const char *jwks = record_row_text(p, PROVIDER_JWKS);
+    struct http_endpoint keys;
+    bool named = false;
+    char *host;
+
+    if (jwks[0] != '{' && http_url_endpoint(jwks, &keys, NULL) == 0) {
+        named = text_ieq(keys.host, e->host);
+        http_endpoint_free(&keys);
     }
+    while (!named && (host = provider_list_next(&list)) != NULL) {
+        named = text_ieq(host, e->host) || text_ieq(host, e->authority);
+        free(host);
+    }
+    return named;
+}
+
+/* Checks the @url that is the @member of a discovery document. */
+static int check_address(const char *member, const char *url, struct err *err)
+{
+    char *bare = mem_strndup(url, strcspn(url, "?"));
+    int rc = issuer_check_url(bare, err);
+
+    free(bare);
+    if (rc != 0) {
+        return err_wrap(err, ERR_UNAVAILABLE,
+                        "its discovery document has no usable %s", member);
+    }
+    return 0;
+}
+
+/* Like check_address, for a URL that the server itself would call. */
+static int check_callable(const struct record_row *p, const char *member,
+                          const char *url, struct err *err)
+{
+    struct http_endpoint e;
+    int rc = 0;
+
+    if (has_same_origin(provider_url(p), url)) {
+        return 0;
+    }
+    if (check_address(member, url, err) != 0 ||
+        http_url_endpoint(url, &e, err) != 0) {
+        return ERR_UNAVAILABLE;
+    }
+    if (!is_named(p, &e)) {
+        rc = err_set(err, ERR_UNAVAILABLE,
+                     "its %s is on a different host; to trust that host, add "
+                     "%.100s to --hosts of `godwit provider set`",
+                     member, e.authority);
+    }
+    http_endpoint_free(&e);
     return rc;
 }
 
-static int fetch(const struct record_row *p, struct key_set **out,
-                 struct err *err)
+/* Gets the keys that the provider's settings contain or point to. */
+static int get_given_set(const struct record_row *p, struct key_set **out,
+                         struct err *err)
 {
-    const char *jwks = record_row_text(p, PROVIDER_JWKS), *path;
-    const char *url = jwks[0] != '\0' ? jwks : provider_url(p);
-    struct http_client *c = NULL;
-    int rc;
+    const char *jwks = record_row_text(p, PROVIDER_JWKS);
 
-    if (jwks[0] == '{') {
-        return parse_set(jwks, strlen(jwks), out, err);
+    return jwks[0] == '{' ? parse_set(jwks, strlen(jwks), out, err)
+                          : get_set(p, jwks, out, err);
+}
+
+static int get_discovered_set(const struct record_row *p,
+                              const struct json_node *document,
+                              struct key_set **out, struct err *err)
+{
+    const char *issuer = json_text_or(document, "issuer", "");
+    const char *keys = json_text_or(document, "jwks_uri", "");
+
+    if (strcmp(issuer, provider_url(p)) != 0) {
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "its discovery document names a different issuer, \"%.200s\"",
+            issuer);
     }
-    rc = open_client(p, url, &c, &path, err);
+    if (record_row_has(p, PROVIDER_JWKS)) {
+        return get_given_set(p, out, err);
+    }
+    if (check_callable(p, "jwks_uri", keys, err) != 0) {
+        return ERR_UNAVAILABLE;
+    }
+    return get_set(p, keys, out, err);
+}
+
+static int discover(const struct record_row *p, struct key_set **out,
+                    struct err *err)
+{
+    const char *issuer = provider_url(p);
+    char *url =
+        mem_printf("%.*s" ISSUER_DISCOVERY,
+                   (int)strlen(issuer) - text_ends(issuer, "/"), issuer);
+    struct json_tree *tree = NULL;
+    const struct json_node *document;
+    int rc = get_url(p, url, &tree, err);
+
+    free(url);
+    if (rc != 0) {
+        return rc;
+    }
+    document = json_tree_root(tree);
+    rc = get_discovered_set(p, document, out, err);
     if (rc == 0) {
-        rc = url == jwks ? get_set(c, path[0] != '\0' ? path : "/", out, err)
-                         : discover(c, url, path, out, err);
+        (*out)->sign_in_page =
+            mem_strdup(json_text_or(document, "authorization_endpoint", ""));
+        (*out)->token_endpoint =
+            mem_strdup(json_text_or(document, "token_endpoint", ""));
     }
-    http_client_free(c);
+    json_tree_free(tree);
     return rc;
+}
+
+/* An issuer whose keys are given may have no discovery document at all. */
+static bool needs_discovery(const struct record_row *p)
+{
+    return !record_row_has(p, PROVIDER_JWKS) ||
+           record_row_has(p, PROVIDER_CONSOLE);
 }
 
 /* ---- what is known ---- */
@@ -412,7 +504,8 @@ static void renew(struct issuers *s, struct issuer *i,
 
     i->fetching = true; /* keeps the place */
     pthread_mutex_unlock(&s->mutex);
-    rc = fetch(p, &set, &err);
+    rc = needs_discovery(p) ? discover(p, &set, &err)
+                            : get_given_set(p, &set, &err);
     if (rc != 0) {
         log_errf(LOG_WARN, "identity provider", "%s: %s", provider_url(p),
                  err.text);
@@ -447,8 +540,10 @@ static int refuse(const struct issuer *i, int rc, struct err *err)
 static void source_of(const struct record_row *p, char out[RECORD_ROW_HASH + 1])
 {
     char trust[RECORD_ROW_HASH + 1];
-    char *who = mem_printf("%s %s %llu", provider_url(p), p->record.id,
-                           (unsigned long long)p->stored.created_ms);
+    char *who =
+        mem_printf("%s %s %llu %d %s", provider_url(p), p->record.id,
+                   (unsigned long long)p->stored.created_ms, needs_discovery(p),
+                   record_row_text(p, PROVIDER_HOSTS));
 
     record_row_hash(record_row_text(p, PROVIDER_CA),
                     record_row_text(p, PROVIDER_JWKS), trust);
@@ -514,7 +609,21 @@ int issuer_verify(struct issuers *s, const struct record_row *p,
 
 /* ---- the authorization code flow ---- */
 
-/* Gives the sign-in page if @page is set, and otherwise the token path. */
+/* A browser is sent to the sign-in page, so it must be a web address. */
+static int check_endpoints(const struct record_row *p,
+                           const struct key_set *set, struct err *err)
+{
+    if (set->sign_in_page == NULL) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "its console sign-in is turned off");
+    }
+    if (check_address("authorization_endpoint", set->sign_in_page, err) != 0) {
+        return ERR_UNAVAILABLE;
+    }
+    return check_callable(p, "token_endpoint", set->token_endpoint, err);
+}
+
+/* Gives the sign-in page if @page is set, and otherwise the token endpoint. */
 static int endpoint_of(struct issuers *s, const struct record_row *p, bool page,
                        char **out, struct err *err)
 {
@@ -523,13 +632,11 @@ static int endpoint_of(struct issuers *s, const struct record_row *p, bool page,
 
     pthread_mutex_lock(&s->mutex);
     rc = consult(s, p, "", NULL, &set, err);
-    if (rc == 0 && set->token_path == NULL) {
-        rc = err_set(err, ERR_UNAVAILABLE,
-                     "its discovery document must name an "
-                     "authorization_endpoint, and a token_endpoint on the "
-                     "issuer's host");
-    } else if (rc == 0) {
-        *out = mem_strdup(page ? set->sign_in_page : set->token_path);
+    if (rc == 0) {
+        rc = check_endpoints(p, set, err);
+    }
+    if (rc == 0) {
+        *out = mem_strdup(page ? set->sign_in_page : set->token_endpoint);
     }
     pthread_mutex_unlock(&s->mutex);
     return rc;
@@ -605,15 +712,19 @@ static int post_code(struct http_client *client, const char *path,
     put_field(&form, "grant_type=authorization_code&code=", c->code);
     put_field(&form, "&code_verifier=", c->verifier);
     put_field(&form, "&redirect_uri=", c->redirect_uri);
-    put_field(&form, "&client_id=", c->client_id);
-    put_basic(&basic, c);
+    /* Okta refuses a client that names itself in both ways. */
+    if (c->secret[0] != '\0') {
+        put_basic(&basic, c);
+    } else {
+        put_field(&form, "&client_id=", c->client_id);
+    }
     headers[2].value = (char *)basic.data;
     rc = http_client_request(client,
                              &(struct http_request){
                                  .method = "POST",
                                  .target = path,
                                  .headers = headers,
-                                 .header_count = c->secret[0] != '\0' ? 3 : 2,
+                                 .header_count = basic.len > 0 ? 3 : 2,
                                  .body = form.data,
                                  .body_len = form.len,
                                  .sink = take,
@@ -634,17 +745,17 @@ int issuer_redeem(struct issuers *s, const struct record_row *p,
                   const struct issuer_code *c, struct buf *out, struct err *err)
 {
     struct http_client *client = NULL;
-    const char *ignored;
-    char *path = NULL;
-    int rc = endpoint_of(s, p, false, &path, err);
+    const char *path = NULL;
+    char *url = NULL;
+    int rc = endpoint_of(s, p, false, &url, err);
 
     if (rc == 0) {
-        rc = open_client(p, provider_url(p), &client, &ignored, err);
+        rc = open_client(p, url, &client, &path, err);
     }
     if (rc == 0) {
         rc = post_code(client, path, c, out, err);
     }
     http_client_free(client);
-    free(path);
+    free(url);
     return rc;
 }

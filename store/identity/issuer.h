@@ -1,10 +1,11 @@
 /* issuer.h: fetches and caches the signing keys of OpenID Connect providers.
  *
- * The provider's discovery document gives the URL of its key set. Both
- * documents are fetched only from the issuer's own host, and redirects are not
- * followed. A request times out after 4 s by default, and a document is limited
- * to 256 KiB. Alternatively, the provider's settings (provider.h) can give the
- * URL of the key set, on any host, or contain the key set itself.
+ * The provider's discovery document gives the URLs of its key set and its token
+ * endpoint. They are used only if they are on the issuer's own host, or on one
+ * that the provider's settings (provider.h) name, and redirects are not
+ * followed. Otherwise a provider could direct requests at the store's private
+ * network. A request times out after 4 s by default, and a document is limited
+ * to 256 KiB. The settings can also give the URL of the key set, or the set.
  *
  * The key set is fetched again after an hour, and whenever a token uses an
  * unknown key, but at most once every ISSUER_PAUSE_MS. While the provider is
@@ -42,6 +43,9 @@ void issuers_free(struct issuers *s); /* accepts NULL */
  * except that a loopback address may use HTTP. It must have no query or
  * fragment. */
 int issuer_check_url(const char *url, struct err *err);
+
+/* Returns ERR_BAD_INPUT unless each item of the list is HOST or HOST:PORT. */
+int issuer_check_hosts(const char *list, struct err *err);
 
 /* Returns ERR_BAD_INPUT unless @text is a key set with a usable key. */
 int issuer_check_keys(const void *text, size_t len, struct err *err);

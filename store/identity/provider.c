@@ -18,7 +18,6 @@
 #define SECRET_INFO "godwit provider secret 1"
 #define SEALED_MAX SECRET_SEALED(PROVIDER_SECRET_MAX)
 #define GITHUB "token.actions.githubusercontent.com"
-#define GOOGLE "accounts.google.com"
 
 /* ---- settings ---- */
 
@@ -71,7 +70,12 @@ static bool is_at(const struct record_row *p, const char *host)
 
 bool provider_is_public(const struct record_row *p)
 {
-    return is_at(p, GITHUB) || is_at(p, GOOGLE);
+    return is_at(p, GITHUB) || is_at(p, WEB_GOOGLE);
+}
+
+bool provider_serves_people(const struct record_row *p)
+{
+    return !is_at(p, GITHUB);
 }
 
 int provider_find(const struct store *store, const char *which,
@@ -267,10 +271,18 @@ int provider_check_claim(const struct record_row *p, const char *match,
             err, ERR_BAD_INPUT,
             "the wildcard * is allowed only at the end of the value");
     }
+    if (is_at(p, WEB_GOOGLE) &&
+        (star != NULL ||
+         !(text_starts(match, "sub=") || text_starts(match, "email=") ||
+           text_starts(match, "hd=")))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "anybody can get a token from this issuer, so the rule "
+                       "must name a subject, an address or a Workspace domain "
+                       "in full: sub=ID, email=ADDRESS or hd=DOMAIN");
+    }
     /* A prefix must contain the whole name of the repository's owner. */
-    if (provider_is_public(p) &&
-        (!text_starts(match, "sub=") ||
-         (star != NULL && (!is_at(p, GITHUB) || !strchr(equals, '/'))))) {
+    if (is_at(p, GITHUB) && (!text_starts(match, "sub=") ||
+                             (star != NULL && !strchr(equals, '/')))) {
         return err_set(err, ERR_BAD_INPUT,
                        "anybody can get a token from this issuer, so the rule "
                        "must name a subject, such as sub=repo:OWNER/*");
@@ -345,6 +357,20 @@ static void add_names(const struct json_node *claim, struct buf *named)
     }
 }
 
+/* A private Google account can be opened with any address, and stays verified
+ * after its holder has lost that mailbox. Google knows the present holder only
+ * for Gmail and for Workspace accounts, which have the claim "hd". */
+static bool vouches(const struct record_row *p, const struct web_token *t,
+                    const char *claim)
+{
+    if (!web_token_vouches(t, claim)) {
+        return false;
+    }
+    return !is_at(p, WEB_GOOGLE) || strcmp(claim, "email") != 0 ||
+           web_token_text(t, "hd")[0] != '\0' ||
+           text_ends(web_token_text(t, "email"), "@gmail.com");
+}
+
 int provider_fit_token(const struct record_row *p, const struct web_token *t,
                        struct buf *grant, struct buf *named, struct err *err)
 {
@@ -358,7 +384,7 @@ int provider_fit_token(const struct record_row *p, const struct web_token *t,
             return ERR_DENIED;
         }
         claim = find_claim(claims, rule.claim);
-        if (claim != NULL && web_token_vouches(t, rule.claim) &&
+        if (claim != NULL && vouches(p, t, rule.claim) &&
             has_value(claim, rule.value)) {
             provider_list_add(grant, rule.id);
         }

@@ -71,6 +71,9 @@ struct web_token;
  * defines more of them. PROVIDER_JWKS holds the provider's signing keys as a
  * JSON Web Key Set, or the URL of that set. */
 #define PROVIDER_JWKS "jwks"
+/* A list of hosts on which the discovery document may place the key set and the
+ * token endpoint. An item without a port stands for every port. */
+#define PROVIDER_HOSTS "hosts"
 #define PROVIDER_CONSOLE "console" /* the client id that the console uses */
 #define PROVIDER_SCOPES "scopes"
 #define PROVIDER_POLICY_CLAIM "policy_claim"
@@ -105,6 +108,8 @@ const char *provider_url(const struct record_row *p);
 const char *provider_label(const struct record_row *p);
 /* Returns true if anybody in the world can get a token from this issuer. */
 bool provider_is_public(const struct record_row *p);
+/* Returns true if the provider has a page on which people sign in. */
+bool provider_serves_people(const struct record_row *p);
 /* Finds a provider by its name or its issuer's URL, or returns ERR_NOT_FOUND.
  * Call record_row_free even after a failure. */
 int provider_find(const struct store *store, const char *which,
@@ -167,7 +172,7 @@ bool provider_next_rule(const struct record_row *p, size_t *at,
 size_t provider_rule_count(const struct record_row *p);
 /* Checks that @match is a valid CLAIM=VALUE for a rule of the OpenID Connect
  * provider @p, or returns ERR_BAD_INPUT. If anybody can get a token from the
- * provider (provider_is_public), CLAIM must be "sub". */
+ * provider (provider_is_public), the rule must name somebody. */
 int provider_check_claim(const struct record_row *p, const char *match,
                          struct err *err);
 

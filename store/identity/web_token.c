@@ -169,6 +169,9 @@ static int read_claims(struct web_token *t, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "%s: is missing",
                        t->issuer[0] == '\0' ? "iss" : "sub");
     }
+    if (strcmp(t->issuer, WEB_GOOGLE) == 0) { /* Google uses both forms. */
+        t->issuer = "https://" WEB_GOOGLE;
+    }
     for (const struct json_node *n = root->first; n != NULL && rc == 0;
          n = n->next) {
         rc = add_claim(t, n, err);

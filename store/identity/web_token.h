@@ -34,6 +34,8 @@ struct json_tree;
 #define WEB_KEYS_MAX 160
 #define WEB_TAGS_MAX 50
 
+#define WEB_GOOGLE "accounts.google.com" /* the address of that issuer */
+
 /* The names of the entries in a provider's record. */
 #define WEB_URL "url"
 #define WEB_CLIENT "client:"

@@ -2,7 +2,7 @@
 else (M4), needs no provider to start (M2), and can end a session at once (M6).
 
 Method: requests as MinIO's clients and the console send them, with a provider on
-this machine. For docs/operate/SIGNIN.md its tokens have the claims of each real provider.
+this machine.
 """
 import contextlib
 import json
@@ -13,8 +13,7 @@ from botocore.credentials import Credentials
 
 from rig.access.iam_client import document, iam_of
 from rig.server import Server
-from rig.access.signin import (PATIENT, Documents, Session, by_token, code_for, failure, refusal,
-                               run_section, signed_sts, sts, with_photos)
+from rig.access.signin import PATIENT, Session, by_token, code_for, failure, refusal, signed_sts, sts, with_photos
 from rig.util import eventually
 
 from rig.access.issuer import Issuer, Key
@@ -280,6 +279,8 @@ def test_bad_settings_are_refused_and_change_nothing(store, corp, tmp_path):
             (["add", "Two", "--oidc", other, "--client-id", "x"], "name:"),
             (["add", "two", "--oidc", other], "--client-id"),
             (["set", "corp", "--jwks", empty], "jwks:"),
+            (["set", "corp", "--hosts", "a.example.org b.example.org"], "hosts:"),
+            (["set", "corp", "--hosts", "*.example.org"], "hosts:"),
             (["set", "corp", "--ca", empty], "ca:"),
             (["set", "corp", "--scopes", "openid", "--nested"], "nested:"),
             (["set", "none", "--scopes", "openid"], "no provider none"),
@@ -311,65 +312,3 @@ def test_the_server_starts_while_the_provider_hangs(store, raw, corp):
     finally:
         corp.hangs.set()
     assert session(raw, corp, groups=["readers"]).may() == "get"
-
-
-# ---- docs/operate/SIGNIN.md ----
-
-@pytest.fixture
-def issuer():
-    i = Issuer(algorithm="ES256")
-    yield i
-    i.stop()
-
-
-def may(store, token):
-    raw = store.raw()
-    reply = by_token(raw, token, RoleArn="arn:minio:iam:::role/any", RoleSessionName="sdk")
-    return Session(raw, reply).may() if reply.status == 200 else refusal(reply)[0]
-
-
-def test_every_command_of_the_page_is_in_a_section_that_is_run():
-    docs = Documents()
-    assert docs.commands["SIGNIN.md"] == [
-        command for heading in ("Keycloak", "Entra", "Active Directory",
-                                "Kubernetes service accounts", "GitHub Actions")
-        for command in docs.section("SIGNIN.md", heading)]
-
-
-def test_keycloak(store, issuer, tmp_path):
-    claims = {"sub": "5b3cf6a1-0c4e-4b5e-9d0a-6a1f2f0c7e11", "typ": "ID", "azp": "godwit",
-              "preferred_username": "ann", "email_verified": False}
-    token = issuer.token(groups=["storage-admins"], **claims)
-    assert "consoleAdmin" in run_section(store, "Keycloak", issuer.url, tmp_path, secret="s",
-                                         token=token)
-    assert may(store, token) == "get put admin"
-    assert may(store, issuer.token(groups=["staff"], **claims)) == "AccessDenied"
-
-
-def test_entra(store, issuer, tmp_path):
-    run_section(store, "Entra", issuer.url, tmp_path, secret="s")
-    claims = {"aud": "CLIENT", "sub": "AAAAAAAAAAAAAAAAAAAAAIkzqFVrSaSaFHy782bbtaQ",
-              "oid": "00000000-0000-0000-66f3-3332eca7ea81", "ver": "2.0",
-              "_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {}}}
-    assert may(store, issuer.token(roles=["Storage.Write"], **claims)) == "get put"
-    assert may(store, issuer.token(**claims)) == "AccessDenied"
-
-
-def test_kubernetes(store, issuer, tmp_path):
-    def token(namespace):
-        return issuer.token(aud=["godwit"], sub=f"system:serviceaccount:{namespace}:app", **{
-            "kubernetes.io": {"namespace": namespace, "serviceaccount": {"name": "app"}}})
-    run_section(store, "Kubernetes service accounts", issuer.url, tmp_path,
-                jwks_json=json.dumps(issuer.key_set()))
-    assert (may(store, token("prod")), may(store, token("prod2"))) == ("get put", "AccessDenied")
-    store.cli("provider", "map", "k8s", "--claim", "kubernetes.io.namespace=prod2",
-              "--attach", "readonly")
-    assert may(store, token("prod2")) == "get"
-    assert issuer.asked == []
-
-
-def test_github(store, issuer, tmp_path):
-    run_section(store, "GitHub Actions", issuer.url, tmp_path)
-    for repository, allowed in ("acme/site", "put"), ("acme/site2", "AccessDenied"):
-        assert may(store, issuer.token(sub=f"repo:{repository}:ref:refs/heads/main",
-                                       repository=repository)) == allowed

@@ -65,7 +65,8 @@ def send(handler, status, document=None, location=None):
 class Issuer:
     def __init__(self, path="/realms/corp", tls=None, algorithm="RS256"):
         """@tls: the name, without .pem and .key, of its certificate's files."""
-        self.secret = None   # of the client "godwit"; None: it is public
+        self.client = "godwit"
+        self.secret = None   # of that client; None: it is public
         self.person = {}     # the claims of who signs in; None: it refuses
         self.heeds_pkce = True
         self.codes = {}      # what each unused code was asked with
@@ -78,6 +79,12 @@ class Issuer:
         self.asked = []      # paths
         self.key = Key("first", algorithm)
         self.published = [self.key]
+        self.servers = []
+        self.server = self.listen("127.0.0.1", tls)
+        self.address = f"127.0.0.1:{self.server.server_port}{path}"
+        self.url = f"{'https' if tls else 'http'}://{self.address}"
+
+    def listen(self, host, tls=None):
         issuer = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -93,17 +100,20 @@ class Issuer:
             def log_message(self, *args):
                 pass
 
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.server.daemon_threads = True
-        self.address = f"127.0.0.1:{self.server.server_port}{path}"
-        self.url = f"{'https' if tls else 'http'}://{self.address}"
+        server = http.server.ThreadingHTTPServer((host, 0), Handler)
+        server.daemon_threads = True
         if tls:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(tls + ".pem", tls + ".key")
-            self.server.socket = context.wrap_socket(self.server.socket,
-                                                     server_side=True)
-        threading.Thread(target=self.server.serve_forever, args=(0.01,),
-                         daemon=True).start()
+            server.socket = context.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        self.servers.append(server)
+        return server
+
+    def spread(self, keys_host, token_host):
+        """Moves the keys and the token endpoint to other hosts, as Google has them."""
+        self.key_url = f"http://{keys_host}:{self.listen(keys_host).server_port}/keys"
+        self.discovery["token_endpoint"] = f"http://{token_host}:{self.listen(token_host).server_port}/token"
 
     def answer(self, handler):
         url = urlsplit(handler.path)
@@ -136,10 +146,12 @@ class Issuer:
         form = dict(parse_qsl(handler.rfile.read(
             int(handler.headers["Content-Length"])).decode()))
         basic = self.secret and "Basic " + base64.b64encode(
-            f"godwit:{quote(self.secret, safe='')}".encode()).decode()
+            f"{self.client}:{quote(self.secret, safe='')}".encode()).decode()
         asked = self.codes.pop(form["code"], None)
         challenge = b64(hashlib.sha256(form["code_verifier"].encode()).digest())
-        if handler.headers["Authorization"] != basic:
+        if basic and "client_id" in form:  # Okta is this strict.
+            send(handler, 400, {"error": "invalid_request"})
+        elif handler.headers["Authorization"] != basic or not (basic or "client_id" in form):
             send(handler, 401, {"error": "invalid_client"})
         elif (not asked or form["redirect_uri"] != asked["redirect_uri"]
               or self.heeds_pkce and (challenge, "S256") != (
@@ -169,5 +181,6 @@ class Issuer:
 
     def stop(self):
         self.hangs.set()
-        self.server.shutdown()
-        self.server.server_close()
+        for server in self.servers:
+            server.shutdown()
+            server.server_close()

@@ -48,13 +48,17 @@ def code_for(issuer, verifier):
     """The fields that the console has when the provider sends it back."""
     digest = hashlib.sha256(verifier.encode()).digest()
     back = issuer.sign_in({
-        "state": "s", "scope": "openid", "client_id": "godwit",
+        "state": "s", "response_type": "code", "scope": "openid", "client_id": issuer.client,
         "redirect_uri": "http://127.0.0.1/-/console",
         "nonce": hashlib.sha256(f"nonce:{verifier}".encode()).hexdigest(),
         "code_challenge": base64.urlsafe_b64encode(digest).rstrip(b"=").decode(),
         "code_challenge_method": "S256"})
     return {"Code": dict(parse_qsl(urlsplit(back).query))["code"],
             "CodeVerifier": verifier, "RedirectUri": "http://127.0.0.1/-/console"}
+
+
+def by_console(raw, name, issuer):
+    return sts(raw, "AssumeRoleWithAuthorizationCode", ConfigName=name, **code_for(issuer, "v" * 43))
 
 
 def refusal(reply):

@@ -25,6 +25,7 @@
 
 #define HOUR_MS ((uint64_t)3600 * 1000)
 #define GITHUB "https://token.actions.githubusercontent.com"
+#define GOOGLE "https://accounts.google.com"
 
 static void a_public_issuer_needs_a_subject(void **state)
 {
@@ -35,9 +36,15 @@ static void a_public_issuer_needs_a_subject(void **state)
         {GITHUB, "sub=repo:acme/site:ref:refs/heads/main", true},
         {GITHUB, "sub=repo:acme/*", true},
         {GITHUB, "sub=repo:acme*", false},
+        {GITHUB, "sub=repo:acme@12/*", true},
+        {GITHUB, "sub=repo:acme@12*", false},
         {GITHUB, "sub=*", false},
+        {GOOGLE, "hd=example.org", true},
+        {GOOGLE, "email=ann@example.org", true},
+        {GOOGLE, "email=ann@*", false},
+        {GOOGLE, "name=Ann", false},
         {GITHUB "/", "ref=refs/heads/main", false},
-        {"https://accounts.google.com", "sub=1234", true},
+        {GOOGLE, "sub=1234", true},
         {"https://Accounts.Google.com:443", "sub=1*", false},
         {"https://sso.example.org", "sub=*", true},
         {"https://sso.example.org", "=a", false},
