@@ -241,6 +241,8 @@ struct command_more {
     /* A command that writes a remote or its marks is refused unless it was
      * formed from what is stored (meta/tables/replication/command_link.h). */
     const uint8_t *basis;
+    /* A new version is dated after the newest of its key (version_order.h). */
+    bool monotonic;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command
