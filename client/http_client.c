@@ -450,13 +450,19 @@ static void add_line(struct exchange *x, const char *name, const char *value)
     free(line);
 }
 
+static const char *authority_of(const struct exchange *x)
+{
+    return x->q->authority != NULL ? x->q->authority
+                                   : x->client->endpoint.authority;
+}
+
 static void set_head(struct exchange *x)
 {
     const struct http_request *q = x->q;
     uint64_t size = q->body_read != NULL ? q->body_size : q->body_len;
 
     /* As it was signed: libcurl would leave out a port that is the default. */
-    add_line(x, "Host", x->client->endpoint.authority);
+    add_line(x, "Host", authority_of(x));
     /* A line without a value leaves the header out. */
     append_line(x, "Accept:");
     append_line(x, "Content-Type:"); /* libcurl's, if none of ours follows */
@@ -633,7 +639,8 @@ int http_client_request(struct http_client *c, const struct http_request *q,
 {
     struct exchange x = {
         .client = c, .q = q, .r = response, .easy = take_easy(c), .err = err};
-    char *url = mem_printf("%s%s", c->url, q->target);
+    char *url = mem_printf("%s://%s%s", c->endpoint.tls ? "https" : "http",
+                           authority_of(&x), q->target);
     int rc;
 
     CHECK(response->status == 0 && response->header_count == 0);

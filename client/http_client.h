@@ -93,6 +93,8 @@ const struct http_endpoint *http_client_endpoint(const struct http_client *c);
 struct http_request {
     const char *method;
     const char *target; /* "/bucket/key?list-type=2", encoded */
+    /* If not NULL, this host and port take the place of the endpoint's. */
+    const char *authority;
     /* The client adds Host, Content-Length, Transfer-Encoding, Expect and
      * Connection itself. */
     const struct http_header *headers;

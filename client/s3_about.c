@@ -12,6 +12,7 @@
 #include "client/xml_walk.h"
 
 #define TAGGING_MAX (256 << 10) /* far more than 50 escaped tags need */
+#define PROLOG_MAX 1024         /* bytes before the root element */
 
 void s3_about_add(struct s3_about *a, const char *name, char *value)
 {
@@ -81,13 +82,22 @@ static int refuse_other(const struct http_response *r, struct err *err)
     return err_set(err, ERR_IO, "the answer is not a list of tags");
 }
 
+static bool is_tagging(const struct buf *document)
+{
+    return document->len > 0 &&
+           strstr((char *)document->data, "<Tagging") != NULL;
+}
+
 static int gather_tagging(void *document, const struct http_response *r,
                           const void *p, size_t len, struct err *err)
 {
     struct buf *b = document;
 
     buf_append(b, p, len);
-    return b->len > TAGGING_MAX ? refuse_other(r, err) : 0;
+    if (b->len > TAGGING_MAX || (b->len > PROLOG_MAX && !is_tagging(b))) {
+        return refuse_other(r, err);
+    }
+    return 0;
 }
 
 static int get_tagging(struct s3_client *c, const char *bucket, const char *key,
@@ -106,8 +116,7 @@ static int get_tagging(struct s3_client *c, const char *bucket, const char *key,
         s3_query(&k, "tagging", NULL);
         s3_query_given(&k, "versionId", version);
         rc = s3_call(c, &k, &r, err);
-        if (rc == 0 &&
-            (out->len == 0 || strstr((char *)out->data, "<Tagging") == NULL)) {
+        if (rc == 0 && !is_tagging(out)) {
             rc = refuse_other(&r, err);
         }
         http_response_free(&r);

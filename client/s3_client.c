@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
+#include "client/s3_address.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
 #include "crypto/digest.h"
@@ -242,6 +243,7 @@ static int read_answer(const struct s3_client *c, struct s3_call *k,
 {
     struct s3_outcome o = classify(r, &k->expected);
     char message[MESSAGE_MAX] = "";
+    const char *region;
     int rc;
 
     k->status = r->status;
@@ -260,6 +262,15 @@ static int read_answer(const struct s3_client *c, struct s3_call *k,
     if (o.flaw != NULL) {
         return err_set(err, o.mismatch ? ERR_MISMATCH : rc,
                        "the server answered %d %s", r->status, o.flaw);
+    }
+    region = s3_address_other_region(r, o.code, c->region);
+    if (region != NULL) {
+        k->checksums = false;
+        return err_set(err, rc,
+                       "%s%s" S3_OTHER_REGION
+                       "%s%s: use that region and its endpoint",
+                       o.code, o.code[0] != '\0' ? ": " : "",
+                       region[0] != '\0' ? ", " : "", region);
     }
     if (o.code[0] == '\0') {
         return err_set(err, rc, "the server answered %d (%s)", r->status,
@@ -512,31 +523,40 @@ static int hold_small(struct s3_call *k, struct s3_body *held, struct err *err)
     return rc;
 }
 
-static void write_target(const struct s3_call *k, struct buf *b)
+/* Where a request goes. */
+struct address {
+    struct buf authority, path;
+};
+
+static void write_address(const struct s3_client *c, const struct s3_call *k,
+                          struct address *out)
 {
-    if (k->path != NULL) {
-        buf_str(b, k->path);
+    if (k->is_virtual) {
+        buf_printf(&out->authority, "%s.", k->bucket);
+    }
+    buf_str(&out->authority, http_client_endpoint(c->http)->authority);
+    buf_str(&out->path, k->path != NULL ? k->path : "/");
+    if (k->path != NULL || k->bucket == NULL) {
         return;
     }
-    buf_char(b, '/');
-    if (k->bucket != NULL) {
-        text_uri_encode(b, k->bucket, strlen(k->bucket), false);
-        if (k->key != NULL) {
-            buf_char(b, '/');
-            text_uri_encode(b, k->key, strlen(k->key), true);
-        }
+    if (!k->is_virtual) {
+        text_uri_encode(&out->path, k->bucket, strlen(k->bucket), false);
+        buf_str(&out->path, k->key != NULL ? "/" : "");
+    }
+    if (k->key != NULL) {
+        text_uri_encode(&out->path, k->key, strlen(k->key), true);
     }
 }
 
 /* Append the Authorization header's value for @headers. */
 static void sign(const struct s3_client *c, const struct s3_call *k,
-                 const char *path, const struct http_header *headers,
+                 const struct address *to, const struct http_header *headers,
                  size_t count, uint64_t now_ms, struct buf *out)
 {
     struct sigv4_header signed_headers[S3_CALL_HEADERS_MAX + 8];
     struct sigv4_request r = {
         .method = k->method,
-        .path = path,
+        .path = (const char *)to->path.data,
         .query = k->query.len > 0 ? (const char *)k->query.data : "",
         .headers = signed_headers,
         .header_count = count + 1,
@@ -544,7 +564,7 @@ static void sign(const struct s3_client *c, const struct s3_call *k,
 
     CHECK(count + 1 <= sizeof signed_headers / sizeof signed_headers[0]);
     signed_headers[0].name = "host";
-    signed_headers[0].value = http_client_endpoint(c->http)->authority;
+    signed_headers[0].value = (const char *)to->authority.data;
     for (size_t i = 0; i < count; i++) {
         signed_headers[i + 1].name = headers[i].name;
         signed_headers[i + 1].value = headers[i].value;
@@ -552,14 +572,20 @@ static void sign(const struct s3_client *c, const struct s3_call *k,
     sigv4_sign(&r, c->access_key, c->secret_key, c->region, now_ms, out);
 }
 
-/* One attempt: sign for now, send, receive. */
-static int attempt(struct s3_client *c, struct s3_call *k,
-                   const struct body_headers *h, struct outgoing *o,
-                   struct http_response *r, struct err *err)
+static bool is_change(const struct s3_call *k)
+{
+    return strcmp(k->method, "GET") != 0 && strcmp(k->method, "HEAD") != 0;
+}
+
+/* Signs the request for the present time, sends it, and receives the answer. */
+static int exchange(struct s3_client *c, struct s3_call *k,
+                    const struct body_headers *h, struct outgoing *o,
+                    struct http_response *r, struct err *err)
 {
     struct http_header headers[S3_CALL_HEADERS_MAX + 8];
     size_t n = 0;
-    struct buf path = {0}, target = {0}, authorization = {0};
+    struct address to = {{0}, {0}};
+    struct buf authorization = {0};
     uint64_t now_ms = clock_real_ms();
     char date[TEXT_TIME_MAX];
     struct http_request q = {.method = k->method,
@@ -567,15 +593,9 @@ static int attempt(struct s3_client *c, struct s3_call *k,
                              .sink_arg = k->sink_arg,
                              .large = k->path != NULL && !c->to_remote,
                              .once = k->conditional};
-    bool changes =
-        strcmp(k->method, "GET") != 0 && strcmp(k->method, "HEAD") != 0;
     int rc;
 
-    if (changes && c->may_change != NULL &&
-        !c->may_change(c->may_change_arg, err)) {
-        return ERR_UNAVAILABLE;
-    }
-    q.unrepeated = c->attempts_max == 1 && changes;
+    q.unrepeated = c->attempts_max == 1 && is_change(k);
     k->checksums = k->body != NULL && !k->no_crc && !h->plain;
     for (size_t i = 0; i < k->header_count; i++) {
         bool is = text_starts(k->headers[i].name, "x-amz-checksum-");
@@ -600,19 +620,19 @@ static int attempt(struct s3_client *c, struct s3_call *k,
             headers[n++] = (struct http_header){"content-md5", h->md5};
         }
     }
-    write_target(k, &path);
-    sign(c, k, (char *)path.data, headers, n, now_ms, &authorization);
+    write_address(c, k, &to);
+    sign(c, k, &to, headers, n, now_ms, &authorization);
     headers[n++] =
         (struct http_header){"authorization", (char *)authorization.data};
     headers[n++] = (struct http_header){"user-agent", "godwit/" GODWIT_VERSION};
     if (k->accepts_gzip) { /* unsigned, because Google's front end edits it */
         headers[n++] = (struct http_header){"accept-encoding", "gzip"};
     }
-    buf_str(&target, (char *)path.data);
     if (k->query.len > 0) {
-        buf_printf(&target, "?%s", (char *)k->query.data);
+        buf_printf(&to.path, "?%s", (char *)k->query.data);
     }
-    q.target = (char *)target.data;
+    q.target = (char *)to.path.data;
+    q.authority = (char *)to.authority.data;
     q.headers = headers;
     q.header_count = n;
     if (k->body != NULL && k->body->data != NULL && k->body->size <= JOIN_MAX) {
@@ -625,10 +645,64 @@ static int attempt(struct s3_client *c, struct s3_call *k,
         q.body_size = k->body->size;
     }
     rc = http_client_request(c->http, &q, r, err);
-    buf_free(&path);
-    buf_free(&target);
+    buf_free(&to.path);
+    buf_free(&to.authority);
     buf_free(&authorization);
     return rc;
+}
+
+/* Returns true if @r refuses @k for the bucket's name in its path. The answer
+ * to a HEAD has no error code, so a small GET asks for the reason. */
+static bool refuses_path(struct s3_client *c, const struct s3_call *k,
+                         const struct body_headers *h,
+                         const struct http_response *r)
+{
+    struct s3_call get = {.method = "GET", .bucket = k->bucket};
+    struct http_response answer = {0};
+    bool refuses;
+
+    if (r->status / 100 == 2) {
+        atomic_store(&c->takes_paths, true);
+    }
+    if ((r->status != 400 && r->status != 403) ||
+        s3_trial_offer(r) != REMOTE_PLAIN) {
+        return false;
+    }
+    if (strcmp(k->method, "HEAD") != 0 || atomic_load(&c->takes_paths)) {
+        return s3_address_needs_virtual(classify(r, &get.expected).code);
+    }
+    s3_query(&get, "max-keys", "1");
+    refuses = exchange(c, &get, h, &(struct outgoing){0}, &answer, NULL) == 0 &&
+              s3_address_needs_virtual(classify(&answer, &get.expected).code);
+    http_response_free(&answer);
+    buf_free(&get.query);
+    return refuses;
+}
+
+/* Makes one attempt, with the form of address that the store takes. */
+static int attempt(struct s3_client *c, struct s3_call *k,
+                   const struct body_headers *h, struct outgoing *o,
+                   struct http_response *r, struct err *err)
+{
+    bool can_be_virtual = s3_address_can_be_virtual(
+        k->bucket, http_client_endpoint(c->http)->host);
+    int rc;
+
+    if (is_change(k) && c->may_change != NULL &&
+        !c->may_change(c->may_change_arg, err)) {
+        return ERR_UNAVAILABLE;
+    }
+    k->is_virtual = can_be_virtual && atomic_load(&c->virtual_hosts);
+    rc = exchange(c, k, h, o, r, err);
+    if (rc != 0 || !can_be_virtual || k->is_virtual ||
+        !refuses_path(c, k, h, r)) {
+        return rc;
+    }
+    atomic_store(&c->virtual_hosts, true);
+    k->is_virtual = true;
+    http_response_free(r);
+    take_back(o);
+    return exchange(c, k, h, o, r, err);
 }
 
 /* The answer to a HEAD has no error code, and some stores send no request id.

@@ -31,6 +31,8 @@ struct s3_client {
     void *may_change_arg;
     atomic_bool no_checksums; /* the store takes only requests without them */
     atomic_bool interop;      /* it lists versions as S3 does only on request */
+    atomic_bool virtual_hosts; /* it has refused a bucket's name in the path */
+    atomic_bool takes_paths;   /* it has accepted one */
 };
 
 struct s3_call {
@@ -57,7 +59,8 @@ struct s3_call {
     /* s3_call sets these by the last answer; both are 0 if there was none. */
     int status;
     enum s3_verdict verdict;
-    bool checksums; /* the attempt has such headers, which may be at fault */
+    bool checksums;  /* the attempt has such headers, which may be at fault */
+    bool is_virtual; /* the attempt has the bucket's name in the host name */
 };
 
 /* Append "name=value" (value may be NULL: just "name"), encoded. */

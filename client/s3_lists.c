@@ -597,8 +597,9 @@ static int take_upload_id(void *arg, const char *path, const char *text,
                           struct err *err)
 {
     (void)err;
-    if (text != NULL &&
-        strcmp(path, "InitiateMultipartUploadResult/UploadId") == 0) {
+    /* rclone's root element lacks the word Result. */
+    if (text != NULL && text_starts(path, "InitiateMultipartUpload") &&
+        text_ends(path, "/UploadId")) {
         replace(arg, mem_strdup(text));
     }
     return 0;

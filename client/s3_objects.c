@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "client/s3_head.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
 #include "crypto/digest.h"
@@ -139,22 +140,17 @@ int s3_client_put_object(struct s3_client *c, const struct s3_put *p,
 
 /* ---- get ---- */
 
-/* Fill @i from i->response; false when its size cannot be told. */
-static bool read_info(struct s3_info *i)
+/* Fills @i from i->response, and sets *@offset to where its body begins.
+ * Returns false if the answer does not give the object's size. */
+static bool read_info(struct s3_info *i, uint64_t *offset)
 {
     const struct http_response *r = &i->response;
-    const char *range = http_response_header(r, "content-range");
-    const char *slash = range != NULL ? strchr(range, '/') : NULL;
 
-    i->size = r->length;
     i->time_ms = 0;
     i->etag = http_response_text(r, "etag");
     i->content_type = http_response_text(r, "content-type");
     text_parse_http_date(http_response_text(r, "last-modified"), &i->time_ms);
-    if (r->status == 206) {
-        return slash != NULL && text_u64(slash + 1, &i->size);
-    }
-    return r->has_length;
+    return s3_head_extent(r, offset, &i->size);
 }
 
 /* R2, Google and some proxies decompress an object that is stored with gzip,
@@ -192,6 +188,7 @@ int s3_client_head_version(struct s3_client *c, const char *bucket,
 {
     struct s3_call k = {.method = "HEAD", .bucket = bucket, .key = key};
     struct s3_info unwanted = {0};
+    uint64_t offset = 0;
     int rc;
 
     out = out != NULL ? out : &unwanted;
@@ -217,7 +214,7 @@ int s3_client_head_version(struct s3_client *c, const char *bucket,
             "the server answered 400: the bucket's name, the key, the version "
             "or the region is invalid, or the object needs an SSE-C key");
     }
-    if (rc == 0 && !read_info(out)) {
+    if (rc == 0 && !read_info(out, &offset)) {
         rc = err_set(err, ERR_CORRUPT, "response: no Content-Length");
     }
     if (rc != 0 || out == &unwanted) {
@@ -269,7 +266,7 @@ struct reading {
 };
 
 /* The checksum that a whole object came with, if it is of its bytes and not of
- * its parts ("...-3"). */
+ * its parts. */
 static void find_checksum(struct reading *d, const struct http_response *r)
 {
     static const struct {
@@ -284,9 +281,8 @@ static void find_checksum(struct reading *d, const struct http_response *r)
     };
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        const char *v = http_response_header(r, kinds[i].header);
-        if (v != NULL && strchr(v, '-') == NULL &&
-            strlen(v) < sizeof d->expected) {
+        const char *v = s3_head_checksum(r, kinds[i].header);
+        if (v != NULL && strlen(v) < sizeof d->expected) {
             strcpy(d->expected, v);
             digest_init(&d->digest, kinds[i].kind);
             d->kind = kinds[i].kind;
@@ -301,7 +297,7 @@ static int begin_reading(struct reading *d, const struct http_response *r,
 {
     const char *wanted = d->begun ? d->etag : d->g->if_match;
     struct s3_info info = {.response = *r};
-    uint64_t end;
+    uint64_t offset = 0, end;
 
     if (s3_check_object(r, err) != 0) {
         return ERR_CORRUPT;
@@ -312,11 +308,11 @@ static int begin_reading(struct reading *d, const struct http_response *r,
                        "response: Content-Length is missing, or the server has "
                        "decompressed the object");
     }
-    if (!read_info(&info)) {
+    if (!read_info(&info, &offset)) {
         return err_set(err, ERR_CORRUPT,
                        "response: Content-Length or Content-Range is missing");
     }
-    if (r->status == 200 && d->g->offset + d->got > 0) {
+    if (offset != d->g->offset + d->got) {
         return err_set(err, ERR_CORRUPT,
                        "response: the server ignored the Range header");
     }

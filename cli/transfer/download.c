@@ -21,6 +21,7 @@
 #include "cli/frame/progress.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_client.h"
+#include "client/s3_head.h"
 #include "crypto/digest.h"
 
 #define PIECE ((size_t)256 << 10)
@@ -93,10 +94,7 @@ static int open_part(struct job *j, struct err *err)
 
 const char *download_crc_of(const struct s3_info *info)
 {
-    const char *crc =
-        http_response_header(&info->response, "x-amz-checksum-crc64nvme");
-
-    return crc != NULL && strchr(crc, '-') == NULL ? crc : NULL;
+    return s3_head_checksum(&info->response, "x-amz-checksum-crc64nvme");
 }
 
 /* The answer's head came: open the part file. When it holds bytes already, end

@@ -1,0 +1,35 @@
+/* s3_head.h: what the headers of a store's answer prove about an object.
+ *
+ * Stores differ from AWS in small ways, and these functions are the one place
+ * that knows how.
+ *
+ * Source: AWS S3 API Reference, HeadObject; RFC 9110, section 14.4; the answers
+ * of Garage 2.2 and rclone 1.73.
+ * Pure functions. Threads: any.
+ */
+#ifndef GODWIT_CLIENT_S3_HEAD_H
+#define GODWIT_CLIENT_S3_HEAD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct http_response;
+
+/* Gets the offset at which the body begins, and the size of the whole object.
+ * Returns false if the answer does not say. */
+bool s3_head_extent(const struct http_response *r, uint64_t *offset,
+                    uint64_t *size_bytes);
+
+/* Returns the value of @header, such as "x-amz-checksum-crc32", if it is a
+ * checksum of the object's bytes. Returns NULL if there is none, or if it may
+ * be a checksum of the parts' checksums. */
+const char *s3_head_checksum(const struct http_response *r, const char *header);
+
+/* Returns true if the object must be restored before it can be read. */
+bool s3_head_is_archived(const struct http_response *r);
+
+/* Returns true if the store repeats all headers of the upload, whether or not
+ * it has acted on them. They then prove neither encryption nor a lock. */
+bool s3_head_echoes_upload(const struct http_response *r);
+
+#endif
