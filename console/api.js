@@ -212,6 +212,7 @@ export async function admin(method, name, query, { body, signal } = {}) {
     signal: method !== "GET" ? signal
       : AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)].filter(Boolean)) });
   const answer = await reply.json();
+  if (typeof answer.warning === "string") (answer.notices ??= []).push(answer.warning);
   if (method !== "GET" && !("dry-run" in (query ?? {}))) warn(answer.notices);
   return answer;
 }
@@ -228,6 +229,7 @@ export async function dryRun(name, query, counts, body) {
       ...all && { "slice-after": all.slice_next } }, { body });
     if (all && "slice_next" in part) { // an older server counts the whole bucket
       for (const member of counts) part[member] = (part[member] ?? 0) + (all[member] ?? 0);
+      part.notices = [...new Set([...all.notices ?? [], ...part.notices ?? []])];
       part.names &&= [...all.names, ...part.names].slice(0, query.names);
     }
     all = part;

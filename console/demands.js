@@ -5,7 +5,7 @@ import { admin, dryRun } from "./api.js";
 import { tabs } from "./buckets.js";
 import { calendar } from "./calendar.js";
 import { difference, editor, parseJson } from "./document.js";
-import { card, choice, facts, field, h, hint, row, table } from "./dom.js";
+import { card, choice, facts, field, h, hint, row, table, warnings } from "./dom.js";
 import { count, end, kept, period, size, some, time } from "./format.js";
 import { modeField } from "./retention.js";
 
@@ -67,7 +67,6 @@ const describe = (rule) => `${rule.name} (${rule.prefix || "all objects"}): ${de
 
 // The answer of the dry run, in words.
 const effect = (d) => [h("h3", {}, "Effect on stored objects"), [
-  d.locks && "Versioning and Object Lock will be enabled permanently for this bucket.",
   d.weakens && `This protects less than the current rule “${d.weakens}”.`,
   ...d.refused.map((why) => `The server will refuse this policy: ${why}`),
   d.outside[0] && `These servers are outside the allowed zones: ${
@@ -91,14 +90,14 @@ facts([["Versions checked", count(d.versions)],
 async function review(bucket, rules, before, body) {
   const changes = difference(rules, before, describe);
   if (!body) {
+    const { notices } = await admin("GET", "policy", { bucket, removal: "" });
     return { title: "Remove the data policy?", verb: "Remove", danger: true,
-      body: [changes, h("p", {}, "Objects that were uploaded under a rule keep their retention.")] };
+      body: [changes, warnings(notices)] };
   }
   if (parseJson(body)?.bucket !== bucket) throw new Error(`"bucket" must be "${bucket}".`);
   const found = await dryRun("policy", {}, COUNTS, body);
   return { danger: found.due > 0 || found.due_in_day > 0, body: [changes,
-    rules.some((rule) => rule.retention?.mode === "compliance") && h("p", { class: "warn" },
-      "Nobody can shorten or remove a rule in compliance mode, not even root."), effect(found)] };
+    warnings(found.notices), effect(found)] };
 }
 
 /** @param {string} bucket @param {object | null} policy */

@@ -131,8 +131,7 @@ export function policyCard(whose, policy, effect, reread) {
         if (JSON.stringify(await reread()) !== JSON.stringify(policy)) {
           throw new Error("Somebody has changed the policy meanwhile. Reload the page.");
         }
-        const { warning } = await admin("POST", "devices/policy", whose, { body: JSON.stringify(next) });
-        if (warning) say(`The policy was changed, and ${warning}.`, "bad", true);
+        await admin("POST", "devices/policy", whose, { body: JSON.stringify(next) });
       } })) throw new Declined();
   }
   const report = (/** @type {unknown} */ saved) => {

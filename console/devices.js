@@ -5,7 +5,7 @@ import { newestObjects, recentReadings } from "./device_data.js";
 import { allGroups, tabs, termFields, termsOf } from "./device_groups.js";
 import { policyCard } from "./device_policy.js";
 import { ask, badge, button, card, changed, choice, command, crumbs, Declined, empty, facts,
-  field, h, head, hint, notice, pageOf, say, sure, table, told } from "./dom.js";
+  field, h, head, hint, notice, pageOf, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { parcelCard } from "./parcels.js";
 
@@ -100,10 +100,7 @@ async function move(d) {
     body: field("Group", choice("group", [["", "No group"], ...groups.map((g) => g.name)],
       d.settings.group), "The device keeps its bucket, prefix and recipients. Unless it has a " +
       "policy of its own, the new group's policy replaces the old group's."),
-    act: async ({ group }) => {
-      const { warning } = await admin("POST", "devices/move", { name: d.name, group });
-      if (warning) say(`The group was changed, and ${warning}.`, "bad", true);
-    } })) changed();
+    act: ({ group }) => admin("POST", "devices/move", { name: d.name, group }) })) changed();
 }
 
 const get = (name, signal) => admin("GET", "devices", { name }, { signal });

@@ -345,9 +345,9 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
 }
 
 // Asks "Delete ann?" before it acts. Then it opens the page @to, or draws this one again.
-export async function sure(verb, what, words, act, to = location.hash) {
+export async function sure(verb, what, words, act, to = location.hash, notices = []) {
   if (await ask({ title: `${verb} ${what}?`, verb, danger: true,
-    body: h("p", {}, words), act })) {
+    body: [h("p", {}, words), warnings(notices)], act })) {
     say(`${verb}d ${what}.`);
     if (location.hash === to) changed();
     else location.hash = to;

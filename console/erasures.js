@@ -3,12 +3,12 @@
 import { admin, dryRun, send } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { ask, badge, button, changed, choice, empty, facts, field, h, head, hint, live,
-  redraw, say, small, table, told } from "./dom.js";
+  redraw, say, small, table, told, warn, warnings } from "./dom.js";
 import { count, size, some, time } from "./format.js";
 
 const NAMES_SHOWN = 100;
 const COUNTS = ["versions", "keys_destroyed", "bytes", "held", "retained", "uploads",
-  "unsorted_versions", "beyond_folder"];
+  "unsorted_versions"];
 const LEVELS = { running: "warn", blocked: "bad", done: "good", cancelled: "off" };
 
 const subject = (e) => e.selector === "subject" ? `${e.field} = ${e.value}`
@@ -54,8 +54,7 @@ async function begin(bucket) {
   const gone = await ask({
     title: `Erase ${some(found.versions, "version")}?`, verb: "Erase permanently", danger: true,
     body: [h("p", {}, "In the bucket ", h("b", {}, all.bucket), ":"), named(found),
-      found.beyond_folder > 0 && h("p", { class: "warn" }, `${count(found.beyond_folder)
-      } of them are outside the folder ${all.prefix}/, but begin with the same letters.`),
+      warnings(found.notices),
       h("p", {}, "The keys of encrypted objects are destroyed, so that nobody can read them ",
       "again, wherever their bytes are. Other objects are wiped from the drives. Copies of an object in ",
       "this store must be erased as well. Earlier backups of ",
@@ -72,7 +71,19 @@ async function begin(bucket) {
   if (gone) {
     say("The erasure has started.");
     changed();
+    warn(await leftBy(gone.id, { left: "devices" }));
   }
+}
+
+async function leftBy(id, query) {
+  const reply = await send("GET", "/-/erasures", { query: { id, ...query } });
+  return (await reply.json()).report?.split("\n").filter(Boolean);
+}
+
+async function showLeft(id) {
+  const lines = await leftBy(id, { left: "all", replicas: "" }) ?? ["Upgrade this server first."];
+  await ask({ title: `What erasure ${id} has left`, body: lines.length > 0
+    ? lines.map((line) => h("p", {}, line)) : hint("Nothing is known beyond what its state says.") });
 }
 
 async function receipt(id) {
@@ -109,10 +120,11 @@ const list = (erasures) => table("Erasures", [["Number", "number"], ["Objects", 
 erasures.reverse().map((e) => [e.id,
   [`${e.bucket}: ${subject(e)}`, e.reason && h("small", {}, ` ${e.reason}`)],
   state(e), count(e.versions), [time(e.created_ms), h("small", {}, ` ${e.by}`)],
-  e.state === "done" && e.clean
+  [small("Check", `what ${e.id} has left`, () => showLeft(e.id).catch(told)),
+    e.state === "done" && e.clean
     ? small("Receipt", `of ${e.id}`, () => receipt(e.id).catch(told))
     : [e.interim > 0 && small("Interim receipt", `of ${e.id}`, () => receipt(e.interim).catch(told)),
-      ["running", "blocked"].includes(e.state) && small("Cancel", e.id, () => cancel(e.id))]]));
+      ["running", "blocked"].includes(e.state) && small("Cancel", e.id, () => cancel(e.id))]]]));
 
 export async function show([bucket], signal) {
   const body = h("div", {});

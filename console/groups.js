@@ -20,9 +20,10 @@ export async function add() {
   location.hash = pageOf("groups", made.name);
 }
 
-const remove = (name) => sure("Delete", nameOf(name).name,
+const remove = async (name) => sure("Delete", nameOf(name).name,
   "Its members stay, but they lose the permissions of the group.",
-  () => admin("DELETE", "groups", { name }), "#/users");
+  () => admin("DELETE", "groups", { name }), "#/users",
+  (await admin("GET", "groups", { name, removal: "" })).notices);
 
 function members({ name, members: inside }, users) {
   const others = users.filter((u) => nameOf(u.name).account === nameOf(name).account &&
@@ -48,7 +49,7 @@ export async function show([full], signal) {
 
   return { title: name, content: [
     crumbs(["Users and groups", "#/users"], [name]),
-    head(name, button("Delete group", () => remove(full))),
+    head(name, button("Delete group", () => remove(full).catch(told))),
     hint(`Created ${time(g.created_ms)}`,
       account ? ` in the account ${account}.` : ". Its members are accounts."),
     members(g, users),

@@ -2,7 +2,7 @@
 
 import { admin, adminMaybe, may, s3, text, xml, xmlText } from "./api.js";
 import { bucketField, nameField, namesOf } from "./bucket_fields.js";
-import { ask, changed, check, choice, Declined, field, h, say } from "./dom.js";
+import { ask, changed, check, choice, Declined, field, h, say, warn } from "./dom.js";
 
 /** @typedef {Record<string, string>} Form @typedef {[string, () => Promise<unknown>]} Step */
 
@@ -100,6 +100,7 @@ export async function addLink(remotes, linked) {
   act: async (/** @type {Form} */ form) => {
     if (linked.includes(form.bucket)) throw new Error(`${form.bucket} is linked already.`);
     if (!await review(form)) throw new Declined();
+    warn((await admin("GET", "links", { review: form.bucket }).catch(() => null))?.notices);
   } });
   if (!done) return;
   say("Replication has started.");

@@ -541,6 +541,7 @@ paths:
       summary: All groups, with their policies and members
       parameters:
         - {name: name, in: query, description: Only the group that this name means, schema: {type: string}}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
       responses:
         "200":
           description: In order of their names
@@ -1079,6 +1080,8 @@ paths:
       operationId: AdminLinks
       tags: [buckets]
       summary: Linked buckets, and what they still owe
+      parameters:
+        - {name: review, in: query, description: "Only this bucket, with a notice if its destination lacks Object Lock", schema: {type: string}}
       responses:
         "200":
           description: "docs/operate/LINKS.md"
@@ -1494,6 +1497,7 @@ paths:
       summary: The policy of a bucket; with a key, what it means for its versions
       parameters:
         - {$ref: "#/components/parameters/bucket"}
+        - {name: removal, in: query, allowEmptyValue: true, description: "Add the notices that its removal would give", schema: {type: string}}
         - {name: key, in: query, schema: {type: string}}
       responses:
         "200":
@@ -1575,6 +1579,7 @@ paths:
                   replicas_confirmed_at: {type: array, items: {type: string}}
                   replicas_passed_on_by: {type: array, items: {type: string}}
                   old_store: {type: string, description: "As in the receipt"}
+                  report: {type: string, description: "With left: what is not erased, in lines of text"}
                   gathered_lines_may_remain: {type: boolean, description: "With left, and in the receipt: the erased keys are under a gather rule, whose objects may hold their content too"}
                   locked:
                     type: object
@@ -1627,6 +1632,7 @@ paths:
                   - type: object
                     required: [versions, keys_destroyed, bytes, held, retained, uploads]
                     properties:
+                      joint_versions: {type: integer, description: "As in left"}
                       beyond_folder: {type: integer, description: "Of a prefix that does not end in a slash: the versions and uploads that are neither that key nor in the folder of that name"}
                       moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}
                       slice_next: {type: string}
@@ -1691,6 +1697,10 @@ paths:
                   versions: {type: array, items: {type: object, required: [key, version, latest, modified, size, etag]}}
                   unsorted_versions: {type: integer, description: "Objects of gathered readings in this page's range that are not sorted by the field"}
                   unsorted_key: {type: string, description: "The first of them, or empty"}
+                  joint_versions: {type: integer, description: "As in an erasure's left"}
+                  joint_key: {type: string, description: "As in an erasure's left"}
+                  devices: {type: integer, description: "As in an erasure's left; on the first page"}
+                  revoked_devices: {type: integer, description: "As in an erasure's left; on the first page"}
                   next: {type: string}
         "400": {$ref: "#/components/responses/Error"}
         "404": {$ref: "#/components/responses/Error"}

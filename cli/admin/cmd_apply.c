@@ -20,12 +20,12 @@
 #include "cli/admin/cmd_apply.h"
 #include "cli/admin/ready_policy.h"
 #include "cli/buckets/bucket_change.h"
-#include "cli/buckets/lock_warnings.h"
 #include "cli/buckets/policy_diff.h"
 #include "cli/buckets/policy_words.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/buckets.h"
 #include "client/s3_client.h"
 #include "gateway/access/policy_lint.h"
@@ -52,6 +52,7 @@ struct declaration {
     bool writes;
     const char *kind, *name;      /* of the item at hand */
     struct buf changes, warnings; /* lines, from the second walk */
+    struct buf notices;           /* the server's, about the item at hand */
 };
 
 /* ---- the file ---- */
@@ -185,6 +186,8 @@ static int ask(struct declaration *d, const char *const *pairs,
 
     say(d, &d->changes, "",
         json_is_true(out->root, "exists") ? NULL : "create");
+    say(d, &d->warnings, "", d->notices.data);
+    buf_free(&d->notices);
     return rc;
 }
 
@@ -302,15 +305,6 @@ static int apply_rules(struct declaration *d, const struct json_node *n,
     } else if (rc == 0 && differs(d, "policy ", was, (char *)text.data)) {
         policy_words(policy, clock_real_ms() / 1000 * 1000, &periods);
         say(d, &d->warnings, "", periods.data);
-        say(d, &d->warnings, "",
-            store_policy_locks(policy)
-                ? "the policy enables versioning and Object Lock permanently"
-                : NULL);
-        if (d->client != NULL && !d->writes) {
-            lock_warnings_link(d->client, policy, &locks);
-            lock_warnings_erasing(policy, &locks);
-            lock_warnings_residency(policy, &locks);
-        }
         if (d->writes && lowers) {
             rc = retain_versions(d, &text, err);
         }
@@ -744,6 +738,7 @@ int cli_apply_file(const char *path, const struct cli_options *o,
     struct declaration d = {.path = path};
     int rc = read_file(&d, err);
 
+    warnings_collect(&d.notices);
     if (rc == 0 && o != NULL && (rc = cli_open_admin(o, &d.client, err)) == 0 &&
         (rc = walk(&d, err)) == 0) {
         report(&d, o->json, how == APPLY_AND_LOG);
@@ -751,6 +746,8 @@ int cli_apply_file(const char *path, const struct cli_options *o,
         rc = d.writes ? walk(&d, err) : 0;
         err_wrap(err, rc, "perhaps only a part was applied");
     }
+    warnings_collect(NULL);
+    buf_free(&d.notices);
     s3_client_free(d.client);
     answer_free(&d.file);
     buf_free(&d.changes);

@@ -21,6 +21,7 @@
 #include "client/http_client.h"
 #include "crypto/digest.h"
 #include "crypto/jws.h"
+#include "gateway/admin/erase_report.h"
 #include "meta/tables/erasures/command_erase.h"
 
 #define PATH "/-/erasures"
@@ -198,48 +199,6 @@ static void print_state(const struct json_node *e)
     answer_print_if(e, "interim_of?", "; a part of erasure {interim_of:n}");
 }
 
-static void format_replicas(const struct json_node *json, struct buf *b)
-{
-    if (answer_at(json, "replicas?") != NULL &&
-        !answer_is(json, "replicas", "none")) {
-        answer_format(json, "Erasure of replicas: {replicas}\n", b);
-    }
-    ANSWER_EACH (place, json, "replicas_may_remain?") {
-        answer_format(place, "Replicas may remain in: {}\n", b);
-    }
-    ANSWER_EACH (place, json, "replicas_confirmed_at?") {
-        answer_format(place, "Confirmed in, and not beyond: {}\n", b);
-    }
-    ANSWER_EACH (place, json, "replicas_passed_on_by?") {
-        answer_format(place, "Replicas may remain in the destinations of: {}\n",
-                      b);
-    }
-}
-
-static void format_devices(const struct json_node *json, struct buf *b)
-{
-    const char *join = ": ";
-
-    if (answer_u64(json, "left.devices?") > 0) {
-        answer_format(json,
-                      "{left.devices:n} devices may still deliver data from "
-                      "before the request",
-                      b);
-        ANSWER_EACH (name, json, "left.device_names?") {
-            buf_printf(b, "%s%s", join, answer_text(name, ""));
-            join = ", ";
-        }
-        buf_char(b, '\n');
-    }
-    if (answer_u64(json, "left.revoked_devices?") > 0) {
-        answer_format(
-            json,
-            "{left.revoked_devices:n} revoked devices may hold data from "
-            "before the request, and deliver it if they are enrolled again\n",
-            b);
-    }
-}
-
 static void format_locked(const struct json_node *json, struct buf *b)
 {
     size_t shown = 0;
@@ -269,15 +228,6 @@ static void format_locked(const struct json_node *json, struct buf *b)
     }
 }
 
-static void end_with_example(const char *key, struct buf *b)
-{
-    if (*key != '\0') {
-        buf_str(b, ", such as ");
-        json_write_quoted(b, key);
-    }
-    buf_char(b, '\n');
-}
-
 /* Says what an erasure has not reached. Keys are quoted, so that
  * they stay text. */
 static void print_left(const struct json_node *json, FILE *to)
@@ -285,48 +235,7 @@ static void print_left(const struct json_node *json, FILE *to)
     struct buf b = {0};
 
     format_locked(json, &b);
-    format_replicas(json, &b);
-    if (answer_is(json, "old_store?", "not erased")) {
-        buf_str(
-            &b,
-            "The bucket was moved here from another store. The objects were "
-            "not erased in that store.\n");
-    }
-    if (answer_bool(json, "gathered_lines_may_remain?")) {
-        buf_str(
-            &b,
-            "Not erased: gathered readings, which may have a line with the "
-            "same content. Find such lines with godwit readings --where "
-            "key=NAME, and erase the objects TIME-ID.jsonl of their times\n");
-    }
-    if (answer_u64(json, "left.later_versions?") > 0) {
-        answer_format(json,
-                      "Not erased: {left.later_versions:n} versions of this "
-                      "person or device that arrived after the request\n",
-                      &b);
-    }
-    if (answer_u64(json, "left.unsorted_versions?") > 0) {
-        answer_format(
-            json,
-            "Not erased: {left.unsorted_versions:n} objects of "
-            "gathered readings that are not sorted by this field, and "
-            "may hold readings of this person",
-            &b);
-        end_with_example(answer_text(json, "left.unsorted_key?"), &b);
-    }
-    if (answer_u64(json, "left.joint_versions?") > 0) {
-        answer_format(
-            json,
-            "Not erased: {left.joint_versions:n} versions whose field "
-            "has this value among others",
-            &b);
-        end_with_example(answer_text(json, "left.joint_key?"), &b);
-    }
-    if (answer_bool(json, "left.scan_cut_short?")) {
-        buf_str(&b,
-                "The bucket is too large to count all that is not erased\n");
-    }
-    format_devices(json, &b);
+    erase_report(json, &b);
     if (b.len > 0) {
         fputs((char *)b.data, to);
     }

@@ -157,33 +157,6 @@ static int add_member(const struct options *o, const char *name,
     return rc == 0 ? ask(o, "POST", name, user, err) : rc;
 }
 
-/* As on AWS, a Deny binds only the members of its group. */
-static void warn_of_denies(const struct options *o, const char *name)
-{
-    struct answer a = {0};
-    const struct json_node *list;
-    struct json_tree *policy = NULL;
-    bool denies = false;
-
-    if (cli_ask(&o->common, "GET", PATH, NULL, &a, NULL) == 0) {
-        policy = json_tree_of(json_text_or(find_group(&a, name), "policy", ""));
-    }
-    list = json_at(json_tree_root(policy), "Statement");
-    for (const struct json_node *s = list != NULL ? json_tree_first(list)
-                                                  : NULL;
-         s != NULL; s = json_tree_next(list, s)) {
-        denies = denies || json_is_text(s, "Effect", "Deny");
-    }
-    if (denies) {
-        fprintf(stderr,
-                "warning: whoever loses the group %s also loses its Deny, and "
-                "may do all that their other policies allow\n",
-                name);
-    }
-    json_tree_free(policy);
-    answer_free(&a);
-}
-
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
@@ -205,7 +178,6 @@ static int act(void *options, int rest, char **argv, struct err *err)
     } else if (strcmp(argv[1], "add") == 0 && rest == 3) {
         rc = add_member(o, name, user, err);
     } else if (strcmp(argv[1], "rm") == 0 && rest >= 2) {
-        warn_of_denies(o, name);
         rc = ask(o, "DELETE", name, user, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,

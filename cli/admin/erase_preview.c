@@ -6,11 +6,12 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/json_write.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/slices.h"
+#include "cli/frame/warnings.h"
+#include "gateway/admin/erase_report.h"
 #include "policy/metadata.h"
 
 #define NAMES_SHOWN "20"
@@ -25,11 +26,11 @@ static int dry_run(const struct erase_selection *s, const char *names,
         pairs[4 + i] = s->pairs[i];
         pairs[5 + i] = s->pairs[i + 1];
     }
-    return slices_post(
-        s->options, "/-/erasures", pairs, NULL, enough,
-        STRINGS("versions", "keys_destroyed", "bytes", "held", "retained",
-                "uploads", "unsorted_versions", "beyond_folder"),
-        out, err);
+    return slices_post(s->options, "/-/erasures", pairs, NULL, enough,
+                       STRINGS("versions", "keys_destroyed", "bytes", "held",
+                               "retained", "uploads", "unsorted_versions",
+                               "joint_versions", "beyond_folder"),
+                       out, err);
 }
 
 static uint64_t versions_of(const struct json_node *found)
@@ -85,23 +86,15 @@ static void print_found(const struct json_node *json)
     print_names(json);
 }
 
-/* Returns true if it has warned. */
-static bool warn_of_beyond(const struct erase_selection *s,
-                           const struct json_node *found)
+/* An older server sends these counts without their notices. */
+static void warn_of_found(const struct erase_selection *s,
+                          const struct json_node *found)
 {
-    struct buf prefix = {0};
+    struct buf lines = {0};
 
-    if (answer_u64(found, "beyond_folder?") == 0) {
-        return false;
-    }
-    json_write_quoted(&prefix, s->key);
-    fprintf(stderr,
-            "warning: the prefix %s also takes names outside the folder of "
-            "that name, which only begin with the same letters; for the folder "
-            "alone, end it with a slash\n",
-            (const char *)prefix.data);
-    buf_free(&prefix);
-    return true;
+    erase_report_dry_run(found, s->key, &lines);
+    warnings_show_lines(&lines);
+    buf_free(&lines);
 }
 
 /* A key that has no version is a mistake, and so is a header's name for a
@@ -135,7 +128,7 @@ int erase_preview(const struct erase_selection *s, struct err *err)
     if (rc == 0) {
         answer_show(s->options, &found, print_found);
         fflush(stdout);
-        warn_of_beyond(s, found.root);
+        warn_of_found(s, found.root);
     }
     if (rc == 0 && is_empty(found.root) && judge_empty(s, &mistake) != 0) {
         fprintf(stderr, "warning: %s\n", mistake.text);
@@ -151,18 +144,12 @@ int erase_look_first(const struct erase_selection *s, struct err *err)
     int rc =
         dry_run(s, "0", is_open ? "beyond_folder" : "versions", &found, err);
 
+    warn_of_found(s, found.root);
     if (rc == 0 && is_empty(found.root)) {
         rc = judge_empty(s, err);
-    } else if (rc == 0 && warn_of_beyond(s, found.root) && cli_is_typed() &&
-               !cli_confirm("Erase those too?")) {
+    } else if (rc == 0 && answer_u64(found.root, "beyond_folder?") > 0 &&
+               cli_is_typed() && !cli_confirm("Erase those too?")) {
         rc = err_set(err, ERR_PRECONDITION, "nothing was erased");
-    }
-    if (rc == 0 &&
-        versions_of(found.root) > answer_u64(found.root, "versions")) {
-        fputs(
-            "warning: versions under legal hold or retention stay readable "
-            "until that ends\n",
-            stderr);
     }
     answer_free(&found);
     return rc;

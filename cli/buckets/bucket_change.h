@@ -11,15 +11,14 @@
 #include "base/buf.h"
 #include "base/text.h"
 #include "cli/buckets/bucket_settings.h"
+#include "gateway/admin/policy_notices.h"
 
 #define BUCKET_PUBLIC_WARNING                                           \
     "anyone who can reach the store can download every object of this " \
     "bucket, and what is downloaded cannot be taken back\n"
 /* The warning about the erasure code @ec, which may be NULL. */
-#define BUCKET_EC_WARNING(ec)                                                  \
-    ((ec) != NULL && text_ends(ec, "+0") ? "this erasure code has no parity, " \
-                                           "so one lost drive loses objects\n" \
-                                         : "")
+#define BUCKET_EC_WARNING(ec) \
+    ((ec) != NULL && text_ends(ec, "+0") ? POLICY_NO_PARITY "\n" : "")
 #define BUCKET_STILL_PUBLIC                                                   \
     "--public-read off: the bucket is still public, by another statement of " \
     "its policy or by its ACL; see godwit access who s3://%s"

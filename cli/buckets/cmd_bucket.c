@@ -8,6 +8,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/buckets.h"
 #include "client/s3_client.h"
 
@@ -154,10 +155,7 @@ static bool sets_any(const struct options *o)
 static int warn(const struct options *o, const struct bucket_plan *plan,
                 struct err *err)
 {
-    for (const char *p = (const char *)plan->warnings.data;
-         p != NULL && *p != '\0'; p += strcspn(p, "\n") + 1) {
-        fprintf(stderr, "warning: %.*s\n", (int)strcspn(p, "\n"), p);
-    }
+    warnings_show_lines(&plan->warnings);
     return plan->locks && !o->yes && isatty(STDIN_FILENO) &&
                    !cli_confirm("Go on?")
                ? err_set(err, ERR_DENIED, "no setting was changed")

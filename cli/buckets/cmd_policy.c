@@ -6,17 +6,17 @@
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/text_file.h"
-#include "cli/buckets/lock_warnings.h"
 #include "cli/buckets/policy_diff.h"
 #include "cli/buckets/policy_template.h"
 #include "cli/buckets/policy_words.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
-#include "cli/frame/misspelt.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
 #include "cli/frame/slices.h"
+#include "cli/frame/warnings.h"
 #include "client/s3_client.h"
+#include "gateway/admin/policy_notices.h"
 #include "policy/store_policy.h"
 
 #define PATH "/-/policy"
@@ -162,27 +162,33 @@ static int show(const struct cli_options *o, const char *bucket,
     return rc;
 }
 
-/* A file replaces the whole policy, and so can end a lock by mistake. @new is
- * NULL for a removal. A dry run has its own line about Object Lock. */
-static void warn_of_locks(const struct cli_options *o, const char *bucket,
-                          const struct store_policy *new, bool applies)
+static void warn_of_documents(const struct store_policy *old,
+                              const struct store_policy *new)
 {
-    struct s3_client *client = NULL;
     struct buf lines = {0};
+
+    policy_warnings(old, new, &lines);
+    warnings_show_lines(&lines);
+    buf_free(&lines);
+}
+
+/* A file replaces the whole policy, and so can end a lock by mistake. This
+ * warns before the request, also for diff and with a server that gives no
+ * notices. @new is NULL for a removal. */
+static void warn_of_locks(const struct cli_options *o, const char *bucket,
+                          const struct store_policy *new)
+{
+    struct store_policy *old = NULL;
+    const struct json_node *n = NULL;
+    struct answer a = {0};
     struct err err = {{0}};
 
-    if (cli_open_admin(o, &client, &err) != 0) {
-        return; /* the request that follows reports it */
+    if (get_policy(o, bucket, &a, &n, &err) == 0 &&
+        (n == NULL || store_policy_read(n->raw, n->raw_len, &old, &err) == 0)) {
+        warn_of_documents(old, new);
     }
-    lock_warnings_ended(client, bucket, new, &lines);
-    if (applies) {
-        lock_warnings_enabled(client, new, &lines);
-    }
-    lock_warnings_link(client, new, &lines);
-    lock_warnings_erasing(new, &lines);
-    lock_warnings_residency(new, &lines);
-    lock_warnings_print(&lines);
-    s3_client_free(client);
+    store_policy_free(old);
+    answer_free(&a);
 }
 
 /* @verb is "show", "explain" or "rm". */
@@ -201,7 +207,7 @@ static int with_target(const struct cli_options *o, const char *verb,
         rc = cli_show(o, "GET", PATH, STRINGS("bucket", t.bucket, "key", t.key),
                       print_explained, err);
     } else if (strcmp(verb, "rm") == 0) {
-        warn_of_locks(o, t.bucket, NULL, true);
+        warn_of_locks(o, t.bucket, NULL);
         rc =
             cli_show(o, "DELETE", PATH, STRINGS("bucket", t.bucket), NULL, err);
     } else {
@@ -308,9 +314,10 @@ static int with_file(const struct cli_options *o, const char *verb,
         err_wrap(err, rc, "%s", path);
     }
     if (rc == 0 && strcmp(verb, "check") == 0) {
+        warn_of_documents(NULL, policy);
         result_texts(o->json, STRINGS("file", path, "bucket", policy->bucket));
     } else if (rc == 0) {
-        warn_of_locks(o, policy->bucket, policy, strcmp(verb, "apply") == 0);
+        warn_of_locks(o, policy->bucket, policy);
         rc = strcmp(verb, "diff") == 0 ? diff(o, &file, policy->bucket, err)
              : strcmp(verb, "dry-run") == 0
                  ? dry_run(o, &file, err)
@@ -318,7 +325,6 @@ static int with_file(const struct cli_options *o, const char *verb,
     }
     if (rc == 0 && strcmp(verb, "diff") != 0) {
         print_periods(o, policy);
-        misspelt_rules(strcmp(verb, "check") == 0 ? NULL : o, policy);
     }
     store_policy_free(policy);
     buf_free(&file);

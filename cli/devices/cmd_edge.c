@@ -564,35 +564,6 @@ static int check_any(const struct edge_options *o, struct err *err)
     return rc;
 }
 
-static void tell_of_patterns(const struct json_node *policy)
-{
-    size_t i = 0;
-
-    JSON_EACH (rule, policy, "gather") {
-        char *field = mem_printf("gather.%zu.prefix", i++);
-
-        edge_warn_of_pattern(field, json_text_or(rule, "prefix", ""));
-        free(field);
-    }
-    i = 0;
-    JSON_EACH (name, policy, "redact.json") {
-        if (strpbrk(name->text, "/*[") != NULL ||
-            text_starts(name->text, "$.") || name->text[0] == '.') {
-            fprintf(stderr,
-                    "warning: redact.json.%zu is no pattern. Name a nested "
-                    "member with dots alone, as in fields.gps\n",
-                    i);
-        } else if (strchr(name->text, '.') != NULL) {
-            fprintf(stderr,
-                    "redact.json.%zu names a nested member. An agent older "
-                    "than 0.5.0 keeps it, which raises the alarm "
-                    "device-cannot-redact.\n",
-                    i);
-        }
-        i++;
-    }
-}
-
 static void tell_of_times(const char *policy)
 {
     char words[TYPED_WORDS_MAX];
@@ -633,7 +604,6 @@ static void tell_consequences(const struct buf *body, bool is_patch)
         char *fields = json_merge("{}", given);
 
         tell_of_times(fields);
-        tell_of_patterns(given);
         free(fields);
     }
     json_tree_free(tree);

@@ -13,9 +13,11 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/unseal.h"
 #include "crypto/pki.h"
 #include "fleet/edge_policy.h"
+#include "gateway/edge/pattern_warnings.h"
 
 #define GROUPS "/-/devices/groups"
 
@@ -99,19 +101,13 @@ void edge_recommend_spare(const struct edge_options *o)
     }
 }
 
-/* MQTT's wildcards fill a whole level, so "c++/" is none. */
 void edge_warn_of_pattern(const char *field, const char *prefix)
 {
-    char *levels = mem_printf("/%s/", prefix);
+    struct buf lines = {0};
 
-    if (strchr(prefix, '*') != NULL || strstr(levels, "/#/") != NULL ||
-        strstr(levels, "/+/") != NULL) {
-        fprintf(stderr,
-                "warning: %s is no pattern: #, + and * stand for themselves. "
-                "For all that is below temp, write temp/\n",
-                field);
-    }
-    free(levels);
+    pattern_warnings_prefix(field, prefix, &lines);
+    warnings_show_lines(&lines);
+    buf_free(&lines);
 }
 
 bool edge_has_terms(const struct edge_options *o)

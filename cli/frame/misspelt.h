@@ -9,15 +9,10 @@
 #include <stddef.h>
 
 struct cli_options;
-struct store_policy;
 
 /* Warns about what never occurs in the access policy @p of @whose, such as a
  * file or a user. A malformed policy is left for the server to refuse. */
 void misspelt_policy(const char *whose, const void *p, size_t len);
-
-/* Warns about the prefixes and the may_open lists of a bucket's rules. If @o is
- * NULL, no server is asked for its users. */
-void misspelt_rules(const struct cli_options *o, const struct store_policy *p);
 
 /* Warns about each name in @list (store/tasks/grantees.h) that no account, user
  * or role has. It does nothing if @list is NULL, or if the caller may not list

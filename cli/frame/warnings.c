@@ -1,13 +1,17 @@
 #include "cli/frame/warnings.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/json_tree.h"
+#include "base/mem.h"
+#include "cli/frame/progress.h"
 
-#define SHOWN_BYTES_MAX (64 << 10) /* beyond this, a warning may be repeated \
-                                    */
+#define SHOWN_BYTES_MAX                                  \
+    (64 << 10) /* beyond this, a warning may be repeated \
+                */
 
 static struct buf shown; /* each text ends with a NUL */
 static struct buf *collected;
@@ -36,7 +40,18 @@ void warnings_show(const char *text)
     if (shown.len < SHOWN_BYTES_MAX) {
         buf_append(&shown, text, strlen(text) + 1);
     }
+    progress_wipe();
     fprintf(stderr, "warning: %s\n", text);
+}
+
+void warnings_show_lines(const struct buf *lines)
+{
+    char *copy = mem_strdup(lines->len > 0 ? (const char *)lines->data : "");
+
+    for (char *rest = copy; rest != NULL;) {
+        warnings_show(strsep(&rest, "\n"));
+    }
+    free(copy);
 }
 
 void warnings_show_answer(const struct json_node *root)

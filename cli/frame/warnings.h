@@ -11,6 +11,8 @@ struct json_node;
 /* Prints @text on standard error, unless it is empty or was printed before. A
  * dry run, its slices and the change itself all repeat their warnings. */
 void warnings_show(const char *text);
+/* The same for each of @lines. */
+void warnings_show_lines(const struct buf *lines);
 /* Shows the "notices" of an answer. Every request of answer.h does that. */
 void warnings_show_answer(const struct json_node *root);
 /* From now on, appends warnings to @lines instead of printing them. It keeps

@@ -8,7 +8,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/buckets/lock_warnings.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
@@ -266,20 +265,6 @@ static int replace_rules(const struct options *o, struct s3_client *client,
     return rc == ERR_NOT_FOUND || rc == ERR_DENIED ? 0 : rc;
 }
 
-static void warn_of_locks(struct s3_client *c, const char *bucket,
-                          const struct s3_link_plan *to)
-{
-    struct buf lines = {0};
-    struct err err = {{0}};
-    char *here = NULL;
-
-    if (s3_client_get_document(c, bucket, "object-lock", &here, &err) == 0) {
-        lock_warnings_destination(c, to->remote, to->bucket, &lines);
-    }
-    lock_warnings_print(&lines);
-    free(here);
-}
-
 static int put_rules(struct s3_client *client, const char *bucket,
                      const struct buf *rules, struct err *err)
 {
@@ -330,13 +315,15 @@ static int add_link(const struct options *o, struct s3_client *client,
                        to);
     }
     plan.remote = remote = mem_strndup(to, len);
-    warn_of_locks(client, bucket, &plan);
     rc = replace_rules(o, client, bucket, &plan, err);
     s3_replication_write(&plan, &rules);
     if (rc == 0) {
         rc = put_rules(client, bucket, &rules, err);
     }
     if (rc == 0) {
+        /* This only shows warnings, and the caller may lack the right. */
+        (void)answer_ask(client, "GET", "/-/links", STRINGS("review", bucket),
+                         NULL, &(struct err){{0}});
         result_texts(o->common.json, STRINGS("bucket", bucket, "to", to));
     }
     buf_free(&rules);

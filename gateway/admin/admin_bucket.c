@@ -3,7 +3,10 @@
 
 #include "base/err.h"
 #include "base/json_write.h"
+#include "base/text.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/policy_notices.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "store/documents/bucket_policy.h"
@@ -204,6 +207,9 @@ int admin_bucket_set(struct request *r, struct err *err)
     }
     if (rc == 0 && ec != NULL) {
         rc = propose_setting(r, bucket.name, META_CONFIG_ERASURE, ec, err);
+    }
+    if (ec != NULL && text_ends(ec, "+0")) {
+        notices_add(r, POLICY_NO_PARITY);
     }
     meta_bucket_free(&bucket);
     return rc == 0 ? admin_bucket(r, err) : rc;

@@ -16,7 +16,9 @@
 #include "gateway/admin/admin_devices.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
+#include "gateway/edge/pattern_warnings.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
@@ -153,6 +155,7 @@ int admin_device_policy(struct request *r, struct err *err)
     struct device_change change = {.ended = &ended};
     const struct json_node *body;
     struct json_tree *tree;
+    struct buf lines = {0};
     char *own = NULL;
     int rc;
 
@@ -172,6 +175,8 @@ int admin_device_policy(struct request *r, struct err *err)
     if (rc == 0) {
         rc = set_for_target(r, &change, err);
     }
+    pattern_warnings_policy(change.patch != NULL ? change.patch : body, &lines);
+    notices_take_lines(r, &lines);
     ended_finish(&ended, r->json);
     json_tree_free(tree);
     free(own);

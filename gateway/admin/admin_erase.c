@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -15,7 +16,9 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/erase_report.h"
 #include "gateway/admin/subject_gaps.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
@@ -302,6 +305,17 @@ static int put_replicas(struct request *r, const struct meta_erase *e,
     return rc;
 }
 
+static void put_report(struct request *r)
+{
+    struct json_tree *answer = notices_answer_so_far(r);
+    struct buf lines = {0};
+
+    erase_report(json_tree_root(answer), &lines);
+    json_write_text(r->json, "report", lines.len > 0 ? (char *)lines.data : "");
+    buf_free(&lines);
+    json_tree_free(answer);
+}
+
 /* Programs up to release 0.3.0 do not say that they wait. But with --wait they
  * ask for one erasure without ?left. */
 static bool is_awaited_by_old_program(struct request *r)
@@ -353,6 +367,9 @@ int admin_erasures(struct request *r, struct err *err)
     if (rc == 0 && id > 0 && request_param(r, "replicas") != NULL &&
         list->state == META_ERASE_DONE) {
         rc = put_replicas(r, list, err);
+    }
+    if (rc == 0 && id > 0 && left != NULL) {
+        put_report(r);
     }
     json_write_array(r->json, "erasures");
     for (size_t i = 0; i < count && rc == 0; i++) {
@@ -444,9 +461,9 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
 /* What a dry run finds. */
 struct tally {
     struct store *store;
-    const char *bucket, *field;
+    const char *bucket, *field, *value;
     size_t folder_len; /* of a prefix that does not end in a slash; or 0 */
-    uint64_t beyond_folder;
+    uint64_t beyond_folder, joint;
     struct store_policy *policy;
     uint64_t clock_ms, versions, keys, bytes, held, retained, uploads, unsorted;
     struct json_writer *names;
@@ -505,8 +522,11 @@ static void count_other(void *arg, const struct meta_list_entry *e,
 {
     struct tally *t = arg;
 
-    t->unsorted +=
-        !selected && *t->field != '\0' && subject_is_unsorted(e, t->field);
+    if (!selected && *t->field != '\0') {
+        t->unsorted += subject_is_unsorted(e, t->field);
+        t->joint +=
+            erase_match(e, t->field, t->value) == ERASE_MATCH_AMONG_OTHERS;
+    }
 }
 
 static int count_upload(const struct erase_walk *w,
@@ -520,11 +540,23 @@ static int count_upload(const struct erase_walk *w,
     return 0;
 }
 
+static void warn_of_found(struct request *r, const char *prefix)
+{
+    struct json_tree *found = notices_answer_so_far(r);
+    struct buf lines = {0};
+
+    erase_report_dry_run(json_tree_root(found), prefix, &lines);
+    notices_take_lines(r, &lines);
+    json_tree_free(found);
+}
+
 static int dry_run(struct request *r, const struct meta_erase *asked,
                    struct err *err)
 {
-    struct tally t = {
-        .store = r->store, .bucket = asked->bucket, .field = asked->field};
+    struct tally t = {.store = r->store,
+                      .bucket = asked->bucket,
+                      .field = asked->field,
+                      .value = asked->value};
     struct meta_bucket bucket = {.owner = NULL};
     struct json_writer *w = r->json;
     struct move_state move;
@@ -578,6 +610,10 @@ static int dry_run(struct request *r, const struct meta_erase *asked,
     if (t.unsorted > 0) {
         json_write_u64(w, "unsorted_versions", t.unsorted);
     }
+    if (t.joint > 0) {
+        json_write_u64(w, "joint_versions", t.joint);
+    }
+    warn_of_found(r, asked->key);
     admin_write_slice(r, &slice);
     return rc;
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -20,12 +21,14 @@
 #include "gateway/access/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/usage_report.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
+#include "store/identity/iam_record.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
@@ -124,29 +127,6 @@ static int check_meant(struct request *r, const char *name)
     return 0;
 }
 
-/* All groups, or with ?name the one that a person means by it. */
-int admin_groups(struct request *r, struct err *err)
-{
-    char row[META_USER_MAX + 1];
-    const char *name = name_asked(r, row);
-    struct meta_user *groups = NULL;
-    size_t count = 0;
-    int rc = check_meant(r, name);
-
-    if (rc != 0) {
-        return rc;
-    }
-    rc = meta_groups(r->store->meta, &groups, &count, err);
-    json_write_array(r->json, "groups");
-    for (size_t i = 0; i < count && rc == 0; i++) {
-        if (name[0] == '\0' || strcmp(name, groups[i].name) == 0) {
-            rc = group_json(r, &groups[i], err);
-        }
-    }
-    iam_call_free_rows(groups, count);
-    return rc;
-}
-
 static int put_in_account(struct request *r, const char *name, bool create,
                           struct err *err)
 {
@@ -228,11 +208,45 @@ static void warn_of_lost_rights(struct request *r, const char *first,
     buf_free(&text);
 }
 
+static bool document_denies(const char *text)
+{
+    struct json_tree *tree = json_tree_of(text);
+    const struct json_node *list = json_at(json_tree_root(tree), "Statement");
+    bool denies = false;
+
+    for (const struct json_node *s = json_tree_first(list); s != NULL;
+         s = json_tree_next(list, s)) {
+        denies = denies || json_is_text(s, "Effect", "Deny");
+    }
+    json_tree_free(tree);
+    return denies;
+}
+
+/* As on AWS, a Deny binds only the members of its group. */
+static void warn_of_denies(struct request *r, const struct meta_user *group)
+{
+    struct iam_record record = {.path = ""};
+    bool denies = document_denies(group->policy);
+
+    if (iam_record_read(group->policy, group->policy_len, &record, NULL) == 0) {
+        for (size_t i = 0; i < record.policies.count; i++) {
+            denies = denies || document_denies(record.policies.entries[i].text);
+        }
+    }
+    iam_record_free(&record);
+    if (denies) {
+        notices_add(r,
+                    "whoever loses the group %s also loses its Deny, and "
+                    "may do all that their other policies allow",
+                    group->name);
+    }
+}
+
 /* An account without any policy has an owner's rights. So before the member
  * @user, or every member if that is NULL, loses the policy of the group @name,
- * it gets one of its own that adds no right. */
+ * it gets one of its own that adds no right. A @dry_run only warns. */
 static int keep_restricted(struct request *r, const char *name,
-                           const char *user, struct err *err)
+                           const char *user, bool dry_run, struct err *err)
 {
     struct meta_user group = {.policy = NULL}, *members = NULL;
     bool holds_accounts = strchr(name, '/') == NULL;
@@ -240,6 +254,9 @@ static int keep_restricted(struct request *r, const char *name,
     size_t count = 0, dependents = 0;
     int rc = meta_group_get(r->store->meta, name, &group, err);
 
+    if (rc == 0 && group.policy != NULL && r->op != S3_OP_AdminGroupPut) {
+        warn_of_denies(r, &group);
+    }
     if (rc == 0 && holds_accounts && group.policy != NULL) {
         rc = meta_group_members(r->store->meta, name, &members, &count, err);
     }
@@ -250,7 +267,7 @@ static int keep_restricted(struct request *r, const char *name,
         if (depends_on_group(r, &members[i], name) && dependents++ == 0) {
             first_dependent = members[i].name;
         }
-        if (members[i].policy == NULL) {
+        if (members[i].policy == NULL && !dry_run) {
             rc = give_empty_policy(r, members[i].name, err);
         }
     }
@@ -260,6 +277,33 @@ static int keep_restricted(struct request *r, const char *name,
     iam_call_free_rows(members, count);
     meta_user_free(&group);
     return rc == ERR_NOT_FOUND ? 0 : rc; /* the change itself reports that */
+}
+
+/* All groups, or with ?name the one that a person means by it. With ?removal,
+ * it has the notices that the removal of that group would give. */
+int admin_groups(struct request *r, struct err *err)
+{
+    char row[META_USER_MAX + 1];
+    const char *name = name_asked(r, row);
+    struct meta_user *groups = NULL;
+    size_t count = 0;
+    int rc = check_meant(r, name);
+
+    if (rc == 0 && request_param(r, "removal") != NULL) {
+        rc = keep_restricted(r, name, NULL, true, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_groups(r->store->meta, &groups, &count, err);
+    json_write_array(r->json, "groups");
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (name[0] == '\0' || strcmp(name, groups[i].name) == 0) {
+            rc = group_json(r, &groups[i], err);
+        }
+    }
+    iam_call_free_rows(groups, count);
+    return rc;
 }
 
 /* A new group; or, with ?update, another policy. */
@@ -285,7 +329,7 @@ int admin_group_put(struct request *r, struct err *err)
     }
     rc = create ? 0 : check_meant(r, name);
     if (rc == 0 && !create && policy->len == 0) {
-        rc = keep_restricted(r, name, NULL, err);
+        rc = keep_restricted(r, name, NULL, false, err);
     }
     if (rc != 0) {
         return rc;
@@ -317,7 +361,7 @@ int admin_group_remove(struct request *r, struct err *err)
     }
     rc = check_meant(r, name);
     if (rc == 0) {
-        rc = keep_restricted(r, name, NULL, err);
+        rc = keep_restricted(r, name, NULL, false, err);
     }
     if (rc != 0) {
         return rc;
@@ -393,7 +437,7 @@ static int set_member(struct request *r, bool in, struct err *err)
         return admin_identity_error(r, rc, err);
     }
     if (!in) {
-        rc = keep_restricted(r, name, user.row, err);
+        rc = keep_restricted(r, name, user.row, false, err);
     } else if (account_length(name) > 0 && account_length(user.row) == 0) {
         /* IAM or an import can take this group's policy away at any time. */
         rc = give_empty_policy(r, user.row, err);

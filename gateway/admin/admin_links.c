@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "base/json_write.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/policy_notices.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_backlog.h"
@@ -71,10 +72,23 @@ static void show_link(void *request, const struct link_backlog *l)
     json_write_end(w);
 }
 
+/* With ?review=BUCKET, only the link of that bucket, and its notices. */
 int admin_links(struct request *r, struct err *err)
 {
+    const char *review = request_param(r, "review");
+    struct meta_bucket b = {.owner = NULL};
+    int rc =
+        review != NULL ? meta_bucket_get(r->store->meta, review, &b, err) : 0;
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (b.config[META_CONFIG_OBJECT_LOCK].value != NULL) {
+        policy_notices_link(r, review);
+    }
+    meta_bucket_free(&b);
     json_write_array(r->json, "links");
-    return link_backlog_each(r->store, NULL, show_link, r, err);
+    return link_backlog_each(r->store, review, show_link, r, err);
 }
 
 struct wanted {

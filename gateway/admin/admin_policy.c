@@ -2,6 +2,7 @@
  *
  *     GET ?bucket=B          {"bucket":B,"policy":{...}}, null when it has none
  *     GET ?bucket=B&key=K    what it means for each version of a key, and why
+ *     GET ?bucket=B&removal  also has the notices that DELETE would give
  *     POST                   the body is the policy of the bucket that it names
  *     POST ?dry-run          what it would mean for what is there, changing
  *                            nothing; with &after=K, the "next" of the answer
@@ -18,6 +19,7 @@
 #include "base/mem.h"
 #include "base/units.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/policy_notices.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -236,6 +238,9 @@ int admin_policy(struct request *r, struct err *err)
         return rc;
     }
     json_write_text(r->json, "bucket", bucket.name);
+    if (request_param(r, "removal") != NULL) {
+        policy_notices(r, &bucket, NULL);
+    }
     if (key != NULL) {
         rc = explain(r, &bucket, key, err);
     } else if (c->value != NULL) {
@@ -430,6 +435,9 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     json_write_text(r->json, "weakens",
                     name_of(store_policy_weakens(old, policy)));
     store_policy_free(old);
+    if (p.after == NULL && p.slice.after == NULL) {
+        policy_notices(r, bucket, policy);
+    }
     put_outside(r, policy);
     put_refused(r, bucket, policy);
     return report_json(&p, bucket->name, policy, err);
@@ -523,7 +531,11 @@ static int put(struct request *r, const struct meta_bucket *bucket,
     if (rc != 0) {
         return rc;
     }
-    return propose(r, bucket->name, r->document.data, r->document.len, err);
+    rc = propose(r, bucket->name, r->document.data, r->document.len, err);
+    if (rc == 0) {
+        policy_notices(r, bucket, policy);
+    }
+    return rc;
 }
 
 int admin_policy_put(struct request *r, struct err *err)
@@ -585,6 +597,7 @@ static int judge_declared(struct request *r, const struct meta_bucket *b,
     (void)kept_locks_add_declared(present, document, &text, &lines);
     rc = store_policy_read(text.data, text.len, &policy, err);
     if (rc == 0 && strcmp(present, (const char *)text.data) != 0) {
+        policy_notices_declared(r, b, policy);
         rc = judge_new(r, b, old, policy, err);
     }
     store_policy_free(policy);
@@ -627,7 +640,11 @@ int admin_policy_remove(struct request *r, struct err *err)
     struct meta_bucket bucket = {.owner = NULL};
     int rc = get_bucket(r, request_param(r, "bucket"), &bucket, err);
 
-    rc = rc == 0 ? propose(r, bucket.name, NULL, 0, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    policy_notices(r, &bucket, NULL);
+    rc = propose(r, bucket.name, NULL, 0, err);
     meta_bucket_free(&bucket);
     return rc;
 }

@@ -9,11 +9,14 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/erase_report.h"
 #include "gateway/admin/subject_gaps.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_token.h"
 #include "meta/tables/erasures/meta_erase.h"
@@ -82,8 +85,8 @@ static int put_page(struct json_writer *w, const struct meta_erase *subject,
                     uint64_t max, struct meta_cursor *c, struct err *err)
 {
     const struct meta_list_entry *e = NULL;
-    uint64_t looked = 0, found = 0, unsorted = 0;
-    char *example = NULL;
+    uint64_t looked = 0, found = 0, unsorted = 0, joint = 0;
+    char *example = NULL, *joint_example = NULL;
 
     json_write_array(w, "versions");
     while (found < max && looked++ < ROWS_MAX &&
@@ -93,11 +96,20 @@ static int put_page(struct json_writer *w, const struct meta_erase *subject,
             found++;
         } else if (subject_is_unsorted(e, subject->field) && unsorted++ == 0) {
             example = mem_strdup(e->name);
+        } else if (erase_match(e, subject->field, subject->value) ==
+                       ERASE_MATCH_AMONG_OTHERS &&
+                   joint++ == 0) {
+            joint_example = mem_strdup(e->name);
         }
     }
     json_write_end(w);
     json_write_u64(w, "unsorted_versions", unsorted);
     json_write_text(w, "unsorted_key", example != NULL ? example : "");
+    if (joint > 0) {
+        json_write_u64(w, "joint_versions", joint);
+        json_write_text(w, "joint_key", joint_example);
+    }
+    free(joint_example);
     free(example);
     if (e != NULL) {
         put_next(w, e);
@@ -128,11 +140,30 @@ static int list(struct request *r, const struct meta_erase *subject,
     return rc;
 }
 
+/* An export has the gaps of an erasure. The first page counts the devices. */
+static int warn_of_gaps(struct request *r, const struct meta_erase *subject,
+                        struct err *err)
+{
+    struct json_tree *page;
+    struct buf lines = {0};
+    int rc = 0;
+
+    if (request_param(r, "continuation-token") == NULL) {
+        rc = subject_put_devices(r->store, subject, false, r->json, err);
+    }
+    page = notices_answer_so_far(r);
+    erase_report_left(json_tree_root(page), "not exported", &lines);
+    notices_take_lines(r, &lines);
+    json_tree_free(page);
+    return rc;
+}
+
 int admin_subject(struct request *r, struct err *err)
 {
     char field[META_ERASE_FIELD_MAX + 1];
     struct meta_erase subject = {
         .selector = META_ERASE_SUBJECT,
+        .created_ms = r->time_ms,
         .bucket = (char *)request_param_text(r, "bucket"),
         .field = (char *)request_param(r, "field"),
         .value = (char *)request_param_text(r, "value")};
@@ -165,5 +196,9 @@ int admin_subject(struct request *r, struct err *err)
     }
     json_write_text(r->json, "field", subject.field);
     json_write_bool(r->json, "moving", rc == 0 && move.switched_ms == 0);
-    return list(r, &subject, max, err);
+    rc = list(r, &subject, max, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return warn_of_gaps(r, &subject, err);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/json_tree.h"
 #include "gateway/http/request.h"
 
 _Static_assert(offsetof(struct noticed_answer, json) == 0,
@@ -36,6 +37,20 @@ void notices_take_lines(struct request *r, struct buf *lines)
         notices_add(r, "%s", line);
     }
     buf_free(lines);
+}
+
+struct json_tree *notices_answer_so_far(const struct request *r)
+{
+    struct json_writer w = *r->json;
+    struct buf copy = {0};
+    struct json_tree *tree;
+
+    buf_append(&copy, w.out->data, w.out->len);
+    w.out = &copy;
+    json_write_finish(&w);
+    tree = json_tree_of((const char *)copy.data);
+    buf_free(&copy);
+    return tree;
 }
 
 void notices_finish(struct noticed_answer *a)

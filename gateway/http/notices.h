@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "base/json_write.h"
 
+struct json_tree;
 struct request;
 
 /* An answer that is being written. While a handler runs, r->json points to
@@ -29,6 +30,10 @@ void notices_add(struct request *r, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Adds each line of @lines, and frees them. */
 void notices_take_lines(struct request *r, struct buf *lines);
+
+/* Parses what the handler has written so far, so that it can be put in words.
+ * The caller frees the tree. */
+struct json_tree *notices_answer_so_far(const struct request *r);
 
 /* Closes what is open in @a, and ends it with the notices if it has any. */
 void notices_finish(struct noticed_answer *a);

@@ -540,7 +540,7 @@ def test_a_data_policy_shows_its_effect_before_it_is_saved(page, store):
     page.press("Add rule")
     page.fill(**{"name": "keep", "'retention.minimum'": "45d", "'retention.maximum'": "1y"})
     page.press("Review")
-    page.sees("enabled permanently")
+    page.sees("Object Lock permanently")
     page.sees("Protected from deletion\n1")
     page.press("Save")
     page.settled()

@@ -119,7 +119,7 @@ def test_a_group_and_its_policy(page, store, tmp_path):
                  "gather-0-count": "7"})
     page.look("policy")
     page.save()
-    page.sees("The policy was changed, and this ends")
+    page.sees("Warning: this ends")
     page.press("Dismiss")
     del policy["rate"]
     policy["data_budget"]["day"] = "2MiB"
