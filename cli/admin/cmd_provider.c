@@ -96,7 +96,8 @@ static const struct config_row table[] = {
     CLI_TEXT("group", group, "DN",
              "map, unmap: match the members of this LDAP group."),
     CLI_TEXT("user", user, "DN|NAME",
-             "For map and unmap, a person's DN; for test, a login name."),
+             "For map and unmap, a person's DN; for test, a login name; for "
+             "sign-out, a login name or a token's sub."),
     CLI_TEXT(
         "attach", attach, "LIST",
         "map: the policies to grant. Name managed policies of root's account, "
@@ -356,6 +357,23 @@ static int test(const struct options *o, const char *which, struct err *err)
     return rc;
 }
 
+static int sign_out(const struct options *o, const char *which, struct err *err)
+{
+    struct buf body = {0};
+    struct json_writer w;
+    int rc;
+
+    if (o->user == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--user is needed");
+    }
+    w = json_write_start(&body);
+    cli_write_texts(&w, STRINGS("provider", which, "sign_out", o->user));
+    json_write_finish(&w);
+    rc = cli_show_post(&o->common, "/-/providers", NULL, &body, NULL, err);
+    buf_free(&body);
+    return rc;
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct options *o = options;
@@ -374,13 +392,17 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (which != NULL && (!strcmp(verb, "map") || !strcmp(verb, "unmap"))) {
         return map(o, which, verb[0] == 'u', err);
     }
+    if (which != NULL && strcmp(verb, "sign-out") == 0) {
+        return sign_out(o, which, err);
+    }
     if (which != NULL && strcmp(verb, "rm") == 0) {
         return cli_show(&o->common, "DELETE", "/-/providers",
                         STRINGS("provider", which), NULL, err);
     }
-    return err_set(err, ERR_BAD_INPUT,
-                   "expected ls, or add, set, map, unmap, test or rm with the "
-                   "provider's name");
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "expected ls, or add, set, map, unmap, test, sign-out or rm with the "
+        "provider's name");
 }
 
 static int run(int argc, char **argv)
@@ -391,7 +413,8 @@ static int run(int argc, char **argv)
 
 const struct cli_command cli_provider = {
     "provider",
-    "ls | add NAME | set NAME | map NAME | unmap NAME | test [NAME] | rm NAME",
+    "ls | add NAME | set NAME | map NAME | unmap NAME | test [NAME] | sign-out "
+    "NAME | rm NAME",
     "manage OpenID Connect providers and LDAP directories",
     "add registers a provider (--oidc and --client-id) or a directory (--ldap "
     "and --base) without contacting it. set changes only the settings that you "
@@ -402,11 +425,13 @@ const struct cli_command cli_provider = {
     "unmap removes such a rule. People who match no rule cannot sign in, but "
     "they can still assume a role that trusts the provider. test checks a "
     "token, a directory, or a user of a directory. It shows the resulting "
-    "claims, groups and policies, or says which check failed.\n\n"
+    "claims, groups and policies, or says which check failed. sign-out ends "
+    "the sessions of the person that --user names.\n\n"
     "You can give an issuer's URL instead of NAME. To give a name to a "
     "provider that was created through the IAM API, use set NAME --oidc URL.",
     table,
     .run = run,
     CLI_ACT(act, struct options, 1, 2),
-    CLI_CONTRADICTIONS("rm --claim", "rm --group", "rm --attach"),
+    CLI_CONTRADICTIONS("rm --claim", "rm --group", "rm --attach",
+                       "sign-out --claim", "sign-out --group"),
 };

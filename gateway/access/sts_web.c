@@ -10,6 +10,7 @@
 #include "store/identity/issuer.h"
 #include "store/identity/record_row.h"
 #include "store/identity/session_token.h"
+#include "store/identity/sign_out.h"
 #include "store/identity/web_token.h"
 #include "store/store.h"
 
@@ -52,6 +53,9 @@ bool sts_web_take(struct request *r, const char *text, struct web_token *out,
     if (rc == 0) {
         rc = issuer_verify(r->store->issuers, provider, out->key_id, &out->jwt,
                            &err);
+    }
+    if (rc == 0) {
+        rc = sign_out_check_token(r->store, provider, out, &err);
     }
     if (rc != 0) {
         sts_web_refuse(r, rc, &err);

@@ -13,13 +13,17 @@
 #include "gateway/access/sts_web.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/signin/directory.h"
+#include "gateway/signin/dn.h"
 #include "gateway/signin/provider_settings.h"
 #include "gateway/signin/signin.h"
 #include "meta/tables/users/command_user.h"
 #include "store/identity/person.h"
+#include "store/identity/sign_out.h"
 #include "store/identity/web_token.h"
+#include "store/store.h"
 
 #define TRIES 16 /* a script may set many rules of one provider at once */
 
@@ -144,12 +148,70 @@ static int change(struct request *r, const char *which,
 }
 
 /* Adds a provider; or, with ?provider=, changes its settings. */
+/* Sessions are stored nowhere, so the store cannot tell whether @user has any.
+ */
+static int sign_out_of(struct request *r, const struct record_row *p,
+                       const char *user, struct err *err)
+{
+    bool directory = provider_is_directory(p);
+    char *folded = directory ? dn_fold(user, strlen(user)) : NULL;
+    int rc =
+        sign_out_person_command(r->store, p, folded != NULL ? folded : user,
+                                r->time_ms, &r->command, err);
+
+    free(folded);
+    if (rc != 0) {
+        return rc;
+    }
+    if (strchr(user, directory ? '=' : '@') != NULL) {
+        notices_add(r,
+                    "this ends no session unless the name is the person's %s, "
+                    "as the audit log shows it",
+                    directory ? "login name" : "claim sub");
+    }
+    if (record_row_has(p, PROVIDER_KEYS)) {
+        notices_add(r,
+                    "any access keys of the person still work; godwit key ls "
+                    "shows them, and godwit key rm removes them");
+    }
+    return request_propose_wait(r, NULL, err);
+}
+
+static int sign_out(struct request *r, struct err *err)
+{
+    const char *which = "", *user = "";
+    const struct admin_member members[] = {
+        {"provider", &which}, {"sign_out", &user}, {0}};
+    struct record_row p;
+    int rc = admin_read_body(r, members, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (which[0] == '\0' || user[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "provider and sign_out must not be empty");
+    }
+    if (meta_format(r->store->meta) < SIGN_OUT_PERSON_FORMAT) {
+        return err_set(err, ERR_PRECONDITION,
+                       "sign_out: upgrade all servers first");
+    }
+    rc = provider_find(r->store, which, &p, err);
+    if (rc == 0) {
+        rc = sign_out_of(r, &p, user, err);
+    }
+    record_row_free(&p);
+    return rc;
+}
+
 int admin_provider_put(struct request *r, struct err *err)
 {
     const char *which = request_param(r, "provider");
     int rc = provider_check_format(r->store, err);
 
-    if (rc == 0) {
+    if (rc == 0 && json_at(r->body, "sign_out") != NULL) {
+        rc = sign_out(r, err);
+    } else if (rc == 0) {
         rc =
             which != NULL ? change(r, which, apply_settings, err) : add(r, err);
     }

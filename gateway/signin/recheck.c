@@ -215,7 +215,8 @@ static bool is_over(const struct record_row *row, const struct rows *rows,
         return person_keys_are_abandoned(row, now_ms) ||
                !has_provider(row, rows);
     }
-    return text_starts(row->stored.name, PERSON_ROWS)
+    return text_starts(row->stored.name, PERSON_ROWS) ||
+                   text_starts(row->stored.name, SIGN_OUT_PERSON_ROWS)
                ? record_row_u64(row, PERSON_UNTIL) + SLACK_MS < now_ms
                : sign_out_is_over(row->stored.name, now_ms);
 }

@@ -6,6 +6,9 @@
  * 1970. Grouping by hour limits the number of rows that one user can fill, and
  * ensures that nothing is added to a row once its hour has passed.
  *
+ * A row /provider:signed-out:HASH ends all sessions that one person got from an
+ * identity provider up to some time, and the provider's tokens from before it.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_STORE_SIGN_OUT_H
@@ -20,8 +23,11 @@ struct buf;
 struct err;
 struct session;
 struct store;
+struct web_token;
 
 #define SIGN_OUT_ROWS PROVIDER_ROWS "ended:"
+#define SIGN_OUT_PERSON_ROWS PROVIDER_ROWS "signed-out:"
+#define SIGN_OUT_PERSON_FORMAT 12 /* older servers would ignore such a row */
 
 /* Appends to @out the catalogue command that ends the session @s, by adding the
  * session to a row that lists ended sessions. The function first reads that
@@ -37,5 +43,16 @@ int sign_out_check(const struct store *store, const struct session *s,
 /* Returns true if @row_name is the name of a row of ended sessions, and all
  * those sessions would have expired by @now_ms. */
 bool sign_out_is_over(const char *row_name, uint64_t now_ms);
+
+/* Like sign_out_command, for all present sessions of a person of the provider
+ * @p. @login is a token's subject, or a folded login name in a directory. The
+ * row can be removed after its PERSON_UNTIL. */
+int sign_out_person_command(const struct store *store,
+                            const struct record_row *p, const char *login,
+                            uint64_t now_ms, struct buf *out, struct err *err);
+/* Returns ERR_NOT_FOUND if the verified token @t of the provider @p was issued
+ * before its subject was signed out. */
+int sign_out_check_token(const struct store *store, const struct record_row *p,
+                         const struct web_token *t, struct err *err);
 
 #endif

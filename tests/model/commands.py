@@ -20,7 +20,7 @@ EXCUSED = {
     "It needs all clocks to have been ahead. tests/e2e/server/test_clock.py has it.": {"clock set-back"},
     "It is meant for the accounts of old releases.": {"account kind"},
     "No history has an identity provider.": {
-        "provider add", "provider set", "provider map", "provider unmap", "provider rm"},
+        "provider add", "provider set", "provider map", "provider unmap", "provider sign-out", "provider rm"},
     "No history has a remote with HTTPS.": {"remote trust"},
     "No history has a target that refuses events.": {"event retry", "event drop"},
     "No history has signed programs.": {"edge update"},

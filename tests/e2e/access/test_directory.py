@@ -368,3 +368,12 @@ def test_sign_ins_and_their_ends_hold_on_all_servers(make_server, slapd, tmp_pat
     slapd.delete(person_dn("leaver"))
     eventually(lambda: has_ended(leaver, two), 120)
     assert has_ended(leaver, one)
+
+
+def test_an_administrator_signs_a_person_out_by_the_login_name(store, raw, office):
+    rule(store, group_dn("posix"), "readonly")
+    ann, bob = session(raw, "ann"), session(raw, "bob")
+    assert ann.may() == bob.may() == "get"
+    store.cli("provider", "sign-out", "office", "--user", "Bob")
+    assert bob.request("GET", "/photos/x").status != 200
+    assert ann.may() == session(raw, "bob").may() == "get"

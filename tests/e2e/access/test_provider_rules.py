@@ -312,3 +312,25 @@ def test_the_server_starts_while_the_provider_hangs(store, raw, corp):
     finally:
         corp.hangs.set()
     assert session(raw, corp, groups=["readers"]).may() == "get"
+
+
+def test_an_administrator_ends_the_sessions_of_one_person(store, raw, iam, corp):
+    provider_arn = iam.list_open_id_connect_providers()["OpenIDConnectProviderList"][0]["Arn"]
+    role = iam.create_role(RoleName="leaving", AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": {"Federated": provider_arn}, "Action": "sts:AssumeRoleWithWebIdentity"}]}))["Role"]
+    iam.attach_role_policy(RoleName="leaving", PolicyArn="arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess")
+    ways = {}, {"RoleArn": role["Arn"], "RoleSessionName": "work"}
+    tokens = {who: corp.token(sub=who, groups=["readers"]) for who in ("Leaver", "stayer")}
+    sessions = [Session(raw, by_token(raw, token, **way)) for token in tokens.values() for way in ways]
+    assert [s.may() for s in sessions] == ["get"] * 4
+
+    assert store.cli("provider", "sign-out", "corp", "--user", "Leaver").stderr == b""
+    assert [s.request("GET", "/photos/x").status == 200 for s in sessions] == [False, False, True, True]
+    for way in ways:
+        assert "signed this person out" in refusal(by_token(raw, tokens["Leaver"], **way))[1]
+    eventually(lambda: by_token(raw, corp.token(sub="Leaver", groups=["readers"])).status == 200)
+    assert session(raw, corp, sub="Leaver", groups=["readers"]).may() == "get"
+
+    assert b"claim sub" in store.cli("provider", "sign-out", "corp", "--user", "leaver@example.org").stderr
+    for wrong in ["corp"], ["nobody", "--user", "Leaver"]:
+        assert store.cli("provider", "sign-out", *wrong, check=False).returncode != 0
