@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/number.h"
 #include "gateway/http/request.h"
 #include "meta/tables/audit/command_audit.h"
 #include "policy/store_policy.h"
@@ -12,6 +13,7 @@
 #include "store/identity/access.h"
 #include "store/identity/session.h"
 #include "store/logs/audit.h"
+#include "store/logs/server_log.h"
 #include "store/store.h"
 
 #define BEGIN_SIZE sizeof "AKIA..."
@@ -63,7 +65,8 @@ static bool is_silent(const struct request *r)
 {
     return r->op == S3_OP_NONE || r->op == S3_OP_Preflight ||
            s3_op_has(r->op, ROUTE_PUBLIC) || r->op == S3_OP_AdminTrace ||
-           (r->op == S3_OP_AdminAudit && request_param(r, "after") != NULL);
+           (r->op == S3_OP_AdminAudit && (request_param(r, "after") != NULL ||
+                                          request_param(r, "resume") != NULL));
 }
 
 static void set_key(const struct request *r, struct audit_entry *e,
@@ -172,6 +175,32 @@ void audit_reply(struct request *r)
     set_key(r, &e, r->bucket, r->key, hashed);
     hides_key = r->key != NULL && audit_hashes_keys(a);
     add(r, e, e.denied && !hides_key ? r->err.text : "");
+}
+
+/* These have entries for other objects than the one in their path. */
+static bool logs_other_objects(const struct request *r)
+{
+    return r->op == S3_OP_DeleteObjects || r->op == S3_OP_EdgeBatch ||
+           request_header(r, "x-amz-copy-source") != NULL;
+}
+
+uint64_t audit_reply_delay_ms(const struct request *r)
+{
+    const struct store *store = r->store;
+    uint64_t ms = store->audit != NULL ? audit_delay_ms(store->audit) : 0;
+    bool in_access_log = r->op == S3_OP_EdgeBatch ||
+                         (r->target != NULL && r->target->logging != NULL);
+
+    if (ms > 0 && !logs_other_objects(r) &&
+        (is_silent(r) ||
+         !is_wanted(r, r->bucket, r->key, is_write(r), r->status == 403))) {
+        ms = 0;
+    }
+    if (in_access_log && store->server_logs != NULL) {
+        ms =
+            larger_u64(ms, server_logs_delay_ms(store->server_logs, r->bucket));
+    }
+    return ms;
 }
 
 void audit_key(struct request *r, const char *operation, const char *bucket,

@@ -27,5 +27,8 @@ int audit_set(struct request *r, const struct audit_settings *set,
 
 /* Returns true if no valid signature says who has sent @r. */
 bool audit_is_stranger(const struct request *r);
+/* Returns how long the reply to @r waits for logs that are behind
+ * (store/logs/log_pressure.h). */
+uint64_t audit_reply_delay_ms(const struct request *r);
 
 #endif

@@ -342,16 +342,20 @@ static bool is_small_download(const struct request *r)
 }
 
 /* There is a reply, and nothing more to come: it may go out, or who guesses at
- * keys waits for it. */
+ * keys waits for it. So does a request whose log is behind. */
 static void answer(struct request *r)
 {
     uint64_t ms = penalty_of(r);
 
+    if (is_small_download(r) &&
+        !pace_bytes(r, RATE_DOWNLOAD, r->reply_body.len)) {
+        return;
+    }
     if (ms == 0) {
-        if (!is_small_download(r) ||
-            pace_bytes(r, RATE_DOWNLOAD, r->reply_body.len)) {
-            request_move(r, REQUEST_ANSWERED);
-        }
+        ms = audit_reply_delay_ms(r);
+    }
+    if (ms == 0) {
+        request_move(r, REQUEST_ANSWERED);
         return;
     }
     request_move(r, REQUEST_HELD_BACK);

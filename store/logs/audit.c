@@ -24,11 +24,18 @@
 #include "meta/tables/users/meta_user.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/master_keys.h"
+#include "store/logs/log_pressure.h"
 #include "store/store.h"
 
 #define KEY_INFO "godwit audit key 1"
 #define GATHER_MS 200
 #define GATHER_BYTES ((size_t)64 << 10)
+#define HIGH_WATER_BYTES ((size_t)1 << 20)
+/* Enough for 256 requests at once that each delete 1,000 objects. */
+#define BUFFER_BYTES_MAX ((size_t)64 << 20)
+/* Of one audit_sign. Each can expire a few older ones, with their entries. */
+#define CHECKPOINTS_MAX 1000
+#define BUSY_MS 1     /* if a whole batch has come during the last one */
 #define AGAIN_MS 1000 /* after a proposal that failed */
 #define POINT_LOOK_MS 1000
 #define POINT_EVERY_MS 60000
@@ -44,7 +51,10 @@ struct audit {
     pthread_mutex_t flush_mutex; /* one proposal at a time */
     pthread_mutex_t mutex;       /* guards all below */
     struct buf drafts;
-    uint32_t count;    /* of them */
+    size_t written; /* bytes at their start that are in the log already */
+    uint32_t count; /* of the others */
+    bool failing;   /* the last proposal has failed */
+    struct log_pressure pressure;
     uint64_t lost;     /* and not told yet */
     uint64_t lost_all; /* since the start */
     uint64_t second, strangers;
@@ -98,25 +108,46 @@ static bool stranger_fits(struct audit *a)
     return ++a->strangers <= STRANGERS_MAX;
 }
 
+/* Under the mutex. */
+static void update_pressure(struct audit *a)
+{
+    size_t waiting = a->failing ? 0 : a->drafts.len - a->written;
+
+    log_pressure_set(&a->pressure, log_pressure_of(waiting, HIGH_WATER_BYTES,
+                                                   BUFFER_BYTES_MAX));
+}
+
 void audit_add(struct audit *a, const struct audit_entry *e, bool stranger)
 {
-    bool fits;
+    bool capped, fits;
+    size_t before;
 
     pthread_mutex_lock(&a->mutex);
-    fits = a->drafts.len < AUDIT_ROOM_BYTES && (!stranger || stranger_fits(a));
+    before = a->drafts.len - a->written;
+    capped = stranger && !stranger_fits(a);
+    fits = !capped && before < BUFFER_BYTES_MAX;
     if (fits) {
-        size_t before = a->drafts.len;
         command_audit_draft(&a->drafts, e);
         a->count++;
-        if (before < GATHER_BYTES && a->drafts.len >= GATHER_BYTES) {
+        update_pressure(a);
+        if (before < GATHER_BYTES &&
+            a->drafts.len - a->written >= GATHER_BYTES) {
             job_wake(a->job);
         }
     } else {
         a->lost++;
         a->lost_all++;
     }
+    if (!fits && !capped) {
+        log_pressure_lose(&a->pressure, 1);
+    }
     pthread_mutex_unlock(&a->mutex);
     metric_add(fits ? a->entries : a->dropped, 1);
+}
+
+uint64_t audit_delay_ms(const struct audit *a)
+{
+    return log_pressure_delay_ms(&a->pressure);
 }
 
 /* ---- proposing ---- */
@@ -136,13 +167,14 @@ static size_t drafts_size(const uint8_t *p, uint32_t count)
 static uint32_t take(struct audit *a, struct buf *out, uint64_t *lost)
 {
     uint32_t count;
-    size_t len;
 
     pthread_mutex_lock(&a->mutex);
     count = a->count < META_AUDIT_BATCH_MAX - 1 ? a->count
                                                 : META_AUDIT_BATCH_MAX - 1;
-    len = drafts_size(a->drafts.data, count);
-    buf_append(out, a->drafts.data, len);
+    if (count > 0) {
+        const uint8_t *first = a->drafts.data + a->written;
+        buf_append(out, first, drafts_size(first, count));
+    }
     *lost = a->lost;
     pthread_mutex_unlock(&a->mutex);
     return count;
@@ -152,10 +184,21 @@ static uint32_t take(struct audit *a, struct buf *out, uint64_t *lost)
 static void taken(struct audit *a, size_t len, uint32_t count, uint64_t lost)
 {
     pthread_mutex_lock(&a->mutex);
-    memmove(a->drafts.data, a->drafts.data + len, a->drafts.len - len);
-    a->drafts.len -= len;
+    CHECK(count <= a->count);
+    a->written += len;
+    if (a->written > a->drafts.len / 2) { /* so few bytes are copied twice */
+        struct buf rest = {0};
+        buf_append(&rest, a->drafts.data + a->written,
+                   a->drafts.len - a->written);
+        buf_free(&a->drafts);
+        a->drafts = rest;
+        a->written = 0;
+    }
     a->count -= count;
     a->lost -= lost;
+    a->failing = false;
+    log_pressure_progress(&a->pressure);
+    update_pressure(a);
     pthread_mutex_unlock(&a->mutex);
 }
 
@@ -169,14 +212,26 @@ static void put_lost(const struct audit *a, struct buf *out, uint64_t lost)
     command_audit_draft(out, &e);
 }
 
-/* Propose all that is there. A proposal whose fate is unknown is made again: an
- * entry may stand there twice, but none is missing. */
+static uint32_t count_waiting(struct audit *a)
+{
+    uint32_t count;
+
+    pthread_mutex_lock(&a->mutex);
+    count = a->count;
+    pthread_mutex_unlock(&a->mutex);
+    return count;
+}
+
+/* Proposes what is there now; under load there would always be more. A proposal
+ * whose fate is unknown is made again: an entry may stand there twice, but none
+ * is missing. */
 static int flush(struct audit *a, struct err *err)
 {
+    uint32_t wanted = count_waiting(a), done = 0;
     int rc = 0;
 
     pthread_mutex_lock(&a->flush_mutex);
-    while (rc == 0) {
+    do {
         struct buf drafts = {0};
         uint64_t lost;
         uint32_t count = take(a, &drafts, &lost);
@@ -185,7 +240,6 @@ static int flush(struct audit *a, struct err *err)
             put_lost(a, &drafts, lost);
         }
         if (count == 0 && lost == 0) {
-            buf_free(&drafts); /* has room, though nothing is in it */
             break;
         }
         rc = PROPOSE(a->store->meta, err, AUDIT_APPEND,
@@ -195,7 +249,8 @@ static int flush(struct audit *a, struct err *err)
             taken(a, len, count, lost);
         }
         buf_free(&drafts);
-    }
+        done += count;
+    } while (rc == 0 && done < wanted);
     pthread_mutex_unlock(&a->flush_mutex);
     return rc;
 }
@@ -303,13 +358,25 @@ int audit_sign(struct store *store, uint64_t *number, struct err *err)
     if (rc == 0 && state.number == 0) {
         rc = err_set(err, ERR_NOT_FOUND, "the audit log has no entries");
     }
-    if (rc == 0 && state.number > state.checkpoint) {
-        rc = sign(store, &state, err);
+    /* A checkpoint may expire entries. The entry that says so comes after it,
+     * and without that entry the log would look truncated. */
+    for (int i = 0; rc == 0 && i < CHECKPOINTS_MAX; i++) {
+        const struct meta_audit_state before = state;
+        if (state.number > state.checkpoint) {
+            rc = sign(store, &state, err);
+        }
+        if (rc == 0) {
+            rc = meta_audit_state(store->meta, &state, err);
+        }
+        if (rc == 0 && state.base == before.base) {
+            *number = before.number;
+            return 0;
+        }
     }
-    if (rc == 0) {
-        *number = state.number;
-    }
-    return rc;
+    return rc != 0 ? rc
+                   : err_set(err, ERR_BUSY,
+                             "old entries of the audit log are still expiring; "
+                             "try again");
 }
 
 /* A minute or a thousand entries after the last one. */
@@ -342,14 +409,23 @@ static uint64_t audit_round(void *state)
 {
     struct audit *a = state;
     struct err err = {{0}};
+    bool busy;
+    int rc;
 
     learn(a);
-    if (flush(a, &err) != 0) {
+    rc = flush(a, &err);
+    pthread_mutex_lock(&a->mutex);
+    a->failing = rc != 0;
+    busy = a->drafts.len - a->written >= GATHER_BYTES;
+    update_pressure(a);
+    log_pressure_advise(&a->pressure, "the audit log");
+    pthread_mutex_unlock(&a->mutex);
+    if (rc != 0) {
         log_errf(LOG_WARN, "audit log", "%s", err.text);
         return AGAIN_MS;
     }
     sign_if_due(a);
-    return GATHER_MS;
+    return busy ? BUSY_MS : GATHER_MS;
 }
 
 static void *audit_open(void *arg, struct job *job)

@@ -3,8 +3,10 @@
  * Entries are buffered. One thread proposes them to the catalogue as a batch
  * (AUDIT_APPEND) every 200 ms, or as soon as 64 KiB are buffered. Responses do
  * not wait until their entries are stored, so a crash loses the last 200 ms of
- * entries and the batch that was being proposed. If the buffer is full, new
- * entries are dropped, and the audit log records how many were dropped.
+ * entries and the batch that was being proposed. If the log falls behind,
+ * responses are delayed (log_pressure.h). If it cannot be written and the
+ * buffer is full, new entries are dropped, and the audit log later records how
+ * many.
  *
  * Of the denied requests that had no valid key, at most 10 per second are
  * logged, and the rest are only counted. This keeps strangers from filling the
@@ -33,14 +35,14 @@ struct buf;
 struct err;
 struct store;
 
-#define AUDIT_ROOM_BYTES ((size_t)1 << 20) /* buffer for waiting entries */
-
 struct audit *audit_new(struct store *store);
 void audit_free(struct audit *a); /* accepts NULL */
 
 /* Adds the entry @e, which records an access decision, to the audit log. Pass
  * true for @stranger if the request had no valid access key. */
 void audit_add(struct audit *a, const struct audit_entry *e, bool stranger);
+/* Returns how long to delay the reply to a request that is logged. */
+uint64_t audit_delay_ms(const struct audit *a);
 /* Returns the number that identifies this server in audit log entries. */
 uint32_t audit_server(const struct store *store);
 

@@ -2,16 +2,16 @@
  *
  * Each request to a bucket with logging enabled produces a line in AWS's format
  * (gateway/s3/access_line.h). Lines are collected for each bucket, and written
- * to its target bucket every --log-interval or as soon as they reach
- * SERVER_LOG_BYTES. The log objects have these keys:
+ * to its target bucket every --log-interval or as soon as they reach 1 MiB, and
+ * earlier while the buffer is crowded. The log objects have these keys:
  *
  *     PREFIX YYYY-mm-DD-HH-MM-SS-<16 hex digits>
  *     PREFIX owner/region/bucket/YYYY/MM/DD/ ...  (PartitionedPrefix)
  *
- * As on AWS, delivery is best effort: a crash loses undelivered lines, and
- * lines are dropped and counted when the buffer is full. Use the audit log
- * (audit.h) for what must not be lost. A logged bucket and its target bucket
- * must have the same owner.
+ * If delivery falls behind, responses are delayed (log_pressure.h). A crash
+ * loses undelivered lines, and those for a failing target are dropped and
+ * counted when the buffer is full. A logged bucket and its target bucket must
+ * have the same owner.
  *
  * Source: AWS S3 User Guide, "Logging requests with server access logging".
  * Threads: any; the job's own thread delivers the logs.
@@ -20,16 +20,11 @@
 #define GODWIT_STORE_SERVER_LOG_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 struct store;
 struct s3_logging;
 struct server_logs;
-
-/* Approximate size of a log object. */
-#define SERVER_LOG_BYTES ((size_t)1 << 20)
-/* The size of the buffer for undelivered lines. */
-#define SERVER_LOG_ROOM_BYTES ((size_t)8 << 20)
-#define SERVER_LOGS_MAX 256 /* buckets with undelivered lines */
 
 struct server_logs *server_logs_new(struct store *store);
 void server_logs_free(struct server_logs *l); /* accepts NULL */
@@ -39,5 +34,8 @@ void server_logs_free(struct server_logs *l); /* accepts NULL */
 void server_logs_add(struct server_logs *l, const char *bucket,
                      const char *owner, const struct s3_logging *to,
                      const void *line, size_t len);
+/* Returns how long to delay the reply to a request that is logged for @bucket.
+ */
+uint64_t server_logs_delay_ms(struct server_logs *l, const char *bucket);
 
 #endif
