@@ -2,13 +2,11 @@
 
 import { admin, send } from "./api.js";
 import { action, actor, details } from "./audit_words.js";
-import { Chain, skipped } from "./chain.js";
 import { ask, badge, button, changed, choice, empty, field, h, head, hint, table, told } from
   "./dom.js";
 import { count, some, time } from "./format.js";
 
 const PAGE = 200;
-const CHECKED_AT_ONCE = 1000;
 const DAY_MS = 86400000;
 const LEVELS = [["none", "Only permission changes"], ["denied", "Denied requests"],
   ["writes", "Writes and denied requests"], ["all", "All requests"]];
@@ -29,26 +27,21 @@ async function settings(s) {
     admin("POST", "audit", { level, keys, keep_ms: days * DAY_MS }) })) changed();
 }
 
-// Every entry, from the first to a checkpoint that is made for it.
+// The server checks every entry, page by page, up to a checkpoint that is made for it.
 async function verify(tell, signal) {
-  const chain = new Chain();
-  const { checkpoint } = await admin("POST", "audit", { checkpoint: "" });
-  let query = { max: CHECKED_AT_ONCE };
-
-  for (;;) {
-    const before = chain.last;
-    for (const line of await lines(query, signal)) {
-      await chain.take(line);
-      if (chain.sealed && chain.last >= checkpoint) {
-        chain.end();
-        return chain;
-      }
-    }
-    if (chain.last === before) throw new Error(`The log ends before entry ${checkpoint}`);
-    query = { after: chain.last, max: CHECKED_AT_ONCE };
-    tell(`${count(chain.last)} of ${count(checkpoint)} entries…`);
-  }
+  const get = (query) => admin("GET", "audit", { state: "", ...query }, { signal });
+  const { signed } = await get({ sign: "" });
+  let page;
+  do {
+    page = await get({ verify: signed, resume: page?.resume });
+    tell(`${count(page.checked ?? 0)} of ${count(signed ?? 0)} entries…`);
+  } while (page.resume);
+  if (!page.verdict) throw new Error("Upgrade all servers, or use godwit audit verify.");
+  return page;
 }
+
+// A restore or recovery skips the numbers that the lost history may have used.
+const skipped = (e) => e.kind === "change" && e.operation.startsWith("CATALOGUE_") ? e.count : 0;
 
 const outcome = (e) => e.kind === "decision"
   ? badge(e.denied ? "bad" : "good", e.denied ? "denied" : "allowed")
@@ -57,7 +50,7 @@ const outcome = (e) => e.kind === "decision"
 // The log's own names, which `godwit audit ls` shows, are in the tooltips.
 function row(e, root) {
   const [name, kind] = actor(e, root);
-  return [time(e.clock_ms || e.time_ms),
+  return [time(e.time_ms || e.clock_ms),
     [h("b", { title: e.user }, name),
       h("small", {}, " ", [kind, e.address].filter(Boolean).join(", "))],
     h("span", { title: e.operation }, action(e)),
@@ -103,12 +96,10 @@ export async function show(_, signal) {
     tell("hint", "Verifying…");
     try {
       const c = await verify((words) => tell("hint", words), signal);
-      tell("right", `The log is complete and unchanged: ${
-        some(c.entries, "entry", "entries")} in one chain, ${
-        some(c.checkpoints, "checkpoint")} ${c.signed ? `signed by ${c.key.slice(0, 16)}…`
-        : "(this browser cannot check their signatures; use godwit audit verify)"}.`);
+      tell(c.complete ? "right" : "wrong", `The log is ${c.complete ? "" : "not shown to be "}complete: ${
+        c.verdict.trim().replaceAll("\n", "; ")}.`);
     } catch (error) {
-      tell("wrong", `The log was changed or is incomplete. ${error.message}.`);
+      tell("wrong", `The log could not be checked. ${error.message}`);
     }
   }
 

@@ -1462,6 +1462,9 @@ paths:
       summary: Entries of the log, a line each; or (state) its settings
       parameters:
         - {name: state, in: query, allowEmptyValue: true, schema: {type: string}}
+        - {name: sign, in: query, allowEmptyValue: true, description: "With state: sign the last entry first", schema: {type: string}}
+        - {name: verify, in: query, description: "With state: check one page on the way to the checkpoint with this number", schema: {type: integer}}
+        - {name: resume, in: query, description: "With verify: that member of the previous answer", schema: {type: string}}
         - {name: after, in: query, description: "Behind this number; without it from the head on", schema: {type: integer}}
         - {name: since, in: query, description: "From the last checkpoint before this time on, ms", schema: {type: integer}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
@@ -2841,6 +2844,11 @@ components:
       type: object
       required: [level, keys, keep_ms, number, base, checkpoint, checkpoint_ms, dropped, key]
       properties:
+        signed: {type: integer, description: "With sign: the number of the checkpoint"}
+        checked: {type: integer, description: "With verify: the last entry that has passed"}
+        resume: {type: string, description: "With verify, until there is a verdict"}
+        verdict: {type: string, description: "What godwit audit verify says"}
+        complete: {type: boolean, description: "The log has passed, and no entry was dropped"}
         level: {enum: [none, denied, writes, all]}
         keys: {enum: [plain, hashed]}
         keep_ms: {$ref: "#/components/schemas/Count"}

@@ -141,13 +141,14 @@ static char *other_name(const struct options *o)
     return name;
 }
 
-/* The cluster's clock moves in steps, and some changes carry no time. */
+/* The cluster's clock moves in steps, so it serves only for older entries that
+ * have no time. */
 static uint64_t time_of(const struct json_node *json)
 {
     uint64_t clock_ms = answer_u64(json, "clock_ms");
     uint64_t time_ms = answer_u64(json, "time_ms");
 
-    return time_ms > clock_ms ? time_ms : clock_ms;
+    return time_ms != 0 ? time_ms : clock_ms;
 }
 
 /* What a user does in a role is the user's too. */
@@ -247,6 +248,25 @@ static int list(const struct options *o, struct err *err)
 
 /* ---- export and verify ---- */
 
+/* Has the last entry signed, and sets *@number to it. */
+static int sign_log(const struct options *o, uint64_t *number, struct err *err)
+{
+    struct answer a = {0};
+    const char *member = "signed";
+    int rc = cli_ask(&o->common, "GET", PATH, STRINGS("state", "", "sign", ""),
+                     &a, err);
+
+    if (rc == 0 && json_at(a.root, member) == NULL) { /* an older server */
+        member = "checkpoint";
+        rc = cli_ask(&o->common, "POST", PATH, STRINGS(member, ""), &a, err);
+    }
+    if (rc == 0) {
+        *number = answer_u64(a.root, member);
+    }
+    answer_free(&a);
+    return rc;
+}
+
 /* Every line of the store's log up to a checkpoint that is made for it. */
 static int each_line(const struct options *o,
                      int (*fn)(void *arg, const char *line, size_t len,
@@ -254,15 +274,11 @@ static int each_line(const struct options *o,
                      void *arg, struct err *err)
 {
     struct pages p = {.o = o, .whole = true};
-    struct answer a = {0}, text = {0};
+    struct answer text = {0};
     uint64_t end = 0;
     bool done = false;
-    int rc =
-        cli_ask(&o->common, "POST", PATH, STRINGS("checkpoint", ""), &a, err);
+    int rc = sign_log(o, &end, err);
 
-    if (rc == 0) {
-        end = answer_u64(a.root, "checkpoint");
-    }
     while (rc == 0 && !done) {
         uint64_t before = p.after;
         const char *line;
@@ -283,7 +299,6 @@ static int each_line(const struct options *o,
         }
     }
     answer_free(&p.page);
-    answer_free(&a);
     answer_free(&text);
     return rc;
 }
@@ -390,7 +405,7 @@ static void print_check_json(const struct audit_check *c)
 static int verify(const struct options *o, const char *path, struct err *err)
 {
     struct audit_check c = {.lines = 0};
-    char hex[2 * AUDIT_KEY + 1];
+    struct buf verdict = {0};
     int rc = take_keys(o, &c, err);
 
     audit_check_begin(&c);
@@ -408,25 +423,13 @@ static int verify(const struct options *o, const char *path, struct err *err)
         result_only(true);
         print_check_json(&c);
     }
-    printf(
-        "entries %llu to %llu are intact; their %llu checkpoints are signed by",
-        (unsigned long long)c.first, (unsigned long long)c.last,
-        (unsigned long long)c.checkpoints);
-    for (size_t i = 0; i < c.key_count; i++) {
-        printf(" %s", text_hex(c.keys[i], AUDIT_KEY, hex));
-    }
-    printf("\n");
+    audit_check_verdict(&c, &verdict);
+    fputs((const char *)verdict.data, stdout);
+    buf_free(&verdict);
     if (o->key.count == 0) {
         printf(
             "no --key was given, so compare the signing key above with the "
             "store's key, which `godwit audit level` shows\n");
-    }
-    if (c.lost > 0) {
-        printf(
-            "%llu requests are missing from the log, because the servers "
-            "dropped their entries; the log records only how many were "
-            "dropped\n",
-            (unsigned long long)c.lost);
     }
     return 0;
 }

@@ -1,6 +1,9 @@
 /* The audit log below /-/: GET and POST of /-/audit.
  *
  *     GET ?state             settings, numbers, and the public key, as JSON
+ *     GET ?state&sign        the same, after signing the last entry
+ *     GET ?state&verify=N    checks a page on the way to checkpoint N; the
+ *                            next request has &resume
  *     GET ?after=N&max=M     lines (audit_entry.h) of the entries behind
  *                            number N with their checkpoints; without "after"
  *                            the log's head and the checkpoint that it begins
@@ -12,12 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/json_write.h"
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "meta/tables/audit/audit_check.h"
 #include "meta/tables/audit/meta_audit.h"
 #include "store/identity/access.h"
 #include "store/logs/audit.h"
@@ -25,6 +30,7 @@
 
 #define PAGE_DEFAULT 1000
 #define PAGE_MAX 5000
+#define RESUME_BYTES_MAX 256 /* more than audit_check_save writes */
 
 static int show_state(struct request *r, struct err *err)
 {
@@ -142,10 +148,114 @@ static int show_lines(struct request *r, struct err *err)
     return rc == 0 ? admin_reply_raw(r, "application/x-ndjson") : rc;
 }
 
+/* ---- verifying ---- */
+
+static int read_resume(const char *hex, struct audit_check *c, struct err *err)
+{
+    uint8_t bytes[RESUME_BYTES_MAX];
+    size_t len = strlen(hex) / 2;
+
+    if (len > sizeof bytes || !text_unhex(hex, strlen(hex), bytes, len) ||
+        !audit_check_load(bytes, len, c)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "resume: is not from an earlier answer");
+    }
+    return 0;
+}
+
+/* Returns ERR_BUSY if the check has to go on with the next page. */
+static int check_page(struct audit_check *c, const struct buf *page,
+                      uint64_t end, struct err *err)
+{
+    if (page->len == 0) {
+        return err_set(err, ERR_CORRUPT, "the log ends before checkpoint %llu",
+                       (unsigned long long)end);
+    }
+    for (size_t at = 0; at < page->len;) {
+        const char *line = (const char *)page->data + at;
+        size_t len = strcspn(line, "\n");
+        if (audit_check_line(c, line, len, err) != 0) {
+            return ERR_CORRUPT;
+        }
+        if (c->at_checkpoint && c->last >= end) {
+            return audit_check_end(c, err);
+        }
+        at += len + 1;
+    }
+    return ERR_BUSY;
+}
+
+static void put_verdict(struct json_writer *w, struct audit_check *c,
+                        const struct buf *page, uint64_t end)
+{
+    char hex[2 * RESUME_BYTES_MAX + 1];
+    struct buf text = {0};
+    struct err why = {{0}};
+    int rc = check_page(c, page, end, &why);
+
+    json_write_u64(w, "checked", c->last);
+    json_write_bool(w, "complete", rc == 0 && c->lost == 0);
+    if (rc == ERR_BUSY) {
+        audit_check_save(c, &text);
+        CHECK(text.len <= RESUME_BYTES_MAX);
+        json_write_text(w, "resume", text_hex(text.data, text.len, hex));
+    } else if (rc == 0) {
+        audit_check_verdict(c, &text);
+        json_write_text(w, "verdict", (const char *)text.data);
+    } else {
+        json_write_text(w, "verdict", why.text);
+    }
+    buf_free(&text);
+}
+
+static int verify(struct request *r, struct err *err)
+{
+    const char *resume = request_param(r, "resume");
+    struct audit_check c = {.lines = 0};
+    struct buf page = {0};
+    uint64_t end = 0, max = 0, after = 0;
+    int rc;
+
+    if (!request_param_u64(r, "verify", 0, 1, INT64_MAX, &end) ||
+        !request_param_u64(r, "max", PAGE_MAX, 1, PAGE_MAX, &max)) {
+        return ADMIN_REPLIED;
+    }
+    if (resume != NULL) {
+        rc = read_resume(resume, &c, err);
+        after = c.last;
+    } else {
+        rc = put_head(r, &page, &after, err);
+    }
+    if (rc == 0) {
+        rc = put_page(r, &page, after, (size_t)max, err);
+    }
+    if (rc == 0) {
+        put_verdict(r->json, &c, &page, end);
+    }
+    buf_free(&page);
+    return rc;
+}
+
+/* A checkpoint changes no entry and no setting, so every reader may ask for
+ * one. */
 int admin_audit(struct request *r, struct err *err)
 {
-    return request_param(r, "state") != NULL ? show_state(r, err)
-                                             : show_lines(r, err);
+    uint64_t number = 0;
+    int rc = 0;
+
+    if (request_param(r, "state") == NULL) {
+        return show_lines(r, err);
+    }
+    if (request_param(r, "sign") != NULL) {
+        rc = admin_show_error(r, audit_sign(r->store, &number, err), err);
+        json_write_u64(r->json, "signed", number);
+    } else if (request_param(r, "verify") != NULL) {
+        rc = verify(r, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    return show_state(r, err);
 }
 
 /* ---- setting ---- */

@@ -111,20 +111,12 @@ EXPECTED = {
     "exports and erasures of a person's data": [
         Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
               "an abandoned backup brings back an erased version with its lock", ""),
-        Entry("An export words its own warnings, and has none for an object of several people.",
-              "a person's export leaves a joint object out in silence", ""),
         Entry("An erasure does not follow bytes that a move has encrypted, so a restore serves them under the old name.",
               "a deleted and then erased version is served", "; move_to_archive [^;]*encryption=on.*; erase_archive.*; restore[^;]*$"),
     ],
     "the audit log": [
         Entry("A change whose command has no time is dated by the last tick of the cluster's clock.",
               "the audit log misdates a change without a time of its own", ""),
-        Entry("An export signs the log first, which takes the right to change its settings.",
-              "auditor cannot export and verify the audit log: .*AdminAuditSet", ""),
-    ],
-    "the console's warnings": [
-        Entry("The console words its own warnings, and leaves out the end of a rule's lock.",
-              "the console lacks a warning of policy (rm|apply): this ends (a hold|or shortens a minimum)", ""),
     ],
 }
 

@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "crypto/sign.h"
 
 _Static_assert(SIGN_PUBLIC == AUDIT_KEY && SIGN_SIZE == AUDIT_SIGNATURE,
@@ -184,4 +186,67 @@ int audit_check_end(struct audit_check *c, struct err *err)
                        (unsigned long long)c->base, (unsigned long long)c->cut);
     }
     return 0;
+}
+
+void audit_check_verdict(const struct audit_check *c, struct buf *lines)
+{
+    char hex[2 * AUDIT_KEY + 1];
+
+    buf_printf(
+        lines,
+        "entries %llu to %llu are intact; their %llu checkpoints are signed by",
+        (unsigned long long)c->first, (unsigned long long)c->last,
+        (unsigned long long)c->checkpoints);
+    for (size_t i = 0; i < c->key_count; i++) {
+        buf_printf(lines, " %s", text_hex(c->keys[i], AUDIT_KEY, hex));
+    }
+    buf_char(lines, '\n');
+    if (c->lost > 0) {
+        buf_printf(lines,
+                   "%llu requests are missing from the log, because the "
+                   "servers dropped their entries; the log records only how "
+                   "many were dropped\n",
+                   (unsigned long long)c->lost);
+    }
+}
+
+#define SAVED_NUMBERS(X)                                              \
+    X(lines)                                                          \
+    X(entries) X(checkpoints) X(first) X(last) X(lost) X(base) X(cut) \
+        X(clock_ms)
+
+void audit_check_save(const struct audit_check *c, struct buf *out)
+{
+    CHECK(!c->named);
+#define X(member) put_u64(out, c->member);
+    SAVED_NUMBERS(X)
+#undef X
+    put_u8(out, c->key_count > 0);
+    put_bytes(out, c->keys[0], AUDIT_KEY);
+    put_bytes(out, c->cluster, sizeof c->cluster);
+    put_bytes(out, c->hash, AUDIT_HASH);
+}
+
+bool audit_check_load(const void *p, size_t len, struct audit_check *out)
+{
+    struct audit_check c = {.named = false};
+    const uint8_t *key, *cluster, *hash;
+    struct wire_reader r;
+
+    wire_init(&r, p, len);
+#define X(member) c.member = get_u64(&r);
+    SAVED_NUMBERS(X)
+#undef X
+    c.key_count = get_u8(&r) != 0;
+    key = get_bytes(&r, AUDIT_KEY);
+    cluster = get_bytes(&r, sizeof c.cluster);
+    hash = get_bytes(&r, AUDIT_HASH);
+    if (!wire_done(&r) || c.last >= INT64_MAX) {
+        return false;
+    }
+    memcpy(c.keys[0], key, AUDIT_KEY);
+    memcpy(c.cluster, cluster, sizeof c.cluster);
+    memcpy(c.hash, hash, AUDIT_HASH);
+    *out = c;
+    return true;
 }

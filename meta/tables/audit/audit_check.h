@@ -25,6 +25,7 @@
 
 #include "meta/tables/audit/audit_entry.h"
 
+struct buf;
 struct err;
 
 #define AUDIT_CHECK_KEYS_MAX 16
@@ -56,5 +57,12 @@ void audit_check_begin(struct audit_check *c);
 int audit_check_line(struct audit_check *c, const char *line, size_t len,
                      struct err *err);
 int audit_check_end(struct audit_check *c, struct err *err);
+/* Appends the verdict on a log that has passed, in lines. */
+void audit_check_verdict(const struct audit_check *c, struct buf *lines);
+
+/* A check without named keys can go on in another request. The loader returns
+ * false for bytes that no check has saved. */
+void audit_check_save(const struct audit_check *c, struct buf *out);
+bool audit_check_load(const void *p, size_t len, struct audit_check *out);
 
 #endif
