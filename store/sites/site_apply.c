@@ -60,10 +60,10 @@ static int run(struct change *c)
 {
     int rc;
 
-    /* An upgraded site sends its own facts. The others need a witness. */
-    if (site_not_upgraded(c->state) != NULL) {
-        revocation_add_option(&c->command, meta_format(c->store->meta),
-                              c->now_ms);
+    /* An upgraded site sends its own facts. The others need a witness, which
+     * revokes no id, because the end of a name may be a rename. */
+    if (site_not_upgraded(c->state) != NULL && c->state->has_ledger) {
+        revocation_add_option(&c->command, META_FORMAT_REVOCATIONS, c->now_ms);
     }
     rc = site_propose(c->store, &c->command, c->err);
     return !c->wanted && (rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET) ? 0 : rc;

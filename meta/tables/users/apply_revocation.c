@@ -44,7 +44,9 @@ void revocation_add_option(struct buf *command, uint32_t format,
         command_decode(command->data, command->len, &c, NULL) == 0 &&
         c.more.actor.p == NULL) {
         command_add_more(command, 0,
-                         &(struct command_more){.ledger_ms = time_ms});
+                         &(struct command_more){
+                             .ledger_ms = time_ms,
+                             .ledger_ids = format >= META_FORMAT_REVOKED_IDS});
     }
 }
 
@@ -67,12 +69,42 @@ static struct revocation_name name_of(enum revocation_topic topic,
                            (const char *)sqlite3_column_text(row, 2));
 }
 
+/* Only a store that knows of a revocation can end it. */
+static int put_if_new(struct step *s, const struct revocation_name *name,
+                      bool revokes, bool *is_new)
+{
+    bool revoked = false;
+    int rc =
+        step_has(s, &revoked,
+                 SQL("SELECT 1 FROM revocation WHERE name = ?1 AND revoked",
+                     STRING(name->text)));
+
+    *is_new = revoked != revokes;
+    if (rc != 0 || !*is_new) {
+        return rc;
+    }
+    return put_fact(s, name, revokes);
+}
+
+static int note_id(struct step *s, bool revokes, sqlite3_stmt *row)
+{
+    const struct revocation_name id = name_of(REVOCATION_OF_ID, row);
+    bool renames =
+        s->c->type == COMMAND_USER_RENAME || s->c->type == COMMAND_GROUP_RENAME;
+    bool is_new = false;
+
+    if (!s->c->more.ledger_ids || id.text[0] == '\0' || (renames && revokes)) {
+        return 0;
+    }
+    return put_if_new(s, &id, revokes, &is_new);
+}
+
 static int note_row(struct step *s, enum revocation_event event,
                     sqlite3_stmt *row)
 {
     const struct revocation_name thing = name_of(REVOCATION_OF_THING, row);
     const struct revocation_name value = name_of(REVOCATION_OF_VALUE, row);
-    bool revoked = false;
+    bool is_new = false;
     int rc;
 
     if (thing.text[0] == '\0') {
@@ -81,15 +113,11 @@ static int note_row(struct step *s, enum revocation_event event,
     if (event == REVOCATION_CHANGED) {
         return put_fact(s, &value, false);
     }
-    rc = step_has(s, &revoked,
-                  SQL("SELECT 1 FROM revocation WHERE name = ?1 AND revoked",
-                      STRING(thing.text)));
-    /* Only a store that knows of a revocation can end it. */
-    if (rc != 0 || revoked == (event == REVOCATION_REMOVED)) {
-        return rc;
+    rc = note_id(s, event == REVOCATION_REMOVED, row);
+    if (rc == 0) {
+        rc = put_if_new(s, &thing, event == REVOCATION_REMOVED, &is_new);
     }
-    rc = put_fact(s, &thing, event == REVOCATION_REMOVED);
-    if (rc == 0 && event == REVOCATION_CREATED) {
+    if (rc == 0 && is_new && event == REVOCATION_CREATED) {
         rc = put_fact(s, &value, false);
     }
     return rc;

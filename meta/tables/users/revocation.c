@@ -33,6 +33,7 @@ struct revocation_name revocation_name(enum revocation_topic topic,
 {
     const struct command_bytes id = revocation_id(owner, policy);
     struct revocation_name name = {REVOCATION_PREFIX};
+    size_t thing_len = strlen(thing);
     uint8_t hash[PRIM_SHA256];
     char *text;
 
@@ -40,8 +41,16 @@ struct revocation_name revocation_name(enum revocation_topic topic,
     if (text_starts(thing, "user\n") && strstr(thing, "/provider:") != NULL) {
         return (struct revocation_name){""};
     }
-    text = mem_printf("%d\n%s\n%s\n%.*s", (int)topic, thing, owner, (int)id.len,
-                      (const char *)id.p);
+    if (topic == REVOCATION_OF_ID) {
+        if (id.len == 0) {
+            return (struct revocation_name){""};
+        }
+        /* Every item but a key ends with its owner's name. */
+        thing_len -= text_starts(thing, "key\n") ? 0 : strlen(owner);
+        owner = "";
+    }
+    text = mem_printf("%d\n%.*s\n%s\n%.*s", (int)topic, (int)thing_len, thing,
+                      owner, (int)id.len, (const char *)id.p);
     prim_sha256(text, strlen(text), hash);
     text_hex(hash, REVOCATION_HASH_BYTES,
              name.text + strlen(REVOCATION_PREFIX));

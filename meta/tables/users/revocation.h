@@ -25,6 +25,7 @@ struct meta_db;
 struct step;
 
 #define META_FORMAT_REVOCATIONS 11
+#define META_FORMAT_REVOKED_IDS 12
 
 /* Facts sort before what they concern, so they reach another site first. */
 #define REVOCATION_PREFIX "access\n"
@@ -36,6 +37,9 @@ enum revocation_topic {
     /* The cluster with this id has shared its users with this one. */
     REVOCATION_OF_CLUSTER,
     REVOCATION_OF_IDENTITY, /* only in meta/restore/lost_revocations.h */
+    /* Like REVOCATION_OF_THING, but without the name of its user or group. A
+     * rename revokes the old name, and only a removal revokes this too. */
+    REVOCATION_OF_ID,
 };
 
 struct revocation_name {
