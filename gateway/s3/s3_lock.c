@@ -23,6 +23,8 @@
 #include "gateway/s3/s3_more.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/lock_setter.h"
+#include "store/documents/s3_replication.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/jobs/timekeeper.h"
@@ -205,6 +207,26 @@ void s3_get_object_lock(struct request *r)
 
 /* ---- of a version ---- */
 
+/* Returns false if a reply was made. */
+static bool name_setter(struct request *r, struct command_more *more)
+{
+    struct meta_bucket bucket = {0};
+    const struct meta_config *c = &bucket.config[META_CONFIG_REPLICATION];
+    struct s3_replication rules;
+    bool shared;
+
+    if (!request_bucket(r, &bucket)) {
+        return false;
+    }
+    shared =
+        s3_replication_read(c->value, c->len, &rules) && rules.options.both;
+    more->lock_setter = lock_setter_option(
+        r->store->meta, shared ? LOCK_BY_SHARED_CLIENT : LOCK_BY_CLIENT);
+    s3_replication_free(&rules);
+    meta_bucket_free(&bucket);
+    return true;
+}
+
 /* Say @more of the version; replies. */
 static void set(struct request *r, enum command_type type,
                 struct command_more *more)
@@ -213,7 +235,7 @@ static void set(struct request *r, enum command_type type,
     int rc;
 
     s3_more_state(r, type, more);
-    if (!s3_require_effect(r)) {
+    if (!s3_require_effect(r) || !name_setter(r, more)) {
         return;
     }
     more->ordered = meta_format(r->store->meta) >= META_FORMAT_ORDER;

@@ -12,6 +12,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -62,6 +63,26 @@ bool s3_replica_site(struct request *r, uint64_t *here)
     good = judge_link(r, &bucket);
     meta_bucket_free(&bucket);
     return good;
+}
+
+static bool is_from_site(const struct request *r)
+{
+    const char *link = request_header(r, REPLICA_LINK_HEADER);
+
+    return link != NULL && strcmp(link, REPLICA_BOTH) != 0;
+}
+
+static void name_setter(struct request *r, struct command_more *more)
+{
+    const char *bypass = request_param(r, "bypass");
+    enum lock_setter setter = LOCK_BY_STORE;
+
+    if (bypass != NULL && strcmp(bypass, LOCK_BYPASS_OF_RULE) == 0) {
+        setter = LOCK_BY_RULE;
+    } else if (request_header(r, REPLICA_LINK_HEADER) != NULL) {
+        setter = LOCK_BY_SHARED_CLIENT;
+    }
+    more->lock_setter = lock_setter_option(r->store->meta, setter);
 }
 
 static bool take_name(struct request *r, struct command_more *more)
@@ -180,6 +201,9 @@ bool s3_replica_take(struct request *r, const char *minio_id,
     }
     if (s3_minio_asked(r)) {
         return s3_minio_take(r, minio_id, more);
+    }
+    if (is_from_site(r)) {
+        name_setter(r, more);
     }
     return take_name(r, more) &&
            s3_replica_judge_time(r, REPLICA_HEADER, more->replica.modified_ms);
@@ -335,8 +359,9 @@ static void set_tags(struct request *r, struct command_more *more)
 }
 
 static void set_lock(struct request *r, enum command_type type,
-                     const char *action, const struct command_more *more)
+                     const char *action, struct command_more *more)
 {
+    name_setter(r, more);
     s3_more_state(r, type, more);
     if (s3_require(r, action, r->bucket, r->key)) {
         set(r, type, more);
@@ -378,6 +403,7 @@ static void delete_for_good(struct request *r, struct command_more *more)
             meta_format(r->store->meta) >= META_FORMAT_BACKLOG &&
             s3_may_cause(r, &(struct s3_effect){BYPASS, r->bucket, r->key,
                                                 s3_effect_of(r)});
+        name_setter(r, more);
         delete_one(r, more);
     }
 }

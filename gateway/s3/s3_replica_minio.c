@@ -12,7 +12,9 @@
 #include "gateway/s3/s3_replica.h"
 #include "meta/db/stored_lock.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
@@ -162,6 +164,20 @@ static uint64_t stamp_of(struct request *r, const struct meta_object *o,
     return stamp > last ? stamp : last + 1;
 }
 
+/* MinIO does not say whether its link goes both ways, so any link here counts
+ * as the way back. */
+static uint8_t lock_setter_of(struct request *r)
+{
+    struct meta_bucket bucket = {0};
+    bool linked =
+        meta_bucket_local(r->store->meta, r->bucket, &bucket, NULL) == 0 &&
+        bucket.config[META_CONFIG_REPLICATION].len > 0;
+
+    meta_bucket_free(&bucket);
+    return lock_setter_option(r->store->meta,
+                              linked ? LOCK_BY_SHARED_CLIENT : LOCK_BY_STORE);
+}
+
 /* Sets only what differs, or a change would go back and forth between two
  * stores that replicate to each other. The catalogue ignores a retention that
  * is not stricter. */
@@ -182,6 +198,7 @@ static bool set_changed(struct request *r, const struct meta_object *o,
     if (request_header(r, "x-amz-object-lock-legal-hold") != NULL &&
         m->hold != o->own_lock.hold) {
         hold.replica.stamp = stamp_of(r, o, MINIO_HOLD_TIME, last->hold_stamp);
+        hold.lock_setter = lock_setter_of(r);
     }
     return (tags.replica.stamp == 0 ||
             set(r, COMMAND_OBJECT_TAGS, "s3:ReplicateTags", &tags)) &&

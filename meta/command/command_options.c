@@ -2,6 +2,7 @@
  * Each is its number in one byte, and a blob with its own fields. */
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/users/revocation.h"
 
 #define FORMAT_ALONE 3
@@ -83,6 +84,9 @@ static const struct option options[] = {
             COMMAND_REMOTE_IDENTITY}),
     OPTION(70, "ledger", ledger_ms, META_FORMAT_REVOCATIONS,
            {FIELD_U64(ledger_ms, 1, REPLICA_TIME_MAX)}),
+    OPTION(71, "ledger_ids", ledger_ids, META_FORMAT_REVOKED_IDS),
+    OPTION(72, "lock_setter", lock_setter, META_FORMAT_LOCK_SETTERS,
+           {FIELD_U8(lock_setter, LOCK_BY_CLIENT, LOCK_BY_STORE)}),
     OPTION(254, "session", session.len, META_FORMAT_LOCKS,
            {FIELD_REST(session, 1, META_SESSION_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),

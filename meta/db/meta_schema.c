@@ -576,6 +576,14 @@ static const char *const ledger =
     "CREATE INDEX erasure_running ON erasure (id) WHERE state = 1;"
     "CREATE INDEX erasure_interim ON erasure (version) WHERE selector = 7;";
 
+/* Format 16. meta/tables/replication/apply_lock_setter.h. */
+static const char *const lock_setters =
+    "CREATE TABLE lock_setter ("
+    " bucket INTEGER NOT NULL, key INTEGER NOT NULL, version INTEGER NOT NULL,"
+    " hold INTEGER NOT NULL, client INTEGER NOT NULL, source INTEGER NOT NULL,"
+    " echoed INTEGER NOT NULL,"
+    " PRIMARY KEY (bucket, key, version, hold)) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -594,7 +602,8 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
      &refused, &secrets, &retention_stamps, &remote_cas, &server_keys, &follows,
      &recovered},
     {&erasure_work, &erased_keys, &remote_marks, &undone},
-    {&revocations, &rule_locks, &ledger}};
+    {&revocations, &rule_locks, &ledger},
+    {&lock_setters}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -35,6 +35,7 @@
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/replication/command_link.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/documents/replica_name.h"
@@ -480,12 +481,14 @@ static int scan_locks(const struct lane *l, const struct meta_link *link,
                       struct err *err)
 {
     const struct meta_queue *q = &link->queues[l->queue];
+    struct buf command = {0};
 
     if (!link->scans_locks || q->owed - q->failed >= WALK_OWED_MAX) {
         return 0;
     }
-    return PROPOSE(l->base.part, err, OWED_LOCKS, .bucket = bytes_of(l->bucket),
-                   .time_ms = clock_real_ms());
+    COMMAND(&command, OWED_LOCKS, .bucket = bytes_of(l->bucket),
+            .time_ms = clock_real_ms());
+    return lock_setter_propose_for_rule(l->base.part, &command, err);
 }
 
 /* ---- looking ---- */

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
@@ -313,9 +314,11 @@ int link_site_remove(const struct link_transfer *t,
                      const struct link_removal *what, struct err *err)
 {
     bool erased = (t->owed->what & META_OWED_ERASED) != 0, known = true;
+    bool by_rule = (t->owed->what & META_OWED_RULE_ENDED) != 0;
     struct link_hiding hiding = {.stays = false};
     const char *pairs[] = {REPLICA_SUBRESOURCE, erased ? "erase" : "remove",
-                           what->bypass ? "bypass" : NULL, "1", NULL};
+                           what->bypass ? "bypass" : NULL,
+                           by_rule ? LOCK_BYPASS_OF_RULE : "1", NULL};
     struct named n;
     int rc = read_name(t, NULL, &n, err);
 

@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "meta/meta.h"
-#include "meta/propose.h"
 #include "meta/tables/objects/meta_lock.h"
+#include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/replication/meta_link.h"
 #include "meta/tables/users/command_user.h"
 #include "store/documents/replica_name.h"
@@ -94,6 +94,7 @@ static int read_version(const struct link_transfer *t, bool with_content,
 int link_read_version(const struct link_transfer *t, bool with_content,
                       struct meta_object *out, struct err *err)
 {
+    struct buf command = {0};
     int rc = read_version(t, with_content, out, err);
 
     if (rc != 0 || !out->has_unqueued_lock) {
@@ -104,9 +105,10 @@ int link_read_version(const struct link_transfer *t, bool with_content,
         return 0;
     }
     meta_object_free(out);
-    rc = PROPOSE(t->store->meta, err, OWED_LOCK, .bucket = bytes_of(t->bucket),
-                 .key = bytes_of(t->owed->key), .number = t->owed->version,
-                 .time_ms = clock_real_ms());
+    COMMAND(&command, OWED_LOCK, .bucket = bytes_of(t->bucket),
+            .key = bytes_of(t->owed->key), .number = t->owed->version,
+            .time_ms = clock_real_ms());
+    rc = lock_setter_propose_for_rule(t->store->meta, &command, err);
     if (rc == 0) {
         rc = read_version(t, with_content, out, err);
     }

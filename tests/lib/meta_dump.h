@@ -91,6 +91,7 @@ static const char *const dump_queries[] = {
     "SELECT 'remote', * FROM remote ORDER BY name",
     "SELECT 'follow', * FROM follow ORDER BY url, path",
     "SELECT 'remote_ca', * FROM remote_ca ORDER BY remote",
+    "SELECT 'lock_setter', * FROM lock_setter ORDER BY 2, 3, 4, 5",
     "SELECT 'rule_lock', * FROM rule_lock ORDER BY bucket, key, version",
     "SELECT 'rule_scan', * FROM rule_scan ORDER BY bucket",
     "SELECT 'remote_marks', * FROM remote_marks ORDER BY remote, bucket",

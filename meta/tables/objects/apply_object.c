@@ -3,6 +3,7 @@
 #include "base/wire.h"
 #include "meta/tables/classes/apply_away.h"
 #include "meta/tables/moves/apply_move.h"
+#include "meta/tables/replication/apply_lock_setter.h"
 
 int apply_object_put(struct step *s, const struct command_object_put *c)
 {
@@ -77,12 +78,17 @@ static int delete_one(struct step *s, uint64_t bucket,
 static int remove_replica(struct step *s, uint64_t bucket)
 {
     struct version_row v;
+    bool bypass = false;
     int rc = replica_find(s, bucket, &v);
 
     if (rc != 0 || !v.there) {
         return rc == 0 && s->body == 0 ? replica_note_unknown(s, bucket) : rc;
     }
-    version_judge_retained(s, &v, s->c->more.bypass);
+    rc = lock_setter_may_bypass(s, bucket, &v, &bypass);
+    if (rc != 0) {
+        return rc;
+    }
+    version_judge_retained(s, &v, bypass);
     s->erases = s->c->more.replica.how == REPLICA_ERASE;
     return s->status == 0 ? version_remove(s, bucket, &s->c->key, &v) : 0;
 }

@@ -16,6 +16,7 @@
 #include "meta/db/stored_lock.h"
 #include "meta/tables/moves/apply_move.h"
 #include "meta/tables/objects/version_order.h"
+#include "meta/tables/replication/apply_lock_setter.h"
 #include "meta/tables/replication/apply_rule_lock.h"
 
 #define SPARE_NUMBERS (NUMBERS_PER_COMMAND - META_DELETE_MAX)
@@ -495,6 +496,9 @@ static int replicate_removal(struct step *s, uint64_t bucket,
     if (rc == 0) {
         rc = replica_note_removed(s, bucket, key, &v);
     }
+    if (rc == 0) {
+        rc = lock_setter_note_removed(s, bucket, key, &v);
+    }
     return rc == 0 ? retention_note_removed(s, bucket, key, &v) : rc;
 }
 
@@ -599,6 +603,10 @@ int version_retention(struct step *s, uint64_t bucket, uint8_t *lock,
     *lock = s->made.given ? s->made.lock : (uint8_t)s->c->more.lock;
     *retain_ms = s->made.given ? s->made.retain_ms : s->c->more.retain_ms;
     *governed_ms = 0;
+    /* A minimum ends at the same time at all sites, however late one joins. */
+    if (s->c->more.lock_setter == LOCK_BY_SHARED_CLIENT) {
+        now = s->c->more.replica.modified_ms;
+    }
     if (*lock == META_LOCK_NONE && bucket_is(s, BUCKET_LOCKED) &&
         !s->c->more.replica.moved &&
         !(s->c->more.replica.site != 0 && timeline_has_begun(s))) {
@@ -787,19 +795,14 @@ int apply_object_set(struct step *s, const struct command_object_set *c)
     if (rc != 0 || s->status != 0 || !v.there) {
         return rc;
     }
-    if (s->c->type != COMMAND_OBJECT_RETAIN) {
-        rc = replica_stamp(s, bucket, &v, &wins);
-    } else if (s->c->more.replica.site != 0) {
-        rc = retention_merge(s, bucket, &v, &wins);
-    } else {
-        rc = retention_set(s, bucket, &v);
+    rc = s->c->type == COMMAND_OBJECT_TAGS
+             ? replica_stamp(s, bucket, &v, &wins)
+             : lock_setter_apply(s, bucket, &v, &wins);
+    if (rc == 0 && wins && s->c->type == COMMAND_OBJECT_HOLD) {
+        rc = rule_lock_note_hold(s, bucket, &v);
     }
     if (rc != 0 || !wins) {
         return rc;
-    }
-    if (s->c->type == COMMAND_OBJECT_HOLD) {
-        v.flags = (v.flags & ~(uint64_t)VERSION_HELD) | VERSION_HOLD_SAID |
-                  (s->c->more.hold ? VERSION_HELD : 0);
     }
     s->version = name_of(s, &v);
     rc = version_write(
@@ -813,9 +816,6 @@ int apply_object_set(struct step *s, const struct command_object_set *c)
                                s->c->type == COMMAND_OBJECT_TAGS
                                    ? META_OWED_TAGS
                                    : META_OWED_LOCK);
-    }
-    if (rc == 0 && s->c->type == COMMAND_OBJECT_HOLD) {
-        rc = rule_lock_note_hold(s, bucket, &v);
     }
     if (rc == 0 && s->c->type == COMMAND_OBJECT_TAGS) {
         rc = event_note_set(

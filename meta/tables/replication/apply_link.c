@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "meta/apply/apply_step.h"
 #include "meta/tables/buckets/command_record.h"
+#include "meta/tables/replication/apply_lock_setter.h"
 #include "meta/tables/replication/apply_rule_lock.h"
 
 #define BEHIND ((uint64_t)INT64_MAX)
@@ -258,20 +259,24 @@ int link_note_changed(struct step *s, uint64_t bucket,
 }
 
 /* Returns what may keep the replica of the removed version @v, although it did
- * not keep @v. @r is what was still owed of @v. */
+ * not keep @v. @r is what was still owed of @v, and @weakened the stamp of its
+ * last bypass. */
 static uint64_t what_of_locks(const struct step *s, const struct version_row *v,
-                              const struct owed_row *r)
+                              const struct owed_row *r, uint64_t weakened)
 {
     bool untold = (r->there && (r->what & META_OWED_LOCK) != 0) ||
                   (v->flags & VERSION_IS_UNSENT) != 0;
     uint64_t until_ms;
-    bool bypassed = version_kept(s, v, false, &until_ms) != VERSION_FREE ||
-                    (untold && (v->flags & VERSION_IS_WEAKENED) != 0);
+    bool kept = version_kept(s, v, false, &until_ms) != VERSION_FREE;
+    bool bypassed = kept || (untold && (v->flags & VERSION_IS_WEAKENED) != 0);
+    bool by_rule = s->c->more.lock_setter == LOCK_BY_RULE ||
+                   (!kept && lock_stamp_is_of_rule(weakened));
 
     if (!timeline_has_begun(s)) {
         return 0;
     }
     return (bypassed ? META_OWED_BYPASSED : 0) |
+           (bypassed && by_rule ? META_OWED_RULE_ENDED : 0) |
            (untold && (v->flags & VERSION_HOLD_SAID) != 0 ? META_OWED_LIFTED
                                                           : 0);
 }
@@ -299,16 +304,20 @@ static int owe_removal(struct step *s, uint64_t bucket,
                        const struct command_bytes *key,
                        const struct version_row *v)
 {
-    uint64_t version = version_number_of(v);
+    uint64_t version = version_number_of(v), weakened = 0, changed = 0;
     struct owed_row r;
     int rc = read_row(s, bucket, key, version, &r);
 
     if (rc == 0 && r.there) {
         rc = remove_row(s, bucket, key, version, &r);
     }
+    if (rc == 0 && (v->flags & VERSION_HAS_SETTERS) != 0) {
+        rc = retention_read_stamps(s, bucket, key, v, &weakened, &changed);
+    }
     return rc == 0 && is_ordered(s) && !is_lifecycle(s)
                ? owe(s, bucket, key, version | META_OWED_REMOVAL,
-                     what_of_removal(s, v) | what_of_locks(s, v, &r), 0)
+                     what_of_removal(s, v) | what_of_locks(s, v, &r, weakened),
+                     0)
                : rc;
 }
 

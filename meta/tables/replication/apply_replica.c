@@ -14,6 +14,7 @@
 #include "meta/tables/erasures/apply_ledger.h"
 #include "meta/tables/moves/apply_move.h"
 #include "meta/tables/moves/command_move.h"
+#include "meta/tables/replication/apply_lock_setter.h"
 #include "meta/tables/replication/apply_rule_lock.h"
 
 struct replica_row {
@@ -513,7 +514,8 @@ int replica_stamp(struct step *s, uint64_t bucket, struct version_row *v,
 }
 
 int replica_stamp_hold(struct step *s, uint64_t bucket,
-                       const struct command_bytes *key, struct version_row *v)
+                       const struct command_bytes *key, struct version_row *v,
+                       uint16_t digest)
 {
     struct replica_row r;
     int rc = read_of(s, bucket, key, v, &r);
@@ -521,8 +523,17 @@ int replica_stamp_hold(struct step *s, uint64_t bucket,
     if (rc != 0) {
         return rc;
     }
-    /* As for a client's change, a hold wins a tie. */
-    r.hold_stamp = next_stamp(s->c, r.hold_stamp) | v->by_rules.hold;
+    r.hold_stamp = next_stamp(s->c, r.hold_stamp) | digest;
     v->flags |= r.site == 0 ? VERSION_IS_STAMPED : 0;
     return write_row(s, bucket, &r);
+}
+
+int replica_read_hold_stamp(struct step *s, uint64_t bucket,
+                            const struct version_row *v, uint64_t *stamp)
+{
+    struct replica_row r;
+    int rc = read_of(s, bucket, &s->c->key, v, &r);
+
+    *stamp = r.hold_stamp;
+    return rc;
 }

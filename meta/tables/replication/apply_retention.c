@@ -14,6 +14,7 @@
 #include "meta/apply/apply_step.h"
 
 #include "base/number.h"
+#include "meta/tables/replication/apply_lock_setter.h"
 #include "meta/tables/replication/apply_rule_lock.h"
 
 /* A row of the table retention_stamp. */
@@ -43,6 +44,19 @@ static int read_stamps(struct step *s, uint64_t bucket,
     return QUERY_ROW(q, NULL, TO(out->weakened), TO(out->changed));
 }
 
+int retention_read_stamps(struct step *s, uint64_t bucket,
+                          const struct command_bytes *key,
+                          const struct version_row *v, uint64_t *weakened,
+                          uint64_t *changed)
+{
+    struct stamps stamps;
+    int rc = read_stamps(s, bucket, key, v, &stamps);
+
+    *weakened = stamps.weakened;
+    *changed = stamps.changed;
+    return rc;
+}
+
 static int write_stamps(struct step *s, uint64_t bucket,
                         const struct command_bytes *key, struct version_row *v,
                         const struct stamps *stamps)
@@ -69,9 +83,10 @@ int retention_note_removed(struct step *s, uint64_t bucket,
 
 /* ---- a change by another site ---- */
 
-/* Adds another site's retention to that of @v, so that each mode lasts until
+/* Adds a retention to that of @v, so that each mode lasts until
  * the later of its dates. Returns false if that changes nothing. */
-static bool add_retention(const struct command *c, struct version_row *v)
+static bool add_retention(enum meta_lock_mode mode, uint64_t until_ms,
+                          struct version_row *v)
 {
     uint64_t until[] = {
         [META_LOCK_GOVERNANCE] = v->flags >> VERSION_GOVERNED_SHIFT,
@@ -79,12 +94,11 @@ static bool add_retention(const struct command *c, struct version_row *v)
     uint64_t governed;
 
     until[v->lock] = larger_u64(until[v->lock], v->retain_ms);
-    if (c->more.lock == META_LOCK_NONE ||
-        c->more.retain_ms <=
-            larger_u64(until[c->more.lock], until[META_LOCK_COMPLIANCE])) {
+    if (mode == META_LOCK_NONE ||
+        until_ms <= larger_u64(until[mode], until[META_LOCK_COMPLIANCE])) {
         return false;
     }
-    until[c->more.lock] = c->more.retain_ms;
+    until[mode] = until_ms;
     v->lock = until[META_LOCK_COMPLIANCE] > 0 ? META_LOCK_COMPLIANCE
                                               : META_LOCK_GOVERNANCE;
     v->retain_ms = until[v->lock];
@@ -103,6 +117,14 @@ static void drop_lock(struct version_row *v)
     v->retain_ms = 0;
 }
 
+void retention_keep_governed(const struct step *s, struct version_row *v,
+                             uint64_t until_ms)
+{
+    if (until_ms > s->a->state.clock_ms) {
+        add_retention(META_LOCK_GOVERNANCE, until_ms, v);
+    }
+}
+
 int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
                     bool *changed)
 {
@@ -113,7 +135,7 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
     int rc;
 
     if (stamp == 0 || !timeline_has_begun(s)) {
-        *changed = add_retention(c, v);
+        *changed = add_retention(c->more.lock, c->more.retain_ms, v);
         return 0;
     }
     rc = read_stamps(s, bucket, &c->key, v, &own);
@@ -135,7 +157,7 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
     *changed =
         !echo && c->more.retain_ms != REPLICA_NOT_RETAINED &&
         (stamp >= own.weakened || c->more.lock == META_LOCK_COMPLIANCE) &&
-        add_retention(c, v);
+        add_retention(c->more.lock, c->more.retain_ms, v);
     if (rc != 0 || !newer) {
         return rc;
     }
@@ -148,7 +170,7 @@ int retention_merge(struct step *s, uint64_t bucket, struct version_row *v,
 
 static int stamp_change(struct step *s, uint64_t bucket,
                         const struct command_bytes *key, struct version_row *v,
-                        bool weakens)
+                        bool weakens, uint16_t digest)
 {
     struct stamps own;
     int rc = read_stamps(s, bucket, key, v, &own);
@@ -156,16 +178,17 @@ static int stamp_change(struct step *s, uint64_t bucket,
         larger_u64(own.weakened, own.changed) >> REPLICA_STAMP_SHIFT;
 
     own.changed = (larger_u64(s->c->time_ms, last_ms + 1) & REPLICA_TIME_MAX)
-                  << REPLICA_STAMP_SHIFT;
+                      << REPLICA_STAMP_SHIFT |
+                  digest;
     own.weakened = weakens ? own.changed : own.weakened;
     return rc == 0 ? write_stamps(s, bucket, key, v, &own) : rc;
 }
 
 int retention_stamp_bypass(struct step *s, uint64_t bucket,
                            const struct command_bytes *key,
-                           struct version_row *v)
+                           struct version_row *v, uint16_t digest)
 {
-    return stamp_change(s, bucket, key, v, true);
+    return stamp_change(s, bucket, key, v, true, digest);
 }
 
 int retention_set(struct step *s, uint64_t bucket, struct version_row *v)
@@ -185,5 +208,5 @@ int retention_set(struct step *s, uint64_t bucket, struct version_row *v)
         (!stamps && (v->flags & VERSION_IS_REPLICA) == 0)) {
         return rc;
     }
-    return stamp_change(s, bucket, &c->key, v, weakens);
+    return stamp_change(s, bucket, &c->key, v, weakens, 0);
 }

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "meta/apply/apply_step.h"
 #include "meta/db/stored_lock.h"
+#include "meta/tables/replication/lock_setter.h"
 
 /* Each version may take one of the command's numbers in each queue. */
 #define SCAN_VERSIONS (META_DELETE_MAX / META_QUEUES)
@@ -58,6 +59,7 @@ static int queue_change(struct step *s, uint64_t bucket,
         stored_lock_of_row(v->flags, v->lock, v->retain_ms);
     struct version_lock added = version_lock_beyond(v->by_rules, own, now_ms);
     struct version_lock queued, ended;
+    uint16_t digest;
     int rc = read_row(s, bucket, key, v, &queued);
 
     CHECK(v->there);
@@ -65,12 +67,18 @@ static int queue_change(struct step *s, uint64_t bucket,
         return rc;
     }
     ended = version_lock_beyond(queued, version_lock_union(own, added), now_ms);
+    /* A removal has no option, so the version remembers this one. */
+    if (s->c->more.lock_setter == LOCK_BY_RULE) {
+        v->flags |= VERSION_HAS_SETTERS;
+    }
+    digest = (v->flags & VERSION_HAS_SETTERS) != 0 ? LOCK_STAMP_OF_RULE : 0;
     if (ended.hold || (added.hold && !queued.hold)) {
         v->flags |= VERSION_HOLD_SAID;
-        rc = replica_stamp_hold(s, bucket, key, v);
+        /* As for a client's change, a hold wins a tie. */
+        rc = replica_stamp_hold(s, bucket, key, v, digest | v->by_rules.hold);
     }
     if (rc == 0 && ended.governance_ms != 0) {
-        rc = retention_stamp_bypass(s, bucket, key, v);
+        rc = retention_stamp_bypass(s, bucket, key, v, digest);
     }
     if (rc == 0) {
         rc = write_row(s, bucket, key, v, added);
@@ -105,17 +113,6 @@ int rule_lock_note_removed(struct step *s, uint64_t bucket,
     }
     rc = queue_change(s, bucket, key, v);
     return rc == 0 ? write_row(s, bucket, key, v, no_lock) : rc;
-}
-
-int rule_lock_note_hold(struct step *s, uint64_t bucket,
-                        const struct version_row *v)
-{
-    if (!has_row(v) || s->c->more.replica.site == 0) {
-        return 0;
-    }
-    return step_run(s,
-                    SQL("UPDATE rule_lock SET hold = 0" OF_VERSION,
-                        VERSION_KEY(bucket, &s->c->key, version_number_of(v))));
 }
 
 int rule_lock_is_echo(struct step *s, uint64_t bucket,
@@ -249,4 +246,42 @@ int apply_owed_locks(struct step *s, const struct command_owed_locks *c)
     s->a->owed++; /* so that the sender goes on */
     buf_free(&at.key);
     return rc;
+}
+
+/* ---- a hold beside a rule's ---- */
+
+/* The rule's hold travels under the stamp of the client that has lifted its
+ * own. Under the rule's stamp, the other site would keep that client's. */
+static int take_over_hold(struct step *s, uint64_t bucket,
+                          struct version_row *v)
+{
+    struct version_lock queued = no_lock;
+    int rc = open_bucket(s, &bucket);
+
+    if (rc == 0) {
+        rc = read_row(s, bucket, &s->c->key, v, &queued);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    queued.hold = true;
+    v->flags |= VERSION_HAS_SETTERS;
+    return write_row(s, bucket, &s->c->key, v, queued);
+}
+
+int rule_lock_note_hold(struct step *s, uint64_t bucket, struct version_row *v)
+{
+    const struct command_more *m = &s->c->more;
+
+    if (m->replica.site == 0 && m->lock_setter != LOCK_BY_UNKNOWN &&
+        v->by_rules.hold && (v->flags & VERSION_HELD) == 0 &&
+        (s->bucket_flags & BUCKET_LINKED) != 0) {
+        return take_over_hold(s, bucket, v);
+    }
+    if (!has_row(v) || m->replica.site == 0) {
+        return 0;
+    }
+    return step_run(s,
+                    SQL("UPDATE rule_lock SET hold = 0" OF_VERSION,
+                        VERSION_KEY(bucket, &s->c->key, version_number_of(v))));
 }

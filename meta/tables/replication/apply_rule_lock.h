@@ -7,7 +7,8 @@
  * after each change of the policy (OWED_LOCKS, with its progress in the table
  * rule_scan), before a version is sent (OWED_LOCK), and when it is removed.
  *
- * Only these two commands make rows, so older programs apply all others alike.
+ * Only these two commands and those with a lock_setter make rows, so older
+ * programs apply all others alike.
  *
  * Threads: that of the connection.
  */
@@ -25,9 +26,9 @@ int rule_lock_note_removed(struct step *s, uint64_t bucket,
                            const struct command_bytes *key,
                            struct version_row *v);
 /* The command has set the hold of @v. Another site may have lifted the hold
- * that it got from a rule here, so that one is to be sent again. */
-int rule_lock_note_hold(struct step *s, uint64_t bucket,
-                        const struct version_row *v);
+ * that it got from a rule here, so that one is to be sent again. The caller
+ * writes @v. */
+int rule_lock_note_hold(struct step *s, uint64_t bucket, struct version_row *v);
 /* Sets *@is if the command's retention is one that a rule here has given to the
  * other site. It must not become that of @v, and so outlast the rule. */
 int rule_lock_is_echo(struct step *s, uint64_t bucket,
@@ -35,12 +36,14 @@ int rule_lock_is_echo(struct step *s, uint64_t bucket,
 /* Makes the bucket's scan begin again. */
 int rule_lock_rescan(struct step *s, uint64_t bucket);
 
-/* These two stamp a change that a rule has made, and set flags of @v. They are
- * in apply_replica.c and apply_retention.c. */
+/* These two stamp a change that no client has made, and set flags of @v.
+ * @digest is the stamp's low bits. They are in apply_replica.c and
+ * apply_retention.c. */
 int replica_stamp_hold(struct step *s, uint64_t bucket,
-                       const struct command_bytes *key, struct version_row *v);
+                       const struct command_bytes *key, struct version_row *v,
+                       uint16_t digest);
 int retention_stamp_bypass(struct step *s, uint64_t bucket,
                            const struct command_bytes *key,
-                           struct version_row *v);
+                           struct version_row *v, uint16_t digest);
 
 #endif

@@ -114,6 +114,75 @@ def test_a_deletion_may_overtake_the_scan(pair, set_rules):
     eventually(lambda: keys_of(pair.far, "hasty") == [])
 
 
+def hold(caller, version, status):
+    caller.s3.put_object_legal_hold(**version, LegalHold={"Status": status})
+
+
+def retain(caller, version, year):
+    retention = {"Mode": "GOVERNANCE", "RetainUntilDate": datetime.datetime(year, 6, 1)} if year else {}
+    caller.s3.put_object_retention(**version, Retention=retention, BypassGovernanceRetention=True)
+
+
+def test_source_and_destination_each_end_only_their_own_lock(pair):
+    link(pair, "apart")
+    pair.here.cli("bucket", "set", "apart", "--object-lock", "on")
+    first, second = put(pair.root, "apart", "first"), put(pair.root, "apart", "second")
+    for side, year in (pair.root, 2099), (pair.far, 2100):
+        for version in first, second:
+            hold(side, version, "ON")
+            retain(side, version, year)
+        settle(pair, "apart")
+    for side, version, year in (pair.root, first, 2100), (pair.far, second, 2099):
+        hold(side, version, "OFF")
+        retain(side, version, None)
+        settle(pair, "apart")
+        assert lock(pair.far, version) == (True, "GOVERNANCE")
+        assert pair.far.s3.head_object(**version)["ObjectLockRetainUntilDate"].year == year
+        hold(pair.far, version, "OFF")  # after a fail-over, nobody else could end the source's
+        retain(pair.far, version, None)
+        assert lock(pair.far, version) == (False, None)
+
+
+@pytest.mark.parametrize("bucket, flags", [("unheard", []), ("unheard-both", ["--both"])])
+def test_the_end_of_a_rule_leaves_the_locks_of_the_other_side(pair, set_rules, bucket, flags):
+    def failed():
+        links = json.loads(pair.here.cli("link", "ls", "--json").stdout)["links"]
+        return [(row["owed"], row["failed"]) for row in links if row["bucket"] == bucket] == [(1, 1)]
+
+    link(pair, bucket, "--removals", *flags)
+    held, retained, deleted = (put(pair.root, bucket, key) for key in ("held", "retained", "deleted"))
+    set_rules(pair.here, bucket, HOLD, YEAR)
+    settle(pair, bucket)
+    for server in pair.here, pair.there:
+        server.cli("job", "pause", "links")
+    hold(pair.far, held, "ON")
+    for version in retained, deleted:
+        retain(pair.far, version, 2099)
+    set_rules(pair.here, bucket)
+    pair.root.s3.delete_object(**deleted)
+    pair.here.cli("job", "resume", "links")
+    expected = [(True, None), (False, "GOVERNANCE")]
+    eventually(lambda: [lock(pair.far, held), lock(pair.far, retained)] == expected and failed(), timeout=120)
+    assert lock(pair.far, deleted) == (False, "GOVERNANCE")
+    pair.there.cli("job", "resume", "links")
+    if flags:
+        eventually(lambda: [lock(pair.root, held), lock(pair.root, retained)] == expected, timeout=120)
+
+
+def test_a_hold_that_the_other_side_lifts_under_a_rule_stays_lifted(pair, set_rules):
+    link(pair, "lifted", "--both")
+    version = put(pair.root, "lifted", "k")
+    set_rules(pair.here, "lifted", HOLD)
+    for side, status in (pair.far, "ON"), (pair.root, "OFF"):
+        settle(pair, "lifted")
+        hold(side, version, status)
+    settle(pair, "lifted")
+    assert lock(pair.far, version)[0]
+    set_rules(pair.here, "lifted")
+    settle(pair, "lifted")
+    assert lock(pair.root, version) == lock(pair.far, version) == (False, None)
+
+
 def fill_beyond_a_page(pair, bucket):
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w") as tar:

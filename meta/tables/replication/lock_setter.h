@@ -1,0 +1,42 @@
+/* lock_setter.h: who sets or ends a lock, as a command's option names them.
+ * apply_lock_setter.h says what follows from that.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_META_LOCK_SETTER_H
+#define GODWIT_META_LOCK_SETTER_H
+
+#include <stdint.h>
+
+struct buf;
+struct err;
+struct meta;
+
+#define META_FORMAT_LOCK_SETTERS 12
+
+enum lock_setter {
+    LOCK_BY_UNKNOWN,
+    LOCK_BY_CLIENT, /* of a bucket without a two-way link */
+    /* A client at either side of a two-way link. Those act as one store. */
+    LOCK_BY_SHARED_CLIENT,
+    LOCK_BY_RULE,
+    LOCK_BY_STORE, /* the source of a one-way link */
+};
+
+/* The low 16 bits of the stamp of a rule's change, apart from the lowest one.
+ * Stores pass stamps on unchanged, even if they do not know this. */
+#define LOCK_STAMP_OF_RULE 0x2a00
+
+/* The bit of enum meta_owed_what by which a removal says that its bypass stands
+ * only for the end of a rule. */
+#define META_OWED_RULE_ENDED 8
+/* The value of the parameter "bypass" with which such a removal is sent. */
+#define LOCK_BYPASS_OF_RULE "rule"
+
+/* Returns @setter, or LOCK_BY_UNKNOWN until all servers are upgraded. */
+uint8_t lock_setter_option(struct meta *m, enum lock_setter setter);
+/* Proposes and frees @command, which is an OWED_LOCK or OWED_LOCKS. */
+int lock_setter_propose_for_rule(struct meta *m, struct buf *command,
+                                 struct err *err);
+
+#endif
