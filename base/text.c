@@ -678,10 +678,14 @@ static bool scan_day_and_time(const char **s, struct date *d)
 
 bool text_parse_iso8601(const char *s, uint64_t *time_ms)
 {
-    struct date d = {0};
+    const uint64_t year_10000_ms = 253402300800000;
+    uint64_t ms = 0;
 
-    return scan_day_and_time(&s, &d) && strcmp(s, "Z") == 0 &&
-           date_ms(&d, time_ms);
+    if (!text_parse_rfc3339(s, &ms) || ms >= year_10000_ms) {
+        return false;
+    }
+    *time_ms = ms;
+    return true;
 }
 
 bool text_parse_rfc3339(const char *s, uint64_t *time_ms)
