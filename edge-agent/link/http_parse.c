@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/blank_header.h"
 #include "base/err.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -109,7 +110,9 @@ static int header_line(char *line, struct http_head *h, int *status,
     if (text_has_control(value, strlen(value))) {
         return bad(status, 400, err, "a header's value has control bytes");
     }
-    h->fields[h->field_count++] = (struct http_field){line, value};
+    if (!blank_header(line, value)) {
+        h->fields[h->field_count++] = (struct http_field){line, value};
+    }
     return 0;
 }
 

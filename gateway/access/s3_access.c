@@ -13,6 +13,7 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "store/documents/owner_id.h"
@@ -512,7 +513,7 @@ bool s3_sees_only_usable(struct request *r)
                       all[] = "arn:aws:s3:::*";
     bool is_denied;
 
-    if (r->user == NULL || !r->user->imported) {
+    if (r->user == NULL || !(r->user->imported || dialect_is_minio(r))) {
         return false;
     }
     is_denied = !judge_arn(r, DECISION_SELF, action, all).allow;
@@ -607,6 +608,7 @@ static bool reads_object(enum s3_op op)
         case S3_OP_GetObjectAcl:
         case S3_OP_PutObjectAcl:
         case S3_OP_GetObjectTagging:
+        case S3_OP_ListObjectAnnotations:
             return true;
         default:
             return false;

@@ -57,8 +57,8 @@ bool s3_require_full_key(struct request *r);
  * reply was made. */
 bool s3_require_new(struct request *r, const char *action);
 /* Without s3:ListAllMyBuckets, MinIO lists the buckets that a user may list or
- * locate. The first returns true if ListBuckets must do so for this caller, who
- * came from MinIO. The second judges one bucket. */
+ * locate. The first returns true if ListBuckets must do so for this caller: an
+ * imported one, or any in MinIO's place. The second judges one bucket. */
 bool s3_sees_only_usable(struct request *r);
 bool s3_is_usable(struct request *r, const char *bucket);
 /* May it do @action ("s3:GetObject") to an object (@key NULL: to the bucket)?

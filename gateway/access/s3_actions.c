@@ -12,6 +12,7 @@ static const char *const of_versions[] = {
     [S3_OP_PutObjectAcl] = "s3:PutObjectVersionAcl",
     [S3_OP_GetObject] = "s3:GetObjectVersion",
     [S3_OP_HeadObject] = "s3:GetObjectVersion",
+    [S3_OP_ListObjectAnnotations] = "s3:GetObjectVersion",
     [S3_OP_GetObjectAttributes] = "s3:GetObjectVersionAttributes",
     [S3_OP_DeleteObject] = "s3:DeleteObjectVersion",
     [S3_OP_GetObjectTagging] = "s3:GetObjectVersionTagging",

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/blank_header.h"
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -133,7 +134,8 @@ static void add_headers(struct buf *v, const struct request *r,
         }
         buf_clear(&text);
         for (size_t k = i; k < r->header_count; k++) {
-            if (text_ieq(r->headers[k].name, h->name)) {
+            if (text_ieq(r->headers[k].name, h->name) &&
+                !blank_header(h->name, r->headers[k].value)) {
                 buf_printf(&text, "%s%s", k > i ? "," : "",
                            r->headers[k].value);
             }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/blank_header.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "gateway/access/iam_call.h"
@@ -12,6 +13,7 @@
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/objects/command_object.h"
@@ -88,15 +90,16 @@ static struct place place_of(const struct access_bucket *b, const char *owner,
                           .block = (b->block & ACCESS_BLOCK_ACLS) != 0};
 }
 
-static bool is_grant(const char *header)
+static bool is_grant(const struct sigv4_header *h)
 {
-    return strncasecmp(header, "x-amz-grant-", 12) == 0;
+    return strncasecmp(h->name, "x-amz-grant-", 12) == 0 &&
+           !blank_header(h->name, h->value);
 }
 
 static bool has_grants(const struct request *r)
 {
     for (size_t i = 0; i < r->header_count; i++) {
-        if (is_grant(r->headers[i].name)) {
+        if (is_grant(&r->headers[i])) {
             return true;
         }
     }
@@ -124,9 +127,12 @@ static bool take_grants(struct request *r, struct acl *acl)
     for (size_t i = 0; i < r->header_count && e == S3_OK; i++) {
         const struct sigv4_header *h = &r->headers[i];
         unsigned permission = s3_acl_header(h->name);
+        if (!is_grant(h)) {
+            continue;
+        }
         if (permission != 0) {
             e = s3_acl_grant(acl, permission, h->value, &names, &err);
-        } else if (is_grant(h->name)) {
+        } else {
             e = S3_InvalidArgument;
             err_set(&err, ERR_BAD_INPUT, "%.64s: no such grant header",
                     h->name);
@@ -241,7 +247,7 @@ static void warn_of_public_upload(const struct request *r,
     static atomic_ullong next_ms;
     unsigned long long due_ms = atomic_load(&next_ms);
 
-    if (r->store->options->minio.volumes.count > 0 && acl_is_public(acl) &&
+    if (dialect_is_minio(r) && acl_is_public(acl) &&
         (r->target->block & ACCESS_IGNORE_ACLS) == 0 && r->time_ms >= due_ms &&
         atomic_compare_exchange_strong(&next_ms, &due_ms,
                                        r->time_ms + PUBLIC_WARNING_MS)) {

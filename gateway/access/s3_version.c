@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/http/request.h"
@@ -169,7 +170,8 @@ static bool read_state(struct request *r, const struct s3_node *root,
                     "MFA delete is not implemented; Object Lock protects "
                     "versions from being deleted");
     } else if (!formed ||
-               (mfa_text != NULL && strcmp(mfa_text, "Disabled") != 0) ||
+               (mfa_text != NULL &&
+                !names_have(STRINGS("Disabled", ""), mfa_text)) ||
                (text != NULL && strcmp(text, "Enabled") != 0 &&
                 strcmp(text, "Suspended") != 0)) {
         reply_error(

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/blank_header.h"
 #include "base/check.h"
 #include "base/json_write.h"
 #include "base/mem.h"
@@ -74,7 +75,8 @@ void request_add_header(struct request *r, const char *name, const char *value)
 const char *request_find_header(const struct request *r, const char *name)
 {
     for (size_t i = 0; i < r->header_count; i++) {
-        if (strcasecmp(r->headers[i].name, name) == 0) {
+        if (strcasecmp(r->headers[i].name, name) == 0 &&
+            !blank_header(name, r->headers[i].value)) {
             return r->headers[i].value;
         }
     }
@@ -161,7 +163,7 @@ bool request_url_encoding(struct request *r, bool *encode)
 {
     const char *text = request_param(r, "encoding-type");
 
-    *encode = text != NULL && strcmp(text, "url") == 0;
+    *encode = text != NULL && text_ieq(text, "url");
     if (text != NULL && text[0] != '\0' && !*encode) {
         return reply_refuse(r, S3_InvalidArgument,
                             "Invalid Encoding Method specified in Request");

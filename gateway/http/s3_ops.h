@@ -227,6 +227,8 @@
       "s3:PutObjectTagging", "OBJECT_TAGGING")                                 \
     X(DeleteObjectTagging, NONE, s3_delete_object_tagging,                     \
       ON_KEY(DELETE, "tagging"), "s3:DeleteObjectTagging", "OBJECT_TAGGING")   \
+    X(ListObjectAnnotations, FAST, s3_list_annotations,                        \
+      ON_KEY(GET, "annotation"), "s3:GetObject", NULL)                         \
     X(GetObjectLockConfiguration, FAST, s3_get_object_lock,                    \
       ON_BUCKET(GET, "object-lock"), "s3:GetBucketObjectLockConfiguration",    \
       "OBJECT_LOCK_CONFIGURATION")                                             \

@@ -17,6 +17,7 @@ enum level { SERVICE, BUCKET, KEY, NOWHERE };
 
 /* Sub-resources that some operation of ours answers. */
 static const char *const known[] = {
+    "annotation",
     "uploadId",
     "uploads",
     "delete",
@@ -55,7 +56,6 @@ static const char *const known[] = {
 
 /* What S3 or MinIO has beside, with the sentence that refuses it. */
 #define ABSENT(X)                 \
-    X("annotation")               \
     X("append")                   \
     X("default-storage-class")    \
     X("metadataAnnotationTable")  \
@@ -202,6 +202,9 @@ static bool means_other_operation(const struct s3_route_input *in,
         const char *get_part = find_param(in, "part");
         return get_part != NULL && get_part[0] == '\0';
     }
+    if (found->op == S3_OP_ListObjectAnnotations) {
+        return find_param(in, "annotationName") != NULL;
+    }
     if (names_have(STRINGS("GET", "HEAD"), in->method)) {
         return false;
     }
@@ -210,12 +213,45 @@ static bool means_other_operation(const struct s3_route_input *in,
            names_unknown_operation(in);
 }
 
+/* Some SDKs name the operation in the parameter x-id. */
+static bool is_for_object(const struct s3_route_input *in)
+{
+    const char *name = find_param(in, "x-id");
+    const char *version = find_param(in, "versionId");
+
+    if (name != NULL &&
+        names_have(STRINGS("GetObject", "PutObject", "DeleteObject"), name)) {
+        return true;
+    }
+    return in->has_copy_source || (version != NULL && version[0] != '\0');
+}
+
+/* Returns true if the path is too short for what the request asks. That
+ * happens when a client names the bucket in a host that is unknown here. */
+static bool path_is_short(const struct s3_route_input *in, enum level level)
+{
+    const char *sub;
+
+    if (level != SERVICE) {
+        return level == BUCKET && is_for_object(in);
+    }
+    for (size_t i = 0; (sub = s3_subresource(i)) != NULL; i++) {
+        if (find_param(in, sub) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum s3_op judge(const struct s3_route_input *in,
                         const struct route *found, enum s3_error *refusal,
                         const char **why)
 {
     if (means_other_operation(in, found)) {
         return refuse(refusal, why, S3_NotImplemented, UNKNOWN);
+    }
+    if (path_is_short(in, found->level)) {
+        return refuse(refusal, why, S3_InvalidRequest, S3_ROUTE_SHORT_PATH);
     }
     switch (found->op) {
         case S3_OP_PutObject:

@@ -24,6 +24,11 @@
 struct config_list;
 struct request_param;
 
+#define S3_ROUTE_SHORT_PATH                                                  \
+    "the path lacks a bucket or key that this operation needs. If the host " \
+    "names the bucket, set the client to path style, or start the server "   \
+    "with --domain"
+
 struct s3_route_input {
     const char *method;
     bool has_bucket;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/blank_header.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -185,7 +186,8 @@ static void keep_meta(const struct request *r, size_t first, struct buf *out)
 static bool seen_before(const struct request *r, size_t at)
 {
     for (size_t i = 0; i < at; i++) {
-        if (text_ieq(r->headers[i].name, r->headers[at].name)) {
+        if (text_ieq(r->headers[i].name, r->headers[at].name) &&
+            !blank_header(r->headers[i].name, r->headers[i].value)) {
             return true;
         }
     }
@@ -212,6 +214,9 @@ bool kept_headers_from(struct request *r, struct buf *out)
     for (size_t i = 0; i < r->header_count; i++) {
         const char *name = r->headers[i].name;
         const char *value = r->headers[i].value;
+        if (blank_header(name, value)) {
+            continue;
+        }
         if (strncasecmp(name, "x-amz-", 6) == 0 &&
             !judge_header(r, name, value)) {
             return false;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/blank_header.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -54,7 +55,8 @@ static bool read_header(struct request *r, struct s3_claims *c, bool *has,
     size_t len = 0;
     enum digest_kind kind;
 
-    if (strcasecmp(h->name, "x-amz-checksum-algorithm") == 0 ||
+    if (blank_header(h->name, h->value) ||
+        strcasecmp(h->name, "x-amz-checksum-algorithm") == 0 ||
         strcasecmp(h->name, "x-amz-checksum-type") == 0 ||
         strcasecmp(h->name, "x-amz-checksum-mode") == 0) {
         return true;

@@ -19,6 +19,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/kept_headers.h"
@@ -115,10 +116,11 @@ static bool parse_source(struct request *r, struct source *s)
     char *slash;
     bool good = false;
 
-    if (query != NULL) {
-        if (!text_starts(query, "?versionId=")) {
-            return bad_source(r);
-        }
+    if (query != NULL && !text_starts(query, "?versionId=")) {
+        return bad_source(r);
+    }
+    if (query != NULL &&
+        !dialect_omits_version(r, query + strlen("?versionId="))) {
         if (!version_id_parse(query + strlen("?versionId="), &s->which, &why)) {
             return reply_refuse(r, S3_InvalidArgument, "%s", why);
         }

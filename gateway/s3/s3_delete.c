@@ -12,6 +12,7 @@
 #include "gateway/access/s3_bypass.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_version.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/pace.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/access_line.h"
@@ -273,6 +274,16 @@ static void show_outcome(struct buf *b, const char *key, const char *version,
     xml_close(b, o.error == S3_OK ? "Deleted" : "Error");
 }
 
+static void drop_omitted_versions(const struct request *r, struct xml_delete *d)
+{
+    for (size_t i = 0; i < d->count; i++) {
+        if (dialect_omits_version(r, d->versions[i])) {
+            free(d->versions[i]);
+            d->versions[i] = NULL;
+        }
+    }
+}
+
 void s3_delete_objects(struct request *r)
 {
     struct xml_delete d = {0};
@@ -299,6 +310,7 @@ void s3_delete_objects(struct request *r)
     if (!request_ok(r, rc, &err)) {
         return;
     }
+    drop_omitted_versions(r, &d);
     outcomes = mem_calloc(d.count, sizeof *outcomes);
     rc = delete_keys(r, &d, bypass, outcomes, &err);
     if (rc != 0) {

@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/blank_header.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -577,7 +578,8 @@ static bool end_check(struct completion *c)
     }
     for (size_t i = 0; i < r->header_count; i++) {
         enum digest_kind kind;
-        if (!s3_checksum_kind(r->headers[i].name, &kind)) {
+        if (!s3_checksum_kind(r->headers[i].name, &kind) ||
+            blank_header(r->headers[i].name, r->headers[i].value)) {
             continue;
         }
         if (c->value[0] == '\0' || kind != o->kind) {

@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_cors.h"
 #include "store/store.h"
@@ -31,7 +32,7 @@ static int read_rules(struct request *r, struct s3_cors *out, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    if (kept->value == NULL && r->store->options->minio.volumes.count > 0) {
+    if (kept->value == NULL && dialect_is_minio(r)) {
         s3_cors_read(as_minio, strlen(as_minio), out, err);
     } else if (kept->value == NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "no rules");

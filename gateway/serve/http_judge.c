@@ -18,6 +18,7 @@
 #include "gateway/access/sts.h"
 #include "gateway/access/sts_form.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/minio_api.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
@@ -29,6 +30,7 @@
 #include "gateway/serve/http_message.h"
 #include "meta/meta_fitness.h"
 #include "store/documents/s3_names.h"
+#include "store/identity/access.h"
 
 struct header_walk {
     struct request *r;
@@ -121,6 +123,23 @@ static char *decoded(const char *p, size_t len,
     return (char *)buf_take(&b, &n);
 }
 
+/* Most handlers take an empty parameter for a missing one. These few also count
+ * by their mere presence, so an empty one is dropped for all of them. */
+static bool is_blank_param(const struct request *r,
+                           const struct request_param *q)
+{
+    if (q->value[0] != '\0') {
+        return false;
+    }
+    if (strcmp(q->name, "versionId") == 0) {
+        return dialect_omits_version(r, q->value);
+    }
+    if (strcmp(q->name, "partNumber") == 0) {
+        return names_have(STRINGS("GET", "HEAD"), r->method);
+    }
+    return strcmp(q->name, "X-Amz-Security-Token") == 0;
+}
+
 static bool parse_params(struct request *r)
 {
     const char *p = r->query;
@@ -145,6 +164,11 @@ static bool parse_params(struct request *r)
                 return reply_refuse(
                     r, S3_InvalidURI,
                     "a query parameter has an invalid percent-encoding");
+            }
+            if (is_blank_param(r, q)) {
+                free(q->name);
+                free(q->value);
+                r->param_count--;
             }
         }
         p += len;
@@ -286,8 +310,7 @@ static enum s3_op minio_probe(const struct request *r)
         return S3_OP_NONE;
     }
     if (strcmp(r->path, "/minio/health/live") == 0) {
-        return r->store->options->minio.volumes.count > 0 ? S3_OP_Ready
-                                                          : S3_OP_Live;
+        return dialect_is_minio(r) ? S3_OP_Ready : S3_OP_Live;
     }
     return strcmp(r->path, "/minio/health/ready") == 0 ||
                    strcmp(r->path, "/minio/health/cluster") == 0 ||
@@ -337,6 +360,41 @@ static bool route(struct request *r)
         return false;
     }
     return true;
+}
+
+static bool host_begins_with_bucket(const struct request *r)
+{
+    const char *host = request_header(r, "host");
+    const char *dot = host != NULL ? strchr(host, '.') : NULL;
+    char name[META_BUCKET_MAX + 1];
+    bool found = false;
+
+    for (; !found && dot != NULL && s3_host_bucket(host, dot + 1, name);
+         dot = strchr(dot + 1, '.')) {
+        struct access_bucket *b = NULL;
+
+        found = access_bucket(r->store, name, &b, NULL) == 0;
+        access_bucket_free(b);
+    }
+    return found;
+}
+
+/* The first version of ListObjects has no sub-resource that would tell it from
+ * ListBuckets. Neither sign suffices alone: some clients add these parameters
+ * to ListBuckets, and a server may be named like one of its buckets. */
+static bool lists_at_unknown_host(const struct request *r)
+{
+    if (r->op != S3_OP_ListBuckets || r->user == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < r->param_count; i++) {
+        if (names_have(
+                STRINGS("delimiter", "marker", "max-keys", "encoding-type"),
+                r->params[i].name)) {
+            return host_begins_with_bucket(r);
+        }
+    }
+    return false;
 }
 
 static bool check_bodyless(struct request *r)
@@ -513,6 +571,9 @@ bool http_judge_headers(struct request *r)
     }
     if (!is_serving(r)) {
         return false;
+    }
+    if (lists_at_unknown_host(r)) {
+        return reply_refuse(r, S3_InvalidRequest, S3_ROUTE_SHORT_PATH);
     }
     if (is_at_console_port(r) && r->user == NULL && !is_query(r)) {
         return refuse_at_console_port(r);

@@ -37,6 +37,22 @@ static void add_child(struct s3_node *parent, struct s3_node *n)
     parent->children++;
 }
 
+/* Some SDKs name the root after its type in AWS's model of the API. */
+static bool is_root(const char *name, const char *root)
+{
+    static const char *const types[][2] = {
+        {"LegalHold", "ObjectLockLegalHold"},
+        {"Retention", "ObjectLockRetention"},
+        {"LifecycleConfiguration", "BucketLifecycleConfiguration"}};
+
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        if (strcmp(root, types[i][0]) == 0 && strcmp(name, types[i][1]) == 0) {
+            return true;
+        }
+    }
+    return strcmp(name, root) == 0;
+}
+
 static int take_tag(void *arg, const struct xml_tag *tag, struct err *err)
 {
     struct reader *r = arg;
@@ -52,7 +68,7 @@ static int take_tag(void *arg, const struct xml_tag *tag, struct err *err)
         r->open[tag->depth]->text = mem_strdup(tag->is_leaf ? tag->text : "");
         return 0;
     }
-    if (tag->depth == 0 && strcmp(tag->name, r->root) != 0) {
+    if (tag->depth == 0 && !is_root(tag->name, r->root)) {
         return err_set(err, ERR_BAD_INPUT,
                        "the document has the wrong root element");
     }

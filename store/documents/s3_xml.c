@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "client/xml_walk.h"
 #include "store/documents/owner_id.h"
@@ -297,8 +298,8 @@ static int delete_quiet(struct reader *r, const char *text, bool *quiet)
     int rc = take_word(r, text, &word);
 
     if (rc == 0) {
-        *quiet = text_ieq(word, "true");
-        if (!*quiet && !text_ieq(word, "false")) {
+        *quiet = names_have_any_case(STRINGS("true", "1"), word);
+        if (!*quiet && !names_have_any_case(STRINGS("false", "0", ""), word)) {
             rc = bad(r, "Quiet must be true or false");
         }
     }

@@ -282,6 +282,11 @@ def get_object(w, name):
     return call
 
 
+@operation("ListObjectAnnotations")
+def list_annotations(w, name):
+    return on_existing(w, "GET", "GetObject", "annotation")[0]
+
+
 @operation("GetObjectAcl", "GetObjectTagging", "GetObjectAttributes")
 def get_about(w, name):
     sub = name.removeprefix("GetObject").lower()
