@@ -22,12 +22,14 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_task.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_class.h"
 #include "gateway/s3/s3_link.h"
 #include "meta/tables/events/event.h"
 #include "meta/tables/replication/command_link.h"
 #include "store/documents/config_judge.h"
+#include "store/documents/minio_rule_form.h"
 #include "store/documents/s3_encryption.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tags.h"
@@ -297,7 +299,11 @@ void s3_put_bucket_config(struct request *r)
     const struct config *c = config_of(r->op);
     struct buf value = {0};
     struct err err = {{0}};
-    enum s3_error e = c->judge(r->document.data, r->document.len, &value, &err);
+    s3_config_judge *judge =
+        c->kind == META_CONFIG_LIFECYCLE && dialect_is_minio(r)
+            ? minio_rule_form_judge
+            : c->judge;
+    enum s3_error e = judge(r->document.data, r->document.len, &value, &err);
 
     if (e == S3_OK && value.len > META_CONFIG_MAX) {
         e = S3_MalformedXML;

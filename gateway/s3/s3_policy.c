@@ -6,9 +6,11 @@
  */
 
 #include "gateway/access/policy_lint.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "policy/iam.h"
 #include "store/documents/config_judge.h"
+#include "store/documents/minio_bucket_policy.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -87,22 +89,50 @@ static void set_policy(struct request *r, const void *text, size_t len)
     }
 }
 
+static int compile(const struct request *r, const struct meta_config *there,
+                   const struct buf *text, struct iam_policy **out,
+                   struct err *err)
+{
+    return iam_read_new(
+        r->bucket, (struct iam_text){there->value, there->len, NULL},
+        (struct iam_text){text->data, text->len, NULL}, out, err);
+}
+
+/* Writes what is to be stored to @text. If that is nothing, *@out is not set.
+ */
+static int read_policy(const struct request *r, const struct meta_config *there,
+                       struct buf *text, struct iam_policy **out,
+                       struct err *err)
+{
+    int rc = compile(r, there, &r->document, out, err);
+
+    if (rc == 0) {
+        buf_append(text, r->document.data, r->document.len);
+        return 0;
+    }
+    if (!dialect_is_minio(r) ||
+        !minio_bucket_policy_normalize(&r->document, r->bucket, text)) {
+        return rc;
+    }
+    return text->len > 0 ? compile(r, there, text, out, err) : 0;
+}
+
 void s3_put_bucket_policy(struct request *r)
 {
     struct meta_bucket bucket = {0};
     const struct meta_config *block = &bucket.config[META_CONFIG_PUBLIC_ACCESS];
     const struct meta_config *there = &bucket.config[META_CONFIG_POLICY];
     struct iam_policy *policy = NULL;
+    struct buf text = {0};
     struct err err = {{0}};
 
     if (!request_bucket(r, &bucket)) {
         return;
     }
-    if (iam_read_new(r->bucket,
-                     (struct iam_text){there->value, there->len, NULL},
-                     (struct iam_text){r->document.data, r->document.len, NULL},
-                     &policy, &err) != 0) {
+    if (read_policy(r, there, &text, &policy, &err) != 0) {
         reply_error(r, S3_MalformedPolicy, "%s", err.text);
+    } else if (policy == NULL) {
+        set_policy(r, "", 0);
     } else if ((access_block_of(block->value, block->len) &
                 ACCESS_BLOCK_POLICY) != 0 &&
                iam_is_public(policy)) {
@@ -111,8 +141,9 @@ void s3_put_bucket_policy(struct request *r)
                     "BlockPublicPolicy block public access setting");
     } else {
         policy_lint_reply(r, r->document.data, r->document.len);
-        set_policy(r, r->document.data, r->document.len);
+        set_policy(r, text.data, text.len);
     }
+    buf_free(&text);
     iam_free(policy);
     meta_bucket_free(&bucket);
 }
