@@ -18,7 +18,7 @@
 #include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/version_id.h"
-#include "store/erase/erase_walk.h"
+#include "store/erase/erase_coverage.h"
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/class_plan.h"
@@ -283,7 +283,9 @@ bool s3_reseal_complete(struct request *r,
  * may begin for a version that it has yet to remove. */
 static bool judge_erasures(struct request *r, const struct reseal *x)
 {
-    const struct meta_list_entry entry = {.name = (char *)r->key,
+    const struct erase_evidence stored = {.kind = EVIDENCE_STORED,
+                                          .key = r->key,
+                                          .time_ms = x->old.modified_ms,
                                           .version = x->version,
                                           .attrs = x->old.attrs,
                                           .attrs_len = x->old.attrs_len};
@@ -298,10 +300,7 @@ static bool judge_erasures(struct request *r, const struct reseal *x)
         struct meta_erase e;
         rc = meta_erase_get(r->store->meta, ids[i], &e, &err);
         if (rc == 0) {
-            wanted = (e.state == META_ERASE_RUNNING ||
-                      e.state == META_ERASE_BLOCKED) &&
-                     e.selector != META_ERASE_POLICY &&
-                     erase_selects(&e, &entry);
+            wanted = erase_coverage(&e, &stored) == ERASE_COVERS;
             meta_erase_free(&e);
         }
     }

@@ -6,23 +6,20 @@
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
-#include "store/erase/erase_walk.h"
+#include "store/erase/erase_coverage.h"
 
 #define PAGE 100 /* requests */
 
-static bool may_cover(const struct meta_erase *e, const struct event_object *o)
+static enum erase_coverage coverage_of(const struct meta_erase *e,
+                                       const struct event_object *o)
 {
-    return !o->erased && o->key != NULL && strcmp(o->bucket, e->bucket) == 0 &&
-           (e->done_ms == 0 || o->time_ms <= e->done_ms);
-}
+    const struct erase_evidence event = {
+        .kind = EVIDENCE_EVENT, .key = o->key, .time_ms = o->time_ms};
 
-/* This also covers objects that had been deleted before the request. */
-static bool names(const struct meta_erase *e, char *key)
-{
-    return (e->selector == META_ERASE_KEY ||
-            e->selector == META_ERASE_PREFIX) &&
-           e->state != META_ERASE_CANCELLED &&
-           erase_selects(e, &(struct meta_list_entry){.name = key});
+    if (o->key == NULL || strcmp(o->bucket, e->bucket) != 0) {
+        return ERASE_SPARES;
+    }
+    return erase_coverage(e, &event);
 }
 
 static int find_in(struct meta *m, const struct meta_erase *e,
@@ -34,10 +31,11 @@ static int find_in(struct meta *m, const struct meta_erase *e,
 
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct event_object *o = &objects[i];
-        if (!may_cover(e, o)) {
+        enum erase_coverage coverage = coverage_of(e, o);
+        if (o->erased || coverage == ERASE_SPARES) {
             continue;
         }
-        o->erased = names(e, o->key);
+        o->erased = coverage == ERASE_COVERS;
         if (!o->erased && list == NULL && e->versions > 0) {
             rc = meta_erased_list(m, e->id, &list, &listed, err);
         }

@@ -9,7 +9,7 @@
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
-#include "store/erase/erase_walk.h"
+#include "store/erase/erase_coverage.h"
 #include "store/links/link_destinations.h"
 #include "store/store.h"
 
@@ -88,10 +88,16 @@ int link_erasure_covers(struct store *store, const char *bucket,
                         struct err *err)
 {
     struct s3_replication rules = {.count = 0};
+    struct erase_evidence evidence = {.kind = EVIDENCE_OFFERED,
+                                      .key = entry->name,
+                                      .version = entry->version,
+                                      .time_ms = entry->modified_ms,
+                                      .attrs = entry->attrs,
+                                      .attrs_len = entry->attrs_len};
     uint64_t *ids;
     size_t count;
     int rc = meta_erasures_since(store->meta, bucket, entry->name,
-                                 entry->modified_ms + 1, &ids, &count, err);
+                                 entry->modified_ms, &ids, &count, err);
 
     *covered = false;
     if (rc == 0 && count > 0) {
@@ -100,15 +106,13 @@ int link_erasure_covers(struct store *store, const char *bucket,
     if (rc == 0 && rules.options.group) {
         rc = date_back(store, bucket, &rules, err);
     }
+    evidence.bound_since_ms = rules.since_ms;
     for (size_t i = 0; i < count && rc == 0 && rules.ordered && !*covered;
          i++) {
         struct meta_erase e;
         rc = meta_erase_get(store->meta, ids[i], &e, err);
         if (rc == 0) {
-            *covered = link_erasure_is_carried(&rules, &e) &&
-                       e.state != META_ERASE_CANCELLED &&
-                       e.selector != META_ERASE_POLICY &&
-                       erase_selects(&e, entry);
+            *covered = erase_coverage(&e, &evidence) == ERASE_COVERS;
             meta_erase_free(&e);
         }
     }

@@ -4,13 +4,12 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "crypto/sigv4.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/erasures/meta_ledger.h"
 #include "policy/store_policy.h"
-#include "store/erase/erase_walk.h"
+#include "store/erase/erase_coverage.h"
 #include "store/store.h"
 
 static const char *const texts[META_FATES] = {
@@ -39,32 +38,17 @@ bool link_fate_parse(const void *p, size_t len, enum meta_fate *out)
     return false;
 }
 
-/* Judges a version that the ledger lacks: it was deleted before the request,
- * has not arrived, or was erased by an earlier release. One that may have been
- * here may also have had a time from a clock that is ahead. */
-static enum meta_fate fate_under(const struct meta_erase *e,
-                                 const struct link_question *q,
-                                 enum meta_fate fate)
+enum erase_evidence_kind link_fate_evidence(enum meta_fate fate)
 {
-    const struct meta_list_entry entry = {.name = (char *)q->key,
-                                          .version = q->replica->name,
-                                          .attrs = (uint8_t *)q->attrs,
-                                          .attrs_len = q->attrs_len};
-    bool was_here = fate == META_FATE_REMOVED || fate == META_FATE_REMOVING;
-
-    if (!erase_selects(e, &entry)) {
-        return fate;
+    if (fate == META_FATE_REMOVED || fate == META_FATE_REMOVING) {
+        return EVIDENCE_ONCE_HERE;
     }
-    if (q->made_ms <= e->created_ms) {
-        return was_here ? META_FATE_SURELY_ERASED : META_FATE_ERASED;
-    }
-    if (fate != META_FATE_MISSING &&
-        q->replica->modified_ms <= e->created_ms + SIGV4_SKEW_MAX_MS) {
-        return META_FATE_ERASED;
-    }
-    return fate;
+    return fate == META_FATE_MISSING ? EVIDENCE_NEVER_HERE
+                                     : EVIDENCE_PERHAPS_HERE;
 }
 
+/* The ledger lacks a version that was deleted before the request, has not
+ * arrived, or was erased by an earlier release. */
 static int heed_erasures(struct store *store, const struct link_question *q,
                          enum meta_fate *fate, struct err *err)
 {
@@ -72,7 +56,14 @@ static int heed_erasures(struct store *store, const struct link_question *q,
                                     .key = q->key,
                                     .version = q->replica->name,
                                     .modified_ms = q->replica->modified_ms};
-    const enum meta_fate without = *fate;
+    const struct erase_evidence evidence = {.kind = link_fate_evidence(*fate),
+                                            .key = q->key,
+                                            .version = v.version,
+                                            .time_ms = q->made_ms,
+                                            .attrs = q->attrs,
+                                            .attrs_len = q->attrs_len,
+                                            .dated_ms = v.modified_ms};
+    enum erase_coverage coverage;
     struct meta_erase *list = NULL;
     uint64_t request;
     size_t count = 0;
@@ -85,9 +76,10 @@ static int heed_erasures(struct store *store, const struct link_question *q,
     /* The other partitions have only what was done. */
     rc = meta_erase_of_bucket(meta_partition(store->meta, 0), q->bucket, 0,
                               &list, &count, err);
-    for (size_t i = 0; i < count; i++) {
-        enum meta_fate under = fate_under(&list[i], q, without);
-        *fate = under > *fate ? under : *fate;
+    coverage = erase_coverage_of_all(list, count, &evidence);
+    if (coverage != ERASE_SPARES) {
+        *fate = coverage == ERASE_COVERS ? META_FATE_SURELY_ERASED
+                                         : META_FATE_ERASED;
     }
     meta_erase_free_all(list, count);
     return rc;

@@ -11,6 +11,7 @@
 #include <stddef.h>
 
 #include "meta/tables/replication/meta_mend.h"
+#include "store/erase/erase_coverage.h"
 
 struct store;
 struct store_policy;
@@ -29,6 +30,9 @@ struct link_question {
 };
 int link_fate(struct store *store, const struct link_question *q,
               enum meta_fate *out, struct err *err);
+
+/* Returns what @fate tells an erasure about a version that is not here. */
+enum erase_evidence_kind link_fate_evidence(enum meta_fate fate);
 
 /* Returns the answer that stands for @fate. */
 const char *link_fate_text(enum meta_fate fate);

@@ -6,11 +6,10 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
-#include "crypto/sigv4.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
-#include "store/erase/erase_walk.h"
+#include "store/erase/erase_coverage.h"
 #include "store/links/link_internal.h"
 #include "store/links/link_pairs.h"
 #include "store/store.h"
@@ -97,55 +96,53 @@ static const struct http_response no_metadata;
 bool link_leftover_may_be(const struct meta_erase *e,
                           const struct s3_version *v)
 {
-    bool exact =
-        e->selector == META_ERASE_KEY || e->selector == META_ERASE_VERSION;
-    /* A plain store dates a replica at its arrival, and by its own clock. */
-    bool is_later =
-        e->done_ms != 0 && v->time_ms > e->done_ms + SIGV4_SKEW_MAX_MS;
+    const struct erase_evidence listed = {
+        .kind = EVIDENCE_LISTED, .key = v->key, .time_ms = v->time_ms};
 
-    return !v->is_marker && !is_later &&
-           strncmp(v->key, e->key, strlen(e->key) + exact) == 0;
+    return !v->is_marker && erase_coverage(e, &listed) != ERASE_SPARES;
 }
 
-static bool selects(const struct meta_erase *e, const struct meta_identity *id,
-                    const struct http_response *head)
+/* Other sources may replicate to the same bucket. The id of a version from here
+ * contains its place in this log, so no clock is needed. */
+static bool precedes_in_log(const struct link_search *s,
+                            const struct meta_erase *e,
+                            const struct meta_identity *id)
+{
+    return id->version >= META_VERSION_SHARED &&
+           !version_name_is_hashed(id->version) &&
+           version_name_number(s->own_site, id->version) <
+               meta_erase_place(s->store->meta, e, id->key);
+}
+
+static enum erase_coverage coverage_of(const struct link_search *s,
+                                       const struct meta_erase *e,
+                                       const struct meta_identity *id,
+                                       const struct http_response *head,
+                                       enum erase_evidence_kind kind)
 {
     const char *field =
         e->selector == META_ERASE_DEVICE ? METADATA_OWN "device" : e->field;
     char *name = mem_printf(METADATA_HEADER "%s", field);
     const char *value = http_response_header(head, name);
+    struct erase_evidence evidence = {
+        .kind = kind,
+        .key = id->key,
+        .version = id->version,
+        .time_ms = id->modified_ms,
+        .precedes_in_log = precedes_in_log(s, e, id)};
     struct buf attrs = {0};
-    bool is;
+    enum erase_coverage coverage;
 
     s3_attrs_begin(&attrs);
     if (value != NULL) {
         s3_attrs_add(&attrs, name, value);
     }
-    is = e->selector != META_ERASE_POLICY &&
-         erase_selects(e, &(struct meta_list_entry){.name = (char *)id->key,
-                                                    .version = id->version,
-                                                    .attrs = attrs.data,
-                                                    .attrs_len = attrs.len});
+    evidence.attrs = attrs.data;
+    evidence.attrs_len = attrs.len;
+    coverage = erase_coverage(e, &evidence);
     buf_free(&attrs);
     free(name);
-    return is;
-}
-
-/* Other sources may replicate to the same bucket. The id of a version from here
- * contains its place in this log, so no clock is needed. @signed_here: its
- * metadata names this store, and gives its exact time. */
-static bool was_here_before(const struct link_search *s,
-                            const struct meta_erase *e,
-                            const struct meta_identity *id, bool signed_here)
-{
-    if (signed_here) {
-        return id->modified_ms < e->created_ms;
-    }
-    return e->selector != META_ERASE_VERSION &&
-           id->version >= META_VERSION_SHARED &&
-           !version_name_is_hashed(id->version) &&
-           version_name_number(s->own_site, id->version) <
-               meta_erase_place(s->store->meta, e, id->key);
+    return coverage;
 }
 
 static int judge_metadata(const struct link_search *s,
@@ -162,14 +159,19 @@ static int judge_metadata(const struct link_search *s,
 
     for (size_t i = 0; i < s->request_count && rc == 0 && !settled; i++) {
         const struct meta_erase *e = &s->requests[i];
-        if (!link_leftover_may_be(e, v) || id->modified_ms > e->created_ms) {
+        enum erase_coverage coverage;
+        if (!link_leftover_may_be(e, v)) {
             continue;
         }
-        if (head == &no_metadata && l->kind == LEFTOVER_NONE) {
+        if (head == &no_metadata && l->kind == LEFTOVER_NONE &&
+            coverage_of(s, e, id, head, EVIDENCE_UNREADABLE) != ERASE_SPARES) {
             l->kind = LEFTOVER_UNKNOWN;
         }
-        if (selects(e, id, head)) {
-            settled = was_here_before(s, e, id, signed_here);
+        coverage = coverage_of(
+            s, e, id, head,
+            signed_here ? EVIDENCE_OWN_REPLICA : EVIDENCE_ANY_REPLICA);
+        if (coverage != ERASE_SPARES) {
+            settled = coverage == ERASE_COVERS;
             l->kind = settled ? LEFTOVER_SELECTED : LEFTOVER_FOREIGN;
             l->request = e->id;
         }

@@ -5,7 +5,7 @@
 
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_ledger.h"
-#include "store/erase/erase_walk.h"
+#include "store/erase/erase_coverage.h"
 
 int move_erasures_read(struct meta *m, const char *bucket, uint64_t first,
                        struct move_erasures *out, struct err *err)
@@ -67,7 +67,10 @@ uint64_t move_erasures_find(const struct move_erasures *e, const char *key,
                             uint64_t name, uint64_t time_ms,
                             const struct move_facts *facts)
 {
-    struct meta_list_entry entry = {.name = (char *)key, .version = name};
+    struct erase_evidence evidence = {.kind = EVIDENCE_OLD_STORE,
+                                      .key = key,
+                                      .version = name,
+                                      .time_ms = time_ms};
     struct buf attrs = {0};
     const struct meta_identity v = {.bucket = e->bucket,
                                     .key = key,
@@ -82,16 +85,13 @@ uint64_t move_erasures_find(const struct move_erasures *e, const char *key,
     }
     if (e->count > 0 && facts != NULL) {
         move_facts_attrs(facts, &attrs);
-        entry.attrs = attrs.data;
-        entry.attrs_len = attrs.len;
+        evidence.attrs = attrs.data;
+        evidence.attrs_len = attrs.len;
     }
     for (size_t i = 0; id == 0 && i < e->count; i++) {
-        const struct meta_erase *one = &e->list[i];
-        /* Only the null version can be written again under its id. */
-        bool was_there =
-            time_ms <= one->created_ms ||
-            (one->selector == META_ERASE_VERSION && name != META_VERSION_NULL);
-        id = was_there && erase_selects(one, &entry) ? one->id : 0;
+        if (erase_coverage(&e->list[i], &evidence) == ERASE_COVERS) {
+            id = e->list[i].id;
+        }
     }
     buf_free(&attrs);
     return id;
@@ -100,13 +100,13 @@ uint64_t move_erasures_find(const struct move_erasures *e, const char *key,
 bool move_erasures_may_cover(const struct move_erasures *e, const char *key,
                              uint64_t name, uint64_t time_ms)
 {
-    for (size_t i = 0; i < e->count; i++) {
-        const struct meta_erase *one = &e->list[i];
-        if ((one->selector == META_ERASE_SUBJECT ||
-             one->selector == META_ERASE_DEVICE) &&
-            time_ms <= one->created_ms) {
-            return true;
-        }
-    }
-    return move_erasures_find(e, key, name, time_ms, NULL) != 0;
+    const struct erase_evidence evidence = {.kind = EVIDENCE_OLD_STORE,
+                                            .key = key,
+                                            .version = name,
+                                            .time_ms = time_ms,
+                                            .attrs_unknown = true};
+
+    return erase_coverage_of_all(e->list, e->count, &evidence) !=
+               ERASE_SPARES ||
+           move_erasures_find(e, key, name, time_ms, NULL) != 0;
 }
