@@ -18,6 +18,7 @@
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
+#include "cli/transfer/unseal.h"
 #include "client/http_client.h"
 #include "crypto/digest.h"
 #include "crypto/jws.h"
@@ -40,7 +41,7 @@
 
 struct options {
     struct cli_options common;
-    char *version, *subject, *device, *reason, *key;
+    char *version, *subject, *device, *reason, *key, *names;
     bool hide_older, recursive, dry_run, wait, wait_for_devices;
 };
 
@@ -63,6 +64,10 @@ static const struct config_row table[] = {
             "contains = needs its FIELD."),
     CLI_ROW(struct options, "device", STRING, device, NULL, 0, 1, "NAME",
             "Erase every object that this device delivered to the bucket."),
+    CLI_TEXT("names", names, "FILE",
+             "The names of the objects are sealed with the identity in FILE. "
+             "Give a plain key or folder. The store and the receipt get only "
+             "its sealed form."),
     CLI_TEXT("reason", reason, "TEXT",
              "The reason, which appears in the receipt."),
     CLI_FLAG("dry-run", dry_run,
@@ -494,7 +499,8 @@ static int carry_out(const struct options *o, const char *const *pairs,
 }
 
 static int erase_selected(const struct options *o, const char *target,
-                          const struct cli_target *t, struct err *err)
+                          const struct cli_target *t,
+                          const struct seal_names *names, struct err *err)
 {
     const char *equals = o->subject != NULL ? strchr(o->subject, '=') : NULL;
     char *field = equals != NULL
@@ -508,14 +514,32 @@ static int erase_selected(const struct options *o, const char *target,
                 field != NULL ? equals + 1 : o->subject, "device", o->device,
                 "version", o->version, "reason", o->reason,
                 META_ERASE_HIDE_OLDER, o->hide_older ? "" : NULL);
-    const struct erase_selection s = {&o->common, pairs,        target,
-                                      t->key,     o->recursive, field};
+    const struct erase_selection s = {&o->common,   pairs, target, t->key,
+                                      o->recursive, field, names};
     int rc = o->dry_run ? erase_preview(&s, err) : erase_look_first(&s, err);
 
     if (rc == 0 && !o->dry_run) {
         rc = carry_out(o, pairs, err);
     }
     free(field);
+    return rc;
+}
+
+static int erase_sealed(const struct options *o, const char *target,
+                        const struct cli_target *plain, struct err *err)
+{
+    struct cli_target sealed = {.bucket = plain->bucket};
+    struct seal_names names = {{0}, {0}};
+    int rc = unseal_read_names(o->names, &names, err);
+
+    if (rc == 0) {
+        rc = unseal_name(&names, plain->key, &sealed.key, err);
+    }
+    if (rc == 0) {
+        rc = erase_selected(o, target, &sealed, &names, err);
+    }
+    mem_wipe(&names, sizeof names);
+    free(sealed.key);
     return rc;
 }
 
@@ -529,7 +553,10 @@ static int erase(const struct options *o, const char *target, struct err *err)
                      "the bucket name is missing; use s3://BUCKET/KEY");
     }
     rc = rc == 0 ? check_asked(o, &t, err) : rc;
-    rc = rc == 0 ? erase_selected(o, target, &t, err) : rc;
+    if (rc == 0) {
+        rc = o->names != NULL ? erase_sealed(o, target, &t, err)
+                              : erase_selected(o, target, &t, NULL, err);
+    }
     cli_target_free(&t);
     return rc;
 }

@@ -1,6 +1,7 @@
 #include "cli/admin/erase_preview.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -11,6 +12,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/slices.h"
 #include "cli/frame/warnings.h"
+#include "cli/transfer/objects.h"
 #include "gateway/admin/erase_report.h"
 #include "policy/metadata.h"
 
@@ -46,14 +48,21 @@ static bool is_empty(const struct json_node *found)
            0;
 }
 
-static void print_names(const struct json_node *found)
+static void print_names(const struct seal_names *names,
+                        const struct json_node *found)
 {
     size_t count = 0;
 
     ANSWER_EACH (v, found, "names?") {
+        const char *stored = answer_text(v, "key");
+        char *plain = objects_plain_key(names, stored);
+        const struct json_node key = {.kind = JSON_STRING,
+                                      .text = plain != NULL ? plain : stored};
+        answer_print(&key, "  {}");
+        free(plain);
         answer_print(v, answer_bool(v, "delete_marker")
-                            ? "  {key}  a delete marker, {modified_ms:time}"
-                            : "  {key}  {bytes:size}, {modified_ms:time}");
+                            ? "  a delete marker, {modified_ms:time}"
+                            : "  {bytes:size}, {modified_ms:time}");
         puts(answer_bool(v, "postponed") ? ", postponed" : "");
         count++;
     }
@@ -83,7 +92,6 @@ static void print_found(const struct json_node *json)
     answer_print_if(json, "moves?",
                     "would also prevent `godwit move` from copying these "
                     "objects' versions from the old store\n");
-    print_names(json);
 }
 
 /* An older server sends these counts without their notices. */
@@ -127,6 +135,9 @@ int erase_preview(const struct erase_selection *s, struct err *err)
 
     if (rc == 0) {
         answer_show(s->options, &found, print_found);
+        if (!s->options->json) {
+            print_names(s->names, found.root);
+        }
         fflush(stdout);
         warn_of_found(s, found.root);
     }

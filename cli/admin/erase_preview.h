@@ -9,6 +9,7 @@
 
 struct cli_options;
 struct err;
+struct seal_names;
 
 #define ERASE_PAIRS_MAX 24 /* names and values, and the NULL after them */
 
@@ -18,7 +19,8 @@ struct erase_selection {
     const char *target;       /* as it was typed */
     const char *key;          /* or the prefix; "" for the whole bucket */
     bool is_prefix;
-    const char *field; /* of --subject FIELD=VALUE, or NULL */
+    const char *field;              /* of --subject FIELD=VALUE, or NULL */
+    const struct seal_names *names; /* of --names, or NULL */
 };
 
 /* Prints the result of a dry run, with the first names. */

@@ -300,6 +300,20 @@ def test_places_and_names(w):
     assert w.store.cli("cat", *names, "--identity", w.new.path, url).stdout == b"named"
 
 
+def test_erase_takes_sealed_names_and_tells_the_store_no_plain_one(w):
+    top, names = f"s3://{w.bucket}/", ("--names", w.old.path)
+    (w.folder / "sealed").write_bytes(w.sealed(b"named"))
+    for key in "annabel/letter", "annabel/photo", "annabelle/letter":
+        w.store.cli("cp", *names, str(w.folder / "sealed"), top + key)
+    wrong = w.store.cli("erase", "--names", w.new.path, top + "annabel/photo", check=False)
+    assert wrong.returncode != 0 and b"nothing there has exactly this key" in wrong.stderr
+    assert b"  annabel/photo  " in w.store.cli("erase", *names, top + "annabel/photo", "--dry-run").stdout
+    w.store.cli("erase", *names, top + "annabel", "--recursive")
+    util.eventually(lambda: b"annabel/" not in w.store.cli("ls", *names, top).stdout)
+    assert b"annabelle/" in w.store.cli("ls", *names, top).stdout
+    assert b"annabel" not in w.store.cli("erase", "ls").stdout
+
+
 def test_new_bytes_return_to_their_class_and_only_growth_needs_quota(w, server, bucket_of):
     vault, text = bucket_of(server), util.blob(300_000)
 
