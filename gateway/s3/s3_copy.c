@@ -38,6 +38,7 @@
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
 #include "store/documents/version_id.h"
+#include "store/erase/erase_origins.h"
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
@@ -490,6 +491,7 @@ static void copy_attrs(const struct object_copy *c, enum digest_kind kind,
         s3_attrs_add(out, OBJECT_ENVELOPE, envelope);
     }
     free(envelope);
+    erase_origins_inherit(o, c->anew, out);
 }
 
 static void reply_copied(struct object_copy *c, const char *etag,

@@ -19,6 +19,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/version_id.h"
 #include "store/erase/erase_coverage.h"
+#include "store/erase/erase_origins.h"
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/class_plan.h"
@@ -152,6 +153,7 @@ static bool is_of_bytes(const char *name)
            text_starts(name, "x-amz-server-side-encryption") ||
            text_starts(name, S3_ATTRS_HIDDEN "sse-") ||
            strcmp(name, OBJECT_ENVELOPE) == 0 ||
+           strcmp(name, ORIGINS_ATTR) == 0 ||
            strcmp(name, RESEAL_MARK_HEADER) == 0 ||
            strcmp(name, CLASS_PLACED_ATTR) == 0 ||
            strcmp(name, CLASS_RESTORE_ATTR) == 0;
@@ -220,6 +222,7 @@ static bool prepare(struct request *r, const struct command_bytes *fresh,
     if (mark != NULL) {
         s3_attrs_add(out, RESEAL_MARK_HEADER, mark);
     }
+    erase_origins_inherit(&x->old, true, out);
     return true;
 }
 

@@ -100,6 +100,12 @@ const struct lost_fact *lost_fact_of(const struct lost_catalogue *c,
     if (fact != NULL || v->body == 0) {
         return fact;
     }
+    /* A version that lives on with another body was not erased with its copy.
+     */
+    if (search(meta_identity_id(v), c->kept, c->kept_count, sizeof *c->kept) !=
+        NULL) {
+        return NULL;
+    }
     return search(ledger_id_of_body(bytes_of(""), v->body), c->facts,
                   c->fact_count, sizeof *fact);
 }

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "meta/apply/apply_step.h"
 #include "meta/db/query.h"
 #include "meta/restore/lost_erasures.h"
 #include "meta/restore/survivor.h"
@@ -193,6 +194,28 @@ static int find_receipt(const struct finding *f, struct lost_erasure *e)
 
 /* ---- what the requests have left ---- */
 
+/* Takes @q, a query of SQL_IDENTITIES. */
+static int keep_all(const struct finding *f, struct query q)
+{
+    while (query_next(&q)) {
+        const struct meta_identity v = meta_identity_of(q.row);
+        *lost_add_kept(f->lost) = meta_identity_id(&v);
+    }
+    return query_close(&q);
+}
+
+#define HAS_NEW_BODY " WHERE v.flags & ?1 OR body IN (SELECT body FROM twin)"
+
+/* The erasure of a copy may have put their earlier bodies into the ledger. */
+static int find_rewritten(const struct finding *f)
+{
+    return keep_all(
+        f, sql_open(f->survivor, f->err,
+                    SQL(SQL_IDENTITIES("version") HAS_NEW_BODY
+                        " UNION ALL " SQL_IDENTITIES("history") HAS_NEW_BODY,
+                        U64(VERSION_IS_RESEALED))));
+}
+
 #define MAY_BE_SELECTED                             \
     " WHERE b.name = ?1 AND key >= ?2 AND key < ?3" \
     " AND (length(?4) = 0 OR instr(attrs, ?4))"
@@ -209,13 +232,8 @@ static int find_kept(const struct finding *f, const struct meta_erase *r)
                      " UNION ALL " SQL_IDENTITIES("history") MAY_BE_SELECTED,
                      STRING(r->bucket), STRING_BLOB(r->key), STRING_BLOB(end),
                      STRING_BLOB(r->field)));
-    int rc;
+    int rc = keep_all(f, q);
 
-    while (query_next(&q)) {
-        const struct meta_identity v = meta_identity_of(q.row);
-        *lost_add_kept(f->lost) = meta_identity_id(&v);
-    }
-    rc = query_close(&q);
     free(end);
     return rc;
 }
@@ -274,6 +292,9 @@ int lost_erasures_find(struct lost_catalogue *c, unsigned partition,
             by_subject |= e->request.selector == META_ERASE_SUBJECT;
             rc = find_kept(&f, &e->request);
         }
+    }
+    if (rc == 0 && c->request_count > 0) {
+        rc = find_rewritten(&f);
     }
     if (rc == 0 && by_subject) {
         rc = find_corrected(&f);

@@ -11,6 +11,7 @@
 #include "meta/propose.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/erasures/meta_ledger.h"
+#include "store/erase/erase_origins.h"
 #include "store/erase/erase_walk.h"
 #include "store/jobs/job.h"
 #include "store/store.h"
@@ -23,6 +24,7 @@ struct pass {
     unsigned flags; /* of the next command */
     struct command_erased items[META_DELETE_MAX];
     size_t count;
+    bool has_origins;  /* some of its items may have any (erase_origins.h) */
     uint64_t proposed; /* items, so far */
     /* The newest selected version of the key that the walk has reached. It goes
      * last, so that no older one is current in between. */
@@ -44,11 +46,19 @@ static void drop_items(struct pass *p)
 
 static int propose(struct pass *p, unsigned more_flags, struct err *err)
 {
-    int rc = PROPOSE(p->store->meta, err, ERASE_SOME, .request = p->erase->id,
+    int rc = 0;
+
+    CHECK((more_flags & ERASE_ENDS) == 0 || p->newest.key.p == NULL);
+    if (p->has_origins && (p->flags & ERASE_KEEPS_LEDGER) != 0) {
+        rc = erase_origins_record(p->store->meta, p->erase, p->items, p->count,
+                                  err);
+    }
+    if (rc == 0) {
+        rc = PROPOSE(p->store->meta, err, ERASE_SOME, .request = p->erase->id,
                      .flags = p->flags | more_flags,
                      .items = COMMAND_LIST(p->items, p->count),
                      .time_ms = clock_real_ms());
-
+    }
     if (rc == 0) {
         metric_add(p->selected, p->count);
     }
@@ -104,6 +114,7 @@ static int add_version(void *arg, const struct meta_list_entry *e,
         (p->flags & ERASE_KEEPS_LEDGER) == 0 && e->is_marker && !under_marker;
     int rc;
 
+    p->has_origins |= s3_attrs_has(e->attrs, e->attrs_len, ORIGINS_ATTR, NULL);
     if (same_key && !takes_over) {
         p->marker_hides |= under_marker && !e->is_marker;
         return add_item(p, item, err);
@@ -125,6 +136,8 @@ static int resolve(struct pass *p, struct err *err)
 {
     int rc;
 
+    CHECK(p->count == 0);
+    CHECK(p->newest.key.p == NULL);
     p->flags |= ERASE_BEGINS;
     p->left_marker = false;
     rc = erase_walk(&(struct erase_walk){.store = p->store,
@@ -157,6 +170,7 @@ static int add_changed(struct pass *p, struct meta *one, struct err *err)
         for (size_t i = 0; i < page.count && rc == 0; i++) {
             struct command_erased item = command_erased_of(&page.items[i]);
             if (changed[i]) {
+                p->has_origins |= item.how != META_ERASED_MARKER;
                 item.key = bytes_of(mem_strdup((const char *)item.key.p));
                 rc = add_item(p, item, err);
             }
@@ -176,6 +190,7 @@ static int erase_freed(struct pass *p, struct err *err)
     uint64_t before;
     int rc = 0;
 
+    CHECK((p->flags & ERASE_KEEPS_LEDGER) != 0);
     do {
         before = p->proposed;
         for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {

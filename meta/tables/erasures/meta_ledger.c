@@ -49,6 +49,45 @@ int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
                    .time_ms = clock_real_ms(), .items = COMMAND_LIST(&item, 1));
 }
 
+int meta_body_refs(struct meta *m, uint64_t body, uint64_t *out,
+                   struct err *err)
+{
+    struct query q =
+        meta_query(meta_at_id(m, body), err,
+                   SQL("SELECT refs FROM body WHERE id = ?1", U64(body)));
+
+    *out = 0;
+    return QUERY_ROW(q, NULL, TO(*out));
+}
+
+/* A backup that has a fact is taken to obey it, so the fact belongs to the
+ * partition of its body. */
+int meta_ledger_add_bodies(struct meta *m, const uint64_t *bodies, size_t count,
+                           uint64_t request, struct err *err)
+{
+    struct command_fact facts[META_DELETE_MAX];
+    struct ledger_id ids[META_DELETE_MAX];
+    int rc = 0;
+
+    for (unsigned p = 0; p < meta_partitions(m); p++) {
+        struct meta *one = meta_partition(m, p);
+        size_t n = 0;
+        for (size_t i = 0; i < count && rc == 0; i++) {
+            if (meta_at_id(m, bodies[i]) == one) {
+                ids[n] = ledger_id_of_body(bytes_of(""), bodies[i]);
+                facts[n] = (struct command_fact){ids[n].bytes, request, false};
+                n++;
+            }
+            if (n == META_DELETE_MAX || (n > 0 && i + 1 == count)) {
+                rc = PROPOSE(one, err, LEDGER_ADD,
+                             .items = COMMAND_LIST(facts, n));
+                n = 0;
+            }
+        }
+    }
+    return rc;
+}
+
 struct meta_identity meta_identity_of(sqlite3_stmt *row)
 {
     enum { BUCKET, KEY, FLAGS, NUMBER, NAME, MODIFIED, BODY };

@@ -30,6 +30,14 @@ int meta_ledger_find(struct meta *m, const struct meta_identity *v,
 int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
                       uint64_t request, bool reveals, struct err *err);
 
+/* Counts the versions that use @body. */
+int meta_body_refs(struct meta *m, uint64_t body, uint64_t *out,
+                   struct err *err);
+/* Records that @request has erased the bytes of @bodies, which no version uses.
+ */
+int meta_ledger_add_bodies(struct meta *m, const uint64_t *bodies, size_t count,
+                           uint64_t request, struct err *err);
+
 /* Calls @fn for every version of every bucket. It must not use @m. */
 int meta_identities_each(struct meta *m,
                          void (*fn)(void *arg, const struct meta_identity *v),

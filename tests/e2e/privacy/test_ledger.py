@@ -100,6 +100,42 @@ def test_a_restore_heeds_corrected_subjects_and_renamed_objects(ends, tmp_path):
         assert s.keys() == ["his"]
 
 
+@pytest.mark.parametrize("side", ["here", "there"])
+def test_an_erasure_follows_bytes_that_were_stored_anew(ends, tmp_path, side):
+    """Each copy is encrypted, gets another checksum, or may be in another partition."""
+    s = getattr(ends, side)
+    s.bucket = {"Bucket": "inbox"}
+    s.s3.create_bucket(**s.bucket)
+    encrypted, summed = {"ServerSideEncryption": "AES256"}, {"ChecksumAlgorithm": "SHA256"}
+
+    def copy(source, key, how):
+        s.s3.copy_object(**s.bucket, Key=key, CopySource=f"inbox/{source}", **how)
+
+    def move(source, key, how):
+        copy(source, key, how)
+        s.s3.delete_object(**s.bucket, Key=source)
+
+    for key in "copied", "encrypted", "lives on", "moved often", "two copies", *"abcd":
+        s.s3.put_object(**s.bucket, Key=key, Body=key.encode())
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    for key in "abcd":
+        move(key, f"ann/{key}", {})
+    copy("copied", "ann/copied", encrypted)
+    move("encrypted", "ann/encrypted", encrypted)
+    move("lives on", "bob/kept", encrypted)
+    copy("bob/kept", "ann/shared", {})
+    copy("bob/kept", "ann/summed", summed)
+    for step in ("moved often", "1", encrypted), ("1", "2", summed), ("2", "ann/often", {}):
+        move(*step)
+    move("two copies", "ann/first", encrypted)
+    copy("ann/first", "ann/second", {})
+    assert "origins" not in str(s.head("ann/often"))
+    s.erase(url(s, "ann/"), "--recursive")
+    s.s3.delete_object(**s.bucket, Key="copied")
+    restore(s.server, tmp_path / "backup")
+    assert s.keys() == ["copied", "lives on"]
+
+
 def test_repeated_values_are_erased_and_joint_ones_are_named(ends):
     s, _ = ends.new_bucket()
     for key, person in {"twice": "ann,ann", "joint": "bob, ann", "other": "anna,joann"}.items():
