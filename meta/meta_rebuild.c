@@ -34,6 +34,7 @@
 #include "meta/restore/going_back.h"
 #include "meta/restore/lost_revocations.h"
 #include "meta/restore/replay.h"
+#include "meta/restore/restore_rules.h"
 #include "meta/restore/revoked.h"
 #include "meta/restore/source.h"
 #include "meta/restore/survey.h"
@@ -345,9 +346,11 @@ int meta_set_aside(const char *dir, unsigned partitions, char **aside,
         return rc;
     }
     survey_add(&s, dir);
-    rc = keep_erasures(dir, &s, err);
+    if (restore_keeps(RESTORE_REJOIN, CHANGE_ERASURE)) {
+        rc = keep_erasures(dir, &s, err);
+    }
     survey_free(&s);
-    if (rc == 0) {
+    if (rc == 0 && restore_keeps(RESTORE_REJOIN, CHANGE_REVOCATION)) {
         rc = lost_revocations_keep(dir, err);
     }
     if (rc == 0) {
@@ -768,7 +771,7 @@ static int build(struct meta_rebuild *r, struct making *m, struct err *err)
     if (rc == 0) {
         rc = complete(r, m, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && restore_keeps(RESTORE_PLAIN, CHANGE_ERASURE)) {
         rc = keep_erasures(r->dir, &s, err);
     }
     survey_free(&s);

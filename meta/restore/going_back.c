@@ -9,6 +9,7 @@
 #include "meta/meta_groups.h"
 #include "meta/restore/carry.h"
 #include "meta/restore/replay.h"
+#include "meta/restore/restore_rules.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/erasures/meta_erase.h"
@@ -307,6 +308,12 @@ static int find_obstacles(struct going_back *g, struct visit *v, bool continues,
     return find_collected(&later->db, &made->db, &v->collected, err);
 }
 
+static bool keeps(const struct going_back *g, enum restore_change change)
+{
+    return restore_keeps(g->is_choice ? RESTORE_TO_MOMENT : RESTORE_PLAIN,
+                         change);
+}
+
 /* Later buckets and master keys are added along with the versions. */
 static int carry_over(struct going_back *g, enum adding adding,
                       unsigned partition, struct survivor *later,
@@ -316,19 +323,20 @@ static int carry_over(struct going_back *g, enum adding adding,
     uint64_t shadows = 0;
     int rc = 0;
 
-    if (adds) {
+    CHECK(!sqlite3_get_autocommit(made->db.sqlite));
+    if (adds && keeps(g, CHANGE_LOCKED_BUCKET)) {
         rc = carry_buckets(later, made, partition == 0 ? &g->buckets : &shadows,
                            err);
     }
     /* A choice is refused instead, so that it changes no rules unasked. */
-    if (rc == 0 && adds && !g->is_choice) {
+    if (rc == 0 && adds && keeps(g, CHANGE_BUCKET_LOCK)) {
         rc = carry_bucket_locks(later, made,
                                 partition == 0 ? &g->policies : &shadows, err);
     }
-    if (rc == 0 && adds) {
+    if (rc == 0 && adds && keeps(g, CHANGE_MASTER_KEY)) {
         rc = carry_master_keys(later, made, &g->keyless, err);
     }
-    if (rc != 0) {
+    if (rc != 0 || !keeps(g, CHANGE_VERSION_LOCK)) {
         return rc;
     }
     /* They would be unreadable, for which going_back_judge refuses a choice. */
@@ -376,7 +384,7 @@ static int compare(struct going_back *g, struct visit *v, unsigned partition,
         rc = carry_over(g, adding_from(v, continues), partition, later, made,
                         err);
     }
-    if (rc == 0 && partition == 0) {
+    if (rc == 0 && partition == 0 && keeps(g, CHANGE_DESTINATION)) {
         rc = carry_destinations(later, made, err);
     }
     if (rc != 0) {
@@ -415,6 +423,8 @@ int going_back_add(struct going_back *g, const char *dir, bool is_present,
     uint64_t erased = g->erased;
     int rc = 0;
 
+    CHECK(g->partitions > 0);
+    CHECK(strcmp(dir, g->made) != 0);
     /* Most catalogues say the same, so these findings are not added up. */
     g->erased = 0;
     g->was_refused = g->unlocked > 0;

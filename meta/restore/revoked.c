@@ -799,11 +799,18 @@ static int merge_ledgers(struct carrying *c)
     return rc == 0 ? revocation_merge(c->step.db, &c->facts, c->step.err) : rc;
 }
 
+static enum restore_mode mode_of(const struct survivors *r)
+{
+    return r->rebuild->revives_users ? RESTORE_REVIVING : RESTORE_PLAIN;
+}
+
 static int carry_all(struct carrying *c)
 {
     const struct site_items *things = &c->base.present;
-    int rc = revoke_devices(c);
+    int rc = 0;
 
+    /* A rename is the removal of a name too, so these go together. */
+    CHECK(restore_keeps(mode_of(c->from), CHANGE_USER_TERMS));
     /* Backwards, an account comes after its users. */
     for (size_t i = things->count; i-- > 0 && rc == 0;) {
         if (is_revoked(c, &things->list[i])) {
@@ -869,8 +876,12 @@ static int carry_into(const struct survivors *r, struct survivor *made,
     if (rc == 0) {
         rc = read_base(&c, made);
     }
+    if (rc == 0 && restore_keeps(mode_of(r), CHANGE_DEVICE_REVOKED)) {
+        rc = revoke_devices(&c);
+    }
     if (rc == 0) {
-        rc = r->rebuild->revives_users ? revive_all(&c) : carry_all(&c);
+        rc = restore_keeps(mode_of(r), CHANGE_REVOCATION) ? carry_all(&c)
+                                                          : revive_all(&c);
     }
     if (rc == 0) {
         rc = meta_apply_commit(&made->apply, err);
@@ -911,10 +922,10 @@ static int carry(const struct survivors *r, struct buf *report, struct err *err)
         survivor_close(&made);
     }
     free(dir);
-    if (rc != 0 || heir == NULL || r->rebuild->revives_users) {
+    if (rc != 0 || heir == NULL) {
         return rc;
     }
-    return withdrawn_carry(heir->dir, r->made, report, err);
+    return withdrawn_carry(mode_of(r), heir->dir, r->made, report, err);
 }
 
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,

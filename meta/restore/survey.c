@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "meta/meta_groups.h"
@@ -46,6 +47,8 @@ static void compare(struct survey *s, struct visit *v, unsigned partition,
     struct err err = {{0}};
     bool continues;
 
+    CHECK(partition < s->partitions);
+    CHECK(!v->foreign);
     if (partition == 0) {
         v->foreign = made != NULL && !survivor_is_related(old, made);
         v->empty = old->apply.state.applied == 0;

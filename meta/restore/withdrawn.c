@@ -24,6 +24,7 @@
 enum { NAME, FIRST_KEY, VALUE = 4, PARAMETERS = 10 };
 
 struct kind {
+    enum restore_change change;
     const char *what;
     bool everywhere; /* not only in the first partition */
     /* If it is NULL, @probe itself finds the narrower value. */
@@ -66,13 +67,14 @@ _Static_assert(META_CONFIG_POLICY == 3 && META_CONFIG_ACL == 4 &&
 #define SET_USES " SET uses = CAST(?4 AS INTEGER)"
 
 static const struct kind kinds[] = {
-    {"Bucket policies that keep later restrictions", false, narrow_policy,
-     SETTING(3)},
-    {"Bucket ACLs that keep later restrictions", false, narrow_bucket_acl,
-     SETTING(4)},
-    {"Public access blocks that keep later restrictions", false,
-     narrow_public_access, SETTING(6)},
-    {"Object ACLs that keep later restrictions",
+    {CHANGE_BUCKET_ACCESS, "Bucket policies that keep later restrictions",
+     false, narrow_policy, SETTING(3)},
+    {CHANGE_BUCKET_ACCESS, "Bucket ACLs that keep later restrictions", false,
+     narrow_bucket_acl, SETTING(4)},
+    {CHANGE_BUCKET_ACCESS, "Public access blocks that keep later restrictions",
+     false, narrow_public_access, SETTING(6)},
+    {CHANGE_BUCKET_ACCESS,
+     "Object ACLs that keep later restrictions",
      true,
      narrow_object_acl,
      VERSIONS("NULL, bucket, key, seq, attrs",
@@ -80,7 +82,8 @@ static const struct kind kinds[] = {
      VERSIONS("attrs", SAME_VERSION),
      {"UPDATE version SET attrs = ?4" SAME_VERSION,
       "UPDATE history SET attrs = ?4" SAME_VERSION}},
-    {"Identity providers that stay removed or keep later restrictions",
+    {CHANGE_PROVIDER,
+     "Identity providers that stay removed or keep later restrictions",
      false,
      narrow_provider,
      "SELECT NULL, name, 0, 0, policy FROM user WHERE name GLOB "
@@ -89,14 +92,16 @@ static const struct kind kinds[] = {
      "SELECT (SELECT policy FROM user WHERE name = ?1)",
      {"DELETE FROM user WHERE name = ?1 AND ?4 IS NULL",
       "UPDATE user SET policy = ?4 WHERE name = ?1"}},
-    {"Enrolment codes that stay used or cancelled",
+    {CHANGE_CODE_USED,
+     "Enrolment codes that stay used or cancelled",
      false,
      NULL,
      "SELECT name, code, 0, 0, uses FROM " CODES " WHERE code NOT NULL",
      USES_LEFT CODES " WHERE code = ?1",
      {"UPDATE device SET code = NULL, expires = 0 WHERE code = ?1",
       "UPDATE device_group" SET_USES " WHERE code = ?1"}},
-    {"Join tokens that stay used or revoked",
+    {CHANGE_CODE_USED,
+     "Join tokens that stay used or revoked",
      false,
      NULL,
      "SELECT NULL, hash, 0, 0, uses FROM token",
@@ -115,6 +120,7 @@ struct change {
 /* A partition's changes wait here, because an heir whose database is lost
  * borrows the new one while it is open (survivor.h). */
 struct work {
+    enum restore_mode mode;
     struct change *changes;
     size_t count;
     uint64_t totals[KINDS];
@@ -224,7 +230,8 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
     rc = meta_db_open(&made, made_path, META_DB_READER, err);
     if (rc == 0 && survivor_continues(&heir, &made)) {
         for (size_t i = 0; i < KINDS && rc == 0; i++) {
-            if (partition == 0 || kinds[i].everywhere) {
+            if ((partition == 0 || kinds[i].everywhere) &&
+                restore_keeps(w->mode, kinds[i].change)) {
                 rc = find_of_kind(w, i, &heir.db, &made, err);
             }
         }
@@ -308,13 +315,14 @@ static void print_total(struct work *w, size_t kind, struct buf *report)
     buf_char(report, '\n');
 }
 
-int withdrawn_carry(const char *heir, const char *made, struct buf *report,
-                    struct err *err)
+int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
+                    struct buf *report, struct err *err)
 {
-    struct work w = {.count = 0};
+    struct work w = {.mode = mode};
     bool exists = true;
     int rc = 0;
 
+    CHECK(strcmp(heir, made) != 0);
     for (unsigned partition = 0; exists && rc == 0; partition++) {
         char *from = meta_partition_dir(heir, partition);
         char *to = meta_partition_dir(made, partition);

@@ -8,13 +8,15 @@
 #ifndef GODWIT_META_WITHDRAWN_H
 #define GODWIT_META_WITHDRAWN_H
 
+#include "meta/restore/restore_rules.h"
+
 struct buf;
 struct err;
 
 /* Narrows the catalogue in the folder @made to what that in @heir allows too
  * (narrow.h), and appends lines for the operator to @report. It passes over
  * what it cannot read in @heir, which the survey reports. */
-int withdrawn_carry(const char *heir, const char *made, struct buf *report,
-                    struct err *err);
+int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
+                    struct buf *report, struct err *err);
 
 #endif

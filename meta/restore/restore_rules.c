@@ -1,0 +1,64 @@
+#include "meta/restore/restore_rules.h"
+
+#include "base/check.h"
+
+#define KEPT RESTORE_KEPT
+#define UNDONE RESTORE_UNDONE
+#define REFUSED RESTORE_REFUSED
+
+/* The outcomes are those of a plain restore, of one to a moment, of one that
+ * revives users, and of a rejoin. */
+static const struct restore_rule rules[CHANGE_KINDS] = {
+    [CHANGE_ERASURE] = {"Erasures and their receipts",
+                        {KEPT, KEPT, KEPT, KEPT}},
+    [CHANGE_VERSION_LOCK] = {"Retentions and legal holds, with the later "
+                             "versions that they protect",
+                             {KEPT, KEPT, KEPT, UNDONE}},
+    [CHANGE_BUCKET_LOCK] =
+        {"Object Lock, or a policy's holds and minimums, on an older bucket",
+         {KEPT, REFUSED, KEPT, UNDONE}},
+    [CHANGE_LOCKED_BUCKET] = {"New buckets with Object Lock or a policy, "
+                              "without their permissions and replication",
+                              {KEPT, KEPT, KEPT, UNDONE}},
+    [CHANGE_MASTER_KEY] = {"New master keys", {KEPT, KEPT, KEPT, UNDONE}},
+    [CHANGE_DESTINATION] =
+        {"The record of where a bucket has replicated to, for receipts",
+         {KEPT, KEPT, KEPT, UNDONE}},
+    [CHANGE_REVOCATION] =
+        {"Removals of users, groups, memberships and access keys",
+         {KEPT, KEPT, UNDONE, KEPT}},
+    [CHANGE_USER_TERMS] =
+        {"Their new names, secrets and policies, unless those only grant more",
+         {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_DEVICE_REVOKED] = {"Revocations of devices",
+                               {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_BUCKET_ACCESS] =
+        {"Restrictions by access policies, ACLs and public access blocks",
+         {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_PROVIDER] = {"Removals and restrictions of identity providers",
+                         {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_CODE_USED] =
+        {"Uses and revocations of enrolment codes and join tokens",
+         {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_OBJECT] = {"Other writes and deletions of objects and buckets",
+                       {UNDONE, UNDONE, UNDONE, UNDONE}},
+    [CHANGE_GRANT] = {"New users, keys, memberships, devices and grants",
+                      {UNDONE, UNDONE, UNDONE, UNDONE}},
+    [CHANGE_SETTING] = {"All other settings, such as ownership, rules, "
+                        "devices' rights, remotes, event targets and limits",
+                        {UNDONE, UNDONE, UNDONE, UNDONE}},
+    [CHANGE_HARDWARE] = {"New servers and drives",
+                         {UNDONE, UNDONE, UNDONE, UNDONE}},
+};
+
+const struct restore_rule *restore_rule_of(enum restore_change change)
+{
+    CHECK(change < CHANGE_KINDS);
+    return &rules[change];
+}
+
+bool restore_keeps(enum restore_mode mode, enum restore_change change)
+{
+    CHECK(mode < RESTORE_MODES);
+    return restore_rule_of(change)->outcomes[mode] == KEPT;
+}
