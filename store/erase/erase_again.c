@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -106,6 +107,8 @@ static int abort_uploads(struct store *store, const struct meta_erase *lost,
 
 static enum erase_again_mode mode_of(const struct request *r)
 {
+    CHECK(r->state == 0);
+    CHECK(!is_interim(r));
     if (!has_ended(r->lost->request.state)) {
         return ERASE_AGAIN_BLOCKED;
     }
@@ -224,6 +227,9 @@ static int see_selected(void *request, const struct meta_list_entry *e,
                                     e->modified_ms, e->order, o.body};
 
     (void)how;
+    /* Only a catalogue that was read in full shows what was deleted. */
+    CHECK(g->lost->evidence != LOST_IN_PART);
+    CHECK(lost_erasure_selects(r->lost));
     if (rc == 0 && lost_keeps(g->lost, &v)) {
         keep_hidden(g, &v);
     } else if (rc == 0 && lost_fact_of(g->lost, &v) == NULL) {
@@ -293,6 +299,7 @@ static int await_if_locked(struct store *store, const struct doomed *d,
     bool stays =
         rc == 0 && !o.is_marker && o.modified_ms == d->item.modified_ms;
 
+    CHECK(!d->item.unlocked);
     meta_object_free(&o);
     if (!stays) {
         return is_absent(rc) ? 0 : rc;
@@ -431,6 +438,7 @@ static int end_request(const struct request *r, struct err *err)
     struct meta *m = r->merge->store->meta;
     bool is_stale = !has_ended(lost->state) && lost->versions < r->versions;
 
+    CHECK(r->id % NUMBERS_APART == lost->id % NUMBERS_APART);
     if (has_ended(r->state) || is_stale) {
         return 0;
     }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
@@ -239,6 +240,8 @@ static int remove_erased(struct step *s, const struct command_erase_share *c,
     uint64_t names = 0;
     int rc = 0;
 
+    CHECK(v->there);
+    CHECK(v->modified_ms == item->modified_ms);
     /* The version's key does not protect bytes that are in another store. */
     if (item->how == META_ERASED_KEY) {
         rc = lookup_is_away(s->db, s->err, v->body, &away);
@@ -342,6 +345,7 @@ static int erase_into_ledger(struct step *s,
     bool stays = false;
     int rc = 0;
 
+    CHECK(r->state != META_ERASE_CANCELLED);
     if (v->there && !doomed.reveals) {
         rc = ledger_hide_older(s, bucket, &item->key, v, i, &stays);
     }

@@ -53,6 +53,8 @@ int ledger_note(struct step *s, uint64_t bucket,
     struct version_row current;
     int rc = 0;
 
+    /* An id without a bucket's name would stand for a body. */
+    CHECK(s->bucket_name.len > 0);
     if (item->reveals) {
         rc = step_version(s, bucket, &item->key, &current);
         fact.reveals = rc == 0 && current.there &&
