@@ -1328,6 +1328,7 @@ paths:
       summary: Join the site group of another cluster, or change this site's address; only root may
       parameters:
         - {name: report, in: query, description: "Without it, the answer has no members", schema: {type: boolean}}
+        - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, default: 15000}}
       requestBody:
         required: true
         content:
@@ -1403,6 +1404,8 @@ paths:
       operationId: AdminSiteInvite
       tags: [buckets]
       summary: "Between sites: accept the key of a cluster that joins"
+      parameters:
+        - {name: bucket, in: query, description: "Instead say which of its versions are erased, in binary; see docs/internals/WIRE.md", schema: {type: string}}
       requestBody:
         required: true
         content:

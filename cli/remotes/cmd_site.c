@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/json_write.h"
 #include "base/mem.h"
@@ -12,6 +13,10 @@
 #include "cli/remotes/remote_ca.h"
 #include "cli/remotes/remote_secret.h"
 #include "store/sites/site_group.h"
+
+/* A site that returns goes through all versions of the buckets with erasures.
+ */
+#define JOIN_TIMEOUT_MS 3600000
 
 struct options {
     struct cli_options common;
@@ -98,6 +103,7 @@ static void print_rotating(const struct json_node *json)
 
 static int join(const struct options *o, const char *url, struct err *err)
 {
+    struct cli_options patient = o->common;
     struct buf secret = {0}, body = {0};
     struct json_writer w;
     char *endpoint;
@@ -105,6 +111,9 @@ static int join(const struct options *o, const char *url, struct err *err)
 
     if (o->access_key == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--access-key is needed");
+    }
+    if (patient.answer_timeout_ms == 0) {
+        patient.answer_timeout_ms = JOIN_TIMEOUT_MS;
     }
     endpoint = cli_admin_endpoint(&o->common);
     w = json_write_start(&body);
@@ -117,7 +126,9 @@ static int join(const struct options *o, const char *url, struct err *err)
                         o->access_key, "secret", (const char *)secret.data,
                         "own_url", o->own_url != NULL ? o->own_url : endpoint));
         json_write_finish(&w);
-        rc = cli_show_post(&o->common, SITE_PATH, STRINGS("report", "true"),
+        rc = cli_show_post(&patient, SITE_PATH,
+                           STRINGS("report", "true", "erasures_timeout_ms",
+                                   DECIMAL(patient.answer_timeout_ms / 2)),
                            &body, print_joined, err);
     }
     buf_wipe(&secret);

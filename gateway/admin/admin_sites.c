@@ -7,13 +7,19 @@
 #include "cluster/ca_cert.h"
 #include "gateway/admin/admin.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/tls_auto.h"
 #include "meta/tables/replication/command_link.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
+#include "store/sites/site_erasures.h"
 #include "store/sites/site_group.h"
 #include "store/store.h"
+
+/* Most clients wait a minute for an answer. */
+#define ERASURES_DEFAULT_MS 15000
+#define ERASURES_MAX_MS 86400000
 
 static int show_error(struct request *r, int rc, const struct err *err)
 {
@@ -39,6 +45,7 @@ int admin_site(struct request *r, struct err *err)
 static int join(struct request *r, struct site_join j, struct err *err)
 {
     struct buf ca = {0}, own_ca = {0}, unasked = {0};
+    struct err missed = {{0}};
     /* Release 0.3.0 has promised an answer without members. */
     struct json_writer nowhere = json_write_start(&unasked);
     struct json_writer *report =
@@ -54,10 +61,17 @@ static int join(struct request *r, struct site_join j, struct err *err)
         buf_append(&own_ca, pem->data, pem->len);
         j.own_ca_guessed = true;
     }
+    j.erasures_missed = &missed;
     j.ca = (const char *)ca.data;
     j.own_ca = (const char *)own_ca.data;
     if (rc == 0) {
         rc = site_join(r->store, &j, report, err);
+    }
+    if (missed.text[0] != '\0' && report == r->json) {
+        notices_add(r,
+                    "this site may serve what the group has erased meanwhile, "
+                    "so repeat those erasures once it is synced (%s)",
+                    missed.text);
     }
     buf_free(&unasked);
     buf_free(&ca);
@@ -90,6 +104,11 @@ int admin_site_join(struct request *r, struct err *err)
                          "%s: must have 1 to %zu printable characters",
                          members[i].name, max[i]);
         }
+    }
+    if (rc == 0 &&
+        !request_param_u64(r, "erasures_timeout_ms", ERASURES_DEFAULT_MS, 0,
+                           ERASURES_MAX_MS, &j.erasures_timeout_ms)) {
+        return ADMIN_REPLIED;
     }
     return rc == 0 ? after_change(r, join(r, j, err), err) : rc;
 }
@@ -127,8 +146,26 @@ int admin_site_take(struct request *r, struct err *err)
         r, site_take(r->store, r->document.data, r->document.len, err), err);
 }
 
+static int answer_erasures(struct request *r, const char *bucket,
+                           struct err *err)
+{
+    int rc = site_erasures_answer(r->store, bucket, r->document.data,
+                                  r->document.len, &r->reply_body, err);
+
+    if (rc != 0) {
+        buf_clear(&r->reply_body);
+        return rc;
+    }
+    return admin_reply_raw(r, "application/octet-stream");
+}
+
 int admin_site_invite(struct request *r, struct err *err)
 {
+    const char *bucket = request_param(r, "bucket");
+
+    if (bucket != NULL) {
+        return answer_erasures(r, bucket, err);
+    }
     return after_change(
         r, site_invite(r->store, r->document.data, r->document.len, err), err);
 }

@@ -8,6 +8,7 @@
  * 2. The existing site checks that it can reach the joining cluster, and
  *    creates an access key for it.
  * 3. The joining cluster stores the list of sites, in one catalogue command.
+ *    If it returns, it first takes the group's erasures (site_erasures.h).
  *
  * Before step 3, no user, bucket or object has changed at any site. After step
  * 3, the job "sites" completes the join, even if servers crash.
@@ -23,6 +24,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct buf;
 struct err;
@@ -49,6 +51,10 @@ struct site_join {
     /* Nobody has said that @own_ca is right. A proxy or a second certificate
      * may answer at @own_url, so the system's CAs are tried too. */
     bool own_ca_guessed;
+    /* How long a cluster that returns may look for what the group has erased.
+     */
+    uint64_t erasures_timeout_ms;
+    struct err *erasures_missed; /* Output: why it may have missed some. */
 };
 /* Joins the group of another cluster, or forms a new group with that cluster.
  * If both are in one group already, all sites get @j->own_url as this site's
@@ -108,6 +114,10 @@ void site_clear_alarm(void);
  * this cluster has no remote configured for that site. */
 int site_client(struct store *store, const struct site *site,
                 struct s3_client **out, struct err *err);
+/* Creates a client that signs with the key of @site itself, and trusts @ca. */
+int site_connect_as_itself(struct store *store, const struct site *site,
+                           const char *ca, struct s3_client **out,
+                           struct err *err);
 /* Asks a site for its own status. The caller frees *@out. */
 int site_ask_status(struct s3_client *client, struct json_tree **out,
                     struct err *err);

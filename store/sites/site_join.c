@@ -20,6 +20,7 @@
 #include "meta/tables/users/revocation.h"
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
+#include "store/sites/site_erasures.h"
 #include "store/sites/site_group.h"
 #include "store/sites/site_ledger.h"
 #include "store/sites/site_rotation.h"
@@ -168,8 +169,9 @@ int site_offer(struct store *store, struct buf *out, struct err *err)
     return rc;
 }
 
-static int reach(struct store *store, const struct site *site, const char *ca,
-                 struct err *err)
+int site_connect_as_itself(struct store *store, const struct site *site,
+                           const char *ca, struct s3_client **out,
+                           struct err *err)
 {
     char *key = mem_printf(SITE_KEY_PREFIX "%s", site->id);
     const struct site_join j = {.url = site->url,
@@ -177,14 +179,22 @@ static int reach(struct store *store, const struct site *site, const char *ca,
                                 .access_key = key,
                                 .secret = site->secret,
                                 .ca = ca};
+    int rc = open_client(store, &j, "with --own-ca", ASK_MS, out, err);
+
+    free(key);
+    return rc;
+}
+
+static int reach(struct store *store, const struct site *site, const char *ca,
+                 struct err *err)
+{
     struct s3_client *client = NULL;
-    int rc = open_client(store, &j, "with --own-ca", ASK_MS, &client, err);
+    int rc = site_connect_as_itself(store, site, ca, &client, err);
 
     if (rc == 0) {
         rc = expect_site(client, site, err);
     }
     s3_client_free(client);
-    free(key);
     if (rc != 0 && strstr(err->text, HTTP_BAD_CERTIFICATE) != NULL) {
         return ERR_PRECONDITION; /* the message has the URL already */
     }
@@ -680,6 +690,11 @@ static int enter(struct joining *j, struct err *err)
     if (rc == 0 && introduce(j, &own, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "%s", j->asked.url);
         site_set_key(j->store, &own, false, NULL);
+    }
+    if (rc == 0 && j->returns) {
+        const struct site_return r = {j->store,   &j->asked,        j->client,
+                                      j->cluster, &j->here.present, &j->there};
+        site_erasures_take(&r, j->asked.erasures_missed);
     }
     if (j->here.has_ledger) {
         site_rotation_mark(&j->there, own.id, own.stamp, &j->first);

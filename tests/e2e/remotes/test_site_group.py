@@ -229,25 +229,42 @@ def test_only_root_changes_the_remote_of_a_site(sites, tmp_path):
 
 
 def test_what_was_erased_while_a_site_was_out_is_erased_there(sites):
-    """The ring has a random order. One of the two sites sends to the third, and one hears from it."""
+    """The join itself does that, whichever site has erased it, and also at a new address."""
     a, b, c = sites
-    erasers = {"erased-at-a": a, "erased-at-b": b}
+    erasers = {"at-a": a, "at-b": b}
+
+    def put(site, key, person):
+        made = site.s3.put_object(Bucket="shared", Key=f"out/{key}", Body=b"x", Metadata={"person": person})
+        return {"Bucket": "shared", "Key": f"out/{key}", "VersionId": made["VersionId"]}
 
     def left():
-        return [row[0] for row in c.content()["s3://shared"] if row[0] in erasers]
+        return [row[0] for row in c.content()["s3://shared"] if row[0].startswith("out/")]
 
-    for key, site in erasers.items():
-        site.s3.put_object(Bucket="shared", Key=key, Body=b"x")
+    deleted = [put(site, "deleted", person) for site in sites for person in erasers]
+    for person, site in erasers.items():
+        put(site, person, person)
+    put(a, "other", "other")
     settle(*sites)
     c.cli("site", "leave")
     eventually(lambda: c.admin("GET", "remotes")["remotes"] == [], timeout=120)
+    for person in erasers:
+        put(c, "absent", person)
     settle(a, b)
-    for key, site in erasers.items():
-        site.cli("erase", f"s3://shared/{key}", "--wait")
+    for version in deleted:
+        a.s3.delete_object(**version)
     settle(a, b)
-    c.join(a)
-    eventually(lambda: not left(), timeout=300, every=0.2)
+    for person, site in erasers.items():
+        site.cli("erase", "s3://shared", "--subject", f"person={person}", "--wait")
+    put(c, "later", "at-b")
+    settle(a, b)
+    c.line.close()
+    c.__init__(c.server)
+    c.cli("job", "pause", "sites")
+    assert c.join(a).stderr == b""
+    assert left() == ["out/later", "out/other"]
+    c.cli("job", "resume", "sites")
     settle(*sites)
+    assert left() == ["out/later", "out/other"]
 
 
 def test_a_site_that_has_left_keeps_its_data_and_hears_nothing_more(sites):
