@@ -54,10 +54,11 @@ static bool fail(struct reader *r, const char *why)
     return false;
 }
 
-static bool over(struct reader *r, const char *what)
+static bool over(struct reader *r, const char *what, size_t limit)
 {
     if (r->rc == 0) {
-        r->rc = err_set(r->err, ERR_LIMIT, "JSON: %s", what);
+        r->rc = err_set(r->err, ERR_LIMIT, "JSON: %s: the limit is %zu", what,
+                        limit);
     }
     return false;
 }
@@ -231,7 +232,7 @@ static bool new_node(struct reader *r, size_t *out)
     struct json_tree *t = r->tree;
 
     if (t->count == r->nodes_max) {
-        return over(r, "too many values");
+        return over(r, "too many values", r->nodes_max);
     }
     if (t->count == t->cap) {
         t->cap = t->cap == 0 ? 64 : t->cap * 2;
@@ -347,10 +348,10 @@ static bool read_by_kind(struct reader *r, size_t node, unsigned depth)
 
 static bool read_value(struct reader *r, size_t node, unsigned depth)
 {
-    size_t start;
+    size_t start, depth_max = r->lax ? LAX_DEPTH_MAX : JSON_TREE_DEPTH_MAX;
 
-    if (depth > (r->lax ? LAX_DEPTH_MAX : JSON_TREE_DEPTH_MAX)) {
-        return over(r, "nested too deeply");
+    if ((size_t)depth > depth_max) {
+        return over(r, "nested too deeply", depth_max);
     }
     blanks(r);
     start = r->at;

@@ -51,6 +51,10 @@ static int add_name(struct tls_auto *t, const char *name)
         }
     }
     if (t->name_count == PKI_NAMES_MAX) {
+        log_errf(
+            LOG_WARN, "the certificate lacks a name",
+            "%s: it has the limit of %d names; those of --tls-name come first",
+            name, PKI_NAMES_MAX);
         return ERR_LIMIT;
     }
     t->names[t->name_count++] = mem_strdup(name);
@@ -117,8 +121,8 @@ static int collect_names(struct tls_auto *t, struct err *err)
             free(listen);
             return err_set(err, rc,
                            "tls-name: %s is not an IP address or a host name, "
-                           "or there are too many names",
-                           o->tls_name.items[i]);
+                           "or there are more than %d names",
+                           o->tls_name.items[i], PKI_NAMES_MAX);
         }
     }
     add_name(t, "localhost");

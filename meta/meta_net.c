@@ -12,6 +12,7 @@
 #include "base/wire.h"
 #include "meta/command/command.h"
 #include "meta/command/command_batch.h"
+#include "meta/command/command_refusal.h"
 #include "meta/db/meta_era.h"
 #include "meta/format.h"
 #include "meta/meta_net_internal.h"
@@ -217,7 +218,7 @@ static bool take_answers(struct meta_entry *e, const struct buf *head)
             memcpy(p->codes, codes, len);
         }
         if (p->status != 0) {
-            err_set(&p->err, p->status, "%s", err_text(p->status));
+            command_refusal(p->command, p->command_len, p->status, &p->err);
         }
     }
     if (r.left > 0) {

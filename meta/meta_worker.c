@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/metrics.h"
+#include "meta/command/command_refusal.h"
 #include "meta/db/db_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_era.h"
@@ -80,7 +81,7 @@ static int apply_one(struct meta *m, struct meta_entry *e, struct err *err)
         p->body = m->results[i].body;
         p->version = m->results[i].version;
         if (p->status != 0) {
-            err_set(&p->err, p->status, "%s", err_text(p->status));
+            command_refusal(p->command, p->command_len, p->status, &p->err);
         }
     }
     return 0;

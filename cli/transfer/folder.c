@@ -107,8 +107,9 @@ static int walk(struct folder_walk *w, const char *folder, size_t root_len,
     int rc;
 
     if (depth == FOLDER_DEPTH_MAX) {
-        return err_set(err, ERR_LIMIT, "folders are nested too deeply: %s",
-                       folder);
+        return err_set(err, ERR_LIMIT,
+                       "folders are nested more than %d deep: %s",
+                       FOLDER_DEPTH_MAX, folder);
     }
     if (d == NULL) {
         return err_errno(err, "%.*s", shown, folder);

@@ -135,7 +135,10 @@ int intake_meta_write(struct buf *b, const struct intake_what *what,
         code = put_pair(b, name, value, err);
     }
     if (code == 0 && (bytes > METADATA_BYTES_MAX || b->len > SPOOL_META_MAX)) {
-        code = err_set(err, ERR_LIMIT, "the metadata is too long");
+        code = err_set(err, ERR_LIMIT,
+                       "the metadata is too long: the limit is %d bytes, or %d "
+                       "with other headers",
+                       METADATA_BYTES_MAX, SPOOL_META_MAX);
     }
     return code;
 }

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/config.h"
 #include "base/err.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "edge-agent/intake/redact.h"
@@ -66,9 +67,14 @@ static int give_up(struct redact_stream *r, int code, const struct err *why,
     }
     if (r->why.text[0] == '\0') {
         /* The parser's message may quote the content, and this is logged. */
-        err_set(&r->why, code, "%s",
-                code == ERR_LIMIT ? "a JSON value is too large or too deep"
-                                  : "the content is not valid JSON");
+        if (code == ERR_LIMIT) {
+            err_set(&r->why, code,
+                    "a JSON value is too large or too deep (over %u bytes or "
+                    "%d levels)",
+                    REDACT_RECORD_MAX, JSON_TREE_DEPTH_MAX);
+        } else {
+            err_set(&r->why, code, "the content is not valid JSON");
+        }
     }
     buf_append(out, r->value.data, r->value.len);
     buf_clear(&r->value);

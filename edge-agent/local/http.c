@@ -328,8 +328,12 @@ static size_t take_head(struct connection *c, const uint8_t *p, size_t len)
 
     if (end == 0 || end > HTTP_HEAD_MAX) {
         if (len >= HTTP_HEAD_MAX) {
+            struct err why;
+
+            err_set(&why, 0, "the headers are longer than %d bytes",
+                    (int)HTTP_HEAD_MAX);
             c->answered = false;
-            refuse(c, 431, "the headers are too long");
+            refuse(c, 431, why.text);
             return len;
         }
         return 0;

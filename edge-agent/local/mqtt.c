@@ -552,8 +552,12 @@ static bool take(struct mqtt *m)
         } else if (used > 0 && m->phase < SUBSCRIBE) {
             fail(m, "the broker sent an unexpected packet");
         } else if (used > 0 && p.bytes_left > MQTT_MESSAGE_MAX) {
+            struct err why;
+
+            err_set(&why, 0, "the message is longer than %u bytes",
+                    MQTT_MESSAGE_MAX);
             m->skip = p.bytes_left;
-            refuse(m, &p, "the message is too long");
+            refuse(m, &p, why.text);
         } else if (used > 0 && m->in.len - used >= p.bytes_left) {
             take_message(m, &p, m->in.data + used);
             used += p.bytes_left;

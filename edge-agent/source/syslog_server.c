@@ -23,6 +23,8 @@
 #define SCHEME_LEN (sizeof "udp://" - 1)
 #define DATAGRAMS_AT_ONCE 256 /* then other work has its turn */
 #define CLOSING_ROUNDS_MAX 16
+#define CROWDED "too many connections: syslog takes at most 64"
+_Static_assert(SYSLOG_CONNECTIONS_MAX == 64, "CROWDED names the limit");
 #define FLAGS (SOCK_NONBLOCK | SOCK_CLOEXEC)
 
 struct syslog_server {
@@ -129,7 +131,7 @@ static bool accept_one(struct syslog_server *s)
         return false;
     }
     if (s->connection_count == SYSLOG_CONNECTIONS_MAX) {
-        lines_reject(s->lines, "too many syslog connections");
+        lines_reject(s->lines, CROWDED);
         close(fd);
         return true;
     }
@@ -279,7 +281,7 @@ void syslog_server_outages(const struct syslog_server *s, struct outages *out)
             out, "syslog", s->address,
             "the socket file was deleted or replaced; restart the agent");
     } else if (s->connection_count == SYSLOG_CONNECTIONS_MAX) {
-        outages_add(out, "syslog", s->address, "too many connections");
+        outages_add(out, "syslog", s->address, CROWDED);
     }
 }
 

@@ -379,9 +379,10 @@ static int write_user(struct iam_call *c)
 
     iam_merge_write(&c->record, c->found.policy, c->r->time_ms, &text);
     if (text.len > META_USER_POLICY_MAX) {
-        reply_error(c->r, S3_LimitExceeded,
-                    "Maximum policy size exceeded for %s %s", c->kind->type,
-                    c->name);
+        reply_error(
+            c->r, S3_LimitExceeded,
+            "Maximum policy size exceeded for %s %s: the limit is %d bytes",
+            c->kind->type, c->name, META_USER_POLICY_MAX);
         buf_free(&text);
         return ERR_LIMIT;
     }

@@ -313,8 +313,13 @@ bool iam_call_row(struct iam_call *c, const struct iam_sort *kind,
                   "any of _+=,.@-");
     }
     if (strlen(prefix) + strlen(name) > META_USER_MAX) {
-        return iam_call_refuse_value(
-            c, field, "Member is too long when combined with the account name");
+        struct err why;
+
+        err_set(&why, 0,
+                "Member is too long when combined with the account name: the "
+                "limit is %zu characters",
+                META_USER_MAX - strlen(prefix));
+        return iam_call_refuse_value(c, field, why.text);
     }
     strcpy(row, prefix);
     strcat(row, name);

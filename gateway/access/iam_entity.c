@@ -79,7 +79,7 @@ static bool is_named(struct iam_call *c, const char *name, int rc,
         reply_error(c->r, S3_EntityAlreadyExists,
                     "%s with name %s already exists.", c->kind->name, name);
     } else if (rc == ERR_LIMIT) {
-        reply_error(c->r, S3_LimitExceeded, "%s: too long", name);
+        reply_error(c->r, S3_LimitExceeded, "%s: %s", name, err->text);
     } else if (rc != 0) {
         reply_err(c->r, rc, err);
     }
@@ -138,8 +138,10 @@ static bool remember_password(struct iam_call *c)
     snprintf(entry, sizeof entry, USER_KEYS_FORMER "%s", key.access_key);
     meta_key_free(&key);
     if (is_password && !iam_list_put(&c->record.about, entry, "")) {
-        return reply_refuse(c->r, S3_LimitExceeded,
-                            "the user has too many tags and former names");
+        return reply_refuse(
+            c->r, S3_LimitExceeded,
+            "the user has too many tags and former names: the limit is %d",
+            IAM_LIST_MAX);
     }
     return rc == ERR_NOT_FOUND || request_ok(c->r, rc, &err);
 }

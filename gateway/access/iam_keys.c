@@ -56,9 +56,9 @@ bool iam_create_key(struct iam_call *c)
                                c->action->name);
     }
     if (rc == 0 && keys >= IAM_LIST_MAX) {
-        return iam_call_refuse(c, S3_LimitExceeded,
-                               "Cannot exceed quota for AccessKeysPerUser%s",
-                               "");
+        return reply_refuse(c->r, S3_LimitExceeded,
+                            "Cannot exceed quota for AccessKeysPerUser: %d",
+                            IAM_LIST_MAX);
     }
     if (rc == 0) {
         rc = user_keys_add(c->r, c->row, "", "", &key, &err);
@@ -142,8 +142,9 @@ bool iam_update_key(struct iam_call *c)
         return true;
     }
     return iam_list_put(&c->record.inactive, id, "") ||
-           iam_call_refuse(c, S3_LimitExceeded, "%s: too many",
-                           "inactive keys");
+           reply_refuse(c->r, S3_LimitExceeded,
+                        "a user can have at most %d inactive keys",
+                        IAM_LIST_MAX);
 }
 
 bool iam_list_keys(struct iam_call *c)

@@ -44,7 +44,9 @@ bool iam_put_policy(struct iam_call *c)
     }
     return iam_check_document(c, text) &&
            (iam_list_put(&c->record.policies, name, text) ||
-            iam_call_refuse(c, S3_LimitExceeded, "%s: too many", "policies"));
+            reply_refuse(c->r, S3_LimitExceeded,
+                         "%s can have at most %d inline policies", c->name,
+                         IAM_LIST_MAX));
 }
 
 /* False: a reply was made. */
@@ -96,8 +98,9 @@ bool iam_attach_policy(struct iam_call *c)
 
     return iam_is_policy(c, arn) &&
            (iam_list_put(&c->record.attached, arn, "") ||
-            iam_call_refuse(c, S3_LimitExceeded, "%s: too many",
-                            "attached policies"));
+            reply_refuse(c->r, S3_LimitExceeded,
+                         "%s can have at most %d attached policies", c->name,
+                         IAM_LIST_MAX));
 }
 
 bool iam_detach_policy(struct iam_call *c)

@@ -97,8 +97,9 @@ static bool take_one(struct iam_call *c, const char *field, const char *prefix,
     }
     snprintf(name, sizeof name, "%s%s", prefix, value);
     return iam_list_put(&c->record.about, name, "") ||
-           iam_call_refuse(c, S3_LimitExceeded, "%s: too many clients",
-                           c->name);
+           reply_refuse(c->r, S3_LimitExceeded,
+                        "%s can have at most %d clients, thumbprints and tags",
+                        c->name, IAM_LIST_MAX);
 }
 
 static bool take_list(struct iam_call *c, const char *list, const char *prefix)

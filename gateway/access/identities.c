@@ -181,7 +181,9 @@ int identities_row(const struct iam_sort *kind, const char *account,
     if (snprintf(row, META_USER_MAX + 1, "%s/%s%s", account, kind->row, name) >
         META_USER_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "name: is too long when combined with the account name");
+                       "name: is too long when combined with the account name: "
+                       "the limit for both is %zu characters",
+                       META_USER_MAX - 1 - strlen(kind->row));
     }
     return 0;
 }

@@ -62,10 +62,11 @@ static int replace_policy(struct request *r, const struct meta_bucket *b,
     const struct buf read = {.data = old->value, .len = old->len};
 
     if (text->len > IAM_RESOURCE_BYTES_MAX) {
-        return err_set(err, ERR_LIMIT,
-                       "the policy of the bucket %s names this user or role, "
-                       "and is too long to be changed; edit it first",
-                       b->name);
+        return err_set(
+            err, ERR_LIMIT,
+            "the policy of the bucket %s names this user or role, "
+            "and would exceed %d bytes if it were changed; edit it first",
+            b->name, IAM_RESOURCE_BYTES_MAX);
     }
     if (meta_format(r->store->meta) < META_FORMAT_ACCOUNTS) {
         COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(b->name),

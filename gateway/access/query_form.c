@@ -55,8 +55,11 @@ static enum s3_error take_field(const char *p, size_t len, struct query_form *f,
     } else if (query_form_value(f, name) != NULL) {
         e = query_form_invalid(err, name, "Member must be given once");
     } else if (f->count == QUERY_FORM_MAX) {
-        e = query_form_invalid(err, "body",
-                               "The request has too many parameters");
+        struct err why;
+
+        err_set(&why, 0, "The request has more than %d parameters",
+                QUERY_FORM_MAX);
+        e = query_form_invalid(err, "body", why.text);
     } else {
         f->fields[f->count++] = (struct query_field){name, value};
         return S3_OK;

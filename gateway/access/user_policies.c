@@ -21,7 +21,9 @@ int user_policies_set_own(struct iam_record *record, void *text,
     iam_list_remove(&record->policies, USER_POLICIES_OWN);
     if (policy[0] != '\0' &&
         !iam_list_put(&record->policies, USER_POLICIES_OWN, policy)) {
-        return err_set(err, ERR_LIMIT, "policy: there are too many policies");
+        return err_set(err, ERR_LIMIT,
+                       "policy: the limit of %d inline policies is reached",
+                       IAM_LIST_MAX);
     }
     return 0;
 }
@@ -37,7 +39,9 @@ int user_policies_attach(struct request *r, const char *account,
     while (rc == 0 && (name = strtok_r(rest, ",", &rest)) != NULL) {
         rc = identities_policy_arn(r, account, name, arn, err);
         if (rc == 0 && !iam_list_put(&record->attached, arn, "")) {
-            rc = err_set(err, ERR_LIMIT, "attach: too many policies");
+            rc = err_set(err, ERR_LIMIT,
+                         "attach: at most %d policies can be attached",
+                         IAM_LIST_MAX);
         }
     }
     free(names);

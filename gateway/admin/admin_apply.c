@@ -242,7 +242,9 @@ static int set_policy(struct iam_record *record, void *text, struct err *err)
     buf_free(&stored);
     return fits ? 0
                 : err_set(err, ERR_LIMIT,
-                          "policy: the user's policies would be too large");
+                          "policy: the user's policies would exceed the limit "
+                          "of %d policies or %d bytes",
+                          IAM_LIST_MAX, META_USER_POLICY_MAX);
 }
 
 static int apply_record(struct item *it, struct err *err)

@@ -160,9 +160,10 @@ int admin_device_group_replace(struct request *r, const char *name,
 
     if (defaults->len > META_DEVICE_SETTINGS_MAX) {
         return err_set(err, ERR_LIMIT,
-                       "the device group's settings would be too large; "
+                       "the device group's settings would exceed %d bytes; "
                        "shorten its prefix or the object keys of its releases "
-                       "and parcels");
+                       "and parcels",
+                       META_DEVICE_SETTINGS_MAX);
     }
     if (old != NULL && meta_knows_updates(r->store->meta)) {
         COMMAND(&r->command, DEVICE_GROUP_IF, .group = g,

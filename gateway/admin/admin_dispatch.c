@@ -102,7 +102,9 @@ bool admin_read_slice(struct request *r, struct key_slice *out)
 {
     *out = (struct key_slice){.after = request_param(r, "slice-after")};
     if (out->after != NULL && strlen(out->after) > META_KEY_MAX) {
-        return reply_refuse(r, S3_InvalidArgument, "slice-after: is too long");
+        return reply_refuse(r, S3_InvalidArgument,
+                            "slice-after: is longer than %d bytes",
+                            META_KEY_MAX);
     }
     return request_param_u64(r, "slice", 0, 1, INT64_MAX, &out->versions);
 }

@@ -409,7 +409,10 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
         strlen(e->value) > META_ERASE_VALUE_MAX ||
         strlen(e->reason) > META_ERASE_REASON_MAX) {
         return err_set(err, ERR_BAD_INPUT,
-                       "key, field, value or reason is too long");
+                       "key, field, value or reason is too long: their limits "
+                       "are %d, %d, %d and %d bytes",
+                       META_KEY_MAX, META_ERASE_FIELD_MAX, META_ERASE_VALUE_MAX,
+                       META_ERASE_REASON_MAX);
     }
     if (e->key[0] != '\0') {
         e->selector = META_ERASE_KEY;

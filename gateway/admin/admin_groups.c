@@ -356,8 +356,10 @@ int admin_group_remove(struct request *r, struct err *err)
     int rc;
 
     if (name[0] == '\0' || strlen(name) > META_USER_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "name: the group's name is missing or too long");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "name: the group's name is missing or longer than %d characters",
+            META_USER_MAX);
     }
     rc = check_meant(r, name);
     if (rc == 0) {

@@ -136,7 +136,10 @@ static int show_key_error(struct request *r, const char *name, int rc)
             return admin_refuse(r, S3_PreconditionFailed, "%s: is disabled",
                                 name);
         case ERR_LIMIT:
-            return admin_refuse(r, S3_PreconditionFailed, "too many keys");
+            return admin_refuse(
+                r, S3_PreconditionFailed,
+                "the limit of %d versions of master keys is reached",
+                META_MASTER_KEYS_MAX);
         default:
             return rc;
     }

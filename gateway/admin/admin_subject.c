@@ -181,7 +181,8 @@ int admin_subject(struct request *r, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "value: is missing");
     }
     if (strlen(request_param_text(r, "prefix")) > META_KEY_MAX) {
-        return err_set(err, ERR_BAD_INPUT, "prefix: is too long");
+        return err_set(err, ERR_BAD_INPUT, "prefix: is longer than %d bytes",
+                       META_KEY_MAX);
     }
     if (subject.field == NULL) {
         subject.field = field;

@@ -401,7 +401,8 @@ static int make_command(struct round *w, const struct meta_device *d,
     if (rc == 0 && settings->len > META_DEVICE_SETTINGS_MAX) {
         rc = err_set(err, ERR_LIMIT,
                      "policy: the policy and the device's other settings are "
-                     "too long together");
+                     "longer than %d bytes together",
+                     META_DEVICE_SETTINGS_MAX);
     }
     if (rc == 0 && (*version != 0 || strcmp(group, present) != 0)) {
         const struct command_device next = {

@@ -363,9 +363,11 @@ int device_row_make(struct store *store, const struct device_terms *t,
     }
     json_write_finish(&w);
     if (out->settings.len > META_DEVICE_SETTINGS_MAX) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "recipients: the recipients and the device's policy "
-                       "together exceed the size limit; use fewer recipients");
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "recipients: the recipients and the device's policy "
+            "together exceed the size limit of %d bytes; use fewer recipients",
+            META_DEVICE_SETTINGS_MAX);
     }
     return 0;
 }

@@ -86,7 +86,8 @@ static int note(struct iam_record *record, const char *name, const char *text,
 {
     return iam_list_put(&record->about, name, text)
                ? 0
-               : err_set(err, ERR_LIMIT, "it has too many tags");
+               : err_set(err, ERR_LIMIT,
+                         "it has more than %d tags and settings", IAM_LIST_MAX);
 }
 
 static int disable(struct iam_record *record, void *unused, struct err *err)

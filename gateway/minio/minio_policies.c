@@ -52,7 +52,8 @@ static int replace_versions(struct iam_record *record, void *arg,
                ? 0
                : err_set(err, ERR_LIMIT,
                          "the policy has too many versions and tags to store "
-                         "another version");
+                         "another version: the limit is %d",
+                         IAM_LIST_MAX);
 }
 
 int minio_add_policy(struct minio_call *c, struct err *err)
@@ -252,7 +253,8 @@ static int add_name(struct minio_call *c, struct association *a,
         a->how == DETACH ? 0 : identities_policy_arn(c->r, "", name, arn, err);
 
     if (rc == 0 && !iam_list_put(&a->policies, name, arn)) {
-        rc = err_set(err, ERR_LIMIT, "policies: there are too many");
+        rc = err_set(err, ERR_LIMIT, "policies: there are more than %d",
+                     IAM_LIST_MAX);
     }
     return minio_found(c, &iam_policies, rc);
 }
@@ -297,8 +299,9 @@ static int associate(struct iam_record *record, void *arg, struct err *err)
             iam_list_remove(&record->attached, there);
         } else if (!iam_list_put(&record->attached, p->text, "")) {
             return err_set(err, ERR_LIMIT,
-                           "policies: the user or group would have too many "
-                           "policies attached");
+                           "policies: the user or group would have more than "
+                           "%d policies attached",
+                           IAM_LIST_MAX);
         }
         iam_list_put(&a->changed, p->name, "");
     }

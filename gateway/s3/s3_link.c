@@ -382,7 +382,9 @@ static bool keep_extensions(struct linking *l)
     s3_replication_free(&l->rules);
     return (l->value->len <= META_CONFIG_MAX &&
             s3_replication_read(l->value->data, l->value->len, &l->rules)) ||
-           refuse(l, "the document is too long");
+           reply_refuse(l->request, S3_InvalidRequest,
+                        "the document is too long: at most %d bytes",
+                        META_CONFIG_MAX);
 }
 
 /* Other clients would not show the result, so they are spared the trials. */

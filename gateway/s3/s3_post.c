@@ -260,7 +260,10 @@ bool s3_post_fields(struct request *r, struct s3_form *f,
                     struct s3_form_limits *limits)
 {
     if (!s3_form_expand(f)) {
-        return reply_refuse(r, S3_MaxPostPreDataLengthExceeded, NULL);
+        return reply_refuse(r, S3_MaxPostPreDataLengthExceeded,
+                            "%s The limit is %d bytes.",
+                            s3_error_message(S3_MaxPostPreDataLengthExceeded),
+                            S3_FORM_FIELDS_BYTES_MAX);
     }
     /* Who may put is judged by the key and the headers that the fields are. */
     return check_bytes(r, f) && check_once(r, f) && set_key(r, f) &&

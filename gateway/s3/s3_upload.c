@@ -57,7 +57,10 @@ static bool parse_length(struct request *r, struct s3_upload *u)
     if (u->declared > S3_PUT_MAX &&
         !(s3_sse_is_replica(r) &&
           u->declared <= sse_sealed_bytes(S3_PUT_MAX))) {
-        return reply_refuse(r, S3_EntityTooLarge, NULL);
+        return reply_refuse(r, S3_EntityTooLarge,
+                            "%s The limit for one request is %llu bytes.",
+                            s3_error_message(S3_EntityTooLarge),
+                            (unsigned long long)S3_PUT_MAX);
     }
     return true;
 }
@@ -409,6 +412,27 @@ static void refuse_body(struct s3_upload *u, enum s3_error error)
     u->bad_error = error;
 }
 
+static void refuse_form(struct s3_upload *u)
+{
+    size_t fields = 0;
+
+    refuse_body(u, S3_MalformedPOSTRequest);
+    s3_form_fields(u->form, &fields);
+    if (fields == S3_FORM_FIELDS_MAX) {
+        err_wrap(&u->body_err, 0, "a form has at most %d fields",
+                 S3_FORM_FIELDS_MAX);
+    }
+}
+
+static void refuse_over_limit(struct s3_upload *u, enum s3_error error,
+                              uint64_t max_bytes)
+{
+    u->bad_body =
+        err_set(&u->body_err, ERR_BAD_INPUT, "%s The limit is %llu bytes.",
+                s3_error_message(error), (unsigned long long)max_bytes);
+    u->bad_error = error;
+}
+
 /* Bytes of a form. False: a reply was made. */
 static bool feed_form(struct s3_upload *u, const char *data, size_t *used,
                       uint8_t *out, size_t room, size_t *made)
@@ -427,17 +451,18 @@ static bool feed_form(struct s3_upload *u, const char *data, size_t *used,
             u->form_ended = true;
             break;
         case S3_FORM_TOO_LONG:
-            refuse_body(u, S3_MaxPostPreDataLengthExceeded);
+            refuse_over_limit(u, S3_MaxPostPreDataLengthExceeded,
+                              S3_FORM_FIELDS_BYTES_MAX);
             break;
         case S3_FORM_BAD:
-            refuse_body(u, S3_MalformedPOSTRequest);
+            refuse_form(u);
             break;
         default:
             break;
     }
     if (u->bad_body == 0 && u->received + *made > u->limits.max_bytes &&
         s3_form_has_file(u->form)) {
-        refuse_body(u, S3_EntityTooLarge);
+        refuse_over_limit(u, S3_EntityTooLarge, u->limits.max_bytes);
         *made = 0;
     }
     return true;
@@ -477,7 +502,7 @@ void s3_upload_data(struct request *r, const char *data, size_t *len)
                 break;
             }
         } else if (room == 0) { /* of one without a length */
-            refuse_body(u, S3_EntityTooLarge);
+            refuse_over_limit(u, S3_EntityTooLarge, u->declared);
         } else {
             used = made = left < room ? left : room;
             memcpy(out, data, made);

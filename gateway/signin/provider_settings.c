@@ -160,9 +160,10 @@ static int take_clients(const struct json_node *list, struct record_row *p,
         char *name = mem_printf(WEB_CLIENT "%s", n->text);
         if (n->kind != JSON_STRING || n->text[0] == '\0' ||
             strlen(n->text) > WEB_CLIENT_MAX || !iam_list_put(l, name, "")) {
-            rc = err_set(
-                err, ERR_BAD_INPUT,
-                "there are too many entries, or one is empty or too long");
+            rc = err_set(err, ERR_BAD_INPUT,
+                         "there are more than %d entries, or one is empty or "
+                         "longer than %d bytes",
+                         IAM_LIST_MAX, WEB_CLIENT_MAX);
         }
         free(name);
     }
@@ -428,9 +429,11 @@ static int take_policies(const struct store *store, const char *policies,
                          struct buf *out, struct err *err)
 {
     char *name;
-    int rc = strlen(policies) > PROVIDER_RULE_MAX
-                 ? err_set(err, ERR_BAD_INPUT, "the list is too long")
-                 : 0;
+    int rc =
+        strlen(policies) > PROVIDER_RULE_MAX
+            ? err_set(err, ERR_BAD_INPUT, "the list is longer than %d bytes",
+                      PROVIDER_RULE_MAX)
+            : 0;
 
     buf_str(out, "");
     while (rc == 0 && (name = provider_list_next(&policies)) != NULL) {

@@ -258,7 +258,9 @@ static int read_older(struct review *r, struct err *err)
         }
         if (r->older.len > OLDER_BYTES_MAX) {
             rc = err_set(err, ERR_LIMIT,
-                         "resource: has too many different ACLs");
+                         "resource: has too many different ACLs: the limit is "
+                         "%d bytes of them",
+                         OLDER_BYTES_MAX);
         }
         buf_free(&acl);
     }

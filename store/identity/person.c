@@ -147,7 +147,9 @@ int person_claims(const struct record_row *p, const char *subject,
     }
     if (strlen(grant) >= sizeof g->items) {
         return err_set(err, ERR_DENIED,
-                       "too many rules and policies apply to %.128s", login);
+                       "too many rules and policies apply to %.128s: their "
+                       "names exceed %zu bytes",
+                       login, sizeof g->items - 1);
     }
     out->kind = SESSION_PERSON;
     strcpy(g->items, grant);
