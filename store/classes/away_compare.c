@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
+#include "meta/tables/classes/away_slice.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/objects/meta_manifests.h"
@@ -39,6 +40,7 @@ struct comparison {
     uint64_t unknown; /* such pieces that were left alone */
     uint64_t lost;    /* runs that were newly found to be missing */
     uint64_t damaged; /* runs that are known to be damaged, and look whole */
+    uint8_t read_id[META_AWAY_ID]; /* of the last of them that was read */
 
     /* Of one partition: */
     struct meta *one;
@@ -249,7 +251,7 @@ static bool goes_on(void *job, uint64_t bytes)
 /* Whatever fails here leaves the bytes recorded as damaged. */
 static bool read_if_damaged(void *arg, const void *manifest, size_t len)
 {
-    const struct comparison *c = arg;
+    struct comparison *c = arg;
     const struct away_pace pace = {goes_on, c->job};
     enum meta_away_loss loss;
     struct err err = {{0}};
@@ -257,11 +259,15 @@ static bool read_if_damaged(void *arg, const void *manifest, size_t len)
     int rc;
 
     if (!command_away_decode(manifest, len, &a) || !a.sealed ||
+        memcmp(a.id, c->read_id, sizeof a.id) == 0 ||
         strcmp(a.place, c->class->name) != 0 ||
         away_loss_get(c->store, &a, &loss, NULL) != 0 ||
         loss != META_AWAY_DAMAGED) {
         return job_goes_on(c->job);
     }
+    /* One good slice says nothing about the others. */
+    away_slice_widen(&a);
+    memcpy(c->read_id, a.id, sizeof a.id);
     rc = away_get_check(c->store, &a, 0, a.bytes, &pace, &err);
     rc = rc == 0 ? away_loss_set(c->store, &a, META_AWAY_INTACT, &err) : rc;
     if (rc != 0 && rc != ERR_CORRUPT && rc != ERR_CLOSED) {

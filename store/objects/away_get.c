@@ -4,13 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
+#include "meta/tables/classes/away_slice.h"
 #include "object/object_bytes.h"
 #include "store/keys/master_keys.h"
 #include "store/objects/away.h"
@@ -30,10 +33,11 @@
 
 struct away_get {
     struct store *store;
-    struct meta_away a;
+    struct meta_away a; /* the whole, if a slice is read */
     uint8_t wrapped[WRAPPED];
     enum away_reader reader;
     uint64_t at, left;          /* the bytes that are still to be fetched */
+    uint64_t next, due;         /* the bytes that are still to be returned */
     struct s3_client *client;   /* NULL before the first request */
     struct aead_stream *stream; /* for sealed bytes */
     bool hashing;               /* all bytes are read, and their MD5 is known */
@@ -87,8 +91,6 @@ static bool has_etag(const struct s3_info *info, const char *etag)
 static int check_head(void *arg, const struct s3_info *info, struct err *err)
 {
     const struct fetch *f = arg;
-    const char *range = http_response_header(&info->response, "content-range");
-    char wanted[48];
 
     if (info->size != f->object_bytes) {
         return err_set(err, ERR_MISMATCH,
@@ -100,12 +102,7 @@ static int check_head(void *arg, const struct s3_info *info, struct err *err)
         return err_set(err, ERR_MISMATCH,
                        "the remote's copy no longer has the ETag %s", f->etag);
     }
-    snprintf(wanted, sizeof wanted, "bytes %llu-",
-             (unsigned long long)f->get.offset);
-    return range == NULL || text_starts(range, wanted)
-               ? 0
-               : err_set(err, ERR_MISMATCH,
-                         "the remote sent a different range than requested");
+    return 0;
 }
 
 /* The client never delivers more than was asked for. */
@@ -353,15 +350,45 @@ int away_get_open(struct store *store, const struct meta_away *a,
         memcpy(g->wrapped, a->wrapped.p, WRAPPED);
     }
     g->reader = reader;
-    g->at = offset;
-    g->left = length;
     g->window_bytes = WINDOW_MIN;
+    if (away_slice_is(a)) {
+        away_slice_widen(&g->a);
+        offset += a->offset;
+        g->window_bytes *= 2; /* so that a device's part takes one request */
+    }
+    g->at = g->next = offset;
+    g->left = g->due = length;
     g->hashing = a->has_md5 && length == a->bytes;
     if (g->hashing) {
         digest_init(&g->md5, DIGEST_MD5);
     }
     *out = g;
     return 0;
+}
+
+void away_get_read_ahead(struct away_get *g, uint64_t bytes)
+{
+    uint64_t end = g->next + g->due;
+
+    CHECK(g->a.sealed);
+    CHECK(end <= g->a.bytes);
+    end += smaller_u64(bytes, g->a.bytes - end);
+    if (end > g->at + g->left) {
+        g->left = end - g->at;
+    }
+}
+
+bool away_get_continue(struct away_get *g, const struct meta_away *a,
+                       uint64_t length)
+{
+    if (!away_slice_is(a) || memcmp(a->id, g->a.id, sizeof a->id) != 0 ||
+        a->object_bytes != g->a.bytes || g->due > 0 || a->offset != g->next ||
+        length > a->bytes) {
+        return false;
+    }
+    g->due = length;
+    away_get_read_ahead(g, 0);
+    return true;
 }
 
 /* Returns true if a new read must be refused for the class's daily limit. */
@@ -394,7 +421,7 @@ int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
                        "the storage class %s has reached its daily read limit",
                        g->a.place);
     }
-    if (g->window_at == g->window.len && g->left > 0) {
+    if (g->window_at == g->window.len && g->due > 0) {
         int rc = fill(g, &why);
         if (rc == ERR_CORRUPT && g->a.sealed) {
             record_loss(g);
@@ -403,7 +430,8 @@ int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
             return report(g, rc, &why, err);
         }
     }
-    n = g->window.len - g->window_at < max ? g->window.len - g->window_at : max;
+    n = (size_t)smaller_u64(g->window.len - g->window_at,
+                            smaller_u64(max, g->due));
     if (n == 0) {
         return 0;
     }
@@ -413,6 +441,8 @@ int away_get_take(struct away_get *g, size_t max, struct object_bytes *out,
     memcpy(out->p, g->window.p + g->window_at, n);
     out->len = n;
     g->window_at += n;
+    g->next += n;
+    g->due -= n;
     return 0;
 }
 

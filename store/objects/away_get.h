@@ -38,6 +38,12 @@ enum away_reader {
 int away_get_open(struct store *store, const struct meta_away *a,
                   uint64_t offset, uint64_t length, enum away_reader reader,
                   struct away_get **out, struct err *err);
+/* Lets @g, which has returned all of a slice (away_slice.h), go on with the
+ * first @length bytes of @a. Returns false unless @a is the next slice. */
+bool away_get_continue(struct away_get *g, const struct meta_away *a,
+                       uint64_t length);
+/* Lets the requests of @g also fetch up to @bytes of the following slices. */
+void away_get_read_ahead(struct away_get *g, uint64_t bytes);
 /* Returns up to @max of the next bytes; none means the end. Errors: ERR_CORRUPT
  * if the remote has lost the bytes or has other ones; ERR_LOCKED if it has
  * archived them; ERR_UNAVAILABLE if it does not answer or refuses; ERR_LIMIT if

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/wire.h"
@@ -49,7 +51,9 @@ int away_change(struct meta *one, const char *place,
 
 struct upload {
     struct store *store;
-    const struct meta_part *run;
+    const struct meta_part *runs;
+    uint64_t *sizes; /* their stored bytes */
+    size_t run_count, run_at;
     const struct away_pace *pace;
     struct meta_away a;
     uint8_t wrapped[sizeof(uint32_t) + MASTER_WRAPPED];
@@ -77,6 +81,23 @@ static void stop_reading(struct upload *u)
     u->ahead_at = u->segment_at = u->segment_len = 0;
 }
 
+static int read_ahead(struct upload *u, struct err *err)
+{
+    object_bytes_free(u->store->objects, &u->ahead);
+    u->ahead_at = 0;
+    if (u->reader.get.left == 0) {
+        int rc;
+        CHECK(u->run_at + 1 < u->run_count);
+        store_get_close(&u->reader.get);
+        rc = run_reader_open(u->store, &u->runs[++u->run_at], 0, &u->reader,
+                             err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return store_get_take(&u->reader.get, TAKE_BYTES, &u->ahead, err);
+}
+
 static int seal_segment(struct upload *u, struct err *err)
 {
     uint64_t rest = u->a.bytes - u->segment_number * AEAD_SEGMENT;
@@ -86,9 +107,7 @@ static int seal_segment(struct upload *u, struct err *err)
     while (rc == 0 && have < len) {
         size_t n = u->ahead.len - u->ahead_at;
         if (n == 0) {
-            object_bytes_free(u->store->objects, &u->ahead);
-            u->ahead_at = 0;
-            rc = store_get_take(&u->reader.get, TAKE_BYTES, &u->ahead, err);
+            rc = read_ahead(u, err);
             continue;
         }
         n = n < len - have ? n : len - have;
@@ -118,8 +137,10 @@ static int read_piece(void *arg, uint64_t at, void *p, size_t max, size_t *len,
     if (at == 0) {
         stop_reading(u);
         u->segment_number = begin / AEAD_SEGMENT;
-        rc = run_reader_open(u->store, u->run, begin, &u->reader, err);
-        u->reader.get.left = away_piece_bytes(&u->a, u->piece);
+        u->run_at = 0;
+        rc = run_reader_open(u->store, u->runs, begin, &u->reader, err);
+        u->reader.get.left =
+            smaller_u64(u->reader.get.left, away_piece_bytes(&u->a, u->piece));
     }
     if (rc == 0 && u->segment_at == u->segment_len) {
         rc = seal_segment(u, err);
@@ -227,7 +248,7 @@ static int begin(struct upload *u, const struct storage_class *c,
     int rc;
 
     a->sealed = true;
-    a->bytes = u->reader.stored.size_bytes;
+    CHECK(u->run_count == 1 || a->bytes <= c->piece_bytes);
     a->piece_shift = (uint8_t)__builtin_ctzll(c->piece_bytes);
     snprintf(a->place, sizeof a->place, "%s", c->name);
     snprintf(a->remote, sizeof a->remote, "%s", c->remote);
@@ -244,17 +265,46 @@ static int begin(struct upload *u, const struct storage_class *c,
                          "the storage class %s is being emptied", c->name);
 }
 
+static int measure_runs(struct upload *u, struct err *err)
+{
+    u->sizes = mem_calloc(u->run_count, sizeof *u->sizes);
+    for (size_t i = 0; i < u->run_count; i++) {
+        int rc = run_stored_bytes(&u->runs[i], &u->sizes[i], err);
+        if (rc != 0) {
+            return rc;
+        }
+        u->a.bytes += u->sizes[i];
+    }
+    return 0;
+}
+
+static void write_manifests(const struct upload *u, struct buf *manifests)
+{
+    struct meta_away slice = u->a;
+
+    slice.object_bytes = u->run_count > 1 ? u->a.bytes : 0;
+    for (size_t i = 0; i < u->run_count; i++) {
+        slice.bytes = u->sizes[i];
+        command_away_encode(&slice, &manifests[i]);
+        slice.offset += slice.bytes;
+    }
+    CHECK(slice.offset == u->a.bytes);
+}
+
 int away_put(struct store *store, const struct storage_class *c,
-             unsigned partition, const struct meta_part *run,
-             const struct away_pace *pace, struct buf *manifest,
+             unsigned partition, const struct meta_part *runs, size_t count,
+             const struct away_pace *pace, struct buf *manifests,
              struct err *err)
 {
     struct upload *u = mem_alloc(sizeof *u);
-    int rc = run_reader_open(store, run, 0, &u->reader, err);
+    int rc;
 
+    CHECK(count > 0);
     u->store = store;
-    u->run = run;
+    u->runs = runs;
+    u->run_count = count;
     u->pace = pace;
+    rc = measure_runs(u, err);
     if (rc == 0) {
         rc = begin(u, c, partition, err);
     }
@@ -265,8 +315,9 @@ int away_put(struct store *store, const struct storage_class *c,
         rc = put_pieces(u, err);
     }
     if (rc == 0) {
-        command_away_encode(&u->a, manifest);
+        write_manifests(u, manifests);
     }
+    free(u->sizes);
     aead_stream_free(u->stream);
     mem_wipe(u, sizeof *u);
     free(u);
@@ -379,28 +430,23 @@ int away_delete_key(struct s3_client *client, const char *bucket,
                            : rc;
 }
 
-static int gather(void *arg, const void *p, size_t len, struct err *err)
-{
-    (void)err;
-    buf_append(arg, p, len);
-    return 0;
-}
-
+/* All reads of a class's data ask for a range. */
 static int try_reading(struct s3_client *client, const struct s3_put *put,
                        struct err *err)
 {
     const struct s3_list list = {.bucket = put->bucket, .prefix = put->key};
+    const uint8_t *written = put->body.data;
     struct buf got = {0};
     const struct s3_get get = {.bucket = put->bucket,
                                .key = put->key,
-                               .length = put->body.size,
-                               .sink = gather,
-                               .arg = &got};
+                               .offset = 1,
+                               .length = put->body.size - 1,
+                               .into = &got};
     struct s3_page page;
     int rc = s3_client_get_object(client, &get, err);
 
-    if (rc == 0 && (got.len != put->body.size ||
-                    memcmp(got.data, put->body.data, got.len) != 0)) {
+    if (rc == 0 && (got.len != get.length ||
+                    memcmp(got.data, written + get.offset, got.len) != 0)) {
         rc = err_set(err, ERR_MISMATCH,
                      "the data read back differs from what was written");
     }

@@ -29,17 +29,17 @@ struct store;
  * caller frees the result. */
 char *away_prefix(const struct storage_class *c, unsigned partition);
 
-/* Uploads the stored bytes of @run to the remote store of the storage class @c.
- * @partition is the catalogue partition of the object that @run belongs to. The
- * function reads the whole upload back, and appends the upload's manifest to
- * @manifest only if the bytes match. The caller then commits that manifest to
- * the catalogue. If the manifest is never committed, the upload is deleted from
- * the remote later, even after a crash. Returns ERR_PRECONDITION if the class
- * no longer accepts objects. Other errors are those of store_get_take and of
- * the S3 client. */
+/* Uploads the stored bytes of @count @runs to the remote store of the storage
+ * class @c. Several runs are joined (away_slice.h), and must fit into a piece.
+ * @partition is the catalogue partition of their object. The function reads the
+ * whole upload back, and appends to each of the @manifests only if the bytes
+ * match. The caller then commits them to the catalogue. If none is ever
+ * committed, the upload is deleted from the remote later, even after a crash.
+ * Returns ERR_PRECONDITION if the class no longer accepts objects. Other errors
+ * are those of store_get_take and of the S3 client. */
 int away_put(struct store *store, const struct storage_class *c,
-             unsigned partition, const struct meta_part *run,
-             const struct away_pace *pace, struct buf *manifest,
+             unsigned partition, const struct meta_part *runs, size_t count,
+             const struct away_pace *pace, struct buf *manifests,
              struct err *err);
 
 /* Updates the catalogue's records of @count uploads to the remote storage class

@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "meta/tables/classes/command_away.h"
+#include "base/mem.h"
+#include "meta/tables/classes/away_slice.h"
 #include "object/manifest.h"
 #include "object/object_put.h"
 #include "object/object_store.h"
@@ -16,6 +17,19 @@
 #include "store/objects/run_copy.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
+
+/* Parts below S3's minimum are joined at a remote. */
+#define SMALL_PART_BYTES ((uint64_t)5 << 20)
+#define JOINED_MAX 1024 /* parts whose manifests are in memory at once */
+
+/* How far the runs of a version have got. */
+struct sequence {
+    uint32_t next, count;
+    struct class_marks between; /* that it has until its last run is done */
+    bool waits;                 /* a run could not be read yet */
+    bool marked; /* the latest run was committed, with its marks */
+    uint8_t thawing[META_AWAY_ID]; /* what the remote was last asked to thaw */
+};
 
 /* One run on its way. */
 struct step {
@@ -143,7 +157,7 @@ static int move_run(const struct class_move *m, struct step *s, struct err *err)
                    : away_put(
                          m->store, to,
                          meta_partition_of(m->store->meta, m->bucket, m->key),
-                         &s->run, m->pace, &s->manifest, err);
+                         &s->run, 1, m->pace, &s->manifest, err);
     }
     as = how_for(m, to);
     if (is_stored_as(m, s, &as)) {
@@ -192,44 +206,146 @@ static int convert(const struct class_move *m, struct step *s, struct err *err)
     }
 }
 
-/* Handles run @i and gives the version @marks with it. *@marked tells whether
- * it was changed. ERR_LOCKED means that the remote was asked to thaw it. */
-static int do_run(const struct class_move *m, uint32_t i,
-                  const struct class_marks *marks, bool *marked,
+static int convert_or_thaw(const struct class_move *m, struct sequence *q,
+                           struct step *s, struct err *err)
+{
+    if (s->is_away && !s->away.sealed) {
+        return err_set(
+            err, ERR_LOCKED,
+            "the object's data has not been fetched from the old store yet");
+    }
+    if (!s->is_away || memcmp(s->away.id, q->thawing, META_AWAY_ID) != 0) {
+        int rc = convert(m, s, err);
+        if (rc != ERR_LOCKED || !s->is_away) {
+            return rc;
+        }
+        rc = away_thaw(m->store, &s->away, err);
+        if (rc != 0) {
+            return rc;
+        }
+        memcpy(q->thawing, s->away.id, META_AWAY_ID);
+    }
+    return err_set(err, ERR_LOCKED,
+                   "the object is being restored from the remote's archive");
+}
+
+/* Commits the run before @q->next. The last one brings the planned marks. */
+static int commit_run(const struct class_move *m, struct sequence *q,
+                      const struct step *s, struct err *err)
+{
+    bool last = q->next == q->count && !q->waits;
+    int rc = commit(m, s, last ? &m->plan->marks : &q->between, err);
+
+    q->marked = rc == 0;
+    return rc;
+}
+
+/* Handles the next run. ERR_LOCKED means that it cannot be read yet. */
+static int do_run(const struct class_move *m, struct sequence *q,
                   struct err *err)
 {
     struct step s = {.put = NULL};
-    int rc = run_get(m->store, m->object, i, &s.run, err);
+    int rc = run_get(m->store, m->object, q->next++, &s.run, err);
 
-    *marked = false;
+    q->marked = false;
     if (rc != 0) {
         return rc == ERR_NOT_FOUND ? ERR_PRECONDITION : rc;
     }
     s.is_away =
         command_away_decode(s.run.manifest, s.run.manifest_len, &s.away);
-    if (s.is_away && !s.away.sealed) {
-        rc = err_set(
-            err, ERR_LOCKED,
-            "the object's data has not been fetched from the old store yet");
-    } else {
-        rc = convert(m, &s, err);
-        if (rc == ERR_LOCKED && s.is_away) {
-            rc = away_thaw(m->store, &s.away, err);
-            rc = rc == 0 ? err_set(err, ERR_LOCKED,
-                                   "the object is being restored from the "
-                                   "remote's archive")
-                         : rc;
-        }
-    }
+    rc = convert_or_thaw(m, q, &s, err);
     if (rc == 0 && s.manifest.len > 0) {
-        rc = commit(m, &s, marks, err);
-        *marked = rc == 0;
+        rc = commit_run(m, q, &s, err);
     }
     store_put_close(s.put, rc == 0 || rc == ERR_UNKNOWN);
     buf_wipe(&s.manifest);
     meta_part_free(&s.run);
     return rc;
 }
+
+/* ---- small parts together ---- */
+
+struct batch {
+    struct meta_part runs[JOINED_MAX];
+    struct buf manifests[JOINED_MAX]; /* the new ones */
+    size_t count;
+};
+
+static bool may_join(const struct class_move *m, const struct sequence *q)
+{
+    return m->plan->action == CLASS_MOVE && m->plan->to != NULL &&
+           class_is_remote(m->plan->to) && q->count - q->next > 1 &&
+           !q->waits && meta_format(m->store->meta) >= META_FORMAT_AWAY_SLICES;
+}
+
+static bool is_joinable(const struct meta_part *run,
+                        const struct storage_class *to)
+{
+    struct meta_away a;
+
+    if (run->manifest == NULL || run->size_bytes >= SMALL_PART_BYTES) {
+        return false;
+    }
+    return !command_away_decode(run->manifest, run->manifest_len, &a) ||
+           (a.sealed && strcmp(a.place, to->name) != 0);
+}
+
+/* A run that cannot be read ends the batch, and do_run then reports why. */
+static void fill_batch(const struct class_move *m, const struct sequence *q,
+                       struct batch *b)
+{
+    uint64_t free_bytes = m->plan->to->piece_bytes;
+
+    for (uint32_t i = q->next; i < q->count && b->count < JOINED_MAX; i++) {
+        struct meta_part run = {0};
+        uint64_t bytes = 0;
+        if (run_get(m->store, m->object, i, &run, NULL) != 0 ||
+            !is_joinable(&run, m->plan->to) ||
+            run_stored_bytes(&run, &bytes, NULL) != 0 || bytes > free_bytes) {
+            meta_part_free(&run);
+            return;
+        }
+        free_bytes -= bytes;
+        b->runs[b->count++] = run;
+    }
+}
+
+/* After an interruption, the parts that were not committed form a new batch.
+ * Their first copies stay unused until the committed parts are deleted. */
+static int move_batch(const struct class_move *m, struct sequence *q,
+                      struct batch *b, struct err *err)
+{
+    int rc = away_put(m->store, m->plan->to,
+                      meta_partition_of(m->store->meta, m->bucket, m->key),
+                      b->runs, b->count, m->pace, b->manifests, err);
+
+    for (size_t i = 0; i < b->count && rc == 0; i++) {
+        const struct step s = {.run = b->runs[i], .manifest = b->manifests[i]};
+        q->next++;
+        rc = commit_run(m, q, &s, err);
+    }
+    return rc;
+}
+
+/* Handles the next run, and those that can be joined with it. If one of them
+ * is archived, none is handled, and the result is ERR_LOCKED. */
+static int do_batch(const struct class_move *m, struct sequence *q,
+                    struct err *err)
+{
+    struct batch *b = mem_alloc(sizeof *b);
+    int rc;
+
+    fill_batch(m, q, b);
+    rc = b->count > 1 ? move_batch(m, q, b, err) : do_run(m, q, err);
+    for (size_t i = 0; i < b->count; i++) {
+        meta_part_free(&b->runs[i]);
+        buf_wipe(&b->manifests[i]);
+    }
+    free(b);
+    return rc;
+}
+
+/* ---- all runs ---- */
 
 static bool may_restore(const struct class_move *m, const char *name)
 {
@@ -241,30 +357,28 @@ static bool may_restore(const struct class_move *m, const char *name)
 
 static int do_runs(const struct class_move *m, struct err *err)
 {
-    uint32_t count = run_count(m->object);
-    struct class_marks between;
-    bool waits = false, marked = false;
+    struct sequence q = {.count = run_count(m->object)};
 
-    class_marks_read(m->object->attrs, m->object->attrs_len, &between);
-    if (m->plan->action == CLASS_RESTORE && !may_restore(m, between.placed)) {
+    class_marks_read(m->object->attrs, m->object->attrs_len, &q.between);
+    if (m->plan->action == CLASS_RESTORE && !may_restore(m, q.between.placed)) {
         return err_set(err, ERR_LOCKED,
                        "the storage class has reached its daily read limit");
     }
     if (m->plan->action == CLASS_MOVE) {
-        memcpy(between.placed, CLASS_MIXED, sizeof CLASS_MIXED);
+        memcpy(q.between.placed, CLASS_MIXED, sizeof CLASS_MIXED);
     }
     /* After a part that has to wait, the others are asked for as well. */
-    for (uint32_t i = 0; i < count; i++) {
-        bool last = i + 1 == count && !waits;
-        int rc = do_run(m, i, last ? &m->plan->marks : &between, &marked, err);
+    while (q.next < q.count) {
+        int rc = may_join(m, &q) ? do_batch(m, &q, err) : do_run(m, &q, err);
         if (rc != 0 && rc != ERR_LOCKED) {
             return rc;
         }
-        waits = waits || rc == ERR_LOCKED;
+        q.waits = q.waits || rc == ERR_LOCKED;
     }
-    return waits    ? ERR_LOCKED
-           : marked ? 0
-                    : commit(m, NULL, &m->plan->marks, err);
+    if (q.waits) {
+        return ERR_LOCKED;
+    }
+    return q.marked ? 0 : commit(m, NULL, &m->plan->marks, err);
 }
 
 /* Returns ERR_CORRUPT if the remote has lost what the copy of run @i holds. */

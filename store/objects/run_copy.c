@@ -27,8 +27,8 @@ int run_get(struct store *store, const struct meta_object *o, uint32_t i,
     return 0;
 }
 
-static int stored_bytes(const struct meta_part *run, uint64_t *out,
-                        struct err *err)
+int run_stored_bytes(const struct meta_part *run, uint64_t *out,
+                     struct err *err)
 {
     struct meta_away a;
     struct manifest m;
@@ -50,7 +50,7 @@ int run_reader_open(struct store *store, const struct meta_part *run,
                     uint64_t offset, struct run_reader *out, struct err *err)
 {
     uint64_t bytes = 0;
-    int rc = stored_bytes(run, &bytes, err);
+    int rc = run_stored_bytes(run, &bytes, err);
 
     if (rc != 0) {
         return rc;

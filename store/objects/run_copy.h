@@ -24,6 +24,11 @@ uint32_t run_count(const struct meta_object *o);
 int run_get(struct store *store, const struct meta_object *o, uint32_t i,
             struct meta_part *out, struct err *err);
 
+/* Gets the size of @run as it is stored: encrypted, but not compressed. Returns
+ * ERR_CORRUPT for an invalid manifest. */
+int run_stored_bytes(const struct meta_part *run, uint64_t *out,
+                     struct err *err);
+
 /* Reads the stored bytes of a run by its member @get, which the caller closes.
  */
 struct run_reader {

@@ -5,7 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "meta/tables/classes/command_away.h"
+#include "meta/tables/classes/away_slice.h"
 #include "meta/tables/objects/meta_runs.h"
 #include "object/object_get.h"
 #include "store/objects/away_get.h"
@@ -20,14 +20,22 @@
 /* An I/O loop can copy the rows of this many parts in about a millisecond. */
 #define LOOP_PARTS_MAX 2000
 
+static void close_remote(struct store_get *s)
+{
+    away_get_close(s->away);
+    s->away = NULL;
+}
+
+/* A reader of sealed bytes stays, because it may have fetched the next part. */
 static void close_run(struct store_get *s)
 {
     if (s->get != NULL) {
         object_get_close(s->get);
         s->get = NULL;
     }
-    away_get_close(s->away);
-    s->away = NULL;
+    if (s->away != NULL && !away_get_place(s->away)->sealed) {
+        close_remote(s);
+    }
     aead_stream_free(s->stream);
     s->stream = NULL;
     if (s->ahead.p != NULL) {
@@ -38,6 +46,28 @@ static void close_run(struct store_get *s)
     s->segment_left = 0;
 }
 
+static int open_remote(struct store_get *s, const struct meta_away *a,
+                       uint64_t offset, uint64_t length, struct err *err)
+{
+    enum away_reader client = s->begun ? AWAY_GOES_ON : AWAY_FOR_CLIENT;
+
+    if (s->away == NULL || offset > 0 ||
+        !away_get_continue(s->away, a, length)) {
+        int rc;
+        close_remote(s);
+        rc = away_get_open(s->store, a, offset, length,
+                           s->for_store ? AWAY_FOR_STORE : client, &s->away,
+                           err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    if (away_slice_is(a)) {
+        away_get_read_ahead(s->away, s->left - s->run_left);
+    }
+    return 0;
+}
+
 /* Opens a range of the run's stored bytes. They are at the remote of @a unless
  * that is NULL or has a restored copy. */
 static int open_stored(struct store_get *s, const struct meta_away *a,
@@ -45,14 +75,11 @@ static int open_stored(struct store_get *s, const struct meta_away *a,
                        uint64_t length, struct err *err)
 {
     if (a == NULL || a->copy.len > 0) {
+        close_remote(s);
         return object_get_open(s->store->objects, manifest->p, manifest->len,
                                offset, length, &s->get, err);
     }
-    return away_get_open(s->store, a, offset, length,
-                         s->for_store ? AWAY_FOR_STORE
-                         : s->begun   ? AWAY_GOES_ON
-                                      : AWAY_FOR_CLIENT,
-                         &s->away, err);
+    return open_remote(s, a, offset, length, err);
 }
 
 static int take_stored(struct store_get *s, size_t max,
@@ -450,6 +477,7 @@ struct workers *store_get_workers(struct store_get *s)
 void store_get_close(struct store_get *s)
 {
     close_run(s);
+    close_remote(s);
     meta_part_free(&s->part);
     pin_free(s->pin);
     s->pin = NULL;

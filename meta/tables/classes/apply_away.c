@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "meta/tables/classes/away_slice.h"
 
 struct away_row {
     bool there;
@@ -151,7 +152,10 @@ int apply_away_keep(struct step *s, const uint8_t *manifest, size_t len)
 
     /* An older program could neither read these bytes nor release them. */
     if (rc == 0) {
-        rc = meta_db_require_format(s->db, DB_FORMAT_AWAY_TABLES, s->err);
+        rc = meta_db_require_format(
+            s->db,
+            away_slice_is(&a) ? DB_FORMAT_AWAY_SLICES : DB_FORMAT_AWAY_TABLES,
+            s->err);
     }
     if (rc == 0) {
         rc = count_manifest(s, &a, 1);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "meta/tables/classes/away_slice.h"
 #include "meta/tables/events/event.h"
 #include "meta/tables/objects/command_object.h"
 
@@ -28,7 +29,7 @@ void command_away_encode(const struct meta_away *a, struct buf *out)
     put_u8(out, VERSION);
     put_u8(out, a->sealed ? FLAG_SEALED : a->has_md5 ? FLAG_MD5 : 0);
     put_u8(out, a->piece_shift);
-    put_u8(out, 0);
+    put_u8(out, away_slice_is(a));
     put_u32(out, NO_GROUP);
     put_bytes(out, a->id, sizeof a->id);
     put_u64(out, a->bytes);
@@ -39,6 +40,10 @@ void command_away_encode(const struct meta_away *a, struct buf *out)
     put_text(out, a->key);
     if (a->sealed) {
         put_blob(out, a->wrapped.p, a->wrapped.len);
+        if (away_slice_is(a)) {
+            put_u64(out, a->offset);
+            put_u64(out, a->object_bytes);
+        }
         return;
     }
     put_text(out, a->version);
@@ -81,18 +86,31 @@ static bool take_sealed(struct wire_reader *r, struct meta_away *a)
                                  !command_is_away(a->copy.p, a->copy.len)));
 }
 
+static bool take_extent(struct wire_reader *r, struct meta_away *a)
+{
+    a->offset = get_u64(r);
+    a->object_bytes = get_u64(r);
+    return a->offset <= a->object_bytes &&
+           a->bytes <= a->object_bytes - a->offset;
+}
+
+static bool take_slice(struct wire_reader *r, struct meta_away *a)
+{
+    return a->sealed && take_extent(r, a) &&
+           a->object_bytes <= (uint64_t)1 << a->piece_shift;
+}
+
 static bool take_plain(struct wire_reader *r, struct meta_away *a)
 {
     take_text(r, 0, a->version, sizeof a->version);
     take_text(r, 0, a->etag, sizeof a->etag);
-    a->offset = get_u64(r);
-    a->object_bytes = get_u64(r);
+    if (!take_extent(r, a)) {
+        return false;
+    }
     if (a->has_md5) {
         take_bytes(r, a->md5, sizeof a->md5);
     }
-    return a->piece_shift == 0 && a->copy.len == 0 &&
-           a->offset <= a->object_bytes &&
-           a->bytes <= a->object_bytes - a->offset;
+    return a->piece_shift == 0 && a->copy.len == 0;
 }
 
 bool command_away_decode(const void *manifest, size_t len,
@@ -102,7 +120,7 @@ bool command_away_decode(const void *manifest, size_t len,
     struct wire_reader r;
     bool good;
 
-    if (!command_is_away(manifest, len) || p[1] > FLAG_MD5 || p[3] != 0) {
+    if (!command_is_away(manifest, len) || p[1] > FLAG_MD5 || p[3] > 1) {
         return false;
     }
     memset(out, 0, sizeof *out);
@@ -118,7 +136,8 @@ bool command_away_decode(const void *manifest, size_t len,
     take_text(&r, 1, out->bucket, sizeof out->bucket);
     take_text(&r, 1, out->key, sizeof out->key);
     good = wire_ok(&r) &&
-           (out->sealed ? take_sealed(&r, out) : take_plain(&r, out));
+           (out->sealed ? take_sealed(&r, out) : take_plain(&r, out)) &&
+           (p[3] == 0 || take_slice(&r, out));
     return good && wire_done(&r) && out->bytes > 0 && out->bytes <= INT64_MAX &&
            (load_u64(out->id + 8) & RUN_LOW_BITS) == 0;
 }
@@ -140,7 +159,7 @@ bool command_away_is_new(const void *manifest)
     struct meta_away a;
 
     return command_away_decode(bytes->p, bytes->len, &a) && a.sealed &&
-           a.wrapped.len == 0 && a.copy.len == 0;
+           !away_slice_is(&a) && a.wrapped.len == 0 && a.copy.len == 0;
 }
 
 void command_away_begin(struct buf *out, const struct meta_away *a,

@@ -69,7 +69,7 @@ struct meta_away {
     char key[META_KEY_MAX + 1];
     bool sealed;
 
-    /* The next fields are used only if @sealed is false. */
+    /* The next fields are for plain bytes; two also for away_slice.h. */
     char version[META_AWAY_VERSION_MAX + 1]; /* "": the current version */
     /* The ETag that the remote object must have, without quotes. If it is "",
      * the ETag is not checked. */

@@ -230,6 +230,40 @@ def test_objects_move_out_unseen_and_read_back(store, vault):
     store.verify()
 
 
+def test_small_parts_share_a_piece_and_its_requests(store, vault):
+    def requests(method):
+        return sum(bool(re.match(method + r" \S+-0{8}", line)) for line in vault.seen)
+
+    parts = [blob(100_001, n) for n in range(13)]  # ten fit into a piece
+    data = b"".join(parts)
+    store.put_parts("k", parts, StorageClass="VAULT")
+    wait(lambda: store.where("k") == (set(), 13))
+    assert len(vault.objects) == requests("PUT") == 2
+    vault.seen.clear()
+    assert store.get("k") == data and requests("GET") == 2
+    for first, last in (100_000, 100_001), (250_000, 1_100_000), (1_300_012, 1_300_012):
+        assert store.get("k", Range=f"bytes={first}-{last}") == data[first:last + 1]
+
+    key, good = max(vault.objects.items(), key=lambda item: len(item[1]))
+    vault.objects[key] = bytes([good[0] ^ 1]) + good[1:]
+    with pytest.raises(botocore.exceptions.ClientError):
+        store.get("k", PartNumber=1)
+    assert store.get("k", PartNumber=5) == parts[4]
+    assert store.compare()["missing"] == 1, "the good parts must not hide the damaged one"
+    vault.objects[key] = good
+    assert store.compare()["missing"] == 0
+
+    vault.frozen = set(vault.objects)
+    store.s3.restore_object(Bucket="photos", Key="k", RestoreRequest={"Days": 1})
+    wait(lambda: vault.thawing == vault.frozen)
+    vault.frozen = set()
+    wait(lambda: "expiry-date" in store.head("k")["Restore"])
+    assert store.get("k") == data
+    store.s3.delete_object(Bucket="photos", Key="k")
+    wait(lambda: not vault.objects)
+    store.verify()
+
+
 def test_nothing_leaves_for_a_remote_that_stores_wrong_bytes(store, vault):
     vault.corrupt = True
     store.s3.put_object(Bucket="photos", Key="k", Body=blob(SIZE),

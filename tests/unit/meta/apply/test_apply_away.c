@@ -472,6 +472,50 @@ static void the_commands_are_those_of_the_golden_file(void **state)
     buf_free(&manifest);
 }
 
+static void joined_bytes_are_released_with_their_last_slice(void **state)
+{
+    struct meta_away slice = sealed(1);
+    struct scene s;
+
+    (void)state;
+    begin(&s, false);
+    slice.object_bytes = 200;
+    assert_int_equal(put(&s.b, "first", with_key(slice, &s.buf)), 0);
+    slice.offset = 100;
+    assert_int_equal(put(&s.b, "second", with_key(slice, &s.buf)), 0);
+    assert_golden("tests/golden/manifest-away-slice-v12.bin", &s.buf);
+    assert_int_equal(number(&s.b, "PRAGMA user_version") >> 16, 16);
+    assert_int_equal(drop(&s.b, "first"), 0);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_USED);
+    assert_int_equal(drop(&s.b, "second"), 0);
+    assert_int_equal(number(&s.b, STATE), META_AWAY_RELEASED);
+    end(&s);
+}
+
+static void a_slice_lies_within_one_piece(void **state)
+{
+    static const struct {
+        uint64_t offset, whole;
+        bool valid;
+    } rows[] = {{1, 101, true},
+                {2, 101, false},
+                {UINT64_MAX, 101, false},
+                {0, 1 << 20, true},
+                {0, (1 << 20) + 1, false}};
+    struct meta_away slice = sealed(1), read;
+    struct buf b = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        slice.offset = rows[i].offset;
+        slice.object_bytes = rows[i].whole;
+        with_key(slice, &b);
+        assert_int_equal(command_away_decode(b.data, b.len, &read),
+                         rows[i].valid);
+    }
+    buf_free(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -486,6 +530,8 @@ int main(void)
         cmocka_unit_test(only_proven_bytes_repair_a_held_version),
         cmocka_unit_test(no_copy_gets_repaired_bytes_with_the_old_attrs),
         cmocka_unit_test(a_repair_is_that_of_the_golden_file),
+        cmocka_unit_test(joined_bytes_are_released_with_their_last_slice),
+        cmocka_unit_test(a_slice_lies_within_one_piece),
         cmocka_unit_test(a_class_keeps_its_remote),
         cmocka_unit_test(the_commands_are_those_of_the_golden_file),
     };
