@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "client/s3_about.h"
+#include "client/s3_internal.h"
 #include "client/s3_trial.h"
 #include "client/xml_walk.h"
 
@@ -105,4 +106,9 @@ int s3_abilities_probe(struct s3_client *c, const char *bucket, unsigned which,
     }
     *lacks = found;
     return 0;
+}
+
+bool s3_abilities_may_soft_delete(const struct s3_client *c)
+{
+    return atomic_load(&c->soft_deletes);
 }

@@ -39,4 +39,9 @@ bool s3_abilities_has_lock(const char *document);
 int s3_abilities_probe(struct s3_client *c, const char *bucket, unsigned which,
                        unsigned *lacks, struct err *err);
 
+/* Returns true if the answers to @c so far come from a store that may keep what
+ * is deleted, where no listing shows it. Google Cloud Storage does so for seven
+ * days by default, and S3 has no request for that setting. */
+bool s3_abilities_may_soft_delete(const struct s3_client *c);
+
 #endif

@@ -31,6 +31,7 @@ struct s3_client {
     void *may_change_arg;
     atomic_bool no_checksums; /* the store takes only requests without them */
     atomic_bool interop;      /* it lists versions as S3 does only on request */
+    atomic_bool soft_deletes; /* see s3_abilities_may_soft_delete */
     atomic_bool virtual_hosts; /* it has refused a bucket's name in the path */
     atomic_bool takes_paths;   /* it has accepted one */
 };

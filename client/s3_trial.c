@@ -7,7 +7,9 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "client/s3_abilities.h"
 #include "client/s3_internal.h"
+#include "client/s3_trial_tags.h"
 
 #define BAD_REQUEST 400
 #define NO_UPLOAD "godwit-probe" /* an id that no store has given */
@@ -139,6 +141,45 @@ int s3_trial_encrypted_upload(struct s3_client *c, const char *bucket,
     return rc;
 }
 
+static bool may_abort(struct s3_client *c, const char *bucket,
+                      const char *prefix)
+{
+    char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
+    const struct s3_client_upload u = {bucket, key, .id = NO_UPLOAD};
+    int rc = s3_client_abort_upload(c, &u, NULL);
+
+    free(key);
+    return rc != ERR_DENIED;
+}
+
+/* B2's code, InvalidArgument, is also that for a malformed tag. */
+bool s3_trial_may_refuse_tags(int rc, const struct err *why)
+{
+    return rc == ERR_UNSUPPORTED ||
+           (rc == ERR_BAD_INPUT &&
+            strstr(why->text, "Unsupported header 'x-amz-tagging'") != NULL);
+}
+
+int s3_trial_tags(struct s3_client *c, const char *bucket, const char *prefix,
+                  bool *lacks, struct err *err)
+{
+    const struct http_header tag = {"x-amz-tagging", "godwit=probe"};
+    enum s3_trial_encryption unused = S3_TRIAL_CLEAR;
+    unsigned found = 0;
+    int rc = s3_abilities_probe(c, bucket, S3_LACKS_TAGS, &found, err);
+
+    *lacks = found != 0;
+    if (rc != 0 || *lacks || !may_abort(c, bucket, prefix)) {
+        return rc;
+    }
+    rc = begin_and_abort(c, bucket, prefix, &tag, &unused, err);
+    if (s3_trial_may_refuse_tags(rc, err)) {
+        rc = s3_trial_upload(c, bucket, prefix, &unused, err);
+        *lacks = rc == 0;
+    }
+    return rc;
+}
+
 /* A part of an upload that does not exist needs the same right as a new upload.
  * It is only the second choice, because a store may look for the upload first.
  */
@@ -147,14 +188,12 @@ int s3_trial_write(struct s3_client *c, const char *bucket, const char *prefix,
 {
     char *key = mem_printf("%s" S3_TRIAL_NAME, prefix);
     const struct s3_body empty = {.data = ""};
-    struct s3_call abort = {.method = "DELETE", .bucket = bucket, .key = key};
     struct s3_call part = {
         .method = "PUT", .bucket = bucket, .key = key, .body = &empty};
     enum s3_trial_encryption how;
     int rc;
 
-    s3_query(&abort, "uploadId", NO_UPLOAD);
-    if (s3_call_plain(c, &abort, NULL) == ERR_DENIED) {
+    if (!may_abort(c, bucket, prefix)) {
         s3_query(&part, "partNumber", "1");
         s3_query(&part, "uploadId", NO_UPLOAD);
         rc = s3_call_plain(c, &part, err);

@@ -6,6 +6,7 @@
 #include "base/json_write.h"
 #include "gateway/access/s3_task.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/format.h"
 #include "meta/tables/history/command_follow.h"
@@ -100,6 +101,7 @@ int admin_follow_set(struct request *r, struct err *err)
     const char *path = request_param(r, "path");
     struct buf author = {0};
     char *url = NULL;
+    bool soft_deletes = false;
     int rc;
 
     if (!is_possible(r)) {
@@ -109,7 +111,15 @@ int admin_follow_set(struct request *r, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "remote and path are required");
     }
     s3_task_put_caller(r, &author);
-    rc = follower_try(r->store, remote, path, &author, &url, err);
+    rc =
+        follower_try(r->store, remote, path, &author, &url, &soft_deletes, err);
+    if (soft_deletes) {
+        notices_add(
+            r,
+            "%s may keep deleted objects (soft delete), so every receipt will "
+            "say that a copy of the catalogue may remain there",
+            remote);
+    }
     if (rc == 0) {
         warn_of_residency(r);
         COMMAND(&r->command, FOLLOW_SET, .remote = bytes_of(remote),

@@ -300,7 +300,7 @@ static int tell_denied_rights(void *new_key, struct remote_use u,
 
     (void)err;
     if (u.kind == USE_LINK) {
-        link_rights_try(k->request->store, k->remote, u.rules, &warning);
+        link_rights_try_key(k->request->store, k->remote, u.rules, &warning);
     }
     if (warning.len > 0) {
         json_write_text(k->request->json, NULL, (const char *)warning.data);

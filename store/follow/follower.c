@@ -9,6 +9,7 @@
 #include "base/metrics.h"
 #include "base/rng.h"
 #include "client/http_endpoint.h"
+#include "client/s3_abilities.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/meta_export.h"
@@ -278,7 +279,8 @@ static int try_place(struct store *store, struct place *p, struct err *err)
 }
 
 int follower_try(struct store *store, const char *remote, const char *path,
-                 const struct buf *author, char **url, struct err *err)
+                 const struct buf *author, char **url, bool *soft_deletes,
+                 struct err *err)
 {
     struct meta_remote row = {0};
     struct place p = {.client = NULL};
@@ -292,6 +294,7 @@ int follower_try(struct store *store, const char *remote, const char *path,
     }
     if (rc == 0) {
         *url = mem_strdup(row.url);
+        *soft_deletes = s3_abilities_may_soft_delete(p.client);
     }
     s3_client_free(p.client);
     place_free(&p);

@@ -43,8 +43,10 @@ int follower_place(struct store *store, struct place *out, struct err *err);
 
 /* Checks that @author (store/tasks/author.h) may use @remote, and writes, lists
  * and deletes an object at @path there. Sets *@url to the remote's address,
- * which the caller frees. Returns ERR_DENIED only for the author. */
+ * which the caller frees, and *@soft_deletes if it may keep what is deleted.
+ * Returns ERR_DENIED only for the author. */
 int follower_try(struct store *store, const char *remote, const char *path,
-                 const struct buf *author, char **url, struct err *err);
+                 const struct buf *author, char **url, bool *soft_deletes,
+                 struct err *err);
 
 #endif

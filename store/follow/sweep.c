@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "client/s3_abilities.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "store/store.h"
 
@@ -102,7 +103,8 @@ int sweep_run(struct store *store, struct place *p, struct sweep *s,
     if (rc == 0 && !s->lost) {
         rc = delete_due(store, p, &all, owners, s, err);
     }
-    s->whole = s->foreign[0] == '\0' && !p->hides_versions;
+    s->whole = s->foreign[0] == '\0' && !p->hides_versions &&
+               !s3_abilities_may_soft_delete(p->client);
     free(owners);
     free(all.items);
     return rc;

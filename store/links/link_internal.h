@@ -40,6 +40,10 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
                      const struct link_naming *naming, struct err *err);
 /* Returns true if the ETag @there, with or without quotes, is @here. */
 bool link_is_etag(const char *there, const char *here);
+/* These read and set the record that a plain destination keeps no tags. A
+ * replica without tags is better than none. */
+bool link_omits_tags(const struct link_transfer *t);
+void link_omit_tags(const struct link_transfer *t);
 /* Aborts the upload that was kept for the owed version, if there is one. */
 void link_abort_upload(const struct link_transfer *t);
 /* Returns the retention mode of @o, or NULL if its retention has ended or it

@@ -5,16 +5,19 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "client/s3_client.h"
+#include "client/s3_trial_tags.h"
 #include "crypto/digest.h"
 #include "meta/tables/replication/meta_link.h"
 #include "policy/metadata.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
+#include "store/keys/remote_abilities.h"
 #include "store/links/link_internal.h"
 #include "store/links/link_parts.h"
 #include "store/objects/sse.h"
@@ -206,12 +209,13 @@ static bool say_attr(void *arg, const char *name, const char *value)
     return true;
 }
 
-static void say_all(const struct meta_object *o, struct said *s)
+static void say_all(const struct link_transfer *t, const struct meta_object *o,
+                    struct said *s)
 {
     const char *mode = link_retention(o);
 
     s3_attrs_each(o->attrs, o->attrs_len, say_attr, s);
-    if (o->tags_len > 0) {
+    if (o->tags_len > 0 && !link_omits_tags(t)) {
         say_text(s, "x-amz-tagging", mem_strndup((char *)o->tags, o->tags_len));
     }
     if (mode != NULL) {
@@ -575,6 +579,37 @@ static int put_parts(const struct link_transfer *t, const struct meta_object *o,
     return rc;
 }
 
+bool link_omits_tags(const struct link_transfer *t)
+{
+    return atomic_load(&t->shared->site) == LINK_SITE_PLAIN &&
+           (remote_lacks(t->store, t->rules->remote, t->rules->bucket) &
+            S3_LACKS_TAGS) != 0;
+}
+
+void link_omit_tags(const struct link_transfer *t)
+{
+    struct err ignored = {{0}}; /* the next refusal records it again */
+
+    log_line(LOG_WARN,
+             "a destination cannot keep tags, so its replicas have none",
+             "bucket", t->bucket, "remote", t->rules->remote, NULL);
+    remote_record_lacks(t->store, t->rules->remote, t->rules->bucket,
+                        S3_LACKS_TAGS, S3_LACKS_TAGS, &ignored);
+}
+
+/* Returns false if @p, whose headers are those of @said, has no such header. */
+static bool remove_header(struct s3_put *p, struct said *said, const char *name)
+{
+    CHECK(p->headers == said->list);
+    for (size_t i = 0; i < p->header_count; i++) {
+        if (strcmp(said->list[i].name, name) == 0) {
+            said->list[i] = said->list[--p->header_count];
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A replica in the remote's default class is better than none. */
 static int put(const struct link_transfer *t, const struct meta_object *o,
                struct s3_put *p, struct said *said, struct source *s,
@@ -583,15 +618,20 @@ static int put(const struct link_transfer *t, const struct meta_object *o,
     /* A migration can store an object of any size without parts. */
     bool in_parts = o->parts > 0 || o->size_bytes > S3_CLIENT_PART_MAX;
     int rc = (in_parts ? put_parts : put_whole)(t, o, p, s, err);
-    bool may_be =
+    bool may_be_class =
         rc == ERR_UNSUPPORTED ||
         (rc == ERR_BAD_INPUT && strcasestr(err->text, "class") != NULL);
 
-    for (size_t i = 0; i < p->header_count && may_be; i++) {
-        if (strcmp(said->list[i].name, "x-amz-storage-class") == 0) {
-            said->list[i] = said->list[--p->header_count];
-            return put(t, o, p, said, s, err);
-        }
+    if (may_be_class && remove_header(p, said, "x-amz-storage-class")) {
+        return put(t, o, p, said, s, err);
+    }
+    if (s->naming->replica || !s3_trial_may_refuse_tags(rc, err) ||
+        !remove_header(p, said, "x-amz-tagging")) {
+        return rc;
+    }
+    rc = put(t, o, p, said, s, err);
+    if (rc == 0) {
+        link_omit_tags(t);
     }
     return rc;
 }
@@ -635,7 +675,7 @@ int link_send_object(const struct link_transfer *t, const struct meta_object *o,
         } else if (how.kind != SSE_NONE) { /* what is sealed here is there */
             say_encryption(t, o, &how, &said);
         }
-        say_all(o, &said);
+        say_all(t, o, &said);
         p.header_count = said.count;
         rc = said.too_many
                  ? err_set(err, ERR_LIMIT,

@@ -252,6 +252,11 @@ static int send_tags(const struct link_transfer *t, const struct meta_object *o,
                                 "tagging", (char *)document.data, err);
     s3_tags_free(&tags);
     buf_free(&document);
+    if (rc == ERR_UNSUPPORTED &&
+        atomic_load(&t->shared->site) == LINK_SITE_PLAIN) {
+        link_omit_tags(t);
+        return 0;
+    }
     return rc;
 }
 
@@ -331,7 +336,7 @@ int link_plain_set(const struct link_transfer *t, const struct meta_object *o,
 {
     int rc = 0;
 
-    if ((t->owed->what & META_OWED_TAGS) != 0) {
+    if ((t->owed->what & META_OWED_TAGS) != 0 && !link_omits_tags(t)) {
         rc = send_tags(t, o, id, err);
     }
     if (rc == 0 && (t->owed->what & META_OWED_LOCK) != 0) {

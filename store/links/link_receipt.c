@@ -7,6 +7,7 @@
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/text.h"
+#include "client/s3_abilities.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/command_erase.h"
@@ -308,6 +309,13 @@ static int open_site(struct inquiry *q, const char *name, struct err *err)
     return rc;
 }
 
+/* Returns true if the remote may have a replica that no search can find. */
+static bool may_hide_replicas(const struct inquiry *q, const struct site *s)
+{
+    return s3_abilities_may_soft_delete(s->client) &&
+           (!has_keys(q->e) || may_have_keys(q));
+}
+
 /* The order matters: a version leaves the other site's backlog only when it is
  * here, or when this site owes its erasure. A bucket's erasures are confirmed
  * together. A restore may have lost what was owed. */
@@ -336,6 +344,9 @@ static int judge_sites(struct inquiry *q, struct err *err)
         }
         if (s->verdict == CONFIRMED && (!is_exact || restored || s->restored)) {
             s->verdict = search(q, s);
+        }
+        if (s->verdict == CONFIRMED && may_hide_replicas(q, s)) {
+            s->verdict = UNKNOWN;
         }
     }
     return rc;

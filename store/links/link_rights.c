@@ -7,9 +7,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
+#include "client/s3_trial_tags.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/keys/remote.h"
+#include "store/keys/remote_abilities.h"
 #include "store/links/link_remote.h"
 
 #define ANSWER_MS 5000 /* that somebody waits for an answer */
@@ -112,19 +114,46 @@ static const char *first_enabled_prefix(const struct s3_replication *rules)
     return NULL;
 }
 
-void link_rights_try(struct store *store, const struct meta_remote *remote,
-                     const struct s3_replication *rules, struct buf *warning)
+static void try_abilities(struct store *store, const char *remote,
+                          const struct trials *t, struct buf *warning)
+{
+    struct err ignored = {{0}}; /* the first tagged object finds it out too */
+    bool lacks = false;
+
+    if (s3_trial_tags(t->client, t->bucket, t->prefix, &lacks, &ignored) == 0) {
+        remote_record_lacks(store, remote, t->bucket, S3_LACKS_TAGS,
+                            lacks ? S3_LACKS_TAGS : 0, &ignored);
+    }
+    if (lacks) {
+        buf_printf(warning,
+                   "%s%s/%s cannot keep tags, so the replicas will have none",
+                   warning->len > 0 ? "; " : "", remote, t->bucket);
+    }
+    if (s3_abilities_may_soft_delete(t->client)) {
+        buf_printf(warning,
+                   "%s%s/%s may keep deleted objects (soft delete), so no "
+                   "receipt will confirm an erasure there",
+                   warning->len > 0 ? "; " : "", remote, t->bucket);
+    }
+}
+
+static void try_destination(struct store *store,
+                            const struct meta_remote *remote,
+                            const struct s3_replication *rules,
+                            bool with_abilities, struct buf *warning)
 {
     struct trials t = {.bucket = rules->bucket,
                        .prefix = first_enabled_prefix(rules)};
     struct remote_bucket there;
     struct err err = {{0}}; /* the link itself reports an outage */
     const char *blocked = NULL;
+    bool is_plain = false;
 
     if (t.prefix != NULL &&
         remote_client(store, remote, ANSWER_MS, &t.client, &err) == 0 &&
         remote_ask_bucket(t.client, t.bucket, &there, &err) == 0) {
         blocked = try_all(&t, there.kind);
+        is_plain = there.kind == REMOTE_PLAIN;
     }
     if (blocked != NULL) {
         buf_printf(warning,
@@ -133,6 +162,22 @@ void link_rights_try(struct store *store, const struct meta_remote *remote,
                    rules->remote, t.bucket, (const char *)t.denied.data,
                    blocked);
     }
+    if (with_abilities && is_plain && !t.is_failing) {
+        try_abilities(store, rules->remote, &t, warning);
+    }
     buf_free(&t.denied);
     s3_client_free(t.client);
+}
+
+void link_rights_try_key(struct store *store, const struct meta_remote *remote,
+                         const struct s3_replication *rules,
+                         struct buf *warning)
+{
+    try_destination(store, remote, rules, false, warning);
+}
+
+void link_rights_try(struct store *store, const struct meta_remote *remote,
+                     const struct s3_replication *rules, struct buf *warning)
+{
+    try_destination(store, remote, rules, true, warning);
 }

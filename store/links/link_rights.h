@@ -20,6 +20,11 @@ struct store;
 
 /* If the destination of @rules denies any right to the key of @remote, appends
  * a sentence to @warning that names them. It leaves nothing in that bucket. */
+void link_rights_try_key(struct store *store, const struct meta_remote *remote,
+                         const struct s3_replication *rules,
+                         struct buf *warning);
+/* Does the same, and also names what the destination cannot do. It records
+ * whether the destination keeps tags. */
 void link_rights_try(struct store *store, const struct meta_remote *remote,
                      const struct s3_replication *rules, struct buf *warning);
 

@@ -85,7 +85,7 @@ class Trial(contextlib.ExitStack):
 
 @pytest.fixture(scope="module")
 def stores():
-    with contextlib.closing(Server()) as here, contextlib.closing(Server()) as there:
+    with contextlib.closing(Server()) as here, contextlib.closing(Server(flags=["--domain", "localhost"])) as there:
         here.s3, there.s3 = here.client(), there.client()
         yield here, there
 
@@ -306,6 +306,62 @@ def test_a_trial_removes_the_probe_of_one_that_failed(t):
     t.put("a//b")
     t.drain()
     assert relay.lost and t.replicas() == ["a//b"]
+
+
+@pytest.mark.parametrize("announced", [True, False])
+def test_replicas_reach_a_store_that_refuses_tags(t, announced):
+    relay = t.add(disguises.B2)
+    if not announced:
+        relay.answer = lambda request: None
+    said = t.here.cli("link", "add", t.name, t.name, text=True).stderr
+    t.callback(t.here.cli, "link", "rm", t.name)
+    assert ("cannot keep tags" in said) == announced
+    vars(relay).pop("answer", None)
+    t.here.s3.put_object(**t.at, Key="k", Body=b"x", Tagging="keep=long")
+    assert not t.settle()
+    t.here.s3.put_object_tagging(**t.at, Key="k", Tagging={"TagSet": [{"Key": "keep", "Value": "short"}]})
+    assert not t.settle() and t.replicas() == ["k"]
+    assert "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
+
+
+def test_no_receipt_confirms_a_deletion_that_may_be_soft(t):
+    t.add(disguises.Google)
+    assert "soft delete" in t.here.cli("link", "add", t.name, t.name, text=True).stderr
+    t.callback(t.here.cli, "link", "rm", t.name)
+    t.put("k")
+    assert not t.settle()
+    said = t.here.cli("erase", f"s3://{t.name}/k", "--wait", text=True)
+    assert "Erasure of replicas: unknown" in said.stdout + said.stderr and t.replicas() == []
+
+
+def test_a_store_gets_virtual_hosts_if_it_refuses_paths(t):
+    relay = t.add(disguises.VirtualHosts)
+    t.link()
+    t.put("a b/c")
+    assert not t.settle() and t.replicas() == ["a b/c"] and t.add_class().returncode == 0
+    t.there.cli("stat", f"s3://{t.name}/a b/c", "--endpoint", relay.url)  # a HEAD is refused without a code
+
+
+def test_a_bucket_in_another_region_is_refused_with_its_region(t):
+    relay = t.add(disguises.Aws, **{"x-amz-bucket-region": "eu-west-3"})
+    relay.answer = lambda request: request.bucket and disguises.error(301, "PermanentRedirect")
+    for done in t.here.cli("link", "add", t.name, t.name, check=False, text=True), t.add_class():
+        assert done.returncode != 0 and "another region, eu-west-3" in done.stderr
+
+
+def test_an_archived_replica_is_not_sent_again(t):
+    def is_download(request):
+        return request.command == "GET" and request.key == "k" and request.query.keys() <= {"versionId"}
+
+    relay = t.add(disguises.Aws, **{"x-amz-storage-class": "GLACIER"})
+    relay.answer = lambda request: is_download(request) and disguises.error(403, "InvalidObjectState")
+    t.link()
+    version = t.put("k")
+    assert not t.settle()
+    t.here.cli("link", "check", t.name)
+    assert t.replicas() == ["k"]
+    t.erase("k", version)
+    assert not t.settle() and t.replicas() == []
 
 
 # ---- updates ----

@@ -14,8 +14,8 @@ from urllib.parse import parse_qsl
 HIDDEN = ("x-godwit-", "server", "x-amz-request-id", "transfer-encoding", "connection")
 
 
-def error(status, code):
-    return status, f"<Error><Code>{code}</Code></Error>".encode()
+def error(status, code, message=""):
+    return status, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
 
 
 class Request(http.server.BaseHTTPRequestHandler):
@@ -178,4 +178,33 @@ class R2(Plain):
     def answer(self, request):
         if self.lacks & request.query.keys() or any(name in request.headers for name in self.lacks_headers):
             return error(501, "NotImplemented")
+        return None
+
+
+class B2(Plain):
+    """It refuses tags, and shows none for any object. Source: the error that its users report for x-amz-tagging."""
+
+    headers = {"x-amz-request-id": "1"}
+
+    def answer(self, request):
+        if "x-amz-tagging" in request.headers:
+            return error(400, "InvalidArgument", "Unsupported header 'x-amz-tagging' received for this API call.")
+        if "tagging" in request.query and request.command != "GET":
+            return error(501, "NotImplemented")
+        return None
+
+
+class VirtualHosts(Plain):
+    """It takes a bucket only in the host name, as Tencent's store does. The Godwit needs --domain localhost.
+    libcurl sends all names below localhost to the loopback, without asking DNS."""
+
+    headers = {"x-amz-request-id": "1"}
+
+    def __init__(self, behind):
+        super().__init__(behind)
+        self.url = f"http://localhost:{self.port}"
+
+    def answer(self, request):
+        if request.bucket and request.headers["Host"].startswith("localhost"):
+            return error(403, "PathStyleDomainForbidden")
         return None
