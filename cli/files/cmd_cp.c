@@ -391,9 +391,11 @@ static int run(int argc, char **argv)
     if (code == CLI_OK && from_store && cli_is_remote(argv[rest]) &&
         !c->copy.quiet && (c->from.client != NULL || c->to.client != NULL)) {
         fprintf(stderr,
-                "godwit %s: metadata and tags were copied, but no older "
+                "godwit %s: %s copied, but no older "
                 "versions, retention, legal holds, ACLs or storage classes\n",
-                command->name);
+                command->name,
+                copy_has_kept_tags(&c->target) ? "metadata and tags were"
+                                               : "metadata was");
     }
     if (code == CLI_OK) {
         filter_warn_of_unused(&c->filter, &c->outcome);

@@ -133,10 +133,14 @@ static int copy_up(const struct copy *c, const struct copy_pair *i,
                    unsigned parallel, struct err *err)
 {
     struct upload_options o = upload_options(c, parallel);
+    int rc = strcmp(i->from, "-") == 0
+                 ? upload_stream(&o, STDIN_FILENO, c->to.bucket, i->to, err)
+                 : upload_file(&o, i->from, c->to.bucket, i->to, err);
 
-    return strcmp(i->from, "-") == 0
-               ? upload_stream(&o, STDIN_FILENO, c->to.bucket, i->to, err)
-               : upload_file(&o, i->from, c->to.bucket, i->to, err);
+    if (rc == 0 && copy_confirm(c, i, (struct copy_sent){0}, err) != 0) {
+        return err_wrap(err, ERR_IO, "%s", i->from);
+    }
+    return rc;
 }
 
 static int refuse_spelling(const struct copy_pair *i, const char *besides,
@@ -195,17 +199,24 @@ static int try_across(const struct copy *c, const struct copy_pair *i,
                       unsigned parallel, bool *asked, struct err *err)
 {
     struct upload_options o = upload_options(c, parallel);
+    struct copy_sent sent = {0};
     const struct transfer_source from = {
         .client = c->from.store->client,
         .bucket = c->from.bucket,
         .key = i->from,
         .version = c->o->version,
         .encryption = asked != NULL ? c->target : NULL,
-        .asked = asked};
+        .asked = asked,
+        .tagged = &sent.tags};
+    int rc = between_stores(c)
+                 ? transfer_object(&o, &from, c->to.bucket, i->to, err)
+                 : copy_within(c, i, asked, err);
 
-    return between_stores(c)
-               ? transfer_object(&o, &from, c->to.bucket, i->to, err)
-               : copy_within(c, i, asked, err);
+    if (rc != 0) {
+        return rc;
+    }
+    sent.encryption = asked != NULL && *asked;
+    return copy_confirm(c, i, sent, err);
 }
 
 static int refuse_unencrypted(const struct copy *c, struct err *err)
@@ -244,21 +255,6 @@ static bool may_be_about_encryption(int refusal, const struct err *why)
            strstr(why->text, "QuotaExceeded: ") == NULL;
 }
 
-/* The source of a move may be the only encrypted copy. */
-static int confirm_encrypted(const struct copy *c, const struct copy_pair *i,
-                             struct err *err)
-{
-    struct err why = {{0}};
-
-    if (target_check_encrypted(c->target, i->to, &why) == 0) {
-        return 0;
-    }
-    return err_set(err, ERR_IO,
-                   "copied, but not removed: s3://%s may store the copy in the "
-                   "clear (%s); --encryption target accepts that",
-                   c->to.bucket, why.text);
-}
-
 /* A target may lack encryption, or its policy may demand another kind. */
 static int copy_across(struct copy *c, const struct copy_pair *i,
                        unsigned parallel, struct err *err)
@@ -269,9 +265,6 @@ static int copy_across(struct copy *c, const struct copy_pair *i,
     struct err why = *err;
     int rc;
 
-    if (asked && refusal == 0 && c->o->move) {
-        return confirm_encrypted(c, i, err);
-    }
     if (!asked || !may_be_about_encryption(refusal, &why)) {
         return refusal;
     }

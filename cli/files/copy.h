@@ -123,6 +123,17 @@ int copy_check_apart(struct copy *c, const char *from, const char *to,
 int copy_check_move(const struct copy *c, const struct copy_pair *i,
                     struct err *err);
 
+/* What the request for a copy of an object has asked the target to keep. */
+struct copy_sent {
+    bool encryption, tags;
+};
+/* After a copy to a store: fails if the source of a move must stay, because the
+ * target has dropped something. Otherwise it only warns. */
+int copy_confirm(const struct copy *c, const struct copy_pair *i,
+                 struct copy_sent sent, struct err *err);
+/* Returns false if copy_confirm has missed tags, or could not read them. */
+bool copy_has_kept_tags(const struct target *t);
+
 /* Copies or moves one file or object, and tells the outcome if that succeeds.
  * ERR_EXISTS: it is there, and is not to be replaced. */
 int copy_pair(struct copy *c, struct copy_pair *i, unsigned parallel,

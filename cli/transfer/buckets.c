@@ -9,6 +9,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "client/s3_abilities.h"
 #include "client/s3_client.h"
 
 int buckets_name(const char *text, struct cli_target *out, struct err *err)
@@ -52,14 +53,22 @@ int buckets_make(struct s3_client *c, const char *bucket, struct err *err)
                : s3_client_create_bucket(c, bucket, false, err);
 }
 
-/* Sets *@found if the bucket's document @sub contains @text. */
+static bool has_versions(const char *document)
+{
+    enum s3_versioning_state state = s3_abilities_versioning(document);
+
+    return state == S3_VERSIONS_ENABLED || state == S3_VERSIONS_SUSPENDED;
+}
+
+/* Sets *@found if @holds is true of the bucket's document @sub. */
 static int has_setting(struct s3_client *c, const char *bucket, const char *sub,
-                       const char *text, bool *found, struct err *err)
+                       bool (*holds)(const char *), bool *found,
+                       struct err *err)
 {
     char *document = NULL;
     int rc = s3_client_get_document(c, bucket, sub, &document, err);
 
-    *found = rc == 0 && strstr(document, text) != NULL;
+    *found = rc == 0 && holds(document);
     free(document);
     return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
 }
@@ -67,13 +76,14 @@ static int has_setting(struct s3_client *c, const char *bucket, const char *sub,
 int buckets_is_versioned(struct s3_client *c, const char *bucket, bool *found,
                          struct err *err)
 {
-    return has_setting(c, bucket, "versioning", "<Status>", found, err);
+    return has_setting(c, bucket, "versioning", has_versions, found, err);
 }
 
 int buckets_is_locked(struct s3_client *c, const char *bucket, bool *found,
                       struct err *err)
 {
-    return has_setting(c, bucket, "object-lock", ">Enabled<", found, err);
+    return has_setting(c, bucket, "object-lock", s3_abilities_has_lock, found,
+                       err);
 }
 
 int buckets_check_empty(struct s3_client *c, const char *bucket,

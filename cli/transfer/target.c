@@ -136,8 +136,7 @@ int target_encryption(struct target *t, const char *key,
                    : 0;
 }
 
-/* One may write where one may not read. */
-static int try_encrypting(struct target *t, const char *key, bool *encrypts,
+int target_try_encrypting(struct target *t, const char *key, bool *encrypts,
                           struct err *err)
 {
     char *folder = mem_strndup(key, (size_t)(name_last(key) - key));
@@ -152,28 +151,6 @@ static int try_encrypting(struct target *t, const char *key, bool *encrypts,
     *encrypts = t->asked_upload != S3_TRIAL_CLEAR;
     pthread_mutex_unlock(&trying);
     free(folder);
-    return rc;
-}
-
-int target_check_encrypted(struct target *t, const char *key, struct err *err)
-{
-    struct s3_info copy = {.size = 0};
-    bool encrypted;
-    int rc;
-
-    if (t->kind == REMOTE_GODWIT) { /* it refuses what it cannot do */
-        return 0;
-    }
-    rc = s3_client_head_object(t->client, t->bucket, key, &copy, err);
-    encrypted = rc == 0 && http_response_header(&copy.response, KIND) != NULL;
-    s3_info_free(&copy);
-    if (rc == ERR_DENIED) {
-        rc = try_encrypting(t, key, &encrypted, err);
-    }
-    if (rc == 0 && !encrypted) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "the request for encryption was ignored");
-    }
     return rc;
 }
 
@@ -230,12 +207,32 @@ static int check_above(const struct target *t, const char *key, struct err *err)
     return rc == ERR_NO_KEY || rc == ERR_DENIED ? 0 : rc;
 }
 
+/* The key is the first with its own prefix, except that rclone lists by age. */
+static int find_listed(const struct target *t, const char *key, bool *found,
+                       struct err *err)
+{
+    struct s3_list l = {.bucket = t->bucket, .prefix = key, .max_keys = 1};
+    struct s3_page page = {0};
+    int rc;
+
+    do {
+        struct s3_page next = {0};
+        rc = s3_client_list_objects(t->client, &l, &next, err);
+        s3_page_free(&page);
+        page = next;
+        for (size_t i = 0; i < page.object_count; i++) {
+            *found = *found || strcmp(page.objects[i].key, key) == 0;
+        }
+        l.token = page.next;
+        l.max_keys = 0;
+    } while (rc == 0 && !*found && l.token != NULL);
+    s3_page_free(&page);
+    return rc;
+}
+
 int target_check_listed(struct target *t, const char *key, struct err *err)
 {
-    const struct s3_list l = {
-        .bucket = t->bucket, .prefix = key, .max_keys = 1};
-    struct s3_page p = {0};
-    bool is_minio;
+    bool is_minio, found = false;
     int rc;
 
     if (target_keeps_keys(t) || text_ends(key, "/")) {
@@ -248,12 +245,10 @@ int target_check_listed(struct target *t, const char *key, struct err *err)
     if (is_minio) {
         return check_above(t, key, err);
     }
-    rc = s3_client_list_objects(t->client, &l, &p, err);
-    if (rc == 0 &&
-        (p.object_count == 0 || strcmp(p.objects[0].key, key) != 0)) {
+    rc = find_listed(t, key, &found, err);
+    if (rc == 0 && !found) {
         rc = err_set(err, ERR_NOT_FOUND, "s3://%s does not list %s", t->bucket,
                      key);
     }
-    s3_page_free(&p);
     return rc == ERR_DENIED ? 0 : rc; /* one may write where one may not list */
 }

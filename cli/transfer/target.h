@@ -42,6 +42,9 @@ struct target {
     bool tried_minio, speaks_minio, tried_upload, tried_asking;
     enum s3_trial_encryption upload, asked_upload;
     struct s3_key_trials keys;
+    /* What the comparisons of copies with their sources have shown. */
+    _Atomic bool checked_tags;
+    _Atomic unsigned unconfirmed; /* a set of enum copy_aspect */
 };
 
 /* Each asks the store only the first time. target_examine fails only if there
@@ -63,9 +66,10 @@ int target_encryption(struct target *t, const char *key,
                       struct http_header out[TARGET_HEADERS_MAX], size_t *count,
                       struct err *err);
 
-/* Fails unless the store shows that it has heeded the request to encrypt @key,
- * which has just been stored. */
-int target_check_encrypted(struct target *t, const char *key, struct err *err);
+/* Tries whether the store heeds a request to encrypt @key. This is for a user
+ * who may write it, but not read it. */
+int target_try_encrypting(struct target *t, const char *key, bool *encrypts,
+                          struct err *err);
 
 /* Returns ERR_DENIED if @key might be stored as another. */
 int target_check_key(struct target *t, const char *key, struct err *err);

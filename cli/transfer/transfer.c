@@ -11,6 +11,7 @@
 #include "cli/transfer/target.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_about.h"
+#include "client/s3_trial_tags.h"
 #include "policy/metadata.h"
 
 #define ERR_LARGE 1001 /* not an error: it is read in parts */
@@ -137,6 +138,23 @@ static int read_piece(void *arg, uint64_t offset, void *p, size_t len,
                : rc;
 }
 
+static int upload(const struct upload_options *o, struct source *s,
+                  const char *bucket, struct err *err)
+{
+    const struct upload_source parts = {s->size, s->crc64nvme, read_piece, s};
+
+    if (s->size >= s->whole_max) {
+        return upload_source(o, &parts, bucket, s->to_key, err);
+    }
+    return upload_bytes(o, s->bytes.data, s->bytes.len, bucket, s->to_key, err);
+}
+
+static bool ends_with_tags(const struct s3_about *a)
+{
+    return a->count > 0 &&
+           strcmp(a->headers[a->count - 1].name, "x-amz-tagging") == 0;
+}
+
 int transfer_object(const struct upload_options *o,
                     const struct transfer_source *from, const char *bucket,
                     const char *key, struct err *err)
@@ -157,11 +175,11 @@ int transfer_object(const struct upload_options *o,
         to.content_type = o->content_type != NULL ? o->content_type : s.type;
         to.headers = s.about.headers;
         to.header_count = s.about.count;
-        if (s.size >= s.whole_max) {
-            struct upload_source parts = {s.size, s.crc64nvme, read_piece, &s};
-            rc = upload_source(&to, &parts, bucket, key, err);
-        } else {
-            rc = upload_bytes(&to, s.bytes.data, s.bytes.len, bucket, key, err);
+        *from->tagged = ends_with_tags(&s.about);
+        rc = upload(&to, &s, bucket, err);
+        if (*from->tagged && s3_trial_may_refuse_tags(rc, err)) {
+            to.header_count--;
+            rc = upload(&to, &s, bucket, err);
         }
     }
     free(s.etag);

@@ -28,10 +28,12 @@ struct transfer_source {
      * *@asked says whether there was any. */
     struct target *encryption;
     bool *asked;
+    bool *tagged; /* is set if the object has tags */
 };
 
-/* Copy it to the store of @o. An error of the other store that says that the
- * key is there is ERR_PRECONDITION, and none of the first is. */
+/* Copies it to the store of @o, without its tags if that refuses all tags. An
+ * error of the other store that says that the key is there is ERR_PRECONDITION,
+ * and none of the first is. */
 int transfer_object(const struct upload_options *o,
                     const struct transfer_source *from, const char *bucket,
                     const char *key, struct err *err);
