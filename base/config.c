@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/config_slips.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -349,6 +350,16 @@ static void cut_comment(char *s)
     }
 }
 
+static void warn_of_slip(const struct config_row *row, const char *value)
+{
+    const char *slip = row != NULL ? config_slips_in_value(row, value) : NULL;
+
+    if (slip != NULL) {
+        log_line(LOG_WARN, "a setting is probably mistyped", "setting",
+                 row->key, "why", slip, NULL);
+    }
+}
+
 /* @seen has a flag for each row of @table that the file has set. */
 static int set_line(const struct config_row *table, void *config, char *line,
                     bool *seen, struct err *err)
@@ -363,6 +374,10 @@ static int set_line(const struct config_row *table, void *config, char *line,
     if (*line == 0) {
         return 0;
     }
+    if (*line == ';') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "a comment begins with #, not with a semicolon");
+    }
     equals = strchr(line, '=');
     if (equals == NULL) {
         return err_set(err, ERR_BAD_INPUT, "\"%s\" is not \"key = value\"",
@@ -370,13 +385,14 @@ static int set_line(const struct config_row *table, void *config, char *line,
     }
     *equals = 0;
     value = text_file_trim_line(equals + 1);
+    line = text_file_trim_line(line);
+    row = find_row(table, line);
+    warn_of_slip(row, value);
     len = strlen(value);
     if (len >= 2 && value[0] == '"' && value[len - 1] == '"') {
         value[len - 1] = 0;
         value++;
     }
-    line = text_file_trim_line(line);
-    row = find_row(table, line);
     if (row != NULL && row->type != CONFIG_LIST && row - table < ROWS_MAX) {
         if (seen[row - table]) {
             log_line(LOG_WARN,

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/config_slips.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/json_tree.h"
@@ -622,6 +623,7 @@ static int read_config(struct agent_config *c, int argc, char **argv, int *rest,
     struct agent_config first = {0};
     int code;
 
+    config_slips_warn_of_repeats(agent_table, argc, argv);
     config_init(agent_table, &first);
     config_init(agent_table, c);
     code = config_args(agent_table, &first, argc, copy, rest, err);
@@ -632,6 +634,18 @@ static int read_config(struct agent_config *c, int argc, char **argv, int *rest,
     config_free(agent_table, &first);
     return code == 0 ? config_args(agent_table, c, argc, argv, rest, err)
                      : code;
+}
+
+static void warn_of_names(const char *setting, const struct config_list *names)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        const char *slip = config_slips_in_name(names->items[i]);
+
+        if (slip != NULL) {
+            log_line(LOG_WARN, "a name is probably mistyped", "setting",
+                     setting, "name", names->items[i], "why", slip, NULL);
+        }
+    }
 }
 
 static int run_command(const struct command *cmd, int argc, char **argv)
@@ -654,6 +668,8 @@ static int run_command(const struct command *cmd, int argc, char **argv)
         }
     }
     code = read_config(&c, argc, argv, &rest, &err);
+    warn_of_names("redact-metadata", &c.redact_metadata);
+    warn_of_names("reveal-subject", &c.reveal_subject);
     if (code == 0 && !log_level_parse(c.log_level, &level)) {
         code = err_set(&err, ERR_BAD_INPUT,
                        "--log-level \"%s\": must be error, warn, info or debug",

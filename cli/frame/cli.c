@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/config_slips.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
@@ -270,6 +271,10 @@ int cli_flags(const struct cli_command *c, void *options, int argc, char **argv,
     add_other_names(c, awscli_names, &rows);
     add_other_names(c, c->other_names, &rows);
     buf_append(&rows, row, sizeof *row);
+    if (err != NULL) { /* without it, the caller only looks ahead */
+        config_slips_warn_of_repeats((const void *)rows.data, argc - 1,
+                                     argv + 1);
+    }
     rc = config_args((const void *)rows.data, options, argc - 1, argv + 1, rest,
                      err);
     buf_free(&rows);

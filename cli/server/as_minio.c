@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/config_slips.h"
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/log.h"
@@ -255,6 +256,7 @@ static int take_arguments(int argc, char **argv, struct err *err)
             argv[i]);
         argv[i] = s.given.items[i];
     }
+    config_slips_warn_of_repeats(flags, argc, argv);
     rc = config_args(flags, &s, argc, argv, &rest, err);
     if (rc == 0 && (rest < 3 || strcmp(argv[1], "server") != 0)) {
         return REFUSE("usage: minio server [options] FOLDER..." MORE);
@@ -301,10 +303,48 @@ static int judge_others(struct err *err)
     return 0;
 }
 
+/* The first @len bytes of @word name the option. */
+static bool takes_one_value(const char *word, size_t len)
+{
+    for (const struct config_row *row = server_table; row->key != NULL; row++) {
+        if (word[len] == '=' && strlen(row->key) + 2 == len &&
+            text_starts(word + 2, row->key)) {
+            return row->type != CONFIG_LIST;
+        }
+    }
+    return false;
+}
+
+/* Removes the options among the first @derived words that GODWIT_OPTIONS sets
+ * anew, because its author has repeated nothing. */
+static void drop_overridden(size_t derived)
+{
+    struct config_list *w = &s.words;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < w->count; i++) {
+        size_t len = strcspn(w->items[i], "=");
+        bool overridden = false;
+
+        for (size_t k = derived; i < derived && k < w->count; k++) {
+            overridden =
+                overridden || (strcspn(w->items[k], "=") == len &&
+                               strncmp(w->items[k], w->items[i], len) == 0);
+        }
+        if (overridden && takes_one_value(w->items[i], len)) {
+            free(w->items[i]);
+        } else {
+            w->items[kept++] = w->items[i];
+        }
+    }
+    w->count = kept;
+}
+
 int cli_as_minio(int argc, char **argv)
 {
     const char *id = "GODWIT_ACCESS_KEY_ID", *key = "GODWIT_SECRET_ACCESS_KEY";
     const char *more = take("GODWIT_OPTIONS", "");
+    size_t derived;
     struct err err = {{0}};
 
     program_invocation_name = (char *)"godwit"; /* for the commands it prints */
@@ -327,9 +367,11 @@ int cli_as_minio(int argc, char **argv)
         fprintf(stderr, "godwit: %s\n", err.text);
         return CLI_USAGE;
     }
+    derived = s.words.count;
     for (; *(more += strspn(more, " \n")) != '\0';
          more += strcspn(more, " \n")) {
         ADD(words, "%.*s", (int)strcspn(more, " \n"), more);
     }
+    drop_overridden(derived);
     return cli_serve((int)s.words.count, s.words.items, &s.minio);
 }

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/config_slips.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -241,6 +242,7 @@ int cli_server_options(const struct config_row *table, int argc, char **argv,
     config_init(table, o);
     rc = read_config(table, &argc, argv, o, err);
     if (rc == 0) {
+        config_slips_warn_of_repeats(table, argc - 1, argv + 1);
         rc = config_args(table, o, argc - 1, argv + 1, &rest, err);
     }
     if (rc == 0 && rest > 0) {

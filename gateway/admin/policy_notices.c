@@ -2,8 +2,10 @@
 
 #include <string.h>
 
+#include "base/json_tree.h"
 #include "base/text.h"
 #include "gateway/access/s3_access.h"
+#include "gateway/admin/redact_warnings.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
@@ -77,6 +79,12 @@ void policy_warnings(const struct store_policy *old,
     }
     for (size_t i = 0; i < new->count; i++) {
         say_rule(&new->rules[i], lines);
+    }
+    if (new->redact != NULL) {
+        struct json_tree *names = json_tree_of(new->redact);
+
+        redact_warnings_add(lines, json_tree_root(names));
+        json_tree_free(names);
     }
     if (store_policy_weakens(new, old) != NULL) { /* there is no way back */
         buf_str(lines,
