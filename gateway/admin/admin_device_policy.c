@@ -12,8 +12,10 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "fleet/ended.h"
+#include "fleet/policy_units.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/admin_devices.h"
+#include "gateway/admin/redact_warnings.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/pattern_warnings.h"
@@ -150,7 +152,6 @@ static int check_patch(struct request *r, const struct json_node *body,
 
 int admin_device_policy(struct request *r, struct err *err)
 {
-    const char *text = (const char *)r->document.data;
     struct ended ended = {.fields = NULL};
     struct device_change change = {.ended = &ended};
     const struct json_node *body;
@@ -159,7 +160,8 @@ int admin_device_policy(struct request *r, struct err *err)
     char *own = NULL;
     int rc;
 
-    if (json_tree_read(text, r->document.len, &tree, err) != 0) {
+    if (policy_units_shorten(&r->document, err) != 0 ||
+        json_tree_read(r->document.data, r->document.len, &tree, err) != 0) {
         return admin_device_error(r, err_wrap(err, ERR_BAD_INPUT, "policy"),
                                   err);
     }
@@ -170,9 +172,13 @@ int admin_device_policy(struct request *r, struct err *err)
         rc = check_patch(r, body, err);
     } else {
         change.own = own = mem_strndup(body->raw, body->raw_len);
-        rc = device_policy_check(text, r->document.len, err);
+        rc = device_policy_check((const char *)r->document.data,
+                                 r->document.len, err);
     }
     if (rc == 0) {
+        redact_warnings_add(
+            &lines,
+            json_at(change.patch != NULL ? change.patch : body, "redact"));
         rc = set_for_target(r, &change, err);
     }
     pattern_warnings_policy(change.patch != NULL ? change.patch : body, &lines);

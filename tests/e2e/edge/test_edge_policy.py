@@ -40,6 +40,24 @@ def show(device):
     return out.stdout.decode()
 
 
+# ---- what people type ----
+
+def test_sizes_and_times_are_stored_in_the_form_that_every_agent_reads(device, store):
+    give(device, {"max_bytes": "64MB", "flash_budget": "1.5GiB", "rate": "1M", "data_budget": {"month": "2 gb"},
+                  "classes": {"1": {"deadline": "1h30m"}}, "gather": [{"prefix": "1.5GiB", "size": "10kB"}]})
+    shown = show(device)
+    assert json.loads(shown[shown.index("{"):shown.rindex("}") + 1]) == {
+        "max_bytes": "62500KiB", "flash_budget": "1536MiB", "rate": "1M", "data_budget": {"month": "1953125KiB"},
+        "classes": {"1": {"deadline": "90m"}}, "gather": [{"prefix": "1.5GiB", "size": "10000"}]}
+    assert b"rate: that unit can mean bits" in edge(store, device.name, given={"rate": "10Mb"}).stderr
+    done = edge(store, device.name, given={"redact": {"metadata": ["serial, gps"]}})
+    assert done.returncode == 0 and b'redact.metadata has "serial, gps"' in done.stderr
+
+
+def test_the_agent_takes_empty_optional_headers_for_absent(device):
+    assert device.ask("PUT", f"/sensors/{device.key('a')}", b"x", {"x-amz-acl": "", "If-Match": ""})[0] == 200
+
+
 # ---- how it travels ----
 
 def test_a_policy_is_shown_set_obeyed_and_cleared(device, store):

@@ -1,0 +1,99 @@
+#include "fleet/policy_units.h"
+
+#include <inttypes.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json_tree.h"
+#include "base/names.h"
+#include "base/text.h"
+#include "base/typed.h"
+#include "base/units.h"
+
+static const struct quantity {
+    const char *members[7]; /* as edge_policy.c names them, at any depth */
+    bool (*read_short)(const char *text, uint64_t *out);
+    const char *(*read_typed)(const char *text, uint64_t *out);
+    struct {
+        const char *name;
+        uint64_t factor;
+    } units[5]; /* in falling order, down to the factor 1 */
+} quantities[] = {
+    {{"max_bytes", "flash_budget", "rate", "day", "month", "size"},
+     text_size,
+     typed_size,
+     {{"GiB", GIB}, {"MiB", MIB}, {"KiB", KIB}, {"", 1}}},
+    {{"deadline", "wait", "commit_delay", "report", "idle_report"},
+     text_duration_ms,
+     typed_duration_ms,
+     {{"d", DAY_MS}, {"h", HOUR_MS}, {"m", MINUTE_MS}, {"s", 1000}, {"ms", 1}}},
+};
+
+struct conversion {
+    const char *rest; /* of the document, which is not yet in @out */
+    struct buf out;
+};
+
+static int shorten_value(struct conversion *c, const struct quantity *q,
+                         const struct json_node *n, struct err *err)
+{
+    const char *cause;
+    uint64_t value = 0;
+    size_t i = 0;
+
+    if (q->read_short(n->text, &value)) {
+        return 0;
+    }
+    cause = q->read_typed(n->text, &value);
+    if (cause != NULL) { /* without a cause, the policy's reader says more */
+        return cause[0] == '\0'
+                   ? 0
+                   : err_set(err, ERR_BAD_INPUT, "%s: %s", n->name, cause);
+    }
+    while (value % q->units[i].factor != 0) {
+        i++;
+    }
+    buf_append(&c->out, c->rest, (size_t)(n->raw - c->rest));
+    buf_printf(&c->out, "\"%" PRIu64 "%s\"", value / q->units[i].factor,
+               q->units[i].name);
+    c->rest = n->raw + n->raw_len;
+    return 0;
+}
+
+static int shorten(struct conversion *c, const struct json_node *n,
+                   struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < sizeof quantities / sizeof quantities[0]; i++) {
+        if (n->kind == JSON_STRING && n->name != NULL &&
+            names_have(quantities[i].members, n->name)) {
+            return shorten_value(c, &quantities[i], n, err);
+        }
+    }
+    for (n = n->first; n != NULL && rc == 0; n = n->next) {
+        rc = shorten(c, n, err);
+    }
+    return rc;
+}
+
+int policy_units_shorten(struct buf *document, struct err *err)
+{
+    const char *text = (const char *)document->data;
+    struct conversion c = {.rest = text};
+    struct json_tree *tree = NULL;
+    int rc;
+
+    if (json_tree_read(text, document->len, &tree, err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    rc = shorten(&c, json_tree_root(tree), err);
+    json_tree_free(tree);
+    if (rc == 0) {
+        buf_append(&c.out, c.rest, document->len - (size_t)(c.rest - text));
+        buf_clear(document);
+        buf_append(document, c.out.data, c.out.len);
+    }
+    buf_free(&c.out);
+    return rc;
+}
