@@ -21,6 +21,7 @@
 #include "gateway/access/user_keys.h"
 #include "gateway/access/user_policies.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/apply_notices.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import.h"
@@ -550,6 +551,9 @@ int admin_user_remove(struct request *r, struct err *err)
         rc = err_set(err, ERR_NOT_FOUND, "%s: there is no such user", name);
     }
     rc = rc == 0 ? account_life_remove(r, row, err) : rc;
+    if (rc == 0) {
+        apply_notices_of_removal(r, row, NULL);
+    }
     return admin_identity_error(r, rc, err);
 }
 
@@ -734,6 +738,9 @@ int admin_key_remove(struct request *r, struct err *err)
     rc = hide_others(r, access_key, &key, rc, err);
     if (rc == 0 || rc == ERR_CORRUPT) { /* unreadable terms do not keep it */
         rc = user_keys_remove(r, &key, err);
+    }
+    if (rc == 0) {
+        apply_notices_of_removal(r, NULL, access_key);
     }
     user_key_free(&key);
     return admin_identity_error(r, rc, err);
