@@ -304,19 +304,48 @@ int erase_wait_for(struct step *s, uint64_t request,
                U64(w->how), U64(w->held)));
 }
 
+#define FLAGS_OF_KEY "SELECT flags FROM history WHERE bucket = ?1 AND key = ?2"
+
+/* Searches outward from @seq, where the next version to be erased is near. A
+ * search from either end would pass the same delete markers for each version.
+ */
+static int has_noncurrent_object(struct step *s, uint64_t bucket,
+                                 const struct command_bytes *key, uint64_t seq,
+                                 bool *has)
+{
+    struct query ways[] = {
+        step_query(s, SQL(FLAGS_OF_KEY " AND seq < ?3 ORDER BY seq DESC",
+                          U64(bucket), BLOB(*key), U64(seq))),
+        step_query(s, SQL(FLAGS_OF_KEY " AND seq >= ?3 ORDER BY seq",
+                          U64(bucket), BLOB(*key), U64(seq)))};
+    bool more[] = {true, true};
+    int below, above;
+
+    *has = false;
+    for (unsigned i = 0; !*has && (more[0] || more[1]); i = 1 - i) {
+        more[i] = more[i] && query_next(&ways[i]);
+        *has = more[i] && (column_u64(ways[i].row, 0) & VERSION_IS_MARKER) == 0;
+    }
+    below = query_close(&ways[0]);
+    above = query_close(&ways[1]);
+    return below != 0 ? below : above;
+}
+
 /* Delete markers that hide nothing would only keep the name in listings. They
  * may be too many for this command. */
 static int take_lone_markers(struct step *s, uint64_t bucket,
-                             const struct command_bytes *key, uint64_t request)
+                             const struct command_bytes *key,
+                             uint64_t erased_seq, uint64_t request)
 {
     bool has_object = false;
-    int rc = step_has(
-        s, &has_object,
-        SQL("SELECT 1 FROM version WHERE bucket = ?1 AND key = ?2 UNION ALL"
-            " SELECT 1 FROM (SELECT 1 FROM history WHERE bucket = ?1"
-            " AND key = ?2 AND NOT flags & ?3 ORDER BY seq LIMIT 1)",
-            U64(bucket), BLOB(*key), U64(VERSION_IS_MARKER)));
+    int rc =
+        step_has(s, &has_object,
+                 SQL("SELECT 1 FROM version WHERE bucket = ?1 AND key = ?2",
+                     U64(bucket), BLOB(*key)));
 
+    if (rc == 0 && !has_object) {
+        rc = has_noncurrent_object(s, bucket, key, erased_seq, &has_object);
+    }
     if (rc != 0 || has_object) {
         return rc;
     }
@@ -361,7 +390,8 @@ static int erase_into_ledger(struct step *s,
     if (rc != 0 || doomed.reveals || item->how == META_ERASED_MARKER) {
         return rc;
     }
-    return take_lone_markers(s, bucket, &item->key, r->id);
+    return take_lone_markers(s, bucket, &item->key, v->there ? v->seq : 0,
+                             r->id);
 }
 
 static int erase_or_wait(struct step *s, const struct command_erase_share *c,
