@@ -194,6 +194,7 @@ struct peer {
     struct s3_client *client;
     char *url;
     uint64_t bound_since_ms;
+    bool bound_by_own_clock; /* the cluster that joins dates the join */
     /* Its clock is at most this far ahead. So a write that followed an erasure
      * is never taken for an earlier one. */
     int64_t offset_ms;
@@ -236,7 +237,8 @@ static void ask_peer(struct taking *t, struct peer *p, uint8_t *verdicts)
 
     CHECK(t->unasked == 0 || p->offset_ms != INT64_MAX);
     put_u64(&body, t->own_site);
-    put_u64(&body, p->bound_since_ms);
+    put_u64(&body, p->bound_since_ms +
+                       (p->bound_by_own_clock ? (uint64_t)p->offset_ms : 0));
     put_u64(&body, (uint64_t)p->offset_ms);
     buf_append(&body, t->page.data, t->page.len);
     rc = s3_client_tell(p->client, SITE_INVITE_PATH,
@@ -467,10 +469,11 @@ static struct peer *add_peer(struct taking *t, const char *cluster,
     CHECK(t->peer_count < SITES_MAX);
     site_own_cluster(t->r->store, own);
     own_ms = first_joined_ms(t->r, own);
-    t->peers[t->peer_count] =
-        (struct peer){.url = mem_strdup(url),
-                      .bound_since_ms = own_ms > peer_ms ? own_ms : peer_ms,
-                      .offset_ms = INT64_MAX};
+    t->peers[t->peer_count] = (struct peer){
+        .url = mem_strdup(url),
+        .bound_since_ms = own_ms > peer_ms ? own_ms : peer_ms,
+        .bound_by_own_clock = own_ms >= peer_ms && own_ms != UINT64_MAX,
+        .offset_ms = INT64_MAX};
     return &t->peers[t->peer_count++];
 }
 

@@ -1,0 +1,54 @@
+"""Goal: a site that joins again first erases what the group's erasures cover, and nothing else.
+
+Method: two sites, whose clocks differ. The job `sites` is paused, so only the join can have erased.
+"""
+import pytest
+
+from rig.remotes.site_group import Site, settle
+from rig.util import eventually
+from rig.wall_clock import WallClock
+
+PADDING = {"x-amz-meta-padding": "x" * 1900}  # so that few versions fill a question
+
+
+def leave(site, other):
+    site.cli("site", "leave")
+    eventually(lambda: not any(each.admin("GET", "remotes")["remotes"] for each in (site, other)), timeout=120)
+
+
+def keys(site, bucket):
+    return [row[0] for row in site.content()[f"s3://{bucket}"]]
+
+
+@pytest.mark.parametrize("ahead", [300, pytest.param(-300, marks=pytest.mark.slow)])
+def test_a_join_erases_what_was_written_before_an_erasure(make_server, tmp, ahead):
+    clock = WallClock(tmp)
+    clock.set(ahead)
+    a, b = Site(make_server()), Site(make_server(env=clock.env()))
+    for site in a, b:
+        site.s3.create_bucket(Bucket="shared")
+    b.s3.put_object(Bucket="shared", Key="bob/brought")
+    a.cli("erase", "s3://shared/bob/", "--recursive", "--wait")
+    b.join(a)
+    settle(a, b)
+    leave(b, a)
+
+    for site in a, b:
+        site.s3.create_bucket(Bucket="namesake")
+    b.s3.put_object(Bucket="namesake", Key="ann/own")
+    for _ in range(150):
+        assert b.server.raw().put("shared", "ann/earlier", b"x", headers=PADDING).status == 200
+    for bucket in "namesake", "shared":
+        a.cli("erase", f"s3://{bucket}/ann/", "--recursive", "--wait")
+    b.s3.put_object(Bucket="shared", Key="ann/later")
+    b.cli("job", "pause", "sites")
+    assert b.join(a).stderr == b""
+    assert (keys(b, "shared"), keys(b, "namesake")) == (["ann/later", "bob/brought"], ["ann/own"])
+    for site in a, b:
+        site.line.close()
+
+
+@pytest.mark.parametrize("body", [b"", bytes(25), bytes(24 + 40)])
+def test_a_malformed_question_is_refused(server, body):
+    reply = server.raw().request("POST", path="/-/site/invite", query={"bucket": "any"}, body=body)
+    assert reply.status == 400 and b"body: " in reply.body
