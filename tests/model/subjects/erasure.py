@@ -71,9 +71,9 @@ def erase_by_rule(w, person):
 
 @step("mv", weight=5, key=KEYS, encryption=("off", "on", "on"))
 def move_to_archive(w, key, encryption):
-    """With versions or several partitions, the manual asks for the erasure of both names."""
+    """With versions, the manual asks for the erasure of both names."""
     version = pick(w, key, "newest")
-    need(version.id is None and w.setting["partitions"] == 1 and not is_out_of_reach(w, version))
+    need(version.id is None and not is_out_of_reach(w, version))
     verb = "set" if succeeded(w.store.get(ARCHIVE)) else "add"
     w.store.order(f"bucket {verb} {ARCHIVE} --encryption {encryption}")
     w.store.order(f"mv s3://{version.path} s3://{ARCHIVE}/{version.content.name}")
