@@ -58,7 +58,9 @@ def snapshot_catalogue(w, server):
 
 @step(weight=3)
 def roll_catalogue_back(w):
-    """A member catches up by itself. The only copy has to be restored from its mirror."""
+    """A member catches up by itself. The only copy has to be restored from its mirror.
+    Of two servers only one votes, and its rollback makes the operator choose a copy (test_diverged.py)."""
+    need(len(w.servers) == 1 or len(w.servers) >= VOTERS)
     server, path, then = need(not w.troubles and w.data_folders)
     need(then == (hardware(w), stored_root_key(server)))
     server.stop()
