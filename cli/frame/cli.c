@@ -422,6 +422,21 @@ int cli_credentials(const struct cli_options *o, struct credentials *out,
     return rc;
 }
 
+struct s3_client_options cli_client_options(const struct cli_options *o,
+                                            const struct credentials *keys)
+{
+    return (struct s3_client_options){
+        .endpoint = keys->endpoint,
+        .ca_file = keys->ca_file,
+        .insecure = o->insecure,
+        .stall_timeout_ms = o->answer_timeout_ms,
+        .region = keys->region,
+        .access_key = keys->access_key,
+        .secret_key = keys->secret_key,
+        .session_token = keys->session_token,
+    };
+}
+
 int cli_open(const struct cli_options *o, struct s3_client **out,
              struct err *err)
 {
@@ -429,16 +444,7 @@ int cli_open(const struct cli_options *o, struct s3_client **out,
     int rc = cli_credentials(o, &keys, err);
 
     if (rc == 0) {
-        struct s3_client_options options = {
-            .endpoint = keys.endpoint,
-            .ca_file = keys.ca_file,
-            .insecure = o->insecure,
-            .stall_timeout_ms = o->answer_timeout_ms,
-            .region = keys.region,
-            .access_key = keys.access_key,
-            .secret_key = keys.secret_key,
-            .session_token = keys.session_token,
-        };
+        struct s3_client_options options = cli_client_options(o, &keys);
 
         rc = s3_client_new(&options, out, err);
         credentials_free(&keys);
@@ -473,6 +479,8 @@ static int open_local(const struct cli_options *o,
         options.direct = o->endpoint == NULL; /* it is on this machine */
         options.ca_file = either(options.ca_file, keys.ca_file);
         if (o->endpoint == NULL && o->ca == NULL && !o->insecure) {
+            /* The server knows best which certificate it shows there. */
+            options.ca_file = either(keys.ca_file, options.ca_file);
             options.pinned_key = keys.pinned_key;
         }
         options.region = keys.region;

@@ -205,6 +205,9 @@ void cli_usage(const struct cli_command *c);
 /* Finds the endpoint, region and credentials, and creates a client. */
 int cli_open(const struct cli_options *o, struct s3_client **out,
              struct err *err);
+/* Returns the options that cli_open uses. They point into @keys. */
+struct s3_client_options cli_client_options(const struct cli_options *o,
+                                            const struct credentials *keys);
 
 /* Creates a client for the local server whose data folder is --data, using the
  * keys that a running server keeps there. Without --data it calls cli_open. */

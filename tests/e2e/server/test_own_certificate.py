@@ -48,6 +48,11 @@ def add_certificate(store, folder):
     store.start()
 
 
+def test_local_commands_work_with_the_operators_ca_in_the_environment(store, tmp_path):
+    add_certificate(store, tmp_path)
+    run_godwit("user", "ls", "--data", store.data, env={"GODWIT_CA_BUNDLE": str(tmp_path / "cert.pem")}).check_returncode()
+
+
 def test_clients_get_the_certificate_of_the_name_that_they_ask_for(store, tmp_path):
     add_certificate(store, tmp_path)
     for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
