@@ -155,6 +155,7 @@ GNU_x86_64 := x86_64-linux-gnu
 GNU_arm64 := aarch64-linux-gnu
 GNU_armhf := arm-linux-gnueabihf
 STATIC := build-static-$(ARCH)
+STATIC_SOURCES := musl mbedtls libzstd
 .PHONY: edge-static edge-static-test deps-cross
 edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godwit-edge (ARCH=x86_64|arm64|armhf)
 	$(if $(GNU_$(ARCH)),,$(error ARCH=$(ARCH): must be x86_64, arm64 or armhf))
@@ -165,6 +166,8 @@ edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godw
 	    LDFLAGS=-Wl,--gc-sections LIBS_crypto_mbed=-lmbedtls OMITTED=base/disk.c \
 	    $(STATIC)/obj/godwit-edge
 	$(Q)$(GNU_$(ARCH))-strip -o $(STATIC)/godwit-edge $(STATIC)/obj/godwit-edge
+	$(Q)packaging/sbom.sh godwit-edge $(VERSION) static $(GNU_$(ARCH))-gcc \
+	    $(STATIC_SOURCES:%=build-static-src/%) >$(STATIC)/sbom.spdx.json
 	@stat -c '%n: %s bytes' $(STATIC)/godwit-edge
 
 build-static-src/fetched: packaging/edge/sources.sh
@@ -173,7 +176,7 @@ build-static-src/fetched: packaging/edge/sources.sh
 .PHONY: edge-sources
 edge-sources: ## fetch the sources of the static agent's libraries, unless Debian has no newer ones
 	$(Q)packaging/deps.sh static
-	$(Q)packaging/edge/sources.sh build-static-src musl mbedtls libzstd
+	$(Q)packaging/edge/sources.sh build-static-src $(STATIC_SOURCES)
 	@touch build-static-src/fetched
 
 edge-static-test: deps $(B)/godwit edge-static ## end-to-end tests of the static agent of ARCH, under qemu if need be
@@ -192,7 +195,6 @@ $(foreach f,$(FOLDERS),$(eval $(call folder_rules,$(f))))
 # The agent's crypto: what is portable in crypto/, over mbedtls instead of
 # libcrypto. Only the agent links it, and the tests of the same files once more.
 MBED := pki_token prim_hkdf hpke bech32 chunks seal_key seal_name seal age
-MBED_LIBS := $(MBED_PATH) -lmbedcrypto
 $(B)/libcrypto_mbed.a: $(call objs,crypto/mbed) $(MBED:%=$(B)/crypto/%.o)
 	@rm -f $@
 	$(Q)ar rcs $@ $^
@@ -241,9 +243,11 @@ $(B)/tests/unit/meta/test_meta_sql $(patsubst %,$(B)/tests/unit/meta/apply/test_
 
 MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key seal_name seal age)
 UNIT_BIN += $(MBED_UNIT)
+.PHONY: mbed-unit-built
+mbed-unit-built: $(MBED_UNIT)
 $(MBED_UNIT): %_mbed: %.o $(B)/tests/lib/temp_dir.o $(B)/libcrypto_mbed.a $(B)/libbase.a
 	@echo "  LD    $@"
-	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(MBED_LIBS) $(LIBS_base) -lcmocka
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS_crypto_mbed) $(LIBS_base) -lcmocka
 
 # As many jobs as processors, unless the caller has said how many.
 JOBS = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))
@@ -419,6 +423,7 @@ package-test: package ## install, upgrade and purge the package in a fresh Debia
 	    $(B)/godwit-edge_$(VERSION)_$$(dpkg --print-architecture).deb \
 	    $(B)/godwit-events_$(VERSION)_$$(dpkg --print-architecture).deb
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit tests/package_edge.sh $(B)/godwit-edge_$(VERSION)_*.deb
+	$(Q)tests/reproducible.sh $(ARCH)
 
 fresh-test: package ## run the manual's commands on fresh Debians, with systemd, podman and Kubernetes
 	$(Q)packaging/deps.sh test more fresh
@@ -482,7 +487,7 @@ bench-edge: all edge-static $(B)/bench/edge/bench_edge ## measure the agent; wri
 
 $(B)/bench/bench_seal_mbed: $(B)/bench/bench_seal.o $(B)/libcrypto_mbed.a $(B)/libbase.a
 	@echo "  LD    $@"
-	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(MBED_LIBS) $(LIBS_base)
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS_crypto_mbed) $(LIBS_base)
 
 bench: deps duckdb all $(BENCH_BIN) ## measure the figures; writes bench/results/
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit bench/run.sh

@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/rng.h"
 #include "base/text_file.h"
 #include "crypto/mbed/mbed.h"
 #include "crypto/pki.h"
@@ -60,13 +59,6 @@ static int from_mbed(struct err *err, int code, int mbed, const char *what)
     return err_set(err, code, "%s: %s", what, why);
 }
 
-static int random_bytes(void *arg, unsigned char *out, size_t len)
-{
-    (void)arg;
-    rng_bytes(out, len);
-    return 0;
-}
-
 /* ---- PEM ---- */
 
 /* mbedtls wants the NUL counted. */
@@ -89,14 +81,14 @@ static int parse_key(const struct buf *pem, mbedtls_pk_context *out,
     char *text = mem_strndup((const char *)pem->data, pem->len);
     size_t len = strlen(text);
     int mbed = mbedtls_pk_parse_key(out, (unsigned char *)text, len + 1, NULL,
-                                    0, random_bytes, NULL);
+                                    0, mbed_random, NULL);
 
     mem_wipe(text, len);
     free(text);
     if (mbed != 0) {
         return from_mbed(err, ERR_BAD_INPUT, mbed, "key");
     }
-    return mbedtls_pk_can_do(out, MBEDTLS_PK_ECKEY)
+    return mbed_is_elliptic(out)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
                          "the key is not an elliptic-curve key");
@@ -117,6 +109,7 @@ static struct edge_tls_trust *trust_new(const int *suites)
     struct edge_tls_trust *t = mem_alloc(sizeof *t);
 
     t->offer = "TLS 1.2";
+    mbed_start();
     mbedtls_ssl_config_init(&t->config);
     mbedtls_x509_crt_init(&t->ca);
     mbedtls_x509_crt_init(&t->cert);
@@ -127,7 +120,7 @@ static struct edge_tls_trust *trust_new(const int *suites)
     mbedtls_ssl_conf_min_tls_version(&t->config, MBEDTLS_SSL_VERSION_TLS1_2);
     mbedtls_ssl_conf_max_tls_version(&t->config, MBEDTLS_SSL_VERSION_TLS1_2);
     mbedtls_ssl_conf_ciphersuites(&t->config, suites);
-    mbedtls_ssl_conf_rng(&t->config, random_bytes, NULL);
+    mbedtls_ssl_conf_rng(&t->config, mbed_random, NULL);
     mbedtls_ssl_conf_session_tickets(&t->config,
                                      MBEDTLS_SSL_SESSION_TICKETS_DISABLED);
     mbedtls_ssl_conf_renegotiation(&t->config,
@@ -150,8 +143,7 @@ int edge_tls_trust_new(const struct buf *ca, const struct buf *cert,
     if (code == 0 && key != NULL) {
         code = parse_key(key, &t->key, err);
     }
-    if (code == 0 && cert != NULL &&
-        mbedtls_pk_check_pair(&t->cert.pk, &t->key, random_bytes, NULL) != 0) {
+    if (code == 0 && cert != NULL && !mbed_is_pair(&t->cert.pk, &t->key)) {
         code = err_set(err, ERR_BAD_INPUT,
                        "the key does not match the certificate");
     }
@@ -200,7 +192,7 @@ static int read_key(const char *path, mbedtls_pk_context *out, struct err *err)
     size_t len;
     int code = read_file(path, &text, &len, err);
     int mbed = code == 0 ? mbedtls_pk_parse_key(out, text.data, len, NULL, 0,
-                                                random_bytes, NULL)
+                                                mbed_random, NULL)
                          : 0;
 
     buf_wipe(&text);
@@ -246,7 +238,7 @@ int edge_tls_trust_present(struct edge_tls_trust *t, const char *cert_path,
     if (code != 0) {
         return code;
     }
-    if (mbedtls_pk_check_pair(&t->cert.pk, &t->key, random_bytes, NULL) != 0) {
+    if (!mbed_is_pair(&t->cert.pk, &t->key)) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s: this key does not match the certificate %s",
                        key_path, cert_path);
@@ -489,7 +481,7 @@ int edge_tls_handshake(struct edge_tls *s, enum edge_tls_want *want,
 int edge_tls_read(struct edge_tls *s, void *p, size_t len, size_t *n,
                   enum edge_tls_want *want, struct err *err)
 {
-    int mbed = mbedtls_ssl_read(&s->ssl, p, len);
+    int mbed = mbed_read(&s->ssl, p, len);
 
     *n = 0;
     if (waits(mbed, want)) {
@@ -563,11 +555,7 @@ int edge_tls_key_new(struct buf *key, struct err *err)
     int mbed;
 
     mbedtls_pk_init(&pk);
-    mbed = mbedtls_pk_setup(&pk, mbedtls_pk_info_from_type(MBEDTLS_PK_ECKEY));
-    if (mbed == 0) {
-        mbed = mbedtls_ecp_gen_key(MBEDTLS_ECP_DP_SECP256R1, mbedtls_pk_ec(pk),
-                                   random_bytes, NULL);
-    }
+    mbed = mbed_generate_p256(&pk);
     if (mbed == 0) {
         mbed = mbedtls_pk_write_key_pem(&pk, text, sizeof text);
     }
@@ -587,6 +575,7 @@ int edge_tls_request_new(const struct buf *key, struct buf *request,
     mbedtls_pk_context pk;
     int mbed, code;
 
+    mbed_start();
     mbedtls_pk_init(&pk);
     mbedtls_x509write_csr_init(&csr);
     code = parse_key(key, &pk, err);
@@ -597,7 +586,7 @@ int edge_tls_request_new(const struct buf *key, struct buf *request,
         mbed = mbedtls_x509write_csr_set_subject_name(&csr, "CN=device");
         if (mbed == 0) {
             mbed = mbedtls_x509write_csr_pem(&csr, text, sizeof text,
-                                             random_bytes, NULL);
+                                             mbed_random, NULL);
         }
         if (mbed == 0) {
             buf_append(request, text, strlen((char *)text));
@@ -616,6 +605,7 @@ int edge_tls_cert_read(const struct buf *pem, struct edge_tls_cert *out,
     mbedtls_x509_crt crt;
     int code;
 
+    mbed_start();
     mbedtls_x509_crt_init(&crt);
     code = parse_cert(pem, &crt, err);
     if (code == 0) {
@@ -667,6 +657,7 @@ int edge_tls_policy_check(const struct buf *ca, const void *p, size_t len,
     mbedtls_x509_crt crt;
     int code;
 
+    mbed_start();
     mbedtls_x509_crt_init(&crt);
     code = parse_cert(ca, &crt, err);
     if (code == 0) {
@@ -700,6 +691,7 @@ bool edge_tls_is_signed(const uint8_t *point, const void *p, size_t len,
     memcpy(der, head, sizeof head);
     memcpy(der + sizeof head, point, PKI_POINT);
     prim_sha256(p, len, digest);
+    mbed_start();
     mbedtls_pk_init(&key);
     good = mbedtls_pk_parse_public_key(&key, der, sizeof der) == 0 &&
            mbedtls_pk_verify(&key, MBEDTLS_MD_SHA256, digest, sizeof digest,

@@ -4,13 +4,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include <mbedtls/md.h>
-
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "crypto/mbed/mbed.h"
 #include "edge-agent/link/http_parse.h"
 
 #define PREFIX "x-amz-checksum-"
@@ -123,6 +122,7 @@ static int add_claim(struct checksum *c, const struct http_field *f,
                        "the request has more than %d checksums", CLAIMS_MAX);
     }
     claim.crc = claim.algorithm->size == 4 ? UINT32_MAX : UINT64_MAX;
+    mbed_start();
     mbedtls_md_init(&claim.hash);
     if (claim.algorithm->polynomial == 0) {
         info = mbedtls_md_info_from_type(claim.algorithm->hash);

@@ -8,7 +8,9 @@ MAKEOVERRIDES := # ARCH= and CFLAGS= are not musl's
 HARDEN := $(shell packaging/hardening.sh $(HOST)-gcc)
 CFLAGS := -O2 -ffunction-sections -fdata-sections -fomit-frame-pointer \
           -fno-asynchronous-unwind-tables $(HARDEN) -w
-FLAGS_mbedtls := -I$(SRC)/mbedtls/library
+# Only the arithmetic must be fast; the rest of mbedtls runs once for each connection.
+ARITHMETIC := aes% gcm chacha% poly1305 sha% md5 bignum% ecp% constant_time
+FLAGS_mbedtls = -I$(SRC)/mbedtls/library $(if $(filter $(ARITHMETIC),$(notdir $*)),,-Os)
 # Without inlining a third of the size, and no slower at level 1.
 FLAGS_libzstd := -DZSTD_LEGACY_SUPPORT=0 -DZSTD_DISABLE_ASM -DDYNAMIC_BMI2=0 \
                  -DHUF_FORCE_DECOMPRESS_X1 -DZSTD_NO_INLINE \
@@ -41,9 +43,10 @@ $(OUT)/bin/musl-gcc: $(SRC)/musl/debian/changelog packaging/edge/libs.mk packagi
 	@touch $@
 
 # The headers go where that compiler looks, with our configuration among them.
-HEADERS := $(OUT)/include/mbedtls/config.h
+HEADERS := $(OUT)/include/mbedtls/mbedtls_config.h
 $(HEADERS): packaging/edge/mbedtls_config.h packaging/edge/libs.mk $(OUT)/bin/musl-gcc \
             $(SRC)/mbedtls/debian/changelog $(SRC)/libzstd/debian/changelog
+	$(Q)rm -rf $(OUT)/include/mbedtls $(OUT)/include/psa
 	$(Q)cp -r $(SRC)/mbedtls/include/*/ $(SRC)/libzstd/lib/zstd*.h $(OUT)/include
 	$(Q)cp $< $@
 

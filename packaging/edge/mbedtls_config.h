@@ -1,5 +1,5 @@
-/* mbedtls/config.h of the static agent: what edge-agent/link/edge_tls.c and
- * crypto/mbed/ call, and nothing else. */
+/* The configuration of mbedtls for the static agent: what
+ * edge-agent/link/edge_tls.c and crypto/mbed/ call, and nothing else. */
 
 #ifndef MBEDTLS_CONFIG_H
 #define MBEDTLS_CONFIG_H
@@ -16,7 +16,9 @@
 #define MBEDTLS_MD_C
 #define MBEDTLS_MD5_C
 #define MBEDTLS_SHA1_C /* roots of public CAs are signed so by themselves */
+#define MBEDTLS_SHA224_C
 #define MBEDTLS_SHA256_C
+#define MBEDTLS_SHA384_C
 #define MBEDTLS_SHA512_C
 #define MBEDTLS_BIGNUM_C
 #define MBEDTLS_ECP_C
@@ -49,8 +51,6 @@
 #define MBEDTLS_X509_CRT_PARSE_C
 #define MBEDTLS_X509_CREATE_C
 #define MBEDTLS_X509_CSR_WRITE_C
-#define MBEDTLS_X509_CHECK_KEY_USAGE
-#define MBEDTLS_X509_CHECK_EXTENDED_KEY_USAGE
 #define MBEDTLS_X509_RSASSA_PSS_SUPPORT
 
 /* A client of TLS 1.2. */
@@ -67,6 +67,14 @@
 #define MBEDTLS_SSL_SESSION_TICKETS /* likewise */
 #define MBEDTLS_ERROR_C
 
-#include "mbedtls/check_config.h"
+/* A client of TLS 1.3, which works through PSA. With musl, the generator of
+ * mbedtls would need a file in /dev, so crypto/mbed/mbed.c supplies one. */
+#define MBEDTLS_SSL_PROTO_TLS1_3
+#define MBEDTLS_SSL_TLS1_3_COMPATIBILITY_MODE
+#define MBEDTLS_SSL_TLS1_3_KEY_EXCHANGE_MODE_EPHEMERAL_ENABLED
+#define MBEDTLS_HKDF_C
+#define MBEDTLS_PSA_CRYPTO_C
+#define MBEDTLS_PSA_CRYPTO_EXTERNAL_RNG
+#define MBEDTLS_PSA_ASSUME_EXCLUSIVE_BUFFERS
 
 #endif

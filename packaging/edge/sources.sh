@@ -31,10 +31,10 @@ if ! archives | grep -q .; then
     $sudo apt-get update -q >/dev/null
 fi
 
-# zstd comes from Debian 13, because that version can be built without the
-# compression strategies that the agent does not use.
+# Debian 12 has mbedtls 2.28, which its makers no longer maintain, and a zstd that cannot
+# be built without the compression strategies that the agent does not use.
 suite_of() {
-    [ "$1" = libzstd ] && echo trixie || echo bookworm
+    [ "$1" = musl ] && echo bookworm || echo trixie
 }
 
 apt() {
