@@ -5,8 +5,7 @@
 #     docker build -t localhost/godwit-minio --target minio .
 #
 # podman needs --format docker to keep the health checks.
-ARG BASE=docker.io/library/debian:12-slim
-ARG MC_BASE=docker.io/library/debian:13-slim
+ARG BASE=docker.io/library/debian:13-slim
 
 FROM ${BASE} AS build
 WORKDIR /src
@@ -28,29 +27,28 @@ RUN groupadd --gid 101 godwit \
  && useradd --system --uid 100 --gid 101 --home-dir /var/lib/godwit godwit \
  && install -d -m 700 -o godwit -g godwit /var/lib/godwit /var/lib/godwit-edge /etc/godwit
 COPY packaging/container/install.sh /usr/local/sbin/install-packages
+COPY packaging/container/describe.sh /usr/local/sbin/describe-image
+COPY packaging/sbom.sh /usr/local/sbin/sbom
 
 FROM base AS edge
 COPY --from=build /out/edge.packages /tmp/packages
 RUN install-packages /tmp/packages
 COPY --from=build /out/edge/ /
+RUN describe-image godwit-edge
 USER 100:101
 VOLUME /var/lib/godwit-edge
 HEALTHCHECK --interval=30s CMD ["/usr/bin/godwit-edge", "status"]
 ENTRYPOINT ["/usr/bin/godwit-edge"]
 CMD ["run", "--listen", "127.0.0.1:9080"]
 
-# Only Debian 13 packages MinIO's client. That program runs on Debian 12 too.
-FROM ${MC_BASE} AS mc
-RUN apt-get update -q && apt-get install -y -q --no-install-recommends minio-client
-
 # In MinIO's place (docs/start/DROPIN.md): as root, and without a health check.
 FROM base AS minio
 COPY --from=build /out/server.packages /tmp/packages
-RUN echo curl >>/tmp/packages && install-packages /tmp/packages && ln -s godwit /usr/bin/minio
+RUN echo curl minio-client >>/tmp/packages && install-packages /tmp/packages \
+ && ln -s godwit /usr/bin/minio && ln -s minio-client /usr/bin/mc
 COPY --from=build /out/server/ /
 COPY packaging/container/docker-entrypoint.sh /usr/bin/
-COPY --from=mc /usr/bin/minio-client /usr/bin/mc
-COPY --from=mc /usr/share/doc/minio-client/copyright /usr/share/doc/minio-client/
+RUN describe-image godwit
 # A chosen user has no home folder, and a read-only container cannot write to /tmp.
 ENV MC_CONFIG_DIR=/dev/shm/.mc
 VOLUME /data
@@ -63,6 +61,7 @@ FROM base AS server
 COPY --from=build /out/server.packages /tmp/packages
 RUN install-packages /tmp/packages
 COPY --from=build /out/server/ /
+RUN describe-image godwit
 USER 100:101
 VOLUME /var/lib/godwit
 # 9000: S3. 9100: servers of a cluster among themselves.

@@ -214,7 +214,8 @@ END
 try_container() {
     set -- buildah --root "$work/images" --runroot "$work/run" --storage-driver vfs
     mkdir -p "$work/context/build-static-$own" "$work/context/packaging"
-    cp "$top/build-static-$own/godwit-edge" "$work/context/build-static-$own/"
+    cp "$top/build-static-$own/godwit-edge" "$top/build-static-$own/sbom.spdx.json" \
+        "$work/context/build-static-$own/"
     cp -r "$top/packaging/etc" "$work/context/packaging/"
     "$@" bud --isolation chroot --format docker --build-arg "ARCH=$own" -t edge \
         -f "$top/packaging/container/Containerfile.edge" "$work/context" \

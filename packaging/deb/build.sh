@@ -86,6 +86,15 @@ if [ "$package" = godwit-edge ]; then # which libraries are in it
     done
     sed -i "s/^Depends:/Built-Using: ${using#, }\n&/" "$tree/DEBIAN/control"
 fi
+# Slim images leave /usr/share/doc out, so the bill of materials has a folder of its own.
+sbom=$tree/usr/share/sbom/$package.spdx.json
+mkdir -p "${sbom%/*}"
+if [ "$package" = godwit-edge ]; then
+    cat "${program%/*}/sbom.spdx.json"
+else
+    "$here/../sbom.sh" "$package" "$version" depends "$shlibs"
+fi >"$sbom"
+"$here/../sbom_check.sh" "$sbom"
 echo "Installed-Size: $(du -sk --exclude=DEBIAN "$tree" | cut -f1)" \
     >>"$tree/DEBIAN/control"
 if [ -f "$here/$package/templates" ]; then

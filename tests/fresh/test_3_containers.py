@@ -53,6 +53,13 @@ def test_the_images_name_their_version_and_commit(podman):
         assert version in said and commit in said
 
 
+@pytest.mark.parametrize("image, library", [("godwit", "libsqlite3-0"), ("godwit-edge", "libmbedtls21")])
+def test_an_image_has_a_valid_bill_of_materials(built, tmp_path, image, library):
+    bill = tmp_path / "image.spdx.json"
+    images.sh(f'cp "$(podman image mount {image})/usr/share/sbom/{image}.spdx.json" {bill}; packaging/sbom_check.sh {bill}')
+    assert library in [package["name"] for package in json.loads(bill.read_text())["packages"]]
+
+
 def test_the_build_command_of_release_0_2_makes_the_same_image(built):
     images.sh("podman build --format docker -t old -f packaging/container/Containerfile .")
     layers = images.sh("podman inspect -f {{.RootFS.Layers}} old godwit; podman rmi old")

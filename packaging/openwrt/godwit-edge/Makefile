@@ -42,6 +42,8 @@ define Package/godwit-edge/install
 	$(INSTALL_BIN) $(PKG_BUILD_DIR)/godwit-edge $(1)/usr/bin/
 	$(INSTALL_BIN) $(GODWIT)/packaging/openwrt/godwit-edge.init $(1)/etc/init.d/godwit-edge
 	$(INSTALL_CONF) $(GODWIT)/packaging/openwrt/edge.conf $(1)/etc/godwit/
+	$(INSTALL_DIR) $(1)/usr/share/sbom
+	$(CP) $(GODWIT)/build-static-$(GODWIT_ARCH)/sbom.spdx.json $(1)/usr/share/sbom/godwit-edge.spdx.json
 	echo /srv/godwit-edge/ >$(1)/lib/upgrade/keep.d/godwit-edge
 endef
 

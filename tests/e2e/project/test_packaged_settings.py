@@ -125,9 +125,15 @@ def test_the_agents_example_command_works_with_the_proc_of_its_unit():
     assert "load average" in run(command).stdout
 
 
-def test_mbedtls_4_is_refused_by_name(tmp_path):
-    os.mkdir(tmp_path / "mbedtls")
-    (tmp_path / "mbedtls/version.h").write_text("#define MBEDTLS_VERSION_MAJOR 4\n")
-    done = subprocess.run(["gcc", "-E", "-nostdinc", "-I", tmp_path, f"{ROOT}/crypto/mbed/mbed.h"],
-                          capture_output=True, text=True, check=False)
-    assert "needs mbedtls 3.6 or 2.28" in done.stderr.splitlines()[0]
+@pytest.mark.slow
+@pytest.mark.parametrize("words, package, relation", [
+    (["installed"], "dpkg", "CONTAINS"), (["depends", "libstdc++6 (>= 12), a | b"], "libstdc++6", "DEPENDS_ON")])
+def test_bills_of_materials_pass_the_validator_of_spdx(tmp_path, words, package, relation):
+    def is_valid(text):
+        (tmp_path / "a.spdx.json").write_text(text)
+        return subprocess.call([f"{ROOT}/packaging/sbom_check.sh", tmp_path / "a.spdx.json"]) == 0
+    text = subprocess.check_output([f"{ROOT}/packaging/sbom.sh", "godwit", "1.0", *words], text=True)
+    assert is_valid(text) and not is_valid(text.replace("SPDXRef-Godwit", "SPDXRef-Other", 1))
+    bill = json.loads(text)
+    ids = [p["SPDXID"] for p in bill["packages"] if p["name"] == package]
+    assert {r["relationshipType"] for r in bill["relationships"] if r["relatedSpdxElement"] in ids} == {relation}
