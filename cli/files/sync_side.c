@@ -11,6 +11,7 @@
 #include "cli/frame/progress.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/filter.h"
+#include "cli/transfer/names_key.h"
 
 static bool is_source(const struct sync_side *s)
 {
@@ -132,6 +133,9 @@ static int list_prefix(struct sync_side *s)
 
     rc = rc != 0 ? rc : objects_each_page(&b, stored, add_page, s, &s->err);
     free(stored);
+    if (rc == 0 && b.names != NULL && is_source(s) && s->count == 0) {
+        rc = names_key_check(b.client, b.bucket, b.names, &s->err);
+    }
     return rc != 0 ? err_wrap(&s->err, rc, "s3://%s/%s", b.bucket, s->root) : 0;
 }
 

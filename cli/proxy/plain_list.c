@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/names.h"
+#include "cli/transfer/names_key.h"
 #include "cli/transfer/objects.h"
 #include "crypto/digest.h"
 #include "meta/meta.h"
@@ -232,6 +233,9 @@ int plain_list(struct s3_client *client, const struct seal_names *names,
     } else {
         rc = err_set(err, ERR_UNSUPPORTED,
                      "delimiter: with sealed names, it must be '/'");
+    }
+    if (rc == 0 && names != NULL && s.list.count == 0) {
+        rc = names_key_check(client, q->bucket, names, err);
     }
     if (rc != 0) {
         meta_list_free(&s.list);

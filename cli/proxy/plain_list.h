@@ -2,7 +2,7 @@
  *
  * Sealed names (crypto/seal_name.h) sort at random. So each page reads the
  * whole listing of every folder that it touches, and keeps the first names.
- * Those that the key does not open are left out.
+ * Those that the key does not open are left out, unless that is all of them.
  *
  * Threads: any; it blocks its caller.
  */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -21,6 +22,11 @@
 #define SIZE_WAYS 8
 /* Further threads that all listings share, to hide the store's latency. */
 #define HELPERS_MAX 15u
+/* A listing asks again for the sizes that it could not read, after pauses that
+ * double. It stops asking when failures have taken its threads this long. */
+#define PAUSE_FIRST_MS 100
+#define PAUSE_LAST_MS 1600
+#define WASTED_MAX_MS 120000
 
 enum certainty { SIZE_UNKNOWN, SIZE_CLAIMED, SIZE_PROVED };
 
@@ -31,7 +37,7 @@ struct size {
 };
 
 struct plain_view {
-    struct s3_client *client;
+    struct s3_client *client, *hasty;
     const struct unseal_identities *identities;
     const struct seal_names *names;
     pthread_mutex_t mutex;                   /* guards the rest */
@@ -115,7 +121,8 @@ static int open_sized(struct plain_view *v, struct readonly_name name,
         return ERR_NO_KEY; /* too long to seal */
     }
     name.key = key;
-    rc = sealed_object_open(v->client, v->identities, &name, &out->object, err);
+    rc = sealed_object_open(needed == SIZE_CLAIMED ? v->hasty : v->client,
+                            v->identities, &name, &out->object, err);
     free(key);
     if (rc != 0) {
         return rc;
@@ -171,44 +178,58 @@ struct sizing {
     struct plain_view *view;
     const char *bucket;
     struct meta_list page;
-    atomic_int rc; /* the first failure; its thread fills @err */
-    struct err *err;
+    bool *is_settled;         /* for each entry */
+    atomic_bool has_failures; /* in this round */
+    atomic_uint wasted_ms;
 };
 
-/* Returns true if a GET would fail alike. After any other error, a listing with
- * the stored size would mislead. */
+/* Returns true if another attempt would fail alike. */
 static bool is_unreadable(int rc)
 {
     return rc == ERR_DENIED || rc == ERR_MISMATCH || rc == ERR_NO_KEY ||
            rc == ERR_BAD_INPUT;
 }
 
+static int read_size(const struct sizing *s, struct meta_list_entry *e)
+{
+    const struct readonly_name name = {.bucket = s->bucket, .key = e->name};
+    struct opened o = {.size = recall(s->view, e->etag)};
+    struct err ignored = {{0}};
+    int rc;
+
+    if (o.size.certainty != SIZE_UNKNOWN) {
+        e->size_bytes = o.size.bytes;
+        return 0;
+    }
+    if (s->wasted_ms >= WASTED_MAX_MS) {
+        return ERR_TIMEOUT;
+    }
+    rc = open_sized(s->view, name, SIZE_CLAIMED, &o, &ignored);
+    if (rc != 0) {
+        return rc;
+    }
+    /* It may have been replaced since it was listed. */
+    e->size_bytes = o.size.bytes;
+    e->modified_ms = sealed_object_stored(o.object)->time_ms;
+    strcpy(e->etag, o.size.etag);
+    sealed_object_close(o.object);
+    return 0;
+}
+
 static void size_entry(void *arg, size_t index)
 {
     struct sizing *s = arg;
-    struct meta_list_entry *e = &s->page.entries[index];
-    struct opened o;
-    struct err why = {{0}};
-    int rc, none = 0;
+    uint64_t start_ms = clock_elapsed_ms();
+    int rc;
 
-    if (e->is_prefix || s->rc != 0) {
+    if (s->page.entries[index].is_prefix || s->is_settled[index]) {
         return;
     }
-    o.size = recall(s->view, e->etag);
-    if (o.size.certainty != SIZE_UNKNOWN) {
-        e->size_bytes = o.size.bytes;
-        return;
-    }
-    rc = open_sized(s->view, (struct readonly_name){s->bucket, e->name, NULL},
-                    SIZE_CLAIMED, &o, &why);
-    if (rc == 0) { /* it may have been replaced since it was listed */
-        e->size_bytes = o.size.bytes;
-        e->modified_ms = sealed_object_stored(o.object)->time_ms;
-        strcpy(e->etag, o.size.etag);
-        sealed_object_close(o.object);
-    } else if (!is_unreadable(rc) &&
-               atomic_compare_exchange_strong(&s->rc, &none, rc)) {
-        err_set(s->err, rc, "%s", why.text);
+    rc = read_size(s, &s->page.entries[index]);
+    s->is_settled[index] = rc == 0 || is_unreadable(rc);
+    if (!s->is_settled[index]) {
+        s->has_failures = true;
+        s->wasted_ms += (unsigned)(clock_elapsed_ms() - start_ms);
     }
 }
 
@@ -220,26 +241,55 @@ static void size_page(struct plain_view *v, struct sizing *s)
     helpers = smaller_u64(HELPERS_MAX - v->helpers, s->page.count);
     v->helpers += helpers;
     pthread_mutex_unlock(&v->mutex);
+    s->has_failures = false;
     parallel_each(s->page.count, 1 + helpers, size_entry, s);
     pthread_mutex_lock(&v->mutex);
     v->helpers -= helpers;
     pthread_mutex_unlock(&v->mutex);
 }
 
+/* Sizes the page of the query @q. If that fails for some objects while the
+ * store still lists, the trouble is theirs, and they keep their stored size. */
+static int settle_sizes(struct sizing *s, const struct meta_list_query *q,
+                        struct err *err)
+{
+    struct plain_view *v = s->view;
+    struct meta_list_query probe = *q;
+
+    probe.max = 1;
+    size_page(v, s);
+    for (uint64_t ms = PAUSE_FIRST_MS; s->has_failures && ms <= PAUSE_LAST_MS;
+         ms *= 2) {
+        struct meta_list one = {0};
+        int rc;
+
+        clock_sleep_ms(ms);
+        rc = plain_list(v->client, v->names, &probe, &one, err);
+        if (rc != 0) {
+            return rc;
+        }
+        meta_list_free(&one);
+        size_page(v, s);
+    }
+    return 0;
+}
+
 static int list_objects(void *arg, const struct meta_list_query *q,
                         struct meta_list *out, struct err *err)
 {
     struct plain_view *v = arg;
-    struct sizing s = {.view = v, .bucket = q->bucket, .err = err};
+    struct sizing s = {.view = v, .bucket = q->bucket};
     int rc = plain_list(v->client, v->names, q, &s.page, err);
 
     if (rc != 0) {
         return rc;
     }
-    size_page(v, &s);
-    if (s.rc != 0) {
+    s.is_settled = mem_calloc(s.page.count + 1, sizeof *s.is_settled);
+    rc = settle_sizes(&s, q, err);
+    free(s.is_settled);
+    if (rc != 0) {
         meta_list_free(&s.page);
-        return s.rc;
+        return rc;
     }
     *out = s.page;
     return 0;
@@ -275,12 +325,14 @@ static int check_bucket(void *arg, const char *bucket, struct err *err)
 /* ---- the view ---- */
 
 struct plain_view *plain_view_new(struct s3_client *client,
+                                  struct s3_client *hasty,
                                   const struct unseal_identities *identities,
                                   const struct seal_names *names)
 {
     struct plain_view *v = mem_alloc(sizeof *v);
 
     v->client = client;
+    v->hasty = hasty;
     v->identities = identities;
     v->names = names;
     CHECK(pthread_mutex_init(&v->mutex, NULL) == 0);

@@ -3,8 +3,9 @@
  * Only sizes are remembered between requests. Every request asks the store, so
  * a deletion or a withdrawn right takes effect at once.
  *
- * An object that does not open is listed with its stored size. A copy of its
- * folder then fails, instead of being incomplete in silence.
+ * An object that does not open or cannot be reached is listed with its stored
+ * size. A copy of its folder then fails, instead of being incomplete in
+ * silence.
  *
  * Threads: any.
  */
@@ -18,8 +19,10 @@ struct s3_client;
 struct seal_names;
 struct unseal_identities;
 
-/* Keeps its arguments. @names is NULL unless names are sealed. */
+/* Keeps its arguments. @names is NULL unless names are sealed. Listings read
+ * sizes with @hasty, which must not retry: a thousand objects may be away. */
 struct plain_view *plain_view_new(struct s3_client *client,
+                                  struct s3_client *hasty,
                                   const struct unseal_identities *identities,
                                   const struct seal_names *names);
 void plain_view_free(struct plain_view *v);

@@ -19,7 +19,9 @@
  * file for very many recipients needs a second one. */
 #define HEAD_BYTES (4 * KIB)
 #define HEAD_BYTES_MAX (2 * AGE_HEADER_MAX)
-_Static_assert(HEAD_BYTES_MAX < CHUNK, "the head yields no text");
+_Static_assert(HEAD_BYTES_MAX < CHUNK, "the parsed head yields no text");
+/* One request gives one version, however often the object is replaced. */
+#define HEAD_BYTES_VOLATILE (4 * MIB)
 /* Where a read may end early, each request is for a share of what has been
  * read so far. That bounds what is fetched in vain. */
 #define WINDOW_SHARE 4
@@ -186,17 +188,17 @@ static void begin_pass(struct sealed_object *o, uint64_t offset)
 
 /* ---- the header ---- */
 
-/* rclone and s3cmd keep digests of the stored bytes in the metadata. */
+/* rclone and s3cmd keep digests of the stored bytes in the metadata. What the
+ * object says about caches holds only for its ciphertext. */
 static bool holds_for_plaintext(const char *header)
 {
     if (text_starts(header, "x-amz-meta-")) {
         return !names_have(
             STRINGS("x-amz-meta-md5chksum", "x-amz-meta-s3cmd-attrs"), header);
     }
-    return names_have(
-        STRINGS("content-type", "content-encoding", "content-language",
-                "content-disposition", "cache-control", "expires"),
-        header);
+    return names_have(STRINGS("content-type", "content-encoding",
+                              "content-language", "content-disposition"),
+                      header);
 }
 
 static int on_info(void *arg, const struct s3_info *info, struct err *err)
@@ -222,9 +224,9 @@ static int on_info(void *arg, const struct s3_info *info, struct err *err)
     return 0;
 }
 
-static int fetch_head(struct sealed_object *o, struct err *err)
+static int fetch_head(struct sealed_object *o, uint64_t length, struct err *err)
 {
-    struct s3_get g = request_for(o, 0, HEAD_BYTES);
+    struct s3_get g = request_for(o, 0, length);
     struct s3_info info;
     int rc;
 
@@ -247,7 +249,8 @@ static int fetch_head(struct sealed_object *o, struct err *err)
 /* Parses the head from its byte @at on. */
 static int parse_head(struct sealed_object *o, size_t at, struct err *err)
 {
-    int rc = unseal_update(o->unseal, o->head.data + at, o->head.len - at, err);
+    size_t end = smaller_u64(o->head.len, HEAD_BYTES_MAX);
+    int rc = unseal_update(o->unseal, o->head.data + at, end - at, err);
 
     if (rc == ERR_VERSION || rc == ERR_UNSUPPORTED) {
         return err_wrap(err, ERR_DENIED, "its format is not supported");
@@ -267,9 +270,10 @@ static int parse_long_head(struct sealed_object *o, struct err *err)
     return rc != 0 ? rc : parse_head(o, at, err);
 }
 
-static int open_header(struct sealed_object *o, struct err *err)
+static int open_header(struct sealed_object *o, bool is_volatile,
+                       struct err *err)
 {
-    int rc = fetch_head(o, err);
+    int rc = fetch_head(o, is_volatile ? HEAD_BYTES_VOLATILE : HEAD_BYTES, err);
 
     if (rc != 0 || objects_is_mark(&o->stored)) {
         return rc;
@@ -281,7 +285,7 @@ static int open_header(struct sealed_object *o, struct err *err)
     }
     rc = parse_head(o, 0, err);
     if (rc == 0 && !unseal_layout(o->unseal, &o->layout) &&
-        o->head.len < o->stored.size) {
+        o->head.len < smaller_u64(o->stored.size, HEAD_BYTES_MAX)) {
         rc = parse_long_head(o, err);
     }
     if (rc != 0) {
@@ -311,7 +315,7 @@ int sealed_object_open(struct s3_client *client,
     o->stored.key = mem_strdup(name->key);
     o->version = name->version != NULL ? mem_strdup(name->version) : NULL;
     o->unseal = unseal_new(identities, on_text, &o->pass);
-    rc = named(o, open_header(o, err), err);
+    rc = named(o, open_header(o, name->is_volatile, err), err);
     if (rc != 0) {
         sealed_object_close(o);
         return rc;

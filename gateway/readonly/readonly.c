@@ -35,6 +35,7 @@ struct readonly {
     struct tls_files *tls; /* NULL: plain HTTP */
     struct MHD_Daemon *daemon;
     char *url;
+    atomic_bool is_stopping;
     struct list_node admitted; /* oldest first; of the listening thread */
     unsigned admitted_count;
 };
@@ -119,6 +120,10 @@ static enum MHD_Result send_reply(struct request *r)
     enum MHD_Result result;
 
     reply_header_text(r, "x-amz-request-id", r->id);
+    /* A browser would keep the plaintext on its disk. */
+    if (request_param(r, "response-cache-control") == NULL) {
+        reply_header_text(r, "Cache-Control", "no-store");
+    }
     for (size_t at = 0; at < r->reply_headers.len;) {
         const char *name = (const char *)r->reply_headers.data + at;
         const char *value = name + strlen(name) + 1;
@@ -131,8 +136,29 @@ static enum MHD_Result send_reply(struct request *r)
     return result;
 }
 
-static enum MHD_Result answer(struct readonly_options *o,
-                              struct MHD_Connection *c, const char *method)
+static void make_reply(struct readonly *e, struct request *r)
+{
+    static char *any[] = {"*"}, *methods[] = {"GET", "HEAD"};
+    const struct readonly_options *o = &e->options;
+    struct s3_cors_rule rule = {.origins = o->origins,
+                                .methods = {2, methods},
+                                .headers = {1, any},
+                                .expose = {1, any}};
+    const struct s3_cors rules = {1, &rule};
+
+    if (o->origins.count > 0 && strcmp(r->method, "OPTIONS") == 0) {
+        s3_cors_preflight_by(r, &rules);
+        return;
+    }
+    if (s3_authenticate_key(r, o->access_key, o->secret_key)) {
+        atomic_store(&client_of(r->connection)->has_signed, true);
+        readonly_s3_answer(r, o, &e->is_stopping);
+    }
+    s3_cors_answer_by(r, &rules);
+}
+
+static enum MHD_Result answer(struct readonly *e, struct MHD_Connection *c,
+                              const char *method)
 {
     struct request *r =
         http_message_new((const char *)client_of(c)->uri.data, rng_u64());
@@ -140,10 +166,8 @@ static enum MHD_Result answer(struct readonly_options *o,
 
     r->connection = c;
     r->method = method;
-    if (http_message_parse(r) &&
-        s3_authenticate_key(r, o->access_key, o->secret_key)) {
-        atomic_store(&client_of(c)->has_signed, true);
-        readonly_s3_answer(r, &o->source);
+    if (http_message_parse(r)) {
+        make_reply(e, r);
     }
     CHECK(r->status != 0);
     result = send_reply(r);
@@ -172,7 +196,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *c,
         *len = 0;
         return MHD_YES;
     }
-    return answer(&e->options, c, method);
+    return answer(e, c, method);
 }
 
 /* ---- start and stop ---- */
@@ -278,6 +302,7 @@ int readonly_start(const struct readonly_options *o, struct readonly **out,
 
 void readonly_stop(struct readonly *e)
 {
+    atomic_store(&e->is_stopping, true);
     if (e->daemon != NULL) {
         MHD_stop_daemon(e->daemon);
     }

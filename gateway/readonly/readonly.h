@@ -11,6 +11,7 @@
 #define GODWIT_GATEWAY_READONLY_H
 
 #include "gateway/readonly/readonly_source.h"
+#include "gateway/s3/s3_cors.h"
 
 struct readonly;
 
@@ -21,6 +22,8 @@ struct readonly_options {
     const char *listen;
     char *tls_cert, *tls_key; /* files; both or neither are NULL */
     const char *access_key, *secret_key;
+    struct s3_cors_list origins; /* whose pages may read the answers */
+    bool signs_playlists;        /* see readonly_playlist.h */
     struct readonly_source source;
 };
 

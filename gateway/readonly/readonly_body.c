@@ -193,7 +193,7 @@ static int body_start(struct request *r, const struct readonly_source *source,
     return 0;
 }
 
-static int collect(void *arg, const void *p, size_t len, struct err *err)
+int readonly_collect(void *arg, const void *p, size_t len, struct err *err)
 {
     (void)err;
     buf_append(arg, p, len);
@@ -211,7 +211,7 @@ int readonly_body(struct request *r, const struct readonly_source *source,
     }
     if (range->length > 0) {
         buf_reserve(&r->reply_body, range->length);
-        rc = source->read(object, range, collect, &r->reply_body, err);
+        rc = source->read(object, range, readonly_collect, &r->reply_body, err);
     }
     source->close(object);
     return rc;

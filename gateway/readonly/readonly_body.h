@@ -20,4 +20,7 @@ int readonly_body(struct request *r, const struct readonly_source *source,
                   void *object, const struct readonly_range *range,
                   struct err *err);
 
+/* A readonly_sink that appends to the struct buf @arg. */
+int readonly_collect(void *arg, const void *p, size_t len, struct err *err);
+
 #endif

@@ -5,10 +5,15 @@
 #ifndef GODWIT_GATEWAY_READONLY_S3_H
 #define GODWIT_GATEWAY_READONLY_S3_H
 
-struct readonly_source;
+#include <stdatomic.h>
+
+struct readonly_options;
 struct request;
 
-/* Makes the reply to @r, which is parsed and authenticated. */
-void readonly_s3_answer(struct request *r, struct readonly_source *source);
+/* Makes the reply to @r, which is parsed and authenticated. Browsers and
+ * players do not retry, so it starts over for a while after a passing failure
+ * of the source, unless *@is_stopping. */
+void readonly_s3_answer(struct request *r, const struct readonly_options *o,
+                        const atomic_bool *is_stopping);
 
 #endif

@@ -1,6 +1,7 @@
 /* readonly_source.h: where a read-only endpoint gets what it serves.
  *
- * Clients see the messages of all errors. ERR_MISMATCH means a damaged object.
+ * Clients see the messages of all errors. ERR_MISMATCH means a damaged object,
+ * and ERR_PRECONDITION one that was replaced while it was read.
  *
  * Threads: many call at once, and each call may block. One thread at a time
  * uses an open object.
@@ -20,6 +21,8 @@ struct meta_object;
 struct readonly_name {
     const char *bucket, *key;
     const char *version; /* NULL: the current one */
+    /* It was replaced during an earlier attempt, and may soon be again. */
+    bool is_volatile;
 };
 
 struct readonly_range {
@@ -48,5 +51,8 @@ struct readonly_source {
                 readonly_sink *sink, void *sink_arg, struct err *err);
     void (*close)(void *object);
 };
+
+/* Returns true if the error @rc of a source may be gone at the next attempt. */
+bool readonly_may_pass(int rc);
 
 #endif

@@ -63,4 +63,9 @@ bool s3_cors_method(const char *method);
  * wait for the catalogue. */
 void s3_cors_answer(struct request *r);
 
+/* These two serve an endpoint whose @rules do not come from a bucket. The first
+ * is like s3_cors_answer. The second replies to a preflight request. */
+void s3_cors_answer_by(struct request *r, const struct s3_cors *rules);
+void s3_cors_preflight_by(struct request *r, const struct s3_cors *rules);
+
 #endif

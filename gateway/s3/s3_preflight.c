@@ -78,10 +78,20 @@ static void add_headers(struct request *r, const struct s3_cors_rule *rule,
     buf_free(&b);
 }
 
+void s3_cors_answer_by(struct request *r, const struct s3_cors *rules)
+{
+    const char *origin = request_header(r, "origin");
+    const struct s3_cors_rule *rule =
+        origin != NULL ? s3_cors_match(rules, origin, r->method, NULL) : NULL;
+
+    if (rule != NULL) {
+        add_headers(r, rule, origin);
+    }
+}
+
 void s3_cors_answer(struct request *r)
 {
     const char *origin = request_header(r, "origin");
-    const struct s3_cors_rule *rule;
     struct s3_cors rules = {0};
 
     if (r->op == S3_OP_Preflight || origin == NULL || r->bucket[0] == '\0') {
@@ -90,10 +100,7 @@ void s3_cors_answer(struct request *r)
     if (read_rules(r, &rules, NULL) != 0) {
         return; /* the answer stands without them */
     }
-    rule = s3_cors_match(&rules, origin, r->method, NULL);
-    if (rule != NULL) {
-        add_headers(r, rule, origin);
-    }
+    s3_cors_answer_by(r, &rules);
     s3_cors_free(&rules);
 }
 
@@ -120,10 +127,33 @@ static void allow_headers(struct request *r, const char *asked)
     buf_free(&b);
 }
 
-static void judge(struct request *r, const char *origin, const char *method)
+void s3_cors_preflight_by(struct request *r, const struct s3_cors *rules)
 {
+    const char *origin = request_header(r, "origin");
+    const char *method = request_header(r, "access-control-request-method");
     const char *asked = request_header(r, "access-control-request-headers");
-    const struct s3_cors_rule *rule;
+    const struct s3_cors_rule *rule =
+        origin != NULL && method != NULL
+            ? s3_cors_match(rules, origin, method, asked)
+            : NULL;
+
+    if (rule == NULL) {
+        /* The spelling is AWS's. */
+        reply_error(r, S3_AccessForbidden,
+                    "CORSResponse: This CORS request is not allowed. This "
+                    "is usually because the evalution of Origin, request "
+                    "method / Access-Control-Request-Method or "
+                    "Access-Control-Request-Headers are not whitelisted "
+                    "by the resource's CORS spec.");
+    } else {
+        reply(r, 200);
+        add_headers(r, rule, origin);
+        allow_headers(r, asked != NULL ? asked : "");
+    }
+}
+
+static void judge(struct request *r)
+{
     struct s3_cors rules = {0};
     struct err err = {{0}};
     int rc = r->bucket[0] != '\0' ? read_rules(r, &rules, &err) : ERR_NO_BUCKET;
@@ -134,20 +164,7 @@ static void judge(struct request *r, const char *origin, const char *method)
         reply_error(r, S3_AccessForbidden,
                     "CORSResponse: CORS is not enabled for this bucket.");
     } else if (request_ok(r, rc, &err)) {
-        rule = s3_cors_match(&rules, origin, method, asked);
-        if (rule == NULL) {
-            /* The spelling is AWS's. */
-            reply_error(r, S3_AccessForbidden,
-                        "CORSResponse: This CORS request is not allowed. This "
-                        "is usually because the evalution of Origin, request "
-                        "method / Access-Control-Request-Method or "
-                        "Access-Control-Request-Headers are not whitelisted "
-                        "by the resource's CORS spec.");
-        } else {
-            reply(r, 200);
-            add_headers(r, rule, origin);
-            allow_headers(r, asked != NULL ? asked : "");
-        }
+        s3_cors_preflight_by(r, &rules);
     }
     s3_cors_free(&rules);
 }
@@ -165,7 +182,7 @@ void s3_preflight(struct request *r)
                     "Invalid Access-Control-Request-Method: %.64s",
                     method != NULL ? method : "null");
     } else {
-        judge(r, origin, method);
+        judge(r);
     }
     request_done(r);
 }

@@ -82,18 +82,6 @@ EXPECTED = {
         Entry("Only reseal takes several identity files. The other commands keep the last one.",
               "a command does not use each --identity", "; retire_owner_key"),
     ],
-    "the decrypting proxy": [
-        Entry("The proxy does not start over when an object changes between its requests to the store.",
-              "the proxy fails for an object that is replaced: 503 .*PreconditionFailed", "; watch_live_picture$"),
-        Entry("A listing leaves out the names that do not open, even if that is all of them.",
-              "a proxy with the wrong key hides objects", "; restart_proxy names_key=newest"),
-        Entry("A listing fails if the size of one object cannot be read.",
-              "the proxy cannot list a folder: with [^:]*'remote'", "; tier_device_data"),
-    ],
-    "local commands beside your own CA": [
-        Entry("With --data, GODWIT_CA_BUNDLE replaces the cluster's CA, whose certificate the server shows.",
-              "a command with --data fails in the operator's shell: .*certificate", "^[^;]* certificates"),
-    ],
     "rules, users and erasures across stores": [
         Entry("Sites share users and objects, but not the rules of a bucket.",
               "a user who is not in may_open reads an object at the site", ""),
