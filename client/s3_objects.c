@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "client/s3_copy_part.h"
 #include "client/s3_head.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
@@ -584,23 +585,16 @@ int s3_client_copy_object(struct s3_client *c, const char *from_bucket,
                         .bucket = to->bucket,
                         .key = to->key,
                         .expected.result = "CopyObjectResult"};
-    struct buf source = {0};
+    char *source = s3_copy_source_header(&(struct s3_copy_source){
+        .bucket = from_bucket, .key = from_key, .version = version});
     int rc;
 
-    buf_char(&source, '/');
-    text_uri_encode(&source, from_bucket, strlen(from_bucket), false);
-    buf_char(&source, '/');
-    text_uri_encode(&source, from_key, strlen(from_key), true);
-    if (version != NULL) {
-        buf_str(&source, "?versionId=");
-        text_uri_encode(&source, version, strlen(version), false);
-    }
-    s3_call_header(&k, "x-amz-copy-source", (char *)source.data);
+    s3_call_header(&k, "x-amz-copy-source", source);
     s3_call_about(&k, to);
     s3_call_header(&k, "if-none-match", to->if_none_match);
     k.conditional = to->if_none_match != NULL;
     rc = s3_call_plain(c, &k, err);
-    buf_free(&source);
+    free(source);
     return rc;
 }
 

@@ -21,6 +21,7 @@
 #include "cli/frame/stores.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/filter.h"
+#include "cli/transfer/server_copy.h"
 #include "cli/transfer/transfer.h"
 #include "cli/transfer/unseal.h"
 #include "cli/transfer/upload.h"
@@ -101,9 +102,9 @@ static int check_type(const struct copy *c, const struct copy_pair *i,
 
 /* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
 static int copy_within(const struct copy *c, const struct copy_pair *i,
-                       bool *asked, struct err *err)
+                       unsigned parallel, bool *asked, struct err *err)
 {
-    struct upload_options o = upload_options(c, 1);
+    struct upload_options o = upload_options(c, parallel);
     struct http_header headers[TARGET_HEADERS_MAX];
     struct s3_put to = {.bucket = c->to.bucket,
                         .key = i->to,
@@ -119,9 +120,12 @@ static int copy_within(const struct copy *c, const struct copy_pair *i,
         rc = ask_encryption(c, i, &source, headers, &to.header_count, err);
         *asked = to.header_count > 0;
     }
-    rc = rc != 0 ? rc
-                 : s3_client_copy_object(o.client, c->from.bucket, i->from,
-                                         c->o->version, &to, err);
+    if (rc == 0) {
+        const struct s3_copy_source from = {
+            .bucket = c->from.bucket, .key = i->from, .version = c->o->version};
+
+        rc = server_copy(&o, &from, &to, err);
+    }
     s3_info_free(&source);
     if (rc == 0 && c->progress != NULL) {
         progress_add(c->progress, (int64_t)i->size);
@@ -210,7 +214,7 @@ static int try_across(const struct copy *c, const struct copy_pair *i,
         .tagged = &sent.tags};
     int rc = between_stores(c)
                  ? transfer_object(&o, &from, c->to.bucket, i->to, err)
-                 : copy_within(c, i, asked, err);
+                 : copy_within(c, i, parallel, asked, err);
 
     if (rc != 0) {
         return rc;
