@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/wire.h"
@@ -92,20 +93,57 @@ static void free_texts(struct alarm *a)
     free(a->says);
 }
 
-void alarms_list(uint32_t server, struct alarms *out)
+/* Returns how many alarms have the kind of @r, or 0 unless @r is the first. */
+static size_t count_kind_once(const struct raised *r)
 {
     size_t count = 0;
 
+    for (const struct raised *o = oldest; o != NULL; o = o->next) {
+        if (o->kind == r->kind && count++ == 0 && o != r) {
+            return 0;
+        }
+    }
+    return count;
+}
+
+/* Returns the text of the @first of a kind, with a count of the alarms of that
+ * kind that are not reported. The caller frees it. */
+static char *text_with_omitted(const struct raised *first)
+{
+    size_t index = 0, omitted = 0;
+    char note[64] = "";
+
+    for (const struct raised *r = oldest; r != NULL; r = r->next, index++) {
+        omitted += index >= ALARMS_REPORTED_MAX && r != first &&
+                   r->kind == first->kind;
+    }
+    if (omitted > 0) {
+        snprintf(note, sizeof note, " (the log has %zu more of this kind)",
+                 omitted);
+    }
+    return mem_printf("%.*s%s", ALARM_TEXT_MAX - (int)strlen(note), first->says,
+                      note);
+}
+
+void alarms_list(uint32_t server, struct alarms *out)
+{
+    size_t index = 0;
+
     pthread_mutex_lock(&mutex);
-    for (const struct raised *r = oldest;
-         r != NULL && count++ < ALARMS_REPORTED_MAX; r = r->next) {
-        append(out,
-               (struct alarm){
-                   .server = server,
-                   .name = mem_printf("%.*s", ALARM_TEXT_MAX, r->kind->name),
-                   .title = mem_printf("%.*s", ALARM_TEXT_MAX, r->kind->title),
-                   .todo = mem_printf("%.*s", ALARM_TEXT_MAX, r->kind->todo),
-                   .says = mem_strdup(r->says)});
+    for (const struct raised *r = oldest; r != NULL; r = r->next, index++) {
+        bool is_first = count_kind_once(r) > 0;
+
+        if (index >= ALARMS_REPORTED_MAX && !is_first) {
+            continue;
+        }
+        append(
+            out,
+            (struct alarm){
+                .server = server,
+                .name = mem_printf("%.*s", ALARM_TEXT_MAX, r->kind->name),
+                .title = mem_printf("%.*s", ALARM_TEXT_MAX, r->kind->title),
+                .todo = mem_printf("%.*s", ALARM_TEXT_MAX, r->kind->todo),
+                .says = is_first ? text_with_omitted(r) : mem_strdup(r->says)});
     }
     pthread_mutex_unlock(&mutex);
 }
@@ -115,6 +153,7 @@ void alarms_encode(struct buf *out)
     struct alarms own = {0};
 
     alarms_list(0, &own);
+    CHECK(own.count <= UINT8_MAX); /* The program has far fewer kinds. */
     put_u8(out, (uint8_t)own.count);
     for (size_t i = 0; i < own.count; i++) {
         put_text(out, own.items[i].name);
@@ -171,19 +210,6 @@ void alarms_free(struct alarms *list)
     }
     free(list->items);
     *list = (struct alarms){0};
-}
-
-/* Returns how many alarms have the kind of @r, or 0 unless @r is the first. */
-static size_t count_kind_once(const struct raised *r)
-{
-    size_t count = 0;
-
-    for (const struct raised *o = oldest; o != NULL; o = o->next) {
-        if (o->kind == r->kind && count++ == 0 && o != r) {
-            return 0;
-        }
-    }
-    return count;
 }
 
 void alarms_print_metrics(struct buf *out)

@@ -85,7 +85,8 @@ const start = (s) => s.catalogue.buckets === 0 && s.ready &&
 const limits = (s) => s.limit_warnings?.length > 0 && notice({
   level: "warn", title: "Some buckets or accounts are at or near their limit.",
   advice: `${s.limit_warnings.map((u) => `${u.bucket ? `Bucket ${u.bucket}`
-    : `Account ${u.account}`} is at ${u.percent}%.`).join(" ")} Uploads beyond a limit are refused.`,
+    : `Account ${u.account}`} is at ${u.percent}%.`).join(" ")} ${
+    s.limit_warnings_omitted ? `There are ${s.limit_warnings_omitted} more. ` : ""}Uploads beyond a limit are refused.`,
   todo: "Delete objects, or raise the limit.",
 });
 

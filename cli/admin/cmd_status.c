@@ -321,6 +321,9 @@ static void print_warnings(const struct json_node *json)
                      " is at {percent?:n}% of its limit: delete objects, or "
                      "raise it with godwit limit set\n");
     }
+    answer_print_set(json,
+                     "LIMIT      and {limit_warnings_omitted?:n} more, which "
+                     "godwit usage lists\n");
     answer_print_if(answer_at(json, "undecided_accounts?"), "count?",
                     "ACCOUNTS   the policies of these {count:n} can grant "
                     "access to other accounts: {names}\n           an earlier "

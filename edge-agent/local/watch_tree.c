@@ -46,6 +46,7 @@ struct root {
     int error; /* the errno of the last scan */
     /* The last scan, and the one before, could not look at all of it. */
     bool hides, hid;
+    bool too_deep; /* The last scan left out a folder for its depth. */
 };
 
 struct watch_tree {
@@ -198,14 +199,18 @@ static void note_failure(struct watch_tree *t, unsigned root, int error)
     r->hides = true;
 }
 
-static bool may_descend(const struct watch_tree *t, const char *name)
+static bool may_descend(struct watch_tree *t, unsigned root, const char *name)
 {
     unsigned depth = 0;
 
     for (const char *c = t->path; *c != '\0'; c++) {
         depth += *c == '/';
     }
-    return t->below && name[0] != '.' && depth < WATCH_DEPTH_MAX;
+    if (!t->below || name[0] == '.') {
+        return false;
+    }
+    t->roots[root].too_deep |= depth >= WATCH_DEPTH_MAX;
+    return depth < WATCH_DEPTH_MAX;
 }
 
 /* Looks at the entry @name of the folder @fd, which is at t->path. @type is
@@ -218,6 +223,7 @@ static void scan_entry(struct watch_tree *t, unsigned root, int fd,
     struct stat st = {.st_mode = S_IFDIR};
 
     if (len + add + sizeof "/" > sizeof t->path) {
+        note_failure(t, root, ENAMETOOLONG);
         return;
     }
     if (type != DT_DIR && fstatat(fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
@@ -228,7 +234,7 @@ static void scan_entry(struct watch_tree *t, unsigned root, int fd,
     memcpy(t->path + len, name, add + 1);
     if (S_ISREG(st.st_mode)) {
         t->calls.found(t->calls.arg, root, t->path, &st, event);
-    } else if (S_ISDIR(st.st_mode) && may_descend(t, name)) {
+    } else if (S_ISDIR(st.st_mode) && may_descend(t, root, name)) {
         memcpy(t->path + len + add, "/", sizeof "/");
         scan_folder(
             t, root,
@@ -275,6 +281,7 @@ static void scan_root(struct watch_tree *t, unsigned i)
     r->error = error;
     r->hid = r->hides;
     r->hides = false;
+    r->too_deep = false;
     t->path[0] = '\0';
     if (fd < 0) {
         note_failure(t, i, error);
@@ -429,7 +436,11 @@ const char *watch_tree_trouble(const struct watch_tree *t, unsigned root)
     if (r->error != 0) {
         return strerror(r->error);
     }
-    return r->hides ? "a subfolder cannot be read; see the agent's log" : NULL;
+    if (r->hides) {
+        return "a subfolder cannot be read; see the agent's log";
+    }
+    _Static_assert(WATCH_DEPTH_MAX == 16, "the message names the limit");
+    return r->too_deep ? "files more than 16 folders deep are not read" : NULL;
 }
 
 void watch_tree_debt(const struct watch_tree *t, struct unspooled_debt *debt)

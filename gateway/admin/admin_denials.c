@@ -243,8 +243,13 @@ static bool search_idle(struct store *store)
     report_end(&gaps[DENY_GAP_GRANTS]);
     report_end(&gaps[DENY_GAP_VERSIONS]);
     buf_clear(&advice);
-    for (size_t at = 0; at < buckets->len && advice.len < IDLE_BYTES;) {
+    for (size_t at = 0; at < buckets->len;) {
         const char *name = (const char *)buckets->data + at;
+        if (advice.len >= IDLE_BYTES) {
+            buf_printf(&advice, "and perhaps more, from the bucket %s on\n",
+                       name);
+            break;
+        }
         advise_on_bucket(store, name);
         at += strlen(name) + 1;
     }

@@ -104,6 +104,9 @@ void admin_limits_json(struct store *store, struct json_writer *w)
         (void)usage_report_read(store, true, &report, NULL);
     }
     count = find_warnings(&report, warnings, WARNINGS_MAX);
+    if (count > WARNINGS_MAX) {
+        json_write_u64(w, "limit_warnings_omitted", count - WARNINGS_MAX);
+    }
     put_lines(w, "limit_warnings", warnings,
               count < WARNINGS_MAX ? count : WARNINGS_MAX);
     usage_report_free(&report);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -20,7 +21,6 @@
 
 #define WHOLE_MS 4000
 #define DOCUMENT_MAX ((size_t)256 << 10)
-#define KEYS_MAX 64
 #define REFRESH_MS ((uint64_t)60 * 60 * 1000)
 #define GOOD_MS ((uint64_t)24 * 60 * 60 * 1000)
 
@@ -30,7 +30,7 @@ struct named_key {
 };
 
 struct key_set {
-    struct named_key keys[KEYS_MAX];
+    struct named_key *keys; /* DOCUMENT_MAX bounds their number. */
     size_t count;
     /* From the discovery document, unchecked; NULL if that was not read. */
     char *sign_in_page, *token_endpoint;
@@ -61,6 +61,7 @@ static void key_set_free(struct key_set *s)
             free(s->keys[i].id);
             jwt_key_free(s->keys[i].key);
         }
+        free(s->keys);
         free(s->sign_in_page);
         free(s->token_endpoint);
         free(s);
@@ -73,8 +74,7 @@ static void add_key(struct key_set *s, const struct json_node *n)
     const char *kind = json_text_or(n, "kty", "");
     struct jwt_key *key = NULL;
 
-    if (s->count == KEYS_MAX ||
-        strcmp(json_text_or(n, "use", ""), "enc") == 0) {
+    if (strcmp(json_text_or(n, "use", ""), "enc") == 0) {
         return;
     }
     if ((strcmp(kind, "RSA") == 0 &&
@@ -84,6 +84,7 @@ static void add_key(struct key_set *s, const struct json_node *n)
          strcmp(json_text_or(n, "crv", ""), "P-256") == 0 &&
          jwt_key_p256(json_text_or(n, "x", ""), json_text_or(n, "y", ""), &key,
                       NULL) == 0)) {
+        s->keys = array_grow(s->keys, s->count, sizeof *s->keys);
         s->keys[s->count++] =
             (struct named_key){mem_strdup(json_text_or(n, "kid", "")), key};
     }

@@ -139,6 +139,13 @@ def test_only_roots_account_has_providers(store):
         "OpenIDConnectProviderList"] == []
 
 
+def test_the_last_of_many_published_keys_signs(store, issuer, role):
+    older = issuer.published * 70
+    issuer.rotate("ES256")
+    issuer.published[:0] = older
+    assert assume(store, role, issuer.token())["SubjectFromWebIdentityToken"] == "ann"
+
+
 @pytest.mark.parametrize("algorithm", ["RS256", "ES256"])
 def test_a_token_gives_a_session_of_the_role(store, issuer, role, algorithm):
     issuer.rotate(algorithm)

@@ -64,6 +64,27 @@ static void alarms_beyond_the_reported_ones_are_not_lost(void **state)
     alarm_clear(&fire, ALARMS_REPORTED_MAX);
 }
 
+static void many_of_one_kind_are_counted_and_hide_no_other(void **state)
+{
+    struct alarms list = {0};
+
+    (void)state;
+    for (uint64_t i = 0; i < ALARMS_REPORTED_MAX + 3; i++) {
+        alarm_raise(&fire, i, "smoke");
+    }
+    alarm_raise(&flood, 0, "water");
+    alarms_list(1, &list);
+    assert_int_equal(list.count, ALARMS_REPORTED_MAX + 1);
+    assert_string_equal(list.items[0].says,
+                        "smoke (the log has 3 more of this kind)");
+    assert_string_equal(list.items[ALARMS_REPORTED_MAX].says, "water");
+    alarms_free(&list);
+    alarm_clear(&flood, 0);
+    for (uint64_t i = 0; i < ALARMS_REPORTED_MAX + 3; i++) {
+        alarm_clear(&fire, i);
+    }
+}
+
 static void another_server_reads_them_or_notices_a_cut(void **state)
 {
     struct buf wire = {0};
@@ -134,6 +155,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_alarm_stays_until_it_is_cleared),
         cmocka_unit_test(alarms_beyond_the_reported_ones_are_not_lost),
+        cmocka_unit_test(many_of_one_kind_are_counted_and_hide_no_other),
         cmocka_unit_test(another_server_reads_them_or_notices_a_cut),
         cmocka_unit_test(the_same_alarm_of_several_servers_is_shown_once),
         cmocka_unit_test(the_metrics_count_each_kind_once),
