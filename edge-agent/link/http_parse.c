@@ -92,7 +92,10 @@ static int header_line(char *line, struct http_head *h, int *status,
     char *value, *end;
 
     if (h->field_count == HTTP_FIELDS_MAX) {
-        return bad(status, 431, err, "too many header fields");
+        *status = 431;
+        return err_set(err, ERR_BAD_INPUT,
+                       "too many header fields: the limit is %d",
+                       HTTP_FIELDS_MAX);
     }
     if (colon == NULL) {
         return bad(status, 400, err, "a header line has no colon");

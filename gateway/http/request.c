@@ -18,6 +18,7 @@
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "meta/tables/users/revocation.h"
+#include "policy/metadata.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
@@ -352,13 +353,36 @@ static void reply_error_text(struct request *r, enum s3_error e,
     }
 }
 
+/* S3's own sentence comes first, because programs look for it. */
+static void reply_standard_error(struct request *r, enum s3_error e)
+{
+    struct buf text = {0};
+
+    buf_str(&text, s3_error_message(e));
+    if (e == S3_KeyTooLongError) {
+        buf_printf(&text, " The limit is %d bytes.", META_KEY_MAX);
+    } else if (e == S3_MetadataTooLarge) {
+        buf_printf(&text,
+                   " The limits are %d bytes of user metadata, and %d bytes "
+                   "with all other stored headers, the ACL and checksums.",
+                   METADATA_BYTES_MAX, META_ATTRS_MAX);
+    } else if (e == S3_RequestHeaderSectionTooLarge) {
+        buf_printf(&text, " The limits are %d headers and %d bytes.",
+                   REQUEST_HEADERS_MAX, REQUEST_HEADER_BYTES_MAX);
+    } else if (e == S3_MalformedXML && r->err.text[0] != '\0') {
+        buf_printf(&text, " Reason: %s.", r->err.text);
+    }
+    reply_error_text(r, e, (const char *)text.data);
+    buf_free(&text);
+}
+
 void reply_error(struct request *r, enum s3_error e, const char *fmt, ...)
 {
     char message[ERR_TEXT_SIZE];
     va_list ap;
 
     if (fmt == NULL) {
-        reply_error_text(r, e, s3_error_message(e));
+        reply_standard_error(r, e);
         return;
     }
     va_start(ap, fmt);
@@ -404,7 +428,7 @@ void reply_err(struct request *r, int code, const struct err *err)
          * the log. */
         if (code == ERR_BAD_INPUT || code == ERR_MISMATCH ||
             err_is_no_room(code) || code == ERR_UNSUPPORTED ||
-            code == ERR_UNAVAILABLE || code == ERR_QUOTA) {
+            code == ERR_UNAVAILABLE || code == ERR_QUOTA || code == ERR_LIMIT) {
             message = err->text;
         }
     }

@@ -179,7 +179,7 @@ enum s3_error s3_cors_read(const void *p, size_t len, struct s3_cors *out,
     enum s3_error e;
 
     if (s3_tree_read(p, len, "CORSConfiguration", &root, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     e = take_rules(root, &c, err);
     s3_tree_free(root);

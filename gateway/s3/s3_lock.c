@@ -57,12 +57,16 @@ static bool read_period(struct request *r, const struct s3_node *node,
         s3_node_u64(node, &v, &err) != 0) {
         return reply_malformed(r, &err);
     }
-    if (v == 0 || v > max) {
-        return reply_refuse(r, S3_InvalidArgument,
-                            v == 0
-                                ? "Default retention period must be a positive "
-                                  "integer value."
-                                : "Default retention period too large");
+    if (v == 0) {
+        return reply_refuse(
+            r, S3_InvalidArgument,
+            "Default retention period must be a positive integer value.");
+    }
+    if (v > max) {
+        return reply_refuse(
+            r, S3_InvalidArgument,
+            "Default retention period too large: the limit is %u",
+            (unsigned)max);
     }
     *count = (uint32_t)v;
     return true;

@@ -151,8 +151,10 @@ static bool parse_params(struct request *r)
         bool name_ok, value_ok = true;
         if (len > 0) {
             if (r->param_count == REQUEST_PARAMS_MAX) {
-                return reply_refuse(r, S3_InvalidURI,
-                                    "too many query parameters");
+                return reply_refuse(
+                    r, S3_InvalidURI,
+                    "too many query parameters: the limit is %d",
+                    REQUEST_PARAMS_MAX);
             }
             q->name = decoded(p, name_len, text_query_decode, &name_ok);
             q->value = name_len < len
@@ -438,12 +440,15 @@ static bool judge_body(struct request *r)
     switch (body) {
         case S3_BODY_OBJECT:
             return s3_upload_new(r);
-        case S3_BODY_XML:
-            if (r->content_length >
-                (is_query(r) ? STS_BODY_MAX : REQUEST_DOCUMENT_MAX)) {
-                return reply_refuse(r, S3_MaxMessageLengthExceeded, NULL);
-            }
-            return true;
+        case S3_BODY_XML: {
+            unsigned max = is_query(r) ? STS_BODY_MAX : REQUEST_DOCUMENT_MAX;
+
+            return r->content_length <= max ||
+                   reply_refuse(r, S3_MaxMessageLengthExceeded,
+                                "%s The limit is %u bytes.",
+                                s3_error_message(S3_MaxMessageLengthExceeded),
+                                max);
+        }
         default:
             return check_bodyless(r);
     }

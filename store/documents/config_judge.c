@@ -15,6 +15,13 @@ enum s3_error s3_config_malformed(struct err *err)
     return S3_MalformedXML;
 }
 
+enum s3_error s3_config_unreadable(struct err *err)
+{
+    err_wrap(err, ERR_BAD_INPUT, "%s Reason",
+             s3_error_message(S3_MalformedXML));
+    return S3_MalformedXML;
+}
+
 enum s3_error s3_prefix_read(const struct s3_node *n, char **out,
                              struct err *err)
 {

@@ -48,6 +48,9 @@ s3_config_judge s3_ownership_judge;
 /* Returns MalformedXML, and replaces the text of @err by S3's standard message.
  */
 enum s3_error s3_config_malformed(struct err *err);
+/* The same after s3_tree_read has failed. It keeps the reason, such as a limit.
+ */
+enum s3_error s3_config_unreadable(struct err *err);
 /* Copies the text of a rule's <Prefix>, or "" if @n is NULL. */
 enum s3_error s3_prefix_read(const struct s3_node *n, char **out,
                              struct err *err);

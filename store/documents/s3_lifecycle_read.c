@@ -452,7 +452,7 @@ enum s3_error s3_lifecycle_take(const void *p, size_t len,
     enum s3_error e;
 
     if (s3_tree_read(p, len, "LifecycleConfiguration", &root, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     e = take_rules(root, out, err);
     s3_tree_free(root);

@@ -254,7 +254,7 @@ enum s3_error s3_notification_judge(const void *p, size_t len, struct buf *out,
     size_t n = 0;
 
     if (s3_tree_read(p, len, "NotificationConfiguration", &root, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     if (s3_node_check(root, names, err) != 0) {
         e = s3_config_malformed(err);

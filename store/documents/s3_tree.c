@@ -10,8 +10,8 @@
 #include "client/xml_walk.h"
 #include "store/documents/s3_xml.h"
 
-#define TOO_LARGE \
-    "the document has too many elements, or they are nested too deeply"
+#define TOO_DEEP "the document's elements are nested more than 8 deep"
+_Static_assert(XML_WALK_DEPTH_MAX == 8, "TOO_DEEP names the limit");
 
 /* ---- reading ---- */
 
@@ -59,7 +59,9 @@ static int take_tag(void *arg, const struct xml_tag *tag, struct err *err)
     struct s3_node *n;
 
     if (!tag->is_end && r->nodes == S3_TREE_NODES_MAX) {
-        return err_set(err, ERR_BAD_INPUT, TOO_LARGE);
+        return err_set(err, ERR_BAD_INPUT,
+                       "the document has more than %d elements",
+                       S3_TREE_NODES_MAX);
     }
     if (!tag->is_leaf && !is_blank(tag->text)) {
         return err_set(err, ERR_BAD_INPUT, "text is mixed with elements");
@@ -87,7 +89,7 @@ int s3_tree_read(const void *p, size_t len, const char *root,
 {
     struct reader r = {.root = root};
     const struct xml_walker walker = {
-        .tag = take_tag, .arg = &r, .too_deep = TOO_LARGE};
+        .tag = take_tag, .arg = &r, .too_deep = TOO_DEEP};
     int rc = xml_walk_tags(p, len, &walker, err);
 
     if (rc != 0) {

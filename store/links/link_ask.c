@@ -74,7 +74,8 @@ int link_list_key(const struct link_transfer *t, struct s3_versions *all,
             }
         }
         if (all->count > LINK_PAIRS_MAX) {
-            rc = err_set(err, ERR_LIMIT, "the key has too many versions");
+            rc = err_set(err, ERR_LIMIT, "the key has more than %d versions",
+                         LINK_PAIRS_MAX);
         }
     }
     s3_versions_free(&page);
