@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 
 static void print_rule(const struct json_node *decision)
@@ -34,10 +35,18 @@ static void print_who(const struct json_node *json)
 {
     table_head(columns);
     ANSWER_EACH (p, json, "principals") {
+        char kind[64];
+
+        snprintf(kind, sizeof kind, "principals of the kind %.32s",
+                 answer_text(p, "kind"));
+        if (!summary_shows(kind)) {
+            continue;
+        }
         print_right(p, "read");
         print_right(p, "write");
         print_right(p, "delete");
     }
+    summary_end();
     if (answer_bool(json, "object_acls")) {
         puts(
             "\nACLs are enabled, so a single object can have other readers. "

@@ -8,6 +8,8 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/misspelt.h"
+#include "cli/frame/pager.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 
 #define SECRET_FILE_MAX 4096
@@ -89,10 +91,14 @@ static void print_refused(const struct json_node *json)
     unsigned long long shown = answer_list(json, "refused")->count;
 
     ANSWER_EACH (item, json, "refused") {
+        if (!summary_shows("refused events")) {
+            continue;
+        }
         answer_print(item, "{id}  {time_ms?:time}  {event?}  s3://{bucket?}/");
         answer_print(item, answer_bool(item, "erased") ? "(erased)" : "{key?}");
         answer_print(item, "\n    {reason}\n");
     }
+    summary_end();
     if (answer_u64(json, "total") > shown) {
         printf("and %llu more\n", answer_u64(json, "total") - shown);
     }
@@ -165,8 +171,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
                         err);
     }
     if (rest == 2 && strcmp(noun, "refused") == 0) {
-        return cli_show(&o->common, "GET", "/-/events/refused",
-                        STRINGS("name", argv[2]), print_refused, err);
+        return pager_show_all(&o->common, &pager_refused_events,
+                              STRINGS("name", argv[2]), print_refused, err);
     }
     if (rest == 3 &&
         (strcmp(noun, "retry") == 0 || strcmp(noun, "drop") == 0)) {

@@ -7,6 +7,7 @@
 #include "base/typed.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 
 #define ACCOUNT "account/"
@@ -96,6 +97,12 @@ static void put_state(struct buf *b, const struct json_node *line)
 
 static const char *const lists[] = {"buckets", "accounts"};
 
+static const char *kind_of_row(const struct json_node *line, const char *list)
+{
+    return answer_bool(line, "warning?") ? "buckets and accounts near a limit"
+                                         : list;
+}
+
 static void print_usages(const struct json_node *json)
 {
     const struct column columns[] = {
@@ -115,6 +122,9 @@ static void print_usages(const struct json_node *json)
     for (size_t i = 0; i < 2; i++) {
         ANSWER_EACH (line, json, lists[i]) {
             struct buf limit = {0};
+            if (!summary_shows(kind_of_row(line, lists[i]))) {
+                continue;
+            }
             put_limits(&limit, line, true);
             put_state(&limit, line);
             table_row(columns, line,
@@ -122,6 +132,7 @@ static void print_usages(const struct json_node *json)
             buf_free(&limit);
         }
     }
+    summary_end();
 }
 
 static void print_limits(const struct json_node *json)

@@ -10,6 +10,7 @@
 #include "cli/admin/ready_policy.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 #include "policy/iam.h"
 #include "store/identity/iam_record.h"
@@ -279,6 +280,9 @@ static void print_users(const struct json_node *json, enum listing what)
     ANSWER_EACH (u, json, "users") {
         const char *name = answer_text(u, "name");
         if (what < LIST_ACCOUNTS ? is_user(name) : strchr(name, '/') == NULL) {
+            if (!summary_shows(what < LIST_ACCOUNTS ? "users" : "accounts")) {
+                continue;
+            }
             table_cells(columns, u,
                         STRINGS(answer_is(u, "policy", "") ? "-" : "own"));
             puts(what != LIST_KINDS && answer_is(u, "state?", "disabled")
@@ -286,6 +290,7 @@ static void print_users(const struct json_node *json, enum listing what)
                      : "");
         }
     }
+    summary_end();
 }
 
 static int list_users(const struct options *o, enum listing what,
@@ -345,10 +350,14 @@ static void print_keys(const struct json_node *json)
 
     table_head(columns);
     ANSWER_EACH (k, json, "keys") {
+        if (!summary_shows("keys")) {
+            continue;
+        }
         table_row(columns, k,
                   STRINGS(shown_name(answer_text(k, "user?")),
                           answer_is(k, "key_policy?", "") ? "-" : "own"));
     }
+    summary_end();
 }
 
 static void print_key_times(const struct json_node *json)

@@ -11,9 +11,11 @@
 #include "cli/buckets/policy_words.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
 #include "cli/frame/slices.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/warnings.h"
 #include "client/s3_client.h"
 #include "gateway/admin/policy_notices.h"
@@ -223,30 +225,39 @@ static int with_target(const struct cli_options *o, const char *verb,
 static int dry_run(const struct cli_options *o, const struct buf *file,
                    struct err *err)
 {
-    answer_printer *print = print_dry_run;
-    struct answer page = {0};
-    int rc = slices_post(
+    struct pager p = {
+        .list = &pager_policy_dry_run,
+        .options = o,
+        .query = STRINGS("dry-run", "", "slice", DECIMAL(SLICES_VERSIONS_MAX)),
+        .body = file};
+    size_t listed = 0;
+
+    p.rc = slices_post(
         o, PATH, STRINGS("dry-run", ""), file, NULL,
         STRINGS("versions", "held", "retained", "due", "due_bytes",
                 "due_in_day", "due_later", "elsewhere", "recoded", "unsealed"),
-        &page, err);
-
-    while (rc == 0) {
-        const char *after = answer_text(page.root, "next");
-        answer_show(o, &page, print);
-        if (after[0] == '\0') {
+        &p.page, err);
+    if (p.rc != 0) {
+        return pager_close(&p);
+    }
+    do {
+        progress_wipe();
+        answer_show(o, &p.page, p.pages == 0 ? print_dry_run : print_versions);
+        listed += answer_list(p.page.root, "listed")->count;
+        if (!pager_has_more(&p)) {
             break;
         }
-        print = print_versions;
+        if (!o->json && summary_is_on() && listed >= SUMMARY_ROWS_MAX) {
+            printf(
+                "These are the first %zu versions; the counts above cover "
+                "all.\n" SUMMARY_HINT,
+                listed);
+            break;
+        }
         progress_note("looking for more to list");
-        rc = cli_post(o, PATH,
-                      STRINGS("dry-run", "", "after", after, "slice",
-                              DECIMAL(SLICES_VERSIONS_MAX)),
-                      file, &page, err);
-        progress_wipe();
-    }
-    answer_free(&page);
-    return rc;
+    } while (pager_next(&p, err));
+    progress_wipe();
+    return pager_close(&p);
 }
 
 static void print_diff_json(const struct buf *lines)

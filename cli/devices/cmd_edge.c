@@ -13,12 +13,11 @@
 #include "cli/devices/edge_update.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/pager.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 #include "cli/transfer/unseal.h"
 #include "fleet/edge_policy.h"
-
-#define PAGE_TEXT "1000"
-#define PAGE 1000
 
 #define POLICY_PATIENCE_MS (30 * 60 * 1000) /* for changing many devices */
 
@@ -243,12 +242,30 @@ static const struct column columns[] = {
     {"UPDATE", 0, ""},
     COLUMNS_END};
 
+static const char *kind_of_row(const struct json_node *d)
+{
+    if (answer_bool(d, "overdue?")) {
+        return "overdue devices";
+    }
+    if (!answer_is(d, "report.source_error?", "") ||
+        !answer_is(d, "report.delivery_error?", "") ||
+        !answer_is(d, "report.set_aside_reason?", "") ||
+        answer_is(d, "report.update?", "failed")) {
+        return "devices that report a problem";
+    }
+    return answer_u64(d, "seen_ms") == 0 ? "devices that have never reported"
+                                         : "other devices";
+}
+
 static void print_rows(const struct json_node *page)
 {
     uint64_t now_ms = answer_u64(page, "now_ms");
     char seen[24], oldest[24];
 
     ANSWER_EACH (d, page, "devices") {
+        if (!summary_shows(kind_of_row(d))) {
+            continue;
+        }
         table_cells(
             columns, d,
             STRINGS(answer_bool(d, "overdue?") ? "overdue"
@@ -416,28 +433,17 @@ static int show_pages(const struct cli_options *o, const char *group,
                       const char *name, answer_printer *print, size_t *total,
                       struct err *err)
 {
-    struct answer page = {0};
-    const char *after = "";
-    size_t count = PAGE;
-    int rc = 0;
+    struct pager p = {.list = &pager_devices,
+                      .options = o,
+                      .query = STRINGS("name", name, "group", group)};
 
-    for (*total = 0; count == PAGE; *total += count) {
-        rc = cli_ask(o, "GET", "/-/devices",
-                     name != NULL ? STRINGS("name", name)
-                                  : STRINGS("after", after, "max", PAGE_TEXT,
-                                            "group", group),
-                     &page, err);
-        if (rc != 0) {
-            break;
-        }
-        answer_show(o, &page, print);
-        count = answer_list(page.root, "devices")->count;
-        ANSWER_EACH (d, page.root, "devices") {
-            after = answer_text(d, "name");
-        }
+    *total = 0;
+    while (pager_next(&p, err)) {
+        answer_show(o, &p.page, print);
+        *total += answer_list(p.page.root, "devices")->count;
     }
-    answer_free(&page);
-    return rc;
+    summary_end();
+    return pager_close(&p);
 }
 
 static int list(const struct edge_options *o, struct err *err)
@@ -478,7 +484,12 @@ static int tell_policy(const struct edge_options *o, const char *device,
     } else if (rc == 0 && device != NULL) {
         printf("%s: version %llu\n", device, answer_u64(a.root, "version"));
     } else if (rc == 0 && o->all) {
-        answer_print_each(a.root, "devices", "{name}: version {version:n}\n");
+        ANSWER_EACH (d, a.root, "devices") {
+            if (summary_shows("updated devices")) {
+                answer_print(d, "{name}: version {version:n}\n");
+            }
+        }
+        summary_end();
     } else if (rc == 0) {
         printf("%s: the policy was updated for %zu devices\n", o->group,
                answer_list(a.root, "devices")->count);
@@ -533,7 +544,9 @@ static void print_policy(const struct json_node *d)
 static void print_policies(const struct json_node *page)
 {
     ANSWER_EACH (d, page, "devices") {
-        print_policy(d);
+        if (summary_shows("devices")) {
+            print_policy(d);
+        }
     }
 }
 

@@ -13,13 +13,14 @@
 #include "cli/devices/parcel_files.h"
 #include "cli/files/copy.h"
 #include "cli/frame/answer.h"
+#include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_client.h"
 
 #define ROUTE "/-/devices/groups/parcels"
-#define PAGE 1000
 #define PART_BYTES (16U << 20) /* as in godwit cp */
 #define PARTS_AT_ONCE 4
 /* How far ahead of the clock a serial may be that the key does not vouch for.
@@ -339,10 +340,22 @@ static void print_parcel(const struct json_node *p)
     table_head(columns);
 }
 
+static const char *kind_of_row(const struct json_node *d)
+{
+    if (answer_is(d, "state", "failed")) {
+        return "devices that have failed";
+    }
+    return answer_is(d, "state", "current") ? "devices with the parcel"
+                                            : "devices without the parcel";
+}
+
 static void print_devices(const struct json_node *page)
 {
     ANSWER_EACH (d, page, "devices") {
         struct buf state = {0};
+        if (!summary_shows(kind_of_row(d))) {
+            continue;
+        }
         answer_format(d,
                       answer_at(d, "percent?") != NULL ? "{state} {percent:n}%"
                                                        : "{state}",
@@ -357,30 +370,23 @@ static void print_devices(const struct json_node *page)
 static int show(struct s3_client *client, const struct edge_options *o,
                 struct err *err)
 {
-    struct answer page = {0};
-    const char *after = NULL;
-    int rc;
+    struct pager p = {.list = &pager_parcels,
+                      .client = client,
+                      .query = STRINGS("name", o->group)};
 
-    do {
-        rc = answer_ask(client, "GET", ROUTE,
-                        STRINGS("name", o->group, "after", after), &page, err);
-        if (rc != 0) {
-            break;
+    while (pager_next(&p, err)) {
+        if (!answer_show(&o->common, &p.page, NULL)) {
+            continue;
         }
-        if (answer_show(&o->common, &page, NULL)) {
-            if (answer_at(page.root, "parcel?") == NULL) {
-                printf("no parcel was sent to the group %s\n", o->group);
-            } else if (after == NULL) {
-                print_parcel(answer_at(page.root, "parcel"));
-            }
-            print_devices(page.root);
+        if (answer_at(p.page.root, "parcel?") == NULL) {
+            printf("no parcel was sent to the group %s\n", o->group);
+        } else if (p.pages == 1) {
+            print_parcel(answer_at(p.page.root, "parcel"));
         }
-        ANSWER_EACH (d, page.root, "devices") {
-            after = answer_text(d, "name");
-        }
-    } while (answer_list(page.root, "devices")->count == PAGE);
-    answer_free(&page);
-    return rc;
+        print_devices(p.page.root);
+    }
+    summary_end();
+    return pager_close(&p);
 }
 
 /* ---- the command ---- */

@@ -4,7 +4,9 @@
 #include "base/err.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
+#include "cli/frame/summary.h"
 
 struct options {
     struct cli_options common;
@@ -103,6 +105,9 @@ static void print_lost(const struct json_node *json)
 {
     answer_print_set(json, "{healed?:n} versions were healed\n");
     ANSWER_EACH (v, json, "lost") {
+        if (!summary_shows("versions that cannot be read")) {
+            continue;
+        }
         answer_print(v, "{key}  version {version}, {bytes:n} bytes: {why}");
         puts(answer_bool(v, "silent")
                  ? "; the data may still exist on an unreachable drive or store"
@@ -110,10 +115,31 @@ static void print_lost(const struct json_node *json)
     }
 }
 
+static int show_lost_pages(const struct options *o, const struct cli_target *t,
+                           uint64_t *looked, uint64_t *lost, struct err *err)
+{
+    const struct buf empty = {0};
+    struct pager p = {.list = &pager_lost,
+                      .options = &o->common,
+                      .query = STRINGS("bucket", t->bucket, "prefix", t->key),
+                      .body = o->heal ? &empty : NULL};
+
+    while (pager_next(&p, err)) {
+        progress_wipe();
+        answer_show(&o->common, &p.page, print_lost);
+        *lost += answer_list(p.page.root, "lost")->count;
+        *looked += answer_u64(p.page.root, "looked");
+        if (pager_has_more(&p)) {
+            progress_looked(*looked);
+        }
+    }
+    progress_wipe();
+    summary_end();
+    return pager_close(&p);
+}
+
 static int list_lost(struct options *o, const char *name, struct err *err)
 {
-    struct answer page = {0};
-    const char *key = NULL, *version = NULL;
     uint64_t looked = 0, lost = 0;
     struct cli_target t;
     int rc = cli_target(name, false, &t, err);
@@ -122,24 +148,7 @@ static int list_lost(struct options *o, const char *name, struct err *err)
         return rc;
     }
     o->common.answer_timeout_ms = o->heal ? HEAL_MS : 0;
-    do {
-        if (key != NULL) {
-            progress_looked(looked);
-        }
-        rc = cli_ask(&o->common, o->heal ? "POST" : "GET", "/-/lost",
-                     STRINGS("bucket", t.bucket, "prefix", t.key, "key", key,
-                             "version", version),
-                     &page, err);
-        progress_wipe();
-        if (rc == 0) {
-            answer_show(&o->common, &page, print_lost);
-            lost += answer_list(page.root, "lost")->count;
-            looked += answer_u64(page.root, "looked");
-            key = answer_text(page.root, "next.key?");
-            version = answer_text(page.root, "next.version?");
-        }
-    } while (rc == 0 && key[0] != '\0');
-    answer_free(&page);
+    rc = show_lost_pages(o, &t, &looked, &lost, err);
     cli_target_free(&t);
     if (rc == 0 && lost > 0) {
         rc = err_set(err, ERR_UNAVAILABLE,

@@ -15,6 +15,7 @@
 #include "cli/files/copy.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/stores.h"
 #include "cli/transfer/unseal.h"
@@ -184,37 +185,36 @@ static int export_version(struct export_run *x, const struct json_node *v,
 static int export_pages(struct export_run *x, const char *prefix,
                         struct err *err)
 {
-    const char *subject = x->copy->o->subject, *next = NULL;
+    const char *subject = x->copy->o->subject;
     const char *equals = strchr(subject, '=');
     char *field = equals != NULL
                       ? mem_strndup(subject, (size_t)(equals - subject))
                       : NULL;
-    struct answer page = {0};
-    unsigned pages = 0;
-    int rc;
+    struct pager p = {
+        .list = &pager_subject,
+        .client = x->copy->from.store->client,
+        .query =
+            STRINGS("bucket", x->copy->from.bucket, "prefix", prefix, "value",
+                    equals != NULL ? equals + 1 : subject, "field", field)};
 
-    do {
-        progress_note("searching page %u of the bucket", ++pages);
-        rc =
-            answer_ask(x->copy->from.store->client, "GET", "/-/subject",
-                       STRINGS("bucket", x->copy->from.bucket, "prefix", prefix,
-                               "value", equals != NULL ? equals + 1 : subject,
-                               "field", field, "continuation-token", next),
-                       &page, err);
+    progress_note("searching page 1 of the bucket");
+    while (pager_next(&p, err)) {
         progress_wipe();
-        if (rc != 0) {
-            break;
+        ANSWER_EACH (v, p.page.root, "versions") {
+            p.rc = export_version(x, v, err);
+            if (p.rc != 0) {
+                break;
+            }
         }
-        ANSWER_EACH (v, page.root, "versions") {
-            rc = rc == 0 ? export_version(x, v, err) : rc;
+        x->unsorted += answer_u64(p.page.root, "unsorted_versions");
+        x->moving = x->moving || answer_bool(p.page.root, "moving");
+        if (pager_has_more(&p)) {
+            progress_note("searching page %zu of the bucket", p.pages + 1);
         }
-        x->unsorted += answer_u64(page.root, "unsorted_versions");
-        x->moving = x->moving || answer_bool(page.root, "moving");
-        next = answer_text(page.root, "next?");
-    } while (rc == 0 && *next != '\0');
-    answer_free(&page);
+    }
+    progress_wipe();
     free(field);
-    return rc;
+    return pager_close(&p);
 }
 
 /* Returns why the export is not complete, or 0. */

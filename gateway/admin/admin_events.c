@@ -384,16 +384,35 @@ static void show_refused(struct json_writer *w, const struct refusal *r,
     json_write_end(w);
 }
 
-static int put_refused(struct meta *m, const char *name, struct json_writer *w,
-                       struct err *err)
+static bool parse_refused_id(const char *id, uint64_t *partition,
+                             uint64_t *number)
+{
+    const char *dash = strchr(id, '-');
+
+    return dash != NULL && text_u64_n(id, (size_t)(dash - id), partition) &&
+           text_u64(dash + 1, number) && *number > 0 && *number < INT64_MAX;
+}
+
+/* Writes the page that follows the event @after of @partition. */
+static int put_refused(struct meta *m, const char *name, unsigned partition,
+                       uint64_t after, struct json_writer *w, struct err *err)
 {
     struct listing *l = mem_alloc(sizeof *l);
     int rc = 0;
 
-    for (; rc == 0 && l->partition < meta_partitions(m); l->partition++) {
-        rc = meta_refused_events(meta_partition(m, l->partition), name, 0,
+    for (l->partition = partition; rc == 0 && l->partition < meta_partitions(m);
+         l->partition++) {
+        rc = meta_refused_events(meta_partition(m, l->partition), name,
+                                 l->partition == partition ? after + 1 : 0,
                                  LISTED_MAX - l->count, add_refused, l, err);
     }
+    if (l->count == LISTED_MAX) {
+        const struct refusal *last = &l->refusals[LISTED_MAX - 1];
+
+        json_write_textf(w, "next", META_REFUSED_ID, last->partition,
+                         (unsigned long long)last->number);
+    }
+    json_write_array(w, "refused");
     rc = rc == 0 ? event_find_erased(m, l->objects, l->count, err) : rc;
     for (size_t i = 0; i < l->count; i++) {
         show_refused(w, &l->refusals[i], &l->objects[i]);
@@ -408,15 +427,21 @@ static int put_refused(struct meta *m, const char *name, struct json_writer *w,
 int admin_events_refused(struct request *r, struct err *err)
 {
     const char *name = request_param_text(r, "name");
-    uint64_t total = 0;
+    const char *after = request_param_text(r, "after");
+    uint64_t total = 0, partition = 0, number = 0;
     int rc = count_refused(r, name, &total, err);
 
     if (rc != 0) {
         return rc;
     }
+    if (after[0] != '\0' && (!parse_refused_id(after, &partition, &number) ||
+                             partition >= meta_partitions(r->store->meta))) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "after: expected the id of a refused event");
+    }
     json_write_u64(r->json, "total", total);
-    json_write_array(r->json, "refused");
-    return put_refused(r->store->meta, name, r->json, err);
+    return put_refused(r->store->meta, name, (unsigned)partition, number,
+                       r->json, err);
 }
 
 static void note_number(void *number, const struct meta_refused_event *e)
@@ -428,12 +453,10 @@ static void note_number(void *number, const struct meta_refused_event *e)
 static int find_refused(struct request *r, const char *name, const char *id,
                         uint64_t *partition, uint64_t *number, struct err *err)
 {
-    const char *dash = strchr(id, '-');
     uint64_t found = 0;
     int rc = 0;
 
-    if (dash == NULL || !text_u64_n(id, (size_t)(dash - id), partition) ||
-        !text_u64(dash + 1, number) || *number == 0 || *number > INT64_MAX) {
+    if (!parse_refused_id(id, partition, number)) {
         return err_set(err, ERR_BAD_INPUT,
                        "id: expected all, or an id from godwit event refused");
     }
