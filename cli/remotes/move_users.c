@@ -150,6 +150,23 @@ static int judge_parent(const struct mover *m, const char *parent,
                          parent);
 }
 
+/* MinIO takes a policy that is empty in all its fields for none, and exports
+ * imported keys with one. An empty list of statements allows nothing. Source:
+ * MinIO's cmd/iam.go. */
+static bool inherits_all(const struct json_node *policy)
+{
+    if (policy == NULL || policy->kind == JSON_NULL) {
+        return true;
+    }
+    for (const struct json_node *m = policy->first; m != NULL; m = m->next) {
+        if (m->kind != JSON_NULL &&
+            (m->kind != JSON_STRING || m->text[0] != '\0')) {
+            return false;
+        }
+    }
+    return policy->kind == JSON_OBJECT;
+}
+
 /* Appends the policy of an enabled @item, or says why it cannot be moved. */
 static int translate(const struct mover *m, const struct item *item,
                      struct buf *policy, struct outcome *o)
@@ -167,7 +184,7 @@ static int translate(const struct mover *m, const struct item *item,
                    : rc;
     }
     rc = judge_parent(m, item->user, &o->err);
-    if (rc == 0 && own != NULL && own->kind != JSON_NULL) {
+    if (rc == 0 && !inherits_all(own)) {
         rc = minio_policy_rewrite(own, policy, &o->err);
         misspelt_policy("a service account", policy->data, policy->len);
     }

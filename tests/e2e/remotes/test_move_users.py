@@ -355,3 +355,13 @@ def test_mc_does_not_report_an_imported_policy_as_detached(make_server):
     assert minio("GET", "user-info", accessKey="carol")["policyName"] == ""
     reply = minio.send("POST", "idp/builtin/policy/detach", {"policies": ["readonly"], "user": "carol"})
     assert reply.status == 400 and b"inline policy" in reply.body
+
+
+def test_a_key_whose_policy_is_empty_in_all_fields_has_its_users_rights(make_server, tmp):
+    server = make_server()
+    server.cli("mb", "logs")
+    write_export(tmp, {"ann": {}}, members=["ann"], keys={
+        "INHERITS": {"parent": "ann", "sessionPolicy": {"Version": "", "Statement": None}},
+        "NOTHING": {"parent": "ann", "sessionPolicy": {"Version": "2012-10-17", "Statement": None}}})
+    move(server, tmp)
+    assert [sees(server, key) for key in ("INHERITS", "NOTHING")] == [["logs"], "InvalidAccessKeyId"]
