@@ -20,7 +20,8 @@ struct search {
     struct store *store;
     struct s3_client *client;
     struct remote_use use;
-    unsigned found, missing; /* samples */
+    unsigned found, missing;       /* samples */
+    uint64_t oldest_ms, newest_ms; /* of the samples */
 };
 
 /* Returns true if the remote has confirmed such an object, or is its origin. */
@@ -51,6 +52,12 @@ static int look_for(struct search *s, const struct meta_list_entry *e,
     struct s3_page p = {0};
     int rc = s3_client_list_objects(s->client, &l, &p, err);
 
+    if (s->oldest_ms == 0 || e->modified_ms < s->oldest_ms) {
+        s->oldest_ms = e->modified_ms;
+    }
+    if (e->modified_ms > s->newest_ms) {
+        s->newest_ms = e->modified_ms;
+    }
     if (p.object_count > 0 && strcmp(p.objects[0].key, e->name) == 0 &&
         p.objects[0].size == e->size_bytes) {
         s->found++;
@@ -150,9 +157,21 @@ static int find_older(const struct search *s, uint64_t date_ms, bool *found,
     return rc;
 }
 
+/* Returns true if the recorded date was that of a change, and not of the
+ * bucket's creation: it followed a moved object, or no such object followed it.
+ */
+static bool date_moves(const struct search *s, const struct remote_marks *known)
+{
+    uint64_t date_ms = known->of[MARK_CREATED];
+
+    return known->of[MARK_REDATED] != 0 ||
+           s->oldest_ms + SECOND_MS <= date_ms ||
+           s->newest_ms <= date_ms + SECOND_MS;
+}
+
 int remote_use_survives(struct store *store, struct s3_client *client,
-                        struct remote_use u, uint64_t date_ms, bool redates,
-                        struct err *err)
+                        struct remote_use u, uint64_t date_ms,
+                        const struct remote_marks *known, struct err *err)
 {
     struct search s = {store, client, .use = u};
     bool has_older = false, has_erasures = false;
@@ -171,8 +190,14 @@ int remote_use_survives(struct store *store, struct s3_client *client,
     /* The latest uploads may have reached a new bucket, so all must be there.
      */
     rc = take_samples(&s, SAMPLES, err);
+    /* Clients go on deleting in an old store. If its date moves by itself, only
+     * the loss of many objects at once is a sign of another bucket. */
+    if (rc == 0 && u.kind == USE_MOVE && s.missing > 0 &&
+        date_moves(&s, known)) {
+        return s.missing > SAMPLES / 2 ? ERR_MISMATCH : 0;
+    }
     /* With nothing to compare, an erasure must not count at a new bucket. */
-    if (rc == 0 && s.found == 0 && !redates) {
+    if (rc == 0 && s.found == 0 && known->of[MARK_REDATED] == 0) {
         rc = meta_has_erasures(store->meta, u.name, &has_erasures, err);
     }
     return rc == 0 && (s.missing > 0 || has_erasures) ? ERR_MISMATCH : rc;

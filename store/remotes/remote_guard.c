@@ -1,5 +1,6 @@
 /* Judges who has answered each request to a remote (remote_identity.h). */
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,6 +10,7 @@
 #include "base/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "client/s3_abilities.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
 #include "meta/tables/replication/meta_link.h"
@@ -22,6 +24,8 @@
 
 #define FRESH_US 2000000 /* no store is wiped and set up again so fast */
 #define SLOTS 4          /* a client serves one bucket, or a few of classes */
+/* A guard remembers the dates of this many buckets, in 16 bytes each. */
+#define DATES_MAX 1024
 #define MINIO_INFO "/minio/admin/v3/info"
 #define ACCEPT "; if it was replaced, run godwit remote accept %s"
 #define IS_OWN REMOTE_WRONG ": it is this store itself; correct the address"
@@ -33,6 +37,19 @@
 #define IS_EMPTY REMOTE_WRONG ", for it lacks what it had" ACCEPT
 #define NOT_ITS_ANSWER "the answer 404 is not the store's"
 #define UNVERSIONED "the remote's bucket is no longer versioned"
+
+/* A part of the last answer to ListBuckets, which is the only way to learn a
+ * bucket's date. Jobs visit buckets in the order of that list, so it holds
+ * those around the one that was needed. */
+struct bucket_dates {
+    uint64_t asked_us;
+    size_t count;
+    struct bucket_date {
+        uint64_t name_hash, time_ms;
+    } items[DATES_MAX];
+    /* When the client last opened a connection, which may lead elsewhere. */
+    _Atomic uint64_t connected_us;
+};
 
 /* One look at who answers. */
 struct contact {
@@ -51,6 +68,8 @@ struct contact {
     bool numbered;         /* the store's answers have request ids */
     bool overtaken;        /* the remote or its marks have changed meanwhile */
     uint64_t revision, began_us, ended_us;
+    struct bucket_dates *dates; /* of its guard, or NULL */
+    uint64_t since_us;          /* older dates are of no use to it */
     int rc;
     struct err err;
 };
@@ -58,8 +77,9 @@ struct contact {
 struct guard {
     struct contact blank;
     char remote[META_REMOTE_NAME_MAX + 1], url[META_REMOTE_URL_MAX + 1];
-    pthread_mutex_t mutex; /* guards @last, also during a contact */
+    pthread_mutex_t mutex; /* guards all below, also during a contact */
     struct contact last[SLOTS];
+    struct bucket_dates dates;
 };
 
 /* The contact whose own requests this thread is making, or NULL. */
@@ -96,9 +116,10 @@ static int ask_versioning(struct contact *c, struct err *err)
     char *s = NULL;
     int rc =
         s3_client_get_document(c->client, c->bucket, "versioning", &s, err);
+    enum s3_versioning_state state = s3_abilities_versioning(s);
 
-    if (rc == 0 && strstr(s, "VersioningConfiguration") != NULL) {
-        c->seen.of[MARK_VERSIONING] = MARK_OF(strstr(s, ">Enabled<") != NULL);
+    if (state != S3_VERSIONS_UNKNOWN) {
+        c->seen.of[MARK_VERSIONING] = MARK_OF(state == S3_VERSIONS_ENABLED);
     } else if (rc == 0 && !c->numbered && strstr(s, "<ListBucket") == NULL) {
         rc = err_set(err, ERR_IO, "the answer is not that of an S3 store");
     }
@@ -106,15 +127,66 @@ static int ask_versioning(struct contact *c, struct err *err)
     return s3_trial_is_refusal(rc) ? 0 : rc;
 }
 
+static uint64_t hash_of(const char *bucket)
+{
+    return crc64nvme(0, bucket, strlen(bucket));
+}
+
+/* Returns true if a recent list has the date, and it is no surprise. The
+ * contact then counts as no younger than that list. */
+static bool recall_date(struct contact *c)
+{
+    const struct bucket_dates *d = c->dates;
+    uint64_t hash = hash_of(c->bucket), known = c->known.of[MARK_CREATED];
+
+    if (d == NULL || d->asked_us < c->since_us ||
+        d->asked_us + FRESH_US < c->began_us ||
+        d->asked_us < atomic_load(&d->connected_us)) {
+        return false;
+    }
+    for (size_t i = 0; i < d->count; i++) {
+        if (d->items[i].name_hash == hash &&
+            (known == 0 || known == d->items[i].time_ms)) {
+            c->seen.of[MARK_CREATED] = d->items[i].time_ms;
+            c->began_us = d->asked_us;
+            c->quick |= c->known.of[MARK_PROTOCOL] != 0;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void remember_dates(struct bucket_dates *d, const struct s3_buckets *all,
+                           size_t around, uint64_t asked_us)
+{
+    size_t i = around > DATES_MAX / 2 ? around - DATES_MAX / 2 : 0;
+
+    d->asked_us = asked_us;
+    for (d->count = 0; i < all->count && d->count < DATES_MAX; i++) {
+        d->items[d->count++] = (struct bucket_date){hash_of(all->items[i].name),
+                                                    all->items[i].time_ms};
+    }
+}
+
 static int ask_date(struct contact *c, struct err *err)
 {
     struct s3_buckets all = {.count = 0};
-    int rc = s3_client_list_buckets(c->client, &all, err);
+    uint64_t asked_us = clock_mono_us();
+    size_t found = 0;
+    int rc;
 
+    if (recall_date(c)) {
+        return 0;
+    }
+    rc = s3_client_list_buckets(c->client, &all, err);
     for (size_t i = 0; i < all.count; i++) {
         if (strcmp(all.items[i].name, c->bucket) == 0) {
             c->seen.of[MARK_CREATED] = all.items[i].time_ms;
+            found = i;
         }
+    }
+    if (c->dates != NULL) {
+        remember_dates(c->dates, &all, found, asked_us);
     }
     s3_buckets_free(&all);
     return s3_trial_is_refusal(rc) ? 0 : rc;
@@ -186,9 +258,8 @@ static bool is_redated(const struct contact *c)
 static int judge_contents(struct contact *c, struct remote_use u,
                           struct err *err)
 {
-    int rc =
-        remote_use_survives(c->store, c->client, u, c->seen.of[MARK_CREATED],
-                            c->known.of[MARK_REDATED] != 0, err);
+    int rc = remote_use_survives(c->store, c->client, u,
+                                 c->seen.of[MARK_CREATED], &c->known, err);
 
     if (rc == ERR_MISMATCH || s3_trial_is_refusal(rc)) {
         return err_set(err, ERR_MISMATCH, IS_OTHER, c->remote);
@@ -203,9 +274,7 @@ static int judge_use(void *contact, struct remote_use u, struct err *err)
     bool link = u.kind == USE_LINK;
     int rc;
 
-    if (strcmp(u.bucket, c->bucket) != 0) {
-        return 0;
-    }
+    CHECK(strcmp(u.bucket, c->bucket) == 0);
     c->used = true;
     c->linked |= link;
     c->followed |= u.kind == USE_FOLLOW;
@@ -276,7 +345,8 @@ static int record(struct contact *c, struct remote_basis *basis,
 static int meet(struct contact *c, struct remote_basis *basis, struct err *err)
 {
     struct remote_marks row = {{0}};
-    int rc = remote_uses_each(c->store, c->remote, judge_use, c, err);
+    int rc = remote_uses_of_bucket(c->store, c->remote, c->bucket, judge_use, c,
+                                   err);
     bool only_date;
 
     if (c->recorded &&
@@ -352,7 +422,7 @@ static int check(struct guard *g, const struct s3_exchange *x,
                  uint64_t since_us, struct contact *out, struct err *err)
 {
     const char *bucket = g->blank.is_site || x->bucket == NULL ? "" : x->bucket;
-    struct contact *c = &g->last[crc64nvme(0, bucket, strlen(bucket)) % SLOTS];
+    struct contact *c = &g->last[hash_of(bucket) % SLOTS];
     uint64_t came_us = clock_mono_us();
     uint64_t revision = meta_access_revision(g->blank.store->meta);
     bool same, good;
@@ -365,10 +435,15 @@ static int check(struct guard *g, const struct s3_exchange *x,
         *c = g->blank;
         c->quick = good;
         c->revision = revision;
+        c->dates = &g->dates;
+        c->since_us = since_us;
         c->began_us = clock_mono_us();
         snprintf(c->bucket, sizeof c->bucket, "%s", bucket);
         c->rc = make_contact(c, &c->err);
         c->ended_us = clock_mono_us();
+        if (c->rc != 0) {
+            g->dates.count = 0; /* they may be the wrong store's */
+        }
     }
     *out = *c;
     pthread_mutex_unlock(&g->mutex);
@@ -437,10 +512,14 @@ static int as_outage(int rc)
 static int guard_exchange(void *guard, const struct s3_exchange *x,
                           struct err *err)
 {
+    struct guard *g = guard;
     uint64_t since_us =
         x->reads || x->sent_us < FRESH_US ? 0 : x->sent_us - FRESH_US;
     int rc = 0;
 
+    if (x->response != NULL && x->response->new_connection) {
+        atomic_store(&g->dates.connected_us, clock_mono_us());
+    }
     if (current == NULL && x->response == NULL) {
         rc = check(guard, x, since_us, &(struct contact){0}, err);
     } else if (current == NULL && x->response->status < 500) {

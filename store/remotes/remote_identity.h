@@ -30,15 +30,19 @@ typedef int remote_use_fn(void *arg, struct remote_use u, struct err *err);
 /* Calls @fn for each use of @remote, until it fails. */
 int remote_uses_each(struct store *store, const char *remote, remote_use_fn *fn,
                      void *arg, struct err *err);
+/* Does the same for the uses of the remote's @bucket. */
+int remote_uses_of_bucket(struct store *store, const char *remote,
+                          const char *bucket, remote_use_fn *fn, void *arg,
+                          struct err *err);
 /* Returns ERR_MISMATCH if the remote has nothing of what @u has left there. */
 int remote_use_agrees(struct store *store, struct s3_client *client,
                       struct remote_use u, struct err *err);
 /* Returns ERR_MISMATCH unless the contents show that the bucket of @u, whose
- * date is now @date_ms, is the same as before. @redates says that it has
- * changed its date earlier. */
+ * date is now @date_ms, is the same as before. @known are its recorded
+ * marks. */
 int remote_use_survives(struct store *store, struct s3_client *client,
-                        struct remote_use u, uint64_t date_ms, bool redates,
-                        struct err *err);
+                        struct remote_use u, uint64_t date_ms,
+                        const struct remote_marks *known, struct err *err);
 /* Returns ERR_DENIED, and names the right, if a use of the remote @old would
  * lose one with the key of @next. */
 int remote_try_rights(struct store *store, const struct meta_remote *old,

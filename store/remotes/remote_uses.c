@@ -16,6 +16,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/links/link_check.h"
 #include "store/links/link_destinations.h"
+#include "store/moves/move.h"
 #include "store/objects/storage_class.h"
 #include "store/remotes/remote_identity.h"
 #include "store/remotes/remote_marks.h"
@@ -65,15 +66,13 @@ static int call_for_follow(const char *path, remote_use_fn *fn, void *arg,
     return rc;
 }
 
-int remote_uses_each(struct store *store, const char *remote, remote_use_fn *fn,
-                     void *arg, struct err *err)
+static int each_but_moves(struct store *store, const char *remote,
+                          remote_use_fn *fn, void *arg, struct err *err)
 {
     struct meta_follows f = {.count = 0};
     struct classes all = {.count = 0};
     int rc = each_of_kind(store, remote, META_CONFIG_REPLICATION, fn, arg, err);
 
-    rc = rc == 0 ? each_of_kind(store, remote, META_RECORD_MOVE, fn, arg, err)
-                 : rc;
     rc = rc == 0 ? classes_read(store, false, &all, err) : rc;
     for (size_t i = 0; i < all.count && rc == 0; i++) {
         const struct storage_class *c = &all.items[i];
@@ -91,6 +90,50 @@ int remote_uses_each(struct store *store, const char *remote, remote_use_fn *fn,
     meta_follows_free(&f);
     classes_free(&all);
     return rc;
+}
+
+int remote_uses_each(struct store *store, const char *remote, remote_use_fn *fn,
+                     void *arg, struct err *err)
+{
+    int rc = each_but_moves(store, remote, fn, arg, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    return each_of_kind(store, remote, META_RECORD_MOVE, fn, arg, err);
+}
+
+struct use_filter {
+    const char *bucket;
+    remote_use_fn *fn;
+    void *arg;
+};
+
+static int call_if_of_bucket(void *filter, struct remote_use u, struct err *err)
+{
+    const struct use_filter *f = filter;
+
+    return strcmp(u.bucket, f->bucket) == 0 ? f->fn(f->arg, u, err) : 0;
+}
+
+/* A moved bucket keeps its name, so only one move has to be read. */
+int remote_uses_of_bucket(struct store *store, const char *remote,
+                          const char *bucket, remote_use_fn *fn, void *arg,
+                          struct err *err)
+{
+    struct use_filter filter = {bucket, fn, arg};
+    struct move_state move = {.remote = ""};
+    int rc = each_but_moves(store, remote, call_if_of_bucket, &filter, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = move_get(store, bucket, &move, err);
+    if (rc == 0 && strcmp(move.remote, remote) == 0) {
+        return fn(arg, (struct remote_use){USE_MOVE, bucket, "", bucket, NULL},
+                  err);
+    }
+    return rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
 /* ---- another key ---- */
