@@ -1118,6 +1118,8 @@ paths:
       operationId: AdminMoves
       tags: [buckets]
       summary: Buckets that are being moved in from other stores
+      parameters:
+        - {name: bucket, in: query, description: "Only the move of this bucket", schema: {type: string}}
       responses:
         "200":
           description: "docs/start/MOVE.md"
@@ -1146,6 +1148,7 @@ paths:
         - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; prove: accept this store's side of conflicts; end: without a last pass", schema: {type: boolean}}
         - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: all, in: query, description: "start: all buckets of the remote are being moved, so a new one stops the switch", schema: {type: boolean}}
+        - {name: rules, in: query, description: "start: sets copies_rules", schema: {type: boolean}}
         - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied", schema: {type: string}}
         - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
       responses:
@@ -1182,17 +1185,20 @@ paths:
       parameters:
         - {name: remote, in: query, required: true, schema: {type: string}}
         - {name: bucket, in: query, schema: {type: string}}
-        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads]}}
+        - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads, rules]}}
+        - {name: list, in: query, description: "In place of bucket: the document is another Godwit's answer to GET /-/LIST", schema: {type: string, enum: [usage, erasures, devices, devices/groups]}}
+        - {name: after, in: query, description: "With list: where its page begins", schema: {type: string}}
+        - {name: id, in: query, description: "With list: one erasure, and the versions that it waits for", schema: {type: integer}}
       responses:
         "200":
-          description: Without bucket it has buckets, and otherwise document
+          description: Without bucket and list it has buckets, and otherwise document
           content:
             application/json:
               schema:
                 type: object
                 properties:
                   buckets: {type: array, items: {type: object, properties: {name: {type: string}}}}
-                  document: {type: string, description: "As S3 gives it, or for quota as the store's admin API does; empty if there is none"}
+                  document: {type: string, description: "As S3 gives it, or for quota and rules as the store's admin API does; empty if there is none"}
                   minio: {type: boolean, description: "Present and true if the document is a policy from MinIO"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
@@ -2798,6 +2804,8 @@ components:
         conflicts_accepted: {type: boolean, description: "The proof was asked for with force"}
         conflicts_open: {type: boolean, description: "The last pass found conflicts that no proof has accepted"}
         all_buckets: {type: boolean, description: "It was started with all"}
+        copies_rules: {type: boolean, description: "godwit move copies an old Godwit's rules, waiting erasures and device policies"}
+        unordered: {type: boolean, description: "The old store does not list its keys in order, so passes sort them"}
         settings: {type: array, items: {type: integer}, description: "Digests of the old store's settings when they were copied"}
         start_url: {type: string, description: "The old store's address when the move started"}
         proof_url: {type: string, description: "The address of the store that the proof compares"}

@@ -12,6 +12,7 @@
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
 #include "crypto/jws.h"
+#include "store/documents/move_state.h"
 
 static void print_lines(const char *before, const char *text)
 {
@@ -27,6 +28,16 @@ static void print_lines(const char *before, const char *text)
 void move_report_lines(const struct json_node *json, const char *path)
 {
     print_lines("", answer_text(json, path));
+}
+
+void move_report_problems(const struct json_node *tally)
+{
+    move_report_lines(tally, "problems");
+    if (strlen(answer_text(tally, "problems")) > MOVE_PROBLEMS_SIZE / 2) {
+        puts(
+            "    There may be more. The leader's log names every key that "
+            "differs.");
+    }
 }
 
 void move_report_left_out(const char *lines)
@@ -103,7 +114,7 @@ static void print_proof(const struct json_node *json, const char *key)
     answer_print_if(
         json, "conflicts_accepted?",
         "The operator has accepted this store's side of each conflict.\n");
-    move_report_lines(json, "problems");
+    move_report_problems(json);
     move_report_lines(json, "notes?");
     printf("Signed by: %s\n", key);
 }

@@ -21,6 +21,9 @@ void move_report_row(const struct json_node *move);
 /* Prints the lines of the text at @path in @json, indented. */
 void move_report_lines(const struct json_node *json, const char *path);
 
+/* Prints the problems of a tally, and where to find those that have no room. */
+void move_report_problems(const struct json_node *tally);
+
 /* Checks the signature of the proof @token, and prints what it says. If @key is
  * not NULL, it is the hex key that must have signed. Returns ERR_MISMATCH for
  * another key or a wrong signature, and ERR_PRECONDITION if the proof says that

@@ -7,11 +7,15 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/misspelt.h"
+#include "client/s3_abilities.h"
 #include "client/s3_client.h"
 #include "store/documents/minio_lifecycle.h"
+#include "store/documents/s3_tags.h"
+#include "store/documents/s3_tree.h"
 #include "store/identity/minio_policy.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
@@ -76,18 +80,19 @@ int move_bucket(const struct move_bucket *b, struct err *err)
     char *versioning, *lock = NULL;
     bool locked = false;
     int rc = move_read_setting(b, "versioning", &versioning, NULL, err);
+    enum s3_versioning_state state = s3_abilities_versioning(versioning);
 
     if (rc == 0) {
         rc = move_read_setting(b, "object-lock", &lock, NULL, err);
-        locked = strstr(lock, ">Enabled<") != NULL;
+        locked = s3_abilities_has_lock(lock);
     }
     if (rc == 0 && (rc = s3_client_head_bucket(b->client, b->name, err)) ==
                        ERR_NO_BUCKET) {
         rc = s3_client_create_bucket(b->client, b->name, locked, err);
     }
-    if (rc == 0 && strstr(versioning, "<Status>Enabled<") != NULL) {
+    if (rc == 0 && state == S3_VERSIONS_ENABLED) {
         rc = set_versioning(b, "Enabled", err);
-    } else if (rc == 0 && strstr(versioning, "<Status>Suspended<") != NULL) {
+    } else if (rc == 0 && state == S3_VERSIONS_SUSPENDED) {
         rc = set_versioning(b, "Suspended", err);
     }
     free(versioning);
@@ -127,6 +132,44 @@ static int put_minio_policy(const struct move_bucket *b, const char *document,
     return rc;
 }
 
+static char *text_of(const struct s3_node *tag, const char *name)
+{
+    const struct s3_node *child = s3_node_child(tag, name);
+
+    return child != NULL ? child->text : (char *)"";
+}
+
+/* AWS sets the tags that begin with "aws:" itself, as CloudFormation does for
+ * its buckets. No client may set them, and a set with one is refused whole. */
+static int put_tags(const struct move_bucket *b, const char *document,
+                    struct err *err)
+{
+    struct s3_node *root = NULL;
+    struct s3_tags tags = {0};
+    struct buf xml = {0};
+    int rc = s3_tree_read(document, strlen(document), "Tagging", &root, err);
+
+    for (const struct s3_node *n =
+             s3_node_child(s3_node_child(root, "TagSet"), "Tag");
+         n != NULL && rc == 0; n = s3_node_again(n)) {
+        const struct s3_tag tag = {text_of(n, "Key"), text_of(n, "Value")};
+        if (text_starts(tag.key, "aws:")) {
+            move_leave_out(b, "the tag %s, which only AWS may set", tag.key);
+        } else if (s3_tags_add(&tags, &tag, S3_TAGS_BUCKET_MAX, err) != S3_OK) {
+            rc = err_wrap(err, ERR_BAD_INPUT, "the tag %s", tag.key);
+        }
+    }
+    if (rc == 0) {
+        s3_tags_write(&tags, &xml);
+        rc = put_setting(b, "tagging", tags.count > 0 ? (char *)xml.data : "",
+                         err);
+    }
+    buf_free(&xml);
+    s3_tags_free(&tags);
+    s3_tree_free(root);
+    return rc;
+}
+
 bool move_settings(const struct move_bucket *b, bool again)
 {
     /* Those with a @mark name things that only the old store has. */
@@ -151,6 +194,8 @@ bool move_settings(const struct move_bucket *b, bool again)
         int rc = move_read_setting(b, rows[i].sub, &document, &of_minio, &err);
         if (rc == 0 && of_minio) {
             rc = put_minio_policy(b, document, again, &err);
+        } else if (document[0] != '\0' && strcmp(rows[i].sub, "tagging") == 0) {
+            rc = put_tags(b, document, &err);
         } else if (rc == 0 && rows[i].mark == NULL &&
                    (document[0] != '\0' ||
                     (again && i > 0))) { /* a lock stays */

@@ -1,5 +1,6 @@
 /* Buckets that are moved in (store/moves/move.h): GET and POST of /-/moves, the
  * signed result of a proof, and the settings that the old store has. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/json_write.h"
@@ -20,20 +21,20 @@
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
-static int put_move(struct request *r, const struct meta_record *record,
-                    struct err *err)
+static int put_move(struct request *r, const char *bucket, const void *record,
+                    size_t len, struct err *err)
 {
     struct json_writer *w = r->json;
     struct meta_away_count away;
     struct move_state s;
-    int rc = move_away(r->store, record->bucket, &away, err);
+    int rc = move_away(r->store, bucket, &away, err);
 
-    if (rc == 0 && move_state_read(record->value, record->len, &s)) {
+    if (rc == 0 && move_state_read(record, len, &s)) {
         if (s.read_trouble[0] == '\0') {
-            move_read_trouble(record->bucket, s.read_trouble);
+            move_read_trouble(bucket, s.read_trouble);
         }
         json_write_object(w, NULL);
-        json_write_text(w, "bucket", record->bucket);
+        json_write_text(w, "bucket", bucket);
         json_write_text(w, "state", move_state_name(&s));
         json_write_u64(w, "away_bytes", away.bytes);
         json_write_bool(w, "conflicts_open", move_state_has_open_conflicts(&s));
@@ -43,15 +44,34 @@ static int put_move(struct request *r, const struct meta_record *record,
     return rc;
 }
 
+/* A bucket that does not exist has no move. */
+static int put_move_of(struct request *r, const char *bucket, struct err *err)
+{
+    struct buf value = {0};
+    int rc =
+        meta_record_get(r->store->meta, bucket, META_RECORD_MOVE, &value, err);
+
+    if (rc == 0) {
+        rc = put_move(r, bucket, value.data, value.len, err);
+    }
+    buf_free(&value);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
 int admin_moves(struct request *r, struct err *err)
 {
     struct meta_record *list = NULL;
     size_t count = 0;
-    int rc = meta_records(r->store->meta, META_RECORD_MOVE, &list, &count, err);
+    const char *bucket = request_param(r, "bucket");
+    int rc;
 
     json_write_array(r->json, "moves");
+    if (bucket != NULL) {
+        return put_move_of(r, bucket, err);
+    }
+    rc = meta_records(r->store->meta, META_RECORD_MOVE, &list, &count, err);
     for (size_t i = 0; i < count && rc == 0; i++) {
-        rc = put_move(r, &list[i], err);
+        rc = put_move(r, list[i].bucket, list[i].value, list[i].len, err);
     }
     meta_records_free(list, count);
     return rc;
@@ -185,6 +205,7 @@ static int order_move(struct request *r, struct err *err)
                              .sets_rate = request_param(r, "rate") != NULL,
                              .left_out = request_param(r, "left_out"),
                              .all_buckets = admin_param_is_true(r, "all"),
+                             .copies_rules = admin_param_is_true(r, "rules"),
                              .actor = &actor};
     size_t verb;
 
@@ -224,6 +245,28 @@ int admin_move_proof(struct request *r, struct err *err)
                    : admin_show_error(r, rc, err);
 }
 
+/* Relays one of the few lists that a move needs of another Godwit. */
+static int relay_list(struct request *r, const char *remote, struct err *err)
+{
+    static const char *const lists[] = {"usage", "erasures", "devices",
+                                        "devices/groups"};
+    const char *id = request_param(r, "id");
+    const char *const pairs[] = {
+        "after", request_param(r, "after"),     "id", id,
+        "left",  id != NULL ? "devices" : NULL, NULL};
+    size_t which = 0;
+    char *path;
+    int rc;
+
+    if (!choose(r, "list", lists, COUNT(lists), &which)) {
+        return ADMIN_REPLIED;
+    }
+    path = mem_printf("/-/%s", lists[which]);
+    rc = move_ask_godwit(r->store, remote, path, pairs, r->json, err);
+    free(path);
+    return admin_show_error(r, rc, err);
+}
+
 int admin_move_source(struct request *r, struct err *err)
 {
     static const char *const settings[] = {"versioning",
@@ -242,7 +285,8 @@ int admin_move_source(struct request *r, struct err *err)
                                            "ownershipControls",
                                            "logging",
                                            "inventory",
-                                           "uploads"};
+                                           "uploads",
+                                           "rules"};
     const char *bucket = request_param(r, "bucket");
     const char *remote;
     size_t which = 0;
@@ -253,6 +297,9 @@ int admin_move_source(struct request *r, struct err *err)
          (bucket_of(r) == NULL ||
           !choose(r, "setting", settings, COUNT(settings), &which)))) {
         return ADMIN_REPLIED;
+    }
+    if (request_param(r, "list") != NULL) {
+        return relay_list(r, remote, err);
     }
     rc = move_ask_remote(r->store, remote, bucket, settings[which], r->json,
                          err);

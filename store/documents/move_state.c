@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/text.h"
@@ -75,6 +76,19 @@ void move_lines_merge(char lines[MOVE_PROBLEMS_SIZE], const char *more)
     }
 }
 
+void move_lines_remove(char lines[MOVE_PROBLEMS_SIZE], const char *start)
+{
+    for (char *line = lines; *line != '\0';) {
+        char *next = line + strcspn(line, "\n");
+        next += *next == '\n';
+        if (text_starts(line, start)) {
+            memmove(line, next, strlen(next) + 1);
+        } else {
+            line = next;
+        }
+    }
+}
+
 void move_tally_note(struct move_tally *t, const char *key, const char *why)
 {
     move_lines_add(t->problems, "%.*s: %s", KEY_SHOWN, key, why);
@@ -83,6 +97,7 @@ void move_tally_note(struct move_tally *t, const char *key, const char *why)
 void move_tally_problem(struct move_tally *t, enum move_count kind,
                         const char *key, const char *why)
 {
+    CHECK(kind < MOVE_COUNT_KINDS);
     move_tally_note(t, key, why);
     t->count[kind]++;
 }
@@ -150,6 +165,8 @@ void move_state_members(const struct move_state *s, struct json_writer *w)
     json_write_text(w, "left_out", s->left_out);
     json_write_text(w, "read_trouble", s->read_trouble);
     json_write_bool(w, "all_buckets", s->all_buckets);
+    json_write_bool(w, "copies_rules", s->copies_rules);
+    json_write_bool(w, "unordered", s->unordered);
     json_write_array(w, "settings");
     for (size_t i = 0; i < MOVE_SETTINGS; i++) {
         json_write_u64(w, NULL, s->settings[i]);
@@ -231,6 +248,8 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
                    sizeof out->read_trouble);
     take_tally(json_at(json, "fetched"), &out->fetched);
     out->all_buckets = json_is_true(json, "all_buckets");
+    out->copies_rules = json_is_true(json, "copies_rules");
+    out->unordered = json_is_true(json, "unordered");
     json = json_first(json, "settings");
     for (size_t i = 0; i < MOVE_SETTINGS && json != NULL; json = json->next) {
         text_u64(json->text, &out->settings[i++]);
@@ -266,6 +285,11 @@ bool move_state_is_last_pass(const struct move_state *s)
     return s->order == MOVE_SWITCH || s->order == MOVE_CATCH_UP;
 }
 
+bool move_state_is_cutting_over(const struct move_state *s)
+{
+    return s->order == MOVE_CATCH_UP || s->order == MOVE_CONFIRM;
+}
+
 bool move_state_follows_deletions(const struct move_state *s)
 {
     return s->mirrors && s->switched_ms == 0;
@@ -294,6 +318,8 @@ int move_state_order(struct move_state *s, enum move_order order, bool force,
 {
     char size[TEXT_SIZE_MAX];
 
+    CHECK(order == MOVE_CATCH_UP || order == MOVE_SWITCH || order == MOVE_END);
+    CHECK(order != MOVE_CATCH_UP || !force);
     if (s->order == MOVE_ENDING) {
         return order == MOVE_END
                    ? 0

@@ -71,6 +71,9 @@ enum move_count {
  * move is saved after each page of a listing. */
 #define MOVE_PROBLEMS_SIZE 2048
 
+/* Begins each line about rules, erasures or devices that are not copied. */
+#define MOVE_OF_GODWIT "Godwit's "
+
 struct move_tally {
     uint64_t count[MOVE_COUNT_KINDS];
     /* Describes the first few problems, one per line. */
@@ -86,6 +89,8 @@ void move_lines_add(char lines[MOVE_PROBLEMS_SIZE], const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Calls move_lines_add for each line of @more. */
 void move_lines_merge(char lines[MOVE_PROBLEMS_SIZE], const char *more);
+/* Removes the lines that begin with @start. */
+void move_lines_remove(char lines[MOVE_PROBLEMS_SIZE], const char *start);
 
 /* Adds a line about the object @key to @t->problems, if there is room. */
 void move_tally_note(struct move_tally *t, const char *key, const char *why);
@@ -172,6 +177,9 @@ struct move_state {
     /* Digests of the old store's settings when they were copied; 0: unknown. */
     uint64_t settings[MOVE_SETTINGS];
     bool all_buckets; /* the operator has asked for all of the old store's */
+    /* The operator has asked for the rules and erasures of an old Godwit. */
+    bool copies_rules;
+    bool unordered; /* the old store does not list its keys in their order */
 };
 
 /* Parses the stored state of a move into @out. Returns false if @record is
@@ -193,6 +201,8 @@ bool move_state_lacks_headers(const struct move_state *s);
 /* Returns true if the running pass is the last before the switch, which also
  * compares the tags and locks of every version. */
 bool move_state_is_last_pass(const struct move_state *s);
+/* Returns true if the running pass is one of the two of a cut-over. */
+bool move_state_is_cutting_over(const struct move_state *s);
 /* Returns true if the move removes what the old store has deleted. */
 bool move_state_follows_deletions(const struct move_state *s);
 /* Returns true if the last pass found conflicts that no proof has accepted. */

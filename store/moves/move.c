@@ -15,13 +15,13 @@
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/jobs/jobs.h"
-#include "store/keys/remote.h"
 #include "store/links/link_remote.h"
 #include "store/moves/move_erased.h"
 #include "store/moves/move_page.h"
+#include "store/objects/away_remote.h"
 #include "store/store.h"
 
-#define ANSWER_MS 20000 /* that a request waits for the old store */
+#define ANSWER_MS 20000 /* that a request waits for a busy old store */
 
 void move_place(const char *bucket, char out[META_AWAY_PLACE_MAX + 1])
 {
@@ -197,6 +197,27 @@ static int put_setting(struct s3_client *client, const char *bucket,
     return 0;
 }
 
+/* Only a Godwit has rules. For any other store the document is "". */
+static int put_rules(struct s3_client *client, const char *bucket,
+                     struct json_writer *w, struct err *err)
+{
+    const char *const pairs[] = {"bucket", bucket, NULL};
+    struct remote_bucket there = {.kind = REMOTE_PLAIN};
+    struct buf json = {0};
+    int rc = remote_ask_bucket(client, bucket, &there, err);
+
+    if (there.kind == REMOTE_GODWIT) {
+        rc = s3_client_ask(client, "GET", "/-/policy", pairs, &json, err);
+    } else if (move_source_refuses(rc)) {
+        rc = 0;
+    }
+    if (rc == 0) {
+        json_write_text(w, "document", json.len > 0 ? (char *)json.data : "");
+    }
+    buf_free(&json);
+    return rc;
+}
+
 int move_get_remote(struct store *store, const char *name,
                     struct meta_remote *out, struct err *err)
 {
@@ -210,7 +231,7 @@ int move_get_remote(struct store *store, const char *name,
 }
 
 /* The move's own transfers may be what keeps the old store busy, so this asks
- * for as long as it would wait for an answer. The client pauses in between. */
+ * again for a while. The client pauses in between. */
 static int ask(struct s3_client *client, const char *bucket,
                const char *setting, struct json_writer *w, struct err *err)
 {
@@ -218,27 +239,61 @@ static int ask(struct s3_client *client, const char *bucket,
     int rc;
 
     do {
-        rc = bucket != NULL ? put_setting(client, bucket, setting, w, err)
-                            : put_buckets(client, w, err);
+        if (bucket == NULL) {
+            rc = put_buckets(client, w, err);
+        } else if (strcmp(setting, "rules") == 0) {
+            rc = put_rules(client, bucket, w, err);
+        } else {
+            rc = put_setting(client, bucket, setting, w, err);
+        }
     } while (rc == ERR_BUSY && clock_mono_ms() < end_ms);
     return rc;
+}
+
+/* A new client would list all buckets to check who answers, so this borrows the
+ * server's own. Return it with away_client_put. */
+static int borrow_client(struct store *store, const char *remote,
+                         struct s3_client **out, struct err *err)
+{
+    struct meta_remote r = {0};
+    int rc = move_get_remote(store, remote, &r, err);
+
+    meta_remote_free(&r);
+    if (rc != 0) {
+        return rc;
+    }
+    return away_client_get(store, remote, out, err);
 }
 
 int move_ask_remote(struct store *store, const char *remote, const char *bucket,
                     const char *setting, struct json_writer *w, struct err *err)
 {
-    struct meta_remote r = {0};
     struct s3_client *client = NULL;
-    int rc = move_get_remote(store, remote, &r, err);
+    int rc = borrow_client(store, remote, &client, err);
 
-    if (rc == 0) {
-        rc = remote_client(store, &r, ANSWER_MS, &client, err);
-    }
     if (rc == 0 && ask(client, bucket, setting, w, err) != 0) {
         rc = err_wrap(err, ERR_PRECONDITION, "%s", remote);
     }
-    s3_client_free(client);
-    meta_remote_free(&r);
+    away_client_put(store, client);
+    return rc;
+}
+
+int move_ask_godwit(struct store *store, const char *remote, const char *path,
+                    const char *const *pairs, struct json_writer *w,
+                    struct err *err)
+{
+    struct s3_client *client = NULL;
+    struct buf json = {0};
+    int rc = borrow_client(store, remote, &client, err);
+
+    if (rc == 0 && s3_client_ask(client, "GET", path, pairs, &json, err) != 0) {
+        rc = err_wrap(err, ERR_PRECONDITION, "%s", remote);
+    }
+    if (rc == 0) {
+        json_write_text(w, "document", json.len > 0 ? (char *)json.data : "");
+    }
+    buf_free(&json);
+    away_client_put(store, client);
     return rc;
 }
 
@@ -283,6 +338,9 @@ static int apply_request(const struct asked *a, struct move_state *s,
         s->all_buckets = s->all_buckets || r->all_buckets;
         s->pass.due_ms = 0;
         s->rate = r->sets_rate ? r->rate : s->rate;
+        s->copies_rules = s->copies_rules || r->copies_rules;
+        /* Each start looks at these again, and names what is still left out. */
+        move_lines_remove(s->left_out, MOVE_OF_GODWIT);
         move_lines_merge(s->left_out, r->left_out != NULL ? r->left_out : "");
         return 0;
     }
@@ -361,10 +419,10 @@ static int prepare_start(struct store *store, struct asked *a, struct err *err)
     }
     if (rc == 0) {
         snprintf(a->url, sizeof a->url, "%s", remote.url);
-        if (remote_client(store, &remote, ANSWER_MS, &client, err) == 0) {
+        if (away_client_get(store, r->remote, &client, err) == 0) {
             move_read_settings(client, r->bucket, a->settings, err);
         }
-        s3_client_free(client);
+        away_client_put(store, client);
         meta_remote_free(&remote);
         rc =
             move_erasures_first(store->meta, r->bucket, &a->first_erasure, err);

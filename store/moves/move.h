@@ -63,6 +63,12 @@ int move_ask_remote(struct store *store, const char *remote, const char *bucket,
                     const char *setting, struct json_writer *w,
                     struct err *err);
 
+/* Does the same for the answer of another Godwit to GET @path of its admin API.
+ * @pairs is the query, as for s3_client_ask. */
+int move_ask_godwit(struct store *store, const char *remote, const char *path,
+                    const char *const *pairs, struct json_writer *w,
+                    struct err *err);
+
 enum move_verb {
     MOVE_DO_START,
     MOVE_DO_SWITCH,
@@ -89,7 +95,8 @@ struct move_request {
     uint64_t rate;
     /* For MOVE_DO_START: lines about settings that were not copied, or NULL. */
     const char *left_out;
-    bool all_buckets; /* for MOVE_DO_START: see struct move_state */
+    bool all_buckets,
+        copies_rules; /* for MOVE_DO_START: see struct move_state */
     const struct command_actor *actor;
 };
 /* Records an operator's request, which the jobs then carry out. A request to

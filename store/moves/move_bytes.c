@@ -21,6 +21,10 @@
 
 #define PAGE 1000
 #define THREADS 8 /* each holds a buffer of the pool */
+/* Small objects need little memory, and mostly wait for the old store and for
+ * commits, which they share. */
+#define THREADS_SMALL 32
+#define SMALL_BYTES ((uint64_t)256 << 10)
 /* After a walk with failures, the next one waits this long and then four times
  * as long as that walk took, unless the number of bytes that are away changes.
  */
@@ -71,7 +75,8 @@ struct bytes {
      * that more reads of one version do not fetch it again. */
     struct wanted wanted[WANTED_MAX];
     uint64_t added, taken;
-    struct list_node claims; /* guarded by that mutex too */
+    unsigned fetching_wanted; /* threads; those versions may be large */
+    struct list_node claims;  /* guarded by that mutex too */
 };
 
 struct fetching {
@@ -214,12 +219,16 @@ static void fetch_wanted(struct bytes *b)
     struct wanted w = {.version = 0};
 
     pthread_mutex_lock(&b->job.mutex);
-    if (b->taken < b->added) {
+    if (b->taken < b->added && b->fetching_wanted < THREADS) {
         w = b->wanted[b->taken++ % WANTED_MAX];
+        b->fetching_wanted++;
     }
     pthread_mutex_unlock(&b->job.mutex);
-    if (w.version != 0) {
+    if (w.bucket[0] != '\0') {
         fetch(b, w.bucket, w.key, w.version, &(struct err){{0}});
+        pthread_mutex_lock(&b->job.mutex);
+        b->fetching_wanted--;
+        pthread_mutex_unlock(&b->job.mutex);
     }
 }
 
@@ -254,6 +263,20 @@ static int fetch_one(void *arg, size_t i, struct move_tally *t, struct err *err)
     return 0;
 }
 
+/* An old store that has failed may be overloaded, and gets fewer requests. */
+static unsigned threads_for(const struct meta_list *page, const struct walk *w)
+{
+    if (page->count < PAGE / 2 || w->left + w->tally.count[MOVE_FAILED] > 0) {
+        return THREADS;
+    }
+    for (size_t i = 0; i < page->count; i++) {
+        if (page->entries[i].size_bytes > SMALL_BYTES) {
+            return THREADS;
+        }
+    }
+    return THREADS_SMALL;
+}
+
 /* Sets *@more unless it has reached the end of the bucket. */
 static int fetch_page(struct bytes *b, struct walk *w, bool *more)
 {
@@ -268,8 +291,8 @@ static int fetch_page(struct bytes *b, struct walk *w, bool *more)
     int rc = meta_list_versions(b->job.store->meta, &q, &f.list, NULL);
 
     if (rc == 0) {
-        rc = move_job_each(&b->job, f.list.count, THREADS, fetch_one, &f,
-                           &w->tally, NULL);
+        rc = move_job_each(&b->job, f.list.count, threads_for(&f.list, w),
+                           fetch_one, &f, &w->tally, NULL);
     }
     *more = f.list.truncated || f.begun < f.list.count;
     if (rc == 0 && *more) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "client/s3_address.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/meta_record.h"
@@ -209,23 +210,67 @@ static void report(const struct move_page *p, struct move_tally *t,
                    name, advice);
 }
 
-static int find_buckets(const struct move_page *p, struct move_tally *t,
+static bool is_moved(struct store *store, const char *bucket)
+{
+    struct buf moved = {0};
+    bool is;
+
+    meta_record_get(store->meta, bucket, META_RECORD_MOVED, &moved, NULL);
+    is = moved.len > 0;
+    buf_free(&moved);
+    return is;
+}
+
+/* AWS lists the buckets of all regions, but a remote reaches only one. */
+static bool is_in_other_region(struct s3_client *client, const char *bucket)
+{
+    struct err err = {{0}};
+    char *document = NULL;
+    int rc = move_get_document(client, bucket, "versioning", &document, &err);
+
+    free(document);
+    return rc != 0 && strstr(err.text, S3_OTHER_REGION) != NULL;
+}
+
+static int list_unmoved(const struct move_page *p, struct move_overview *o,
                         struct err *err)
 {
     struct s3_buckets all = {.count = 0};
     int rc = s3_client_list_buckets(p->source.client, &all, err);
 
+    CHECK(!o->has_buckets);
     for (size_t i = 0; i < all.count; i++) {
-        struct buf moved = {0};
-        meta_record_get(p->store->meta, all.items[i].name, META_RECORD_MOVED,
-                        &moved, NULL);
-        if (moved.len == 0) {
-            report(p, t, "the unmoved bucket", all.items[i].name,
-                   "run godwit move start again");
+        const char *name = all.items[i].name;
+        if (!is_moved(p->store, name)) {
+            bool is_far = is_in_other_region(p->source.client, name);
+            buf_append(is_far ? &o->in_other_regions : &o->unmoved, name,
+                       strlen(name) + 1);
         }
-        buf_free(&moved);
     }
+    o->has_buckets = rc == 0;
     s3_buckets_free(&all);
+    return rc;
+}
+
+static int find_buckets(const struct move_page *p, struct move_tally *t,
+                        struct err *err)
+{
+    struct move_overview *o = &p->job->overview;
+    int rc = o->has_buckets ? 0 : list_unmoved(p, o, err);
+
+    for (size_t at = 0; at < o->unmoved.len;) {
+        const char *name = (const char *)o->unmoved.data + at;
+        report(p, t, "the unmoved bucket", name, "run godwit move start again");
+        at += strlen(name) + 1;
+    }
+    for (size_t at = 0; at < o->in_other_regions.len;) {
+        const char *name = (const char *)o->in_other_regions.data + at;
+        move_lines_add(
+            t->problems,
+            "the bucket \"%.64s\" is in another region, and is not being moved",
+            name);
+        at += strlen(name) + 1;
+    }
     return rc;
 }
 
@@ -255,7 +300,8 @@ int move_find_changes(const struct move_page *p, struct move_tally *t,
         rc = guard_public_access(p, now[POLICY], t, err);
     }
     if (rc == 0 && s->all_buckets &&
-        (p->is_proof || move_state_is_last_pass(s))) {
+        (p->is_proof || move_state_is_last_pass(s) ||
+         move_state_is_cutting_over(s))) {
         rc = find_buckets(p, t, err);
     }
     return rc;

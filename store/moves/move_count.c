@@ -29,20 +29,22 @@ static int parse_count(const struct json_node *json, const char *bucket,
     return 0;
 }
 
-static int ask_count(const struct move_source *s, struct count *out,
-                     struct err *err)
+static int ask_count(const struct move_source *s, struct json_tree **usage,
+                     struct count *out, struct err *err)
 {
     struct buf json = {0};
-    int rc = s3_client_ask(s->client, "GET", "/minio/admin/v3/datausageinfo",
-                           NULL, &json, err);
+    int rc = 0;
 
-    if (rc == 0) {
-        struct json_tree *tree = json_tree_of((char *)json.data);
-        rc = parse_count(json_tree_root(tree), s->bucket, out, err);
-        json_tree_free(tree);
+    if (*usage == NULL) {
+        rc = s3_client_ask(s->client, "GET", "/minio/admin/v3/datausageinfo",
+                           NULL, &json, err);
+        *usage = json_tree_of(rc == 0 ? (char *)json.data : NULL);
+        buf_free(&json);
     }
-    buf_free(&json);
-    return rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return parse_count(json_tree_root(*usage), s->bucket, out, err);
 }
 
 static void judge_count(const struct count *c, bool is_proof,
@@ -72,8 +74,9 @@ static void judge_count(const struct count *c, bool is_proof,
     }
 }
 
-void move_count_check(const struct move_source *s, bool is_proof,
-                      const struct move_tally *walk, struct move_tally *t)
+void move_count_check(const struct move_source *s, struct json_tree **usage,
+                      bool is_proof, const struct move_tally *walk,
+                      struct move_tally *t)
 {
     struct count c = {0};
     struct err err = {{0}};
@@ -87,7 +90,7 @@ void move_count_check(const struct move_source *s, bool is_proof,
     if (s->kind != REMOTE_MINIO || walk->count[MOVE_KEYS] == 0) {
         return;
     }
-    rc = ask_count(s, &c, &err);
+    rc = ask_count(s, usage, &c, &err);
     if (rc == 0) {
         judge_count(&c, is_proof, walk, t);
     } else if (is_proof && move_source_refuses(rc)) {

@@ -14,12 +14,16 @@
 
 #include "store/documents/move_state.h"
 
+struct json_tree;
 struct move_source;
 
 /* Adds to @t what the old store's count says about @walk, the tally of a
  * finished walk. A proof fails unless the count agrees, or the store gives
- * none. A pass only reports objects that are hidden. The call blocks. */
-void move_count_check(const struct move_source *s, bool is_proof,
-                      const struct move_tally *walk, struct move_tally *t);
+ * none. A pass only reports objects that are hidden. The call blocks.
+ * *@usage is the report on all buckets. It is fetched if it is NULL, and the
+ * caller frees it. */
+void move_count_check(const struct move_source *s, struct json_tree **usage,
+                      bool is_proof, const struct move_tally *walk,
+                      struct move_tally *t);
 
 #endif

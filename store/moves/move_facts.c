@@ -2,7 +2,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_about.h"
@@ -13,7 +15,8 @@
 #define LOCK "x-amz-object-lock-"
 #define CHECKSUM "x-amz-checksum-"
 #define NO_TYPE "binary/octet-stream" /* what S3 shows if none was given */
-#define ATTRS_ROOM 1024               /* for the checksum and the data key */
+#define COMPARED (COPY_METADATA | COPY_TAGS | COPY_LOCKS)
+#define ATTRS_ROOM 1024 /* for the checksum and the data key */
 
 /* A header that is repeated becomes one with commas. */
 static void add_header(struct move_facts *f, const char *name,
@@ -92,6 +95,29 @@ static int by_key(const void *a, const void *b)
                   ((const struct s3_tag *)b)->key);
 }
 
+/* Removes the tags whose keys begin with "aws:", which no client may set.
+ * Returns true if there were any. */
+static bool drop_system_tags(struct buf *query)
+{
+    struct buf kept = {0};
+    bool found = false;
+
+    for (size_t at = 0; at < query->len;) {
+        const char *tag = (const char *)query->data + at;
+        size_t len = strcspn(tag, "&");
+        if (text_starts(tag, "aws:") ||
+            strncasecmp(tag, "aws%3A", strlen("aws%3A")) == 0) {
+            found = true;
+        } else {
+            buf_printf(&kept, "%s%.*s", kept.len > 0 ? "&" : "", (int)len, tag);
+        }
+        at += len + 1;
+    }
+    buf_free(query);
+    *query = kept;
+    return found;
+}
+
 static int order_tags(struct buf *query, struct err *err)
 {
     struct s3_tags tags = {0};
@@ -138,6 +164,7 @@ int move_facts_finish(struct move_facts *f, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "its retention has no valid date");
     }
     f->retain_ms = f->lock != META_LOCK_NONE ? f->retain_ms : 0;
+    f->had_system_tags = drop_system_tags(&f->tags);
     return order_tags(&f->tags, err);
 }
 
@@ -210,42 +237,61 @@ void move_facts_amend(const struct move_facts *f, const struct meta_object *o,
     add_attrs(f, out);
 }
 
-static bool same_headers(const struct move_facts *a, const struct move_facts *b)
+/* SeaweedFS 4.18 forgets an object's Content-Type when it locks the object, and
+ * then shows this default. The copy keeps the type that the client has sent. */
+static bool may_have_lost_type(const struct move_facts *f)
 {
-    bool same = a->header_count == b->header_count;
-
-    for (size_t i = 0; same && i < a->header_count; i++) {
-        same = strcmp(a->headers[i].name, b->headers[i].name) == 0 &&
-               strcmp(a->headers[i].value, b->headers[i].value) == 0;
+    for (size_t i = 0; i < f->header_count; i++) {
+        if (strcmp(f->headers[i].name, "content-type") == 0) {
+            return (f->hold || f->lock != META_LOCK_NONE) &&
+                   strcmp(f->headers[i].value, "application/octet-stream") == 0;
+        }
     }
-    return same;
+    return false;
+}
+
+/* Gives what of @f can be compared with @there. The result borrows from @f and
+ * from @metadata, which the caller frees. */
+static struct copy_version as_version(const struct move_facts *f,
+                                      const struct move_facts *there,
+                                      struct buf *metadata)
+{
+    static const enum copy_lock locks[] = {
+        [META_LOCK_NONE] = COPY_UNLOCKED,
+        [META_LOCK_GOVERNANCE] = COPY_GOVERNANCE,
+        [META_LOCK_COMPLIANCE] = COPY_COMPLIANCE};
+    bool with_type = !may_have_lost_type(there);
+
+    CHECK(f->lock < sizeof locks / sizeof *locks);
+    for (size_t i = 0; i < f->header_count; i++) {
+        if (with_type || strcmp(f->headers[i].name, "content-type") != 0) {
+            buf_printf(metadata, "%s:%s\n", f->headers[i].name,
+                       f->headers[i].value);
+        }
+    }
+    if (there->checksum != NULL && f->checksum != NULL) {
+        buf_printf(metadata, "%s:%s\n", f->checksum_name, f->checksum);
+    }
+    return (struct copy_version){.known = COMPARED,
+                                 .metadata = (const char *)metadata->data,
+                                 .tags = (const char *)f->tags.data,
+                                 .lock = locks[f->lock],
+                                 .retain_ms = f->retain_ms,
+                                 .hold = f->hold};
 }
 
 unsigned move_facts_differ(const struct move_facts *there,
                            const struct move_facts *here)
 {
-    /* Not every answer has the milliseconds. */
-    uint64_t until_there = there->retain_ms / 1000;
-    uint64_t until_here = here->retain_ms / 1000;
-    unsigned set = 0;
+    const struct copy_terms terms = {.aspects = COMPARED};
+    struct buf text_there = {0}, text_here = {0};
+    const struct copy_version source = as_version(there, there, &text_there);
+    const struct copy_version copy = as_version(here, there, &text_here);
+    const struct copy_result result =
+        copy_compare_version(&terms, &source, &copy);
 
-    set |= same_headers(there, here) ? 0 : MOVE_OTHER_HEADERS;
-    set |= there->hold == here->hold ? 0 : MOVE_OTHER_HOLD;
-    if (there->checksum != NULL &&
-        (here->checksum == NULL ||
-         strcmp(there->checksum_name, here->checksum_name) != 0 ||
-         strcmp(there->checksum, here->checksum) != 0)) {
-        set |= MOVE_OTHER_CHECKSUM;
-    }
-    if (there->tags.len != here->tags.len ||
-        (here->tags.len > 0 &&
-         memcmp(there->tags.data, here->tags.data, here->tags.len) != 0)) {
-        set |= MOVE_OTHER_TAGS;
-    }
-    if (until_here < until_there || here->lock < there->lock) {
-        set |= MOVE_WEAKER_LOCK;
-    } else if (until_here > until_there || here->lock > there->lock) {
-        set |= MOVE_STRICTER_LOCK;
-    }
-    return set;
+    CHECK(result.unknown == 0);
+    buf_free(&text_there);
+    buf_free(&text_here);
+    return result.differs;
 }

@@ -7,6 +7,7 @@
 #define GODWIT_STORE_MOVE_FACTS_H
 
 #include "meta/meta.h"
+#include "store/documents/copy_compare.h"
 
 /* Zero it, add the headers, and finish it. */
 struct move_facts {
@@ -20,6 +21,8 @@ struct move_facts {
     bool hold;
     bool encrypted;   /* by the store's own keys */
     bool etag_is_odd; /* the encryption makes the ETag differ from the MD5 */
+    bool archived;    /* it must be restored before it can be read */
+    bool had_system_tags; /* which AWS sets, and which are left out */
     /* The KMS key and the storage class, or NULL. Neither is copied. */
     char *kms_key, *class;
     char *checksum_name, *checksum; /* of all bytes, or NULL */
@@ -42,15 +45,8 @@ void move_facts_attrs(const struct move_facts *f, struct buf *out);
 void move_facts_amend(const struct move_facts *f, const struct meta_object *o,
                       struct buf *out);
 
-enum move_difference {
-    MOVE_OTHER_HEADERS = 1,
-    MOVE_OTHER_TAGS = 2,
-    MOVE_OTHER_HOLD = 4,
-    MOVE_WEAKER_LOCK = 8, /* the retention here ends earlier, or is milder */
-    MOVE_STRICTER_LOCK = 16,
-    MOVE_OTHER_CHECKSUM = 32, /* the old store's checksum is not the one here */
-};
-/* Returns a set of enum move_difference. */
+/* Compares metadata, tags and locks, and returns the set of enum copy_aspect
+ * that differ. The old store's checksum counts only as a header to be kept. */
 unsigned move_facts_differ(const struct move_facts *there,
                            const struct move_facts *here);
 

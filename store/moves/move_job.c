@@ -1,12 +1,15 @@
 #include "store/moves/move_job.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/json_tree.h"
 #include "base/mem.h"
 #include "client/s3_client.h"
 #include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/replication/meta_link.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/jobs/job.h"
 #include "store/keys/remote.h"
@@ -15,6 +18,18 @@
 #define LOOK_MS 1000
 #define RATE_READ_US 500000 /* a changed rate applies after this time */
 #define ANSWER_MS 60000     /* that the old store may stay silent */
+#define SHARED_MS 10000     /* that an idle client or an overview is kept */
+/* A round reads the state of every move. So it lasts at least this long for
+ * each, and requests that come meanwhile share the next one. */
+#define ROUND_US_PER_MOVE 1000
+
+static void forget_overview(struct move_overview *o)
+{
+    json_tree_free(o->usage);
+    buf_free(&o->unmoved);
+    buf_free(&o->in_other_regions);
+    *o = (struct move_overview){.began_ms = clock_mono_ms()};
+}
 
 void move_job_init(struct move_job *j, struct store *store, struct job *job)
 {
@@ -28,6 +43,8 @@ void move_job_close(void *state)
 {
     struct move_job *j = state;
 
+    forget_overview(&j->overview);
+    s3_client_free(j->client);
     pthread_mutex_destroy(&j->mutex);
     free(j);
 }
@@ -96,8 +113,12 @@ uint64_t move_job_round(struct move_job *j,
     uint64_t revision = meta_access_revision(j->store->meta);
     struct meta_record *list = NULL;
     size_t count = 0;
+    uint64_t began_us = clock_mono_us(), spent_us;
     bool more = false;
 
+    if (j->client != NULL && clock_mono_ms() > j->client_used_ms + SHARED_MS) {
+        move_job_disconnect(j);
+    }
     if (revision == j->idle_revision ||
         meta_records(j->store->meta, META_RECORD_MOVE, &list, &count, NULL) !=
             0) {
@@ -113,16 +134,53 @@ uint64_t move_job_round(struct move_job *j,
         }
     }
     meta_records_free(list, count);
+    job_use_client(j->job, NULL);
+    forget_overview(&j->overview);
+    spent_us = clock_mono_us() - began_us;
+    if (spent_us < count * ROUND_US_PER_MOVE) {
+        job_rest(j->job, (count * ROUND_US_PER_MOVE - spent_us) / 1000);
+    }
     return more ? 0 : LOOK_MS;
 }
 
 /* ---- the old store ---- */
 
+static void digest_settings(const struct meta_remote *r,
+                            uint8_t out[META_BASIS])
+{
+    const struct command_remote settings = {
+        .name = bytes_of(r->name),
+        .url = bytes_of(r->url),
+        .region = bytes_of(r->region),
+        .access_key = bytes_of(r->access_key),
+        .secret = bytes_at(r->secret, r->secret_len),
+        .users = bytes_of(r->users)};
+
+    command_remote_basis(&settings, bytes_of(r->ca), out);
+}
+
 int move_job_connect(struct move_job *j, const char *remote, struct err *err)
 {
-    int rc = remote_connect(j->store, remote, ANSWER_MS, &j->client, err);
+    struct meta_remote r = {0};
+    uint8_t basis[META_BASIS];
+    int rc = meta_remote_get(j->store->meta, remote, &r, err);
 
+    if (rc != 0) {
+        return rc;
+    }
+    digest_settings(&r, basis);
+    if (j->client == NULL ||
+        memcmp(basis, j->client_basis, sizeof basis) != 0) {
+        move_job_disconnect(j);
+        memcpy(j->client_basis, basis, sizeof basis);
+        rc = remote_client(j->store, &r, ANSWER_MS, &j->client, err);
+    }
+    j->client_used_ms = clock_mono_ms();
+    if (j->client_used_ms > j->overview.began_ms + SHARED_MS) {
+        forget_overview(&j->overview);
+    }
     job_use_client(j->job, j->client);
+    meta_remote_free(&r);
     return rc;
 }
 
@@ -131,6 +189,7 @@ void move_job_disconnect(struct move_job *j)
     job_use_client(j->job, NULL);
     s3_client_free(j->client);
     j->client = NULL;
+    forget_overview(&j->overview);
 }
 
 /* ---- the state ---- */
@@ -230,6 +289,7 @@ int move_job_each(const struct move_job *j, size_t count, unsigned threads,
     pthread_t *others = mem_calloc(threads, sizeof *others);
     unsigned started = 0;
 
+    CHECK(threads > 0);
     CHECK(pthread_mutex_init(&c.mutex, NULL) == 0);
     while (started + 1 < threads && started + 1 < count &&
            pthread_create(&others[started], NULL, work, &c) == 0) {

@@ -12,6 +12,7 @@
 #include "store/moves/move.h"
 
 struct job;
+struct json_tree;
 struct s3_client;
 
 /* The name under which the catalogue counts a bucket's bytes that are away. */
@@ -22,13 +23,27 @@ void move_place(const char *bucket, char out[META_AWAY_PLACE_MAX + 1]);
 int move_is_away(struct store *store, const struct meta_object *o, bool *away,
                  struct err *err);
 
+/* What the old store has said about all of its buckets. The moves of one round
+ * share it, so it is never older than the requests that they carry out. */
+struct move_overview {
+    uint64_t began_ms;       /* by the monotonic clock */
+    struct json_tree *usage; /* MinIO's report, or NULL */
+    bool has_buckets;
+    /* The names of buckets that nobody moves, each followed by a NUL. */
+    struct buf unmoved, in_other_regions;
+};
+
 /* The first member of each job's state. */
 struct move_job {
     struct store *store;
     struct job *job;
     uint64_t idle_revision; /* of the catalogue, when it had no move */
     const char *bucket;     /* whose step is running */
+    /* Steps share the client, because a new one must check who answers. */
     struct s3_client *client;
+    uint8_t client_basis[META_BASIS]; /* a digest of its remote's settings */
+    uint64_t client_used_ms;          /* by the monotonic clock */
+    struct move_overview overview;
     pthread_mutex_t mutex; /* guards all below */
     struct pace pace;
     uint64_t rate_read_us; /* when its rate was last read */
@@ -53,7 +68,8 @@ bool move_job_goes_on(const struct move_job *j);
 bool move_job_pace(struct move_job *j, uint64_t bytes,
                    bool (*needed)(void *arg), void *arg);
 
-/* Opens j->client for @remote, so that a stop of the job interrupts it. */
+/* Makes j->client one for @remote, which a stop of the job interrupts. A step
+ * disconnects only if the client has failed. */
 int move_job_connect(struct move_job *j, const char *remote, struct err *err);
 void move_job_disconnect(struct move_job *j);
 

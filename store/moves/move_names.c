@@ -1,6 +1,7 @@
 /* The job that runs the passes of moves, and ends them (move.h). */
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -78,6 +79,14 @@ static void note_left_out(const struct move_key *k, const struct move_facts *f,
                        "default encryption, or SSE-S3",
                        f->kms_key);
     }
+    if (f->archived) {
+        move_lines_add(t->notes,
+                       "the data of archived objects, until you restore them "
+                       "in the old store");
+    }
+    if (f->had_system_tags) {
+        move_lines_add(t->notes, "the tags of objects that begin with aws:");
+    }
     if (f->class != NULL) {
         move_lines_add(t->notes,
                        "the storage class %.64s: its objects become STANDARD",
@@ -134,13 +143,12 @@ static int refresh(const struct move_key *k, const struct move_pair *pair,
     if (rc == 0) {
         differ = move_facts_differ(&v->facts, &here);
     }
-    if (rc == 0 && amends && o.is_moved &&
-        (differ & (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)) != 0) {
+    if (rc == 0 && amends && o.is_moved && (differ & COPY_METADATA) != 0) {
         rc = move_amend(k, pair, &o, &v->facts, err);
-        differ &= ~(unsigned)MOVE_OTHER_HEADERS;
+        differ &= ~(unsigned)COPY_METADATA;
     }
     /* It was replaced by the same bytes, within the precision of its time. */
-    if ((differ & MOVE_OTHER_HEADERS) != 0 && pair->name == META_VERSION_NULL &&
+    if ((differ & COPY_METADATA) != 0 && pair->name == META_VERSION_NULL &&
         !listed) {
         rc = take(k, pair, v, t, err);
     } else if (rc == 0) {
@@ -192,7 +200,7 @@ static int replace(const struct move_key *k, const struct move_pair *pair,
     }
     if (rc == ERR_RETAINED || (rc == 0 && !may)) {
         move_tally_problem(t, MOVE_DIFFERENT, k->name,
-                           "its size or ETag differs");
+                           copy_difference_text(COPY_BYTES));
         return 0;
     }
     absent.here = NULL;
@@ -291,9 +299,8 @@ static int follow_deletion(const struct move_key *k,
     const char *why = move_why_keep(k->page);
     int rc;
 
-    if (!move_state_follows_deletions(k->page->state)) {
-        return ERR_RETAINED;
-    }
+    CHECK(move_state_follows_deletions(k->page->state));
+    CHECK(e->is_replica);
     if (why != NULL) {
         move_lines_add(t->notes, "deletions in the old store, because %s", why);
         return ERR_RETAINED;
@@ -303,33 +310,6 @@ static int follow_deletion(const struct move_key *k,
         note_change(k, t);
     }
     return rc;
-}
-
-static bool is_cutting_over(const struct move_state *s)
-{
-    return s->order == MOVE_CATCH_UP || s->order == MOVE_CONFIRM;
-}
-
-static bool seeks_deletions(const struct move_state *s)
-{
-    return move_state_follows_deletions(s) || is_cutting_over(s);
-}
-
-/* Returns true if clients read the key differently here because @e stays. */
-static bool would_mislead(const struct move_key *k,
-                          const struct meta_list_entry *e)
-{
-    const struct move_pair *newest =
-        k->count > 0 ? &k->pairs[k->count - 1] : NULL;
-
-    if (!e->is_latest) {
-        return false;
-    }
-    if (newest == NULL) {
-        return !e->is_marker;
-    }
-    return newest->time_ms <= e->modified_ms &&
-           !move_is_alike(newest->there, e);
 }
 
 /* A listing that omits a version is not enough to remove it. */
@@ -350,12 +330,6 @@ static int remove_if_deleted(const struct move_key *k,
     if (rc == 0 && lacks) {
         rc = follow_deletion(k, e, t, err);
         t->count[rc == 0 ? MOVE_REMOVED : MOVE_ONLY_HERE]++;
-    }
-    if (rc == ERR_RETAINED && is_cutting_over(k->page->state) &&
-        would_mislead(k, e)) {
-        move_tally_problem(
-            t, MOVE_DIFFERENT, k->name,
-            "the old store has deleted the version that is current here");
     }
     meta_object_free(&o);
     return rc == ERR_NO_KEY || rc == ERR_RETAINED ? 0 : rc;
@@ -379,7 +353,7 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
         }
     }
     for (size_t i = 0; rc == 0 && i < k->here.count; i++) {
-        if (seeks_deletions(k->page->state) && !k->paired[i] &&
+        if (move_state_follows_deletions(k->page->state) && !k->paired[i] &&
             k->here.entries[i].is_replica) {
             rc = remove_if_deleted(k, &k->here.entries[i], t, err);
         }
@@ -483,18 +457,19 @@ static void share_read_trouble(struct move_job *j, const char *bucket,
 static bool step(struct move_job *j, const char *bucket,
                  const struct move_state *s)
 {
-    struct move_page page = {
-        .job = j,
-        .bucket = bucket,
-        .state = s,
-        .others = seeks_deletions(s) ? MOVE_OTHER_REPLICAS : MOVE_NO_OTHERS,
-        .threads = THREADS,
-        .visit = visit_key};
+    struct move_page page = {.job = j,
+                             .bucket = bucket,
+                             .state = s,
+                             .others = move_state_follows_deletions(s)
+                                           ? MOVE_OTHER_REPLICAS
+                                           : MOVE_NO_OTHERS,
+                             .threads = THREADS,
+                             .visit = visit_key};
     struct err err = {{0}};
     int rc;
 
     /* A key that was overwritten here and deleted there is a conflict. */
-    if ((is_cutting_over(s) || s->order == MOVE_END) && s->mirrors) {
+    if (move_state_is_cutting_over(s) || (s->order == MOVE_END && s->mirrors)) {
         page.others = MOVE_ALL_OTHERS;
     }
     count_move((struct names *)j, bucket, s);

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -12,10 +14,12 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
+#include "store/jobs/jobs.h"
 #include "store/links/link_remote.h"
 #include "store/moves/move.h"
 #include "store/moves/move_count.h"
 #include "store/moves/move_history.h"
+#include "store/moves/move_sorted.h"
 #include "store/store.h"
 
 #define PAGES_A_TURN 16 /* then the next bucket has its turn */
@@ -44,7 +48,8 @@ struct batch {
 /* A page of the old store. A thread lists it while the previous page is
  * visited, which takes about as long. */
 struct listing {
-    const struct move_source *source;
+    const struct move_page *page;
+    struct move_sorted sorted; /* if the store lists in another order */
     char after[META_KEY_MAX + 1];
     bool running;
     pthread_t thread;
@@ -67,6 +72,22 @@ struct result {
     struct err err;
 };
 
+/* Returns true if an operator waits to learn whether the stores are equal. */
+static bool gives_verdict(const struct move_page *p)
+{
+    return p->is_proof || move_state_is_cutting_over(p->state);
+}
+
+/* The state of a move has room only for the first few keys. */
+static void log_problem(const struct move_page *p, const char *key,
+                        const struct move_tally *t)
+{
+    if (gives_verdict(p) && t->problems[0] != '\0') {
+        log_line(LOG_INFO, "a key differs from the old store", "bucket",
+                 p->bucket, "key", key, "reason", t->problems, NULL);
+    }
+}
+
 static int visit_history(const struct batch *b, const char *name,
                          const struct move_history *h, struct move_tally *t,
                          struct err *err)
@@ -87,6 +108,9 @@ static int visit_history(const struct batch *b, const char *name,
     }
     if (rc == 0) {
         rc = b->page->visit(&key, t, err);
+    }
+    if (rc == 0 && gives_verdict(b->page)) {
+        rc = move_check_current(&key, t, err);
     }
     /* The next pass must ask for what this one could not complete. */
     t->count[MOVE_LISTED] += rc != 0 && !b->page->is_proof &&
@@ -132,11 +156,11 @@ static int visit_item(void *arg, size_t i, struct move_tally *t,
         return 0;
     }
     item->done = true;
-    move_tally_add(t, &own);
-    if (rc == 0) {
-        return 0;
+    if (rc != 0) {
+        move_tally_problem(&own, MOVE_FAILED, item->name, err->text);
     }
-    move_tally_problem(t, MOVE_FAILED, item->name, err->text);
+    log_problem(b->page, item->name, &own);
+    move_tally_add(t, &own);
     return (rc == ERR_UNAVAILABLE || rc == ERR_TIMEOUT || rc == ERR_CLOSED ||
             rc == ERR_BUSY) &&
                    atomic_fetch_add(&b->page->silence, 1) >= SILENCE_MAX
@@ -367,7 +391,8 @@ static int cross_check(struct move_page *p, struct result *r)
         rc = visit_skipped(p, walk, r);
     }
     if (rc == 0) {
-        move_count_check(&p->source, p->is_proof, walk, &r->tally);
+        move_count_check(&p->source, &p->job->overview.usage, p->is_proof, walk,
+                         &r->tally);
         move_tally_add(&r->tally, &p->changes);
     }
     return rc;
@@ -379,8 +404,13 @@ static void *list_page(void *arg)
 {
     struct listing *l = arg;
 
-    l->rc =
-        move_source_page(l->source, l->after, &l->versions, &l->more, &l->err);
+    if (l->page->state->unordered) {
+        l->rc = move_sorted_page(&l->sorted, &l->page->source, l->after,
+                                 &l->versions, &l->more, &l->err);
+    } else {
+        l->rc = move_source_page(&l->page->source, l->after, &l->versions,
+                                 &l->more, &l->err);
+    }
     return NULL;
 }
 
@@ -399,6 +429,7 @@ static int take_listing(struct listing *l, bool ahead, struct s3_versions *out,
         return err_set(&r->err, l->rc, "%s: %s", r->page->state->remote,
                        l->err.text);
     }
+    CHECK(!l->more || l->versions.count > 0);
     *out = l->versions;
     l->versions = (struct s3_versions){0};
     r->more = l->more;
@@ -422,6 +453,7 @@ static int visit_listed(struct batch *b, struct result *r, bool *again)
                             &p->erasures, &r->err);
     r->tally = (struct move_tally){.count = {0}};
     atomic_store(&p->silence, 0);
+    atomic_store(p->probes, 0);
     if (rc == 0) {
         rc = visit_all(b, r);
     }
@@ -480,6 +512,10 @@ static int visit_page(struct move_page *p, struct listing *l, bool ahead,
     if (rc == 0 && !r->more) {
         rc = move_away(p->store, p->bucket, &away, &r->err);
         r->away = away.bytes;
+    }
+    if (rc == 0 && !r->more && !p->is_proof &&
+        p->state->order == MOVE_CATCH_UP) {
+        move_check_writable(p, r->away, &r->tally);
     }
     move_erasures_free(&p->erasures);
     free(b.items);
@@ -557,6 +593,7 @@ static int open_source(struct move_page *p, struct err *err)
     p->source = (struct move_source){
         .client = p->job->client,
         .bucket = p->bucket,
+        .lacks_tags = &p->lacks_tags,
         .locked = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0};
     if (rc == 0 && ((rc = ask_kind(&p->source, err)) != 0 ||
                     ((p->is_proof || p->state->switched_ms == 0) &&
@@ -565,6 +602,22 @@ static int open_source(struct move_page *p, struct err *err)
     }
     meta_bucket_free(&bucket);
     return rc;
+}
+
+/* The pages so far have not covered their ranges of keys, so both walks begin
+ * anew. A cut-over must still learn of what the pass has changed. */
+static void restart_sorted(struct move_state *s)
+{
+    uint64_t taken = s->pass.tally.count[MOVE_TAKEN];
+    uint64_t removed = s->pass.tally.count[MOVE_REMOVED];
+
+    s->unordered = true;
+    move_walk_restart(&s->pass);
+    s->pass.tally.count[MOVE_TAKEN] = taken;
+    s->pass.tally.count[MOVE_REMOVED] = removed;
+    if (s->proof.number != 0 && s->proof.done_ms == 0) {
+        move_walk_restart(&s->proof);
+    }
 }
 
 static bool save(void *arg, struct move_state *s)
@@ -577,6 +630,10 @@ static bool save(void *arg, struct move_state *s)
     if (w->number != r->number || strcmp(w->reached, r->from) != 0 ||
         w->done_ms != 0) {
         return false;
+    }
+    if (r->rc == MOVE_ERR_UNORDERED && !s->unordered) {
+        restart_sorted(s);
+        return true;
     }
     strcpy(w->trouble, r->rc != 0 ? r->err.text : "");
     if (r->rc != 0) {
@@ -607,6 +664,9 @@ static int save_page(struct move_page *p, struct result *r)
                  ? move_job_save(p->job, p->bucket, p->state, save, r, NULL)
                  : ERR_CLOSED; /* its failures may only be due to that */
 
+    if (!p->is_proof && r->tally.count[MOVE_TAKEN] > 0) {
+        job_wake(jobs_find(p->store->jobs, move_bytes_job.name));
+    }
     return rc == 0 && r->rc != 0 ? ERR_UNAVAILABLE : rc;
 }
 
@@ -619,14 +679,21 @@ bool move_page_run(struct move_page *p)
         .number = w->number,
         .began_ms = w->began_ms != 0 ? w->began_ms : clock_real_ms(),
         .more = true};
-    struct listing listing = {.source = &p->source};
+    struct listing listing = {.page = p};
+    atomic_uint probes = 0;
     int rc = 0;
 
+    CHECK(w->number != 0 && w->done_ms == 0);
+    p->probes = &probes;
     job_begin(p->job->job, 0, "comparing %s", p->bucket);
     p->store = p->job->store;
     strcpy(r.reached, w->reached);
     r.rc = open_source(p, &r.err);
-    for (unsigned i = 1; rc == 0 && r.more && i <= PAGES_A_TURN; i++) {
+    /* A sorted listing is costly, so the turn lasts until it is used up. */
+    for (unsigned i = 1;
+         rc == 0 && r.more &&
+         (i <= PAGES_A_TURN || move_sorted_has_keys(&listing.sorted));
+         i++) {
         strcpy(r.from, r.reached);
         if (r.rc == 0) {
             r.rc = visit_page(p, &listing, i < PAGES_A_TURN, &r);
@@ -638,6 +705,10 @@ bool move_page_run(struct move_page *p)
         pthread_join(listing.thread, NULL);
         s3_versions_free(&listing.versions);
     }
-    move_job_disconnect(p->job);
+    if (listing.running || r.rc != 0) {
+        move_job_disconnect(p->job);
+    }
+    move_sorted_free(&listing.sorted);
+    p->probes = NULL;
     return rc == 0 || rc == ERR_NOT_FOUND;
 }

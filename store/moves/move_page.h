@@ -68,6 +68,9 @@ struct move_page {
     bool is_linked;            /* the bucket here is replicated */
     struct move_tally changes; /* of move_find_changes */
     atomic_uint silence;       /* how often a store has not answered */
+    atomic_bool lacks_tags;    /* for the source */
+    atomic_uint
+        *probes; /* counts the sample reads of a page (move_current.c) */
 };
 
 /* Visits the next few pages of the walk, and saves the result of each.
@@ -83,7 +86,7 @@ const char *move_why_keep(const struct move_page *p);
 int move_key_read(const struct move_key *k, const struct meta_list_entry *e,
                   bool with_content, struct meta_object *out, struct err *err);
 
-/* Sets *@set to those of MOVE_OTHER_TAGS and MOVE_OTHER_HOLD that a client has
+/* Sets *@set to those of COPY_TAGS and COPY_HOLD that a client has
  * changed of the key's version @o. */
 int move_key_changed(const struct move_key *k, const struct meta_object *o,
                      unsigned *set, struct err *err);
@@ -107,7 +110,10 @@ int move_key_pair(const struct move_page *p, const char *name,
                   const struct s3_version *there, size_t count,
                   struct move_key *out, struct err *err);
 void move_key_free(struct move_key *k);
-/* These return true if both have the same size and ETag. */
+/* These two give what a listing shows of a version, for copy_compare.h. */
+struct copy_version move_shown_there(const struct s3_version *there);
+struct copy_version move_shown_here(const struct meta_list_entry *here);
+/* These return true if @here has the size and ETag of a copy of @there. */
 bool move_is_alike(const struct s3_version *there,
                    const struct meta_list_entry *here);
 bool move_is_described(const struct move_version *there,
@@ -134,6 +140,18 @@ int move_judge_marker(const struct move_key *k, const struct move_pair *pair,
 int move_find_conflict(const struct move_key *k, struct move_tally *t,
                        struct err *err);
 
+/* ---- move_current.c ---- */
+
+/* Compares what a client gets for the key in each store, and names a difference
+ * in @t, which is the tally of this key alone. In a cut-over, that or a version
+ * that cannot be read also counts as a problem. Call it after the visit. */
+int move_check_current(const struct move_key *k, struct move_tally *t,
+                       struct err *err);
+/* Counts a failure in @t unless the bucket here takes writes. @away_bytes are
+ * still to be fetched. */
+void move_check_writable(const struct move_page *p, uint64_t away_bytes,
+                         struct move_tally *t);
+
 /* ---- move_take.c ---- */
 
 /* Fills the zeroed @out with the place of all bytes of @there, which @v
@@ -148,7 +166,7 @@ int move_locate(const struct move_key *k, const struct s3_version *there,
 int move_take(const struct move_key *k, const struct move_pair *pair,
               const struct move_version *v, uint64_t time_ms, struct err *err);
 /* Gives the version here the tags, hold and retention of @there, as far as the
- * enum move_difference bits in @differ say. What a client has set here stays.
+ * enum copy_aspect bits in @differ say. What a client has set here stays.
  */
 int move_update(const struct move_key *k, const struct move_pair *pair,
                 const struct move_facts *there, unsigned differ,

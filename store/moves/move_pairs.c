@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -45,19 +46,41 @@ static void name_pair(struct move_pair *pair)
     version_id_parse(pair->id, &pair->name, &why);
 }
 
+struct copy_version move_shown_there(const struct s3_version *there)
+{
+    return (struct copy_version){.known = COPY_BYTES,
+                                 .is_marker = there->is_marker,
+                                 .size_bytes = there->size,
+                                 .etag = there->etag};
+}
+
+struct copy_version move_shown_here(const struct meta_list_entry *here)
+{
+    return (struct copy_version){.known = COPY_BYTES | COPY_TIME,
+                                 .is_marker = here->is_marker,
+                                 .size_bytes = here->size_bytes,
+                                 .etag = here->etag,
+                                 .time_ms = here->modified_ms};
+}
+
 bool move_is_alike(const struct s3_version *there,
                    const struct meta_list_entry *here)
 {
-    return there->is_marker == here->is_marker &&
-           (there->is_marker || (there->size == here->size_bytes &&
-                                 strcmp(there->etag, here->etag) == 0));
+    const struct copy_terms terms = {.aspects = COPY_BYTES,
+                                     .keeps_etags = true};
+    const struct copy_version source = move_shown_there(there);
+    const struct copy_version copy = move_shown_here(here);
+
+    return copy_compare_version(&terms, &source, &copy).differs == 0;
 }
 
 bool move_is_described(const struct move_version *there,
                        const struct meta_list_entry *here)
 {
-    return there->size_bytes == here->size_bytes &&
-           strcmp(there->etag, here->etag) == 0;
+    const struct s3_version described = {.size = there->size_bytes,
+                                         .etag = (char *)there->etag};
+
+    return move_is_alike(&described, here);
 }
 
 /* A copy may be dated later than its source, but never earlier. */
@@ -68,28 +91,44 @@ static bool is_copy(const struct move_pair *pair,
            e->modified_ms >= pair->there->time_ms;
 }
 
-/* Searches from *@at towards the newer versions, where the next one usually
- * is. */
-static const struct meta_list_entry *find_named(const struct move_key *k,
-                                                uint64_t name, size_t *at)
+/* An entry of an index of the versions here. A key may have a million. */
+struct named {
+    uint64_t name;
+    size_t at; /* in the key's list */
+};
+
+static int by_name(const void *a, const void *b)
 {
-    for (size_t n = 0; n < k->here.count; n++) {
-        size_t i = (*at + k->here.count - 1 - n) % k->here.count;
-        if (k->here.entries[i].version == name) {
-            *at = i;
-            return &k->here.entries[i];
-        }
-    }
-    return NULL;
+    const struct named *x = a, *y = b;
+
+    return (x->name > y->name) - (x->name < y->name);
 }
 
-static void pair_by_name(struct move_key *k, struct move_pair *pair, size_t *at)
+/* The caller frees the index. */
+static struct named *index_names(const struct meta_list *here)
 {
-    const struct meta_list_entry *e = find_named(k, pair->name, at);
+    struct named *index = mem_calloc(here->count + 1, sizeof *index);
 
-    if (e == NULL) {
+    for (size_t i = 0; i < here->count; i++) {
+        index[i] = (struct named){here->entries[i].version, i};
+    }
+    qsort(index, here->count, sizeof *index, by_name);
+    return index;
+}
+
+static void pair_by_name(struct move_key *k, struct move_pair *pair,
+                         const struct named *index)
+{
+    const struct named wanted = {.name = pair->name};
+    const struct named *found =
+        bsearch(&wanted, index, k->here.count, sizeof *index, by_name);
+    const struct meta_list_entry *e;
+
+    CHECK(pair->here == NULL);
+    if (found == NULL) {
         return;
     }
+    e = &k->here.entries[found->at];
     if (pair->name == META_VERSION_NULL) {
         /* In a bucket that was in use, it may be from yet another store. */
         bool replaced =
@@ -106,7 +145,7 @@ static void pair_by_name(struct move_key *k, struct move_pair *pair, size_t *at)
         return; /* a version that was written here has the same id */
     }
     pair->here = e;
-    k->paired[*at] = true;
+    k->paired[found->at] = true;
 }
 
 /* Two Godwit stores can give the same id. The version that came second then has
@@ -169,6 +208,24 @@ int move_ask_erased(const struct move_key *k, const struct move_pair *pair,
     return deleted && (rc == ERR_NO_KEY || rc == ERR_BAD_INPUT) ? 0 : rc;
 }
 
+/* Returns true if @o is from before the move, and the same visit brings an
+ * object that supersedes both it and the marker of @pair. */
+static bool is_superseded(const struct move_key *k,
+                          const struct move_pair *pair,
+                          const struct meta_object *o)
+{
+    if (o->modified_ms >= k->page->state->started_ms) {
+        return false;
+    }
+    for (const struct move_pair *later = pair + 1; later < k->pairs + k->count;
+         later++) {
+        if (!later->there->is_marker && later->standing == MOVE_IS_ABSENT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int move_judge_marker(const struct move_key *k, const struct move_pair *pair,
                       char current[META_ETAG_MAX + 1], struct err *err)
 {
@@ -176,9 +233,11 @@ int move_judge_marker(const struct move_key *k, const struct move_pair *pair,
     int rc = meta_object_get(k->page->store->meta, k->page->bucket, k->name,
                              false, &o, err);
 
+    CHECK(pair >= k->pairs && pair < k->pairs + k->count);
+    CHECK(pair->there->is_marker);
     strcpy(current, rc == 0 ? o.etag : "");
     if (rc == 0 && !o.is_marker && !o.is_moved &&
-        o.modified_ms <= pair->time_ms) {
+        o.modified_ms <= pair->time_ms && !is_superseded(k, pair, &o)) {
         rc = ERR_EXISTS;
     }
     meta_object_free(&o);
@@ -186,12 +245,12 @@ int move_judge_marker(const struct move_key *k, const struct move_pair *pair,
 }
 
 static int judge_absent(struct move_key *k, struct move_pair *pair,
-                        struct err *err)
+                        bool may_be_renamed, struct err *err)
 {
     bool gone = false;
     int rc = 0;
 
-    if (strlen(pair->id) == OWN_ID_LEN) {
+    if (may_be_renamed && strlen(pair->id) == OWN_ID_LEN) {
         pair_renamed(k, pair);
     }
     if (pair->here == NULL) {
@@ -211,7 +270,9 @@ int move_key_pair(const struct move_page *p, const char *name,
                   const struct s3_version *there, size_t count,
                   struct move_key *out, struct err *err)
 {
-    size_t len = strlen(name), at = 0;
+    size_t len = strlen(name);
+    struct named *index;
+    bool may_be_renamed = false;
     uint64_t time_ms = 1;
     int rc;
 
@@ -224,6 +285,7 @@ int move_key_pair(const struct move_page *p, const char *name,
     out->unread = rc != 0;
     out->pairs = mem_calloc(count + 1, sizeof *out->pairs);
     out->paired = mem_calloc(out->here.count + 1, sizeof *out->paired);
+    index = index_names(&out->here);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         struct move_pair *pair = &out->pairs[i];
         pair->there = &there[count - 1 - i];
@@ -232,11 +294,16 @@ int move_key_pair(const struct move_page *p, const char *name,
         }
         pair->time_ms = time_ms;
         name_pair(pair);
-        pair_by_name(out, pair, &at);
+        pair_by_name(out, pair, index);
+    }
+    free(index);
+    for (size_t i = 0; i < out->here.count; i++) {
+        may_be_renamed |= !out->paired[i] && out->here.entries[i].is_replica &&
+                          out->here.entries[i].version >= META_VERSION_SHARED;
     }
     for (size_t i = 0; rc == 0 && i < count; i++) {
         if (out->pairs[i].here == NULL) {
-            rc = judge_absent(out, &out->pairs[i], err);
+            rc = judge_absent(out, &out->pairs[i], may_be_renamed, err);
         }
     }
     return rc;
@@ -269,7 +336,7 @@ int move_key_changed(const struct move_key *k, const struct meta_object *o,
     int rc = meta_replica_of(k->page->store->meta, k->page->bucket, k->name,
                              o->number, o->modified_ms, &r, err);
 
-    *set = (r.tags_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_TAGS : 0) |
-           (r.hold_stamp >= CLIENT_STAMP_MIN ? MOVE_OTHER_HOLD : 0);
+    *set = (r.tags_stamp >= CLIENT_STAMP_MIN ? COPY_TAGS : 0) |
+           (r.hold_stamp >= CLIENT_STAMP_MIN ? COPY_HOLD : 0);
     return rc;
 }

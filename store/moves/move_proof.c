@@ -2,8 +2,10 @@
  * tells the result (move.h). It asks the old store for every version, and
  * fetches again what differs, unless a client here has changed it. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/json_write.h"
 #include "base/mem.h"
@@ -18,14 +20,13 @@
 #define THREADS 16
 #define THREADS_BYTES 4 /* each holds buffers of the pool */
 
-#define OTHER_METADATA (MOVE_OTHER_HEADERS | MOVE_OTHER_CHECKSUM)
 #define REPAIRS_MAX 2 /* of a version: its bytes, then its metadata */
 
 /* What a version is counted as. @why is set for a problem. */
 struct verdict {
     enum move_count kind;
     const char *why;
-    unsigned faults; /* enum move_difference, as far as no client caused them */
+    unsigned faults;  /* enum copy_aspect, as far as no client caused them */
     bool other_bytes; /* though size and ETag are the same */
     bool away;
     struct err text; /* that @why may point to */
@@ -42,20 +43,34 @@ static int judge_facts(const struct move_key *k, const struct meta_object *o,
     int rc = differ == 0 ? 0 : move_key_changed(k, o, &changed, err);
 
     out->kind = differ == 0 ? MOVE_EQUAL : MOVE_CHANGED;
-    differ &= ~(MOVE_STRICTER_LOCK | changed);
+    differ &= ~(COPY_STRICTER | changed);
     out->faults = differ;
-    if ((differ & OTHER_METADATA) != 0) {
-        out->why = move_state_lacks_headers(k->page->state)
-                       ? "its metadata differs, or is still being copied"
-                       : "its metadata or checksum differs";
-    } else if ((differ & MOVE_WEAKER_LOCK) != 0) {
-        out->why = "its retention is weaker here than in the old store";
-    } else if ((differ & MOVE_OTHER_TAGS) != 0) {
-        out->why = "its tags differ";
-    } else if ((differ & MOVE_OTHER_HOLD) != 0) {
-        out->why = "its legal hold differs";
+    if ((differ & COPY_METADATA) != 0 &&
+        move_state_lacks_headers(k->page->state)) {
+        out->why = "its metadata differs, or is still being copied";
+    } else if (differ != 0) {
+        out->why = copy_difference_text(differ);
     }
     return rc;
+}
+
+/* Returns those of COPY_BYTES and COPY_ENCRYPTION in which @o differs. */
+static unsigned compare_storage(const struct move_version *there,
+                                const struct meta_object *o)
+{
+    const struct copy_terms terms = {.aspects = COPY_BYTES | COPY_ENCRYPTION,
+                                     .keeps_etags = true};
+    const struct copy_version source = {.known = terms.aspects,
+                                        .size_bytes = there->size_bytes,
+                                        .etag = there->etag,
+                                        .is_encrypted = there->facts.encrypted};
+    const struct copy_version copy = {
+        .known = terms.aspects,
+        .size_bytes = o->size_bytes,
+        .etag = o->etag,
+        .is_encrypted = sse_kind_of(o->attrs, o->attrs_len) != SSE_NONE};
+
+    return copy_compare_version(&terms, &source, &copy).differs;
 }
 
 /* Compares @o, which was read with its content, with the version @there. */
@@ -66,6 +81,7 @@ static int compare(const struct move_key *k, const struct move_pair *pair,
 {
     const struct move_page *p = k->page;
     struct move_facts here = {0};
+    unsigned differs = compare_storage(there, o);
     bool same = true;
     int rc = move_facts_of(o, &here, err);
 
@@ -79,15 +95,14 @@ static int compare(const struct move_key *k, const struct move_pair *pair,
     if (rc == 0 && p->state->proof_bytes && !out->away) {
         rc = move_content_compare(k, pair, o, &same, err);
     }
-    if (rc == 0 && !move_is_described(there, pair->here)) {
-        out->why = "its size or ETag differs";
+    if (rc == 0 && (differs & COPY_BYTES) != 0) {
+        out->why = copy_difference_text(differs);
         out->faults = 0; /* they are those of another object */
     } else if (rc == 0 && !same) {
         out->why = "its bytes differ";
         out->other_bytes = true;
-    } else if (rc == 0 && there->facts.encrypted &&
-               sse_kind_of(o->attrs, o->attrs_len) == SSE_NONE) {
-        out->why = "it is encrypted in the old store, but not in this one";
+    } else if (rc == 0 && differs != 0) {
+        out->why = copy_difference_text(differs);
     }
     move_facts_free(&here);
     return rc;
@@ -100,11 +115,10 @@ static unsigned repairable(const struct move_state *s,
                            const struct meta_object *o, unsigned faults)
 {
     if (o->hold || o->retain_ms > clock_real_ms()) {
-        faults &= ~(unsigned)OTHER_METADATA;
+        faults &= ~(unsigned)COPY_METADATA;
     }
     if (s->switched_ms != 0) {
-        faults &=
-            ~(unsigned)(MOVE_WEAKER_LOCK | (o->hold ? MOVE_OTHER_HOLD : 0));
+        faults &= ~(unsigned)(COPY_RETENTION | (o->hold ? COPY_HOLD : 0));
     }
     return faults;
 }
@@ -124,7 +138,7 @@ static bool repair(const struct move_key *k, const struct move_pair *pair,
     /* Both of these may change the attrs, so only one can succeed with @o. */
     if (v->other_bytes) {
         rc = move_content_repair(k, pair, there, o, &v->text);
-    } else if ((faults & OTHER_METADATA) != 0) {
+    } else if ((faults & COPY_METADATA) != 0) {
         rc = move_amend(k, pair, o, &there->facts, &v->text);
     }
     if (rc == 0) {
@@ -171,25 +185,76 @@ static int judge_object(const struct move_key *k, const struct move_pair *pair,
     return rc;
 }
 
-/* @older is the entry here of the version before it, or NULL. */
-static const char *judge_entry(const struct move_pair *pair,
-                               const struct meta_list_entry *older)
+/* Other stores than Godwit and MinIO may advance a time, as SeaweedFS does when
+ * a hold is set. Without versions it may be a file's, which clients set. */
+static bool is_time_evidence(const struct move_key *k,
+                             const struct move_pair *pair)
 {
-    uint64_t second = pair->here->modified_ms / 1000;
+    if (k->page->source.kind != REMOTE_PLAIN) {
+        return true;
+    }
+    return pair->here != NULL && pair->name != META_VERSION_NULL &&
+           pair->time_ms <= pair->here->modified_ms;
+}
+
+static struct copy_version listed_version(const struct move_key *k,
+                                          const struct move_pair *pair)
+{
+    struct copy_version v = move_shown_there(pair->there);
 
     /* The ETag that counts is that of HEAD, which a listing may contradict. */
-    if (pair->there->is_marker != pair->here->is_marker ||
-        (!pair->here->is_marker &&
-         pair->there->size != pair->here->size_bytes)) {
-        return "its size or ETag differs";
+    v.etag = NULL;
+    v.known |= is_time_evidence(k, pair) ? COPY_TIME : 0;
+    /* A pass dates a copy later if that keeps the versions in order. */
+    v.time_ms = pair->there->time_ms;
+    if (pair->here != NULL &&
+        pair->here->modified_ms / 1000 > v.time_ms / 1000) {
+        v.time_ms = pair->time_ms;
     }
-    if (second != pair->time_ms / 1000 &&
-        second != pair->there->time_ms / 1000) {
-        return "its time differs";
+    return v;
+}
+
+/* Compares what the two listings show. Returns a result for each pair, the
+ * newest first, which the caller frees. */
+static struct copy_result *compare_listings(const struct move_key *k)
+{
+    const struct copy_terms terms = {.aspects = COPY_MISSING | COPY_BYTES |
+                                                COPY_ORDER | COPY_TIME};
+    struct copy_version *there = mem_calloc(k->count + 1, sizeof *there);
+    struct copy_version *here = mem_calloc(k->here.count + 1, sizeof *here);
+    struct copy_result *each = mem_calloc(k->count + 1, sizeof *each);
+
+    for (size_t i = 0; i < k->here.count; i++) {
+        here[i] = move_shown_here(&k->here.entries[i]);
     }
-    return older != NULL && older < pair->here
-               ? "the versions are in a different order"
-               : NULL;
+    for (size_t i = 0; i < k->count; i++) {
+        const struct move_pair *pair = &k->pairs[k->count - 1 - i];
+        there[i] = listed_version(k, pair);
+        if (pair->standing == MOVE_IS_HERE || pair->standing == MOVE_IS_STALE) {
+            CHECK(pair->here != NULL);
+            there[i].copy = &here[pair->here - k->here.entries];
+        }
+    }
+    copy_compare(&terms, (struct copy_key){there, k->count},
+                 (struct copy_key){here, k->here.count}, each);
+    free(there);
+    free(here);
+    return each;
+}
+
+/* Returns true if the marker of @pair would have hidden an object of this
+ * store, and a client has settled the key since. The next pass adds the marker
+ * below what that client has written. */
+static bool was_withheld(const struct move_key *k, const struct move_pair *pair)
+{
+    const struct meta_list_entry *e = k->here.entries;
+    size_t i = 0;
+
+    while (i < k->here.count && !e[i].is_replica &&
+           e[i].modified_ms > pair->time_ms) {
+        i++;
+    }
+    return i > 0 && i < k->here.count && !e[i].is_replica && !e[i].is_marker;
 }
 
 /* Sets *@standing to that of @pair, after all reasons for which a pass leaves
@@ -211,6 +276,10 @@ static int judge_standing(const struct move_key *k,
         *standing = MOVE_IS_DELETED;
         return rc;
     }
+    if (pair->there->is_marker && was_withheld(k, pair)) {
+        *standing = MOVE_IS_CHANGED;
+        return 0;
+    }
     rc = pair->there->is_marker ? move_judge_marker(k, pair, etag, err) : 0;
     *standing = rc == ERR_EXISTS ? MOVE_IS_CHANGED : *standing;
     return rc == ERR_EXISTS ? 0 : rc;
@@ -219,7 +288,7 @@ static int judge_standing(const struct move_key *k,
 static int visit_key(const struct move_key *k, struct move_tally *t,
                      struct err *err)
 {
-    const struct meta_list_entry *older = NULL;
+    struct copy_result *listed = compare_listings(k);
     int rc = 0;
 
     for (size_t i = 0; i < k->here.count; i++) {
@@ -227,30 +296,28 @@ static int visit_key(const struct move_key *k, struct move_tally *t,
     }
     for (size_t i = 0; rc == 0 && i < k->count; i++) {
         const struct move_pair *pair = &k->pairs[i];
+        unsigned differs = listed[k->count - 1 - i].differs;
         struct verdict v = {.kind = MOVE_EQUAL};
         enum move_standing standing;
         rc = judge_standing(k, pair, &standing, err);
         if (rc != 0 || standing == MOVE_IS_DELETED) {
             v.kind = MOVE_DELETED;
-        } else if (standing == MOVE_IS_ABSENT) {
-            move_tally_problem(t, MOVE_MISSING, k->name,
-                               "a version is missing");
-            continue;
         } else if (standing == MOVE_IS_CHANGED) {
             v.kind = MOVE_CHANGED;
-        } else {
-            v.why = judge_entry(pair, older);
-            older = pair->here;
-            if (v.why == NULL && !pair->there->is_marker) {
-                rc = judge_object(k, pair, t, &v, err);
-            }
+        } else if (differs != 0) {
+            v.why = copy_difference_text(differs);
+        } else if (!pair->there->is_marker) {
+            rc = judge_object(k, pair, t, &v, err);
         }
         if (rc == 0 && v.why != NULL) {
-            move_tally_problem(t, MOVE_DIFFERENT, k->name, v.why);
+            move_tally_problem(
+                t, differs == COPY_MISSING ? MOVE_MISSING : MOVE_DIFFERENT,
+                k->name, v.why);
         } else if (rc == 0) {
             t->count[v.kind]++;
         }
     }
+    free(listed);
     return rc;
 }
 

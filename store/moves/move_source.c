@@ -3,10 +3,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "client/s3_abilities.h"
 #include "client/s3_about.h"
+#include "client/s3_head.h"
 #include "store/objects/away_remote.h"
 
 /* All versions of a key are held in memory, at about 200 bytes each. */
@@ -39,35 +43,23 @@ static char *unquoted(const char *etag)
                                       : mem_strdup(len > 0 ? etag : "");
 }
 
-enum versioning {
-    VERSIONING_UNKNOWN,
-    VERSIONING_NEVER,
-    VERSIONING_USED /* it is enabled or suspended */
-};
-
-static enum versioning versioning_in(const char *document)
+static bool has_versions(enum s3_versioning_state state)
 {
-    if (strstr(document, ">Enabled<") != NULL ||
-        strstr(document, ">Suspended<") != NULL) {
-        return VERSIONING_USED;
-    }
-    return strstr(document, "<VersioningConfiguration") != NULL
-               ? VERSIONING_NEVER
-               : VERSIONING_UNKNOWN;
+    return state == S3_VERSIONS_ENABLED || state == S3_VERSIONS_SUSPENDED;
 }
 
-static int read_versioning(const struct move_source *s, enum versioning *out,
-                           struct err *err)
+static int read_versioning(const struct move_source *s,
+                           enum s3_versioning_state *out, struct err *err)
 {
     char *document = NULL;
     int rc = s3_client_get_document(s->client, s->bucket, "versioning",
                                     &document, err);
 
-    *out = VERSIONING_UNKNOWN;
+    *out = S3_VERSIONS_UNKNOWN;
     if (rc != 0) {
         return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
     }
-    *out = versioning_in(document);
+    *out = s3_abilities_versioning(document);
     free(document);
     return 0;
 }
@@ -75,10 +67,10 @@ static int read_versioning(const struct move_source *s, enum versioning *out,
 /* A listing of objects would hide the older versions of a versioned bucket. */
 static int refuse_versioned(const struct move_source *s, struct err *err)
 {
-    enum versioning versioning;
+    enum s3_versioning_state versioning;
     int rc = read_versioning(s, &versioning, err);
 
-    if (versioning == VERSIONING_USED) {
+    if (has_versions(versioning)) {
         return err_set(err, ERR_UNAVAILABLE,
                        "the bucket has versioning, but the old store "
                        "cannot list its versions");
@@ -92,7 +84,7 @@ static int refuse_versioned(const struct move_source *s, struct err *err)
 static int drop_needless_ids(const struct move_source *s, struct s3_versions *v,
                              struct err *err)
 {
-    enum versioning versioning;
+    enum s3_versioning_state versioning;
     bool has_ids = false;
     int rc;
 
@@ -106,10 +98,26 @@ static int drop_needless_ids(const struct move_source *s, struct s3_versions *v,
         return 0;
     }
     rc = read_versioning(s, &versioning, err);
-    for (size_t i = 0; i < v->count && versioning == VERSIONING_NEVER; i++) {
+    for (size_t i = 0; i < v->count && versioning == S3_VERSIONS_NEVER; i++) {
         v->items[i].version[0] = '\0';
     }
     return move_source_refuses(rc) ? 0 : rc;
+}
+
+static void append_objects(const struct s3_page *page, struct s3_versions *all)
+{
+    all->items = mem_realloc(
+        all->items, (all->count + page->object_count + 1) * sizeof *all->items);
+    for (size_t i = 0; i < page->object_count; i++) {
+        const struct s3_object *o = &page->objects[i];
+        all->items[all->count++] =
+            (struct s3_version){.key = mem_strdup(o->key),
+                                .version = mem_strdup(""),
+                                .etag = unquoted(o->etag),
+                                .size = o->size,
+                                .time_ms = o->time_ms,
+                                .is_latest = true};
+    }
 }
 
 /* For stores without ListObjectVersions. */
@@ -122,17 +130,7 @@ static int list_objects(const struct move_source *s, const struct s3_list *l,
     if (rc != 0) {
         return rc;
     }
-    out->items = mem_calloc(page.object_count + 1, sizeof *out->items);
-    out->count = page.object_count;
-    for (size_t i = 0; i < page.object_count; i++) {
-        const struct s3_object *o = &page.objects[i];
-        out->items[i] = (struct s3_version){.key = mem_strdup(o->key),
-                                            .version = mem_strdup(""),
-                                            .etag = unquoted(o->etag),
-                                            .size = o->size,
-                                            .time_ms = o->time_ms,
-                                            .is_latest = true};
-    }
+    append_objects(&page, out);
     *more = page.next != NULL;
     s3_page_free(&page);
     return 0;
@@ -414,6 +412,17 @@ static int list_gapless(const struct move_source *s, const char *prefix,
 
 /* ---- what callers list ---- */
 
+static bool is_ascending(const struct s3_versions *page, const char *after)
+{
+    for (size_t i = 0; i < page->count; i++) {
+        if (strcmp(page->items[i].key, after) <= 0) {
+            return false;
+        }
+        after = page->items[i].key;
+    }
+    return true;
+}
+
 int move_source_page(const struct move_source *s, const char *after,
                      struct s3_versions *out, bool *more, struct err *err)
 {
@@ -426,6 +435,11 @@ int move_source_page(const struct move_source *s, const char *after,
         s3_versions_free(&page);
         rc = refuse_versioned(s, err);
         rc = rc == 0 ? list_objects(s, &l, &page, more, err) : rc;
+        if (rc == 0 && (*more || marker != NULL) &&
+            !is_ascending(&page, after)) {
+            rc = err_set(err, MOVE_ERR_UNORDERED,
+                         "the old store does not list its keys in order");
+        }
     }
     if (rc == 0 && *more &&
         (page.count == 0 ||
@@ -445,12 +459,34 @@ int move_source_page(const struct move_source *s, const char *after,
     return 0;
 }
 
+int move_source_objects(const struct move_source *s, char **token,
+                        struct s3_versions *all, struct err *err)
+{
+    const struct s3_list l = {.bucket = s->bucket, .token = *token};
+    struct s3_page page = {0};
+    int rc = *token == NULL ? refuse_versioned(s, err) : 0;
+
+    if (rc == 0) {
+        rc = s3_client_list_objects(s->client, &l, &page, err);
+    }
+    if (rc == 0 && *token != NULL && page.next != NULL &&
+        strcmp(*token, page.next) == 0) {
+        rc = err_set(err, ERR_CORRUPT,
+                     "the old store's listing makes no progress");
+    }
+    append_objects(&page, all);
+    free(*token);
+    *token = rc == 0 && page.next != NULL ? mem_strdup(page.next) : NULL;
+    s3_page_free(&page);
+    return rc;
+}
+
 int move_source_key(const struct move_source *s, const char *key,
                     struct s3_versions *out, struct err *err)
 {
     const struct s3_list l = {.bucket = s->bucket, .prefix = key};
     struct s3_versions found = {0};
-    enum versioning versioning = VERSIONING_UNKNOWN;
+    enum s3_versioning_state versioning = S3_VERSIONS_UNKNOWN;
     bool more;
     int rc = list_near(s, key, &found, err);
 
@@ -468,7 +504,7 @@ int move_source_key(const struct move_source *s, const char *key,
     } else if (rc == 0) {
         rc = drop_needless_ids(s, &found, err);
     }
-    if (versioning == VERSIONING_USED) {
+    if (has_versions(versioning)) {
         rc = err_set(err, ERR_BAD_INPUT,
                      "the old store lists this object, but none of its "
                      "versions");
@@ -595,7 +631,9 @@ static bool may_have_tags(const struct move_source *s,
     if (count != NULL) {
         return strcmp(count, "0") != 0;
     }
-    return s->kind == REMOTE_PLAIN;
+    /* rclone would answer with the whole object. */
+    return s->kind == REMOTE_PLAIN && !s3_head_echoes_upload(r) &&
+           !atomic_load(s->lacks_tags);
 }
 
 static int take_tags(const struct move_source *s, const struct s3_version *v,
@@ -609,12 +647,24 @@ static int take_tags(const struct move_source *s, const struct s3_version *v,
         move_facts_add(out, about.headers[0].name, about.headers[0].value);
     }
     s3_about_free(&about);
+    if (rc == ERR_UNSUPPORTED) {
+        atomic_store(s->lacks_tags, true);
+    }
     return rc == 0 || rc == ERR_UNSUPPORTED
                ? 0
                : err_wrap(err, rc, "%s",
                           rc == ERR_DENIED ? "the remote's access key is not "
                                              "allowed to read the object's tags"
                                            : "tags");
+}
+
+/* Returns true if the header @name does not mean what it would at AWS. */
+static bool is_misleading(const struct http_response *r, const char *name)
+{
+    static const char checksum[] = "x-amz-checksum-";
+
+    return strncasecmp(name, checksum, strlen(checksum)) == 0 &&
+           s3_head_checksum(r, name) == NULL;
 }
 
 static int ask_for(const struct move_source *s, const struct s3_version *v,
@@ -645,8 +695,12 @@ static int ask_for(const struct move_source *s, const struct s3_version *v,
         out->modified_ms = info.time_ms;
     }
     for (size_t i = 0; i < r->header_count; i++) {
-        move_facts_add(&out->facts, r->headers[i].name, r->headers[i].value);
+        if (!is_misleading(r, r->headers[i].name)) {
+            move_facts_add(&out->facts, r->headers[i].name,
+                           r->headers[i].value);
+        }
     }
+    out->facts.archived = s3_head_is_archived(r);
     if (rc == 0 && may_have_tags(s, r)) {
         rc = take_tags(s, v, &out->facts, err);
     }
@@ -662,8 +716,14 @@ static int confirm_deleted(const struct move_source *s,
     const struct s3_list_versions l = {.bucket = s->bucket, .prefix = v->key};
     struct s3_versions page;
     bool listed = false;
+    bool more;
     int rc = s3_client_list_versions(s->client, &l, &page, err);
 
+    if (rc == ERR_UNSUPPORTED && move_source_id(v) == NULL) {
+        const struct s3_list objects = {.bucket = s->bucket, .prefix = v->key};
+        page = (struct s3_versions){0};
+        rc = list_objects(s, &objects, &page, &more, err);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -682,6 +742,7 @@ int move_source_describe(const struct move_source *s,
 {
     int rc;
 
+    CHECK(!v->is_marker);
     out->size_bytes = v->size;
     out->modified_ms = v->time_ms;
     if (listed) {
@@ -756,14 +817,14 @@ static int ask_lacks(const struct move_source *s, const char *key,
 int move_source_lacks(const struct move_source *s, const char *key,
                       const char *id, bool *lacks, struct err *err)
 {
-    enum versioning versioning = VERSIONING_UNKNOWN;
+    enum s3_versioning_state versioning = S3_VERSIONS_UNKNOWN;
     int rc = ask_lacks(s, key, id, lacks, err);
 
     /* Not every store knows this id, and without versioning none is needed. */
     if (rc == ERR_BAD_INPUT && id != NULL && strcmp(id, "null") == 0) {
         rc = read_versioning(s, &versioning, err);
     }
-    if (versioning == VERSIONING_NEVER) {
+    if (versioning == S3_VERSIONS_NEVER) {
         rc = ask_lacks(s, key, NULL, lacks, err);
     }
     /* A delete marker that exists is answered with 405. */

@@ -6,6 +6,8 @@
 #ifndef GODWIT_STORE_MOVE_SOURCE_H
 #define GODWIT_STORE_MOVE_SOURCE_H
 
+#include <stdatomic.h>
+
 #include "client/s3_client.h"
 #include "store/links/link_remote.h"
 #include "store/moves/move_facts.h"
@@ -19,6 +21,8 @@ struct move_source {
     enum remote_kind kind;
     /* Its listing of versions may skip keys, as that of SeaweedFS does. */
     bool may_skip;
+    /* It is set once the store has shown that it keeps no tags. */
+    atomic_bool *lacks_tags;
 };
 
 /* Returns true if the error @rc of a request says that the old store will not
@@ -29,9 +33,17 @@ bool move_source_refuses(int rc);
  * That is about 1,000 versions, or one key that has more. Sets *@more if keys
  * follow. ETags come without quotes. The id is "" if the store cannot list
  * versions, or gives ids without versioning. Free @out with s3_versions_free.
- */
+ * Returns MOVE_ERR_UNORDERED if the store pages in another order than that of
+ * the keys. */
+#define MOVE_ERR_UNORDERED ERR_PART_ORDER
 int move_source_page(const struct move_source *s, const char *after,
                      struct s3_versions *out, bool *more, struct err *err);
+
+/* Appends one answer to ListObjectsV2 to @all, in the store's order. *@token
+ * says where it begins, and is replaced by the next token, or by NULL at the
+ * end and after a failure. */
+int move_source_objects(const struct move_source *s, char **token,
+                        struct s3_versions *all, struct err *err);
 
 /* Lists the versions of @key alone, like move_source_page. If the store has the
  * object but lists no version of it, the result is the object, or

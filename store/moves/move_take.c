@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -109,6 +110,7 @@ int move_locate(const struct move_key *k, const struct s3_version *there,
 static void next_content(struct taking *t, uint64_t bytes, struct buf *manifest,
                          struct meta_content *out)
 {
+    CHECK(bytes <= t->v->size_bytes);
     t->away.bytes = bytes;
     if (bytes > 0) {
         away_plain_manifest(&t->away, manifest);
@@ -262,6 +264,10 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
         .key = k, .v = v, .store = k->page->store, .bucket = k->page->bucket};
     int rc = name_version(k, pair->id, time_ms, &t.more.replica, err);
 
+    CHECK(!k->page->is_proof);
+    CHECK((v == NULL) == pair->there->is_marker);
+    CHECK(pair->standing != MOVE_IS_CHANGED);
+    CHECK(pair->standing != MOVE_IS_DELETED);
     t.more.replica.stamp = k->page->erasures.next;
     t.more.ordered = meta_format(t.store->meta) >= META_FORMAT_ORDER;
     if (rc == 0 && v != NULL) {
@@ -289,12 +295,12 @@ int move_update(const struct move_key *k, const struct move_pair *pair,
         enum command_type type;
         struct command_more more;
     } changes[] = {
-        {MOVE_OTHER_TAGS,
+        {COPY_TAGS,
          COMMAND_OBJECT_TAGS,
          {.tags = bytes_at(there->tags.len > 0 ? there->tags.data : NULL,
                            there->tags.len)}},
-        {MOVE_OTHER_HOLD, COMMAND_OBJECT_HOLD, {.hold = there->hold}},
-        {MOVE_WEAKER_LOCK,
+        {COPY_HOLD, COMMAND_OBJECT_HOLD, {.hold = there->hold}},
+        {COPY_RETENTION,
          COMMAND_OBJECT_RETAIN,
          {.lock = there->lock, .retain_ms = there->retain_ms}}};
     struct command_replica replica;
@@ -326,6 +332,7 @@ int move_amend(const struct move_key *k, const struct move_pair *pair,
     if (rc != 0) {
         return rc;
     }
+    CHECK(o->is_moved);
     move_facts_amend(there, o, &attrs);
     COMMAND(&command, OBJECT_ATTRS, .bucket = bytes_of(k->page->bucket),
             .key = bytes_of(k->name), .read = bytes_at(o->attrs, o->attrs_len),
@@ -347,6 +354,7 @@ int move_remove(const struct move_key *k, const struct meta_list_entry *e,
     if (rc != 0) {
         return rc;
     }
+    CHECK(!k->page->is_proof);
     more.replica.how = REPLICA_REMOVE;
     COMMAND(&command, OBJECT_DELETE, .bucket = bytes_of(k->page->bucket),
             .key = bytes_of(k->name), .time_ms = store_date_ms(k->page->store));

@@ -47,7 +47,8 @@ class OldStore:
     page: the most entries in a listing
     skipped: the keys that a listing of versions omits, unless it has a prefix
     like: "minio" lists metadata and tags if asked, "s3" does not, "moto" also lists delete
-          markers last, "garage" cannot list versions, "seaweedfs" fills a page of
+          markers last, "garage" cannot list versions, "rclone" also lists objects by age,
+          "seaweedfs" fills a page of
           versions in the order of its files, and "google" lists the oldest version first, shows
           no delete markers, and gives ids even without versioning (disguises.py has the source)
     documents: the bucket's settings, by the name of their subresource
@@ -115,6 +116,10 @@ class OldStore:
         after = query.get("key-marker", query.get("continuation-token", query.get("start-after", "")))
         rows = [v for key in sorted(self.versions) for v in reversed(self.versions[key])
                 if v.listed and key >= after and key.startswith(query.get("prefix", ""))]
+        if self.like == "rclone":
+            rows = sorted((v for key, kept in self.versions.items() for v in kept
+                           if key.startswith(query.get("prefix", ""))), key=lambda v: v.ms)
+            rows = rows[next((at for at, v in enumerate(rows) if v.key == after), 0):]
         if self.like == "google":
             rows = sorted((v for v in rows if v.body is not None), key=lambda v: (v.key, v.ms))
         if "list-type" in query:
@@ -156,7 +161,7 @@ class OldStore:
         if "object-lock" in query and self.locked:
             return 200, {}, ("<ObjectLockConfiguration><ObjectLockEnabled>Enabled"
                              "</ObjectLockEnabled></ObjectLockConfiguration>")
-        if "versions" in query and self.like == "garage":
+        if "versions" in query and self.like in ("garage", "rclone"):
             return 501, {}, ""
         if "versions" in query or "list-type" in query:
             return 200, {}, self.listing(query)
@@ -164,7 +169,7 @@ class OldStore:
             return 200, {}, self.listing({"list-type": "1"})
         return 404 if query else 200, {}, ""
 
-    def of_object(self, key, query, headers):
+    def of_object(self, method, key, query, headers):
         if self.like == "google" and not query.get("versionId", "0").isdigit():
             return 400, {}, "<Error><Code>InvalidArgument</Code></Error>"
         found = [v for v in self.versions.get(key, []) if v.id == query.get("versionId", v.id)]
@@ -195,6 +200,8 @@ class OldStore:
         if v.headers.get("content-encoding") == "gzip" and "gzip" not in headers.get("Accept-Encoding", ""):
             del about["content-encoding"]  # as R2 and Google do, which then also ignore a range
             return 200, {**about, "ETag": f'W/"{v.etag}"', "Connection": "close"}, gzip.decompress(v.body)
+        if v.headers.get("x-amz-storage-class") == "GLACIER" and method == "GET" and "x-amz-restore" not in v.headers:
+            return 403, {}, "<Error><Code>InvalidObjectState</Code></Error>"
         if "Range" not in headers:
             return 200, about, v.body
         first, last = map(int, headers["Range"].removeprefix("bytes=").split("-"))
@@ -218,7 +225,7 @@ class OldStore:
             if bucket == "minio":
                 found = self.admin.get(key.rpartition("/")[2])
                 return (200, {}, json.dumps(found)) if found else (404, {}, "")
-            return self.of_object(key, query, headers) if key else self.of_bucket(query)
+            return self.of_object(method, key, query, headers) if key else self.of_bucket(query)
 
 
 class Listener(ThreadingHTTPServer):

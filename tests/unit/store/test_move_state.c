@@ -126,14 +126,14 @@ static void facts_are_compared_by_their_meaning(void **state)
     assert_int_equal(move_facts_differ(&a, &b), 0);
     FACTS(&b, "x-amz-object-lock-legal-hold", "ON");
     assert_int_equal(move_facts_differ(&a, &b),
-                     MOVE_OTHER_HEADERS | MOVE_OTHER_TAGS | MOVE_OTHER_HOLD);
+                     COPY_METADATA | COPY_TAGS | COPY_HOLD);
     FACTS(&a, LOCK("COMPLIANCE", "02"));
     FACTS(&b, LOCK("GOVERNANCE", "02"));
-    assert_int_equal(move_facts_differ(&a, &b), MOVE_WEAKER_LOCK);
-    assert_int_equal(move_facts_differ(&b, &a), MOVE_STRICTER_LOCK);
+    assert_int_equal(move_facts_differ(&a, &b), COPY_RETENTION);
+    assert_int_equal(move_facts_differ(&b, &a), COPY_STRICTER);
     FACTS(&b, LOCK("GOVERNANCE", "03"));
-    assert_int_equal(move_facts_differ(&a, &b), MOVE_WEAKER_LOCK);
-    assert_int_equal(move_facts_differ(&b, &a), MOVE_WEAKER_LOCK);
+    assert_int_equal(move_facts_differ(&a, &b), COPY_RETENTION);
+    assert_int_equal(move_facts_differ(&b, &a), COPY_RETENTION);
 
     /* No header of another store may become an attribute of this one. */
     FACTS(&a, "godwit-acl", "x", "x-amz-checksum-crc32", "AAAAAA==-2");
