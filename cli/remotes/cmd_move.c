@@ -13,11 +13,13 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/remotes/move_godwit.h"
 #include "cli/remotes/move_left_out.h"
 #include "cli/remotes/move_report.h"
 #include "cli/remotes/move_settings.h"
 #include "cli/remotes/move_users.h"
 #include "cli/remotes/remote_ca.h"
+#include "client/s3_address.h"
 #include "client/s3_client.h"
 #include "store/documents/move_state.h"
 
@@ -33,7 +35,7 @@
 struct options {
     struct cli_options common;
     char *users, *source, *key, *proofs, *rate, *remote_ca;
-    bool force, bytes, check, keep_key, frozen;
+    bool force, bytes, check, keep_key, frozen, rules;
 };
 
 static const struct config_row table[] = {
@@ -46,6 +48,9 @@ static const struct config_row table[] = {
              "start: make the remote's access key also a root access key of "
              "this store. Use this option if clients sign with MinIO's root "
              "key, which MinIO's export of users does not include."),
+    CLI_FLAG("rules", rules,
+             "start, from another Godwit: also copy each bucket's rules and "
+             "its devices' policies, and at the switch its waiting erasures."),
     CLI_TEXT("remote-ca", remote_ca, "FILE",
              "start: first replace the CA certificates (PEM) that the servers "
              "trust for the old store, as godwit remote trust does."),
@@ -93,6 +98,7 @@ struct run {
     struct answer before; /* /-/moves when the command began */
     bool whole;           /* nothing has failed */
     bool all;             /* no bucket was named */
+    struct old_godwit *old;
 };
 
 static int read_moves(const struct run *r, struct answer *out, struct err *err)
@@ -118,6 +124,7 @@ static int request_with(struct run *r, const char *bucket, const char *left_out,
         "bytes",    r->o->bytes ? "true" : NULL,
         "rate",     r->rate[0] != '\0' ? r->rate : NULL,
         "left_out", left_out,
+        "rules",    r->o->rules ? "true" : NULL,
         "all",      r->all ? "true" : NULL,
         NULL};
 
@@ -138,7 +145,8 @@ static int await(const struct run *r, const char *bucket, struct answer *moves,
 
     for (uint64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 4 : 0) {
         const char *trouble;
-        int rc = read_moves(r, moves, err);
+        int rc = answer_ask(r->client, "GET", "/-/moves",
+                            STRINGS("bucket", bucket), moves, err);
         if (rc != 0 || (*move = find_move(moves, bucket)) == NULL ||
             (proof ? answer_u64(*move, "proof.done_ms") != 0
                    : answer_is(*move, "order", ""))) {
@@ -156,6 +164,23 @@ static int await(const struct run *r, const char *bucket, struct answer *moves,
 
 /* ---- the actions: each begins on all buckets before it waits for one ---- */
 
+/* Copies or names what only a Godwit has. @is_switched says that all objects
+ * have arrived, and @replaces that the rules here give way. */
+static int bring_rules(const struct run *r, const struct move_bucket *b,
+                       bool is_switched, bool replaces, struct err *err)
+{
+    const struct json_node *move = find_move(&r->before, b->name);
+    bool was_switched = json_u64_or(move, "switched_ms", 0) != 0;
+    /* What the operator removes here after the switch must not come back. */
+    const struct move_godwit_how how = {
+        .copies = r->o->rules ||
+                  (json_is_true(move, "copies_rules") && !was_switched),
+        .replaces = replaces,
+        .has_objects = is_switched || was_switched};
+
+    return move_godwit_bring(r->old, b, how, err);
+}
+
 /* Only --force copies the settings again, so that later changes here stay. */
 static int begin_start(struct run *r, const char *bucket, struct err *err)
 {
@@ -165,13 +190,21 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
     bool is_new = find_move(&r->before, bucket) == NULL;
     int rc = is_new || r->o->force ? move_bucket(&b, err) : 0;
 
+    if (rc != 0 && strstr(err->text, S3_OTHER_REGION) != NULL) {
+        return err_wrap(err, rc,
+                        "skipped; move it through a remote for its region");
+    }
+    /* No object may arrive before the rules that restrict it. */
+    if (rc == 0) {
+        rc = bring_rules(r, &b, false, r->o->force, err);
+    }
     if (rc == 0 && (is_new || r->o->force)) {
         r->whole = move_settings(&b, !is_new) && r->whole;
-        move_find_left_out(&b);
+        move_find_left_out(&b, move_godwit_usage(r->old, &b));
         move_lifecycle(&b, MOVE_RULES_PREVIEW, &(struct err){{0}});
-        move_lines_merge(kept, left_out.len > 0 ? (char *)left_out.data : "");
     }
     if (rc == 0) {
+        move_lines_merge(kept, left_out.len > 0 ? (char *)left_out.data : "");
         rc = request_with(r, bucket, kept[0] != '\0' ? kept : NULL, err);
     }
     if (rc == 0) {
@@ -216,7 +249,7 @@ static int refuse_failures(const struct json_node *move, struct err *err)
                    answer_u64(move, "last.failed"));
 }
 
-/* Copies the lifecycle rules of a bucket that has been switched. */
+/* Copies what has had to wait until the bucket is switched. */
 static int complete_switch(const struct run *r, const char *bucket,
                            struct err *err)
 {
@@ -224,8 +257,13 @@ static int complete_switch(const struct run *r, const char *bucket,
     const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
     const struct json_node *before = find_move(&r->before, bucket);
     bool is_first = before != NULL && answer_u64(before, "switched_ms") == 0;
+    struct err of_rules = {{0}};
     int rc =
         move_lifecycle(&b, is_first ? MOVE_RULES_COPY : MOVE_RULES_REMIND, err);
+
+    if (bring_rules(r, &b, true, false, &of_rules) != 0 && rc == 0) {
+        rc = err_set(err, ERR_IO, "%s", of_rules.text);
+    }
 
     move_report_left_out((char *)left_out.data);
     if (rc == 0) {
@@ -275,7 +313,7 @@ static int finish_catch_up(const struct run *r, const char *bucket,
     const char *unreadable = answer_text(move, "read_trouble");
 
     (void)r;
-    move_report_lines(move, "last.problems");
+    move_report_problems(answer_at(move, "last"));
     if (unreadable[0] != '\0') {
         return err_set(err, ERR_UNAVAILABLE,
                        "objects that are not fetched yet cannot be read: %s",
@@ -493,7 +531,7 @@ static int cut_over(struct run *r, const struct action *cutover,
             "no bucket was switched; keep the clients on the old store");
     }
     act_on_all(r, cutover, names);
-    if (r->whole) {
+    if (r->whole && !r->old->has_failed) {
         puts("This store has every write: clients may be switched.");
     }
     return 0;
@@ -618,6 +656,9 @@ static int read_start_options(struct run *r, const struct action *a,
                        : r->o->rate != NULL ? "--rate"
                                             : "--remote-ca");
     }
+    if (r->o->rules && (a == NULL || a->begin != begin_start)) {
+        return err_set(err, ERR_BAD_INPUT, "--rules requires start");
+    }
     if (r->o->rate == NULL) {
         return 0;
     }
@@ -637,7 +678,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct options *o = options;
     const struct action *a = find_action(rest, argv);
     bool cuts_over = a != NULL && a->begin == begin_cutover;
-    struct run r = {.o = o, .whole = true};
+    struct old_godwit old = {.has_failed = false};
+    struct run r = {.o = o, .whole = true, .old = &old};
     int rc;
 
     result_only(o->common.json && (a == NULL || a->begin != show_status));
@@ -681,6 +723,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         r.remote = rest > 1 ? argv[2] : NULL;
         rc = run_action(&r, a, argv + 3, rest > 2 ? rest - 2 : 0, err);
     }
+    r.whole = r.whole && !old.has_failed;
+    move_godwit_free(&old);
     s3_client_free(r.client);
     return rc == 0 && !r.whole
                ? err_set(err, ERR_IO, "the move is incomplete: see above")

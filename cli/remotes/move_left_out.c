@@ -92,11 +92,9 @@ static char *read_or_note(const struct move_bucket *b, const char *sub,
 }
 
 /* The document is MinIO's or Godwit's, so every member is optional. */
-static void find_quota(const struct move_bucket *b)
+static void name_limits(const struct move_bucket *b, const struct json_node *q)
 {
-    char *json = read_or_note(b, "quota", "the quota"), text[TEXT_SIZE_MAX];
-    struct json_tree *tree = json_tree_of(json);
-    const struct json_node *q = json_tree_root(tree);
+    char text[TEXT_SIZE_MAX];
     uint64_t bytes = answer_u64(q, "bytes?");
 
     bytes = bytes > 0 ? bytes : answer_u64(q, "size?"); /* MinIO's two names */
@@ -110,6 +108,18 @@ static void find_quota(const struct move_bucket *b)
         move_leave_out(
             b, "the limits on objects or rates: set them with godwit limit");
     }
+}
+
+static void find_quota(const struct move_bucket *b,
+                       const struct json_node *usage)
+{
+    const struct json_node *item =
+        answer_find(usage, "buckets?", "bucket", b->name);
+    char *json = item == NULL ? read_or_note(b, "quota", "the quota") : NULL;
+    struct json_tree *tree = json_tree_of(json);
+
+    name_limits(b,
+                item != NULL ? json_at(item, "limits") : json_tree_root(tree));
     json_tree_free(tree);
     free(json);
 }
@@ -134,9 +144,10 @@ static void find_default_key(const struct move_bucket *b)
     free(document);
 }
 
-void move_find_left_out(const struct move_bucket *b)
+void move_find_left_out(const struct move_bucket *b,
+                        const struct json_node *usage)
 {
-    find_quota(b);
+    find_quota(b, usage);
     find_default_key(b);
     for (const struct row *r = rows; r < rows + sizeof rows / sizeof *r; r++) {
         char *document = read_or_note(b, r->sub, r->what);

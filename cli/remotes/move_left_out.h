@@ -8,8 +8,12 @@
 
 #include "cli/remotes/move_settings.h"
 
+struct json_node;
+
 /* Adds a line to b->left_out for each such setting, and for each that cannot
- * be read. */
-void move_find_left_out(const struct move_bucket *b);
+ * be read.
+ * @usage is the list of that name of an old Godwit, or NULL. */
+void move_find_left_out(const struct move_bucket *b,
+                        const struct json_node *usage);
 
 #endif

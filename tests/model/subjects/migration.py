@@ -172,9 +172,10 @@ def order_move(w, verb, options=""):
 
 
 def settle_conflicts(w, said):
-    """A seeded key that the application has written since was changed in both stores. Returns whether @said names one."""
+    """A seeded key that the application has written since differs until the operator settles it. Returns whether @said names one."""
     old = w.migration.old
-    keys = [key for key, record in w.migration.seeded.items() if record != old[key] and f"{key}: conflict" in said]
+    keys = [key for key, record in w.migration.seeded.items() if (record != old[key] or record.held or record.tag)
+            and f" {key}: " in said]
     if not keys or w.migration.stage is not Stage.COPYING:
         return False
     for key in keys:
@@ -220,18 +221,18 @@ def metered(w, name, transfers):
     return costs.job(w, name, w.migration.buckets, lambda: costs.sizes_in(w.store, APP), transfers)
 
 
-@step("move start", weight=3, then=("wait", "go_on", "outage"))
-def start_move(w, then):
+@step("move start", weight=3, then=("wait", "go_on", "outage"), rules=("named", "copied"))
+def start_move(w, then, rules):
     reach(w, Stage.BEFORE)
     with metered(w, "a move", transfers=1):
-        said = advance(w, "start").said
+        said = advance(w, "start", "--rules" if rules == "copied" and w.setting["key"] == "root" else "").said
         w.migration.stage = Stage.COPYING
         if then == "outage":
             cut_off_remote(w, "midway")
         elif then == "wait":
             await_listing(w)
             await_bytes(w)
-    if w.migration.has_rule and "yearly" not in w.store.ask(f"policy show {APP}").out and not re.search(r"\brules?\b", said):
+    if w.migration.has_rule and "yearly" not in w.store.ask(f"policy show {APP}").out and not re.search("Not copied: .*rules", said):
         raise Fault(Rule.KEPT, "a move neither copies nor names the rules of a bucket", said)
 
 

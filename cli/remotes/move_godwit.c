@@ -1,0 +1,212 @@
+#include "cli/remotes/move_godwit.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "store/moves/move_digest.h"
+
+void move_godwit_free(struct old_godwit *old)
+{
+    answer_free(&old->usage);
+    answer_free(&old->erasures.items);
+    answer_free(&old->devices.items);
+    answer_free(&old->groups.items);
+    answer_free(&old->erasures_here.items);
+    answer_free(&old->groups_here.items);
+}
+
+/* ---- reading ---- */
+
+int move_godwit_ask(const struct move_bucket *b, const char *path,
+                    const char *after, const char *id, struct answer *out,
+                    struct err *err)
+{
+    struct answer relayed = {0};
+    int rc = answer_ask(
+        b->client, "GET", "/-/moves/source",
+        STRINGS("remote", b->remote, "list", path, "after", after, "id", id),
+        &relayed, err);
+
+    if (rc == 0) {
+        buf_str(&out->text, answer_text(relayed.root, "document?"));
+        answer_parse(out);
+    }
+    answer_free(&relayed);
+    return rc;
+}
+
+static int read_page(const struct move_bucket *b, struct list_query q,
+                     const char *after, struct answer *out, struct err *err)
+{
+    char *path = mem_printf("/-/%s", q.path);
+    int rc = q.is_here ? answer_ask(b->client, "GET", path,
+                                    STRINGS("after", after), out, err)
+                       : move_godwit_ask(b, q.path, after, NULL, out, err);
+
+    free(path);
+    if (rc == 0 && json_at(out->root, q.array) == NULL) {
+        return err_set(err, ERR_CORRUPT, "the answer lists no %s", q.array);
+    }
+    return rc;
+}
+
+/* Appends the wanted items of @page. Returns where the next page begins, which
+ * the caller frees, or NULL at the end. */
+static char *take_page(struct list_query q, const struct json_node *page,
+                       struct buf *array)
+{
+    const struct json_node *cursor = NULL;
+
+    JSON_EACH (item, page, q.array) {
+        if (q.keeps == NULL || q.keeps(item)) {
+            buf_str(array, array->len > 1 ? "," : "");
+            buf_append(array, item->raw, item->raw_len);
+        }
+        cursor = q.cursor != NULL ? json_at(item, q.cursor) : NULL;
+    }
+    return cursor != NULL ? mem_strdup(cursor->text) : NULL;
+}
+
+static int read_list(const struct move_bucket *b, struct list_query q,
+                     struct answer *out, struct err *err)
+{
+    char *after = NULL;
+    int rc;
+
+    buf_char(&out->text, '[');
+    do {
+        struct answer page = {0};
+        char *next;
+        rc = read_page(b, q, after, &page, err);
+        next = take_page(q, page.root, &out->text);
+        if (next != NULL && after != NULL && strcmp(next, after) == 0) {
+            rc = err_set(err, ERR_CORRUPT, "the list makes no progress");
+        }
+        free(after);
+        after = next;
+        answer_free(&page);
+    } while (rc == 0 && after != NULL);
+    free(after);
+    buf_char(&out->text, ']');
+    answer_parse(out);
+    if (rc == 0 && out->root == NULL) {
+        return err_set(err, ERR_LIMIT, "there are too many %s", q.array);
+    }
+    return rc;
+}
+
+int move_godwit_list(const struct move_bucket *b, struct list_query q,
+                     struct store_list *list, struct err *err)
+{
+    if (!list->is_read) {
+        list->rc = read_list(b, q, &list->items, &list->err);
+        list->is_read = true;
+    }
+    *err = list->err;
+    return list->rc;
+}
+
+const struct json_node *move_godwit_usage(struct old_godwit *old,
+                                          const struct move_bucket *b)
+{
+    if (old->is_godwit && old->usage.text.len == 0) {
+        move_godwit_ask(b, "usage", NULL, NULL, &old->usage,
+                        &(struct err){{0}});
+    }
+    return old->usage.root;
+}
+
+/* ---- the bucket's rules ---- */
+
+static const struct json_node *rules_in(const struct json_node *answer)
+{
+    const struct json_node *rules = json_at(answer, "policy");
+
+    return rules != NULL && rules->kind == JSON_OBJECT ? rules : NULL;
+}
+
+static bool are_same(const struct json_node *a, const struct json_node *b)
+{
+    return move_digest_compact(a->raw, a->raw_len) ==
+           move_digest_compact(b->raw, b->raw_len);
+}
+
+static int put_rules(const struct move_bucket *b, const struct json_node *rules,
+                     struct err *err)
+{
+    struct buf body = {0};
+    int rc;
+
+    buf_append(&body, rules->raw, rules->raw_len);
+    rc = answer_post(b->client, "/-/policy", NULL, &body, NULL, err);
+    if (rc == 0) {
+        printf("%s: its rules were copied\n", b->name);
+    }
+    buf_free(&body);
+    return rc;
+}
+
+static int bring_rules(const struct move_bucket *b,
+                       const struct json_node *there,
+                       struct move_godwit_how how, struct err *err)
+{
+    struct answer a = {0};
+    int rc = answer_ask(b->client, "GET", "/-/policy",
+                        STRINGS("bucket", b->name), &a, err);
+    bool has_own = rules_in(a.root) != NULL;
+    bool is_copied = has_own && are_same(rules_in(a.root), there);
+
+    answer_free(&a);
+    if (rc != 0 || is_copied) {
+        return rc;
+    }
+    if (how.copies && (!has_own || how.replaces)) {
+        return put_rules(b, there, err);
+    }
+    move_leave_out(b, MOVE_OF_GODWIT "rules for the bucket%s: %s%s",
+                   has_own ? ", which differ from those here" : "",
+                   MOVE_RULES_ADVICE, has_own ? " --force" : "");
+    return 0;
+}
+
+static void name_unread(struct old_godwit *old, const struct move_bucket *b,
+                        bool copies, const char *what, const struct err *why)
+{
+    move_leave_out(b, MOVE_OF_GODWIT "%s, if any: %s", what, why->text);
+    old->has_failed |= copies;
+}
+
+int move_godwit_bring(struct old_godwit *old, const struct move_bucket *b,
+                      struct move_godwit_how how, struct err *err)
+{
+    char *document = NULL;
+    int rc = move_read_setting(b, "rules", &document, NULL, err);
+    struct json_tree *tree = json_tree_of(document);
+    const struct json_node *rules = rules_in(json_tree_root(tree));
+
+    old->is_godwit = tree != NULL;
+    if (rules != NULL) {
+        rc = bring_rules(b, rules, how, err);
+    }
+    json_tree_free(tree);
+    free(document);
+    if (rc != 0 && how.copies) {
+        return err_wrap(err, rc, "its rules were not copied");
+    }
+    /* A server of an earlier release refuses the question as bad input. */
+    if (rc != 0 && rc != ERR_BAD_INPUT) {
+        name_unread(old, b, false, "rules, erasures and device policies", err);
+    }
+    if (rc != 0 || !old->is_godwit) {
+        return 0;
+    }
+    if (move_erasures_bring(old, b, how, err) != 0) {
+        name_unread(old, b, how.copies, "waiting erasures", err);
+    }
+    if (move_devices_bring(old, b, how.copies, err) != 0) {
+        name_unread(old, b, how.copies, "device policies", err);
+    }
+    return 0;
+}

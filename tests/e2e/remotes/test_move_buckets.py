@@ -1,0 +1,57 @@
+"""Goal: a move of all buckets does not list them for each one, and copes with what such a list shows.
+
+Method: relays give a second Godwit the habits of other stores.
+"""
+import time
+
+from rig.remotes import disguises
+from rig.remotes.moving import Move
+from rig.util import eventually
+
+
+def test_all_buckets_of_one_region_are_moved_with_few_lists(make_server, tmp):
+    old, lists, count = make_server(), [], 10
+
+    def answer(request):
+        lists.extend([] if request.bucket else [request])
+        return request.bucket == "abroad" and disguises.error(301, "PermanentRedirect")
+
+    for name in ["abroad"] + [f"customer{number}" for number in range(count)]:
+        old.raw().request("PUT", name)
+    with disguises.Plain(old.port) as relay:
+        relay.answer, began = answer, time.monotonic()
+        new = Move(make_server(), relay.url, old.credentials, tmp).new
+        assert "abroad: skipped" in new.cli("move", "start", "old", check=False, text=True).stderr
+        eventually(lambda: new.cli("move", "status", text=True).stdout.count("ready") == count, timeout=120, every=0.3)
+        said = new.cli("move", "cutover", "old", "--frozen", text=True).stdout
+    assert said.count(": switched") == count and '"abroad" is in another region' in said
+    # Each of two clients checks every two seconds who answers.
+    assert len(lists) < 4 * count + 2 * (time.monotonic() - began)
+
+
+def test_a_date_that_moves_does_not_make_another_bucket_unless_much_is_gone(server, make_server, tmp):
+    old = server.client()
+    old.create_bucket(Bucket="inbox")
+
+    def change(action, keys):
+        for key in keys:
+            action(Bucket="inbox", Key=str(key))
+
+    with disguises.Folders(server.port) as relay:
+        move = Move(make_server(), relay.url, server.credentials, tmp, "inbox")
+        change(old.put_object, ["only"])
+        relay.changes["inbox"] += 3600
+        move.look()
+        change(old.delete_object, ["only"])
+        relay.changes["inbox"] += 1
+        change(old.put_object, range(20))
+        move.look()
+        assert move.s3.list_objects_v2(Bucket="inbox")["KeyCount"] == 20
+
+        relay.answer = lambda request: disguises.error(500, "InternalError")
+        change(old.delete_object, range(20))
+        relay.changes["inbox"] += 1
+        del relay.answer
+        move("cutover", "--frozen", ok=False)
+        move.wait(lambda state: "remote accept" in state["pass"]["trouble"] + state["last"]["problems"])
+        assert move.s3.list_objects_v2(Bucket="inbox")["KeyCount"] == 20
