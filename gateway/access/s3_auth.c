@@ -181,6 +181,18 @@ static bool is_for_control(const struct request *r)
            (r->param_count == 0 ? !gets : is_bucket_setting(r));
 }
 
+/* A permanent key needs no token, but the key of a session is unknown without.
+ */
+static enum s3_error error_for_unknown_key(const struct request *r)
+{
+    for (size_t i = 0; i < r->header_count; i++) {
+        if (text_ieq(r->headers[i].name, "x-amz-security-token")) {
+            return S3_InvalidToken; /* it is empty */
+        }
+    }
+    return S3_InvalidAccessKeyId;
+}
+
 /* Whose key signed: r->user is root, also for the control key, or a
  * user; with a token (not NULL) it is a session's. Gives the secret; NULL: a
  * reply was made. */
@@ -201,7 +213,7 @@ static const char *secret_of(struct request *r, const char *token)
     }
     rc = access_user(store, r->auth.access_key, &r->user, &err);
     if (rc == ERR_NOT_FOUND) {
-        reply_error(r, S3_InvalidAccessKeyId, NULL);
+        reply_error(r, error_for_unknown_key(r), NULL);
     } else if (rc != 0) {
         reply_err(r, rc, &err);
     }

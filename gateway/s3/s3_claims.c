@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "crypto/aws_chunked.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 
 /* ---- reading ---- */
@@ -55,7 +56,9 @@ static bool read_header(struct request *r, struct s3_claims *c, bool *has,
     size_t len = 0;
     enum digest_kind kind;
 
-    if (blank_header(h->name, h->value) ||
+    /* An empty checksum is a failed computation rather than an unset option,
+     * and only MinIO stores the data unchecked. */
+    if ((blank_header(h->name, h->value) && dialect_is_minio(r)) ||
         strcasecmp(h->name, "x-amz-checksum-algorithm") == 0 ||
         strcasecmp(h->name, "x-amz-checksum-type") == 0 ||
         strcasecmp(h->name, "x-amz-checksum-mode") == 0) {

@@ -13,7 +13,7 @@ EMPTY = dict.fromkeys(["range", "if-match", "if-none-match", "if-modified-since"
     "x-amz-" + name for name in """
     acl grant-read tagging storage-class website-redirect-location security-token expected-bucket-owner
     server-side-encryption server-side-encryption-aws-kms-key-id server-side-encryption-customer-algorithm
-    server-side-encryption-customer-key object-lock-mode object-lock-legal-hold checksum-crc32 checksum-algorithm
+    server-side-encryption-customer-key object-lock-mode object-lock-legal-hold checksum-algorithm
     checksum-type copy-source-if-match metadata-directive tagging-directive bypass-governance-retention
     write-offset-bytes bucket-object-lock-enabled object-ownership mp-object-size""".split())], "")
 
