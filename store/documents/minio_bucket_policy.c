@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "policy/iam.h"
 #include "policy/s3_actions.h"
+#include "store/documents/minio_json.h"
 
 #define ARN "arn:aws:s3:::"
 
@@ -20,15 +21,9 @@ typedef bool is_idle_fn(const char *text, bool allows);
 static const struct json_node *member(const struct json_node *object,
                                       const char *name)
 {
-    if (object == NULL || object->kind != JSON_OBJECT) {
-        return NULL;
-    }
-    for (const struct json_node *m = object->first; m != NULL; m = m->next) {
-        if (text_ieq(m->name, name) && m->kind != JSON_NULL) {
-            return m;
-        }
-    }
-    return NULL;
+    const struct json_node *m = minio_json_member(object, name);
+
+    return m != NULL && m->kind != JSON_NULL ? m : NULL;
 }
 
 static void copy(struct json_writer *w, const char *name,

@@ -13,6 +13,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "policy/iam.h"
+#include "store/documents/minio_json.h"
 #include "store/identity/access_judge.h"
 #include "store/identity/minio_actions.h"
 #include "store/identity/minio_conditions.h"
@@ -125,7 +126,7 @@ static int refuse(struct err *err, const char *format, const char *what)
 static const struct json_node *list_of(const struct json_node *statement,
                                        const char *name)
 {
-    const struct json_node *n = json_tree_member(statement, name);
+    const struct json_node *n = minio_json_member(statement, name);
 
     return json_tree_first(n) != NULL && n->kind != JSON_NULL ? n : NULL;
 }
@@ -290,12 +291,29 @@ static int read_actions(const struct statement *s, struct set *out,
     return rc;
 }
 
+/* MinIO ignores the Principal of a user's policy, and any unknown member. Here
+ * that may only be a remark, since anything else could be a misspelt Condition.
+ */
+static bool is_tolerated(const struct json_node *statement,
+                         const struct json_node *m)
+{
+    static const char *const known[] = {"Sid",         "Effect",    "Principal",
+                                        "Action",      "NotAction", "Resource",
+                                        "NotResource", "Condition", NULL};
+
+    for (const char *const *name = known; *name != NULL; name++) {
+        if (text_ieq(m->name, *name)) { /* a second spelling would be ignored */
+            return minio_json_member(statement, *name) == m;
+        }
+    }
+    return m->kind == JSON_NULL ||
+           (m->kind == JSON_STRING && !text_ieq(m->name, "NotPrincipal"));
+}
+
 static int check_members(const struct statement *s, const struct json_node *n,
                          struct err *err)
 {
-    static const char *const known[] = {"Sid",      "Effect",      "Action",
-                                        "Resource", "NotResource", "Condition"};
-    const struct json_node *effect = json_tree_member(n, "Effect");
+    const struct json_node *effect = minio_json_member(n, "Effect");
 
     if (list_of(n, "NotAction") != NULL) {
         return refuse(err, "%s",
@@ -306,11 +324,7 @@ static int check_members(const struct statement *s, const struct json_node *n,
         return refuse(err, "%s", "a statement has no Action or no Effect");
     }
     for (const struct json_node *m = n->first; m != NULL; m = m->next) {
-        bool good = s->setting.anonymous && strcmp(m->name, "Principal") == 0;
-        for (size_t i = 0; i < COUNT(known) && !good; i++) {
-            good = strcmp(m->name, known[i]) == 0;
-        }
-        if (!good) {
+        if (!is_tolerated(n, m)) {
             return refuse(err, "%.80s: a statement has no such field", m->name);
         }
     }
@@ -492,10 +506,10 @@ static void add_admin(struct rewriting *w, const struct statement *s,
 /* MinIO matches the principal of a bucket policy against an empty name. */
 static bool names_anonymous(const struct json_node *statement)
 {
-    const struct json_node *who = json_tree_member(statement, "Principal");
+    const struct json_node *who = minio_json_member(statement, "Principal");
 
     if (who != NULL && who->kind == JSON_OBJECT) {
-        who = json_tree_member(who, "AWS");
+        who = minio_json_member(who, "AWS");
     }
     for (const struct json_node *n = json_tree_first(who); n != NULL;
          n = json_tree_next(who, n)) {
@@ -509,8 +523,8 @@ static bool names_anonymous(const struct json_node *statement)
 static int add_statement(struct rewriting *w, const struct json_node *n,
                          struct err *err)
 {
-    const struct json_node *effect = json_tree_member(n, "Effect");
-    const struct json_node *conditions = json_tree_member(n, "Condition");
+    const struct json_node *effect = minio_json_member(n, "Effect");
+    const struct json_node *conditions = minio_json_member(n, "Condition");
     struct statement s = {
         .setting.anonymous = w->bucket != NULL,
         .deny = effect != NULL && strcmp(effect->text, "Deny") == 0,
@@ -551,7 +565,7 @@ static int add_policy(struct rewriting *w, const struct json_node *policy,
                       struct err *err)
 {
     const struct json_node *all =
-        policy != NULL ? json_tree_member(policy, "Statement") : NULL;
+        policy != NULL ? minio_json_member(policy, "Statement") : NULL;
     int rc = 0;
 
     if (all == NULL) {

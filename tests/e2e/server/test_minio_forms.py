@@ -108,8 +108,9 @@ def test_a_doubtful_rule_expires_nothing(store, rule):
     assert put(store.raw(), "lifecycle", rules(rule)).status == 400
 
 
-def test_an_empty_version_id_names_none(store):
+def test_an_empty_version_id_or_checksum_is_absent(store):
     raw = store.raw()
+    assert raw.put("other", "copy", b"old", {"x-amz-checksum-crc32": ""}).status == 200
     raw.put("other", "copy", headers={"x-amz-copy-source": "other/a.png?versionId="})
     assert raw.get("other", "copy", query={"versionId": ""}).body == b"x"
     body = b"<Delete><Object><Key>copy</Key><VersionId/></Object></Delete>"
@@ -121,7 +122,10 @@ def test_users_and_keys_see_their_own_buckets(store):
     root = Admin(store, *store.credentials)
     policy = json.loads(document(statement("Allow", "s3:*", [arn("other"), arn("other/*")])))
     put(store.raw(), "policy", document())
-    root("PUT", "add-canned-policy", policy, name="one")
+    loose = {"Principal": {"AWS": ["*"]}, "Comment": "for backups", **{k.lower(): v for k, v in policy["Statement"][0].items()}}
+    root("PUT", "add-canned-policy", {"version": "2012-10-17", "statement": [loose]}, name="one")
+    for doubtful in {"Conditions": {"Bool": {"aws:SecureTransport": "true"}}}, {"EFFECT": "Deny"}:
+        assert root.refusal("PUT", "add-canned-policy", {"Statement": [{**loose, **doubtful}]}, name="one")[0] == 400
     root("PUT", "add-user", {"secretKey": "a-long-secret", "status": "enabled"}, accessKey="nas")
     root("PUT", "set-user-or-group-policy", policyName="one", userOrGroup="nas", isGroup="false")
     root("PUT", "add-service-account", {"accessKey": "limited", "secretKey": "a-long-secret", "policy": policy})
