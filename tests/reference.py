@@ -26,7 +26,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 MADE = "<!-- Made by tests/reference.py. -->"
 VALUES = """\
 Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win. Brackets
-give the default, then the range.
+give the default, then the range. In a file, only `#` begins a comment, and only double quotes enclose a value.
 
 Options of every command take sizes and times in these forms, in upper or lower case, and with or
 without a space before the unit:
@@ -36,8 +36,8 @@ without a space before the unit:
 | size | `4096`, `1.5GiB`, `10G`, `10GB` | A bare number is bytes. K, M, G, T and P are powers of 1024, like KiB. kB, MB and so on are powers of 1000. | `1,5GiB`, `10Gb` |
 | time | `250ms`, `1h30m`, `1.5h`, `7d`, `2 weeks`, `1y` | A bare number is seconds. Years have 365.25 days, and are rounded up to whole days. | `6M`, `6 months` |
 
-A policy or a broker's URL takes only a whole number with a short unit, such as `1536MiB` or `90m`,
-because older servers and agents must read it too."""
+A device's policy takes them too. A bucket's rules and a broker's URL take only a whole number with a short
+unit, such as `90m`."""
 OPTION = re.compile(r"^  (--\S+(?: \S+)?)(.*(?:\n {4}.*)*)", re.M)
 # A metric that the source registers with its help text; some appear only after a rare event.
 REGISTERED = re.compile(r'metric_(counter|gauge|histogram)\w*\(\s*"(godwit_\w+)",[^;]*?,'

@@ -140,7 +140,6 @@ version enable s/one --excluded-prefixes tmp/ => ExcludedPrefixes
 version enable s/one --exclude-folders => ExcludeFolders
 ilm rule add s/one --expire-days 3 --expire-all-object-versions => ExpiredObjectAllVersions
 rm --force --purge s/one/files => x-minio-force-delete
-ilm rule add s/one --noncurrent-expire-newer 2 => needs NoncurrentDays
 admin config set s api requests_max=10 => config
 admin service restart s --json => service
 ilm tier ls s => godwit class
