@@ -802,6 +802,7 @@ paths:
       tags: [buckets]
       summary: Up to 1,000 events that a target has refused as invalid
       parameters:
+        - {name: after, in: query, description: The next of the previous page, schema: {type: string}}
         - {name: name, in: query, required: true, schema: {type: string}}
       responses:
         "200":
@@ -812,6 +813,7 @@ paths:
                 type: object
                 required: [total, refused]
                 properties:
+                  next: {type: string, description: Missing on the last page}
                   total: {$ref: "#/components/schemas/Count"}
                   refused:
                     type: array
@@ -2188,6 +2190,7 @@ components:
             grants: {type: array, description: "By grant headers in place of x-amz-acl", items: {type: string}}
             versions: {type: array, description: "By naming a version", items: {type: string}}
         new_denials: {type: array, description: "Stored statements that are judged differently since the upgrade", items: {type: string}}
+        limit_warnings_omitted: {type: integer, description: "How many more there are, if any; /-/usage has all"}
         limit_warnings: {type: array, description: "Up to 100 accounts and buckets at a soft or hard limit", items: {$ref: "#/components/schemas/Usage"}}
         redundancy:
           type: object

@@ -3,8 +3,8 @@
 
 usage: tests/reference.py [BUILD]
 
-Run it after you change an option, a help text, a metric, a condition key, or a command or table
-of the catalogue.
+Run it after you change an option, a help text, a metric, a condition key, a limit, or a command or
+table of the catalogue.
 """
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ import urllib.request
 from collections.abc import Iterator
 
 import reference_catalogue
+import reference_limits
 from rig.access import key_table
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
@@ -175,10 +176,17 @@ def access_page() -> str:
     return before + head + table + re.sub(r"\A(\|.*\n)*", "", rest)
 
 
+def capacity_page() -> str:
+    """Only the table of fixed limits is made, which ends the page."""
+    before = read("docs/reference/CAPACITY.md").partition(MADE)[0]
+    return f"{before}{MADE}\n\n| what | at most | beyond that |\n|---|---|---|\n{reference_limits.table()}"
+
+
 def main() -> None:
     build = os.path.abspath(sys.argv[1] if sys.argv[1:] else ROOT / "build")
     pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit"),
                                  "docs/internals/CATALOGUE.md": catalogue_page(),
+                                 "docs/reference/CAPACITY.md": capacity_page(),
                                  "docs/reference/ACCESS.md": access_page()}
     for path, text in pages.items():
         (ROOT / path).write_text(text, encoding="utf-8")
