@@ -26,6 +26,7 @@
 #include "meta/meta_shrink.h"
 #include "meta/raft/raft_log.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/audit/audit_stamp.h"
 #include "meta/tables/history/command_timeline.h"
 
 #define SNAPSHOT_ENTRIES 8192
@@ -551,8 +552,8 @@ static void wake_waiter(struct meta_proposal *p)
     latch_signal(&w->latch);
 }
 
-int meta_propose_wait(struct meta *m, const struct buf *command,
-                      struct meta_proposal *p, struct err *err)
+static int propose_and_wait(struct meta *m, const struct buf *command,
+                            struct meta_proposal *p, struct err *err)
 {
     struct waiter w = {.proposal = {.command = command->data,
                                     .command_len = command->len,
@@ -580,6 +581,21 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
         err_set(err, w.proposal.status, "%s", w.proposal.err.text);
     }
     return w.proposal.status;
+}
+
+int meta_propose_wait(struct meta *m, const struct buf *command,
+                      struct meta_proposal *p, struct err *err)
+{
+    struct buf stamped = {0};
+    int rc;
+
+    if (meta_format(m) < AUDIT_STAMP_FORMAT ||
+        !audit_stamp_add(command, clock_real_ms(), &stamped)) {
+        return propose_and_wait(m, command, p, err);
+    }
+    rc = propose_and_wait(m, &stamped, p, err);
+    buf_wipe(&stamped);
+    return rc;
 }
 
 uint64_t meta_file_bytes(const char *path)

@@ -2,6 +2,7 @@
  * Each is its number in one byte, and a blob with its own fields. */
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
+#include "meta/tables/audit/audit_stamp.h"
 #include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/users/revocation.h"
 
@@ -161,8 +162,8 @@ void command_add_actor(struct buf *out, size_t start,
 
 /* ---- decoding ---- */
 
-bool command_read_actor(const struct command *c, uint32_t *server,
-                        struct command_bytes out[4])
+static bool read_actor(const struct command *c, uint32_t *server,
+                       struct command_bytes out[4], struct audit_stamp *stamp)
 {
     struct wire_reader r;
 
@@ -175,7 +176,28 @@ bool command_read_actor(const struct command *c, uint32_t *server,
         out[i].len = get_u8(&r);
         out[i].p = get_bytes(&r, out[i].len);
     }
+    if (wire_ok(&r) && r.left > 0) {
+        stamp->time_ms = get_u64(&r);
+        stamp->words.p = get_blob(&r, AUDIT_WORDS_MAX, &stamp->words.len);
+        return wire_done(&r) && stamp->time_ms != 0;
+    }
     return wire_done(&r);
+}
+
+bool command_read_actor(const struct command *c, uint32_t *server,
+                        struct command_bytes out[4])
+{
+    return read_actor(c, server, out, &(struct audit_stamp){0});
+}
+
+struct audit_stamp audit_stamp_of(const struct command *c)
+{
+    struct audit_stamp stamp = {0};
+    struct command_bytes who[4] = {{0}};
+    uint32_t server = 0;
+
+    return read_actor(c, &server, who, &stamp) ? stamp
+                                               : (struct audit_stamp){0};
 }
 
 static void get_replica_id(struct wire_reader *r, struct command_replica *to)
@@ -292,6 +314,7 @@ void command_options_decode(struct field_decoder *d, struct command *c)
     if (d->failed != NULL) {
         wire_fail(&d->r);
     }
+    need(d, audit_stamp_of(c).time_ms != 0 ? AUDIT_STAMP_FORMAT : 0);
     need(d, replica->name != 0 ? META_FORMAT_IDS : 0);
     need(d, replica->site != 0 && c->more.bypass ? META_FORMAT_BACKLOG : 0);
 }

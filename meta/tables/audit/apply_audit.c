@@ -8,6 +8,7 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/apply/apply_step.h"
+#include "meta/tables/audit/audit_stamp.h"
 
 #define CUTS_MAX 8 /* checkpoints at once: a command takes no long time */
 
@@ -163,9 +164,10 @@ static int add_change(struct step *s, struct log *l, const char *operation,
     const struct command *c = s->c;
     const uint64_t *version = command_field(c, AS_VERSION);
     const uint64_t *device = command_field(c, AS_DEVICE);
+    const struct audit_stamp stamp = audit_stamp_of(c);
     struct audit_entry e = {
         .kind = AUDIT_CHANGE,
-        .time_ms = c->time_ms,
+        .time_ms = stamp.time_ms != 0 ? stamp.time_ms : c->time_ms,
         .version = version != NULL ? *version : c->more.version,
         .device = device != NULL ? *device : c->more.device};
     struct buf words = {0};
@@ -186,6 +188,10 @@ static int add_change(struct step *s, struct log *l, const char *operation,
         buf_str(&words, detail->len > 0 ? " " : "");
     }
     buf_append(&words, detail->data, detail->len);
+    if (stamp.words.len > 0) {
+        buf_str(&words, words.len > 0 ? " " : "");
+        buf_append(&words, stamp.words.p, stamp.words.len);
+    }
     audit_set_bytes(&e, AUDIT_TEXT_DETAIL, words.data, words.len);
     set_actor(&e, c);
     rc = log_add_entry(s, l, &e);
@@ -347,7 +353,8 @@ static int hash_is(struct step *s, uint64_t number, const uint8_t *hash,
 static int cut(struct step *s, struct log *l)
 {
     uint64_t now = s->a->state.clock_ms, to = 0;
-    struct audit_entry e = {.kind = AUDIT_CUT};
+    struct audit_entry e = {.kind = AUDIT_CUT,
+                            .time_ms = audit_stamp_of(s->c).time_ms};
     int rc;
 
     if (l->set.keep_ms == 0 || now <= l->set.keep_ms) {

@@ -1,0 +1,270 @@
+/* What a command changes, in words for its audit entry (audit_stamp.h). */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/decimal.h"
+#include "base/json_tree.h"
+#include "base/mem.h"
+#include "base/names.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "meta/command/command_decode.h"
+#include "meta/tables/audit/audit_stamp.h"
+
+#define MORE " more=true"
+#define VALUE_MAX 128 /* the longest name of a policy or an access key */
+
+/* Nothing in @value can pose as another word. */
+static void say(struct buf *out, const char *name, const char *value)
+{
+    size_t len = strnlen(value, VALUE_MAX);
+
+    if (len == 0 || (out->len > 0 && text_ends((char *)out->data, MORE))) {
+        return;
+    }
+    if (out->len + strlen(" =" MORE) + strlen(name) + len > AUDIT_WORDS_MAX) {
+        buf_str(out, MORE);
+        return;
+    }
+    buf_printf(out, "%s%s=", out->len > 0 ? " " : "", name);
+    for (size_t i = 0; i < len; i++) {
+        unsigned char byte = (unsigned char)value[i];
+        buf_char(out,
+                 byte > ' ' && byte <= '~' && byte != '=' ? value[i] : '?');
+    }
+}
+
+/* Returns NULL unless @text is JSON. */
+static struct json_tree *parse(struct command_bytes text)
+{
+    struct json_tree *tree = NULL;
+
+    if (text.len > 0) {
+        json_tree_read_lax(text.p, text.len, JSON_TREE_NODES_MAX, &tree, NULL);
+    }
+    return tree;
+}
+
+/* ---- access policies ---- */
+
+static void say_each(struct buf *out, const char *name,
+                     const struct json_node *list)
+{
+    for (const struct json_node *n = json_tree_first(list); n != NULL;
+         n = json_tree_next(list, n)) {
+        say(out, name, n->text);
+    }
+}
+
+static bool names_anyone(const struct json_node *statement)
+{
+    const struct json_node *list = json_at(statement, "Principal.AWS");
+    bool anyone = json_is_text(statement, "Principal", "*");
+
+    for (const struct json_node *n = json_tree_first(list); n != NULL;
+         n = json_tree_next(list, n)) {
+        anyone = anyone || json_is_text(n, "", "*");
+    }
+    return anyone;
+}
+
+static void say_actions(struct buf *out, struct command_bytes policy)
+{
+    struct json_tree *tree = parse(policy);
+    const struct json_node *list = json_at(json_tree_root(tree), "Statement");
+
+    for (const struct json_node *s = json_tree_first(list); s != NULL;
+         s = json_tree_next(list, s)) {
+        bool denies = json_is_text(s, "Effect", "Deny");
+        const char *allows = names_anyone(s) ? "allows_anyone" : "allows";
+        say_each(out, denies ? "denies" : allows, json_at(s, "Action"));
+        say_each(out, denies ? "denies_all_but" : "allows_all_but",
+                 json_at(s, "NotAction"));
+    }
+    json_tree_free(tree);
+}
+
+/* ---- users, groups, roles and providers (store/identity/iam_record.h) ---- */
+
+static void say_setting(struct buf *out, const struct json_node *entry,
+                        bool set)
+{
+    /* What follows a colon, as in a tag or a sign-in rule, can name people. */
+    char *name = mem_strndup(entry->name, strcspn(entry->name, ":"));
+
+    if (strcmp(name, "disabled") == 0) {
+        say(out, "state", set ? "disabled" : "enabled");
+    } else {
+        say(out, set ? "set" : "unset", name);
+    }
+    if (set && strcmp(name, "rule") == 0) { /* its id, and then its policies */
+        const char *comma = strchr(entry->text, ',');
+        say(out, "attached", comma != NULL ? comma + 1 : "");
+    }
+    free(name);
+}
+
+static void say_entry(struct buf *out, const char *list,
+                      const struct json_node *entry, bool set)
+{
+    if (strcmp(list, "attached") == 0) {
+        say(out, set ? "attached" : "detached", name_last(entry->name));
+    } else if (strcmp(list, "inactive") == 0) {
+        say(out, set ? "disabled_key" : "enabled_key", entry->name);
+    } else if (strcmp(list, "about") == 0) {
+        say_setting(out, entry, set);
+    } else if (set) {
+        say(out, "put_policy", entry->name);
+        say_actions(out, bytes_of(entry->text));
+    } else {
+        say(out, "removed_policy", entry->name);
+    }
+}
+
+static const struct json_node *first_member(const struct json_node *n)
+{
+    return n != NULL && n->kind == JSON_OBJECT ? n->first : NULL;
+}
+
+static void compare_lists(struct buf *out, const char *list,
+                          const struct json_node *old,
+                          const struct json_node *new)
+{
+    for (const struct json_node *n = first_member(old); n != NULL;
+         n = n->next) {
+        if (json_tree_member(new, n->name) == NULL) {
+            say_entry(out, list, n, false);
+        }
+    }
+    for (const struct json_node *n = first_member(new); n != NULL;
+         n = n->next) {
+        const struct json_node *was = json_tree_member(old, n->name);
+        if (was == NULL || strcmp(was->text, n->text) != 0) {
+            say_entry(out, list, n, true);
+        }
+    }
+}
+
+/* Without the record that it replaces, all of the new one is named. An account
+ * has a plain policy instead. */
+static void say_user(struct buf *out, const struct command_user_put *c)
+{
+    static const char *const lists[] = {"attached", "inactive", "about",
+                                        "policies"};
+    struct json_tree *old = parse(c->read), *new = parse(c->policy);
+
+    if (c->mode != COMMAND_PUT_REPLACE) {
+        say(out, c->mode == COMMAND_PUT_CREATE ? "created" : "replaced",
+            "true");
+    }
+    if (c->policy.len == 0) {
+        say(out, "policy", "none");
+    }
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        compare_lists(out, lists[i], json_at(json_tree_root(old), lists[i]),
+                      json_at(json_tree_root(new), lists[i]));
+    }
+    say_actions(out, c->policy);
+    json_tree_free(old);
+    json_tree_free(new);
+}
+
+/* ---- access keys (store/identity/key_terms.h) ---- */
+
+static void say_key(struct buf *out, const struct command_key_set *c)
+{
+    struct json_tree *read = parse(c->read), *terms = parse(c->terms);
+    const struct json_node *old = json_tree_root(read),
+                           *new = json_tree_root(terms);
+    const char *policy = json_text_or(new, "policy", "");
+    uint64_t expires_ms = json_u64_or(new, "expires_ms", 0);
+
+    if (c->secret.len > 0) {
+        say(out, c->create ? "created" : "new_secret", "true");
+    }
+    if (json_is_true(new, "disabled") != json_is_true(old, "disabled")) {
+        say(out, "state",
+            json_is_true(new, "disabled") ? "disabled" : "enabled");
+    }
+    if (expires_ms != json_u64_or(old, "expires_ms", 0)) {
+        say(out, "expires_ms", expires_ms != 0 ? DECIMAL(expires_ms) : "never");
+    }
+    if (!json_is_text(old, "policy", policy)) {
+        say(out, "policy", policy[0] != '\0' ? "own" : "none");
+        say_actions(out, bytes_of(policy));
+    }
+    json_tree_free(read);
+    json_tree_free(terms);
+}
+
+/* ---- buckets ---- */
+
+/* Rules go by their numbers, because a name may be that of a court case. */
+static void say_rules(struct buf *out, struct command_bytes policy)
+{
+    struct json_tree *tree = parse(policy);
+    uint64_t number = 0;
+
+    JSON_EACH (rule, json_tree_root(tree), "rules") {
+        number++;
+        say(out, "rule", DECIMAL(number));
+        say(out, "hold", json_is_true(rule, "retention.hold") ? "on" : "");
+        say(out, "minimum", json_text_or(rule, "retention.minimum", ""));
+        say(out, "mode", json_text_or(rule, "retention.mode", ""));
+        say(out, "maximum", json_text_or(rule, "retention.maximum", ""));
+        say(out, "sealing", json_text_or(rule, "privacy.sealing", ""));
+    }
+    json_tree_free(tree);
+}
+
+static void say_lock(struct buf *out, const uint8_t lock[META_LOCK_CONFIG])
+{
+    if (lock[0] == 0) {
+        say(out, "mode", "none");
+        return;
+    }
+    say(out, "mode",
+        lock[0] == META_LOCK_COMPLIANCE ? "compliance" : "governance");
+    say(out, lock[1] == META_LOCK_YEARS ? "years" : "days",
+        DECIMAL(load_u32(lock + 4)));
+}
+
+static void say_bucket(struct buf *out, const struct command_bucket_config *c)
+{
+    if (c->kind == META_CONFIG_VERSIONING && c->value.len == 1) {
+        say(out, "state",
+            c->value.p[0] == META_VERSIONING_ENABLED ? "enabled" : "suspended");
+    } else if (c->kind == META_CONFIG_OBJECT_LOCK &&
+               c->value.len == META_LOCK_CONFIG) {
+        say_lock(out, c->value.p);
+    } else if (c->kind == META_CONFIG_POLICY) {
+        say_actions(out, c->value);
+    } else if (c->kind == META_CONFIG_STORE_POLICY) {
+        say_rules(out, c->value);
+    }
+}
+
+void audit_words(const struct command *c, struct buf *out)
+{
+    CHECK(out->len == 0);
+    switch (c->type) {
+        case COMMAND_USER_PUT:
+        case COMMAND_GROUP_PUT:
+            say_user(out, &c->as_USER_PUT);
+            break;
+        case COMMAND_KEY_SET:
+            say_key(out, &c->as_KEY_SET);
+            break;
+        case COMMAND_BUCKET_CONFIG:
+            say_bucket(out, &c->as_BUCKET_CONFIG);
+            break;
+        case COMMAND_ERASE_CANCEL:
+            say(out, "erasure", DECIMAL(c->as_ERASE_CANCEL.request));
+            break;
+        default:
+            break;
+    }
+    CHECK(out->len <= AUDIT_WORDS_MAX);
+}

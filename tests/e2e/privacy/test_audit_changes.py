@@ -1,0 +1,46 @@
+"""Goal: the audit entry of a change has its true time, and says what changed without secrets or people's data.
+
+Method: each change is made between two readings of the clock, in a catalogue with partitions.
+"""
+import json
+import time
+
+from rig.access.iam_client import iam_of
+
+PRIVATE = "mrs-miller"
+
+
+def test_a_change_has_its_time_and_its_words(make_server, tmp_path):
+    s = make_server("--partitions", "2")
+    iam, expected = iam_of(s), []
+    (tmp_path / "access").write_text(json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Deny", "Action": ["s3:GetObject"] * 40, "Resource": f"arn:aws:s3:::files/{PRIVATE}"}]}))
+    (tmp_path / "rules").write_text(json.dumps({"version": 1, "bucket": "files", "rules": [
+        {"name": PRIVATE, "prefix": PRIVATE, "retention": {"hold": True}}]}))
+    for change, operation, words in [
+        (f"user add ann --account root --access-key anns0access0key00 --secret-key {PRIVATE}", "USER_PUT", "created=true"),
+        ("user policy /ann --attach consoleAdmin", "USER_PUT", " attached=consoleAdmin"),
+        ("user policy /ann --detach consoleAdmin", "USER_PUT", " detached=consoleAdmin"),
+        (f"user policy /ann --policy {tmp_path}/access", "USER_PUT", "denies=s3:GetObject more=true"),
+        (lambda: iam.tag_user(UserName="ann", Tags=[{"Key": PRIVATE, "Value": PRIVATE}]), "USER_PUT", " set=tag"),
+        (lambda: iam.update_access_key(UserName="ann", AccessKeyId="anns0access0key00", Status="Inactive"), "", "disabled"),
+        ("key add /ann --expires 1d", "KEY_SET", "created=true expires_ms="),
+        ("key rm anns0access0key00", "KEY_REMOVE", "access_key=anns0access0key00"),
+        ("user rm /ann", "USER_REMOVE", "name=/ann"),
+        ("mb files", "BUCKET_CREATE", ""),
+        ("bucket set files --public-read on", "BUCKET_CONFIG", "allows_anyone=s3:GetObject"),
+        ("bucket set files --versioning on", "BUCKET_CONFIG", "state=enabled"),
+        (f"policy apply {tmp_path}/rules", "BUCKET_CONFIG", "rule=1 hold=on"),
+        ("rb files", "BUCKET_DELETE", ""),
+        ("audit level writes", "AUDIT_SETTINGS", "level=writes"),
+    ]:
+        began_ms = time.time_ns() // 10**6
+        change() if callable(change) else s.cli(*change.split())
+        expected.append((operation, words, began_ms, time.time_ns() // 10**6))
+    text = s.cli("audit", "ls", "--json").stdout.decode()
+    assert PRIVATE not in text
+    log = [json.loads(line) for line in text.splitlines()]
+    for operation, words, began_ms, ended_ms in expected:
+        found = [(e["operation"], e["detail"]) for e in log if began_ms <= e["time_ms"] <= ended_ms]
+        assert any(operation in name and words in detail for name, detail in found), (operation, words, found)
+    s.cli("audit", "verify")
