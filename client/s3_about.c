@@ -144,3 +144,24 @@ int s3_client_take_tags(struct s3_client *c, const char *bucket,
     buf_free(&tags);
     return rc;
 }
+
+bool s3_about_drop_system_tags(struct buf *query)
+{
+    struct buf kept = {0};
+    bool found = false;
+
+    for (size_t at = 0; at < query->len;) {
+        const char *tag = (const char *)query->data + at;
+        size_t len = strcspn(tag, "&");
+        if (text_starts(tag, "aws:") ||
+            strncasecmp(tag, "aws%3A", strlen("aws%3A")) == 0) {
+            found = true;
+        } else {
+            buf_printf(&kept, "%s%.*s", kept.len > 0 ? "&" : "", (int)len, tag);
+        }
+        at += len + 1;
+    }
+    buf_free(query);
+    *query = kept;
+    return found;
+}

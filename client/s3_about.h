@@ -35,5 +35,8 @@ void s3_about_free(struct s3_about *a);
 int s3_client_take_tags(struct s3_client *c, const char *bucket,
                         const char *key, const char *version,
                         struct s3_about *out, struct err *err);
+/* Removes from a value of x-amz-tagging the tags whose keys begin with "aws:",
+ * which no client may set. Returns true if there were any. */
+bool s3_about_drop_system_tags(struct buf *query);
 
 #endif

@@ -77,6 +77,28 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     return 0;
 }
 
+/* The tags become the last header, if any of them can be copied. */
+static int read_tags(struct source *s, struct err *err)
+{
+    struct s3_about all = {.count = 0};
+    struct buf tags = {0};
+    int rc = s3_client_take_tags(s->of.client, s->of.bucket, s->of.key,
+                                 s->version, &all, err);
+
+    if (rc != 0) {
+        return err_wrap(err, rc, "tags");
+    }
+    buf_str(&tags, all.count > 0 ? all.headers[0].value : "");
+    s3_about_drop_system_tags(&tags);
+    s->tagged = tags.len > 0;
+    if (s->tagged) {
+        s3_about_add(&s->about, "x-amz-tagging", mem_strdup((char *)tags.data));
+    }
+    buf_free(&tags);
+    s3_about_free(&all);
+    return 0;
+}
+
 /* Read the head, the tags, and the bytes of a small one. */
 static int read_source(struct source *s, struct err *err)
 {
@@ -89,9 +111,7 @@ static int read_source(struct source *s, struct err *err)
     int rc = s3_client_get_object(s->of.client, &g, err);
 
     if ((rc == 0 || rc == ERR_LARGE) && s->tagged) {
-        rc = s3_client_take_tags(s->of.client, s->of.bucket, s->of.key,
-                                 s->version, &s->about, err);
-        return rc != 0 ? err_wrap(err, rc, "tags") : 0;
+        return read_tags(s, err);
     }
     return rc == ERR_LARGE ? 0 : rc;
 }
@@ -149,12 +169,6 @@ static int upload(const struct upload_options *o, struct source *s,
     return upload_bytes(o, s->bytes.data, s->bytes.len, bucket, s->to_key, err);
 }
 
-static bool ends_with_tags(const struct s3_about *a)
-{
-    return a->count > 0 &&
-           strcmp(a->headers[a->count - 1].name, "x-amz-tagging") == 0;
-}
-
 int transfer_object(const struct upload_options *o,
                     const struct transfer_source *from, const char *bucket,
                     const char *key, struct err *err)
@@ -175,9 +189,9 @@ int transfer_object(const struct upload_options *o,
         to.content_type = o->content_type != NULL ? o->content_type : s.type;
         to.headers = s.about.headers;
         to.header_count = s.about.count;
-        *from->tagged = ends_with_tags(&s.about);
+        *from->tagged = s.tagged;
         rc = upload(&to, &s, bucket, err);
-        if (*from->tagged && s3_trial_may_refuse_tags(rc, err)) {
+        if (s.tagged && s3_trial_may_refuse_tags(rc, err)) {
             to.header_count--;
             rc = upload(&to, &s, bucket, err);
         }

@@ -95,29 +95,6 @@ static int by_key(const void *a, const void *b)
                   ((const struct s3_tag *)b)->key);
 }
 
-/* Removes the tags whose keys begin with "aws:", which no client may set.
- * Returns true if there were any. */
-static bool drop_system_tags(struct buf *query)
-{
-    struct buf kept = {0};
-    bool found = false;
-
-    for (size_t at = 0; at < query->len;) {
-        const char *tag = (const char *)query->data + at;
-        size_t len = strcspn(tag, "&");
-        if (text_starts(tag, "aws:") ||
-            strncasecmp(tag, "aws%3A", strlen("aws%3A")) == 0) {
-            found = true;
-        } else {
-            buf_printf(&kept, "%s%.*s", kept.len > 0 ? "&" : "", (int)len, tag);
-        }
-        at += len + 1;
-    }
-    buf_free(query);
-    *query = kept;
-    return found;
-}
-
 static int order_tags(struct buf *query, struct err *err)
 {
     struct s3_tags tags = {0};
@@ -164,7 +141,7 @@ int move_facts_finish(struct move_facts *f, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "its retention has no valid date");
     }
     f->retain_ms = f->lock != META_LOCK_NONE ? f->retain_ms : 0;
-    f->had_system_tags = drop_system_tags(&f->tags);
+    f->had_system_tags = s3_about_drop_system_tags(&f->tags);
     return order_tags(&f->tags, err);
 }
 

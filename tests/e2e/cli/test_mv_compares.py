@@ -28,6 +28,11 @@ class HidesTags(Faithful):
         return body
 
 
+class AddsSystemTag(Faithful):
+    def edit(self, request, headers, body):
+        return body.replace(b"<TagSet>", b"<TagSet><Tag><Key>aws:createdBy</Key><Value>me</Value></Tag>")
+
+
 class Truncates(Faithful):
     def edit(self, request, headers, body):
         if request.command == "HEAD":
@@ -54,6 +59,7 @@ class ListsByAge(Faithful):
 @pytest.mark.parametrize("command,side,disguise,status,pattern", [
     ("mv", "to", Faithful, 0, r"\Agodwit mv: metadata and tags were copied"),
     ("mv", "to", ListsByAge, 0, "tags were copied"),
+    ("mv", "from", AddsSystemTag, 0, "tags were copied"),
     ("mv", "to", DropsTags, 1, "not removed.*lacks its tags"),
     ("mv", "to", disguises.B2, 1, "not removed.*lacks its tags"),
     ("mv", "to", Truncates, 1, "not removed.*other bytes"),
