@@ -663,6 +663,13 @@ def bench_moves():
                      DEFAULTS, ROUNDS)
 
 
+def bench_copies():
+    """A link and a migration, beside rclone sync."""
+    import of_copies
+    of_copies.measure(Result("copies", "A link and a migration beside rclone sync", SHORT),
+                      DEFAULTS, ROUNDS)
+
+
 def bench_proxy():
     """Sealed objects through the decrypting proxy."""
     import of_proxy
@@ -711,7 +718,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links, "fleet": bench_fleet,
-           "moves": bench_moves, "ceilings": bench_ceilings,
+           "moves": bench_moves, "copies": bench_copies, "ceilings": bench_ceilings,
            "readings": bench_readings, "proxy": bench_proxy, "growth": bench_growth,
            "sync": bench_sync, "checksums": bench_checksums,
            "hardening": bench_hardening, **SIZE}

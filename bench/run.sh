@@ -3,7 +3,7 @@
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
 # NAME: codec small large memory listing parts cluster consensus compression
-# encryption seal audit cores bundles erasure links moves peers peers-plain
+# encryption seal audit cores bundles erasure links moves copies peers peers-plain
 # peers-costs peers-cluster ceilings growth readings proxy sync checksums hardening fleet failures;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
@@ -19,6 +19,8 @@
 # peers takes about 50 minutes, and leaves the README alone if its rounds are fewer or
 # shorter than by default. BENCH_PLAIN (all; for example MinIO,nginx) names the peers of
 # peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
+# copies needs minio, rclone and 16 GB below /tmp. It copies BENCH_OBJECTS (20000) small objects,
+# and BENCH_LARGE_MIB (2048) of large ones.
 # proxy needs ffmpeg, and takes BENCH_LARGE_MIB as the size of its video.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
 # the sizes of its fleets.
