@@ -30,6 +30,7 @@
 #include "gateway/s3/s3_sse.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/version_order.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
@@ -339,6 +340,8 @@ static void prepare(struct batch *b, const struct batch_object *o,
     }
     if (rc == 0) {
         command_add_more(&item->command, 0, &more);
+        version_order_add_option(&item->command,
+                                 meta_format(b->r->store->meta));
     } else if (item->status == BATCH_RETRY && !b->replied) {
         not_now(b, rc == ERR_POLICY, rc, &err);
         log_line(LOG_WARN,

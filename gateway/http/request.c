@@ -16,6 +16,7 @@
 #include "gateway/http/website_reply.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/version_order.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "meta/tables/users/revocation.h"
 #include "policy/metadata.h"
@@ -560,9 +561,11 @@ int request_abort_upload(struct request *r, const char *key,
     return meta_propose_wait(r->store->meta, &r->command, NULL, err);
 }
 
-/* Events say it, and so does the audit log if a retention is bypassed. */
-static void say_who(struct request *r)
+/* Adds the options that each change of an object has. Events name its actor,
+ * and so does the audit log if a retention is bypassed. */
+static void finish_command(struct request *r)
 {
+    version_order_add_option(&r->command, meta_format(r->store->meta));
     if ((r->target != NULL && r->target->tells) ||
         request_header(r, "x-amz-bypass-governance-retention") != NULL) {
         request_say_who(r);
@@ -572,14 +575,14 @@ static void say_who(struct request *r)
 int request_change_wait(struct request *r, struct meta_proposal *p,
                         struct err *err)
 {
-    say_who(r);
+    finish_command(r);
     return meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
                                p, err);
 }
 
 void request_propose(struct request *r, void (*then)(struct request *r))
 {
-    say_who(r);
+    finish_command(r);
     r->work_fn = then;
     r->proposal.command = r->command.data;
     r->proposal.command_len = r->command.len;

@@ -18,6 +18,7 @@
 #include "gateway/s3/s3_upload.h"
 #include "meta/format.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/version_order.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "policy/object_facts.h"
 #include "store/documents/s3_attrs.h"
@@ -302,6 +303,7 @@ static int name_it(struct request *r, struct edge_whole *w,
         command_add_more(&r->command, 0,
                          &(struct command_more){.upload = u->id});
     }
+    version_order_add_option(&r->command, meta_format(r->store->meta));
     rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
                              &r->proposal, err);
     buf_free(&attrs);

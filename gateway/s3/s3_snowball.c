@@ -22,6 +22,7 @@
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/s3_upload.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/version_order.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
@@ -274,6 +275,7 @@ static int prepare(struct snowball *s, const struct tar_member *m,
             .etag = bytes_of(item->move.etag), .attrs = bytes_of_buf(&attrs),
             .time_ms = r->date_ms);
     s3_more_add(r, &s->more);
+    version_order_add_option(&r->command, meta_format(r->store->meta));
     item->command = r->command;
     r->command = (struct buf){0};
     buf_free(&attrs);

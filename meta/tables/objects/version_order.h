@@ -1,4 +1,5 @@
-/* version_order.h: finds out when a version was stored, from its number.
+/* version_order.h: finds out when a version was stored, from its number, and
+ * keeps the times of versions in that order.
  *
  * Each command owns a range of version numbers, and a later command owns a
  * higher range. The versions that the command creates use at most the first
@@ -47,5 +48,14 @@ static inline bool version_may_be_copy(uint64_t number, uint64_t body)
 {
     return body != 0 && partition_unmark(body) != number / NUMBERS_PER_COMMAND;
 }
+
+/* A version has the time at which its request began, but the upload that ends
+ * last becomes current. A replica orders versions by their times, and a bucket
+ * may get one on any later day. So with the option "monotonic", a version that
+ * would not be dated after its predecessor gets the next millisecond. */
+#define META_FORMAT_MONOTONIC 12
+/* Adds that option if @command can create a version, and the cluster's @format
+ * allows it. Only the actor may be added afterwards. */
+void version_order_add_option(struct buf *command, uint32_t format);
 
 #endif

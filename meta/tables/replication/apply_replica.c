@@ -326,6 +326,20 @@ static int place_replica(struct step *s, uint64_t bucket, struct version_row *v)
     return rc == 0 && s->status == 0 ? name_replica(s, bucket) : rc;
 }
 
+/* Returns true if a client's new version must be dated after its predecessor.
+ */
+static bool keeps_times_in_order(const struct step *s,
+                                 const struct version_row *old)
+{
+    uint64_t flags = BUCKET_ORDERED;
+
+    if (s->c->more.monotonic) {
+        flags |= BUCKET_VERSIONED | BUCKET_SUSPENDED;
+    }
+    return (s->bucket_flags & flags) != 0 || s->bucket_shared != 0 ||
+           (old->there && (old->flags & VERSION_IS_REPLICA) != 0);
+}
+
 int replica_place(struct step *s, uint64_t bucket,
                   const struct command_bytes *key,
                   const struct version_row *old, uint32_t i)
@@ -337,9 +351,7 @@ int replica_place(struct step *s, uint64_t bucket,
     s->place.name = replica_own_name(s, i);
     s->place.modified_ms = s->c->time_ms;
     s->place.late = false;
-    if (s->c->more.replica.site == 0 &&
-        (s->bucket_flags & BUCKET_ORDERED) == 0 && s->bucket_shared == 0 &&
-        !(old->there && (old->flags & VERSION_IS_REPLICA) != 0)) {
+    if (s->c->more.replica.site == 0 && !keeps_times_in_order(s, old)) {
         return 0;
     }
     newest = *old;
