@@ -64,7 +64,7 @@ static void show_link(void *request, const struct link_backlog *l)
                     !s3_link_is_open(&rules->options, clock_real_ms()));
     json_write_bool(w, "disabled", rules->disabled);
     show_check(w, l->check);
-    if (l->walking) {
+    if (link_backlog_is_catching_up(r->store, l)) {
         json_write_text(w, "existing", "walking");
     } else {
         json_write_text(w, "existing", rules->walk != 0 ? "done" : "");

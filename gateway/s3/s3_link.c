@@ -21,6 +21,7 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
+#include "store/jobs/jobs.h"
 #include "store/links/link_back.h"
 #include "store/links/link_check.h"
 #include "store/links/link_destinations.h"
@@ -403,6 +404,45 @@ static void tell_denied_rights(const struct linking *l)
     buf_free(&warning);
 }
 
+static bool selects_the_same(const struct s3_replication_rule *a,
+                             const struct s3_replication_rule *b)
+{
+    return a->existing == b->existing && strcmp(a->prefix, b->prefix) == 0 &&
+           a->tags.count == b->tags.count &&
+           s3_tags_include(&a->tags, &b->tags);
+}
+
+/* Returns true if the rules @now may cover versions that both stores have, and
+ * that the rules @was have not kept equal. */
+static bool needs_comparison(const struct s3_replication *was,
+                             const struct s3_replication *now)
+{
+    bool same = was->since_ms == now->since_ms && was->count == now->count &&
+                was->existing && was->options.both == now->options.both;
+
+    for (size_t i = 0; i < now->count && same; i++) {
+        same = selects_the_same(&was->rules[i], &now->rules[i]);
+    }
+    return now->existing && !same;
+}
+
+/* This comes before the rules are stored, so that no crash separates them. */
+static int order_checks(struct linking *l, struct err *err)
+{
+    struct request *r = l->request;
+    int rc = 0;
+
+    l->rules.since_ms = command_link_since(l->value->data);
+    if (needs_comparison(&l->before, &l->rules)) {
+        rc = link_check_require(r->store, r->bucket, l->rules.since_ms, err);
+    }
+    if (rc != 0 || is_same_target(l)) {
+        return rc;
+    }
+    return link_check_new_link(r->store, r->bucket, l->rules.since_ms,
+                               l->back != 0, err);
+}
+
 bool s3_link_fits(struct request *r, struct buf *value)
 {
     struct linking l = {.request = r, .value = value};
@@ -420,10 +460,8 @@ bool s3_link_fits(struct request *r, struct buf *value)
         CHECK(s3_replication_read(value->data, value->len, &l.rules));
     }
     good = rc == 0 && keep_extensions(&l) && prepare_link(&l);
-    if (good && !is_same_target(&l)) {
-        rc = link_check_new_link(r->store, r->bucket,
-                                 command_link_since(value->data), l.back != 0,
-                                 &err);
+    if (good) {
+        rc = order_checks(&l, &err);
     }
     good = request_ok(r, rc, &err) && good;
     if (good) {
@@ -481,6 +519,22 @@ static void report_way_back(struct request *r, const struct s3_replication *was,
              "%s/%s: %s", was->remote, was->bucket, err->text);
 }
 
+/* The check that order_checks has required may have run by the earlier rules.
+ */
+static void require_check_again(struct request *r,
+                                const struct s3_replication *was,
+                                const struct s3_replication *now)
+{
+    struct err err = {{0}};
+
+    if (was->count > 0 &&
+        link_check_require(r->store, r->bucket, now->since_ms, &err) != 0) {
+        log_errf(LOG_WARN, "could not order the check of a changed link",
+                 "%s: %s", r->bucket, err.text);
+    }
+    job_wake(jobs_find(r->store->jobs, "link_checks"));
+}
+
 void s3_link_changed(struct request *r, const struct meta_bucket *before,
                      const struct buf *value)
 {
@@ -495,6 +549,9 @@ void s3_link_changed(struct request *r, const struct meta_bucket *before,
 
     s3_replication_read(c->value, c->len, &was);
     s3_replication_read(value->data, value->len, &now);
+    if (needs_comparison(&was, &now)) {
+        require_check_again(r, &was, &now);
+    }
     if (was.options.both) {
         rc = is_still_both(r->store, &was, &now, &stays, &err);
     }

@@ -4,12 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "client/s3_about.h"
+#include "client/xml_walk.h"
 #include "meta/tables/replication/meta_link.h"
 #include "policy/metadata.h"
 #include "store/documents/replica_name.h"
@@ -19,7 +22,6 @@
 #include "store/links/link_fate.h"
 #include "store/links/link_internal.h"
 #include "store/links/link_parts.h"
-#include "store/objects/sse.h"
 
 /* Some stores say so with an empty document. Another document proves nothing.
  */
@@ -96,7 +98,7 @@ static int pair_by_source(const struct link_transfer *t, struct link_pairs *p,
     source = http_response_text(&info.response, LINK_SOURCE);
     for (size_t i = 0; i < p->here.count; i++) {
         const struct meta_list_entry *e = &p->here.entries[i];
-        if (p->replica[i] == NULL &&
+        if (p->replica[i] == NULL && !e->is_marker &&
             (link_plain_is_source(t, source, e->version, e->modified_ms) ||
              (e->is_replica &&
               link_plain_is_original(&info, p->there.items[j].version,
@@ -207,26 +209,26 @@ int link_ask_to_expect(struct link_comparison *c, const struct meta_object *o,
 
 /* ---- a version that is listed ---- */
 
-static int compare_content(const struct link_transfer *t,
+static int compare_content(const struct link_comparison *c,
                            const struct meta_list_entry *e,
                            const struct s3_info *info)
 {
     const struct link_content content = {e->size_bytes, e->etag, e->attrs,
-                                         e->attrs_len};
+                                         e->attrs_len, e->is_replica};
     const char *source = http_response_text(&info->response, LINK_SOURCE);
-    bool sealed = sse_kind_of(e->attrs, e->attrs_len) != SSE_NONE ||
-                  http_response_header(&info->response,
-                                       "x-amz-server-side-encryption") != NULL;
+    enum link_replica_origin origin =
+        c->remote.kind == REMOTE_MINIO ? LINK_AT_MINIO : LINK_ORIGINAL;
+    struct copy_result r;
 
-    if (link_same_content(e, info->size, info->etag)) {
-        return 0;
+    if (link_plain_is_source(&c->transfer, source, e->version,
+                             e->modified_ms)) {
+        origin = LINK_UPLOADED;
     }
-    if (link_plain_is_source(t, source, e->version, e->modified_ms) &&
-        link_parts_match(&content, info)) {
-        return 0;
+    r = link_compare_content(&content, info, origin);
+    if (r.differs != 0) {
+        return ERR_MISMATCH;
     }
-    return sealed && info->size == e->size_bytes ? ERR_UNSUPPORTED
-                                                 : ERR_MISMATCH;
+    return r.unknown != 0 ? ERR_UNSUPPORTED : 0;
 }
 
 int link_ask_content(struct link_comparison *c, const struct meta_list_entry *e,
@@ -248,99 +250,135 @@ int link_ask_content(struct link_comparison *c, const struct meta_list_entry *e,
     if (rc != 0) {
         return rc == ERR_NO_KEY ? ERR_MISMATCH : rc;
     }
-    rc = compare_content(t, e, &info);
+    rc = compare_content(c, e, &info);
     s3_info_free(&info);
     return rc;
 }
 
-/* Sets *@out to the document @sub of the replica @v, or to "" if it has none.
- * The caller frees it. */
-static int get_document(const struct link_transfer *t,
-                        const struct s3_version *v, const char *sub, char **out,
-                        struct err *err)
+/* A bucket without Object Lock answers 400. */
+static bool says_none(int rc)
+{
+    return rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT || rc == ERR_NO_KEY;
+}
+
+/* Takes an element of a <Retention> or of a <LegalHold>. */
+static int take_lock(void *version, const struct xml_tag *tag, struct err *err)
+{
+    struct copy_version *v = version;
+
+    (void)err;
+    if (!tag->is_leaf) {
+        return 0;
+    }
+    if (strcmp(tag->name, "Status") == 0) {
+        v->hold = strcmp(tag->text, "ON") == 0;
+    } else if (strcmp(tag->name, "Mode") == 0) {
+        v->lock = strcmp(tag->text, "COMPLIANCE") == 0 ? COPY_COMPLIANCE
+                                                       : COPY_GOVERNANCE;
+    } else if (strcmp(tag->name, "RetainUntilDate") == 0) {
+        text_parse_iso8601(tag->text, &v->retain_ms);
+    }
+    return 0;
+}
+
+static int read_lock(const struct link_transfer *t, const struct s3_version *v,
+                     const char *subresource, struct copy_version *out,
+                     struct err *err)
 {
     const struct s3_put p = {
         .bucket = t->rules->bucket, .key = v->key, .version = v->version};
-    const char *const pairs[] = {sub, NULL, NULL};
+    const struct xml_walker walker = {.tag = take_lock, .arg = out};
+    const char *const pairs[] = {subresource, NULL, NULL};
     struct http_response r = {0};
     int rc = s3_client_call(t->client, "GET", &p, pairs, &r, err);
 
-    *out = mem_strndup(r.body.len > 0 ? (char *)r.body.data : "", r.body.len);
+    if (rc != 0) {
+        return says_none(rc) ? 0 : rc;
+    }
+    if (r.body.len > 0) {
+        rc = xml_walk_tags(r.body.data, r.body.len, &walker, err);
+    }
     http_response_free(&r);
-    /* A bucket without Object Lock answers 400. */
-    return rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT || rc == ERR_NO_KEY ? 0
-                                                                          : rc;
+    return rc;
 }
 
-static bool has_tags(const char *document, const struct meta_object *o)
+/* Reads the aspects @out->known of the replica @v. @out borrows from @tags. */
+static int read_details(const struct link_transfer *t,
+                        const struct s3_version *v, struct s3_about *tags,
+                        struct copy_version *out, struct err *err)
 {
-    struct s3_tags here = {0}, there = {0};
-    bool same;
+    int rc;
 
-    s3_tags_stored(o->tags, o->tags_len, &here, NULL);
-    s3_tags_read(document, strlen(document), S3_TAGS_BUCKET_MAX, &there, NULL);
-    same = here.count == there.count && s3_tags_include(&there, &here);
-    s3_tags_free(&here);
-    s3_tags_free(&there);
-    return same;
+    if ((out->known & COPY_TAGS) != 0) {
+        rc = s3_client_take_tags(t->client, t->rules->bucket, v->key,
+                                 v->version, tags, err);
+        if (rc != 0 && !says_none(rc)) {
+            return rc;
+        }
+        out->tags = tags->count > 0 ? tags->headers[0].value : NULL;
+    }
+    if ((out->known & COPY_RETENTION) != 0) {
+        rc = read_lock(t, v, "retention", out, err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    if ((out->known & COPY_HOLD) == 0) {
+        return 0;
+    }
+    return read_lock(t, v, "legal-hold", out, err);
 }
 
-/* A stricter retention is good too, unless it must be @exact. Some stores keep
- * only whole seconds. */
-static bool has_retention(const char *document, const struct meta_object *o,
-                          bool exact)
+/* Each aspect costs a request, so only those count that @o has, or has had. */
+static unsigned aspects_of(const struct link_comparison *c,
+                           const struct meta_object *o,
+                           const struct meta_traits *traits)
 {
-    static const char name[] = "<RetainUntilDate>";
-    const char *at = strstr(document, name);
-    uint64_t until_ms = 0;
+    unsigned aspects = 0;
 
-    if (at != NULL) {
-        char *date;
-        at += strlen(name);
-        date = mem_strndup(at, strcspn(at, "<"));
-        text_parse_iso8601(date, &until_ms);
-        free(date);
+    if (traits->tagged || traits->stamped) {
+        aspects |= COPY_TAGS;
     }
-    if (exact && until_ms > o->retain_ms && until_ms > clock_real_ms()) {
-        return false;
+    if (link_retention(o) != NULL) {
+        aspects |= COPY_RETENTION;
     }
-    return link_retention(o) == NULL ||
-           (until_ms / 1000 >= o->retain_ms / 1000 &&
-            (o->lock != META_LOCK_COMPLIANCE ||
-             strstr(document, ">COMPLIANCE<") != NULL));
+    /* The other side may have lost the bypass in a restore. */
+    if (traits->weakened && c->transfer.rules->options.both) {
+        aspects |= COPY_RETENTION | COPY_STRICTER;
+    }
+    if (o->hold || o->hold_said) {
+        aspects |= COPY_HOLD;
+    }
+    return aspects;
 }
 
 int link_ask_details(struct link_comparison *c, const struct meta_object *o,
                      const struct meta_traits *traits,
-                     const struct s3_version *v, unsigned *what, bool *lifts,
+                     const struct s3_version *v, struct copy_result *out,
                      struct err *err)
 {
-    char *tags = NULL, *retention = NULL, *hold = NULL;
-    /* The other side may have lost the bypass in a restore. */
-    bool exact = traits->weakened && c->transfer.rules->options.both;
-    bool held;
-    int rc = 0;
+    static const enum copy_lock locks[] = {
+        [META_LOCK_GOVERNANCE] = COPY_GOVERNANCE,
+        [META_LOCK_COMPLIANCE] = COPY_COMPLIANCE};
+    struct copy_terms terms = {aspects_of(c, o, traits),
+                               .target_lacks = c->lacks};
+    struct copy_version there = {.known = terms.aspects};
+    struct s3_about tags_there = {.count = 0};
+    char *tags =
+        mem_strndup(o->tags_len > 0 ? (char *)o->tags : "", o->tags_len);
+    const struct copy_version here = {
+        terms.aspects, .tags = tags, .lock = locks[o->lock],
+        .retain_ms = o->retain_ms, .hold = o->hold};
+    int rc;
 
-    if (traits->tagged || traits->stamped) {
-        rc = get_document(&c->transfer, v, "tagging", &tags, err);
-    }
-    if (rc == 0 && (link_retention(o) != NULL || exact)) {
-        rc = get_document(&c->transfer, v, "retention", &retention, err);
-    }
-    if (rc == 0 && (o->hold || o->hold_said)) {
-        rc = get_document(&c->transfer, v, "legal-hold", &hold, err);
-    }
-    held = hold != NULL && strstr(hold, ">ON<") != NULL;
+    CHECK(!o->is_marker);
+    CHECK(!v->is_marker);
+    rc = read_details(&c->transfer, v, &tags_there, &there, err);
     if (rc == 0) {
-        *lifts = held && !o->hold;
-        *what = tags != NULL && !has_tags(tags, o) ? META_OWED_TAGS : 0;
-        if (held != o->hold ||
-            (retention != NULL && !has_retention(retention, o, exact))) {
-            *what |= META_OWED_LOCK;
-        }
+        terms.now_ms = clock_real_ms();
+        *out = copy_compare_version(&terms, &here, &there);
     }
+    s3_about_free(&tags_there);
     free(tags);
-    free(retention);
-    free(hold);
     return rc;
 }

@@ -4,11 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
+#include "store/jobs/jobs.h"
 #include "store/links/link_check.h"
 #include "store/store.h"
 
@@ -136,4 +138,29 @@ int link_backlog_each(struct store *store, const char *bucket,
     meta_records_free(l.configs, l.config_count);
     meta_records_free(l.checks, l.check_count);
     return rc;
+}
+
+bool link_backlog_awaits_check(const struct link_backlog *b)
+{
+    return b->check->required != 0 && b->failed == 0 && !b->rules->disabled;
+}
+
+static bool are_checks_paused(struct store *store, const struct link_backlog *b)
+{
+    struct job *job = jobs_find(store->jobs, "link_checks");
+    struct job_progress progress = {.state = JOB_IDLE};
+
+    if (job != NULL) {
+        job_look(job, &progress);
+    }
+    return progress.state == JOB_PAUSED ||
+           !s3_link_is_open(&b->rules->options, clock_real_ms());
+}
+
+/* While the check has to wait, a backlog shows that the link is behind. */
+bool link_backlog_is_catching_up(struct store *store,
+                                 const struct link_backlog *b)
+{
+    return b->walking || (link_backlog_awaits_check(b) &&
+                          (b->owed == 0 || !are_checks_paused(store, b)));
 }

@@ -31,4 +31,11 @@ int link_backlog_each(struct store *store, const char *bucket,
                       void (*fn)(void *arg, const struct link_backlog *b),
                       void *arg, struct err *err);
 
+/* Returns true if the link requires a check, and has no backlog that would keep
+ * the check from comparing all versions. */
+bool link_backlog_awaits_check(const struct link_backlog *b);
+/* Returns true while the existing objects are being scanned or compared. */
+bool link_backlog_is_catching_up(struct store *store,
+                                 const struct link_backlog *b);
+
 #endif

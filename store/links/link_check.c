@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/wire.h"
@@ -11,6 +12,7 @@
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/history/meta_timeline.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/command_mend.h"
 #include "store/jobs/jobs.h"
 #include "store/links/link_destinations.h"
@@ -24,6 +26,7 @@ static void link_check_encode(const struct link_check *c, struct buf *out)
                                 c->token,    c->began_ms,    c->compared_ms,
                                 c->era,      c->settled_era, c->ended_ms};
 
+    CHECK(c->stage < LINK_STAGES);
     put_u8(out, RECORD_FORMAT);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
         put_u64(out, numbers[i]);
@@ -41,6 +44,7 @@ static void link_check_encode(const struct link_check *c, struct buf *out)
     }
     put_u64(out, c->resolved_ms);
     put_u64(out, c->doubted_ms);
+    put_u64(out, c->required);
 }
 
 static bool decode(const void *p, size_t len, struct link_check *c)
@@ -71,6 +75,7 @@ static bool decode(const void *p, size_t len, struct link_check *c)
     }
     c->resolved_ms = in.left > 0 ? get_u64(&in) : 0;
     c->doubted_ms = in.left > 0 ? get_u64(&in) : 0;
+    c->required = in.left > 0 ? get_u64(&in) : 0;
     snprintf(c->trouble, sizeof c->trouble, "%s",
              trouble != NULL ? trouble : "");
     free(trouble);
@@ -176,6 +181,35 @@ int link_check_start(struct store *store, const struct link_check_order *o,
         *out = s.state;
     }
     return rc;
+}
+
+static int require(void *since_ms, const struct buf *old, struct buf *out,
+                   struct err *err)
+{
+    struct link_check c;
+
+    (void)err;
+    link_check_decode(old->data, old->len, *(const uint64_t *)since_ms, &c);
+    c.required = c.number + 1;
+    c.step++;
+    link_check_encode(&c, out);
+    return 0;
+}
+
+int link_check_require(struct store *store, const char *bucket,
+                       uint64_t since_ms, struct err *err)
+{
+    bool empty = false;
+    int rc;
+
+    if (meta_format(store->meta) < LINK_FORMAT_REQUIRED) {
+        return 0;
+    }
+    rc = meta_bucket_is_empty(store->meta, bucket, &empty, err);
+    if (rc != 0 || empty) {
+        return rc;
+    }
+    return change(store, bucket, require, &since_ms, err);
 }
 
 int link_check_new_link(struct store *store, const char *bucket,

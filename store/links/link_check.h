@@ -24,6 +24,8 @@ struct store;
 
 /* Well within the time for which a Godwit remembers removals. */
 #define LINK_CHECK_EVERY_MS ((uint64_t)86400000)
+/* From this format on, every leader starts a check that is required. */
+#define LINK_FORMAT_REQUIRED 12
 #define LINK_CHECK_DISABLED \
     "all rules of the link are disabled, so nothing can be compared"
 
@@ -88,6 +90,10 @@ struct link_check {
     uint64_t resolved_ms;
     /* When a check last left a version there that an erasure may cover. */
     uint64_t doubted_ms;
+
+    /* Unless this is 0, the link is not up to date before a check with at least
+     * this number has ended. */
+    uint64_t required;
 };
 
 /* Decodes the record of the link that was made at @since_ms. Without such a
@@ -114,6 +120,12 @@ struct link_check_order {
  * upgraded. */
 int link_check_start(struct store *store, const struct link_check_order *o,
                      struct link_check *out, struct err *err);
+/* Requires a check of a link that is new, or has changed its kind. The remote
+ * may have some versions already, with other tags or locks, and the scan passes
+ * over those. The job starts the check once the scan's versions are sent. An
+ * empty bucket needs none. */
+int link_check_require(struct store *store, const char *bucket,
+                       uint64_t since_ms, struct err *err);
 /* Call it before @bucket gets a link that is made at @since_ms. If the bucket
  * has had a link before, the new one begins with a check, because the scan of
  * existing objects passes over what a Godwit has seen once. So it does if the

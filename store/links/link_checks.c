@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
@@ -23,6 +24,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/remote.h"
+#include "store/keys/remote_abilities.h"
 #include "store/links/link_backlog.h"
 #include "store/links/link_compare.h"
 #include "store/links/link_result.h"
@@ -51,6 +53,7 @@ struct place {
     uint64_t retry_until_ms; /* 0: failed changes were not retried yet */
     uint64_t scanned_ms;     /* when the scan was first seen to be done, or 0 */
     unsigned fails, waits;   /* turns in a row */
+    bool saw_failures;       /* the backlog had some during the check */
     bool seen;               /* by the round at hand */
 };
 
@@ -59,6 +62,7 @@ struct checker {
     struct job *job;
     struct place *places;
     uint64_t rest_ms; /* after the round at hand */
+    bool awaits_scan; /* a required check does, in that round */
 };
 
 /* One step of one check. */
@@ -115,6 +119,7 @@ static int open_link(struct turn *t, struct err *err)
                                err);
     }
     c->remote.kind = rules->ordered ? c->remote.naming : REMOTE_PLAIN;
+    c->lacks = remote_lacks(store, rules->remote, rules->bucket);
     meta_bucket_free(&bucket);
     return rc;
 }
@@ -125,6 +130,13 @@ static void finish(struct turn *t)
 {
     struct link_check *s = &t->state;
 
+    CHECK(s->stage != LINK_IDLE);
+    CHECK(t->place->after == NULL);
+    /* What has failed in the backlog may be a scanned version. */
+    if (s->number >= s->required &&
+        !(t->place->saw_failures && s->counts[LINK_PENDING] > 0)) {
+        s->required = 0;
+    }
     s->stage = LINK_IDLE;
     s->ended_ms = clock_real_ms();
     s->kind = (uint8_t)t->comparison.remote.kind;
@@ -137,9 +149,14 @@ static void finish(struct turn *t)
     }
 }
 
+/* On a new link, a difference may be a later change that the other side has yet
+ * to send. */
 static bool asks_back(const struct turn *t)
 {
-    return t->state.and_back && t->link->rules->options.both;
+    const struct link_check *s = &t->state;
+
+    return t->link->rules->options.both &&
+           (s->and_back || (s->required != 0 && s->counts[LINK_SENT] > 0));
 }
 
 static bool is_open(const struct link_backlog *b)
@@ -226,12 +243,12 @@ static int await_scan(struct turn *t, struct err *err)
                    : err_set(err, ERR_BUSY,
                              "the scan of existing objects must end first");
     }
-    if (t->link->rules->walk == 0 || t->state.ended_ms != 0 ||
-        t->state.stage != LINK_COMPARING) {
+    if (t->link->rules->walk == 0 || t->state.stage > LINK_COMPARING ||
+        (t->state.ended_ms != 0 && t->state.required == 0)) {
         return 0;
     }
     p->scanned_ms = p->scanned_ms != 0 ? p->scanned_ms : clock_real_ms();
-    return await_attempts(t, p->scanned_ms, err);
+    return t->link->owed > 0 ? await_attempts(t, p->scanned_ms, err) : 0;
 }
 
 static int compare(struct turn *t, struct err *err)
@@ -242,6 +259,7 @@ static int compare(struct turn *t, struct err *err)
     bool end = false;
     int rc = await_scan(t, err);
 
+    CHECK(s->stage == LINK_COMPARING || s->stage == LINK_CONFIRMING);
     if (rc != 0 || t->waits) {
         return rc;
     }
@@ -300,6 +318,7 @@ static int await_queue(struct turn *t, struct err *err)
 {
     int rc = await_attempts(t, t->state.compared_ms, err);
 
+    CHECK(t->state.stage == LINK_SENDING);
     if (rc == 0 && !t->waits) {
         t->state.stage = asks_back(t) ? LINK_WAITING : LINK_CONFIRMING;
     }
@@ -349,6 +368,14 @@ static int await_other_side(struct turn *t, struct err *err)
 
 /* ---- taking turns ---- */
 
+/* A comparison that the remote refuses is no pending work, and an alarm reports
+ * it. But a site refuses only until it has heard of the link. */
+static bool is_refused(const struct turn *t, int rc)
+{
+    return !t->link->rules->options.group && !t->link->rules->disabled &&
+           (s3_trial_is_refusal(rc) || rc == ERR_PRECONDITION);
+}
+
 static void note_outcome(struct turn *t, int rc, const struct err *err)
 {
     struct place *p = t->place;
@@ -359,6 +386,9 @@ static void note_outcome(struct turn *t, int rc, const struct err *err)
              rc == 0                ? ""
              : err->text[0] != '\0' ? err->text
                                     : err_text(rc));
+    if (is_refused(t, rc)) {
+        s->required = 0;
+    }
     p->fails = rc != 0 ? p->fails + 1 : 0;
     p->waits = rc == 0 && t->waits ? p->waits + 1 : 0;
     p->next_ms =
@@ -392,6 +422,9 @@ static void take_turn(struct checker *k, const struct link_backlog *b,
     struct err err = {{0}};
     int rc;
 
+    CHECK(t.state.stage != LINK_IDLE);
+    CHECK(p->step == t.state.step);
+    p->saw_failures |= b->failed > 0;
     link_shared_init(&t.shared);
     rc = open_link(&t, &err);
     rc = rc == 0 ? retry_failed(&t, &err) : rc;
@@ -424,6 +457,7 @@ static struct place *place_of(struct checker *k, const struct link_backlog *b)
         p->after = NULL;
         p->since_ms = b->check->since_ms;
         p->step = b->check->step;
+        p->saw_failures = false;
         p->next_ms = p->retry_until_ms = p->scanned_ms = p->fails = p->waits =
             0;
     }
@@ -506,6 +540,22 @@ static bool is_due(const struct checker *k, const struct link_backlog *b)
            (may_begin(b) && clock_real_ms() >= last_ms + LINK_CHECK_EVERY_MS);
 }
 
+/* A required check begins when the scan's versions have arrived. Before that,
+ * another site may not even have the bucket. */
+static bool is_required_now(struct checker *k, const struct link_backlog *b)
+{
+    struct turn t = {.checker = k, .link = b, .state = *b->check};
+    struct err ignored = {{0}};
+
+    if (b->check->stage != LINK_IDLE || !link_backlog_awaits_check(b) ||
+        !is_open(b)) {
+        return false;
+    }
+    t.place = place_of(k, b);
+    k->awaits_scan = true;
+    return await_scan(&t, &ignored) == 0 && !t.waits;
+}
+
 static void look_at(void *checker, const struct link_backlog *b)
 {
     struct link_check_order order = {
@@ -513,13 +563,17 @@ static void look_at(void *checker, const struct link_backlog *b)
     struct checker *k = checker;
     struct place *p;
     uint64_t now_ms, rest_ms;
+    bool required;
 
     if (!job_goes_on(k->job)) {
         return;
     }
     /* The other side of a two-way link erases what it has made itself. */
     order.and_back = is_owed_to_erasure(k, b);
-    if (order.and_back || is_due(k, b)) {
+    /* In a group, each site requires its own check, and all wait for it. */
+    required = is_required_now(k, b);
+    order.and_back |= required && !b->rules->options.group;
+    if (order.and_back || required || is_due(k, b)) {
         if (link_check_start(k->store, &order, NULL, NULL) == 0) {
             job_wake(k->job);
         }
@@ -543,11 +597,15 @@ static uint64_t checker_round(void *state)
     uint64_t began_ms = clock_mono_ms(), rest_ms;
 
     k->rest_ms = LOOK_MS;
+    k->awaits_scan = false;
     if (meta_format(k->store->meta) >= META_FORMAT_MEND &&
         link_backlog_each(k->store, NULL, look_at, k, NULL) == 0) {
         forget_unseen(k);
     }
     rest_ms = REST_PER_WORK * (clock_mono_ms() - began_ms);
+    if (k->awaits_scan && WAIT_MIN_MS + rest_ms < k->rest_ms) {
+        return WAIT_MIN_MS + rest_ms;
+    }
     return k->places != NULL
                ? k->rest_ms
                : LOOK_MS + (rest_ms < AGAIN_MAX_MS ? rest_ms : AGAIN_MAX_MS);

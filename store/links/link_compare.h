@@ -9,6 +9,7 @@
 #ifndef GODWIT_STORE_LINK_COMPARE_H
 #define GODWIT_STORE_LINK_COMPARE_H
 
+#include "store/documents/copy_compare.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/links/link_pairs.h"
 #include "store/links/link_remote.h"
@@ -22,6 +23,7 @@ struct link_comparison {
     struct link_transfer transfer;
     struct job *job;
     struct remote_bucket remote;
+    unsigned lacks;                /* remote_lacks */
     struct s3_lifecycle lifecycle; /* the remote's */
     bool lifecycle_unknown;
     /* Versions from before this time may be back only because of a restore. */
@@ -70,12 +72,10 @@ int link_ask_to_expect(struct link_comparison *c, const struct meta_object *o,
  * ERR_UNSUPPORTED if encryption hides that. */
 int link_ask_content(struct link_comparison *c, const struct meta_list_entry *e,
                      const struct s3_version *v, struct err *err);
-/* Sets *@what to the META_OWED_* flags that would make the tags, retention and
- * legal hold of the replica @v like those of @o. Sets *@lifts if that would
- * lift a legal hold. */
+/* Compares the tags, retention and legal hold of @o with its replica @v. */
 int link_ask_details(struct link_comparison *c, const struct meta_object *o,
                      const struct meta_traits *traits,
-                     const struct s3_version *v, unsigned *what, bool *lifts,
+                     const struct s3_version *v, struct copy_result *out,
                      struct err *err);
 
 #endif

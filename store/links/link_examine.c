@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -140,17 +141,6 @@ static bool has_expired(const struct examination *x, size_t i,
     return has;
 }
 
-/* Returns the index of the remote's newest version, or the count of all. */
-static size_t newest_there(const struct link_pairs *p)
-{
-    size_t j = 0;
-
-    while (j < p->there.count && !p->there.items[j].is_latest) {
-        j++;
-    }
-    return j;
-}
-
 /* The other side of a two-way link has erased @o while this one was not
  * linked, or before a restore here. A lock keeps it, as a difference. */
 static int erase_here(struct examination *x, size_t i,
@@ -161,10 +151,12 @@ static int erase_here(struct examination *x, size_t i,
                                     .key = x->key,
                                     .version = o->version,
                                     .modified_ms = o->modified_ms};
-    size_t newest = newest_there(x->p);
+    size_t newest = link_pairs_current(x->p);
     bool is_served_there =
         newest < x->p->there.count && !x->p->there.items[newest].is_marker;
 
+    CHECK(t->rules->options.both);
+    CHECK(x->p->replica[i] == NULL);
     /* If it goes, look_again takes this finding back. */
     conclude(&x->findings[i], o->is_marker ? LINK_ENDED : LINK_DIFFERENT,
              "another site has erased it");
@@ -218,6 +210,19 @@ static int judge_absent(struct examination *x, size_t i,
     return rc;
 }
 
+/* Returns those differences of @o that the link is meant to put right. */
+static unsigned to_mend(const struct examination *x,
+                        const struct meta_object *o, struct copy_result r)
+{
+    unsigned aspects = r.differs & ~(r.unsupported & COPY_TAGS);
+
+    if ((aspects & COPY_LOCKS) != 0 && link_locks_are_optional(o) &&
+        link_locks_unsupported(&x->c->transfer, NULL)) {
+        aspects &= ~(unsigned)COPY_LOCKS;
+    }
+    return aspects;
+}
+
 /* A Godwit keeps the later of two changes. Another store takes what it gets. */
 static int judge_present(struct examination *x, size_t i,
                          const struct meta_object *o, struct err *err)
@@ -225,8 +230,9 @@ static int judge_present(struct examination *x, size_t i,
     const struct meta_list_entry *e = &x->p->here.entries[i];
     const struct s3_version *v = x->p->replica[i];
     struct finding *f = &x->findings[i];
-    bool lifts = false;
-    int content = link_ask_content(x->c, e, v, err), rc = content;
+    struct copy_result details = {0};
+    int content = link_ask_content(x->c, e, v, err), rc;
+    unsigned differs;
 
     if (content == ERR_MISMATCH) {
         /* Only a plain store takes a second replica of one version. */
@@ -235,23 +241,26 @@ static int judge_present(struct examination *x, size_t i,
         f->what = META_OWED_NEW;
         return 0;
     }
-    if (content == 0 || content == ERR_UNSUPPORTED) {
-        rc = link_ask_details(x->c, o, &f->traits, v, &f->what, &lifts, err);
+    if (content != 0 && content != ERR_UNSUPPORTED) {
+        return content;
     }
-    if (rc == 0 && (f->what & META_OWED_LOCK) != 0 &&
-        link_locks_are_optional(o) &&
-        link_locks_unsupported(&x->c->transfer, NULL)) {
-        f->what &= ~(unsigned)META_OWED_LOCK;
+    rc = link_ask_details(x->c, o, &f->traits, v, &details, err);
+    if (rc != 0) {
+        return rc;
     }
-    if (rc == 0 && f->what != 0) {
+    differs = to_mend(x, o, details);
+    if (differs != 0) {
+        bool lifts = (differs & COPY_HOLD) != 0 && !o->hold;
         bool risky = x->c->remote.kind != REMOTE_GODWIT && !x->c->force &&
                      (lifts || may_be_restored(x, o));
+        f->what = ((differs & COPY_TAGS) != 0 ? META_OWED_TAGS : 0) |
+                  ((differs & COPY_LOCKS) != 0 ? META_OWED_LOCK : 0);
         conclude(f, risky ? LINK_WITHHELD : LINK_SENT,
-                 "its replica has other tags or locks");
-    } else if (rc == 0 && content != 0) {
+                 copy_difference_text(differs));
+    } else if (content != 0) {
         conclude(f, LINK_UNCOMPARED, "encryption hides its replica's ETag");
     }
-    return rc;
+    return 0;
 }
 
 static bool is_owed(const struct examination *x, size_t i,
@@ -330,7 +339,7 @@ static bool is_plainly_equal(const struct examination *x, size_t i)
  */
 static bool is_marker_needed(const struct examination *x)
 {
-    size_t j = newest_there(x->p);
+    size_t j = link_pairs_current(x->p);
 
     return x->older_sent || (j < x->p->there.count &&
                              !x->p->there.items[j].is_marker && x->p->taken[j]);
@@ -375,6 +384,17 @@ static int judge(struct examination *x, size_t i, struct err *err)
 
 /* ---- one key ---- */
 
+/* Sending cannot mend this, because the remote has both versions already. */
+static void compare_current(struct examination *x)
+{
+    struct finding *f = &x->findings[0];
+
+    if (f->rule != NULL && f->count == LINK_COMPARED && !f->traits.key_owed &&
+        link_pairs_serves_older(x->p)) {
+        conclude(f, LINK_DIFFERENT, copy_difference_text(COPY_CURRENT));
+    }
+}
+
 static int queue(struct examination *x, size_t i, struct err *err)
 {
     const struct link_transfer *t = &x->c->transfer;
@@ -386,6 +406,8 @@ static int queue(struct examination *x, size_t i, struct err *err)
     struct meta_object o = {0};
     int rc = 0;
 
+    CHECK(x->c->mends);
+    CHECK(again.what != 0);
     if (x->findings[i].expect) {
         rc = read_version(x, i, &o, err);
         rc = rc == 0 ? link_ask_to_expect(x->c, &o, err) : rc;
@@ -426,7 +448,7 @@ static void report_rest(const struct examination *x)
     const struct meta_list_entry *e = &p->here.entries[0];
     const struct s3_lifecycle_object o = {x->key, e->size_bytes, e->modified_ms,
                                           NULL};
-    size_t newest = newest_there(p);
+    size_t newest = link_pairs_current(p);
 
     for (size_t j = 0; j < p->there.count; j++) {
         bool marker = p->there.items[j].is_marker;
@@ -507,6 +529,8 @@ int link_examine(struct link_comparison *c, struct link_pairs *p,
                             .plain = c->remote.kind == REMOTE_PLAIN};
     int rc = 0;
 
+    CHECK(count <= LINK_PAIRS_MAX);
+    CHECK(c->transfer.owed == NULL);
     c->transfer.owed = &x.owed;
     for (size_t i = 0; i < count && rc == 0; i++) {
         rc = find_rule(&x, i, err);
@@ -514,6 +538,9 @@ int link_examine(struct link_comparison *c, struct link_pairs *p,
     rc = rc == 0 ? pair(&x, err) : rc;
     for (size_t i = count; i-- > 0 && rc == 0;) {
         rc = judge(&x, i, err);
+    }
+    if (rc == 0) {
+        compare_current(&x);
     }
     for (size_t i = count; i-- > 0 && rc == 0;) {
         struct finding *f = &x.findings[i];

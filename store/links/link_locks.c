@@ -1,17 +1,20 @@
 #include "store/links/link_locks.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/alarm.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/tables/objects/meta_lock.h"
 #include "store/documents/s3_replication.h"
+#include "store/keys/remote_abilities.h"
 #include "store/links/link_internal.h"
+
+/* A destination that gains Object Lock is noticed within this time, or by the
+ * next check. */
+#define RECORD_FRESH_MS 10000
 
 static const struct alarm_kind replicas_unlocked = {
     "link-replicas-unlocked",
@@ -49,8 +52,8 @@ bool link_locks_unsupported(const struct link_transfer *t,
                             const struct err *refusal)
 {
     struct err ignored = {{0}};
-    char *document = NULL;
-    int rc;
+    const char *remote = t->rules->remote, *bucket = t->rules->bucket;
+    uint64_t now_ms = clock_mono_ms();
 
     /* The sites of a group share Object Lock, so the setting is on its way. */
     if (t->rules->options.group) {
@@ -60,10 +63,16 @@ bool link_locks_unsupported(const struct link_transfer *t,
     if (refusal != NULL && names_missing_lock(refusal)) {
         return true;
     }
-    rc = s3_client_get_document(t->client, t->rules->bucket, "object-lock",
-                                &document, &ignored);
-    free(document);
-    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED;
+    if (refusal != NULL ||
+        now_ms >= atomic_load(&t->shared->locks_known_until_ms)) {
+        if (remote_probe_lacks(t->store, t->client, remote, bucket,
+                               S3_LACKS_LOCKS, &ignored) != 0) {
+            return false;
+        }
+        atomic_store(&t->shared->locks_known_until_ms,
+                     now_ms + RECORD_FRESH_MS);
+    }
+    return (remote_lacks(t->store, remote, bucket) & S3_LACKS_LOCKS) != 0;
 }
 
 void link_locks_raise_alarm(const struct link_transfer *t)

@@ -23,9 +23,8 @@ bool link_locks_are_optional(const struct meta_object *o);
 /* Makes such an @o look as if it had never been locked. */
 void link_locks_strip(struct meta_object *o);
 
-/* Returns true if the destination says that it has no Object Lock, either in
- * its
- * @refusal of a change, which may be NULL, or when it is asked. */
+/* Returns true if the destination has no Object Lock, by its @refusal of a
+ * change, which may be NULL, or by the remote's record, which this renews. */
 bool link_locks_unsupported(const struct link_transfer *t,
                             const struct err *refusal);
 

@@ -44,6 +44,12 @@ void link_pairs_by_content(struct link_pairs *p);
 bool link_same_content(const struct meta_list_entry *e, uint64_t size,
                        const char *etag);
 
+/* Returns the index of the remote's current version, or the count of all. */
+size_t link_pairs_current(const struct link_pairs *p);
+/* Returns true if the remote has the current version, but serves the replica of
+ * an older one with other contents. */
+bool link_pairs_serves_older(const struct link_pairs *p);
+
 /* Where a version would stand among the remote's versions of its key. */
 struct link_place {
     uint64_t since_ms; /* when a newer one was written; 0: it is the newest */

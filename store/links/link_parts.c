@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "store/documents/s3_attrs.h"
+#include "store/objects/sse.h"
 
 #define PART_MIN_BYTES ((uint64_t)5 << 20)
 #define STANDARD_BYTES ((uint64_t)8 << 20) /* as AWS's tools send them */
@@ -69,29 +70,56 @@ bool link_etag_is_md5(const char *etag)
 }
 
 /* A composite checksum depends on the parts, and so proves nothing. */
-static bool checksums_differ(const struct link_content *source,
-                             const struct http_response *head)
+static void add_checksums(const struct link_content *source,
+                          const struct http_response *head,
+                          char text[S3_CHECKSUM_TEXT],
+                          struct copy_version *here, struct copy_version *there)
 {
-    const char *type = http_response_text(head, "x-amz-checksum-type"), *there;
-    char here[S3_CHECKSUM_TEXT];
+    const char *type = http_response_text(head, "x-amz-checksum-type");
     enum digest_kind kind;
 
-    if (strcmp(type, "FULL_OBJECT") != 0 ||
-        !s3_attrs_checksum(source->attrs, source->attrs_len, &kind, here) ||
-        strchr(here, '-') != NULL) {
-        return false;
+    if (source->is_foreign || strcmp(type, "FULL_OBJECT") != 0 ||
+        !s3_attrs_checksum(source->attrs, source->attrs_len, &kind, text) ||
+        strchr(text, '-') != NULL) {
+        return;
     }
-    there = http_response_header(head, s3_checksum_header(kind));
-    return there != NULL && strcmp(there, here) != 0;
+    here->digest_name = there->digest_name = s3_checksum_header(kind);
+    here->digest = text;
+    there->digest = http_response_header(head, there->digest_name);
 }
 
-bool link_parts_match(const struct link_content *source,
-                      const struct s3_info *replica)
+static bool hides_etag(const struct link_content *source,
+                       const struct http_response *head,
+                       enum link_replica_origin origin)
 {
-    if (link_etag_is_md5(source->etag) &&
-        source->size_bytes <= S3_CLIENT_PART_MAX) {
-        return false; /* It was sent whole, so its ETag had to be the same. */
+    enum sse_kind here = sse_kind_of(source->attrs, source->attrs_len);
+    const char *there =
+        http_response_text(head, "x-amz-server-side-encryption");
+
+    if (origin == LINK_AT_MINIO) {
+        return here != SSE_NONE || there[0] != '\0';
     }
-    return replica->size == source->size_bytes &&
-           !checksums_differ(source, &replica->response);
+    return here == SSE_KMS || text_starts(there, "aws:kms");
+}
+
+struct copy_result link_compare_content(const struct link_content *source,
+                                        const struct s3_info *replica,
+                                        enum link_replica_origin origin)
+{
+    bool in_parts =
+        origin == LINK_UPLOADED && (!link_etag_is_md5(source->etag) ||
+                                    source->size_bytes > S3_CLIENT_PART_MAX);
+    bool opaque = in_parts || hides_etag(source, &replica->response, origin);
+    const struct copy_terms terms = {COPY_BYTES, .keeps_etags = !opaque};
+    struct copy_version here = {COPY_BYTES, .size_bytes = source->size_bytes,
+                                .etag = source->etag};
+    struct copy_version there = {
+        COPY_BYTES, .size_bytes = replica->size, .etag = replica->etag,
+        .etag_is_opaque = opaque, .is_confirmed = in_parts};
+    char checksum[S3_CHECKSUM_TEXT];
+
+    if (in_parts) {
+        add_checksums(source, &replica->response, checksum, &here, &there);
+    }
+    return copy_compare_version(&terms, &here, &there);
 }

@@ -16,6 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "store/documents/copy_compare.h"
+
 struct s3_info;
 
 /* The traits of a list of parts for which a store may refuse it. */
@@ -44,15 +46,23 @@ struct link_content {
     const char *etag;
     const uint8_t *attrs;
     size_t attrs_len;
+    bool is_foreign; /* its checksum may be another store's unverified claim */
 };
 
 /* Returns true if @etag has the form of the MD5 of a whole object. */
 bool link_etag_is_md5(const char *etag);
-/* Returns true if @replica, which a link has uploaded, is a good copy of
- * @source although it has another ETag. Each store computes the ETag of parts
- * in its own way, so the evidence is the checksum that confirmed each part, the
- * size, and the checksum of the whole if both stores have one. */
-bool link_parts_match(const struct link_content *source,
-                      const struct s3_info *replica);
+
+enum link_replica_origin {
+    LINK_UPLOADED, /* by a link to a plain store, which computes its ETag */
+    LINK_ORIGINAL, /* a migration has taken its ETag from there */
+    LINK_AT_MINIO, /* it was given its ETag, which any encryption hides */
+};
+/* Compares the bytes of @source with those of the replica that a HEAD has
+ * described. Each store computes the ETag of parts in its own way, so the
+ * evidence for those is the checksum that confirmed each part, the size, and
+ * the checksum of the whole if both stores have one. */
+struct copy_result link_compare_content(const struct link_content *source,
+                                        const struct s3_info *replica,
+                                        enum link_replica_origin origin);
 
 #endif

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -23,10 +24,10 @@
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
+#include "store/links/link_cache.h"
 #include "store/links/link_hide.h"
 #include "store/links/link_internal.h"
 #include "store/links/link_parts.h"
-#include "store/objects/sse.h"
 #include "store/store.h"
 
 #define SOON_MS 3000 /* more than a request takes to arrive */
@@ -134,25 +135,22 @@ struct search {
     char *damaged; /* the id of one that has other bytes; free() */
 };
 
-/* Under a key of KMS, on either side, an ETag says nothing about the bytes. */
-static bool is_like(const struct s3_info *info, const struct meta_object *o)
+static bool has_other_bytes(const struct s3_info *info,
+                            const struct meta_object *o,
+                            enum link_replica_origin origin)
 {
-    const char *sealed =
-        http_response_header(&info->response, "x-amz-server-side-encryption");
+    const struct link_content source = {o->size_bytes, o->etag, o->attrs,
+                                        o->attrs_len, o->is_replica};
 
-    return info->size == o->size_bytes &&
-           (sse_kind_of(o->attrs, o->attrs_len) == SSE_KMS ||
-            link_is_etag(info->etag, o->etag) ||
-            (sealed != NULL && text_starts(sealed, "aws:kms")));
+    CHECK(!o->is_marker);
+    return link_compare_content(&source, info, origin).differs != 0;
 }
 
+/* Where encryption hides the ETag, the upload's checksum is the evidence. */
 bool link_plain_is_intact(const struct s3_info *info,
                           const struct meta_object *o)
 {
-    const struct link_content source = {o->size_bytes, o->etag, o->attrs,
-                                        o->attrs_len};
-
-    return is_like(info, o) || link_parts_match(&source, info);
+    return !has_other_bytes(info, o, LINK_UPLOADED);
 }
 
 static bool is_original(const struct s3_info *info, const char *listed_id,
@@ -161,7 +159,7 @@ static bool is_original(const struct s3_info *info, const char *listed_id,
     return s->moved_name != 0 &&
            link_plain_is_original(info, listed_id, s->moved_name,
                                   s->moved_ms) &&
-           (s->like == NULL || is_like(info, s->like));
+           (s->like == NULL || !has_other_bytes(info, s->like, LINK_ORIGINAL));
 }
 
 /* Looks at the remote's version @version, or at the current one if that is
@@ -177,9 +175,11 @@ static int look_at(const struct link_transfer *t, const char *version,
     if (rc != 0) {
         return rc == ERR_NO_KEY ? 0 : rc;
     }
-    value = http_response_header(&info.response, LINK_SOURCE);
-    if ((value != NULL && strcmp(value, s->source) == 0) ||
-        is_original(&info, version, s)) {
+    value = http_response_text(&info.response, LINK_SOURCE);
+    if (version != NULL) {
+        link_cache_put(t->shared->replicas, t->owed->key, version, value);
+    }
+    if (strcmp(value, s->source) == 0 || is_original(&info, version, s)) {
         char **id = s->like == NULL || link_plain_is_intact(&info, s->like)
                         ? &s->id
                         : &s->damaged;
@@ -211,14 +211,35 @@ int link_next_versions(const struct link_transfer *t, struct s3_versions *page,
     return rc;
 }
 
+/* An original names no source, and is recognized by its id or its time. */
+static bool may_be_replica(const struct link_transfer *t,
+                           const struct s3_version *v, const struct search *s)
+{
+    if (v->is_marker || strcmp(v->key, t->owed->key) != 0) {
+        return false;
+    }
+    return v->version == NULL || s->moved_name == META_VERSION_NULL ||
+           is_id_of(v->version, s->moved_name) ||
+           !link_cache_excludes(t->shared->replicas, v->key, v->version,
+                                s->source);
+}
+
 /* Looks at the remote's versions of the key until it finds a replica. */
 static int find_there(const struct link_transfer *t, struct search *s,
                       struct err *err)
 {
     struct s3_versions last = {.count = 0};
     bool more = true;
-    int rc = look_at(t, NULL, s, err);
+    char *likely =
+        link_cache_find(t->shared->replicas, t->owed->key, s->source);
+    int rc;
 
+    CHECK(s->id == NULL);
+    rc = look_at(t, NULL, s, err);
+    if (rc == 0 && s->id == NULL && likely != NULL) {
+        rc = look_at(t, likely, s, err);
+    }
+    free(likely);
     if (s->id != NULL && strcmp(s->id, "null") == 0) {
         free(s->id); /* some stores give ids only in their listings */
         s->id = NULL;
@@ -227,7 +248,7 @@ static int find_there(const struct link_transfer *t, struct search *s,
         rc = link_next_versions(t, &last, &more, err);
         for (size_t i = 0; rc == 0 && i < last.count && s->id == NULL; i++) {
             const struct s3_version *v = &last.items[i];
-            if (!v->is_marker && strcmp(v->key, t->owed->key) == 0) {
+            if (may_be_replica(t, v, s)) {
                 rc = look_at(t, v->version, s, err);
             }
         }
@@ -391,7 +412,8 @@ static int send_new(const struct link_transfer *t, const struct meta_object *o,
                     struct search *s, struct err *err)
 {
     const struct link_naming naming = {.headers = {{LINK_SOURCE, s->source}},
-                                       .count = 1};
+                                       .count = 1,
+                                       .refused_parts = LINK_PARTS_SMALL};
     int rc;
 
     s->like = o;

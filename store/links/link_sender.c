@@ -43,6 +43,7 @@
 #include "store/jobs/jobs.h"
 #include "store/jobs/sender.h"
 #include "store/keys/remote.h"
+#include "store/links/link_cache.h"
 #include "store/links/link_destinations.h"
 #include "store/links/link_result.h"
 #include "store/links/link_ring.h"
@@ -192,6 +193,8 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
     bool any;
 
     pthread_mutex_lock(&s->base.mutex);
+    CHECK(l->base.running > 0);
+    CHECK(l->taken <= l->count);
     any = go && !s->base.stopping && l->taken < l->count &&
           clock_mono_ms() >= l->base.next_ms && is_open(l);
     if (any) {
@@ -199,6 +202,7 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
         l->rows[l->taken++].key = NULL;
         *tried = row->fails > 0 || row->number < l->begun;
         for (*slot = 0; l->flying[*slot] != 0; (*slot)++) {
+            CHECK(*slot + 1 < TRANSFERS);
         }
         l->flying[*slot] = flight_of(row);
     } else if (--l->base.running == 0 || l->more) {
@@ -215,6 +219,7 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
 static void note_result(struct lane *l, unsigned slot, int rc)
 {
     pthread_mutex_lock(&l->sender->base.mutex);
+    CHECK(l->flying[slot] != 0);
     l->flying[slot] = 0;
     if (link_result_is_outage(rc) && clock_mono_ms() >= l->base.next_ms) {
         sender_lane_back_off(&l->base, LINK_AGAIN_MIN_MS,
@@ -707,6 +712,7 @@ static void look_at_link(struct lane *l, const struct meta_link *link,
         read_rows(l);
     }
     start_workers(l);
+    link_cache_trim(l->shared.replicas);
 }
 
 /* What was seen in all partitions that are led here. */

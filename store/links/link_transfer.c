@@ -14,6 +14,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
+#include "store/links/link_cache.h"
 #include "store/links/link_internal.h"
 #include "store/links/link_locks.h"
 #include "store/links/link_remote.h"
@@ -25,6 +26,7 @@ void link_shared_init(struct link_shared *s)
 {
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&s->probing, NULL) == 0);
+    s->replicas = link_cache_new();
 }
 
 void link_shared_reset(struct link_shared *s)
@@ -33,6 +35,7 @@ void link_shared_reset(struct link_shared *s)
     atomic_store(&s->silent_until_ms, 0);
     atomic_store(&s->refused_parts, 0);
     link_locks_clear_alarm(s);
+    link_cache_clear(s->replicas);
     s->forms = (struct s3_key_trials){.tried = 0};
     for (unsigned i = 0; i < LINK_UPLOADS; i++) {
         free(s->uploads[i].id);
@@ -43,6 +46,7 @@ void link_shared_reset(struct link_shared *s)
 void link_shared_close(struct link_shared *s)
 {
     link_shared_reset(s);
+    link_cache_free(s->replicas);
     pthread_mutex_destroy(&s->mutex);
     pthread_mutex_destroy(&s->probing);
 }
@@ -174,6 +178,9 @@ static int remove_there(const struct link_transfer *t, uint64_t site,
     struct remote_marks known;
     int rc;
 
+    CHECK(site != LINK_SITE_UNKNOWN);
+    CHECK((t->owed->version & META_OWED_REMOVAL) != 0);
+    CHECK(what->remove || what->lift);
     if (site == LINK_SITE_MINIO) {
         return link_minio_remove(t, what, err);
     }
@@ -332,6 +339,9 @@ int link_transfer(const struct link_transfer *t, struct err *err)
         link_abort_upload(t);
     } else if (rc > 0) { /* the remote may have been upgraded or replaced */
         atomic_store(&t->shared->site, LINK_SITE_UNKNOWN);
+    }
+    if (rc == ERR_NO_BUCKET || rc == ERR_UNAVAILABLE) {
+        link_cache_clear(t->shared->replicas); /* another store may follow */
     }
     return rc == ERR_NO_BUCKET ? ERR_UNAVAILABLE : rc;
 }

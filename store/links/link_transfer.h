@@ -20,6 +20,7 @@
 #include "object/pace.h"
 
 struct err;
+struct link_cache;
 struct link_claims;
 struct meta_bucket;
 struct meta_owed;
@@ -43,6 +44,8 @@ struct link_shared {
     atomic_uint refused_parts; /* LINK_PARTS_* that the remote has refused */
     atomic_bool ended;         /* tells waiting transfers to give up */
     atomic_bool omits_locks;   /* the destination had no Object Lock lately */
+    /* Until this time, the remote's record answers whether that is still so. */
+    atomic_ullong locks_known_until_ms;
     /* Until this time, transfers do not ask the next site in the replication
      * ring (link_ring.h) whether it has a version, because that site has
      * recently failed to answer. */
@@ -53,6 +56,7 @@ struct link_shared {
     char header[META_USER_MAX + 1]; /* link_header_value */
     /* The bandwidth limit in bytes per second, or 0 for no limit. */
     uint64_t rate;
+    struct link_cache *replicas; /* on a plain store */
 
     /* Guards what is known of unusual forms of keys (link_keys.c). */
     pthread_mutex_t probing;

@@ -131,14 +131,18 @@ int site_keep_versions(struct store *store, const struct meta_bucket *bucket,
 
 /* A site may come back with versions that were erased while it was out. The
  * check deletes them at the next site, and has the previous one report them. */
-static int check_if_erased(struct store *store, const char *bucket,
-                           uint64_t since_ms, struct err *err)
+static int order_checks(struct store *store, const char *bucket,
+                        uint64_t since_ms, struct err *err)
 {
     const struct link_check_order order = {bucket, since_ms, .and_back = true,
                                            .by_job = true};
     bool erased = false;
-    int rc = meta_has_erasures(store->meta, bucket, &erased, err);
+    int rc = link_check_require(store, bucket, since_ms, err);
 
+    if (rc != 0) {
+        return rc;
+    }
+    rc = meta_has_erasures(store->meta, bucket, &erased, err);
     return erased && meta_format(store->meta) >= META_FORMAT_MEND
                ? link_check_start(store, &order, NULL, err)
                : rc;
@@ -168,8 +172,8 @@ static int make_link(struct store *store, const struct meta_bucket *bucket,
     }
     if (rc == 0) {
         command_link_set_since(value.data, store_date_ms(store));
-        rc = check_if_erased(store, bucket->name,
-                             command_link_since(value.data), err);
+        rc = order_checks(store, bucket->name, command_link_since(value.data),
+                          err);
     }
     if (rc == 0) {
         rc = set_config(store, bucket->name, META_CONFIG_REPLICATION,
@@ -178,8 +182,8 @@ static int make_link(struct store *store, const struct meta_bucket *bucket,
     /* The first order outlasts a crash. But until the link had changed, another
      * site could replace it by asking for a check of the earlier link. */
     if (rc == 0) {
-        rc = check_if_erased(store, bucket->name,
-                             command_link_since(value.data), err);
+        rc = order_checks(store, bucket->name, command_link_since(value.data),
+                          err);
     }
     buf_free(&document);
     buf_free(&value);
@@ -257,8 +261,9 @@ static int add_first_check(struct store *store, const struct linked *l,
 
     link_check_decode(value.data, value.len, l->rules.since_ms, &check);
     buf_free(&value);
-    if (check.stage != LINK_IDLE && check.ended_ms == 0 &&
-        (check.and_back || check.token != 0)) {
+    if (check.required != 0 ||
+        (check.stage != LINK_IDLE && check.ended_ms == 0 &&
+         (check.and_back || check.token != 0))) {
         out->owed++;
         out->unchecked++;
     }

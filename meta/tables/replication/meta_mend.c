@@ -18,18 +18,24 @@ static int read_traits(struct meta_db *db, uint64_t bucket,
 {
     struct query q =
         sql_open(db, err,
-                 SQL("SELECT *, EXISTS (" OWED_OF_KEY ") FROM ("
+                 SQL("SELECT *, EXISTS (" OWED_OF_KEY "),"
+                     " EXISTS (SELECT 1 FROM replica WHERE bucket = ?1"
+                     " AND key = ?4 AND modified = ?5 AND tags <> 0) FROM ("
                      "SELECT flags, lock, length(tags) FROM version" OF_KEY
                      " AND seq = ?3 UNION ALL "
                      "SELECT flags, lock, length(tags) FROM history" OF_KEY
                      " AND seq = ?3)",
-                     U64(bucket), STRING_BLOB(e->name), U64(e->order)));
+                     U64(bucket), STRING_BLOB(e->name), U64(e->order),
+                     U64(command_replica_key(e->name, strlen(e->name))),
+                     U64(e->modified_ms)));
 
     *out = (struct meta_traits){.gone = !query_next(&q)};
     if (!out->gone) {
         uint64_t flags = column_u64(q.row, 0);
         out->expiry = (flags & VERSION_IS_EXPIRY) != 0;
-        out->stamped = (flags & VERSION_IS_STAMPED) != 0;
+        /* A version from another store never gets the flag. */
+        out->stamped =
+            (flags & VERSION_IS_STAMPED) != 0 || column_u64(q.row, 4) != 0;
         out->weakened = (flags & VERSION_IS_WEAKENED) != 0;
         out->locked = column_u64(q.row, 1) != META_LOCK_NONE ||
                       (flags & (VERSION_HELD | VERSION_HOLD_SAID |

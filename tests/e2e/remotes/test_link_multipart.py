@@ -124,14 +124,13 @@ def test_a_godwit_keeps_the_parts_and_the_etag_of_a_recording(scene):
     assert there.head_object(**BUCKET, Key=key, PartNumber=1)["PartsCount"] == 4
 
 
-def test_a_store_refuses_small_parts_only_once(scene):
+def test_a_plain_store_gets_no_small_parts(scene):
     there, relay = scene.link_to_godwit(OwnEtags)
     assert scene.first_attempt(scene.record(3 * MIB)) == ""
-    relay.parts.clear()
     assert scene.first_attempt(scene.record(17 * MIB)) == ""
     assert scene.first_attempt(scene.upload(5 * MIB, 6 * MIB, 1)) == ""
     scene.assert_replicated(there)
-    assert [size // MIB for size in relay.parts] == [8, 8, 1, 5, 6, 0]
+    assert [size // MIB for size in relay.parts] == [3, 8, 8, 1, 5, 6, 0]
     assert "Uploads" not in there.list_multipart_uploads(**BUCKET)
 
 

@@ -85,11 +85,13 @@ static void the_remotes_own_marker_replaces_a_version(void **state)
 /* Both buckets had the key before they were versioned. */
 static void the_remotes_own_null_version_is_no_replica(void **state)
 {
-    struct meta_list_entry e = {
-        .name = (char *)"k", .version = META_VERSION_NULL, .etag = "ours"};
+    struct meta_list_entry e = {.name = (char *)"k",
+                                .version = META_VERSION_NULL,
+                                .size_bytes = 1,
+                                .etag = "ours"};
     struct s3_version there[] = {
-        {.version = (char *)"null", .etag = (char *)"theirs"},
-        {.version = (char *)"renamed", .etag = (char *)"ours"}};
+        {.version = (char *)"null", .size = 1, .etag = (char *)"theirs"},
+        {.version = (char *)"renamed", .size = 1, .etag = (char *)"ours"}};
     struct link_pairs p = {.here = {.entries = &e, .count = 1},
                            .there = {.items = there, .count = 2}};
 
@@ -103,9 +105,35 @@ static void the_remotes_own_null_version_is_no_replica(void **state)
     free(p.taken);
 }
 
+/* Earlier releases could date the upload that ended last before the other. */
+static void a_remote_that_serves_an_older_version_differs(void **state)
+{
+    struct meta_list_entry here[] = {
+        {.version = 3, .modified_ms = 1000, .size_bytes = 1, .etag = "slow"},
+        {.version = 2, .modified_ms = 2000, .is_marker = true}};
+    struct s3_version there[] = {
+        {.time_ms = 2000, .is_marker = true, .is_latest = true},
+        {.time_ms = 1000, .size = 1, .etag = (char *)"slow"}};
+    struct link_pairs p = {.here = {.entries = here, .count = 2},
+                           .there = {.items = there, .count = 2}};
+
+    (void)state;
+    link_pairs_by_id(&p);
+    assert_true(link_pairs_serves_older(&p));
+    p.here.count = 1; /* now the marker is the remote's own */
+    link_pairs_by_id(&p);
+    assert_false(link_pairs_serves_older(&p));
+    there[0].is_latest = false;
+    there[1].is_latest = true;
+    assert_false(link_pairs_serves_older(&p));
+    free(p.replica);
+    free(p.taken);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_remote_that_serves_an_older_version_differs),
         cmocka_unit_test(only_a_loss_is_mended),
         cmocka_unit_test(the_remotes_own_null_version_is_no_replica),
         cmocka_unit_test(a_version_expires_only_after_it_was_replaced),
