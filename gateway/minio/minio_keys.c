@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/user_keys.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "store/identity/minio_policy.h"
@@ -137,6 +138,10 @@ static int take_policy(const struct minio_call *c, const char *field,
     }
     if (policy->kind != JSON_OBJECT) {
         return err_set(err, ERR_BAD_INPUT, "%s: must be a JSON object", field);
+    }
+    if (!dialect_is_minio(c->r) &&
+        minio_policy_refuse_principal(policy, err) != 0) {
+        return ERR_BAD_INPUT;
     }
     key_terms_set(&t->original, NULL);
     if (!is_empty(policy)) {

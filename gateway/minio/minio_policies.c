@@ -14,6 +14,7 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "meta/tables/users/command_user.h"
@@ -64,6 +65,9 @@ int minio_add_policy(struct minio_call *c, struct err *err)
     int rc = identities_row(&iam_policies, "", request_param_text(c->r, "name"),
                             row, err);
 
+    if (rc == 0 && !dialect_is_minio(c->r)) {
+        rc = minio_policy_refuse_principal(c->body, err);
+    }
     if (rc == 0) {
         rc = minio_policy_rewrite(c->body, &v.rewritten, err);
     }

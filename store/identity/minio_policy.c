@@ -646,7 +646,13 @@ int minio_policy_join(const struct json_node *policies, const char *names,
     int rc = 0;
 
     while (rc == 0 && (name = strtok_r(rest, ", ", &rest)) != NULL) {
-        rc = add_policy(&w, json_tree_member(policies, name), err);
+        const struct json_node *policy = json_tree_member(policies, name);
+
+        rc =
+            minio_policy_refuse_principal(policy, err); /* MinIO exports none */
+        if (rc == 0) {
+            rc = add_policy(&w, policy, err);
+        }
     }
     *dropped = *dropped || w.dropped;
     rc = finish(&w, rc, out, err);
@@ -664,6 +670,21 @@ int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
     int rc = finish(&w, add_policy(&w, policy, err), out, err);
 
     return rc == 0 ? 0 : err_wrap(err, rc, "policy");
+}
+
+int minio_policy_refuse_principal(const struct json_node *policy,
+                                  struct err *err)
+{
+    const struct json_node *all = minio_json_member(policy, "Statement");
+
+    for (const struct json_node *s = json_tree_first(all); s != NULL;
+         s = json_tree_next(all, s)) {
+        if (minio_json_member(s, "Principal") != NULL) {
+            return refuse(err, "%s",
+                          "Principal: is allowed only in bucket policies");
+        }
+    }
+    return 0;
 }
 
 int minio_policy_of_bucket(const struct json_node *policy, const char *bucket,

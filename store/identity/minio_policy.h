@@ -31,6 +31,11 @@ int minio_policy_join(const struct json_node *policies, const char *names,
  * which control access to Godwit's implementation of MinIO's admin API. */
 int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
                          struct err *err);
+/* That translation ignores a Principal, as MinIO does. This returns
+ * ERR_BAD_INPUT if @policy has one, since its author may take it for a
+ * restriction. */
+int minio_policy_refuse_principal(const struct json_node *policy,
+                                  struct err *err);
 /* Translates the @policy of @bucket, which MinIO applies only to anonymous
  * requests. Appends nothing if it has no effect on these. */
 int minio_policy_of_bucket(const struct json_node *policy, const char *bucket,
