@@ -18,6 +18,7 @@
 #include "cli/frame/table.h"
 #include "cli/transfer/unseal.h"
 #include "fleet/edge_policy.h"
+#include "fleet/policy_units.h"
 
 #define POLICY_PATIENCE_MS (30 * 60 * 1000) /* for changing many devices */
 
@@ -645,7 +646,7 @@ static int set_policy(const struct edge_options *o, const char *device,
     if (rc == 0) {
         rc = tell_policy(o, device, &policy, err);
     }
-    if (rc == 0) {
+    if (rc == 0 && policy_units_shorten(&policy, NULL) == 0) {
         tell_consequences(&policy, o->merge != NULL);
     }
     buf_free(&policy);
