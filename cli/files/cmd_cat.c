@@ -20,7 +20,7 @@ struct options {
     uint64_t offset;
     uint64_t length;
     char *version;
-    char *identity;
+    struct config_list identity;
     char *names;
     struct seal_names names_key;
     struct unseal_identities identities; /* of the file; none: as stored */
@@ -33,7 +33,7 @@ static const struct config_row table[] = {
             "Number of bytes to write; 0 means to the end."),
     CLI_TEXT("version-id", version, "ID",
              "Write this version of a single object."),
-    CLI_TEXT("identity", identity, "FILE",
+    CLI_LIST("identity", identity, "FILE",
              "Open sealed objects with the identities in FILE."),
     CLI_TEXT("names", names, "FILE",
              "Read objects whose names are sealed (encrypted). Give the names "
@@ -64,7 +64,7 @@ static int get(const struct options *o, struct s3_client *c, struct s3_get *g,
 {
     int rc;
 
-    if (o->identity == NULL) {
+    if (o->identity.count == 0) {
         return s3_client_get_object(c, g, err);
     }
     g->arg = unseal_new(&o->identities, g->sink, g->arg);
@@ -163,7 +163,7 @@ static int read_identities(struct options *o, struct err *err)
     int rc =
         o->names == NULL ? 0 : unseal_read_names(o->names, &o->names_key, err);
 
-    if (rc != 0 || o->identity == NULL) {
+    if (rc != 0 || o->identity.count == 0) {
         return rc;
     }
     if (o->offset > 0 || o->length > 0) {
@@ -171,7 +171,7 @@ static int read_identities(struct options *o, struct err *err)
                        "--offset and --length refer to the stored bytes, and "
                        "cannot be combined with --identity");
     }
-    return unseal_read_identities(o->identity, &o->identities, err);
+    return unseal_read_identity_files(&o->identity, &o->identities, err);
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)

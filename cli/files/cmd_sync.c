@@ -487,7 +487,7 @@ static int check(const struct options *o, char *const *names, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        "--size-only: cannot be combined with --checksum");
     }
-    if (o->c.identity != NULL && (o->size_only || o->checksum)) {
+    if (o->c.identity.count > 0 && (o->size_only || o->checksum)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--%s: cannot be combined with --identity, because a "
                        "sealed object differs from its file",

@@ -369,7 +369,8 @@ static int make_copy(struct copy *c, const struct copy_pair *i,
                        i->from);
     }
     if (c->direction == COPY_DOWN && c->o->clobber &&
-        ((rc = unseal_check_target(c->o->identity_file, i->to, err)) != 0 ||
+        ((rc = unseal_check_target_of_all(c->o->identity_files, i->to, err)) !=
+             0 ||
          (rc = unseal_check_target(c->o->names_file, i->to, err)) != 0)) {
         return rc;
     }

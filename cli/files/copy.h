@@ -45,7 +45,8 @@ struct copy_options {
     const struct seal_names *names;             /* NULL: keys are not sealed */
     /* Where those come from, or NULL. Neither file is replaced, and that of the
      * names is not uploaded. */
-    const char *identity_file, *names_file;
+    const struct config_list *identity_files;
+    const char *names_file;
     /* These select what a recursive copy takes from a store; or NULL. */
     char *where, *subject;
     bool skip_unsorted; /* for export.h */

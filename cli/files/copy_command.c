@@ -69,6 +69,16 @@ static bool is_inside(const char *file, const char *path)
     return inside;
 }
 
+static bool holds_key_file(const struct copy_command *o, const char *path)
+{
+    for (size_t i = 0; i < o->identity.count; i++) {
+        if (is_inside(o->identity.items[i], path)) {
+            return true;
+        }
+    }
+    return is_inside(o->names, path);
+}
+
 int copy_command_check_removal(const struct copy_command *o, char *const *names,
                                int count, enum copy_removes removed,
                                struct err *err)
@@ -81,8 +91,7 @@ int copy_command_check_removal(const struct copy_command *o, char *const *names,
             continue;
         }
         if ((removed == COPY_REMOVES_TARGET) == (i + 1 == count) &&
-            (is_inside(o->identity, names[i]) ||
-             is_inside(o->names, names[i]))) {
+            holds_key_file(o, names[i])) {
             return err_set(err, ERR_BAD_INPUT,
                            "%s holds the identity file, which could be "
                            "removed; keep that file elsewhere",
@@ -209,9 +218,9 @@ int copy_command_open(struct copy_command *o, char *const *names, int count,
         }
         from_store = from_store || (i + 1 < count && cli_is_remote(names[i]));
     }
-    if (rc == 0 && o->identity != NULL) {
-        rc = unseal_read_identities(o->identity, &o->identities, err);
-        o->copy.identity_file = o->identity;
+    if (rc == 0 && o->identity.count > 0) {
+        rc = unseal_read_identity_files(&o->identity, &o->identities, err);
+        o->copy.identity_files = &o->identity;
         o->copy.identities = &o->identities;
     }
     if (rc == 0 && o->names != NULL) {
@@ -242,7 +251,7 @@ void copy_command_close(struct copy_command *o,
 static int check(const struct copy_command *o, const struct copy *c,
                  struct err *err)
 {
-    if (o->identity != NULL && c->direction != COPY_DOWN) {
+    if (o->identity.count > 0 && c->direction != COPY_DOWN) {
         return err_set(
             err, ERR_BAD_INPUT,
             "--identity works only when copying from a store to a file");

@@ -20,7 +20,8 @@ struct copy_command {
     struct copy_options copy;
     struct filter filter;
     bool dry_run;
-    char *identity, *names, *encryption;
+    struct config_list identity;
+    char *names, *encryption;
     char *cache_control, *storage_class;
     struct config_list metadata, tags;
     char *from_profile, *from_endpoint;
@@ -59,7 +60,7 @@ struct copy_command {
                 "NAME=VALUE", "A tag of uploads."),                            \
         CLI_ROW(struct copy_command, "storage-class", STRING, storage_class,   \
                 NULL, 0, 0, "CLASS", "Storage class of uploads."),             \
-        CLI_ROW(struct copy_command, "identity", STRING, identity, NULL, 0, 0, \
+        CLI_ROW(struct copy_command, "identity", LIST, identity, NULL, 0, 0,   \
                 "FILE", "Open sealed objects with the identities in FILE."),   \
         CLI_ROW(struct copy_command, "names", STRING, names, NULL, 0, 0,       \
                 "FILE",                                                        \

@@ -25,14 +25,15 @@
 
 struct options {
     struct cli_options common;
-    char *identity, *names, *credentials;
+    struct config_list identity;
+    char *names, *credentials;
     char *listen, *tls_cert, *tls_key;
     struct config_list cors;
     bool hls;
 };
 
 static const struct config_row table[] = {
-    CLI_TEXT("identity", identity, "FILE",
+    CLI_LIST("identity", identity, "FILE",
              "Open sealed objects with the identities in FILE. Required."),
     CLI_TEXT("credentials", credentials, "FILE",
              "The access key that clients must sign with, in the format of "
@@ -95,7 +96,7 @@ static int read_client_key(const char *path, struct secrets *s, struct err *err)
 static int read_secrets(const struct options *o, struct secrets *s,
                         struct err *err)
 {
-    int rc = unseal_read_identities(o->identity, &s->identities, err);
+    int rc = unseal_read_identity_files(&o->identity, &s->identities, err);
 
     if (rc == 0 && o->names != NULL) {
         rc = unseal_read_names(o->names, &s->names, err);
@@ -233,7 +234,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
     (void)rest;
     (void)argv;
-    if (o->identity == NULL || o->credentials == NULL) {
+    if (o->identity.count == 0 || o->credentials == NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "--identity FILE and --credentials FILE are required; "
                        "the second file is created if it is missing");

@@ -18,7 +18,7 @@
 
 struct options {
     struct cli_options common;
-    char *identity;
+    struct config_list identity;
     char *names;
     char *since;
     char *until;
@@ -35,7 +35,7 @@ struct options {
 };
 
 static const struct config_row table[] = {
-    CLI_TEXT("identity", identity, "FILE",
+    CLI_LIST("identity", identity, "FILE",
              "Open sealed objects with the identities in FILE. Omit it for "
              "devices that were enrolled with --seal cluster."),
     CLI_TEXT("names", names, "FILE",
@@ -338,8 +338,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
     readings_table_init(&job.table);
     rc = rc != 0 ? rc : check(o, argv[rest], &target, &job, err);
-    if (rc == 0 && o->identity != NULL) {
-        rc = unseal_read_identities(o->identity, &job.identities, err);
+    if (rc == 0 && o->identity.count > 0) {
+        rc = unseal_read_identity_files(&o->identity, &job.identities, err);
     }
     if (rc == 0 && o->names != NULL) {
         rc = take_names(o->names, &target, &names, err);

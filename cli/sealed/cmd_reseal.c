@@ -316,24 +316,6 @@ static int conclude(const struct run *r, const char *place, int rc,
 
 /* ---- the command ---- */
 
-static int add_identities(const char *path, struct unseal_identities *all,
-                          struct err *err)
-{
-    struct unseal_identities more = {NULL, 0};
-    int rc = unseal_read_identities(path, &more, err);
-
-    if (rc == 0 && all->count + more.count > UNSEAL_IDENTITIES_MAX) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "--identity: the files have more than %d identities",
-                     UNSEAL_IDENTITIES_MAX);
-    }
-    for (size_t i = 0; rc == 0 && i < more.count; i++) {
-        all->items[all->count++] = more.items[i];
-    }
-    unseal_identities_free(&more);
-    return rc;
-}
-
 static int read_keys(const struct options *o, struct reseal_keys *k,
                      struct err *err)
 {
@@ -344,9 +326,8 @@ static int read_keys(const struct options *o, struct reseal_keys *k,
     }
     rc = unseal_read_recipients(&o->recipient, k->to, err);
     k->count = o->recipient.count;
-    k->all.items = mem_calloc(UNSEAL_IDENTITIES_MAX, sizeof *k->all.items);
-    for (size_t i = 0; rc == 0 && i < o->identity.count; i++) {
-        rc = add_identities(o->identity.items[i], &k->all, err);
+    if (rc == 0) {
+        rc = unseal_read_identity_files(&o->identity, &k->all, err);
     }
     if (rc == 0 && !reseal_keys_finish(k)) {
         rc = err_set(err, ERR_BAD_INPUT,

@@ -51,13 +51,13 @@ static const struct config_row seal_table[] = {
 
 struct open_options {
     struct cli_options common; /* only json */
-    char *identity;
+    struct config_list identity;
     char *output;
 };
 
 static const struct config_row open_table[] = {
     CLI_ROW(
-        struct open_options, "identity", STRING, identity, NULL, 0, 0, "FILE",
+        struct open_options, "identity", LIST, identity, NULL, 0, 0, "FILE",
         "File with the identities to decrypt with, from godwit identity add."),
     CLI_ROW(struct open_options, "output", STRING, output, NULL, 0, 0, "FILE",
             "The file to write. Default: the input file's name without " SUFFIX
@@ -344,7 +344,7 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
     char *to = opened_name(o, argv[rest]);
     int rc;
 
-    if (o->identity == NULL) {
+    if (o->identity.count == 0) {
         rc = err_set(err, ERR_BAD_INPUT, "--identity FILE is required");
     } else if (to == NULL) {
         rc = err_set(err, ERR_BAD_INPUT,
@@ -352,8 +352,8 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
                      ": give --output FILE",
                      argv[rest]);
     } else if ((rc = check_output(o->common.json, o->output, to, err)) == 0 &&
-               (rc = unseal_check_target(o->identity, to, err)) == 0) {
-        rc = unseal_read_identities(o->identity, &identities, err);
+               (rc = unseal_check_target_of_all(&o->identity, to, err)) == 0) {
+        rc = unseal_read_identity_files(&o->identity, &identities, err);
     }
     if (rc == 0) {
         rc = open_file(&identities, argv[rest], to, err);

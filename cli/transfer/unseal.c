@@ -100,6 +100,43 @@ int unseal_read_identities(const char *path, struct unseal_identities *out,
     return 0;
 }
 
+static int add_identities(const char *path, struct unseal_identities *all,
+                          struct err *err)
+{
+    struct unseal_identities more = {NULL, 0};
+    int rc = unseal_read_identities(path, &more, err);
+
+    if (rc == 0 && all->count + more.count > UNSEAL_IDENTITIES_MAX) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--identity: the files have more than %d identities",
+                     UNSEAL_IDENTITIES_MAX);
+    }
+    for (size_t i = 0; rc == 0 && i < more.count; i++) {
+        all->items[all->count++] = more.items[i];
+    }
+    unseal_identities_free(&more);
+    return rc;
+}
+
+int unseal_read_identity_files(const struct config_list *paths,
+                               struct unseal_identities *out, struct err *err)
+{
+    struct unseal_identities all = {
+        mem_calloc(UNSEAL_IDENTITIES_MAX, sizeof *all.items), 0};
+
+    CHECK(paths->count > 0);
+    for (size_t i = 0; i < paths->count; i++) {
+        int rc = add_identities(paths->items[i], &all, err);
+
+        if (rc != 0) {
+            unseal_identities_free(&all);
+            return rc;
+        }
+    }
+    *out = all;
+    return 0;
+}
+
 void unseal_identities_free(struct unseal_identities *i)
 {
     if (i->items != NULL) {
@@ -359,4 +396,16 @@ int unseal_check_target(const char *identity, const char *path, struct err *err)
                ? err_set(err, ERR_DENIED,
                          "%s: not replaced: it is the identity file", path)
                : 0;
+}
+
+int unseal_check_target_of_all(const struct config_list *identities,
+                               const char *path, struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; identities != NULL && i < identities->count && rc == 0;
+         i++) {
+        rc = unseal_check_target(identities->items[i], path, err);
+    }
+    return rc;
 }

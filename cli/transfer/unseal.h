@@ -35,6 +35,9 @@ struct unseal_identities {
 /* ERR_BAD_INPUT names file and line. */
 int unseal_read_identities(const char *path, struct unseal_identities *out,
                            struct err *err);
+/* Reads the identities of all files in @paths, the values of --identity. */
+int unseal_read_identity_files(const struct config_list *paths,
+                               struct unseal_identities *out, struct err *err);
 void unseal_identities_free(struct unseal_identities *i); /* wipes */
 
 /* Parses the values of --recipient. Returns ERR_BAD_INPUT if there are none or
@@ -95,5 +98,8 @@ int unseal_chunk(struct unseal *u, uint32_t number, bool last, const void *p,
  * may be NULL. */
 int unseal_check_target(const char *identity, const char *path,
                         struct err *err);
+/* The same for each of the files @identities, which may be NULL too. */
+int unseal_check_target_of_all(const struct config_list *identities,
+                               const char *path, struct err *err);
 
 #endif
