@@ -80,10 +80,6 @@ EXPECTED = {
         Entry("An erasure does not follow bytes that a move has encrypted, so a restore serves them under the old name.",
               "a deleted and then erased version is served", "; move_to_archive [^;]*encryption=on.*; erase_archive.*; restore[^;]*$"),
     ],
-    "the audit log": [
-        Entry("A change whose command has no time is dated by the last tick of the cluster's clock.",
-              "the audit log misdates a change without a time of its own", ""),
-    ],
 }
 
 

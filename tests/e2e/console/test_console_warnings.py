@@ -72,8 +72,8 @@ class Twin:
         return (done.stdout + done.stderr).decode().replace(self.name, "@")
 
     def state(self, line):
-        """What @line prints, without times and ids. Of a list, only the twin's rows count."""
-        rows = [row for row in self.run(line, check=False).splitlines() if "@" in line + row]
+        """What @line prints, without times, ids and progress. Of a list, only the twin's rows count."""
+        rows = [row for row in self.run(line, check=False).splitlines() if "@" in line + row and "recoding" not in row]
         return [re.sub(r"^\s*\d+ |\w{64}|\d+-\d+-\d+.\d+:\d+:\d+|(running|blocked).*", "", row).split() for row in rows]
 
 

@@ -77,8 +77,14 @@ def test_the_checkpoint_of_an_export_may_expire_entries(make_server):
 def test_a_burst_loses_no_audit_entry(make_server):
     s = make_server()
     s.raw().request("PUT", "busy")
-    s.cli("audit", "level", "writes")
-    delete_batches(s, "busy", 8)
+    s.cli("audit", "level", "all")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        burst, raw = pool.submit(delete_batches, s, "busy", 8), s.raw()
+        while not burst.done():  # these replies are delayed too
+            for body in b"small", bytes(3 << 20):
+                assert raw.put("busy", "k", body).status == 200
+                assert raw.request("GET", "busy", "k").body == body
+    burst.result()
     state = ask(s.raw(), sign="")
     assert state["dropped"] == 0 and state["number"] > 8000
 
