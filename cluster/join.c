@@ -339,7 +339,8 @@ int cluster_propose(struct cluster *c, struct buf *command,
     command_add_actor(command, 0, by);
     rc = meta_propose_wait(c->meta, command, &p, err);
     buf_free(command);
-    if (rc != 0 && command_refusal_text(p.body) != NULL) {
+    /* The message of a limit already has its value. */
+    if (rc != 0 && rc != ERR_LIMIT && command_refusal_text(p.body) != NULL) {
         err_set(err, rc, "%s", command_refusal_text(p.body));
     }
     if (result != NULL) {

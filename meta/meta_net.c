@@ -218,7 +218,8 @@ static bool take_answers(struct meta_entry *e, const struct buf *head)
             memcpy(p->codes, codes, len);
         }
         if (p->status != 0) {
-            command_refusal(p->command, p->command_len, p->status, &p->err);
+            command_refusal_explain(p->command, p->command_len, p->status,
+                                    p->body, &p->err);
         }
     }
     if (r.left > 0) {

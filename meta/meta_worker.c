@@ -81,7 +81,8 @@ static int apply_one(struct meta *m, struct meta_entry *e, struct err *err)
         p->body = m->results[i].body;
         p->version = m->results[i].version;
         if (p->status != 0) {
-            command_refusal(p->command, p->command_len, p->status, &p->err);
+            command_refusal_explain(p->command, p->command_len, p->status,
+                                    p->body, &p->err);
         }
     }
     return 0;

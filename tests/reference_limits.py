@@ -48,6 +48,7 @@ ROWS = [
     ("versions of master keys", COMMAND, "META_MASTER_KEYS_MAX"),
     ("unfinished erasures", COMMAND, "META_ERASE_OPEN_MAX"),
     ("size of an erasure's reason", COMMAND, "META_ERASE_REASON_MAX"),
+    ("join tokens", TABLES + "registry/command_cluster.h", "META_TOKENS_MAX"),
     ("servers", TABLES + "registry/command_cluster.h", "META_SERVERS_MAX"),
     ("drives", TABLES + "registry/command_cluster.h", "META_DRIVES_MAX"),
     ("drives of a server", TABLES + "registry/command_cluster.h", "META_SERVER_DRIVES_MAX"),

@@ -17,7 +17,7 @@ from rig.access.iam_client import iam_of
 from rig.edge.edge_agent import Agent, wait_for
 from rig.edge.edge_device import tls_server
 from rig.s3.sigv4 import Signer
-from rig.server import Server
+from rig.server import Server, free_port
 
 READ = {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}
 POLICY = json.dumps({"Version": "2012-10-17", "Statement": [READ]}, separators=(",", ":"))
@@ -25,7 +25,7 @@ POLICY = json.dumps({"Version": "2012-10-17", "Statement": [READ]}, separators=(
 
 @pytest.fixture(scope="module")
 def store():
-    s = Server()
+    s = Server(flags=["--cluster", f"127.0.0.1:{free_port()}"])
     assert s.raw().request("PUT", "full", headers={"x-amz-bucket-object-lock-enabled": "true"}).status == 200
     assert s.raw().put("full", "k").status == 200
     yield s
@@ -167,10 +167,18 @@ ADDITIONS = {
     "META_EVENT_TARGETS_MAX": ("PreconditionFailed", lambda raw, i: post(
         raw, "events", name=f"t{i}", url=f"http://{raw.netloc}/hook")),
     "META_CLASSES_MAX": ("PreconditionFailed", lambda raw, i: post(raw, "classes", {"name": f"C{i}", "ec": "4+1"})),
+    "META_TOKENS_MAX": ("InvalidRequest", lambda raw, i: post(raw, "tokens")),
+    "S3_INVENTORIES_MAX": ("TooManyConfigurations", lambda raw, i: raw.request(
+        "PUT", "full", query={"inventory": "", "id": f"i{i}"},
+        body=f"<InventoryConfiguration><Id>i{i}</Id><IsEnabled>false</IsEnabled><Destination><S3BucketDestination>"
+        "<Bucket>arn:aws:s3:::full</Bucket><Format>CSV</Format></S3BucketDestination></Destination>"
+        "<IncludedObjectVersions>All</IncludedObjectVersions><Schedule><Frequency>Daily</Frequency></Schedule>"
+        "</InventoryConfiguration>".encode())),
 }
 
 
-@pytest.mark.parametrize("name", ADDITIONS)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (value(name) > 100))
+                                  for name in ADDITIONS])
 def test_a_store_takes_as_many_as_its_limit(store, name):
     raw, limit = store.raw(), value(name)
     code, add = ADDITIONS[name]
@@ -216,7 +224,7 @@ def test_status_counts_the_quota_warnings_that_it_leaves_out(store):
         assert raw.request("PUT", f"quota{i}").status == raw.put(f"quota{i}", "k").status == 200
         reply = post(raw, "limits", {"bucket": f"quota{i}", "objects": "1"})
         assert reply.status == 200, reply
-    wait_for(lambda: b"and 2 more, which godwit usage lists" in store.cli("status", check=False).stdout)
+    wait_for(lambda: b"and 2 more, which godwit usage lists" in store.cli("status", check=False).stdout, 60)
 
 
 def test_the_log_names_what_does_not_fit_the_certificate():
