@@ -11,6 +11,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 #include "client/s3_client.h"
 #include "store/documents/replica_name.h"
@@ -104,6 +105,15 @@ static const char *remark(const struct json_node *link)
                                          : trouble;
 }
 
+static const char *kind_of_row(const struct json_node *link)
+{
+    if (answer_u64(link, "failed") > 0 || remark(link)[0] != '\0') {
+        return "links that fail or rest";
+    }
+    return answer_u64(link, "owed") > 0 ? "links with a backlog"
+                                        : "other links";
+}
+
 static void print_links(const struct json_node *json)
 {
     static const struct column columns[] = {{"BUCKET", -24, "{bucket}"},
@@ -129,9 +139,12 @@ static void print_links(const struct json_node *json)
             snprintf(age, sizeof age, "%llus",
                      (now > oldest ? now - oldest : 0) / 1000);
         }
-        table_row(columns, link, STRINGS(age, check, remark(link)));
+        if (summary_shows(kind_of_row(link))) {
+            table_row(columns, link, STRINGS(age, check, remark(link)));
+        }
         free(check);
     }
+    summary_end();
 }
 
 /* ---- check ---- */
