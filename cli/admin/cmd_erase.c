@@ -425,6 +425,13 @@ static int await(const struct options *o, const char *text, struct err *err)
     return rc;
 }
 
+/* A site that does not answer may have devices. */
+static uint64_t count_awaited(const struct json_node *json)
+{
+    return answer_u64(json, "left.devices?") +
+           answer_u64(json, "left.unreachable_sites?");
+}
+
 /* Sets *@again to whether more of the subject may have arrived by the end. */
 static int await_devices(const struct options *o, uint64_t id, bool *again,
                          struct err *err)
@@ -434,10 +441,10 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
     int rc;
 
     while ((rc = ask_left(o, id, "devices", false, &a, err)) == 0 &&
-           answer_u64(a.root, "left.devices?") > 0) {
+           count_awaited(a.root) > 0) {
         uint64_t pause_ms = LOOK_MS + (clock_mono_ms() - began_ms) / 10;
-        if (answer_u64(a.root, "left.devices") != shown) {
-            shown = answer_u64(a.root, "left.devices");
+        if (count_awaited(a.root) != shown) {
+            shown = count_awaited(a.root);
             print_left(a.root, stderr);
         }
         clock_sleep_ms(pause_ms < DEVICES_LOOK_MAX_MS ? pause_ms
@@ -455,6 +462,8 @@ static int await_devices(const struct options *o, uint64_t id, bool *again,
             stderr);
     }
     *again = rc == 0 && (answer_u64(a.root, "left.later_versions") > 0 ||
+                         answer_bool(a.root, "left.in_transit?") ||
+                         answer_u64(a.root, "left.unreachable_sites?") > 0 ||
                          answer_bool(a.root, "left.scan_cut_short"));
     answer_free(&a);
     return rc;

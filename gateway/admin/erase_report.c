@@ -54,6 +54,8 @@ static void report_devices(const struct json_node *left, struct buf *lines)
                    "request, and deliver it if they are enrolled again\n",
                    count(left, "revoked_devices"));
     }
+    report_places(left, "devices_not_counted_at", "Devices were not counted at",
+                  lines);
 }
 
 static void report_versions(const char *lead, unsigned long long versions,

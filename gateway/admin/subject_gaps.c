@@ -5,11 +5,14 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/decimal.h"
 #include "base/err.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
+#include "client/s3_client.h"
 #include "fleet/edge_policy.h"
 #include "fleet/readings_name.h"
 #include "gateway/edge/device_terms.h"
@@ -17,13 +20,18 @@
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/replication/meta_link.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
+#include "store/documents/s3_replication.h"
 #include "store/erase/erase_walk.h"
+#include "store/keys/remote.h"
+#include "store/sites/site_state.h"
 #include "store/store.h"
 
 #define NAMES_MAX 10       /* of devices, for one line of a terminal */
 #define FOLDER_SAMPLE 1000 /* entries; a folder can have millions */
+#define ASK_MS 5000        /* for the answer of another site */
 #define SCAN_MS 20000      /* a client waits a minute for its answer */
 
 /* ---- versions ---- */
@@ -177,40 +185,198 @@ uint64_t subject_delivered_until(const char *settings, const char *report,
     return age_ms < seen_ms ? seen_ms - age_ms : 0;
 }
 
-static bool may_hold(const struct meta_device *d, const struct meta_erase *e)
+/* The devices that may hold data from before an erasure. */
+struct census {
+    struct store *store;
+    const char *bucket, *device; /* a NULL device stands for all */
+    uint64_t erased_ms;
+    struct json_writer *names; /* an open array, or NULL */
+    uint64_t enrolled, pending, revoked, named;
+    char *uncounted[2 * SITES_MAX]; /* URLs; two joins at once exceed a group */
+    size_t uncounted_count;
+    uint64_t unreachable;
+    bool in_transit;
+};
+
+static void add_name(struct census *c, const char *name)
 {
-    return d->state != META_DEVICE_NEW &&
-           (e->selector != META_ERASE_DEVICE ||
-            strcmp(d->name, e->value) == 0) &&
-           device_setting_is(d, "bucket", e->bucket) &&
-           subject_delivered_until(d->settings, d->report, d->seen_ms) <=
-               e->created_ms;
+    if (c->names != NULL && c->named++ < NAMES_MAX) {
+        json_write_text(c->names, NULL, name);
+    }
+}
+
+static int count_own(struct census *c, struct err *err)
+{
+    struct device_walk walk = device_walk(c->store->meta, err);
+    const struct meta_device *d;
+
+    while ((d = device_walk_next(&walk)) != NULL) {
+        if (d->state == META_DEVICE_NEW ||
+            (c->device != NULL && strcmp(d->name, c->device) != 0) ||
+            !device_setting_is(d, "bucket", c->bucket)) {
+            continue;
+        }
+        c->enrolled++;
+        if (subject_delivered_until(d->settings, d->report, d->seen_ms) >
+            c->erased_ms) {
+            continue;
+        }
+        if (d->state == META_DEVICE_REVOKED) {
+            c->revoked++;
+        } else {
+            c->pending++;
+            add_name(c, d->name);
+        }
+    }
+    return device_walk_close(&walk);
+}
+
+static void add_uncounted(struct census *c, const struct meta_remote *site)
+{
+    if (c->uncounted_count < sizeof c->uncounted / sizeof c->uncounted[0]) {
+        c->uncounted[c->uncounted_count++] = mem_strdup(site->url);
+    }
+}
+
+static void add_answer(struct census *c, const struct meta_remote *site,
+                       const struct json_node *answer)
+{
+    c->pending += json_u64_or(answer, "devices", 0);
+    c->revoked += json_u64_or(answer, "revoked_devices", 0);
+    c->in_transit = c->in_transit || json_is_true(answer, "in_transit");
+    JSON_EACH (name, answer, "device_names") {
+        char *text = mem_printf("%s at %s", name->text, site->url);
+        add_name(c, text);
+        free(text);
+    }
+}
+
+/* The site is told the erasure's age, because its clock may differ. */
+static void count_site(struct census *c, const struct meta_remote *site)
+{
+    uint64_t now_ms = store_date_ms(c->store);
+    uint64_t age_ms = now_ms > c->erased_ms ? now_ms - c->erased_ms : 0;
+    const char *pairs[] = {"bucket",
+                           c->bucket,
+                           "age",
+                           DECIMAL(age_ms),
+                           c->device != NULL ? "device" : NULL,
+                           c->device,
+                           NULL};
+    struct s3_client *client = NULL;
+    struct json_tree *answer;
+    struct err err = {{0}};
+    struct buf text = {0};
+    int rc = remote_client(c->store, site, ASK_MS, &client, &err);
+
+    if (rc == 0) {
+        rc =
+            s3_client_ask(client, "GET", "/-/site/devices", pairs, &text, &err);
+    }
+    answer = json_tree_of(rc == 0 ? (const char *)text.data : "");
+    if (json_at(json_tree_root(answer), "devices") != NULL) {
+        add_answer(c, site, json_tree_root(answer));
+    } else {
+        add_uncounted(c, site);
+        /* Release 0.5.0 does not know the request. */
+        c->unreachable += rc != ERR_NOT_FOUND && rc != ERR_UNSUPPORTED;
+    }
+    json_tree_free(answer);
+    buf_free(&text);
+    s3_client_free(client);
+}
+
+/* The other side of a two-way link may have devices too, but the link's key has
+ * no right to ask for them. */
+static int count_other_sites(struct census *c, struct err *err)
+{
+    struct meta_bucket bucket = {0};
+    const struct meta_config *link = &bucket.config[META_CONFIG_REPLICATION];
+    struct meta_remote *remotes = NULL;
+    struct s3_replication rules;
+    size_t count = 0;
+    int rc = meta_bucket_get(c->store->meta, c->bucket, &bucket, err);
+    bool two_way = s3_replication_read(link->value, link->len, &rules) &&
+                   rules.options.both;
+
+    if (rc == 0 || rc == ERR_NO_BUCKET) {
+        rc = meta_remotes(c->store->meta, &remotes, &count, err);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (site_owns_remote(&remotes[i])) {
+            count_site(c, &remotes[i]);
+        } else if (two_way && strcmp(remotes[i].name, rules.remote) == 0) {
+            add_uncounted(c, &remotes[i]);
+        }
+    }
+    meta_remotes_free(remotes, count);
+    s3_replication_free(&rules);
+    meta_bucket_free(&bucket);
+    return rc;
+}
+
+/* Writes and frees @c. */
+static void end_census(struct census *c, struct json_writer *w)
+{
+    if (c->names != NULL) {
+        json_write_end(w);
+    }
+    json_write_u64(w, "devices", c->pending);
+    json_write_u64(w, "revoked_devices", c->revoked);
+    if (c->in_transit) {
+        json_write_bool(w, "in_transit", true);
+    }
+    if (c->uncounted_count == 0) {
+        return;
+    }
+    json_write_u64(w, "unreachable_sites", c->unreachable);
+    json_write_array(w, "devices_not_counted_at");
+    for (size_t i = 0; i < c->uncounted_count; i++) {
+        json_write_text(w, NULL, c->uncounted[i]);
+        free(c->uncounted[i]);
+    }
+    json_write_end(w);
 }
 
 int subject_put_devices(struct store *store, const struct meta_erase *e,
                         bool named, struct json_writer *w, struct err *err)
 {
-    struct device_walk walk = device_walk(store->meta, err);
-    const struct meta_device *d;
-    uint64_t pending = 0, revoked = 0;
+    struct census c = {
+        .store = store,
+        .bucket = e->bucket,
+        .device = e->selector == META_ERASE_DEVICE ? e->value : NULL,
+        .erased_ms = e->created_ms,
+        .names = named ? w : NULL};
+    int rc;
 
     if (named) {
         json_write_array(w, "device_names");
     }
-    while ((d = device_walk_next(&walk)) != NULL) {
-        bool holds = may_hold(d, e);
-        if (d->state == META_DEVICE_REVOKED) {
-            revoked += holds;
-        } else if (holds && pending++ < NAMES_MAX && named) {
-            json_write_text(w, NULL, d->name);
-        }
+    rc = count_own(&c, err);
+    if (rc == 0) {
+        rc = count_other_sites(&c, err);
     }
-    if (named) {
-        json_write_end(w);
+    end_census(&c, w);
+    return rc;
+}
+
+/* Data is looked for in the order of its way: on a device, in the backlog, and
+ * then at the site that asks. */
+int subject_answer_site(struct store *store, const char *bucket,
+                        const char *device, uint64_t erased_ms,
+                        struct json_writer *w, struct err *err)
+{
+    struct census c = {store, bucket, device, erased_ms, .names = w};
+    int rc;
+
+    json_write_array(w, "device_names");
+    rc = count_own(&c, err);
+    if (rc == 0 && c.enrolled > 0) {
+        rc = meta_owes_versions(store->meta, bucket, INT64_MAX, 0,
+                                &c.in_transit, err);
     }
-    json_write_u64(w, "devices", pending);
-    json_write_u64(w, "revoked_devices", revoked);
-    return device_walk_close(&walk);
+    end_census(&c, w);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
 /* ---- the lines of erased keys ---- */

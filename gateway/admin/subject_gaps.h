@@ -34,6 +34,11 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
                         bool named, struct json_writer *w, struct err *err);
 int subject_put_versions(struct store *store, const struct meta_erase *e,
                          bool named, struct json_writer *w, struct err *err);
+/* Counts this site's devices for an erasure at another site. @device is NULL
+ * unless the erasure is about that one. */
+int subject_answer_site(struct store *store, const char *bucket,
+                        const char *device, uint64_t erased_ms,
+                        struct json_writer *w, struct err *err);
 /* Writes the member "gathered_lines_may_remain" if @e, which is about
  * neither, erases keys whose content an agent may also have gathered. */
 int subject_put_lines(struct store *store, const struct meta_erase *e,
