@@ -1314,6 +1314,7 @@ paths:
                 properties:
                   cluster: {type: string}
                   digest: {type: integer, description: "Equal at sites that know the same changes"}
+                  shares_rules: {type: boolean}
                   can_block_sse_c: {type: boolean, description: "False while a server of this site is too old to enforce BlockedEncryptionTypes"}
                   owed: {type: integer, description: "Changes that this cluster has yet to send or apply"}
                   unchecked: {type: integer, description: "Buckets whose link to the other sites is yet to be made or checked"}
@@ -1335,6 +1336,7 @@ paths:
       tags: [buckets]
       summary: Join the site group of another cluster, or change this site's address; only root may
       parameters:
+        - {name: share-rules, in: query, description: "The sites also share their buckets' rules", schema: {type: boolean}}
         - {name: report, in: query, description: "Without it, the answer has no members", schema: {type: boolean}}
         - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, default: 15000}}
       requestBody:
@@ -1383,12 +1385,54 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
+  /-/site/rules:
+    get:
+      operationId: AdminSiteRules
+      tags: [buckets]
+      summary: "Between sites: the buckets and their rules"
+      responses:
+        "200":
+          description: "docs/internals/WIRE.md"
+          content:
+            application/octet-stream: {}
+        "412": {$ref: "#/components/responses/Error"}
+    post:
+      operationId: AdminSiteShareRules
+      tags: [buckets]
+      summary: Have all sites share their buckets' rules; only root may
+      responses:
+        "200": {$ref: "#/components/responses/Done"}
+        "412": {$ref: "#/components/responses/Error"}
+  /-/site/devices:
+    get:
+      operationId: AdminSiteDevices
+      tags: [buckets]
+      summary: "Between sites: the devices that may hold data from before an erasure"
+      parameters:
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: device, in: query, schema: {type: string}}
+        - {name: age, in: query, description: "Of the erasure, in milliseconds", schema: {type: integer, minimum: 0}}
+      responses:
+        "200":
+          description: "As in the member left of an erasure"
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [devices, revoked_devices, device_names]
+                properties:
+                  devices: {type: integer}
+                  revoked_devices: {type: integer}
+                  device_names: {type: array, maxItems: 10, items: {type: string}}
+                  in_transit: {type: boolean}
+        "400": {$ref: "#/components/responses/Error"}
   /-/site/items:
     get:
       operationId: AdminSiteOffer
       tags: [buckets]
       summary: "Between sites: everything that the group shares, with secret keys"
       parameters:
+        - {name: rules, in: query, description: "The joining cluster can share rules", schema: {type: boolean}}
         - {name: stored, in: query, description: "For a site of the group that catches up, and not for a join", schema: {type: boolean}}
       responses:
         "200":
@@ -1608,6 +1652,9 @@ paths:
                       devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request"}
                       revoked_devices: {type: integer, description: "The same for revoked devices"}
                       device_names: {type: array, maxItems: 10, items: {type: string}}
+                      devices_not_counted_at: {type: array, items: {type: string}, description: "The URLs of sites and two-way links whose devices are missing from these counts"}
+                      unreachable_sites: {type: integer, description: "How many of those may yet answer"}
+                      in_transit: {type: boolean, description: "Another site has such devices, and has yet to send versions of the bucket"}
                       later_versions: {type: integer, description: "Versions of the subject that arrived after the request"}
                       unsorted_versions: {type: integer, description: "Objects of gathered readings that are not sorted by the field"}
                       unsorted_key: {type: string, description: "The first of them"}

@@ -13,6 +13,7 @@
 #include "cli/remotes/remote_ca.h"
 #include "cli/remotes/remote_secret.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_rules.h"
 
 /* A site that returns goes through all versions of the buckets with erasures.
  */
@@ -26,6 +27,7 @@ struct options {
     char *own_url;
     char *remote_ca;
     char *own_ca;
+    bool share_rules;
     bool force;
 };
 
@@ -49,6 +51,9 @@ static const struct config_row table[] = {
              "join: the CA certificates (PEM) that the other sites trust for "
              "--own-url. Default: the CA of --tls auto if it fits, or else the "
              "system's."),
+    CLI_FLAG("share-rules", share_rules,
+             "join: form a group whose sites also share the rules of their "
+             "buckets (godwit policy)."),
     CLI_FLAG("force", force,
              "leave: proceed even if a site is behind or unreachable."),
     CLI_ROW_JSON(struct options),
@@ -101,6 +106,29 @@ static void print_rotating(const struct json_node *json)
         "godwit site ls shows all sites as synced.");
 }
 
+static void print_sharing(const struct json_node *json)
+{
+    (void)json;
+    puts(
+        "The sites now share their buckets' rules. They are in force "
+        "everywhere when godwit site ls shows all sites as synced.");
+}
+
+/* An earlier release would ignore the option, and join without it. */
+static int check_can_share(const struct options *o, struct err *err)
+{
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "GET", SITE_PATH, STRINGS("alone", "true"), &a,
+                     err);
+
+    if (rc == 0 && json_at(a.root, "shares_rules") == NULL) {
+        rc = err_set(err, ERR_UNSUPPORTED,
+                     "--share-rules: upgrade the server first");
+    }
+    answer_free(&a);
+    return rc;
+}
+
 static int join(const struct options *o, const char *url, struct err *err)
 {
     struct cli_options patient = o->common;
@@ -115,6 +143,10 @@ static int join(const struct options *o, const char *url, struct err *err)
     if (patient.answer_timeout_ms == 0) {
         patient.answer_timeout_ms = JOIN_TIMEOUT_MS;
     }
+    rc = o->share_rules ? check_can_share(o, err) : 0;
+    if (rc != 0) {
+        return rc;
+    }
     endpoint = cli_admin_endpoint(&o->common);
     w = json_write_start(&body);
     rc = remote_ca_put(&w, "ca", "--remote-ca", o->remote_ca, err);
@@ -126,10 +158,12 @@ static int join(const struct options *o, const char *url, struct err *err)
                         o->access_key, "secret", (const char *)secret.data,
                         "own_url", o->own_url != NULL ? o->own_url : endpoint));
         json_write_finish(&w);
-        rc = cli_show_post(&patient, SITE_PATH,
-                           STRINGS("report", "true", "erasures_timeout_ms",
-                                   DECIMAL(patient.answer_timeout_ms / 2)),
-                           &body, print_joined, err);
+        rc = cli_show_post(
+            &patient, SITE_PATH,
+            STRINGS("report", "true", "share-rules",
+                    o->share_rules ? "true" : NULL, "erasures_timeout_ms",
+                    DECIMAL(patient.answer_timeout_ms / 2)),
+            &body, print_joined, err);
     }
     buf_wipe(&secret);
     buf_wipe(&body);
@@ -151,20 +185,24 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return cli_show(&o->common, "POST", SITE_ROTATE_PATH, NULL,
                         print_rotating, err);
     }
+    if (rest == 1 && strcmp(argv[1], "share-rules") == 0) {
+        return cli_show(&o->common, "POST", SITE_RULES_PATH, NULL,
+                        print_sharing, err);
+    }
     if (strcmp(argv[1], "leave") == 0) {
         return cli_show(&o->common, "DELETE", SITE_PATH,
                         STRINGS("id", rest == 2 ? argv[2] : NULL, "force",
                                 o->force ? "true" : NULL),
                         NULL, err);
     }
-    return err_set(
-        err, ERR_BAD_INPUT,
-        "expected ls, join URL --access-key KEY, rotate, or leave [SITE]");
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, join URL --access-key KEY, share-rules, "
+                   "rotate, or leave [SITE]");
 }
 
 const struct cli_command cli_site = {
     "site",
-    "ls | join URL --access-key KEY | rotate | leave [SITE]",
+    "ls | join URL --access-key KEY | share-rules | rotate | leave [SITE]",
     "keep users, buckets and objects in sync across several clusters",
     "A site group consists of up to three clusters, called sites. They share "
     "their buckets, objects, bucket settings, users, groups, policies and "
@@ -174,6 +212,8 @@ const struct cli_command cli_site = {
     "buckets. If a bucket has different owners in the two clusters, join fails "
     "and changes nothing. Repeat it with another --own-url to change this "
     "site's address.\n\n"
+    "share-rules makes an existing group share its buckets' rules, for good. "
+    "It fails if a bucket has different policies at two sites.\n\n"
     "rotate replaces the secret keys with which the sites sign their requests "
     "to each other.\n\n"
     "ls shows each site, how many changes it has yet to send or apply, and one "

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cluster/ca_cert.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/subject_gaps.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
@@ -15,6 +16,7 @@
 #include "store/keys/remote.h"
 #include "store/sites/site_erasures.h"
 #include "store/sites/site_group.h"
+#include "store/sites/site_rules.h"
 #include "store/store.h"
 
 /* Most clients wait a minute for an answer. */
@@ -85,7 +87,10 @@ int admin_site_join(struct request *r, struct err *err)
     static const size_t max[] = {META_REMOTE_URL_MAX, META_REMOTE_REGION_MAX,
                                  META_ACCESS_KEY_MAX, META_SECRET_KEY_MAX,
                                  META_REMOTE_URL_MAX};
-    struct site_join j = {.ca = "", .own_ca = ""};
+    struct site_join j = {
+        .ca = "",
+        .own_ca = "",
+        .shares_rules = admin_param_is_true(r, "share-rules")};
     const struct admin_member members[] = {{"url", &j.url},
                                            {"region", &j.region},
                                            {"access_key", &j.access_key},
@@ -129,9 +134,10 @@ int admin_site_rotate(struct request *r, struct err *err)
 int admin_site_offer(struct request *r, struct err *err)
 {
     struct buf *items = &r->reply_body;
-    int rc = admin_param_is_true(r, "stored")
-                 ? site_offer_stored(r->store, items, err)
-                 : site_offer(r->store, items, err);
+    int rc =
+        admin_param_is_true(r, "stored")
+            ? site_offer_stored(r->store, items, err)
+            : site_offer(r->store, admin_param_is_true(r, "rules"), items, err);
 
     if (rc != 0) {
         buf_wipe(items);
@@ -168,4 +174,35 @@ int admin_site_invite(struct request *r, struct err *err)
     }
     return after_change(
         r, site_invite(r->store, r->document.data, r->document.len, err), err);
+}
+
+int admin_site_share_rules(struct request *r, struct err *err)
+{
+    return after_change(r, site_rules_share(r->store, err), err);
+}
+
+int admin_site_rules(struct request *r, struct err *err)
+{
+    int rc = site_rules_offer(r->store, &r->reply_body, err);
+
+    if (rc != 0) {
+        return show_error(r, rc, err);
+    }
+    return admin_reply_raw(r, "application/octet-stream");
+}
+
+int admin_site_devices(struct request *r, struct err *err)
+{
+    const char *bucket = request_param(r, "bucket");
+    uint64_t age_ms = 0;
+
+    if (bucket == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "bucket: is required");
+    }
+    if (!request_param_u64(r, "age", 0, 0, INT64_MAX, &age_ms)) {
+        return ADMIN_REPLIED;
+    }
+    return subject_answer_site(r->store, bucket, request_param(r, "device"),
+                               r->time_ms > age_ms ? r->time_ms - age_ms : 0,
+                               r->json, err);
 }

@@ -16,6 +16,7 @@
 #include "store/identity/user_names.h"
 #include "store/links/link_backlog.h"
 #include "store/moves/move.h"
+#include "store/sites/site_rules.h"
 #include "store/sites/site_state.h"
 
 /* ---- what the documents show ---- */
@@ -193,6 +194,19 @@ static void check_opener(struct request *r, const char *name, struct buf *lines)
 }
 
 /* Warns of what the policy @new means for the store, however it is applied. */
+static void check_sites(struct request *r)
+{
+    struct buf urls = {0};
+
+    if (site_rules_unbound(r->store, &urls, NULL) == 0 && urls.len > 0) {
+        notices_add(r,
+                    "these rules bind only this site, and not %s; run godwit "
+                    "site share-rules to change that",
+                    (const char *)urls.data);
+    }
+    buf_free(&urls);
+}
+
 static void check_store(struct request *r, const struct meta_bucket *bucket,
                         const struct store_policy *new)
 {
@@ -204,6 +218,9 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
     }
     if (locks && bucket->config[META_CONFIG_REPLICATION].value != NULL) {
         policy_notices_link(r, bucket->name);
+    }
+    if (new != NULL) {
+        check_sites(r);
     }
 }
 

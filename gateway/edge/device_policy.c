@@ -24,6 +24,7 @@
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/history/meta_timeline.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
 
@@ -477,6 +478,35 @@ int device_policy_renew(struct request *r, const char *device,
     return rc;
 }
 
+/* Rules that come from another site change no device's policy by themselves. */
+static bool has_stale_redaction(struct request *r,
+                                const struct json_node *settings)
+{
+    struct meta_bucket bucket = {.owner = NULL};
+    struct store_policy *policy;
+    struct json_tree *document;
+    char *redaction;
+    bool stale;
+
+    if (meta_bucket_local(r->store->meta, json_text_or(settings, "bucket", ""),
+                          &bucket, NULL) != 0 ||
+        bucket.config[META_CONFIG_REPLICATION].len == 0) {
+        meta_bucket_free(&bucket);
+        return false;
+    }
+    policy = policy_of_bucket(&bucket);
+    document = json_tree_of(json_text_or(settings, "policy.document", ""));
+    redaction = copy_value(document, "redact", "");
+    stale = strcmp(redaction, policy != NULL && policy->redact != NULL
+                                  ? policy->redact
+                                  : "") != 0;
+    free(redaction);
+    json_tree_free(document);
+    store_policy_free(policy);
+    meta_bucket_free(&bucket);
+    return stale;
+}
+
 int device_policy_insist(struct request *r, const struct meta_device *d,
                          const struct json_node *report, struct err *err)
 {
@@ -484,7 +514,8 @@ int device_policy_insist(struct request *r, const struct meta_device *d,
     struct json_tree *before = json_tree_of(d->report);
     const struct device_change change = {.report = report};
     bool must = must_insist(r, json_at(json_tree_root(settings), "policy"),
-                            json_tree_root(before), report);
+                            json_tree_root(before), report) ||
+                has_stale_redaction(r, json_tree_root(settings));
     uint64_t version;
 
     json_tree_free(settings);

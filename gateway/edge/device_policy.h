@@ -55,7 +55,8 @@ int device_policy_renew(struct request *r, const char *device,
 /* Call before @report replaces the one in @d. If the device was waiting for its
  * policy, but turns out to have another that it will not give up for it, this
  * signs the policy with a higher version. A policy from before a restore is
- * left alone, because the device's may be the later one. */
+ * left alone, because the device's may be the later one. It also renews a
+ * policy that lacks what its bucket now redacts. */
 int device_policy_insist(struct request *r, const struct meta_device *d,
                          const struct json_node *report, struct err *err);
 

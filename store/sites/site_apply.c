@@ -16,11 +16,15 @@
 #include "store/expiry/lifecycle.h"
 #include "store/identity/access.h"
 #include "store/identity/iam_merge.h"
+#include "store/identity/iam_record.h"
 #include "store/keys/remote.h"
+#include "store/sites/site_ledger.h"
+#include "store/sites/site_renames.h"
+#include "store/sites/site_rules.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
-#include "store/tasks/grantees.h"
+#include "store/tasks/name_mentions.h"
 
 #define BATCH_BYTES                                           \
     (512 << 10) /* of items in one command, and one more item \
@@ -31,6 +35,7 @@
 struct change {
     struct store *store;
     const struct site_state *state;
+    const struct site_item *item;
     struct site_fields name;
     struct buf value;  /* with its '+' */
     const void *bytes; /* without it */
@@ -96,6 +101,76 @@ int site_store(struct store *store, const struct site_items *items,
 
 /* ---- users, groups and keys ---- */
 
+static int propose_mention(const struct mention_editor *e, struct buf *command,
+                           struct err *err)
+{
+    return site_propose(e->store, command, err);
+}
+
+static struct mentioned read_mentioned(const struct site_item *user,
+                                       struct iam_record *record)
+{
+    if (strchr(site_subject(user), '/') != NULL) {
+        struct buf json = {0};
+        const char *text = site_record_import(user, &json);
+        iam_record_read(text, strlen(text), record, NULL);
+        buf_free(&json);
+    }
+    return (struct mentioned){site_subject(user), record->path};
+}
+
+/* The present @user is about to lose its name, so its grants follow it or end.
+ * If a namesake arrives, the shared documents may already mean that one. */
+static int follow_mentions(struct change *c, const struct site_item *user)
+{
+    const struct site_state *s = c->state;
+    const struct site_item *successor =
+        site_successor(user, &s->present, &s->stored);
+    const struct mention_editor editor = {
+        .store = c->store,
+        .time_ms = c->now_ms,
+        .skips_policies = c->wanted,
+        .skips_rules = c->wanted && site_rules_are_shared(&s->stored),
+        .propose = propose_mention};
+    struct iam_record before = {.path = "/"}, after = {.path = "/"};
+    struct mentioned from, to = {.row = NULL};
+    int rc;
+
+    if (user == NULL || strstr(user->name, "/" IAM_POLICY) != NULL) {
+        return 0;
+    }
+    from = read_mentioned(user, &before);
+    if (successor != NULL) {
+        /* Users that swap their names must not get each other's grants. */
+        const struct site_item *holder =
+            site_find(&s->present, successor->name);
+        if (!c->wanted || holder == NULL || site_same_id(holder, user)) {
+            to = read_mentioned(successor, &after);
+        }
+    }
+    rc = name_mentions_follow(&editor, &from, to.row != NULL ? &to : NULL,
+                              c->err);
+    iam_record_free(&before);
+    iam_record_free(&after);
+    return rc;
+}
+
+/* An account that is created again has a later epoch. */
+static int end_earlier_account(struct change *c, uint64_t epoch)
+{
+    const char *text = strchr(site_text(c->present), '\n');
+    uint64_t present_epoch = 0;
+
+    if (text != NULL) {
+        text_u64(text + 1, &present_epoch);
+    }
+    if (epoch <= present_epoch) {
+        return 0;
+    }
+    return follow_mentions(
+        c, site_find_note(&c->state->present, SITE_USER, c->name.at[0]));
+}
+
 /* The record of a name is never removed. */
 static int apply_account(struct change *c)
 {
@@ -103,6 +178,7 @@ static int apply_account(struct change *c)
     struct site_fields value;
     uint64_t kind = 0;
     bool valid;
+    int rc;
 
     site_split_value(&c->value, 2, &value);
     valid = text_u64(value.at[0], &kind) && kind < META_ACCOUNT_KINDS &&
@@ -112,6 +188,10 @@ static int apply_account(struct change *c)
         return err_set(c->err, ERR_UNSUPPORTED,
                        "another site sent a kind of account that this version "
                        "of Godwit does not support");
+    }
+    rc = end_earlier_account(c, account.epoch);
+    if (rc != 0) {
+        return rc;
     }
     account.kind = (enum meta_account_kind)kind;
     COMMAND(&c->command, ACCOUNT_TERMS, .name = bytes_of(c->name.at[0]),
@@ -146,14 +226,17 @@ static int put_principal(struct change *c, enum command_type type)
 
 static int apply_user(struct change *c)
 {
-    int rc;
+    const struct site_state *s = c->state;
 
+    if (!c->wanted ||
+        site_ledger_revocation(c->present, &s->present, &s->stored) != NULL) {
+        int rc = follow_mentions(c, c->present);
+        if (rc != 0) {
+            return rc;
+        }
+    }
     if (c->wanted) {
         return put_principal(c, COMMAND_USER_PUT);
-    }
-    rc = grantees_follow(c->store, c->name.at[0], NULL, c->err);
-    if (rc != 0) {
-        return rc;
     }
     COMMAND(&c->command, USER_REMOVE, .name = bytes_of(c->name.at[0]));
     return run(c);
@@ -341,23 +424,29 @@ static int apply_bucket(struct change *c)
 }
 
 /* A bucket keeps its policy and its other settings until it is really gone. */
-static int judge_setting(struct change *c, uint64_t *kind)
+static int check_bucket_stays(struct change *c)
 {
     char *name = mem_printf("bucket\n%s\n%s", c->name.at[0], c->name.at[1]);
     const struct site_item *bucket = site_find(&c->state->stored, name);
 
     free(name);
+    if (bucket != NULL && !site_exists(bucket)) {
+        return err_set(
+            c->err, ERR_BUSY,
+            "the bucket that this setting belongs to is about to be deleted");
+    }
+    return 0;
+}
+
+static int judge_setting(struct change *c, uint64_t *kind)
+{
     if (!text_u64(c->name.at[2], kind) || !site_shares_setting(*kind) ||
         c->len > META_CONFIG_MAX) {
         return err_set(c->err, ERR_UNSUPPORTED,
                        "another site sent a kind of setting that this version "
                        "of Godwit does not support");
     }
-    return bucket != NULL && bucket->value.len == 0
-               ? err_set(c->err, ERR_BUSY,
-                         "the bucket that this setting belongs to is about to "
-                         "be deleted")
-               : 0;
+    return check_bucket_stays(c);
 }
 
 static int apply_setting(struct change *c)
@@ -385,6 +474,21 @@ static int apply_setting(struct change *c)
     return rc;
 }
 
+static int apply_rules(struct change *c)
+{
+    struct meta_bucket bucket = {0};
+    int rc = check_bucket_stays(c);
+
+    if (rc == 0) {
+        rc = read_bucket(c, &bucket);
+    }
+    if (rc == 0) {
+        rc = site_rules_apply(c->store, c->state, bucket.name, c->item, c->err);
+    }
+    meta_bucket_free(&bucket);
+    return rc;
+}
+
 int site_apply(struct store *store, const struct site_state *s,
                const struct site_item *item, struct err *err)
 {
@@ -392,9 +496,10 @@ int site_apply(struct store *store, const struct site_state *s,
         [SITE_ACCOUNT] = apply_account, [SITE_USER] = apply_user,
         [SITE_GROUP] = apply_group,     [SITE_MEMBER] = apply_member,
         [SITE_KEY] = apply_key,         [SITE_BUCKET] = apply_bucket,
-        [SITE_SETTING] = apply_setting};
+        [SITE_SETTING] = apply_setting, [SITE_RULES] = apply_rules};
     struct change c = {.store = store,
                        .state = s,
+                       .item = item,
                        .bytes = "",
                        .wanted = item->value.len > 0,
                        .present = site_find(&s->present, item->name),

@@ -51,6 +51,7 @@ struct site_join {
     /* Nobody has said that @own_ca is right. A proxy or a second certificate
      * may answer at @own_url, so the system's CAs are tried too. */
     bool own_ca_guessed;
+    bool shares_rules; /* site_rules.h */
     /* How long a cluster that returns may look for what the group has erased.
      */
     uint64_t erasures_timeout_ms;
@@ -64,8 +65,10 @@ int site_join(struct store *store, const struct site_join *j,
 /* Appends this cluster's users, buckets and other shared items (site_state.h)
  * in encoded form. A cluster that wants to join checks these items for
  * conflicts with its own items. Fails if this cluster cannot accept another
- * site, for example because the group is full. */
-int site_offer(struct store *store, struct buf *out, struct err *err);
+ * site, for example because the group is full, or shares rules while the
+ * cluster does not say that it @knows_rules. */
+int site_offer(struct store *store, bool knows_rules, struct buf *out,
+               struct err *err);
 /* Appends the stored items in encoded form, for site_catch_up at another
  * site. */
 int site_offer_stored(struct store *store, struct buf *out, struct err *err);

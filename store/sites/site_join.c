@@ -23,7 +23,9 @@
 #include "store/sites/site_erasures.h"
 #include "store/sites/site_group.h"
 #include "store/sites/site_ledger.h"
+#include "store/sites/site_renames.h"
 #include "store/sites/site_rotation.h"
+#include "store/sites/site_rules.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
@@ -142,7 +144,8 @@ static int read_fit(struct store *store, struct site_state *s, struct err *err)
 
 /* ---- the site that is joined ---- */
 
-int site_offer(struct store *store, struct buf *out, struct err *err)
+int site_offer(struct store *store, bool knows_rules, struct buf *out,
+               struct err *err)
 {
     struct site_items record = {.count = 0}, wanted = {.count = 0};
     struct site_state s = {.own = NULL};
@@ -151,6 +154,10 @@ int site_offer(struct store *store, struct buf *out, struct err *err)
     if (rc == 0 && s.members >= SITES_MAX) {
         rc = err_set(err, ERR_PRECONDITION, "the group has %d sites already",
                      SITES_MAX);
+    }
+    if (rc == 0 && !knows_rules && site_rules_are_shared(&s.stored)) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the group shares rules; upgrade the joining cluster");
     }
     site_compare(&s, store_date_ms(store), &record, &wanted);
     site_sort(&record);
@@ -296,7 +303,8 @@ struct joining {
     char *cluster; /* the other one's id */
     struct site_state here;
     struct site_items there;
-    struct site_items first; /* to be stored; plan ends it with this site */
+    struct site_items first;   /* to be stored; plan ends it with this site */
+    struct site_items renamed; /* site_renames_join has dealt with them */
     /* The two have been in one group, so equal names mean the same user. */
     bool returns;
     struct json_writer *answer;
@@ -321,7 +329,8 @@ static int fetch(struct joining *j, struct err *err)
     if (rc == 0) {
         rc = s3_client_ask(
             j->client, "GET", SITE_ITEMS_PATH,
-            j->here.own != NULL ? STRINGS("stored", "true") : NULL, &body, err);
+            STRINGS(j->here.own != NULL ? "stored" : "rules", "true"), &body,
+            err);
     }
     if (rc == 0) {
         rc = site_decode(body.data, body.len, &j->there, err);
@@ -413,8 +422,12 @@ static int announce_removal(struct joining *j, const struct site_item *item,
                             const struct site_items *side, struct err *err)
 {
     bool is_user = site_kind_of(item->name) == SITE_USER;
-    char *text = describe(item);
+    char *text;
 
+    if (site_find(&j->renamed, item->name) != NULL) {
+        return 0;
+    }
+    text = describe(item);
     json_write_text(j->answer, NULL, text);
     free(text);
     for (size_t i = 0; is_user && i < side->count; i++) {
@@ -486,6 +499,9 @@ static int merge_ledgers(struct joining *j, struct err *err)
     site_own_cluster(j->store, own);
     j->returns = j->here.has_ledger && (site_ledger_knows(&j->there, own) ||
                                         site_ledger_knows(here, j->cluster));
+    if (j->returns) {
+        site_renames_join(here, &j->there, &j->first, &j->renamed);
+    }
     json_write_array(j->answer, "revoked");
     for (size_t i = 0; i < here->count && rc == 0; i++) {
         const struct site_item *fact =
@@ -551,7 +567,9 @@ static void take_item(struct joining *j, const struct site_item *item)
         site_kind_of(item->name) == SITE_ROTATION) {
         site_copy(item, &j->first);
     }
-    if (own == NULL || site_digest(own) == site_digest(item)) {
+    if (own == NULL || site_digest(own) == site_digest(item) ||
+        (site_kind_of(item->name) == SITE_KEY &&
+         site_find(&j->renamed, item->name) != NULL)) {
         return;
     }
     change = site_ledger_later_change(own, here, here, &j->there);
@@ -593,6 +611,11 @@ static int plan(struct joining *j, struct err *err)
     size_t members = 0;
     int rc = merge_ledgers(j, err);
 
+    if (rc == 0 &&
+        (j->asked.shares_rules || site_rules_are_shared(&j->there))) {
+        rc = site_rules_join(j->store, &j->here, j->client, &j->there,
+                             &j->first, err);
+    }
     site_own_cluster(j->store, own);
     for (size_t i = 0; i < j->there.count && rc == 0; i++) {
         const struct site_item *item = &j->there.list[i];
@@ -818,11 +841,16 @@ int site_join(struct store *store, const struct site_join *asked,
     if (rc == 0) {
         rc = j.here.own != NULL ? repeat_join(&j, err) : join_group(&j, err);
     }
+    if (rc == 0 && j.here.own != NULL && asked->shares_rules &&
+        !site_rules_are_shared(&j.here.stored)) {
+        rc = site_rules_share(store, err);
+    }
     s3_client_free(j.client);
     free(j.cluster);
     site_state_free(&j.here);
     site_items_free(&j.there);
     site_items_free(&j.first);
+    site_items_free(&j.renamed);
     return rc;
 }
 

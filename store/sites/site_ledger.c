@@ -10,7 +10,15 @@ const struct site_item *site_ledger_revocation(const struct site_item *thing,
         revocation_name_in(REVOCATION_OF_THING, thing, own);
     const struct site_item *fact = revocation_later(
         site_find(own, name.text), site_find(other, name.text));
+    const struct revocation_name id =
+        revocation_name_in(REVOCATION_OF_ID, thing, own);
+    const struct site_item *by_id =
+        revocation_later(site_find(own, id.text), site_find(other, id.text));
 
+    /* It may have been removed under another name. */
+    if (revocation_revokes(by_id)) {
+        fact = revocation_later(fact, by_id);
+    }
     return revocation_revokes(fact) ? fact : NULL;
 }
 

@@ -124,6 +124,9 @@ static void translate(const struct root *root, const char *name, bool out,
                                     {root->account, ACCOUNT}};
     uint64_t setting = setting_of(name);
 
+    if (site_kind_of(name) == SITE_RULES) {
+        return; /* they call root "root" */
+    }
     if (setting == META_CONFIG_ACL) {
         replace_in_acl(value, pairs[0][!out], pairs[0][out]);
     } else if (setting != META_CONFIG_OBJECT_LOCK) { /* which is binary */
@@ -136,6 +139,7 @@ static void translate(const struct root *root, const char *name, bool out,
 static void rename_item(const struct store *store, struct site_item *item)
 {
     bool is_bucket = site_kind_of(item->name) == SITE_BUCKET;
+    bool is_rules = setting_of(item->name) == META_CONFIG_STORE_POLICY;
     struct site_fields name, value;
     const char *owner;
 
@@ -147,6 +151,8 @@ static void rename_item(const struct store *store, struct site_item *item)
     if (is_bucket) {
         item->name = mem_printf("bucket\n%s\n%s", name.at[0], owner);
         item->value.len = 1;
+    } else if (is_rules) {
+        item->name = mem_printf("rules\n%s\n%s", name.at[0], owner);
     } else {
         item->name =
             mem_printf("setting\n%s\n%s\n%s", name.at[0], owner, name.at[2]);
@@ -174,7 +180,8 @@ static bool is_shared(const struct site_item *item)
 
     switch (site_kind_of(name)) {
         case SITE_SETTING:
-            return site_shares_setting(setting_of(name));
+            return site_shares_setting(setting_of(name)) ||
+                   setting_of(name) == META_CONFIG_STORE_POLICY;
         case SITE_KEY:
             return !text_starts(name, "key\n" SITE_KEY_PREFIX) &&
                    !text_starts((const char *)item->value.data + 1,
@@ -225,4 +232,21 @@ void site_import(const struct store *store, const struct site_item *item,
         buf_append(out, value.data, value.len);
     }
     buf_wipe(&value);
+}
+
+/* JSON allows this character, but no id has it. */
+static const struct root neutral_root = {META_ROOT_USER, "\177account\177",
+                                         "\177canonical\177"};
+
+const char *site_record_import(const struct site_item *holder, struct buf *out)
+{
+    buf_str(out, site_text(holder));
+    translate(&neutral_root, holder->name, false, out);
+    return (const char *)out->data;
+}
+
+void site_record_export(const char *record, struct buf *value)
+{
+    buf_printf(value, "+%s", record);
+    translate(&neutral_root, "", true, value);
 }

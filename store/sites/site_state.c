@@ -12,6 +12,7 @@
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
 #include "store/sites/site_ledger.h"
+#include "store/sites/site_rules.h"
 #include "store/sites/site_secret.h"
 #include "store/store.h"
 
@@ -20,8 +21,9 @@
 /* ---- names and values ---- */
 
 static const char *const prefixes[SITE_KINDS] = {
-    "account\n", "user\n", "group\n", "member\n",  "key\n",  "bucket\n",
-    "setting\n", "site\n", "ca\n",    "address\n", "able\n", "rotation\n"};
+    "account\n", "user\n",    "group\n",    "member\n",        "key\n",
+    "bucket\n",  "setting\n", "rules\n",    "site\n",          "ca\n",
+    "address\n", "able\n",    "rotation\n", SITE_SHARING_NAME, "replaced\n"};
 
 enum site_kind site_kind_of(const char *name)
 {
@@ -314,6 +316,11 @@ static bool is_local_change(const struct site_item *stored,
     if (verdict != SITE_NO_VERDICT) {
         return verdict == SITE_PRESENT_WINS;
     }
+    /* A site may be restored to a time before the group shared its rules. */
+    if (site_kind_of(stored->name) == SITE_RULES && site_exists(stored) &&
+        stored->seen == 0) {
+        return false;
+    }
     return !was_seen(stored->seen, site_digest(present));
 }
 
@@ -335,9 +342,18 @@ static void compare_stored(const struct site_state *s,
             record_change(item->name, present, item->stamp, record);
         }
     } else if (is_local_change(item, present, verdict)) {
+        if (site_kind_of(item->name) == SITE_RULES) {
+            site_rules_note_change(s, item, present, now_ms, record);
+        }
         record_change(item->name, present, site_stamp_after(item, now_ms),
                       record);
     } else {
+        /* A key is absent while it passes to a renamed user. */
+        if (verdict == SITE_STORED_WINS &&
+            site_kind_of(item->name) == SITE_KEY &&
+            site_ledger_revocation(present, &s->present, &s->stored) != NULL) {
+            seen = site_seen(0, site_digest(item));
+        }
         site_copy(item, wanted)->seen = seen;
         if (seen != item->seen) {
             record_change(item->name, item, item->stamp, record);
@@ -359,18 +375,27 @@ static void compare_new(const struct site_state *s,
     }
 }
 
+static bool is_compared(const struct site_state *s,
+                        const struct site_item *item)
+{
+    enum site_kind kind = site_kind_of(item->name);
+
+    return kind == SITE_RULES ? site_rules_are_shared(&s->stored)
+                              : kind < SITE_SITE;
+}
+
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted)
 {
     site_ledger_news(&s->present, &s->stored, record);
     for (size_t i = 0; i < s->stored.count; i++) {
-        if (site_kind_of(s->stored.list[i].name) < SITE_SITE) {
+        if (is_compared(s, &s->stored.list[i])) {
             compare_stored(s, &s->stored.list[i], now_ms, record, wanted);
         }
     }
     for (size_t i = 0; i < s->present.count; i++) {
         const struct site_item *present = &s->present.list[i];
-        if (site_kind_of(present->name) < SITE_SITE &&
+        if (is_compared(s, present) &&
             site_find(&s->stored, present->name) == NULL) {
             compare_new(s, present, now_ms, record);
         }

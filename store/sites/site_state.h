@@ -51,6 +51,7 @@ struct store;
 /* The remote that connects to a site is named with this prefix, followed by the
  * site's id. */
 #define SITE_REMOTE_PREFIX "site-"
+#define SITE_SHARING_NAME "sharing\n"
 #define SITE_FIELDS_MAX 4
 #define SITE_NO_GROUP "this cluster is in no site group"
 
@@ -64,11 +65,14 @@ enum site_kind {
     SITE_KEY,
     SITE_BUCKET,
     SITE_SETTING,
+    SITE_RULES, /* named like its bucket (site_rules.h) */
     SITE_SITE,
     SITE_CA,       /* a note: its private CA (crypto/ca_bundle.h) */
     SITE_ADDRESS,  /* a note: the URL that replaces its first one */
     SITE_ABLE,     /* a note of each upgraded site (site_rotation.h) */
     SITE_ROTATION, /* a note without an ID: the last order to rotate */
+    SITE_SHARING,  /* a note without an ID: the sites share rules */
+    SITE_REPLACED, /* a note whose ID is the digest of replaced rules */
     /* The number of kinds. This value also stands for any kind that this
      * release does not know. An item of such a kind is passed on to other
      * sites, but has no effect here. */
@@ -201,6 +205,10 @@ void site_export(const struct store *store, struct site_items *present);
  * root account. */
 void site_import(const struct store *store, const struct site_item *item,
                  struct buf *out);
+/* The placeholders make an IAM record invalid JSON. These two convert the value
+ * of a user or group to valid JSON and back. Both take an empty buffer. */
+const char *site_record_import(const struct site_item *holder, struct buf *out);
+void site_record_export(const char *record, struct buf *value);
 /* Returns true if the sites share the bucket setting @kind. */
 bool site_shares_setting(uint64_t kind);
 /* Returns true if @item is a setting by which a bucket blocks SSE-C. */

@@ -16,6 +16,7 @@
 #include "store/sites/site_group.h"
 #include "store/sites/site_ledger.h"
 #include "store/sites/site_rotation.h"
+#include "store/sites/site_rules.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
@@ -234,6 +235,7 @@ int site_status(struct store *store, bool alone, struct json_writer *w,
     json_write_text(w, "cluster", cluster);
     json_write_u64(w, "digest", own.digest);
     json_write_bool(w, "can_block_sse_c", can_block_sse_c(store));
+    json_write_bool(w, "shares_rules", site_rules_are_shared(&s.stored));
     json_write_u64(w, "unchecked", own.backlog.unchecked);
     put_backlog(w, &own);
     json_write_array(w, "sites");

@@ -33,7 +33,9 @@
 #include "store/jobs/jobs.h"
 #include "store/sites/site_group.h"
 #include "store/sites/site_ledger.h"
+#include "store/sites/site_renames.h"
 #include "store/sites/site_rotation.h"
+#include "store/sites/site_rules.h"
 #include "store/sites/site_secret.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
@@ -244,6 +246,7 @@ static size_t send_all(struct sites *s, const struct site_state *state)
 void site_clear_alarm(void)
 {
     alarm_clear(&behind_alarm, 0);
+    site_rules_report(NULL);
     alarm_clear(&keys_alarm, 0);
     alarm_clear(&silent_alarm, 0);
 }
@@ -461,6 +464,14 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
     struct site_items record = {.count = 0}, wanted = {.count = 0};
     int rc = admit_members(s, state, err);
 
+    site_rules_report(state);
+    site_renames_pending(state, &record);
+    if (rc == 0 && record.count > 0) {
+        rc = site_store(s->store, &record, err);
+        site_items_free(&record);
+        *left = 1;
+        return rc;
+    }
     site_compare(state, store_date_ms(s->store), &record, &wanted);
     if (rc == 0) {
         rc = rotate(s, state, err);

@@ -56,6 +56,17 @@ int meta_site_items(struct meta *m, struct site_items *out, struct err *err)
     return read_items(meta_query(meta_first(m), err, STORED), true, out);
 }
 
+int meta_site_has(struct meta *m, const char *name, bool *has, struct err *err)
+{
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT 1 FROM site_item WHERE name = ?1 AND length(value) > 0",
+            STRING(name)));
+
+    *has = query_next(&q);
+    return query_close(&q);
+}
+
 int meta_site_present(struct meta *m, struct site_items *out, struct err *err)
 {
     return read_items(meta_query(meta_first(m), err, PRESENT), false, out);

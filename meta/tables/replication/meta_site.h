@@ -18,6 +18,8 @@ struct meta_db;
 /* Reads the items that the catalogue stores for synchronizing users, buckets
  * and settings with other sites (command_site.h). */
 int meta_site_items(struct meta *m, struct site_items *out, struct err *err);
+/* Sets *@has if the item @name is stored, and not as deleted. */
+int meta_site_has(struct meta *m, const char *name, bool *has, struct err *err);
 
 /* Describes the buckets, users, groups and keys that now exist in this cluster,
  * as a list of items (name and value pairs). All items are read from one

@@ -3,11 +3,14 @@
 Method: an agent at a real store whose bucket keeps versions.
 """
 import concurrent.futures
+import contextlib
 import json
 
-from rig.edge import edge_at_store
+from rig.edge import edge_at_store, edge_device
 from rig import util
+from rig.edge.edge_agent import Device, versioned_bucket
 from rig.edge.edge_policy import give
+from rig.server import Server
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -111,3 +114,29 @@ def test_the_erasure_of_a_device_names_it_while_it_may_deliver_more(store, make_
     d.give("r", "1")
     said = run(store, "erase", "s3://sensors", "--device", d.name).stderr.decode()
     assert f"1 devices may still deliver data from before the request: {d.name}\n" in said
+
+
+def test_rules_and_erasures_reach_the_devices_of_another_site(tmp_path):
+    with edge_device.tls_server() as far, contextlib.closing(Server()) as near:
+        versioned_bucket(far)
+        (tmp_path / "secret").write_text(near.credentials[1])
+        joined = run(far, "site", "join", near.endpoint, "--access-key", near.credentials[0],
+                     "--secret-key-file", tmp_path / "secret", "--share-rules")
+        assert joined.returncode == 0, joined.stderr
+        s3, d = near.client(), Device(tmp_path, far, "--reveal-subject", "person")
+        try:
+            give(d, {"gather": [{"subject": "person", "wait": "24h"}]})
+            util.eventually(lambda: near.cli("site", "ls").stdout.count(b"synced") == 2, timeout=120, every=0.3)
+            (tmp_path / "rules").write_text('{"version": 1, "bucket": "sensors", "redact": {"json": ["gps"]}}')
+            near.cli("policy", "apply", str(tmp_path / "rules"))
+            util.eventually(lambda: d.flush() or b"gps" in run(far, "edge", "show", d.name, "--json").stdout,
+                            timeout=120, every=0.3)
+            d.give("r", '{"person": 17}')
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                erase = pool.submit(near.cli, "erase", "s3://sensors", "--subject", "person=17", "--wait-for-devices")
+                util.eventually(lambda: f"{d.name} at ".encode() in near.cli("erase", "show", "1", check=False).stdout)
+                util.eventually(lambda: d.flush() or erase.done(), timeout=120, every=0.3)
+            assert erase.result().stdout.count(b"erasure") == 2
+            util.eventually(lambda: not d.versions() and "Versions" not in s3.list_object_versions(Bucket="sensors"))
+        finally:
+            d.kill()

@@ -1,4 +1,5 @@
 """A second site, which joins, is cut off, moves, leaves and joins again."""
+import json
 import pathlib
 import re
 import types
@@ -45,7 +46,7 @@ def start_site(w):
 
 
 def join_command(w, line):
-    return (f"site join {url(w, w.sites.here)} --own-url {url(w, line)} "
+    return (f"site join {url(w, w.sites.here)} --own-url {url(w, line)} --share-rules "
             f"--access-key {w.store.keys[0]} --secret-key-file site.secret" + f" --remote-ca {w.store.ca}" * bool(w.store.ca))
 
 
@@ -55,6 +56,12 @@ def align_setting(w, bucket, setting):
     if setting == "OBJECT_LOCK":
         for site in w.store, w.sites.other:
             site.order(f"bucket set {bucket} --object-lock on")
+    elif setting == "rules":
+        policy = json.loads(w.store.get("-/policy", {"bucket": bucket}).body)["policy"]
+        if policy:
+            w.sites.other.order("policy apply " + w.shell.write("aligned.json", policy))
+        else:
+            w.sites.other.order(f"policy rm {bucket}")
     elif succeeded(reply := w.store.get(bucket, query)):
         w.sites.other.send("PUT", bucket, query, body=reply.body.decode())
     else:
@@ -67,7 +74,7 @@ def join_site(w):
     need("following" not in w.subjects or not w.following.confined)  # residency forbids a site group
     aligned = set()
     while not (result := w.sites.other.order(join_command(w, w.sites.there), may_fail=True)).ok:
-        conflict = re.search(r"bucket (\S+): its setting (\w+) differs", result.said)
+        conflict = re.search(r"bucket (\S+): its (?:setting )?(\w+) differ", result.said)
         if not conflict or conflict[0] in aligned or not w.sites.id:
             raise refusal("site join", result)
         align_setting(w, *conflict.groups())
@@ -122,6 +129,12 @@ def give_site_new_address(w):
     w.sites.changes += 1
     if w.sites.backup and w.sites.backup[0] is w.store:
         w.sites.backup = None  # the operator would have to enter the address again
+
+
+@step("site share-rules", weight=0.2)
+def share_rules_again(w):
+    need("site" in w.copies and not w.troubles)
+    w.store.order("site share-rules")
 
 
 @step("site rotate", weight=0.5)

@@ -21,12 +21,12 @@ class Site:
         assert reply.status == 200, reply
         return json.loads(reply.body)
 
-    def join(self, other, **how):
+    def join(self, other, *flags, **how):
         secret = self.server.data + "/other-secret"
         with open(secret, "w") as file:
             file.write(other.server.credentials[1])
         return self.cli("site", "join", other.url, "--access-key", other.server.credentials[0],
-                        "--secret-file", secret, "--own-url", self.url, **how)
+                        "--secret-file", secret, "--own-url", self.url, *flags, **how)
 
     def sites(self):
         return self.admin("GET", "site")["sites"]
