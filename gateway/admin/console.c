@@ -18,7 +18,7 @@
 #define ETAG_BYTES 8
 
 /* For each file, a line "NAME SIZE" and then its SIZE bytes of gzip. A
- * compiler cache would miss changes of the pack, hence: ccache:disable */
+ * compiler cache in depend mode misses changes of the pack. */
 __asm__(
     ".pushsection .rodata\npack:\n.incbin \"console.pack\"\n"
     ".byte 0\n.popsection");
