@@ -94,6 +94,9 @@ int admin_users(struct request *r, struct err *err)
 
     rc =
         rc == 0 ? meta_users_in(r->store->meta, span, &users, &count, err) : rc;
+    if (row[0] != '\0' && request_param(r, "removal") != NULL) {
+        apply_notices_of_removal(r, row, NULL);
+    }
     json_write_array(w, "users");
     for (size_t i = 0; i < count; i++) {
         const struct meta_user *u = &users[i];
@@ -186,6 +189,8 @@ int admin_keys(struct request *r, struct err *err)
     json_write_array(r->json, "keys");
     if (own) {
         rc = put_keys(r, user_keys_caller(r, row), r->json, err);
+    } else if (request_param(r, "removal") != NULL) {
+        apply_notices_of_removal(r, NULL, request_param(r, "removal"));
     } else if (user != NULL) {
         rc = put_keys(r, row, r->json, err);
     } else if (request_param(r, "all") != NULL) {
