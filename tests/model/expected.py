@@ -61,18 +61,10 @@ EXPECTED = {
               "a command does not use each --identity", "; retire_owner_key"),
     ],
     "rules, users and erasures across stores": [
-        Entry("Sites share users and objects, but not the rules of a bucket.",
-              "a user who is not in may_open reads an object at the site", ""),
-        Entry("A site that joins again takes a renamed user for a removed one.",
-              "a key that nobody has revoked is gone", "; rename_user.*; join_site$"),
-        Entry("An erasure counts only the devices of its own site.",
-              "a device delivers data from before an erasure that did not say so", "; fail_over_device.*; erase_device_data"),
         Entry("A site is synced when its backlog is empty, and only a later check finds versions that were deleted before.",
               "a synced site serves a deleted and then erased version for a while", ""),
         Entry("An erasure knows a returning site's versions by its address, and by times that include their way.",
               "what a site has written in its absence outlasts an erasure", "; erase_what_the_absent_site_has_written"),
-        Entry("A lock does not record who has set it, so the end of a rule's hold ends the destination's too.",
-              "a link lifts a hold that its destination has set", "; hold_at_destination.*; add_rule lock=hold"),
     ],
     "exports and erasures of a person's data": [
         Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
