@@ -15,8 +15,10 @@
 #include "cli/admin/erase_preview.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
+#include "cli/frame/summary.h"
 #include "cli/frame/table.h"
 #include "cli/transfer/unseal.h"
 #include "client/http_client.h"
@@ -247,6 +249,24 @@ static void print_left(const struct json_node *json, FILE *to)
     buf_free(&b);
 }
 
+/* A terminal gets the newest erasures, and older ones that are unfinished. */
+static bool shows_erasure(const struct json_node *e, size_t newer)
+{
+    if (newer < SUMMARY_ROWS_MAX) {
+        return true;
+    }
+    if (answer_is(e, "state", "blocked")) {
+        return summary_shows("older erasures that are blocked");
+    }
+    if (answer_is(e, "state", "running")) {
+        return summary_shows("older erasures that are running");
+    }
+    if (answer_is(e, "state", "done") && !answer_bool(e, "clean")) {
+        return summary_shows_minor("older erasures whose traces remain");
+    }
+    return summary_shows_minor("older erasures that have ended");
+}
+
 static void print_erasures(const struct json_node *json)
 {
     static const struct column columns[] = {{"ID", 6, "{id:n}"},
@@ -258,15 +278,20 @@ static void print_erasures(const struct json_node *json)
                                             COLUMN_GAP,
                                             {"OF, STATE", 0, ""},
                                             COLUMNS_END};
+    size_t newer = answer_list(json, "erasures")->count;
 
     table_head(columns);
     ANSWER_EACH (e, json, "erasures") {
+        if (!shows_erasure(e, --newer)) {
+            continue;
+        }
         table_cells(columns, e, NULL);
         print_target(e);
         printf("  ");
         print_state(e);
         printf("\n");
     }
+    summary_end();
     print_left(json, stdout);
 }
 
@@ -578,7 +603,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "%s has no --dry-run", argv[1]);
     }
     if (strcmp(argv[1], "ls") == 0 && rest == 1) {
-        return cli_show(&o->common, "GET", PATH, NULL, print_erasures, err);
+        return pager_show_all(&o->common, &pager_erasures, NULL, print_erasures,
+                              err);
     }
     if (strcmp(argv[1], "show") == 0 && rest == 2) {
         return cli_show(&o->common, "GET", PATH,
