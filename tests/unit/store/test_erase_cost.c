@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-#include <sqlite3.h>
 
 #include "base/clock.h"
 #include "meta/propose.h"
@@ -22,6 +21,7 @@
 #include "store/store.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/meta_store.h"
+#include "tests/lib/sql_steps.h"
 #include "tests/lib/temp_dir.h"
 
 #define FEW 120 /* ten times as many need several commands */
@@ -36,27 +36,6 @@ struct shape {
     const char *first_half, *second_half;
     enum meta_erase_selector selector;
 };
-
-static _Atomic uint64_t steps;
-static _Thread_local bool is_observer;
-
-static int count_steps(unsigned event, void *arg, void *statement, void *time)
-{
-    int made = sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, true);
-
-    (void)event;
-    (void)arg;
-    (void)time;
-    steps += is_observer ? 0 : made;
-    return 0;
-}
-
-static int watch(sqlite3 *db, char **error, const sqlite3_api_routines *api)
-{
-    (void)error;
-    (void)api;
-    return sqlite3_trace_v2(db, SQLITE_TRACE_PROFILE, count_steps, NULL);
-}
 
 static void encode_write(struct buf *out, const char *bucket, const char *key,
                          char what)
@@ -132,7 +111,7 @@ static uint64_t cost_of(const struct shape *s, size_t count)
     struct job *eraser;
 
     assert_int_equal(meta_position(store.meta, &request.version, NULL), 0);
-    steps = 0;
+    sql_steps = 0;
     assert_int_equal(PROPOSE(store.meta, NULL, ERASE_BEGIN, .erase = request,
                              .time_ms = TIME_MS),
                      0);
@@ -143,7 +122,7 @@ static uint64_t cost_of(const struct shape *s, size_t count)
         clock_sleep_ms(5);
         assert_int_equal(meta_erase_get(store.meta, 1, &e, NULL), 0);
     }
-    cost = steps;
+    cost = sql_steps;
     assert_in_range(e.versions, wanted, count);
     meta_erase_free(&e);
     job_stop(eraser);
@@ -183,7 +162,6 @@ int main(void)
         cmocka_unit_test(ten_times_the_size_costs_at_most_twelve_times_as_much),
     };
 
-    is_observer = true;
-    sqlite3_auto_extension((void (*)(void))watch);
+    sql_steps_watch();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
