@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/rng.h"
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "crypto/sigv4.h"
@@ -224,6 +225,19 @@ static bool may_be_replica(const struct link_transfer *t,
                                 s->source);
 }
 
+/* An erasure looks at all versions, and so do the workers that erase the
+ * others. In the same order, each would ask about each version before the cache
+ * has it. */
+static void shuffle(struct s3_versions *page)
+{
+    for (size_t left = page->count; left > 1; left--) {
+        size_t i = rng_u64() % left;
+        const struct s3_version drawn = page->items[i];
+        page->items[i] = page->items[left - 1];
+        page->items[left - 1] = drawn;
+    }
+}
+
 /* Looks at the remote's versions of the key until it finds a replica. */
 static int find_there(const struct link_transfer *t, struct search *s,
                       struct err *err)
@@ -246,6 +260,9 @@ static int find_there(const struct link_transfer *t, struct search *s,
     }
     while (rc == 0 && s->id == NULL && more) {
         rc = link_next_versions(t, &last, &more, err);
+        if ((t->owed->what & META_OWED_ERASED) != 0) {
+            shuffle(&last);
+        }
         for (size_t i = 0; rc == 0 && i < last.count && s->id == NULL; i++) {
             const struct s3_version *v = &last.items[i];
             if (may_be_replica(t, v, s)) {

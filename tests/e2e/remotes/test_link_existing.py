@@ -123,3 +123,19 @@ def test_ten_times_the_versions_cost_at_most_twelve_times_the_requests(ends, rel
         return sum(bool(key) or "versions" in query for key, query in relay.requests)
 
     assert cost(40) <= 12 * cost(4)
+
+
+@pytest.mark.slow
+def test_the_workers_of_an_erasure_share_the_search_for_a_keys_replicas(ends, relay):
+    """Each version takes about ten requests, as it does if the key has few."""
+    here, there = ends.new_bucket()
+    here.link("counted")
+    versions = [here.put("k") for _ in range(100)]
+    here.drain()
+    with here.backlog():
+        here.cli("erase", f"s3://{here.bucket['Bucket']}/k")
+        eventually(lambda: not here.rows())
+        relay.requests.clear()
+    here.drain()
+    assert there.rows() == []
+    assert sum(bool(key) or "versions" in query for key, query in relay.requests) <= 14 * len(versions)
