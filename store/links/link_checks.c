@@ -27,6 +27,7 @@
 #include "store/keys/remote_abilities.h"
 #include "store/links/link_backlog.h"
 #include "store/links/link_compare.h"
+#include "store/links/link_erasure.h"
 #include "store/links/link_result.h"
 #include "store/links/link_retry.h"
 #include "store/store.h"
@@ -497,37 +498,15 @@ static bool has_rested(const struct link_check *c)
     return clock_real_ms() >= c->ended_ms + REST_PER_CHECK * took_ms;
 }
 
-/* A site that has returned may have kept what was deleted in its absence. */
-static bool may_have_more(const struct link_backlog *b)
-{
-    if (b->check->ended_ms == 0) {
-        return b->rules->options.group;
-    }
-    return b->check->found[LINK_ONLY_THERE] > 0;
-}
-
-/* The queue carries only what an erasure has found here. It takes a check to
- * erase the versions that only the remote has. */
 static bool is_owed_to_erasure(const struct checker *k,
                                const struct link_backlog *b)
 {
-    const struct link_check *c = b->check;
-    struct meta_erase *list = NULL;
-    size_t count = 0;
-    bool has_ended = false;
+    enum link_erasure_check need = ERASURE_NEEDS_NO_CHECK;
 
-    if (!may_begin(b) || !may_have_more(b) || !has_rested(c)) {
-        return false;
-    }
-    if (meta_erase_of_bucket(k->store->meta, b->bucket, c->began_ms, &list,
-                             &count, NULL) != 0) {
-        return false;
-    }
-    for (size_t i = 0; i < count; i++) {
-        has_ended = has_ended || list[i].state != META_ERASE_RUNNING;
-    }
-    meta_erase_free_all(list, count);
-    return has_ended;
+    return may_begin(b) && has_rested(b->check) &&
+           link_erasure_needs_check(k->store, b->bucket, b->rules, b->check,
+                                    &need, NULL) == 0 &&
+           need == ERASURE_NEEDS_CHECK;
 }
 
 /* A restore also ends a check that was running in the backup. */

@@ -10,6 +10,7 @@
 #include "meta/tables/replication/meta_link.h"
 #include "store/documents/s3_replication.h"
 #include "store/erase/erase_coverage.h"
+#include "store/links/link_check.h"
 #include "store/links/link_destinations.h"
 #include "store/store.h"
 
@@ -118,6 +119,36 @@ int link_erasure_covers(struct store *store, const char *bucket,
     }
     s3_replication_free(&rules);
     free(ids);
+    return rc;
+}
+
+/* ---- what only the remote has ---- */
+
+int link_erasure_needs_check(struct store *store, const char *bucket,
+                             const struct s3_replication *rules,
+                             const struct link_check *c,
+                             enum link_erasure_check *out, struct err *err)
+{
+    /* A site that has returned may have kept what was deleted in its absence.
+     */
+    bool may_have_more =
+        c->ended_ms == 0 ? rules->options.group : c->found[LINK_ONLY_THERE] > 0;
+    uint64_t since_ms = c->stage == LINK_IDLE ? c->began_ms : c->resolved_ms;
+    struct meta_erase *list = NULL;
+    size_t count = 0;
+    int rc;
+
+    *out = ERASURE_NEEDS_NO_CHECK;
+    if (!may_have_more) {
+        return 0;
+    }
+    rc =
+        meta_erase_of_bucket(store->meta, bucket, since_ms, &list, &count, err);
+    for (size_t i = 0; i < count && *out != ERASURE_NEEDS_CHECK; i++) {
+        *out = list[i].state == META_ERASE_RUNNING ? ERASURE_NEEDS_CHECK_SOON
+                                                   : ERASURE_NEEDS_CHECK;
+    }
+    meta_erase_free_all(list, count);
     return rc;
 }
 

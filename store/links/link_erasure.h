@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 struct err;
+struct link_check;
 struct meta_erase;
 struct meta_list_entry;
 struct s3_replication;
@@ -30,6 +31,18 @@ int link_erasure_covers(struct store *store, const char *bucket,
 /* Returns true if the link with @rules replicates the erasure @e. */
 bool link_erasure_is_carried(const struct s3_replication *rules,
                              const struct meta_erase *e);
+
+/* The queue carries only what an erasure has found here. It takes a check to
+ * erase the versions that only the remote has. */
+enum link_erasure_check {
+    ERASURE_NEEDS_NO_CHECK,
+    ERASURE_NEEDS_CHECK_SOON, /* it is still running */
+    ERASURE_NEEDS_CHECK /* a new one, or the end of the one that is running */
+};
+int link_erasure_needs_check(struct store *store, const char *bucket,
+                             const struct s3_replication *rules,
+                             const struct link_check *c,
+                             enum link_erasure_check *out, struct err *err);
 
 /* Answers another site's link_receipt_of: sets *@owes to whether @bucket has
  * yet to send a version that is at least @age_ms old. Returns ERR_PRECONDITION

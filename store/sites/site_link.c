@@ -16,6 +16,7 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/links/link_check.h"
+#include "store/links/link_erasure.h"
 #include "store/sites/site_state.h"
 #include "store/store.h"
 
@@ -250,10 +251,11 @@ static int add_link(struct store *store, const struct meta_link *link,
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
-/* Only the check with which a link begins counts, not the daily one. */
-static int add_first_check(struct store *store, const struct linked *l,
-                           struct site_backlog *out, struct err *err)
+/* The checks for a new link and for an erasure count, but not the daily one. */
+static int add_pending_check(struct store *store, const struct linked *l,
+                             struct site_backlog *out, struct err *err)
 {
+    enum link_erasure_check need = ERASURE_NEEDS_NO_CHECK;
     struct link_check check;
     struct buf value = {0};
     int rc = meta_record_get(store->meta, l->bucket.name, META_RECORD_CHECK,
@@ -261,7 +263,11 @@ static int add_first_check(struct store *store, const struct linked *l,
 
     link_check_decode(value.data, value.len, l->rules.since_ms, &check);
     buf_free(&value);
-    if (check.required != 0 ||
+    if (rc == 0) {
+        rc = link_erasure_needs_check(store, l->bucket.name, &l->rules, &check,
+                                      &need, err);
+    }
+    if (need != ERASURE_NEEDS_NO_CHECK || check.required != 0 ||
         (check.stage != LINK_IDLE && check.ended_ms == 0 &&
          (check.and_back || check.token != 0))) {
         out->owed++;
@@ -289,7 +295,7 @@ static int add_bucket(struct store *store, const char *item,
             out->unchecked++;
         }
     } else if (rc == 0) {
-        rc = add_first_check(store, &l, out, err);
+        rc = add_pending_check(store, &l, out, err);
     }
     linked_free(&l);
     site_fields_free(&name);

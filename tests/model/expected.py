@@ -60,17 +60,9 @@ EXPECTED = {
         Entry("Only reseal takes several identity files. The other commands keep the last one.",
               "a command does not use each --identity", "; retire_owner_key"),
     ],
-    "rules, users and erasures across stores": [
-        Entry("A site is synced when its backlog is empty, and only a later check finds versions that were deleted before.",
-              "a synced site serves a deleted and then erased version for a while", ""),
-        Entry("An erasure knows a returning site's versions by its address, and by times that include their way.",
-              "what a site has written in its absence outlasts an erasure", "; erase_what_the_absent_site_has_written"),
-    ],
     "exports and erasures of a person's data": [
         Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
               "an abandoned backup brings back an erased version with its lock", ""),
-        Entry("An erasure does not follow bytes that a move has encrypted, so a restore serves them under the old name.",
-              "a deleted and then erased version is served", "; move_to_archive [^;]*encryption=on.*; erase_archive.*; restore[^;]*$"),
     ],
 }
 

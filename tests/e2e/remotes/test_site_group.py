@@ -258,7 +258,7 @@ def test_what_was_erased_while_a_site_was_out_is_erased_there(sites):
     put(c, "later", "at-b")
     settle(a, b)
     c.line.close()
-    c.__init__(c.server)
+    c = sites[2] = Site(c.server)
     c.cli("job", "pause", "sites")
     assert c.join(a).stderr == b""
     assert left() == ["out/later", "out/other"]
