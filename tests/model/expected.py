@@ -33,19 +33,6 @@ EXPECTED = {
         Entry("A version has the time at which its upload began, and a copy orders versions by their times.",
               "the (replica|site) has another current version", "; begin_upload.*; finish_upload"),
     ],
-    "rclone and Garage as remotes": [
-        Entry("rclone answers a range with status 200, which is taken for the whole object.",
-              "a range of an object cannot be read|a class's data does not reach its remote: .*bytes instead of|"
-              "a move does not fetch all bytes|a move never gets ready|the application misses a write.*ServiceUnavailable",
-              "peer=rclone.*; (put_in_class|write_as_app|write_large_as_app)"),
-        Entry("rclone's answer to the beginning of an upload in parts is not understood.",
-              r"godwit \w+ is refused: .*no UploadId", "peer=rclone"),
-        Entry("Garage's checksum of an object's parts is taken for that of its bytes.",
-              "an object's checksum is not|godwit (cp|mv|move prove) is refused: .*(CRC|checksum)",
-              "peer=garage.*; (write_large_as_app|fetch_object)"),
-        Entry("cp and mv say that they have copied tags, without asking whether the target keeps any.",
-              "the target of godwit (cp|mv) lacks the tags", "peer=(garage|rclone)"),
-    ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
               "the agent does not start without its watched folder", during("pull_card")),
