@@ -321,7 +321,8 @@ def test_replicas_reach_a_store_that_refuses_tags(t, announced):
     assert not t.settle()
     t.here.s3.put_object_tagging(**t.at, Key="k", Tagging={"TagSet": [{"Key": "keep", "Value": "short"}]})
     assert not t.settle() and t.replicas() == ["k"]
-    assert "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
+    t.here.cli("link", "check", t.name)
+    assert t.replicas() == ["k"] and "Uploads" not in t.there.s3.list_multipart_uploads(**t.at)
 
 
 def test_no_receipt_confirms_a_deletion_that_may_be_soft(t):
