@@ -7,10 +7,8 @@ import { policyCard } from "./device_policy.js";
 import { ask, badge, button, card, changed, choice, command, crumbs, Declined, empty, facts,
   field, h, head, hint, notice, pageOf, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
+import { adminAll, ROWS } from "./pages.js";
 import { parcelCard } from "./parcels.js";
-
-const PAGE = 1000;
-const ROWS = 100; // drawn at a time: ten thousand rows would take seconds
 
 // What needs somebody's eye, as [level, text]; the first counts.
 function state(d, now) {
@@ -178,17 +176,6 @@ async function one(name, signal) {
   ] };
 }
 
-async function all(signal) {
-  const devices = [];
-  let now;
-  for (let page = null; !page || page.length === PAGE;) {
-    ({ devices: page, now_ms: now } = await admin("GET", "devices",
-      { after: devices.at(-1)?.name, max: PAGE }, { signal }));
-    devices.push(...page);
-  }
-  return [devices, now];
-}
-
 // Whether a device has each of the words. "group:NAME" matches only that group.
 const matches = (words) => ({ d, text }) => words.every((word) => word.startsWith("group:")
   ? d.settings.group === word.slice("group:".length) : text.includes(word.toLowerCase()));
@@ -207,7 +194,7 @@ found.map(({ d, is }) => [
     "aria-label": `Newest objects of ${d.name}` }, "Objects")]));
 
 export async function search([words = ""], signal) {
-  const [devices, now] = await all(signal);
+  const { devices, now_ms: now } = await adminAll("devices", "devices", "name", {}, signal);
   const rows = devices.map((d) => {
     const is = state(d, now);
     return { d, is, text: [d.name, is[1], d.settings.group, d.report?.version]

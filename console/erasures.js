@@ -5,8 +5,10 @@ import { bucketField } from "./bucket_fields.js";
 import { ask, badge, button, changed, choice, empty, facts, field, h, head, hint, live,
   redraw, say, small, table, told, warn, warnings } from "./dom.js";
 import { count, size, some, time } from "./format.js";
+import { adminAll, ROWS, showMore } from "./pages.js";
 
 const NAMES_SHOWN = 100;
+const REFRESHED = 900; // the newest, which fit one answer
 const COUNTS = ["versions", "keys_destroyed", "bytes", "held", "retained", "uploads",
   "unsorted_versions"];
 const LEVELS = { running: "warn", blocked: "bad", done: "good", cancelled: "off" };
@@ -115,6 +117,7 @@ const state = (e) => [badge(LEVELS[e.state], e.state),
       : e.waiting ? ` The drives are not yet wiped (${e.waiting}).`
         : ` Traces are still being removed from ${some(e.unclean.length, "server")}.`)];
 
+const isOpen = (e) => ["running", "blocked"].includes(e.state);
 const list = (erasures) => table("Erasures", [["Number", "number"], ["Objects", "long"],
   ["State"], ["Versions", "number"], ["Requested", "side"], ["", "do"]],
 erasures.reverse().map((e) => [e.id,
@@ -124,14 +127,19 @@ erasures.reverse().map((e) => [e.id,
     e.state === "done" && e.clean
     ? small("Receipt", `of ${e.id}`, () => receipt(e.id).catch(told))
     : [e.interim > 0 && small("Interim receipt", `of ${e.id}`, () => receipt(e.interim).catch(told)),
-      ["running", "blocked"].includes(e.state) && small("Cancel", e.id, () => cancel(e.id))]]]));
+      isOpen(e) && small("Cancel", e.id, () => cancel(e.id))]]]));
 
 export async function show([bucket], signal) {
   const body = h("div", {});
+  let all = [], most = ROWS;
 
   async function look() {
-    const { erasures } = await admin("GET", "erasures", {}, { signal });
-    redraw(body, [erasures.length > 0 ? list(erasures)
+    const kept = all.slice(0, -REFRESHED);
+    all = kept.concat((await adminAll("erasures", "erasures", "id", { after: kept.at(-1)?.id },
+      signal)).erasures);
+    const shown = all.filter((e, i) => i >= all.length - most || isOpen(e));
+    redraw(body, [all.length > 0 ? h("div", {}, list(shown),
+      showMore(shown.length, all.length, () => { most *= 2; look().catch(told); }))
       : empty("No erasures yet", h("p", {}, "When a person asks for deletion of their data, ",
         "erase all versions of their objects here. A signed receipt lists what ",
         "was erased."))]);

@@ -119,15 +119,20 @@ const bringBack = (bucket, key, id, marker) => (marker ? deleteObjects(bucket, [
   : s3("PUT", bucket, key, { headers: {
     "x-amz-copy-source": `${pathOf(bucket, key)}?versionId=${id}` } })).then(changed, told);
 
-async function versions(bucket, key, shown) {
+async function versions(bucket, key, shown, after) {
   const answer = await s3("GET", bucket, undefined, { query: { versions: "",
-    prefix: key, "encoding-type": "url", "max-keys": 100 } });
+    prefix: key, "encoding-type": "url", "max-keys": 100,
+    "key-marker": after && key, "version-id-marker": after } });
   const list = [...answer.children].filter((n) =>
     ["Version", "DeleteMarker"].includes(n.localName) &&
     decodeURIComponent(text(n, "Key")) === key);
 
-  if (list.length < 2 && text(list[0], "VersionId") === "null") return null;
-  return [h("h2", {}, "Versions"), table("Versions",
+  const older = button("Show older versions", () =>
+    versions(bucket, key, shown, text(list.at(-1), "VersionId"))
+      .then((more) => older.replaceWith(h("div", {}, more)), told));
+
+  if (after ? !list[0] : list.length < 2 && text(list[0], "VersionId") === "null") return null;
+  return [!after && h("h2", {}, "Versions"), table("Versions",
     [["Created"], ["Size", "number"], ["State"], ["", "do"]], list.map((node) => {
       const id = text(node, "VersionId");
       const marker = node.localName === "DeleteMarker";
@@ -144,7 +149,7 @@ async function versions(bucket, key, shown) {
           latest === marker && act("Restore", () => bringBack(bucket, key, id, marker)),
           act("Delete", () => remove(bucket, key, id))],
       ];
-    }))];
+    })), list.length === 100 && older];
 }
 
 async function place(bucket, key) {
@@ -156,7 +161,8 @@ async function place(bucket, key) {
       ? h("p", {}, "This object is small, so it is stored in the catalogue.")
       : [h("p", {}, where.shards_lost > 0
         ? badge("warn", `${some(where.shards_lost, "shard")} missing`)
-        : badge("good", `${some(shards.length, "shard")}, all in place`)),
+        : badge("good", `${some(shards.length, "shard")}, all in place`),
+      where.truncated && ` Only the first ${where.chunks.length} chunks were checked.`),
       h("details", {}, h("summary", {}, "Show the shards"),
         table("Shards", [["Chunk", "number"], ["Kind"], ["Drive", "number"], ["Server"],
           ["Size", "number"], ["State"]], shards.map((s) => [s.chunk.chunk, s.kind,

@@ -1,17 +1,18 @@
 // Parcels: the recipients and files that `godwit edge send` gives to a group of devices.
 
 import { adminMaybe } from "./api.js";
-import { badge, card, facts, h, hint, pageOf, table } from "./dom.js";
-import { ago, count, size } from "./format.js";
+import { badge, card, facts, h, pageOf, table } from "./dom.js";
+import { ago, size } from "./format.js";
+import { adminAll, ROWS, showMore } from "./pages.js";
 
 /** @type {Record<string, string>} */
 const LEVELS = { current: "good", downloading: "good", failed: "bad", unselected: "off" };
 
-const PAGE = 1000; // devices in one answer
+const ROUTE = "devices/groups/parcels";
 
 /** @param {object} query @param {AbortSignal} signal */
 const fetchParcel = (query, signal) =>
-  adminMaybe("AdminDeviceParcels", "devices/groups/parcels", query, signal);
+  adminMaybe("AdminDeviceParcels", ROUTE, query, signal);
 
 const stateOf = (/** @type {any} */ d) => badge(LEVELS[d.state] ?? "warn",
   d.percent === undefined ? d.state : `${d.state} ${d.percent}%`);
@@ -40,17 +41,20 @@ export async function parcelCard(device, signal) {
  * @param {string} name @param {AbortSignal} signal
  */
 export async function groupParcelCard(name, signal) {
-  /** @type {{ parcel?: any, devices: any[], now_ms: number }} */
-  const { parcel, devices, now_ms: now } = await fetchParcel({ name, max: PAGE }, signal) ?? {};
-
-  return parcel && card("Parcel", facts([...offerOf(parcel),
-    ...parcel.recipients.map((/** @type {string} */ key) => ["Recipient", h("code", {}, key)]),
-    ...parcel.files.map((/** @type {any} */ f) => ["File", `${f.path} (${size(f.size)})`])]),
-  devices.length > 0 && table("Which device has what",
+  const { parcel } = await fetchParcel({ name, max: 0 }, signal) ?? {};
+  if (!parcel) return null;
+  /** @type {{ devices: any[], now_ms: number }} */
+  const { devices, now_ms: now } = await adminAll(ROUTE, "devices", "name", { name }, signal);
+  const body = h("div", {});
+  /** @type {(most: number) => void} */
+  const draw = (most) => body.replaceChildren(table("Which device has what",
     [["Device"], ["State"], ["Parcel"], ["Files"], ["Last seen", "when"], ["Reason", "long"]],
-    devices.map((d) => [h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
+    devices.slice(0, most).map((d) => [h("a", { href: pageOf("devices", d.name), class: "main" }, d.name),
       stateOf(d), String(d.serial || "–"), String(d.files_serial || "–"), ago(d.seen_ms, now),
-      d.reason])),
-  devices.length === PAGE && hint(`These are the first ${count(PAGE)} devices. `,
-    h("code", {}, `godwit edge send --group ${name}`), " lists all."));
+      d.reason])), showMore(most, devices.length, () => draw(most * 2)) || "");
+
+  if (devices.length > 0) draw(ROWS);
+  return card("Parcel", facts([...offerOf(parcel),
+    ...parcel.recipients.map((/** @type {string} */ key) => ["Recipient", h("code", {}, key)]),
+    ...parcel.files.map((/** @type {any} */ f) => ["File", `${f.path} (${size(f.size)})`])]), body);
 }

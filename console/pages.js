@@ -1,0 +1,26 @@
+// Lists that are longer than one answer or one screen.
+
+import { admin } from "./api.js";
+import { button, h, hint } from "./dom.js";
+import { count } from "./format.js";
+
+const PAGE = 1000;
+export const ROWS = 100; // drawn at a time: ten thousand rows would take seconds
+
+/**
+ * The answer of a route with the list of all its pages, which is ordered by the key.
+ * @param {string} route @param {string} list @param {string} key @param {object} query
+ * @param {AbortSignal} signal
+ */
+export async function adminAll(route, list, key, query, signal) {
+  for (const items = []; ;) {
+    const page = await admin("GET", route, { ...query, max: PAGE }, { signal });
+    items.push(...page[list]);
+    if (page[list].length < PAGE) return { ...page, [list]: items };
+    query = { ...query, after: page[list].at(-1)[key] };
+  }
+}
+
+/** @param {number} shown @param {number} total @param {() => void} more */
+export const showMore = (shown, total, more) => shown < total && h("div", { class: "more" },
+  hint(`${count(shown)} of ${count(total)}`), button("Show more", more));
