@@ -13,6 +13,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/misspelt.h"
 #include "cli/frame/result.h"
+#include "cli/frame/summary.h"
 #include "cli/remotes/minio_export.h"
 #include "cli/remotes/name_index.h"
 #include "gateway/admin/admin.h"
@@ -481,6 +482,16 @@ static const char *note_of(const struct outcome *o)
                                     : NULL;
 }
 
+/* Only plain successes are summarized: the others ask for action. */
+static bool shows_outcome(const struct mover *m, const struct outcome *o)
+{
+    char kind[64];
+
+    snprintf(kind, sizeof kind, "users, groups and keys that are %s",
+             state_of(o, m->o->check));
+    return m->o->json || (o->changed && o->dropped) || summary_shows(kind);
+}
+
 /* Returns true if the item is good (struct mover). */
 static bool move_item(struct mover *m, const struct item *item)
 {
@@ -504,7 +515,9 @@ static bool move_item(struct mover *m, const struct item *item)
         refuse_item(m, item, &o.err);
         return false;
     }
-    print_item(m, item, state_of(&o, m->o->check), ", ", note_of(&o));
+    if (shows_outcome(m, &o)) {
+        print_item(m, item, state_of(&o, m->o->check), ", ", note_of(&o));
+    }
     m->whole = m->whole && !(o.changed && m->o->check);
     return true;
 }
@@ -584,6 +597,7 @@ int move_users(const struct move_users_options *o, struct s3_client *to,
     }
     if (rc == 0) {
         move_all(&m);
+        summary_end();
         *whole = *whole && m.whole;
     }
     for (int f = 0; f < MINIO_FILES; f++) {

@@ -198,3 +198,20 @@ def test_erasures_in_the_console(erasures, page):
     page.go("#/erasures")
     page.sees(NAMES[-1])
     page.sees("on legal hold")
+
+
+@pytest.mark.slow
+def test_reports_on_users_and_buckets_are_summarized(store, tmp_path):
+    names = NAMES[:203]
+    for file in "svcaccts", "policies", "groups", "group_mappings":
+        (tmp_path / f"{file}.json").write_text("{}")
+    for file, entry in ("users", {"status": "enabled", "secretKey": "long-enough"}), ("user_mappings", {"policy": "all"}):
+        (tmp_path / f"{file}.json").write_text(json.dumps({f"u{name}": entry for name in names}))
+    (tmp_path / "policies.json").write_text(json.dumps({"all": {"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::*"}]}}))
+    assert "Not shown: 3 of 203 users" in on_terminal(store, "move", "--users", str(tmp_path))
+    send_each(store, names, lambda name: {"method": "PUT", "bucket": name})
+    for command in ("user", "ls"), ("key", "ls"), ("usage",), ("access", "who", f"s3://{names[0]}"):
+        assert "Not shown: " in on_terminal(store, *command), command
+        whole = piped(store, *command)
+        assert all(name in whole for name in names) and "Not shown: " not in whole
