@@ -25,7 +25,6 @@
 #include "crypto/digest.h"
 
 #define PIECE ((size_t)256 << 10)
-#define PART_ROUND ((uint64_t)1 << 20)
 #define STATE_MAX ((size_t)128 << 10) /* it holds an upload's headers */
 #define STREAM_STEP 2000 /* parts of a stream after which they double */
 #define MEMORY_MAX GIB   /* for parts from elsewhere at a time */
@@ -432,16 +431,6 @@ static int begin_or_resume(struct job *j, const struct s3_put *put,
 }
 
 /* ---- files and streams ---- */
-
-uint64_t upload_part_size(uint64_t size, uint64_t part_bytes)
-{
-    uint64_t least = (size + S3_CLIENT_PARTS_MAX - 1) / S3_CLIENT_PARTS_MAX;
-
-    if (part_bytes < least) {
-        part_bytes = (least + PART_ROUND - 1) / PART_ROUND * PART_ROUND;
-    }
-    return part_bytes;
-}
 
 const char *upload_content_type(const char *key)
 {

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "cli/frame/parallel.h"
+#include "client/upload_part_size.h"
 
 struct err;
 struct http_header;
@@ -69,9 +70,6 @@ int upload_source(const struct upload_options *o, const struct upload_source *s,
 
 /* Returns true if @etag is the MD5 of these bytes of the file @fd. */
 bool upload_same_md5(int fd, uint64_t offset, uint64_t size, const char *etag);
-
-/* Bytes of each part of @size bytes, so that S3_CLIENT_PARTS_MAX suffice. */
-uint64_t upload_part_size(uint64_t size, uint64_t part_bytes);
 
 /* Where the id of such an upload is kept; NULL: no home for it. free(). */
 char *upload_state_path(const char *endpoint, const char *bucket,

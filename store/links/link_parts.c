@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "client/s3_client.h"
+#include "client/upload_part_size.h"
 #include "store/documents/s3_attrs.h"
 #include "store/objects/sse.h"
 
@@ -48,8 +49,7 @@ unsigned link_parts_refused_by(int rc)
 struct link_parts link_parts_standard(uint64_t size_bytes)
 {
     uint64_t last_byte = size_bytes > 0 ? size_bytes - 1 : 0;
-    uint64_t part_bytes =
-        STANDARD_BYTES * (last_byte / STANDARD_BYTES / S3_CLIENT_PARTS_MAX + 1);
+    uint64_t part_bytes = upload_part_size(size_bytes, STANDARD_BYTES);
     struct link_parts parts = {.count = (uint32_t)(last_byte / part_bytes + 1)};
 
     CHECK(parts.count <= S3_CLIENT_PARTS_MAX);

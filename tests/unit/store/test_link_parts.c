@@ -48,7 +48,7 @@ static void standard_parts_keep_all_limits(void **state)
                  {8 * MIB, 1},
                  {8 * MIB + 1, 2},
                  {80000 * MIB, 10000},
-                 {80000 * MIB + 1, 5001},
+                 {80000 * MIB + 1, 8889},
                  {5120 * MIB * 10000, 10000}};
 
     (void)state;
