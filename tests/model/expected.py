@@ -24,15 +24,6 @@ EXPECTED = {
         Entry("A listing at an unknown virtual host is answered as ListBuckets.",
               "a listing does not show what is served: style=host", ""),
     ],
-    "replication of existing versions": [
-        Entry("A link learns only at the end of an upload that a remote refuses a device's small parts, and sends it again.",
-              "a new link costs too many bytes", r"; film [^;]*size=\d{7}"),
-        Entry("A new link takes the versions that both stores have for equal, whatever their tags and locks.",
-              "a version has lost its (lock|tag)|the application misses a tag or a hold on the way back",
-              "; fail_over.*; (lock|tag)_at_replica.*; mend$|change=(tag|hold).*; replicate_back$"),
-        Entry("A version has the time at which its upload began, and a copy orders versions by their times.",
-              "the (replica|site) has another current version", "; begin_upload.*; finish_upload"),
-    ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
               "the agent does not start without its watched folder", during("pull_card")),

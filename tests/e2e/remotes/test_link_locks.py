@@ -237,8 +237,8 @@ def test_a_check_relies_on_an_older_marker_only_at_a_godwit(ends, remote, marker
     here.drain()
     here.cli("link", "rm", name)  # so that the erasure is not queued
     here.erase(f"s3://{name}/k", "--version-id", newest["VersionId"])
-    here.link(remote)
     assert (there.keys(), there.keys("DeleteMarkers")) == (["k", "k"], ["k"])
+    here.link(remote)
     here.cli("link", "check", name)
     assert [row["Size"] for row in there.rows()] == [len(b"kept")]
     assert there.keys("DeleteMarkers") == ["k"] * markers
