@@ -377,6 +377,14 @@ static void end_walk(struct move_job *j, struct walk *w)
     w->tally = (struct move_tally){.count = {0}};
 }
 
+/* Returns true if @w has only caught up with a first pass that is under way.
+ * Beginning anew each time would cost the square of the number of keys. */
+static bool follows_first_pass(const struct walk *w, const struct move_state *s)
+{
+    return s->last.done_ms == 0 && s->pass.reached[0] != '\0' &&
+           s->pass.trouble[0] == '\0' && w->tally.count[MOVE_FAILED] == 0;
+}
+
 static bool step(struct move_job *j, const char *bucket,
                  const struct move_state *s)
 {
@@ -402,6 +410,11 @@ static bool step(struct move_job *j, const char *bucket,
     job_begin(j->job, away.bytes, "fetching %s", bucket);
     if (fetch_page(b, w, &more) != 0 || !move_job_goes_on(j)) {
         w->seen = false;
+        return false;
+    }
+    if (!more && follows_first_pass(w, s)) {
+        strcpy(w->after, s->pass.reached);
+        w->after_version = 0;
         return false;
     }
     show_failures(j, bucket, s, &w->tally, !more);
