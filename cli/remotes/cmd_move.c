@@ -13,6 +13,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/summary.h"
 #include "cli/remotes/move_godwit.h"
 #include "cli/remotes/move_left_out.h"
 #include "cli/remotes/move_report.h"
@@ -225,6 +226,20 @@ static int no_move(struct err *err)
                    "the bucket is not being moved from another store");
 }
 
+static bool needs_attention(const struct json_node *move)
+{
+    static const char *const texts[] = {"left_out?", "read_trouble?",
+                                        "pass.trouble", "last.problems",
+                                        "fetched.problems"};
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        if (!answer_is(move, texts[i], "")) {
+            return true;
+        }
+    }
+    return answer_u64(move, "last.done_ms") == 0;
+}
+
 static int show_status(struct run *r, const char *bucket, struct err *err)
 {
     const struct json_node *move = find_move(&r->before, bucket);
@@ -232,10 +247,11 @@ static int show_status(struct run *r, const char *bucket, struct err *err)
     if (move == NULL) {
         return no_move(err);
     }
-    if (!r->o->common.json) {
-        move_report_row(move);
-    } else {
+    if (r->o->common.json) {
         answer_print_raw(move);
+    } else if (needs_attention(move) ||
+               summary_shows("buckets without problems")) {
+        move_report_row(move);
     }
     return 0;
 }
@@ -609,6 +625,7 @@ static int run_action(struct run *r, const struct action *a, char **buckets,
     } else if (rc == 0) {
         act_on_all(r, a, &names);
     }
+    summary_end();
     buf_free(&names);
     answer_free(&r->before);
     return rc;
