@@ -22,7 +22,8 @@ bool blank_header(const char *name, const char *value)
         return false;
     }
     if (begins(name, "x-amz-")) {
-        return !begins(name, "x-amz-meta-") &&
+        /* Metadata may be empty, and no SDK fills in Godwit's own headers. */
+        return !begins(name, "x-amz-meta-") && !begins(name, "x-amz-godwit-") &&
                !names_have_any_case(significant, name);
     }
     /* AWS and MinIO both refuse an empty Content-MD5. */

@@ -228,12 +228,14 @@ static bool is_for_object(const struct s3_route_input *in)
 
 /* Returns true if the path is too short for what the request asks. That
  * happens when a client names the bucket in a host that is unknown here. */
-static bool path_is_short(const struct s3_route_input *in, enum level level)
+static bool path_is_short(const struct s3_route_input *in,
+                          const struct route *found)
 {
     const char *sub;
 
-    if (level != SERVICE) {
-        return level == BUCKET && is_for_object(in);
+    if (found->level != SERVICE) {
+        return found->level == BUCKET && found->sub == NULL &&
+               is_for_object(in);
     }
     for (size_t i = 0; (sub = s3_subresource(i)) != NULL; i++) {
         if (find_param(in, sub) != NULL) {
@@ -250,7 +252,7 @@ static enum s3_op judge(const struct s3_route_input *in,
     if (means_other_operation(in, found)) {
         return refuse(refusal, why, S3_NotImplemented, UNKNOWN);
     }
-    if (path_is_short(in, found->level)) {
+    if (path_is_short(in, found)) {
         return refuse(refusal, why, S3_InvalidRequest, S3_ROUTE_SHORT_PATH);
     }
     switch (found->op) {

@@ -153,6 +153,7 @@ static const struct {
     {{"PUT", 1, 0, 0, {"object-lock"}}, S3_OP_PutObjectLockConfiguration},
     {{"GET", 1, 1, 0, {"retention"}}, S3_OP_GetObjectRetention},
     {{"PUT", 1, 1, 0, {"retention"}}, S3_OP_PutObjectRetention},
+    {{"GET", 1, 1, 0, {"annotation"}}, S3_OP_ListObjectAnnotations},
     {{"GET", 1, 1, 0, {"legal-hold"}}, S3_OP_GetObjectLegalHold},
     {{"PUT", 1, 1, 0, {"legal-hold"}}, S3_OP_PutObjectLegalHold},
     {{"POST", 1, 1, 0, {"uploads"}}, S3_OP_CreateMultipartUpload},
@@ -260,6 +261,8 @@ static void refusals_have_their_codes(void **state)
         struct ask ask;
         enum s3_error error;
     } rows[] = {
+        {{"GET", 0, 0, 0, {"list-type=2"}}, S3_InvalidRequest},
+        {{"DELETE", 1, 0, 0, {"x-id=DeleteObject"}}, S3_InvalidRequest},
         {{"POST", 0, 0, 0, {0}}, S3_MethodNotAllowed},
         {{"PUT", 0, 0, 0, {0}}, S3_MethodNotAllowed},
         {{"POST", 1, 1, 0, {0}}, S3_MethodNotAllowed},
