@@ -238,6 +238,8 @@ static int add_link(struct store *store, const struct meta_link *link,
     struct linked l;
     int rc = read_linked(store, link->bucket, &l, err);
 
+    /* The locks that a rule has set or ended may not be queued yet. */
+    out->owed += l.rules.options.group && link->scans_locks;
     for (unsigned i = 0; i < META_QUEUES && l.rules.options.group; i++) {
         const struct meta_queue *q = &link->queues[i];
         uint64_t walk = s3_replication_walk(&l.rules, i);
