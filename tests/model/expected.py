@@ -18,12 +18,6 @@ def during(step):
 
 # By the feature, in the words with which the README lists it as having known faults.
 EXPECTED = {
-    "unusual forms of requests": [
-        Entry("A date of retention is read only if it ends in Z.",
-              "a request is refused with 400", "; retain [^;]*date=offset$"),
-        Entry("A listing at an unknown virtual host is answered as ListBuckets.",
-              "a listing does not show what is served: style=host", ""),
-    ],
     "the agent's sources and retries": [
         Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
               "the agent does not start without its watched folder", during("pull_card")),
@@ -35,8 +29,6 @@ EXPECTED = {
     "changes of the owner's key": [
         Entry("A new code has the recipients of the device's first enrolment, which count until it has its parcel again.",
               "a retired key opens newer data", "; retire_owner_key.*; enrol_again reason=new_right"),
-        Entry("Only reseal takes several identity files. The other commands keep the last one.",
-              "a command does not use each --identity", "; retire_owner_key"),
     ],
     "exports and erasures of a person's data": [
         Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
