@@ -15,7 +15,7 @@
 #include "store/identity/access.h"
 #include "store/identity/user_names.h"
 #include "store/links/link_backlog.h"
-#include "store/moves/move.h"
+#include "store/links/link_locks.h"
 #include "store/sites/site_rules.h"
 #include "store/sites/site_state.h"
 
@@ -142,23 +142,19 @@ static void check_destination(void *request, const struct link_backlog *l)
 {
     const char *remote = l->rules->remote, *bucket = l->rules->bucket;
     struct request *r = request;
-    struct buf text = {0};
-    struct err err = {{0}};
-    struct json_writer w;
+    bool has_lock = false;
     int rc;
 
     if (text_starts(remote, SITE_REMOTE_PREFIX)) {
         return; /* the sites of a group share Object Lock */
     }
-    w = json_write_start(&text);
-    rc = move_ask_remote(r->store, remote, bucket, "object-lock", &w, &err);
-    if (rc != 0 || strstr((const char *)text.data, ">Enabled<") == NULL) {
+    rc = link_locks_ask(r->store, l->rules, &has_lock);
+    if (!has_lock) {
         notices_add(r,
                     "the destination %s Object Lock, so locked versions can "
                     "fail or arrive unlocked; enable it on %s/%s",
                     rc == 0 ? "lacks" : "may lack", remote, bucket);
     }
-    buf_free(&text);
 }
 
 void policy_notices_link(struct request *r, const char *bucket)

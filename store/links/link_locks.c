@@ -1,20 +1,24 @@
 #include "store/links/link_locks.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/alarm.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "client/s3_client.h"
 #include "meta/meta.h"
 #include "meta/tables/objects/meta_lock.h"
 #include "store/documents/s3_replication.h"
+#include "store/keys/remote.h"
 #include "store/keys/remote_abilities.h"
 #include "store/links/link_internal.h"
 
 /* A destination that gains Object Lock is noticed within this time, or by the
  * next check. */
 #define RECORD_FRESH_MS 10000
+#define ANSWER_MS 5000 /* that somebody waits for a remote */
 
 static const struct alarm_kind replicas_unlocked = {
     "link-replicas-unlocked",
@@ -73,6 +77,25 @@ bool link_locks_unsupported(const struct link_transfer *t,
                      now_ms + RECORD_FRESH_MS);
     }
     return (remote_lacks(t->store, remote, bucket) & S3_LACKS_LOCKS) != 0;
+}
+
+int link_locks_ask(struct store *store, const struct s3_replication *rules,
+                   bool *has_lock)
+{
+    struct s3_client *client = NULL;
+    struct err err = {{0}};
+    char *document = NULL;
+    int rc = remote_connect(store, rules->remote, ANSWER_MS, &client, &err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = s3_client_get_document(client, rules->bucket, "object-lock", &document,
+                                &err);
+    *has_lock = s3_abilities_has_lock(document);
+    free(document);
+    s3_client_free(client);
+    return rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
 }
 
 void link_locks_raise_alarm(const struct link_transfer *t)

@@ -16,6 +16,8 @@ struct err;
 struct link_shared;
 struct link_transfer;
 struct meta_object;
+struct s3_replication;
+struct store;
 
 /* Returns true if a transfer of @o would mention a lock, or the end of one,
  * although @o has no lock of its own. */
@@ -31,5 +33,10 @@ bool link_locks_unsupported(const struct link_transfer *t,
 /* These raise and clear the alarm, and set link_shared.omits_locks. */
 void link_locks_raise_alarm(const struct link_transfer *t);
 void link_locks_clear_alarm(struct link_shared *s);
+
+/* Asks whether the destination of @rules has Object Lock. A refusal of the
+ * question is an error. */
+int link_locks_ask(struct store *store, const struct s3_replication *rules,
+                   bool *has_lock);
 
 #endif
