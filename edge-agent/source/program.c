@@ -27,8 +27,9 @@ struct program {
     struct lines *lines;
     char *name, *command;
     uint64_t every_ms, patience_ms, started_ms;
-    pid_t pid;   /* 0 between runs */
-    pid_t guard; /* in the command's group; 0 if it could not be started */
+    uint64_t kill_ms; /* when SIGKILL is due; 0 unless this run has timed out */
+    pid_t pid;        /* 0 between runs */
+    pid_t guard;      /* in the command's group; 0 if it could not be started */
     struct line_stream output;
     struct loop_timer timer;
     struct tally failures;
@@ -84,6 +85,7 @@ static void wait_for_next_run(struct program *p)
     uint64_t now = clock_mono_ms();
 
     p->pid = p->guard = 0;
+    p->kill_ms = 0;
     loop_timer_set(p->loop, &p->timer, due > now ? due - now : 0);
 }
 
@@ -92,6 +94,14 @@ static void on_output_ended(struct line_stream *s)
     struct program *p = LIST_OF(s, struct program, output);
 
     loop_timer_set(p->loop, &p->timer, 0);
+}
+
+static void start_guard(struct program *p)
+{
+    p->guard = 0;
+    if (lifeline[0] >= 0 || pipe2(lifeline, O_CLOEXEC) == 0) {
+        (void)spawn(guard_script, p->pid, lifeline[0], STDIN_FILENO, &p->guard);
+    }
 }
 
 static void start(struct program *p)
@@ -112,9 +122,7 @@ static void start(struct program *p)
         wait_for_next_run(p);
         return;
     }
-    if (lifeline[0] >= 0 || pipe2(lifeline, O_CLOEXEC) == 0) {
-        (void)spawn(guard_script, p->pid, lifeline[0], STDIN_FILENO, &p->guard);
-    }
+    start_guard(p);
     fcntl(ends[0], F_SETFL, O_NONBLOCK);
     p->output = (struct line_stream){
         .loop = p->loop,
@@ -151,8 +159,22 @@ static bool reap(struct program *p)
             info.si_code == CLD_EXITED ? "exit status" : "killed by signal",
             info.si_status);
         note_failure(p, why);
+    } else if (p->kill_ms != 0) {
+        note_failure(p, "timed out");
     }
     return true;
+}
+
+/* The signal reaches the guard too, so the group needs a new one. */
+static void terminate(struct program *p)
+{
+    p->kill_ms = clock_mono_ms() + PROGRAM_GRACE_MS;
+    kill(-p->pid, SIGTERM);
+    if (p->guard != 0) {
+        kill(p->guard, SIGKILL);
+        waitpid(p->guard, NULL, 0);
+    }
+    start_guard(p);
 }
 
 static void on_timer(struct loop_timer *t)
@@ -169,15 +191,19 @@ static void on_timer(struct loop_timer *t)
         loop_timer_set(p->loop, &p->timer, p->patience_ms);
         return;
     }
-    if (p->every_ms != 0 && clock_mono_ms() - p->started_ms >= p->patience_ms) {
+    if (p->kill_ms != 0 && clock_mono_ms() >= p->kill_ms) {
         kill(-p->pid, SIGKILL);
         line_stream_close(&p->output);
     }
     if (!p->output.open && reap(p)) {
         wait_for_next_run(p);
-    } else {
-        loop_timer_set(p->loop, &p->timer, REAP_MS);
+        return;
     }
+    if (p->kill_ms == 0 && p->every_ms != 0 &&
+        clock_mono_ms() - p->started_ms >= p->patience_ms) {
+        terminate(p);
+    }
+    loop_timer_set(p->loop, &p->timer, REAP_MS);
 }
 
 struct program *program_new(struct loop *loop, struct lines *lines,

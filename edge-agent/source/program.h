@@ -17,8 +17,9 @@ struct loop;
 struct program;
 
 #define PROGRAM_RESTART_MS 5000
-/* A command on a timer is killed after its interval, but not before this. */
+/* A command on a timer gets SIGTERM after its interval, but not before this. */
 #define PROGRAM_PATIENCE_MS (60 * 1000)
+#define PROGRAM_GRACE_MS 5000 /* from then until SIGKILL */
 
 /* With @every_ms the command is started at that interval, one run at a time.
  * With 0 it should run for ever, and is started at most every
