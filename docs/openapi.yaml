@@ -2993,6 +2993,11 @@ components:
         rejected: {$ref: "#/components/schemas/Count"}
         damaged: {$ref: "#/components/schemas/Count"}
         overwritten: {type: integer, description: "Watched files that were overwritten while they waited, since the agent's start"}
+        lost_files: {type: integer, description: Watched files that were overwritten or deleted while they waited}
+        lost_logs: {type: integer, description: Files of followed logs that vanished with unread lines}
+        lost_messages: {type: integer, description: Lines and messages that could not be stored}
+        dropped_files: {type: integer, description: Watched files that were dropped from a full disk}
+        replaced_files: {type: integer, description: Watched files that had the name of an earlier one}
         discarded: {type: integer, description: "Rejected messages and lines that are lost, since the agent's start"}
         unredacted: {$ref: "#/components/schemas/Count"}
         recipients: {type: array, items: {type: string}, description: "The public keys that the device seals to"}

@@ -21,6 +21,7 @@
 #include "base/text_file.h"
 #include "crypto/seal_name.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/intake/losses.h"
 #include "edge-agent/link/address.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/proxy.h"
@@ -366,6 +367,9 @@ static int open_spool(struct agent *a, const struct agent_config *c,
     }
     if (code == 0) {
         code = intake_new(&a->disk, &options, &a->intake, err);
+    }
+    if (code == 0) {
+        losses_load(intake_losses(a->intake), c->data);
     }
     free(path);
     return code;

@@ -19,6 +19,7 @@
 #include "crypto/seal_key.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/first_start.h"
+#include "edge-agent/intake/losses.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/local/ask.h"
 #include "edge-agent/local/save.h"
@@ -348,12 +349,26 @@ static int cmd_status(const struct agent_config *c, char **args,
     return code;
 }
 
+/* A loss does not fail the flush: scripts repeat a flush until it succeeds, and
+ * no repetition brings the data back. */
 static int cmd_flush(const struct agent_config *c, char **args, struct err *err)
 {
-    struct ask a = {.method = "POST"};
+    static const char field[] = "\r\n" LOSSES_FIELD ": ";
+    struct buf head = {0};
+    struct ask a = {.method = "POST", .head = &head};
+    int code = ask_path(c, &a, "/-/flush", NULL, err);
+    const char *lost = head.len > 0 ? strstr((char *)head.data, field) : NULL;
 
     (void)args;
-    return ask_path(c, &a, "/-/flush", NULL, err);
+    if (lost != NULL) {
+        lost += strlen(field);
+        fprintf(stderr,
+                "The sources have lost data since the previous flush: %.*s. "
+                "The agent's log has the names.\n",
+                (int)strcspn(lost, "\r"), lost);
+    }
+    buf_free(&head);
+    return code;
 }
 
 /* ---- refused objects ---- */

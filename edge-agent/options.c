@@ -26,6 +26,9 @@ const struct config_row agent_table[] = {
     {"watch-drop", CONFIG_BOOL, AT(watch_drop), NULL, 0, 0, NULL,
      "Let --when-full also delete the oldest waiting files when their disk is "
      "full, and let a deadline count from a file's own time."},
+    {"watch-replace", CONFIG_LIST, AT(watch_replace), NULL, 0, 0, "PATTERN",
+     "Give no advice when a watched file with such a name, for example "
+     "latest*.jpg, replaces an earlier one."},
     {"tail", CONFIG_LIST, AT(sources.tail), NULL, 0, 0, "NAME=FILE",
      "Follow a growing file, also across rotation, and store its lines below "
      "NAME/."},

@@ -17,6 +17,7 @@ void habit_note(struct habit *h, uint64_t seen_ms, uint64_t now_ms)
     if (h->since_ms == 0 || h->since_ms > now_ms) {
         *h = (struct habit){.since_ms = now_ms,
                             .lost_ms = h->lost_ms,
+                            .replaced_ms = h->replaced_ms,
                             .unplanned_ms = h->unplanned_ms,
                             .rejected_ms = h->rejected_ms};
         return;
@@ -61,6 +62,20 @@ void habit_note_losses(struct habit *h, const struct json_node *before,
         has_grown(before, report, "damaged")) {
         h->lost_ms = now_ms;
     }
+    /* These counts outlast a restart, which those above do not. */
+    if (has_moved(before, report, "lost_files") ||
+        has_moved(before, report, "lost_logs")) {
+        h->lost_ms = h->unplanned_ms = now_ms;
+    }
+    if (has_moved(before, report, "lost_messages")) {
+        h->lost_ms = now_ms;
+        if (json_u64_or(report, "flash_budget_bytes", 0) == 0 && !over_budget) {
+            h->unplanned_ms = now_ms;
+        }
+    }
+    if (has_moved(before, report, "replaced_files")) {
+        h->replaced_ms = now_ms;
+    }
     if (!discards && has_grown(before, report, "rejected")) {
         h->rejected_ms = now_ms;
     }
@@ -94,6 +109,9 @@ void habit_put(const struct habit *h, const char *report, size_t len,
         json_write_u64(&w, "rejected_ms", h->rejected_ms);
         json_write_u64(&w, "unplanned_ms", h->unplanned_ms);
     }
+    if (h->replaced_ms != 0) {
+        json_write_u64(&w, "replaced_ms", h->replaced_ms);
+    }
     json_write_finish(&w);
     /* Only an empty object has no quote. */
     buf_str(out, memchr(members, '"', rest) != NULL ? "," : "");
@@ -118,6 +136,7 @@ void habit_read(const char *stored, struct habit *out)
         .gap_ms = json_u64_or(habit, "gap_ms", 0),
         .earlier_gap_ms = json_u64_or(habit, "earlier_gap_ms", 0),
         .lost_ms = json_u64_or(habit, "lost_ms", 0),
+        .replaced_ms = json_u64_or(habit, "replaced_ms", 0),
         .unplanned_ms = json_u64_or(habit, "unplanned_ms", 0),
         .rejected_ms = json_u64_or(habit, "rejected_ms", 0)};
     json_tree_free(tree);

@@ -34,6 +34,7 @@ struct habit {
     uint64_t lost_ms, rejected_ms;
     /* The same for a loss that none of the device's settings asks for. */
     uint64_t unplanned_ms;
+    uint64_t replaced_ms; /* the same for watched files that reuse a name */
 };
 
 /* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the

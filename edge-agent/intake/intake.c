@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
@@ -36,6 +37,7 @@ static const char *const event_messages[INTAKE_EVENTS] = {
     [INTAKE_REJECTED] = "rejected an object",
     [INTAKE_SHED] = "dropped an object to make room",
     [INTAKE_EXPIRED] = "dropped an object that was past its deadline",
+    [INTAKE_REPLACED] = "a watched file has the name of an earlier one",
 };
 
 /* A finished put, until its round is on the disk. */
@@ -237,6 +239,7 @@ void intake_free(struct intake *in)
     for (size_t i = 0; i < INTAKE_EVENTS; i++) {
         tally_flush(&in->tallies[i]);
     }
+    losses_save(&in->losses);
     spool_close(in->spool);
     seal_segment_free(in->segment);
     seal_segment_free(in->apart);
@@ -275,6 +278,7 @@ void intake_status(struct intake *in, struct json_writer *w)
     if (in->overwritten > 0) {
         json_write_u64(w, "overwritten", in->overwritten);
     }
+    losses_put(&in->losses, w);
     gather_status(in->gather, w);
 }
 
@@ -289,25 +293,66 @@ void intake_rejected(struct intake *in, const char *key, size_t key_len,
     }
 }
 
+struct losses *intake_losses(struct intake *in)
+{
+    return &in->losses;
+}
+
 void intake_discarded(struct intake *in, const char *key, size_t key_len,
                       const char *why)
 {
+    losses_add(&in->losses, LOSS_MESSAGE);
     in->discarded++;
     intake_rejected(in, key, key_len, why);
 }
 
+void intake_lost_log(struct intake *in, const char *path, uint64_t bytes)
+{
+    struct buf why = {0};
+
+    buf_str(&why, "a followed file has lost lines that were not yet read");
+    if (bytes > 0) {
+        buf_printf(&why, " (%llu bytes)", (unsigned long long)bytes);
+    }
+    losses_add(&in->losses, LOSS_LOG);
+    in->discarded++;
+    intake_rejected(in, path, strlen(path), (char *)why.data);
+    buf_free(&why);
+}
+
+static void lose_file(struct intake *in, enum loss_kind kind, const char *name,
+                      uint64_t bytes, const char *why)
+{
+    losses_add(&in->losses, kind);
+    spool_count(in->spool, SPOOL_SHED, bytes);
+    tally_add(&in->tallies[INTAKE_SHED], name, strlen(name), why);
+}
+
 void intake_shed_file(struct intake *in, const char *name, uint64_t bytes)
 {
-    spool_count(in->spool, SPOOL_SHED, bytes);
-    tally_add(&in->tallies[INTAKE_SHED], name, strlen(name),
-              "a watched file on a full disk, or overwritten while it waited");
+    lose_file(in, LOSS_DROPPED, name, bytes, "a watched file on a full disk");
 }
 
 void intake_overwritten_file(struct intake *in, const char *name,
                              uint64_t bytes)
 {
     in->overwritten++;
-    intake_shed_file(in, name, bytes);
+    lose_file(in, LOSS_FILE, name, bytes,
+              "a watched file was overwritten while it waited");
+}
+
+void intake_deleted_file(struct intake *in, const char *name, uint64_t bytes)
+{
+    lose_file(in, LOSS_FILE, name, bytes,
+              "another program deleted a watched file while it waited");
+}
+
+void intake_replaced_file(struct intake *in, const char *name)
+{
+    losses_add(&in->losses, LOSS_REPLACED);
+    tally_add(&in->tallies[INTAKE_REPLACED], name, strlen(name),
+              "it replaces that one unless the bucket has versioning; use "
+              "unique names, or --watch-replace if this is intended");
 }
 
 static void shorten(int *timeout_ms, uint64_t ms)
@@ -320,6 +365,7 @@ static void shorten(int *timeout_ms, uint64_t ms)
 void intake_tick(struct intake *in, int *timeout_ms)
 {
     shorten(timeout_ms, gather_close(in->gather, false));
+    shorten(timeout_ms, losses_tick(&in->losses));
     for (size_t i = 0; i < INTAKE_EVENTS; i++) {
         shorten(timeout_ms, tally_tick(&in->tallies[i]));
     }

@@ -188,9 +188,15 @@ void intake_discarded(struct intake *in, const char *key, size_t key_len,
                       const char *why);
 /* Counts and logs a file that was dropped by the rule for a full spool. */
 void intake_shed_file(struct intake *in, const char *name, uint64_t bytes);
-/* The same for a file that was overwritten while it waited. */
+/* The same for a file that was overwritten or deleted while it waited. */
 void intake_overwritten_file(struct intake *in, const char *name,
                              uint64_t bytes);
+void intake_deleted_file(struct intake *in, const char *name, uint64_t bytes);
+/* Counts and logs a stored file that has the name of an earlier one. */
+void intake_replaced_file(struct intake *in, const char *name);
+/* Counts and logs one file of the log @path that is gone with @bytes unread (0:
+ * an unknown number). */
+void intake_lost_log(struct intake *in, const char *path, uint64_t bytes);
 
 /* Call before the loop waits and before intake_commit. Logs the summaries and
  * stores the gathered readings that are due, and shortens *@timeout_ms (-1:

@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "edge-agent/intake/budget.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/intake/losses.h"
 #include "edge-agent/intake/shrink.h"
 #include "edge-agent/intake/tally.h"
 
@@ -18,6 +19,7 @@ enum intake_event {
     INTAKE_REJECTED,
     INTAKE_SHED,
     INTAKE_EXPIRED,
+    INTAKE_REPLACED,
     INTAKE_EVENTS
 };
 
@@ -45,6 +47,7 @@ struct intake {
     void *changed_arg;
     struct budget budget;
     struct tally tallies[INTAKE_EVENTS];
+    struct losses losses;
     uint64_t discarded, overwritten; /* since the start */
     uint64_t counted_ms; /* when counters were last saved for their own sake */
     struct shrink *shrink; /* for small texts; NULL: none yet */

@@ -87,8 +87,8 @@ static int send_body(int fd, const struct ask *a, struct err *err)
 }
 
 /* Read the head; what follows it stays in @b. */
-static int read_head(int fd, struct buf *b, int *status, uint64_t *length,
-                     struct err *err)
+static int read_head(int fd, const struct ask *a, struct buf *b, int *status,
+                     uint64_t *length, struct err *err)
 {
     char *end = NULL, *field;
     size_t head;
@@ -110,6 +110,9 @@ static int read_head(int fd, struct buf *b, int *status, uint64_t *length,
         return err_set(err, ERR_IO, "the agent's answer is not HTTP");
     }
     *status = (int)n;
+    if (a->head != NULL) {
+        buf_str(a->head, (char *)b->data);
+    }
     field = strstr((char *)b->data, "\r\nContent-Length: ");
     *length = field != NULL ? strtoull(strchr(field, ' '), NULL, 10) : 0;
     head = (size_t)(end + 4 - (char *)b->data);
@@ -167,7 +170,7 @@ int ask(const struct ask *a, int *status, struct buf *body, struct err *err)
     buf_clear(&b);
     code = code == 0 ? send_body(fd, a, err) : code;
     if (code == 0 || code == ERR_CLOSED) {
-        code = read_head(fd, &b, status, &length, err);
+        code = read_head(fd, a, &b, status, &length, err);
     }
     if (code == 0) {
         code = read_body(fd, &b, length, body,

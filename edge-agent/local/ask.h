@@ -32,6 +32,7 @@ struct ask {
     uint64_t body_len;
     /* Takes the body of an answer with a status of 2xx, if not NULL. */
     const struct ask_sink *to;
+    struct buf *head; /* receives the answer's head as text, if not NULL */
 };
 
 /* Send and read the answer: a body that no sink takes is appended to

@@ -12,6 +12,7 @@
 #include "base/s3_range.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/intake/losses.h"
 #include "edge-agent/local/cache.h"
 #include "edge-agent/local/fetch.h"
 #include "edge-agent/local/http.h"
@@ -205,13 +206,19 @@ static void get_object(struct request *r, bool head)
 static void on_settled(void *arg, int code, const char *why)
 {
     struct request *r = arg;
+    struct buf fields = {0};
 
+    if (code == 0 && r->flushing) {
+        losses_end_flush(intake_losses(r->s3->intake), &fields);
+    }
     r->waiting = r->flushing = false;
     if (code != 0) {
         local_fail(r, code, why);
     } else {
-        http_answer(r->x, 204, "", NULL, 0);
+        http_answer(r->x, 204, fields.len > 0 ? (char *)fields.data : "", NULL,
+                    0);
     }
+    buf_free(&fields);
 }
 
 static int begin_deletion(struct request *r, struct err *err)

@@ -17,7 +17,6 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
-#include "base/names.h"
 #include "base/number.h"
 #include "base/units.h"
 #include "edge-agent/agent.h"
@@ -28,6 +27,7 @@
 #include "edge-agent/local/watch_loss.h"
 #include "edge-agent/local/watch_name.h"
 #include "edge-agent/local/watch_queue.h"
+#include "edge-agent/local/watch_reuse.h"
 #include "edge-agent/local/watch_spare.h"
 #include "edge-agent/local/watch_tree.h"
 #include "edge-agent/source/outage.h"
@@ -48,6 +48,7 @@ struct watch {
     char *place;       /* "BUCKET/PREFIX" */
     const struct config_list *followed;
     struct watch_tree *tree;
+    struct watch_reuse *reuse;
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
     bool drops;   /* files that wait may be given up */
     int old_keys; /* see watch_keys_open */
@@ -130,6 +131,9 @@ static void on_found(void *arg, unsigned root, const char *name,
     }
     soon(w);
     f = watch_queue_note(&w->queue, root, name, st, clock_mono_ms());
+    if (event == WATCH_RENAMED || (f != NULL && f->watch == NULL)) {
+        watch_loss_note_name(&w->queue, root, name, st);
+    }
     if (f == NULL) {
         return;
     }
@@ -160,6 +164,7 @@ static void on_scan_ends(void *arg)
 {
     struct watch *w = arg;
 
+    watch_loss_count_deleted(&w->queue, w->tree, w->intake);
     watch_queue_end_scan(&w->queue);
 }
 
@@ -291,23 +296,6 @@ static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)
 
 /* ---- deleting what was delivered ---- */
 
-/* Give the file its hidden name; false: the folder does not let us. */
-static bool set_aside(struct watched *f, int dir, const char *last)
-{
-    char *aside = watch_file_aside(last, &f->seen);
-    char *name = mem_printf("%.*s%s", (int)(last - f->name), f->name, aside);
-    bool ok = renameat(dir, last, dir, aside) == 0;
-
-    if (ok) {
-        free(f->name);
-        f->name = name;
-    } else {
-        free(name);
-    }
-    free(aside);
-    return ok;
-}
-
 /* The next step of deleting the file, which nobody writes as far as is known.
  * @last is a part of its name. Returns true if the file is gone. */
 static bool delete_step(struct watched *f, int dir, const char *last,
@@ -316,12 +304,13 @@ static bool delete_step(struct watched *f, int dir, const char *last,
     bool same;
     bool aside = watch_file_was(last, &f->seen, &same) != NULL;
 
-    if (!aside && set_aside(f, dir, last)) {
+    if (!aside && watch_file_set_aside(dir, &f->name, &f->seen)) {
         wait_as(f, WATCHED_STORED,
                 writer == WATCH_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
     } else if ((aside || errno == ENAMETOOLONG || errno == ENOSPC ||
                 errno == EDQUOT) &&
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
+        watch_reuse_note(f->watch->reuse, f);
         return true;
     } else {
         f->stuck = WATCH_CANNOT_DELETE;
@@ -358,13 +347,9 @@ static void on_done(void *arg, int code, const char *why)
  */
 static char *key_of(const struct watched *f, bool *claimed)
 {
-    const char *last = name_last(f->name);
-    bool same;
-    const char *was = watch_file_was(last, &f->seen, &same);
     const struct watch *w = f->watch;
     const struct watch_name *n = &w->names[f->root];
-    char *path = mem_printf("%.*s%s", (int)(last - f->name), f->name,
-                            was != NULL ? was : last);
+    char *path = watch_file_own_name(f->name, &f->seen);
     const char *folder = n->below;
     char *key;
 
@@ -552,6 +537,10 @@ static bool advance(struct watched *f, enum aim aim)
         has_changed(f, &st, may_be_complete ? WATCHED_NEW : WATCHED_WRITTEN);
     } else if (!gone) {
         gone = step(f, aim, dir, last);
+    } else if (f->sampled) { /* A scan tells whether it was only renamed. */
+        wait_as(f, WATCHED_WRITTEN, WATCH_RETRY_MS);
+        watch_tree_scan_soon(f->watch->tree);
+        gone = false;
     }
     if (dir >= 0) {
         close(dir);
@@ -762,7 +751,8 @@ static void on_settle(void *arg, bool arrived)
 /* ---- life ---- */
 
 /* Adds the folder "[NAME=]DIR". */
-static int add_folder(struct watch *w, const char *text, struct err *err)
+static int add_folder(struct watch *w, const char *data, const char *text,
+                      struct err *err)
 {
     unsigned count = watch_tree_count(w->tree);
     struct watch_name name = {.below = NULL};
@@ -770,7 +760,7 @@ static int add_folder(struct watch *w, const char *text, struct err *err)
     int code = watch_name_parse(text, count == 0, &name, &dir, err);
 
     if (code == 0) {
-        code = watch_tree_add(w->tree, dir, err);
+        code = watch_tree_add(w->tree, data, dir, err);
     }
     if (code != 0) {
         free(name.below);
@@ -796,12 +786,13 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
         loop, c->watch_subfolders,
         &(struct watch_tree_calls){on_found, on_scan_begins, on_scan_ends, w});
     w->followed = &c->sources.tail;
+    w->reuse = watch_reuse_new(c, in);
     w->old_keys = -1;
     w->run = mem_alloc(READ_SIZE);
     list_init(&w->queue.files);
     loop_timer_init(&w->tick, on_tick);
     for (size_t i = 0; code == 0 && i < c->watch.count; i++) {
-        code = add_folder(w, c->watch.items[i], err);
+        code = add_folder(w, c->data, c->watch.items[i], err);
     }
     if (code == 0) {
         code = watch_spare_own_files(w->tree, c, err);
@@ -871,6 +862,7 @@ void watch_free(struct watch *w)
     if (w == NULL) {
         return;
     }
+    watch_loss_count_deleted(&w->queue, w->tree, w->intake);
     w->sending = NULL;
     while (!list_empty(&w->queue.files)) {
         struct watched *f = LIST_OF(w->queue.files.next, struct watched, node);
@@ -884,6 +876,7 @@ void watch_free(struct watch *w)
     if (w->old_keys >= 0) {
         close(w->old_keys);
     }
+    watch_reuse_free(w->reuse);
     watch_tree_free(w->tree);
     loop_timer_clear(&w->tick);
     mem_wipe(w->run, READ_SIZE);

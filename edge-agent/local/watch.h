@@ -48,8 +48,8 @@ struct watch_status {
 
 /* Watches the folders of --watch in @c, which it keeps, but leaves the files of
  * --tail alone. @sync may be NULL. Returns ERR_NOT_FOUND or ERR_IO if a folder
- * cannot be watched, ERR_LIMIT, or ERR_BAD_INPUT, also if a file of the agent
- * would be taken. */
+ * cannot be watched and never was, ERR_LIMIT, or ERR_BAD_INPUT, also if a file
+ * of the agent would be taken. */
 int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
               const struct agent_config *c, struct watch **out,
               struct err *err);

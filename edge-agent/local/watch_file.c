@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 
 #define ASIDE ".godwit-delivered."
@@ -78,4 +79,29 @@ const char *watch_file_was(const char *last, const struct stat *st, bool *same)
     }
     *same = size == (uint64_t)st->st_size && time == time_of(st);
     return last + strlen(ASIDE) + n;
+}
+
+char *watch_file_own_name(const char *name, const struct stat *st)
+{
+    const char *last = name_last(name);
+    bool same = false;
+    const char *was = watch_file_was(last, st, &same);
+
+    return mem_printf("%.*s%s", (int)(last - name), name,
+                      was != NULL ? was : last);
+}
+
+bool watch_file_set_aside(int dir, char **name, const struct stat *st)
+{
+    const char *last = name_last(*name);
+    char *aside = watch_file_aside(last, st);
+    bool ok = renameat(dir, last, dir, aside) == 0;
+
+    if (ok) {
+        char *path = mem_printf("%.*s%s", (int)(last - *name), *name, aside);
+        free(*name);
+        *name = path;
+    }
+    free(aside);
+    return ok;
 }

@@ -34,5 +34,10 @@ char *watch_file_aside(const char *last, const struct stat *st);
 /* Returns the part of a hidden name that is the file's own, or NULL if @last is
  * no hidden name. Sets *@same if the file is still as it was delivered. */
 const char *watch_file_was(const char *last, const struct stat *st, bool *same);
+/* Gives the path @name as it was before the file got a hidden name. */
+char *watch_file_own_name(const char *name, const struct stat *st);
+/* Gives the file *@name, whose folder is @dir, its hidden name, and replaces
+ * *@name. Returns false and errno if the folder does not allow that. */
+bool watch_file_set_aside(int dir, char **name, const struct stat *st);
 
 #endif

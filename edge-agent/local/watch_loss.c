@@ -1,13 +1,17 @@
 #include "edge-agent/local/watch_loss.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "edge-agent/intake/intake.h"
 #include "edge-agent/local/watch_file.h"
 #include "edge-agent/local/watch_lease.h"
+#include "edge-agent/local/watch_tree.h"
 #include "edge-agent/spool/spool_format.h"
 
 #define SAMPLE_BYTES 4096
@@ -112,4 +116,49 @@ bool watch_loss_is_overwritten(const struct watch_queue *q,
     close(fd);
     return differs && (st.st_ino == f->seen.st_ino ||
                        (!has_other_entry(q, f) && has_left_folder(f, root)));
+}
+
+void watch_loss_note_name(struct watch_queue *q, unsigned root,
+                          const char *name, const struct stat *st)
+{
+    LIST_EACH (node, &q->files) {
+        struct watched *f = LIST_OF(node, struct watched, node);
+        if (f->sampled && watch_file_same(&f->seen, st) &&
+            (f->root != root || strcmp(f->name, name) != 0)) {
+            f->sampled = false;
+        }
+    }
+}
+
+/* The files of a card that was taken out may come back. */
+static bool is_deleted(const struct watched *f, const char *root)
+{
+    const char *last;
+    int dir = watch_file_folder(root, f->name, &last);
+    struct stat st;
+    bool deleted;
+
+    if (dir < 0) {
+        return errno == ENOENT && stat(root, &st) == 0 &&
+               st.st_dev == f->seen.st_dev;
+    }
+    deleted = fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 &&
+              errno == ENOENT && fstat(dir, &st) == 0 &&
+              st.st_dev == f->seen.st_dev;
+    close(dir);
+    return deleted;
+}
+
+void watch_loss_count_deleted(struct watch_queue *q,
+                              const struct watch_tree *tree, struct intake *in)
+{
+    LIST_EACH (node, &q->files) {
+        struct watched *f = LIST_OF(node, struct watched, node);
+        if (f->sampled && !(q->scanning && f->listed) &&
+            f->state != WATCHED_OPEN &&
+            is_deleted(f, watch_tree_dir(tree, f->root))) {
+            f->sampled = false;
+            intake_deleted_file(in, f->name, (uint64_t)f->seen.st_size);
+        }
+    }
 }

@@ -1,4 +1,4 @@
-/* watch_loss.h: notices that a recorder has overwritten a file which waited.
+/* watch_loss.h: notices that a waiting file was overwritten or deleted.
  *
  * Size and time cannot tell, because a file loses nothing if it is touched,
  * extended or given a new header. So some bytes from its middle are compared.
@@ -10,6 +10,9 @@
 
 #include "edge-agent/local/watch_queue.h"
 
+struct intake;
+struct watch_tree;
+
 /* Takes the sample of @f, which is below the folder @root, unless it has one
  * or may be incomplete. */
 void watch_loss_sample(struct watched *f, const char *root);
@@ -17,5 +20,13 @@ void watch_loss_sample(struct watched *f, const char *root);
  * found under another. Call it before f->seen is updated. */
 bool watch_loss_is_overwritten(const struct watch_queue *q,
                                const struct watched *f, const char *root);
+/* The file @st has been found as @name, so no other entry can lose it. */
+void watch_loss_note_name(struct watch_queue *q, unsigned root,
+                          const char *name, const struct stat *st);
+/* Counts the sampled files that are gone from a disk which is still there. Call
+ * it at the end of a scan, which has found those that were only renamed, and
+ * before the agent stops. */
+void watch_loss_count_deleted(struct watch_queue *q,
+                              const struct watch_tree *tree, struct intake *in);
 
 #endif

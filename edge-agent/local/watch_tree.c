@@ -21,8 +21,10 @@
 #include "base/number.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/local/watch_file.h"
+#include "edge-agent/source/known_sources.h"
 
 #define SOON_MS 250
+#define RETRY_MS 2000 /* between scans while a whole folder cannot be read */
 #define NO_WATCH (-1)
 #define ROOT_RANK INT64_MAX
 #define FSCK_FOLDER "lost+found/" /* a file system's own, and closed */
@@ -292,6 +294,8 @@ static void scan_root(struct watch_tree *t, unsigned i)
 
 void watch_tree_scan(struct watch_tree *t)
 {
+    uint64_t pause_ms = WATCH_RESCAN_MS;
+
     t->scans++;
     t->entries = 0;
     t->rank_min = 0;
@@ -299,15 +303,18 @@ void watch_tree_scan(struct watch_tree *t)
     t->calls.scan_begins(t->calls.arg);
     for (unsigned i = 0; i < t->root_count; i++) {
         scan_root(t, i);
+        if (t->roots[i].error != 0) {
+            pause_ms = RETRY_MS;
+        }
     }
     t->calls.scan_ends(t->calls.arg);
     t->scanning = false;
     t->repeats = settle_branches(t) && !t->repeats;
     if (t->root_count > 0) {
         loop_timer_set(t->loop, &t->rescan,
-                       t->repeats ? SOON_MS
-                                  : larger_u64(WATCH_RESCAN_MS,
-                                               t->entries * WATCH_ENTRY_MS));
+                       t->repeats
+                           ? SOON_MS
+                           : larger_u64(pause_ms, t->entries * WATCH_ENTRY_MS));
     }
 }
 
@@ -317,6 +324,11 @@ static void rescan(struct watch_tree *t, uint64_t ms)
     if (t->rescan.due_ms > clock_mono_ms() + ms) {
         loop_timer_set(t->loop, &t->rescan, ms);
     }
+}
+
+void watch_tree_scan_soon(struct watch_tree *t)
+{
+    rescan(t, larger_u64(SOON_MS, t->entries * WATCH_ENTRY_MS));
 }
 
 static void on_rescan(struct loop_timer *timer)
@@ -401,9 +413,11 @@ struct watch_tree *watch_tree_new(struct loop *loop, bool below,
     return t;
 }
 
-int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err)
+int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
+                   struct err *err)
 {
     struct root *r = &t->roots[t->root_count];
+    int code = 0;
 
     if (t->root_count == WATCH_DIRS_MAX) {
         return err_set(err, ERR_LIMIT, "the agent can watch at most %d folders",
@@ -417,7 +431,10 @@ int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err)
         loop_add_fd(t->loop, &t->events, EPOLLIN);
     }
     if (inotify_add_watch(t->events.fd, dir, EVENTS) < 0) {
-        return err_errno(err, "watch %s", dir);
+        code = err_errno(err, "watch %s", dir);
+    }
+    if (!known_sources_admit(data, dir, code == 0)) {
+        return code;
     }
     r->dir = mem_strdup(dir);
     t->root_count++;

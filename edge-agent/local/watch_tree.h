@@ -49,8 +49,10 @@ struct watch_tree_calls {
 struct watch_tree *watch_tree_new(struct loop *loop, bool below,
                                   const struct watch_tree_calls *calls);
 void watch_tree_free(struct watch_tree *t);
-/* ERR_NOT_FOUND, ERR_IO: the folder cannot be watched. ERR_LIMIT. */
-int watch_tree_add(struct watch_tree *t, const char *dir, struct err *err);
+/* ERR_NOT_FOUND, ERR_IO: the folder cannot be watched, and the agent with
+ * the folder @data has never watched it. ERR_LIMIT. */
+int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
+                   struct err *err);
 unsigned watch_tree_count(const struct watch_tree *t);
 const char *watch_tree_dir(const struct watch_tree *t, unsigned root);
 /* Returns why the last scan could not read all of the folder, or NULL. */
@@ -60,5 +62,7 @@ const char *watch_tree_trouble(const struct watch_tree *t, unsigned root);
 void watch_tree_debt(const struct watch_tree *t, struct unspooled_debt *debt);
 /* Read all folders. */
 void watch_tree_scan(struct watch_tree *t);
+/* Brings the next scan forward, as far as the size of the tree allows. */
+void watch_tree_scan_soon(struct watch_tree *t);
 
 #endif

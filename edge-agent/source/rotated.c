@@ -12,32 +12,59 @@
 #include "base/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/wire.h"
+#include "edge-agent/source/gunzip.h"
 #include "edge-agent/spool/spool_format.h"
 
 #define HEAD_BYTES 256
 #define PRINT_BYTES 20
 #define OLD_BYTES_MAX (PRINT_BYTES << 20)
+#define GZIP_SUFFIX ".gz"
+#define LISTINGS_MAX 3 /* of a folder that keeps changing */
 
-bool log_file_describe(int fd, struct log_file *out)
+/* A list without this entry is from an agent that ignored compressed files. */
+static const uint8_t covers_gzip[PRINT_BYTES] = {0};
+
+static uint64_t changed_ns_of(const struct stat *st)
+{
+    return (uint64_t)st->st_mtim.tv_sec * 1000000000 +
+           (uint64_t)st->st_mtim.tv_nsec;
+}
+
+bool log_file_stat(struct log_file *f)
 {
     struct stat st;
+    uint8_t size[4];
 
-    if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode)) {
+    if (fstat(f->fd, &st) != 0 || !S_ISREG(st.st_mode)) {
         return false;
     }
-    *out = (struct log_file){fd, st.st_ino, (uint64_t)st.st_size,
-                             (uint64_t)st.st_mtim.tv_sec * 1000000000 +
-                                 (uint64_t)st.st_mtim.tv_nsec};
+    f->inode = st.st_ino;
+    f->size = (uint64_t)st.st_size;
+    f->changed_ns = changed_ns_of(&st);
+    /* A gzip file ends with the size of its contents. */
+    if (f->gzip != NULL && pread(f->fd, size, 4, st.st_size - 4) == 4) {
+        f->size = load_u32(size);
+    }
     return true;
 }
 
 void log_file_close(struct log_file *f)
 {
     if (f->fd >= 0) {
+        gunzip_free(f->gzip);
         close(f->fd);
     }
     f->fd = -1;
+    f->gzip = NULL;
+}
+
+ssize_t log_file_read(const struct log_file *f, void *out, size_t len,
+                      uint64_t offset)
+{
+    return f->gzip != NULL ? gunzip_read(f->gzip, out, len, offset)
+                           : pread(f->fd, out, len, (off_t)offset);
 }
 
 static struct log_file open_in(int folder, const char *name, int flags)
@@ -45,7 +72,7 @@ static struct log_file open_in(int folder, const char *name, int flags)
     struct log_file f = {
         .fd = openat(folder, name, flags | O_RDONLY | O_NONBLOCK | O_CLOEXEC)};
 
-    if (f.fd >= 0 && !log_file_describe(f.fd, &f)) {
+    if (f.fd >= 0 && !log_file_stat(&f)) {
         log_file_close(&f);
         errno = EINVAL;
     }
@@ -86,8 +113,56 @@ static char rotated_style(const char *name, const char *base)
                : 0;
 }
 
+/* Opens @name if it is a rotated file of the log @base that gzip has finished.
+ * Until then, the original is still there. */
+static struct log_file open_compressed(int folder, const char *name,
+                                       const char *base, char *style)
+{
+    char *original = mem_strndup(name, strlen(name) - strlen(GZIP_SUFFIX));
+    struct log_file f = {.fd = -1};
+
+    *style = rotated_style(original, base);
+    if (*style != 0 && faccessat(folder, original, F_OK, 0) != 0) {
+        f = open_in(folder, name, O_NOFOLLOW);
+    }
+    free(original);
+    if (f.fd >= 0) {
+        f.gzip = gunzip_new(f.fd);
+        (void)log_file_stat(&f); /* It has just succeeded. */
+    }
+    return f;
+}
+
 /* Links are not followed: whoever can write to the folder must not choose what
  * is uploaded. */
+static void each_in(DIR *dir, const char *base, uint64_t inode,
+                    void (*fn)(void *arg, struct log_file *f, char style),
+                    void *arg)
+{
+    rewinddir(dir);
+    for (struct dirent *e; (e = readdir(dir)) != NULL;) {
+        char style = rotated_style(e->d_name, base);
+        struct log_file f = {.fd = -1};
+        if (style == 0 && text_ends(e->d_name, GZIP_SUFFIX)) {
+            f = open_compressed(dirfd(dir), e->d_name, base, &style);
+        } else if (style != 0 || e->d_ino == inode) {
+            f = open_in(dirfd(dir), e->d_name, O_NOFOLLOW);
+        }
+        if (f.fd >= 0) {
+            fn(arg, &f, style);
+        }
+        log_file_close(&f);
+    }
+}
+
+static uint64_t folder_changed_ns(DIR *dir)
+{
+    struct stat st;
+
+    return fstat(dirfd(dir), &st) == 0 ? changed_ns_of(&st) : 0;
+}
+
+/* A listing can miss a file that is renamed or compressed meanwhile. */
 static void each_beside(const char *path, uint64_t inode,
                         void (*fn)(void *arg, struct log_file *f, char style),
                         void *arg)
@@ -96,21 +171,18 @@ static void each_beside(const char *path, uint64_t inode,
     char *folder = mem_strndup(path, (size_t)(base - path));
     DIR *dir = opendir(folder);
 
-    for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
-        char style = rotated_style(e->d_name, base);
-        struct log_file f = {.fd = -1};
-        if (style != 0 || e->d_ino == inode) {
-            f = open_in(dirfd(dir), e->d_name, O_NOFOLLOW);
-        }
-        if (f.fd >= 0) {
-            fn(arg, &f, style);
-        }
-        log_file_close(&f);
-    }
-    if (dir != NULL) {
-        closedir(dir);
-    }
     free(folder);
+    if (dir == NULL) {
+        return;
+    }
+    for (int i = 0; i < LISTINGS_MAX; i++) {
+        uint64_t before_ns = folder_changed_ns(dir);
+        each_in(dir, base, inode, fn, arg);
+        if (folder_changed_ns(dir) == before_ns) {
+            break;
+        }
+    }
+    closedir(dir);
 }
 
 void rotated_each(const char *path, uint64_t inode,
@@ -131,7 +203,7 @@ void rotated_each(const char *path, uint64_t inode,
 static void fingerprint(const struct log_file *f, uint8_t out[PRINT_BYTES])
 {
     char bytes[HEAD_BYTES];
-    ssize_t n = pread(f->fd, bytes, sizeof bytes, 0);
+    ssize_t n = log_file_read(f, bytes, sizeof bytes, 0);
 
     store_u64(out, f->size);
     store_u64(out + 8, f->changed_ns);
@@ -144,10 +216,30 @@ static int compare(const void *a, const void *b)
     return memcmp(a, b, PRINT_BYTES);
 }
 
-bool old_files_load(struct old_files *old, const char *data, const char *name)
+/* Compression keeps only 32 bits of the size, and not always the time. */
+static bool same_contents(const uint8_t *a, const uint8_t *b)
 {
-    *old = (struct old_files){mem_printf("%s/tail/%s.old", data, name), {0}};
-    return fs_read(old->path, OLD_BYTES_MAX, &old->prints, NULL) == 0;
+    return (uint32_t)load_u64(a) == (uint32_t)load_u64(b) &&
+           load_u32(a + 16) == load_u32(b + 16);
+}
+
+bool log_file_is_copy(const struct log_file *a, const struct log_file *b)
+{
+    uint8_t print_a[PRINT_BYTES], print_b[PRINT_BYTES];
+
+    if ((uint32_t)a->size != (uint32_t)b->size) {
+        return false;
+    }
+    fingerprint(a, print_a);
+    fingerprint(b, print_b);
+    return same_contents(print_a, print_b);
+}
+
+static bool has_print(const struct old_files *old, const uint8_t *print)
+{
+    return old->prints.len > 0 &&
+           bsearch(print, old->prints.data, old->prints.len / PRINT_BYTES,
+                   PRINT_BYTES, compare) != NULL;
 }
 
 struct renewal {
@@ -185,20 +277,44 @@ static void save(struct old_files *old)
     free(folder);
 }
 
+static void add_compressed(void *arg, struct log_file *f, char style)
+{
+    if (f->gzip != NULL) {
+        add(arg, f, style);
+    }
+}
+
+bool old_files_load(struct old_files *old, const char *data, const char *name,
+                    const char *log)
+{
+    *old = (struct old_files){mem_printf("%s/tail/%s.old", data, name), {0}};
+    if (fs_read(old->path, OLD_BYTES_MAX, &old->prints, NULL) != 0) {
+        return false;
+    }
+    if (!has_print(old, covers_gzip)) {
+        buf_append(&old->prints, covers_gzip, PRINT_BYTES);
+        rotated_each(log, 0, add_compressed,
+                     &(struct renewal){&old->prints, UINT64_MAX});
+        save(old);
+    }
+    return true;
+}
+
 void old_files_renew(struct old_files *old, const char *log,
                      uint64_t changed_ns)
 {
     buf_clear(&old->prints);
+    buf_append(&old->prints, covers_gzip, PRINT_BYTES);
     rotated_each(log, 0, add, &(struct renewal){&old->prints, changed_ns});
     save(old);
 }
 
-void old_files_add(struct old_files *old, int fd)
+void old_files_add(struct old_files *old, const struct log_file *f)
 {
-    struct log_file f;
+    struct log_file now = *f;
 
-    if (log_file_describe(fd, &f)) {
-        add(&(struct renewal){&old->prints, UINT64_MAX}, &f, 0);
+    if (log_file_stat(&now)) {
+        add(&(struct renewal){&old->prints, UINT64_MAX}, &now, 0);
         save(old);
     }
 }
@@ -208,9 +324,16 @@ bool old_files_have(const struct old_files *old, const struct log_file *f)
     uint8_t print[PRINT_BYTES];
 
     fingerprint(f, print);
-    return old->prints.len > 0 &&
-           bsearch(print, old->prints.data, old->prints.len / PRINT_BYTES,
-                   PRINT_BYTES, compare) != NULL;
+    if (f->gzip == NULL) {
+        return has_print(old, print);
+    }
+    for (size_t at = 0; at + PRINT_BYTES <= old->prints.len;
+         at += PRINT_BYTES) {
+        if (same_contents(old->prints.data + at, print)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void old_files_free(struct old_files *old)

@@ -4,6 +4,7 @@
  * because a device's clock may go back. So DATA/tail/NAME.old holds a
  * fingerprint of each file that precedes the one being read: its size, its
  * modification time and a hash of its first bytes, which survive a rename.
+ * A file that gzip has compressed is treated as the file that it holds.
  *
  * Threads: the agent's loop.
  */
@@ -12,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "base/buf.h"
 
@@ -19,20 +21,27 @@
 struct log_file {
     int fd; /* -1 if there is none */
     uint64_t inode, size, changed_ns;
+    struct gunzip *gzip; /* or NULL; with it, @size counts modulo 4 GiB */
 };
 
-/* Returns false if @fd is not a regular file. */
-bool log_file_describe(int fd, struct log_file *out);
+/* Updates the size and the time. Returns false if @f is not a regular file. */
+bool log_file_stat(struct log_file *f);
 /* Follows a link. Sets errno if there is no regular file. */
 struct log_file log_file_open(const char *path);
 void log_file_close(struct log_file *f);
+/* Works like pread. */
+ssize_t log_file_read(const struct log_file *f, void *out, size_t len,
+                      uint64_t offset);
+/* Returns true if both have the same size and the same first bytes. */
+bool log_file_is_copy(const struct log_file *a, const struct log_file *b);
 
 /* The numbers follow the whole name, as in app.log.1 and app.log-20261225. */
 #define ROTATED_SUFFIX 1
 
 /* Calls @fn for each file that has a rotated name or the number @inode (0:
  * none), beside the absolute @path and beside its target if it is a link.
- * The file is closed afterwards, unless @fn sets its fd to -1. */
+ * The file is closed afterwards, unless @fn sets its fd to -1. A file
+ * may come more than once. */
 void rotated_each(const char *path, uint64_t inode,
                   void (*fn)(void *arg, struct log_file *f, char style),
                   void *arg);
@@ -42,14 +51,15 @@ struct old_files {
     struct buf prints; /* sorted */
 };
 
-/* Returns false if nothing was saved. */
-bool old_files_load(struct old_files *old, const char *data, const char *name);
+/* Returns false if nothing was saved for the source @name of the file @log. */
+bool old_files_load(struct old_files *old, const char *data, const char *name,
+                    const char *log);
 /* Makes the old files those of @log that changed until @changed_ns. A failure
  * to save them is logged. */
 void old_files_renew(struct old_files *old, const char *log,
                      uint64_t changed_ns);
-/* Adds the open file @fd, and saves the old files in the same way. */
-void old_files_add(struct old_files *old, int fd);
+/* Adds the open file @f, and saves the old files in the same way. */
+void old_files_add(struct old_files *old, const struct log_file *f);
 bool old_files_have(const struct old_files *old, const struct log_file *f);
 void old_files_free(struct old_files *old);
 

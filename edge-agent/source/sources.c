@@ -129,8 +129,9 @@ static int add_all(struct sources *s, const struct lines_options *o,
             (void)add_named(s, o, SYSLOG, err); /* the first name is free */
         }
         s->count = i + 1;
-        code = syslog_server_new(o->loop, s->items[0].lines, c->syslog.items[i],
-                                 c->syslog_remote, &s->items[i].syslog, err);
+        code = syslog_server_new(o->loop, s->items[0].lines, data,
+                                 c->syslog.items[i], c->syslog_remote,
+                                 &s->items[i].syslog, err);
         if (code != 0) {
             return err_wrap(err, code, "--syslog %.100s", c->syslog.items[i]);
         }

@@ -16,12 +16,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/link/address.h"
+#include "edge-agent/source/known_sources.h"
 #include "edge-agent/source/line_stream.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/source/syslog_message.h"
 
 #define SCHEME_LEN (sizeof "udp://" - 1)
 #define DATAGRAMS_AT_ONCE 256 /* then other work has its turn */
+#define RETRY_MS 2000
 #define CLOSING_ROUNDS_MAX 16
 #define CROWDED "too many connections: syslog takes at most 64"
 _Static_assert(SYSLOG_CONNECTIONS_MAX == 64, "CROWDED names the limit");
@@ -31,7 +33,9 @@ struct syslog_server {
     struct loop *loop;
     struct lines *lines;
     struct loop_fd fd;
-    bool tcp;
+    bool tcp, remote;
+    struct err failure; /* why there is no socket */
+    struct loop_timer retry;
     char *address;
     ino_t inode; /* of the socket file; 0 if there is none */
     struct list_node connections;
@@ -232,7 +236,38 @@ static int bind_url(struct syslog_server *s, const char *url, bool remote,
     return 0;
 }
 
-int syslog_server_new(struct loop *loop, struct lines *lines,
+/* Leaves the reason for an error in s->failure. */
+static int open_socket(struct syslog_server *s)
+{
+    int code;
+
+    if (s->tcp || text_starts(s->address, "udp://")) {
+        code = bind_url(s, s->address, s->remote, &s->failure);
+    } else if (*s->address == '/') {
+        code = bind_path(s, s->address, &s->failure);
+    } else {
+        code = err_set(&s->failure, ERR_BAD_INPUT,
+                       "expected udp://ADDR:PORT, tcp://ADDR:PORT or the "
+                       "absolute path of a socket");
+    }
+    if (code == 0) {
+        loop_add_fd(s->loop, &s->fd, EPOLLIN);
+        return 0;
+    }
+    if (s->fd.fd >= 0) {
+        close(s->fd.fd);
+        s->fd.fd = -1;
+    }
+    loop_timer_set(s->loop, &s->retry, RETRY_MS);
+    return code;
+}
+
+static void on_retry(struct loop_timer *t)
+{
+    (void)open_socket(LIST_OF(t, struct syslog_server, retry));
+}
+
+int syslog_server_new(struct loop *loop, struct lines *lines, const char *data,
                       const char *address, bool remote,
                       struct syslog_server **out, struct err *err)
 {
@@ -243,25 +278,21 @@ int syslog_server_new(struct loop *loop, struct lines *lines,
     s->lines = lines;
     s->fd = (struct loop_fd){-1, on_readable};
     s->tcp = text_starts(address, "tcp://");
+    s->remote = remote;
+    s->address = mem_strdup(address);
     list_init(&s->connections);
-    if (s->tcp || text_starts(address, "udp://")) {
-        code = bind_url(s, address, remote, err);
-    } else if (*address == '/') {
-        code = bind_path(s, address, err);
-    } else {
-        code = err_set(err, ERR_BAD_INPUT,
-                       "expected udp://ADDR:PORT, tcp://ADDR:PORT or the "
-                       "absolute path of a socket");
-    }
-    if (code != 0) {
-        if (s->fd.fd >= 0) {
-            close(s->fd.fd);
-        }
-        free(s);
+    loop_timer_init(&s->retry, on_retry);
+    code = open_socket(s);
+    if (code == ERR_BAD_INPUT ||
+        !known_sources_admit(data, address, code == 0)) {
+        err_set(err, code, "%s", s->failure.text);
+        syslog_server_free(s);
         return code;
     }
-    s->address = mem_strdup(address);
-    loop_add_fd(loop, &s->fd, EPOLLIN);
+    if (code != 0) {
+        log_line(LOG_WARN, "cannot listen for syslog; trying again", "address",
+                 address, "err", s->failure.text, NULL);
+    }
     *out = s;
     return 0;
 }
@@ -276,7 +307,9 @@ static bool owns_path(const struct syslog_server *s)
 
 void syslog_server_outages(const struct syslog_server *s, struct outages *out)
 {
-    if (s->inode != 0 && !owns_path(s)) {
+    if (s->fd.fd < 0) {
+        outages_add(out, "syslog", s->address, s->failure.text);
+    } else if (s->inode != 0 && !owns_path(s)) {
         outages_add(
             out, "syslog", s->address,
             "the socket file was deleted or replaced; restart the agent");
@@ -285,11 +318,8 @@ void syslog_server_outages(const struct syslog_server *s, struct outages *out)
     }
 }
 
-void syslog_server_free(struct syslog_server *s)
+static void close_socket(struct syslog_server *s)
 {
-    if (s == NULL) {
-        return;
-    }
     for (int i = 0; i < CLOSING_ROUNDS_MAX && serve(s);) {
         i++;
     }
@@ -301,6 +331,17 @@ void syslog_server_free(struct syslog_server *s)
         unlink(s->address);
     }
     close(s->fd.fd);
+}
+
+void syslog_server_free(struct syslog_server *s)
+{
+    if (s == NULL) {
+        return;
+    }
+    if (s->fd.fd >= 0) {
+        close_socket(s);
+    }
+    loop_timer_clear(&s->retry);
     free(s->address);
     free(s);
 }

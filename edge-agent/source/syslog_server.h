@@ -23,8 +23,9 @@ struct syslog_server;
 
 /* Listens at @address: "udp://ADDR:PORT", "tcp://ADDR:PORT", or the absolute
  * path of a datagram socket. Other addresses than loopback need @remote. @lines
- * must outlive the server. ERR_BAD_INPUT, or the system's error. */
-int syslog_server_new(struct loop *loop, struct lines *lines,
+ * must outlive the server. ERR_BAD_INPUT, or the system's error. If the
+ * folder @data knows that the address has worked, the server keeps trying. */
+int syslog_server_new(struct loop *loop, struct lines *lines, const char *data,
                       const char *address, bool remote,
                       struct syslog_server **out, struct err *err);
 /* Takes what has arrived, and closes everything. Accepts NULL. */

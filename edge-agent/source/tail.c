@@ -9,7 +9,9 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/source/gunzip.h"
 #include "edge-agent/source/rotated.h"
+#include "edge-agent/source/tail_backlog.h"
 #include "edge-agent/source/tail_place.h"
 
 /* A file is recognized by so many bytes before the offset. Inode numbers are
@@ -20,22 +22,30 @@
 /* So many NULs in place of a line are a hole. No encoding of text has them. */
 #define HOLE_MIN 16
 
+_Static_assert(CHECK_BYTES + READ_BYTES <= GUNZIP_WINDOW_BYTES,
+               "a read can be repeated without decoding the file again");
+
 struct tail {
     struct loop *loop;
+    struct intake *intake;
     struct lines *lines;
     char *data, *name, *path;
     struct loop_timer timer;
-    int fd;                   /* of the file being read, or -1 */
+    struct log_file file;     /* the one being read, if any */
     struct tail_place at;     /* in that file */
     struct tail_place taken;  /* after the last line that was added */
     struct tail_place stored; /* after the last line that is in the spool */
     struct tail_place before; /* the same before the latest object */
-    uint64_t left_inode;      /* of the previous file */
+    struct tail_place left;   /* the end of the previous file */
+    struct tail_backlog backlog;
     struct old_files old;
     char style;   /* of the name that the file was seen to get when rotated */
     bool leaving; /* the next file has begun */
-    bool unread;  /* the latest read has left lines in the file */
-    int error;    /* the errno that was logged last */
+    bool begun;   /* the saved place is in the open file */
+    uint32_t listed;        /* if not, its hash among the later files, or 0 */
+    bool orphans;           /* some waiting lines are no longer in any file */
+    uint64_t unread;        /* bytes of lines that the latest read has left */
+    int error;              /* the errno that was logged last */
     bool flushing, stepped; /* a flush has begun; the file was read since */
     struct tail_place goal; /* the end of the log when that flush began */
 };
@@ -66,14 +76,13 @@ static size_t check_len(uint64_t offset)
 }
 
 /* Returns true if the file has the bytes that were read before @place. */
-static bool continues(int fd, const struct tail_place *place)
+static bool continues(const struct log_file *f, const struct tail_place *place)
 {
     char bytes[CHECK_BYTES];
     size_t len = check_len(place->offset);
 
     return len > 0 &&
-           pread(fd, bytes, len, (off_t)(place->offset - len)) ==
-               (ssize_t)len &&
+           log_file_read(f, bytes, len, place->offset - len) == (ssize_t)len &&
            spool_hash(bytes, len) == place->check;
 }
 
@@ -99,21 +108,47 @@ static void holds_place(void *arg, struct log_file *f, char style)
     const struct tail_place *at = &s->tail->at;
     bool same = f->inode == at->inode;
 
-    if (continues(f->fd, at) &&
-        (same || f->changed_ns + COPY_NS >= at->changed_ns) &&
+    if (f->gzip != NULL && old_files_have(&s->tail->old, f)) {
+        return; /* This spares decoding it. */
+    }
+    if ((same || f->changed_ns + COPY_NS >= at->changed_ns) &&
         (same || s->best.fd < 0 ||
          (s->best.changed_ns < at->changed_ns && s->best.inode != at->inode &&
-          f->changed_ns > s->best.changed_ns))) {
+          f->changed_ns > s->best.changed_ns)) &&
+        continues(f, at)) {
         s->tail->style = style;
         choose(s, f);
     }
+}
+
+/* Returns true if @f is the open file, or what gzip or `cp -p` made of it. */
+static bool is_open_file(const struct tail *t, const struct log_file *f)
+{
+    if (t->file.fd < 0) {
+        return false;
+    }
+    return f->inode == t->at.inode ||
+           ((f->gzip != NULL || f->changed_ns == t->file.changed_ns) &&
+            log_file_is_copy(f, &t->file));
+}
+
+/* Returns true if @f is the previous file, which may have grown since. */
+static bool is_previous_file(const struct tail *t, const struct log_file *f)
+{
+    bool may_be = f->gzip != NULL ? t->left.offset >= CHECK_BYTES &&
+                                        f->size > t->left.offset
+                                  : f->inode == t->left.inode;
+
+    return may_be && continues(f, &t->left);
 }
 
 static void learn_style(void *arg, struct log_file *f, char style)
 {
     struct tail *t = arg;
 
-    t->style = f->inode == t->at.inode ? style : t->style;
+    if (is_open_file(t, f)) {
+        t->style = style;
+    }
 }
 
 /* Chooses the first file that was written after the file of t->at. A name such
@@ -125,13 +160,16 @@ static void comes_next(void *arg, struct log_file *f, char style)
     struct search *s = arg;
     const struct tail *t = s->tail;
     uint64_t since = t->at.changed_ns;
+    /* Files that are compressed in one go may get the same time. */
+    bool later =
+        f->changed_ns > since || (f->changed_ns == since && t->file.fd >= 0);
 
     if ((style == ROTATED_SUFFIX || style == t->style) &&
-        (f->changed_ns > since || s->went_back) && f->inode != t->left_inode &&
-        (t->fd < 0 || f->inode != t->at.inode) &&
+        (later || s->went_back) &&
         (s->best.fd < 0 ||
          f->changed_ns - since < s->best.changed_ns - since) &&
-        !old_files_have(&t->old, f)) {
+        !is_open_file(t, f) && !old_files_have(&t->old, f) &&
+        !is_previous_file(t, f)) {
         choose(s, f);
     }
 }
@@ -147,29 +185,51 @@ static struct log_file find_rotated(struct tail *t, const struct log_file *live,
     return s.best;
 }
 
+static void unlist_open_file(struct tail *t)
+{
+    tail_backlog_forget(&t->backlog, t->listed);
+    t->listed = 0;
+}
+
+/* Call on reaching the newest file: what has not come by then never will. */
+static void count_missing_files(struct tail *t)
+{
+    for (size_t i = 0; i < t->backlog.count; i++) {
+        intake_lost_log(t->intake, t->path, t->backlog.later[i].size);
+    }
+    tail_backlog_clear(&t->backlog);
+}
+
 /* Leaves the open file. With @from_start, all its lines must be in the spool.
  */
 static void go_to(struct tail *t, const struct log_file *f, bool from_start)
 {
     struct log_file live = log_file_open(t->path);
 
-    if (live.fd >= 0 && live.inode == f->inode) {
-        old_files_renew(&t->old, t->path, UINT64_MAX);
-    } else if (t->fd >= 0) {
-        old_files_add(&t->old, t->fd);
+    if (t->file.gzip != NULL && gunzip_is_damaged(t->file.gzip)) {
+        intake_lost_log(t->intake, t->path, 0);
     }
-    if (t->fd >= 0) {
-        close(t->fd);
-        t->left_inode = t->at.inode;
+    unlist_open_file(t);
+    tail_backlog_remove(&t->backlog, f);
+    if (live.fd >= 0 && live.inode == f->inode) {
+        count_missing_files(t);
+        old_files_renew(&t->old, t->path, UINT64_MAX);
+    } else if (t->file.fd >= 0) {
+        old_files_add(&t->old, &t->file);
+    }
+    if (t->file.fd >= 0) {
+        log_file_close(&t->file);
+        t->left = t->at;
     }
     log_file_close(&live);
-    t->fd = f->fd;
+    t->file = *f;
     t->leaving = false;
     if (from_start) {
-        t->at = (struct tail_place){0};
+        t->at = (struct tail_place){.changed_ns = f->changed_ns};
+        t->begun = false;
+        tail_backlog_set_current(&t->backlog, 0, 0);
     }
     t->at.inode = f->inode;
-    t->at.changed_ns = f->changed_ns;
 }
 
 /* No file is open: opens the one that holds t->at, or else the next one. */
@@ -177,7 +237,7 @@ static void locate(struct tail *t)
 {
     struct log_file live = log_file_open(t->path), f = {.fd = -1};
     int error = live.fd < 0 ? errno : 0;
-    bool holds = live.fd >= 0 && continues(live.fd, &t->at);
+    bool holds = live.fd >= 0 && continues(&live, &t->at);
 
     note_error(t, error);
     if (t->at.offset > 0 && (!holds || live.inode != t->at.inode)) {
@@ -200,11 +260,11 @@ static void locate(struct tail *t)
                  "the agent had not yet read are lost",
                  "path", t->path, NULL);
     }
-    if (t->unread && !holds) {
-        lines_reject(t->lines,
-                     "a followed file has lost lines that were not yet read");
+    if (t->unread > 0 && !holds) {
+        intake_lost_log(t->intake, t->path, t->unread);
     }
-    t->unread = false;
+    t->orphans |= !holds && t->at.offset > 0 && lines_waiting(t->lines) > 0;
+    t->unread = 0;
     go_to(t, &live, !holds);
 }
 
@@ -227,12 +287,12 @@ static struct log_file find_next(struct tail *t)
     return live;
 }
 
-static void same_inode(void *arg, struct log_file *f, char style)
+static void same_file(void *arg, struct log_file *f, char style)
 {
     struct search *s = arg;
 
     (void)style;
-    if (f->inode == s->tail->at.inode) {
+    if (is_open_file(s->tail, f)) {
         choose(s, f);
     }
 }
@@ -246,16 +306,19 @@ static bool replaces(struct tail *t, const struct log_file *next)
     struct log_file rotated;
     bool gone;
 
+    if (next->gzip != NULL || t->file.gzip != NULL) {
+        return false;
+    }
     if (place.offset == 0) {
         char bytes[CHECK_BYTES];
-        ssize_t n = pread(t->fd, bytes, sizeof bytes, 0);
+        ssize_t n = pread(t->file.fd, bytes, sizeof bytes, 0);
         place.offset = n > 0 ? (uint64_t)n : 0;
         place.check = spool_hash(bytes, (size_t)place.offset);
     }
-    if (!continues(next->fd, &place)) {
+    if (!continues(next, &place)) {
         return false;
     }
-    rotated = find_rotated(t, next, same_inode);
+    rotated = find_rotated(t, next, same_file);
     gone = rotated.fd < 0;
     log_file_close(&rotated);
     return gone;
@@ -292,18 +355,19 @@ static enum progress pass_hole(struct tail *t, char *bytes)
     ssize_t n, nuls;
 
     do {
-        off_t data = lseek(t->fd, end, SEEK_DATA);
+        off_t data =
+            t->file.gzip != NULL ? end : lseek(t->file.fd, end, SEEK_DATA);
         if (data < 0 && errno == ENXIO) {
             return READ_ALL;
         }
         end = data > end ? data : end;
-        n = pread(t->fd, bytes, READ_BYTES, end);
+        n = log_file_read(&t->file, bytes, READ_BYTES, (uint64_t)end);
         nuls = n > 0 ? (ssize_t)count_nuls(bytes, (size_t)n) : 0;
         end += nuls;
     } while (n > 0 && nuls == n);
     back = check_len((uint64_t)end);
-    if (n <= 0 ||
-        pread(t->fd, bytes, back, end - (off_t)back) != (ssize_t)back) {
+    if (n <= 0 || log_file_read(&t->file, bytes, back, (uint64_t)end - back) !=
+                      (ssize_t)back) {
         return n == 0 ? READ_ALL : READ_BLOCKED;
     }
     t->at.offset = (uint64_t)end;
@@ -340,33 +404,49 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
     }
 }
 
+/* Returns true if the @len bytes that were read show that the file was cut. An
+ * empty file with a new time may have been filled and rotated between polls. */
+static bool was_truncated(const struct tail *t, const char *bytes, size_t len)
+{
+    size_t back = check_len(t->at.offset);
+
+    if (back == 0) {
+        return len == 0 && t->file.changed_ns != t->at.changed_ns;
+    }
+    return len < back || spool_hash(bytes, back) != t->at.check;
+}
+
 /* The check is read together with the new bytes, so both are of one file. */
 static enum progress read_some(struct tail *t)
 {
     size_t back = check_len(t->at.offset);
     char *bytes = mem_alloc(back + READ_BYTES);
     enum progress progress = READ_BLOCKED;
-    struct log_file now = {.fd = -1};
     /* The time comes first, so that it is never that of a later truncation. */
-    ssize_t n = log_file_describe(t->fd, &now)
-                    ? pread(t->fd, bytes, back + READ_BYTES,
-                            (off_t)(t->at.offset - back))
+    ssize_t n = log_file_stat(&t->file)
+                    ? log_file_read(&t->file, bytes, back + READ_BYTES,
+                                    t->at.offset - back)
                     : -1;
 
     if (n < 0) {
         note_error(t, errno);
         progress = t->error == ESTALE ? READ_LOST : READ_BLOCKED;
-    } else if ((size_t)n < back ||
-               (back > 0 && spool_hash(bytes, back) != t->at.check)) {
+    } else if (was_truncated(t, bytes, (size_t)n)) {
         progress = READ_LOST;
     } else {
-        t->at.changed_ns = now.changed_ns;
+        bool has_more;
+
+        /* The time of a compression may be later than that of the next file. */
+        if (t->file.gzip == NULL) {
+            t->at.changed_ns = t->file.changed_ns;
+        }
         progress = take_lines(t, bytes, back, (size_t)n,
                               t->leaving && (size_t)n < back + READ_BYTES);
         /* NULs may be room that the writer has reserved. */
-        t->unread = progress == READ_BLOCKED ||
-                    (progress == READ_MORE && (size_t)n == back + READ_BYTES &&
-                     now.size > t->at.offset && bytes[n - 1] != '\0');
+        has_more = progress == READ_BLOCKED ||
+                   (progress == READ_MORE && (size_t)n == back + READ_BYTES &&
+                    bytes[n - 1] != '\0');
+        t->unread = has_more ? tail_unread(t) : 0;
     }
     if (progress == READ_HOLE) {
         progress = pass_hole(t, bytes);
@@ -377,6 +457,29 @@ static enum progress read_some(struct tail *t)
     return progress;
 }
 
+/* While the tail is behind, it keeps an eye on the newest file too. */
+static void note_backlog(struct tail *t)
+{
+    struct log_file live;
+
+    if (t->unread == 0 && !lines_blocked(t->lines)) {
+        tail_backlog_set_current(&t->backlog, 0, 0);
+        return;
+    }
+    if (lines_blocked(t->lines) && t->begun) {
+        tail_backlog_set_current(&t->backlog, t->stored.inode,
+                                 t->at.offset + t->unread);
+    } else if (lines_blocked(t->lines) && t->at.offset > 0 && t->listed == 0) {
+        /* To the next start, this is a later file. */
+        t->listed = tail_backlog_add(&t->backlog, &t->file);
+    }
+    live = log_file_open(t->path);
+    if (live.fd >= 0 && live.inode != t->at.inode) {
+        tail_backlog_add(&t->backlog, &live);
+    }
+    log_file_close(&live);
+}
+
 /* Returns true if there may be more to do at once. A rotated file is left one
  * poll after the next has begun, so that late writes to it are read. */
 static bool step(struct tail *t)
@@ -384,14 +487,15 @@ static bool step(struct tail *t)
     enum progress progress;
     struct log_file next;
 
-    if (t->fd < 0) {
+    if (t->file.fd < 0) {
         locate(t);
     }
-    progress = t->fd >= 0 ? read_some(t) : READ_BLOCKED;
+    progress = t->file.fd >= 0 ? read_some(t) : READ_BLOCKED;
     t->stepped = progress != READ_LOST;
     if (progress == READ_LOST) {
-        close(t->fd);
-        t->fd = -1;
+        log_file_close(&t->file);
+    } else if (t->file.fd >= 0) {
+        note_backlog(t);
     }
     if (progress == READ_BLOCKED && !lines_blocked(t->lines)) {
         t->flushing = false; /* the file cannot be read */
@@ -426,10 +530,9 @@ static void on_timer(struct loop_timer *timer)
 
 uint64_t tail_unread(const struct tail *t)
 {
-    struct log_file now = {.fd = -1};
+    struct log_file now = t->file;
 
-    if (t->fd < 0 || !log_file_describe(t->fd, &now) ||
-        now.size < t->at.offset) {
+    if (t->file.fd < 0 || !log_file_stat(&now) || now.size < t->at.offset) {
         return 0;
     }
     return now.size - t->at.offset;
@@ -468,6 +571,9 @@ static void on_store(void *arg, uint64_t id)
 
     if (id != 0) {
         t->before = t->stored;
+        t->orphans = false;
+        t->begun = t->at.offset > 0;
+        unlist_open_file(t);
     }
     t->stored = id != 0 ? t->taken : t->before;
     tail_place_save(t->data, t->name, &t->before, id, &t->stored);
@@ -479,15 +585,21 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
     struct tail *t = mem_alloc(sizeof *t);
 
     t->loop = o->loop;
+    t->intake = o->intake;
     t->lines = lines;
     t->data = mem_strdup(data);
     t->name = mem_strdup(name);
     t->path = mem_strdup(path);
-    t->fd = -1;
+    t->file.fd = -1;
     tail_place_load(data, name, spool_coming_id(intake_spool(o->intake)),
                     &t->stored);
     t->at = t->taken = t->stored;
-    if (!old_files_load(&t->old, data, name)) {
+    t->begun = t->at.offset > 0;
+    tail_backlog_init(&t->backlog, t->data, name);
+    if (t->backlog.inode == t->at.inode && t->backlog.size > t->at.offset) {
+        t->unread = t->backlog.size - t->at.offset;
+    }
+    if (!old_files_load(&t->old, data, name, path)) {
         old_files_renew(&t->old, path,
                         t->at.offset > 0 ? t->at.changed_ns : UINT64_MAX);
     }
@@ -503,11 +615,13 @@ void tail_free(struct tail *t)
         return;
     }
     lines_flush(t->lines);
+    if (t->orphans) {
+        intake_lost_log(t->intake, t->path, 0);
+    }
     lines_discard(t->lines); /* the next start reads them again */
     loop_timer_clear(&t->timer);
-    if (t->fd >= 0) {
-        close(t->fd);
-    }
+    log_file_close(&t->file);
+    tail_backlog_close(&t->backlog);
     old_files_free(&t->old);
     free(t->data);
     free(t->name);

@@ -52,12 +52,24 @@ static bool has_lost(const struct reported *r, struct buf *why)
     return is_recent(r->habit.lost_ms);
 }
 
+static void append_total(const struct reported *r, const char *counter,
+                         const char *words, struct buf *why)
+{
+    if (figure(r, counter) > 0) {
+        buf_printf(why, "; %s lost in all: %" PRIu64, words,
+                   figure(r, counter));
+    }
+}
+
 static bool has_unplanned_loss(const struct reported *r, struct buf *why)
 {
     buf_printf(
         why,
         "%" PRIu64 " damaged, %" PRIu64 " discarded, %" PRIu64 " overwritten",
         figure(r, "damaged"), figure(r, "discarded"), figure(r, "overwritten"));
+    append_total(r, "lost_files", "watched files", why);
+    append_total(r, "lost_logs", "unread log files", why);
+    append_total(r, "lost_messages", "lines or messages", why);
     return is_recent(r->habit.unplanned_ms);
 }
 
@@ -106,20 +118,29 @@ static bool cannot_redact(const struct reported *r, struct buf *why)
                                    json_at(r->settings, "policy"), r->report);
 }
 
-static bool can_destroy_history(const struct reported *r, struct buf *why)
+static bool lacks_versioning(const struct reported *r, struct buf *why)
 {
     const char *name = json_text_or(r->settings, "bucket", "");
     struct meta_bucket bucket = {.owner = NULL};
     bool kept;
 
-    if (!json_is_true(r->settings, "write_only") ||
-        meta_bucket_local(r->meta, name, &bucket, NULL) != 0) {
+    if (meta_bucket_local(r->meta, name, &bucket, NULL) != 0) {
         return false;
     }
     kept = meta_device_history_is_kept(&bucket);
     meta_bucket_free(&bucket);
     buf_printf(why, "bucket %s", name);
     return !kept;
+}
+
+static bool can_destroy_history(const struct reported *r, struct buf *why)
+{
+    return json_is_true(r->settings, "write_only") && lacks_versioning(r, why);
+}
+
+static bool has_replaced_files(const struct reported *r, struct buf *why)
+{
+    return is_recent(r->habit.replaced_ms) && lacks_versioning(r, why);
 }
 
 static const struct trouble {
@@ -141,6 +162,13 @@ static const struct trouble {
                "The agent's log names the objects and the reasons. Give the "
                "spool more space, correct the sensor or the redact rule, or "
                "replace a failing card."}},
+    {.test = has_replaced_files,
+     .alarm = {"device-files-replaced",
+               "In the last day, a device's watched file has replaced an "
+               "earlier one of the same name.",
+               "Name recordings by the time in UTC, or turn on the bucket's "
+               "versioning. If this is intended, give the agent "
+               "--watch-replace PATTERN."}},
     {.test = has_rejected,
      .alarm =
          {"device-objects-rejected",

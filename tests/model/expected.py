@@ -19,10 +19,6 @@ def during(step):
 # By the feature, in the words with which the README lists it as having known faults.
 EXPECTED = {
     "the agent's sources and retries": [
-        Entry("A source that cannot be opened is refused at each start, even if it has worked before.",
-              "the agent does not start without its watched folder", during("pull_card")),
-        Entry("Lines that are compressed before the agent has read them are neither delivered nor counted.",
-              "a device loses a line without a report", "; rotate_log [^;]*compression=(delayed|prompt)"),
         Entry("The store refuses an object only when all of it has arrived, at each attempt.",
               "a device sends its data again and again", "; forget_recipient_in_rule"),
     ],

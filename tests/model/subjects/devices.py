@@ -47,6 +47,12 @@ def may_be_full(w):
     return is_small and (free_on_card() < MIB or sum(item.size for item in w.devices.items) > MIB)
 
 
+def is_held_back(w):
+    """Whether the agent runs, but has to leave data with its sources once its small spool is full."""
+    return (w.devices.runs and w.devices.line.down and "card" not in w.troubles and
+            (w.setting["spool"], w.setting["full"], w.setting["card"]) == ("small", "refuse", "large"))
+
+
 def need_space_for(w, size):
     """The owner reads everything after each step."""
     need(size + sum(item.size for item in w.devices.items) < DATA_BYTES_MAX)
@@ -141,6 +147,20 @@ def film(w, count, size, folder):
         name = f"{below}{content.name}.mp4"
         w.shell.must(f"mv card/recording card/camera/{name}")
         w.devices.add("file", name, size, content=content)
+
+
+@step(weight=5)
+def delete_waiting_clip(w):
+    """The recorder frees space by itself."""
+    device = w.devices
+    need(is_held_back(w))
+    clip = need([item for item in device.backlog() if item.size > 4 * MIB and waiting_files() == {item.name}])[0]
+    before = device.status()
+    need(wait_for(lambda: device.status()["watch_refused"] > before["watch_refused"]))
+    w.shell.must(f"rm card/camera/{clip.name}")
+    clip.may_be_lost = device.may_have_lost = True
+    if not wait_for(lambda: device.status().get("lost_files", 0) > before.get("lost_files", 0)):
+        raise Fault(Rule.KEPT, "a device does not count a deleted file", device.log())
 
 
 @step()

@@ -1,8 +1,9 @@
 """A log that the agent follows, and that is rotated in each of logrotate's ways."""
 import os
 
-from model.rules import Scope, begin, need, step
-from model.subjects.devices import need_space_for
+from model.rules import Scope, begin, need, step, wait_for
+from model.subjects.devices import is_held_back, need_space_for
+from rig.util import MIB
 
 SCOPE = Scope(requires="devices")
 LOG = "log/app.log"
@@ -32,8 +33,6 @@ def write_log(w, count):
 def compress(w, number):
     if os.path.exists(f"{LOG}.{number}"):
         w.shell.must(f"gzip -1 {LOG}.{number}")
-        for item in w.logs[number]:
-            item.may_be_lost = True
 
 
 @step(weight=5, how=("create", "copytruncate"), compression=("none", "delayed", "prompt"))
@@ -47,4 +46,18 @@ def rotate_log(w, how, compression):
     w.logs.insert(0, [])
     if compression != "none":
         compress(w, 1 if compression == "prompt" else 2)
-        w.devices.may_have_lost |= any(item.may_be_lost for item in w.devices.backlog())
+
+
+@step(weight=5, how=("truncate", "delete"))
+def clear_log(w, how):
+    """An operator frees space on an offline device, whose agent has seen more lines than its spool takes."""
+    device = w.devices
+    need(is_held_back(w) and len(w.logs) == 1 and not device.may_have_lost)
+    need(sum(item.size for item in device.backlog() if item.kind == "line") > 4 * MIB)
+    need(wait_for(lambda: os.path.exists("card/agent/tail/app.backlog")))
+    if how == "delete":
+        w.shell.must(f"rm {LOG}")
+    w.shell.must(f"truncate -s 0 {LOG}")
+    for item in w.logs[0]:
+        item.may_be_lost = True
+    w.logs, device.may_have_lost = [[]], True

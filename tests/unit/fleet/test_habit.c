@@ -97,6 +97,11 @@ static void only_new_losses_are_noted(void **state)
         {"{\"discarded\":1,\"budget_refused_objects\":1}", 7, 2, 6},
         {"{\"shed\":1,\"overwritten\":1}", 8, 2, 8},
         {"{\"shed\":2,\"overwritten\":1}", 9, 2, 8},
+        {"{\"lost_files\":1}", 10, 2, 10}, /* from before a restart */
+        {"{\"lost_files\":1,\"replaced_files\":1}", 10, 2, 10},
+        {"{\"lost_logs\":1}", 12, 2, 12},
+        {"{\"lost_messages\":1}", 13, 2, 13},
+        {"{\"lost_messages\":2,\"flash_budget_bytes\":9}", 14, 2, 13},
     };
     struct json_tree *before = NULL;
     struct habit h = {0};

@@ -1,0 +1,114 @@
+#include "edge-agent/local/watch_reuse.h"
+
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/fs.h"
+#include "base/mem.h"
+#include "base/names.h"
+#include "base/text.h"
+#include "crypto/prim.h"
+#include "edge-agent/agent.h"
+#include "edge-agent/intake/intake.h"
+#include "edge-agent/local/watch_file.h"
+#include "edge-agent/local/watch_queue.h"
+
+#define HASH_BYTES 8
+#define LATEST_BYTES_MAX (4000 * HASH_BYTES) /* over an hour at one a second \
+                                              */
+#define FIRST_BYTES_MAX 4096                 /* one block */
+
+struct watch_reuse {
+    const struct agent_config *config;
+    struct intake *intake;
+    char *path;
+    struct buf first, latest; /* hashes, the oldest first */
+    uint64_t count;           /* of new names since the start */
+};
+
+/* A recorder rewrites its HLS or DASH playlist after each segment. */
+static bool is_meant_to_replace(const struct watch_reuse *r, const char *name)
+{
+    const struct config_list *patterns = &r->config->watch_replace;
+
+    for (size_t i = 0; i < patterns->count; i++) {
+        if (fnmatch(patterns->items[i], name, 0) == 0) {
+            return true;
+        }
+    }
+    return text_ends(name, ".m3u8") || text_ends(name, ".mpd");
+}
+
+static bool contains(const struct buf *list, const uint8_t *hash)
+{
+    return list->len > 0 &&
+           memmem(list->data, list->len, hash, HASH_BYTES) != NULL;
+}
+
+static void push(struct buf *list, size_t bytes_max, const uint8_t *hash)
+{
+    if (list->len + HASH_BYTES > bytes_max) {
+        list->len -= HASH_BYTES;
+        memmove(list->data, list->data + HASH_BYTES, list->len);
+    }
+    buf_append(list, hash, HASH_BYTES);
+}
+
+/* The 1st, 2nd, 4th, 8th ... name is saved. That takes few writes, and also
+ * catches a recorder whose new files come after a backlog. */
+static void remember(struct watch_reuse *r, const uint8_t *hash)
+{
+    push(&r->latest, LATEST_BYTES_MAX, hash);
+    r->count++;
+    if ((r->count & (r->count - 1)) == 0) {
+        push(&r->first, FIRST_BYTES_MAX, hash);
+        /* A failure costs only advice. */
+        (void)fs_write(r->path, r->first.data, r->first.len, 0600, NULL);
+    }
+}
+
+struct watch_reuse *watch_reuse_new(const struct agent_config *c,
+                                    struct intake *in)
+{
+    struct watch_reuse *r = mem_alloc(sizeof *r);
+
+    r->config = c;
+    r->intake = in;
+    r->path = mem_printf("%s/watch-names", c->data);
+    (void)fs_read(r->path, FIRST_BYTES_MAX, &r->first, NULL);
+    return r;
+}
+
+void watch_reuse_free(struct watch_reuse *r)
+{
+    if (r == NULL) {
+        return;
+    }
+    buf_free(&r->first);
+    buf_free(&r->latest);
+    free(r->path);
+    free(r);
+}
+
+void watch_reuse_note(struct watch_reuse *r, const struct watched *f)
+{
+    const struct agent_config *c = r->config;
+    char *path = watch_file_own_name(f->name, &f->seen);
+
+    if (!is_meant_to_replace(r, name_last(path))) {
+        char *text = mem_printf("%s/%s\n%s\n%s", c->bucket, c->prefix,
+                                c->watch.items[f->root], path);
+        uint8_t hash[PRIM_SHA256];
+
+        prim_sha256(text, strlen(text), hash);
+        free(text);
+        if (contains(&r->first, hash) || contains(&r->latest, hash)) {
+            intake_replaced_file(r->intake, path);
+        } else {
+            remember(r, hash);
+        }
+    }
+    free(path);
+}

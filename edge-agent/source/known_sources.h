@@ -1,0 +1,16 @@
+/* known_sources.h: tells a source that is down from a mistake in the options.
+ *
+ * DATA/known-sources lists the folders and addresses that have been opened.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_KNOWN_SOURCES_H
+#define GODWIT_EDGE_KNOWN_SOURCES_H
+
+#include <stdbool.h>
+
+/* Takes the outcome of opening @source at the start. Returns true if the agent
+ * may run with it, because it has been @opened now or at an earlier start. */
+bool known_sources_admit(const char *data, const char *source, bool opened);
+
+#endif

@@ -1,0 +1,196 @@
+"""Goal: what a source has seen is delivered or reported as lost, and a source that is down stops nothing else.
+
+Method: real agents at one store. An agent that is held back has a full spool, and delivers only at a flush."""
+import gzip
+import json
+import os
+import random
+import shutil
+import socket
+import zlib
+
+import pytest
+
+from rig.edge import edge_agent, edge_at_store
+from rig.util import distant_hours, eventually, run
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+make_agent = edge_agent.make_agent
+
+
+def held_back(make_device, *flags):
+    d = make_device("--report=1s", "--max-objects=100", "--hours", distant_hours(), *flags, seal="cluster")
+    fill_spool(d)
+    return d
+
+
+def fill_spool(d):
+    for i in range(100):
+        d.give(str(i), b"fills the spool")
+
+
+def flush(d):
+    result = d.command("flush")
+    assert result.returncode == 0, result.stderr + d.text()
+    return result.stderr
+
+
+def lines_of(d):
+    keys = sorted(d.versions("app/"), key=lambda key: key.split("-")[-1])
+    text = b"".join(d.store.boto.get_object(Bucket="sensors", Key=d.key(key))["Body"].read() for key in keys)
+    return [json.loads(line)["line"] for line in text.splitlines()]
+
+
+def finding(store, name):
+    rows = json.loads(store.cli("status", "--ca", store.tls_ca, "--json", check=False).stdout)["findings"]
+    return str([row for row in rows if row["name"] == name])
+
+
+def append(log, *lines):
+    with open(log, "a") as file:
+        file.write("".join(line + "\n" for line in lines))
+
+
+def record(path):
+    path.with_name(".new").write_bytes(os.urandom(100))
+    path.with_name(".new").rename(path)
+
+
+@pytest.mark.parametrize("rotate, keeps_time, stopped", [
+    (os.rename, True, False), (os.rename, False, False), (shutil.copy, True, False), (os.rename, False, True)])
+def test_compressed_rotations_arrive_once(make_device, tmp_path, rotate, keeps_time, stopped):
+    log, wanted = tmp_path / "app.log", ["first"]
+    append(f"{log}.0", "from before the first start")
+    append(log, *wanted)
+    d = make_device(f"--tail=app={log}", "--lines-count=2", "--max-objects=100", "--hours", distant_hours(), seal="cluster")
+    flush(d)
+    fill_spool(d)
+    if stopped:
+        d.kill()
+    for day in range(1, 5):
+        wanted += [f"line {n} of day {day}" for n in range(5)]
+        append(log, *wanted[-5:])
+        rotate(log, f"{log}.{day}")
+        log.write_text("")
+        if keeps_time:
+            run("gzip", f"{log}.{day - 1}")
+        else:
+            plain = tmp_path / f"app.log.{day - 1}"
+            plain.with_name(plain.name + ".gz").write_bytes(gzip.compress(plain.read_bytes()))
+            plain.unlink()
+    if stopped:
+        d.start()
+    assert flush(d) == ""
+    assert sorted(lines_of(d)) == sorted(wanted)
+
+
+def test_each_kind_of_gzip_block_is_read_and_damage_is_a_loss(make_device, tmp_path):
+    log, wanted, rng = tmp_path / "app.log", [], random.Random(1)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    d.stop()
+    for number, (level, strategy) in enumerate([(0, 0), (9, 0), (6, zlib.Z_FIXED)], 1):
+        wanted += [f"{number} {rng.randbytes(30).hex()} {'x' * n}" for n in range(600)]
+        with open(f"{log}.{number}.gz", "wb") as file:
+            for member in wanted[-600:-50], wanted[-50:]:
+                z = zlib.compressobj(level, wbits=31, strategy=strategy)
+                file.write(z.compress("\n".join(member + [""]).encode()) + z.flush())
+    (tmp_path / "app.log.4.gz").write_bytes(gzip.compress(b"whole\ncut\n", 0)[:-12])
+    append(log, "last")
+    d.start()
+    assert "log files with unread lines (1)" in flush(d)
+    assert sorted(lines_of(d)) == sorted(wanted + ["whole", "last"])
+
+
+@pytest.mark.parametrize("killed", (False, True))
+def test_rotations_that_are_deleted_unread_are_reported(make_device, tmp_path, killed):
+    log, backlog = tmp_path / "app.log", tmp_path / "data/tail/app.backlog"
+    d = held_back(make_device, f"--tail=app={log}", "--lines-count=1")
+    for day in 1, 2:
+        append(log, f"morning {day}", f"evening {day}")
+        eventually(lambda: backlog.exists() and len(json.loads(backlog.read_text())["later"]) == day)
+        log.unlink()
+    if killed:
+        d.kill()
+        d.start()
+    append(log, "last")
+    assert f"log files with unread lines ({1 + killed})" in flush(d)
+    assert lines_of(d) == ["morning 1", "evening 1"] * (not killed) + ["last"]  # an open file outlasts its name
+    assert flush(d) == ""
+
+
+def test_a_deleted_file_is_reported_after_a_restart(make_device, store, tmp_path):
+    cam = tmp_path / "cam"
+    cam.mkdir()
+    d = held_back(make_device, f"--watch={cam}")
+    record(cam / "a")
+    eventually(lambda: d.status()["watch_refused"])
+    (cam / "a").rename(cam / "kept")
+    record(cam / "lost")
+    refused = d.status()["watch_refused"]
+    record(cam / "new")
+    eventually(lambda: d.status()["watch_refused"] > refused)
+    (cam / "lost").unlink()
+    d.stop()
+    d.start()
+    assert "overwritten or deleted files (1)" in flush(d)
+    assert d.versions("kept") and d.versions("new")
+    d.stop()
+    d.start()
+    assert flush(d) == "" and d.status()["lost_files"] == 1
+
+
+def test_a_reused_name_brings_advice_unless_it_is_intended(make_device, store, tmp_path):
+    def record_all():
+        for name in "0001.mp4", "latest.jpg", "index.m3u8":
+            record(cam / name)
+        eventually(lambda: not os.listdir(cam))
+
+    def set_versioning(status):
+        store.boto.put_bucket_versioning(Bucket="sensors", VersioningConfiguration={"Status": status})
+
+    cam = tmp_path / "cam"
+    cam.mkdir()
+    set_versioning("Suspended")
+    d = make_device(f"--watch={cam}", "--watch-replace=latest.*", "--report=1s")
+    record_all()
+    assert "replaced_files" not in d.status()
+    d.kill()
+    d.start()
+    record_all()
+    assert d.status()["replaced_files"] == 1
+    eventually(lambda: "'severity': 'advice'" in finding(store, "device-files-replaced"))
+    set_versioning("Enabled")
+    eventually(lambda: finding(store, "device-files-replaced") == "[]")
+
+
+def test_a_source_that_has_worked_is_down_and_another_is_refused(make_device, tmp_path):
+    card = tmp_path / "c"
+    card.mkdir()
+    d = make_device(f"--watch={card}", f"--syslog={card}/s")
+    d.stop()
+    card.rmdir()
+    for flag in f"--watch={card}2", f"--syslog={card}/s2":
+        result = d.command("run", flag)
+        assert result.returncode != 0 and "No such file" in result.stderr
+    d.start()
+    d.give("event", b"1")
+    flush(d)
+    assert d.versions("event") and d.status()["sources_down"] == 2
+    card.mkdir()
+    record(card / "clip")
+    flush(d)
+    eventually(lambda: d.status()["sources_down"] == 0)
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        sender.sendto(b"<13>back", f"{card}/s")
+    eventually(lambda: flush(d) == "" and d.versions("syslog/"))
+    assert d.versions("clip")
+
+
+@pytest.mark.slow
+def test_a_command_that_times_out_gets_sigterm_and_then_sigkill(make_agent, tmp_path):
+    a = make_agent(f"--command=tidy@1s=trap 'touch {tmp_path}/done; exit 0' TERM; sleep 600 & wait",
+                   "--command=deaf@1s=trap '' TERM; sleep 600")
+    eventually(lambda: a.status()["sources_down"] == 2, timeout=180, every=1)
+    assert a.status()["source_error"] == "command tidy: timed out; command deaf: killed by signal 9"
+    assert (tmp_path / "done").exists()
