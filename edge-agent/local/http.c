@@ -598,8 +598,9 @@ static void on_accepted(struct acceptor *a, const struct accepted *c, bool full)
 {
     static const char busy[] =
         "HTTP/1.1 503 Service Unavailable\r\nServer: godwit-edge\r\n"
-        "Connection: close\r\nRetry-After: 1\r\nContent-Length: 21\r\n\r\n"
-        "too many connections\n";
+        "Connection: close\r\nRetry-After: 1\r\nContent-Length: 62\r\n\r\n"
+        "too many connections: the limit is 256, or that on open files\n";
+    _Static_assert(HTTP_CONNECTIONS_MAX == 256, "the reply names the limit");
     struct http_server *s = LIST_OF(a, struct listener, acceptor)->server;
 
     if (full) {

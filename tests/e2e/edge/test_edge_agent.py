@@ -578,7 +578,8 @@ def test_who_is_one_too_many_is_told_and_served_later(make_agent):
     a = make_agent()
     held = [socket.create_connection(("127.0.0.1", a.port), 20)
             for _ in range(300)]
-    assert held[-1].recv(100).startswith(b"HTTP/1.1 503 ")
+    head, text = held[-1].recv(1000).split(b"\r\n\r\n")
+    assert head.startswith(b"HTTP/1.1 503 ") and head.endswith(b" %d" % len(text)) and b"limit is 256" in text
     for s in held:
         s.close()
     request = b"GET /-/ready HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
