@@ -181,8 +181,10 @@ enum s3_error s3_acl_read(const void *p, size_t len,
     struct s3_node *root;
     enum s3_error e;
 
-    if (s3_tree_read(p, len, "AccessControlPolicy", &root, NULL) != 0) {
-        return malformed(err);
+    if (s3_tree_read(p, len, "AccessControlPolicy", &root, err) != 0) {
+        err_wrap(err, ERR_BAD_INPUT, "%s Reason",
+                 s3_error_message(S3_MalformedACLError));
+        return S3_MalformedACLError;
     }
     if (s3_node_check(root, known, NULL) != 0) {
         e = malformed(err);

@@ -112,7 +112,7 @@ static enum s3_error read_document(struct request *r, struct wish *w,
 
     if (s3_tree_read(r->document.data, r->document.len,
                      "CreateBucketConfiguration", &root, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     location = s3_node_child(root, "LocationConstraint");
     tags = s3_node_child(root, "Tags");

@@ -133,7 +133,9 @@ static struct outcome judge_key(const struct xml_delete *d, size_t i)
         o.error = S3_NoSuchVersion;
         o.why = NULL;
     } else if (strlen(d->keys[i]) > META_KEY_MAX) {
+        _Static_assert(META_KEY_MAX == 1024, "the message names the limit");
         o.error = S3_KeyTooLongError;
+        o.why = "Your key is too long. The limit is 1024 bytes.";
     } else if (!s3_key_valid(d->keys[i], strlen(d->keys[i]), &o.why)) {
         o.error = S3_InvalidArgument;
     } else if (d->etags[i] != NULL && strlen(d->etags[i]) > META_ETAG_MAX) {

@@ -29,7 +29,7 @@ enum s3_error s3_public_access_judge(const void *p, size_t len, struct buf *out,
     unsigned set;
 
     if (rc != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     rc = s3_node_check(root, names, err);
     for (const struct s3_node *n = root->first; n != NULL && rc == 0;
@@ -63,7 +63,7 @@ enum s3_error s3_ownership_judge(const void *p, size_t len, struct buf *out,
     int rc = s3_tree_read(p, len, "OwnershipControls", &root, err);
 
     if (rc != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     rule = s3_node_child(root, "Rule");
     what = rule != NULL ? s3_node_child(rule, "ObjectOwnership") : NULL;

@@ -78,7 +78,7 @@ static enum s3_error judge_word(const void *p, size_t len, const char *root,
     enum s3_error e;
 
     if (s3_tree_read(p, len, root, &tree, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     child = s3_node_child(tree, name);
     if (child == NULL || s3_node_check(tree, names, err) != 0 ||

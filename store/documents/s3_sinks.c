@@ -101,7 +101,7 @@ enum s3_error s3_logging_judge(const void *p, size_t len, struct buf *out,
     enum s3_error e = S3_OK;
 
     if (s3_tree_read(p, len, "BucketLoggingStatus", &root, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     enabled = s3_node_child(root, "LoggingEnabled");
     if (s3_node_check(root, names, err) != 0) {

@@ -193,7 +193,7 @@ enum s3_error s3_tags_read(const void *p, size_t len, size_t max,
     enum s3_error e;
 
     if (s3_tree_read(p, len, "Tagging", &root, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     e = s3_node_check(root, names, err) != 0
             ? s3_config_malformed(err)

@@ -262,7 +262,7 @@ enum s3_error s3_website_judge(const void *p, size_t len, struct buf *out,
     enum s3_error e;
 
     if (s3_tree_read(p, len, ROOT, &root, err) != 0) {
-        return s3_config_malformed(err);
+        return s3_config_unreadable(err);
     }
     w = mem_alloc(sizeof *w);
     e = read_root(root, w, err);

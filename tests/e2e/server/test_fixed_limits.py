@@ -153,6 +153,22 @@ def test_a_request_beyond_a_limit_is_told_its_value(store, name):
     assert_refused(request(raw, limit + 1), code, limit)
 
 
+@pytest.mark.parametrize("resource, root", [
+    ("tagging", "Tagging"), ("website", "WebsiteConfiguration"), ("encryption", "ServerSideEncryptionConfiguration"),
+    ("logging", "BucketLoggingStatus"), ("acl", "AccessControlPolicy"), ("ownershipControls", "OwnershipControls"),
+    ("publicAccessBlock", "PublicAccessBlockConfiguration"), ("requestPayment", "RequestPaymentConfiguration")])
+def test_a_document_with_too_many_elements_is_told_the_limit(store, resource, root):
+    limit = value("S3_TREE_NODES_MAX")
+    assert_refused(send(store.raw(), resource, root, "<a/>" * limit),
+                   "MalformedACLError" if resource == "acl" else "MalformedXML", limit)
+
+
+def test_a_long_key_in_a_batch_deletion_is_told_the_limit(store):
+    limit = value("META_KEY_MAX")
+    reply = send(store.raw(), "delete", "Delete/Object/Key", "k" * (limit + 1), "POST").xml
+    assert reply.findtext("Error/Code") == "KeyTooLongError" and names(reply.findtext("Error/Message"), limit)
+
+
 def test_the_eleventh_group_is_refused_as_such(store):
     limit = value("META_GROUPS_OF_USER_MAX")
     store.cli("user", "add", "joiner")
