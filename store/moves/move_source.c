@@ -662,7 +662,11 @@ static int take_tags(const struct move_source *s, const struct s3_version *v,
 static bool is_misleading(const struct http_response *r, const char *name)
 {
     static const char checksum[] = "x-amz-checksum-";
+    static const char lock[] = "x-amz-object-lock-";
 
+    if (strncasecmp(name, lock, strlen(lock)) == 0) {
+        return s3_head_echoes_upload(r);
+    }
     return strncasecmp(name, checksum, strlen(checksum)) == 0 &&
            s3_head_checksum(r, name) == NULL;
 }
