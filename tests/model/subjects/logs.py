@@ -52,8 +52,8 @@ def rotate_log(w, how, compression):
 def clear_log(w, how):
     """An operator frees space on an offline device, whose agent has seen more lines than its spool takes."""
     device = w.devices
-    need(is_held_back(w) and len(w.logs) == 1 and not device.may_have_lost)
-    need(sum(item.size for item in device.backlog() if item.kind == "line") > 4 * MIB)
+    need(is_held_back(w) and len(w.logs) == 1)
+    need(sum(item.size for item in set(device.backlog()) & set(w.logs[0])) > 4 * MIB)
     need(wait_for(lambda: os.path.exists("card/agent/tail/app.backlog")))
     if how == "delete":
         w.shell.must(f"rm {LOG}")
