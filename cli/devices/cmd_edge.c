@@ -8,6 +8,7 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/typed.h"
+#include "cli/devices/edge_gather.h"
 #include "cli/devices/edge_groups.h"
 #include "cli/devices/edge_send.h"
 #include "cli/devices/edge_update.h"
@@ -19,8 +20,6 @@
 #include "cli/transfer/unseal.h"
 #include "fleet/edge_policy.h"
 #include "fleet/policy_units.h"
-
-#define POLICY_PATIENCE_MS (30 * 60 * 1000) /* for changing many devices */
 
 #define ROW(...) CLI_ROW(struct edge_options, __VA_ARGS__)
 
@@ -47,6 +46,10 @@ static const struct config_row table[] = {
         "text, you need the identity (private key) in FILE; see godwit ls "
         "--names. If a group has this option, each enroll --group needs it "
         "too."),
+    ROW("gather", LIST, gather, NULL, 0, 0, "PREFIX",
+        "enroll: gather the readings below PREFIX, which follows the device's "
+        "own prefix, into one object an hour. With --uses, this applies to the "
+        "whole group."),
     ROW("read", BOOL, read, NULL, 0, 0, NULL,
         "enroll, group: let a device read the objects below its prefix."),
     ROW("write-only", BOOL, write_only, NULL, 0, 0, NULL,
@@ -158,6 +161,9 @@ static int enroll(const struct edge_options *o, const char *name,
         rc = cli_post(&o->common, "/-/devices", NULL, &body, &a, err);
     }
     answer_warn(&a);
+    if (rc == 0) {
+        rc = edge_gather_apply(o, name, err);
+    }
     if (rc == 0 && o->group != NULL && o->bucket != NULL) {
         fputs(
             "Parcels reach only devices below the group's bucket and prefix. "
@@ -473,7 +479,7 @@ static int tell_policy(const struct edge_options *o, const char *device,
     int rc;
 
     if (device == NULL && common.answer_timeout_ms == 0) {
-        common.answer_timeout_ms = POLICY_PATIENCE_MS;
+        common.answer_timeout_ms = EDGE_POLICY_TIMEOUT_MS;
     }
     rc = cli_post(&common, "/-/devices/policy",
                   STRINGS("name", device, "all", o->all ? "true" : NULL,
@@ -717,7 +723,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
     const struct edge_options *o = options;
     const char *verb = argv[1];
 
-    if (unseal_refuse_identities(&o->recipient, err) != 0) {
+    if (unseal_refuse_identities(&o->recipient, err) != 0 ||
+        edge_gather_check(o, verb, err) != 0) {
         return ERR_BAD_INPUT;
     }
     if (o->merge != NULL &&

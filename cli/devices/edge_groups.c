@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/text_file.h"
+#include "cli/devices/edge_gather.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
@@ -266,9 +267,8 @@ static int seal_folder(const struct edge_options *o,
     return rc;
 }
 
-/* Finds the group that --group names in the new answer @a. */
-static int find_group(const struct edge_options *o, struct answer *a,
-                      const struct json_node **out, struct err *err)
+int edge_group_find(const struct edge_options *o, struct answer *a,
+                    const struct json_node **out, struct err *err)
 {
     int rc = cli_ask(&o->common, "GET", GROUPS, NULL, a, err);
 
@@ -291,7 +291,7 @@ int edge_group_prefix(const struct edge_options *o, const char *device,
         *out = NULL;
         return 0;
     }
-    rc = find_group(o, &a, &group, err);
+    rc = edge_group_find(o, &a, &group, err);
     if (rc == 0) {
         rc = seal_folder(o, group, device, out, err);
     }
@@ -332,6 +332,9 @@ int edge_group_code(const struct edge_options *o, struct err *err)
     /* A code with the wrong key for names would replace one that works. */
     rc = edge_group_prefix(o, "", &prefix, err);
     free(prefix);
+    if (rc == 0) {
+        rc = edge_gather_apply(o, NULL, err);
+    }
     if (rc == 0) {
         rc = cli_ask(&o->common, "POST", GROUPS "/code", pairs, &a, err);
     }
@@ -380,7 +383,7 @@ int edge_group_show_policy(const struct edge_options *o, struct err *err)
 {
     const struct json_node *group;
     struct answer a = {0};
-    int rc = find_group(o, &a, &group, err);
+    int rc = edge_group_find(o, &a, &group, err);
 
     if (rc == 0) {
         answer_print_raw(answer_at(group, "policy"));

@@ -13,13 +13,18 @@
 
 struct answer;
 struct err;
+struct json_node;
 struct json_writer;
+
+#define EDGE_POLICY_TIMEOUT_MS                    \
+    (30 * 60 * 1000) /* for changing many devices \
+                      */
 
 /* The options of `godwit edge`. */
 struct edge_options {
     struct cli_options common;
     char *bucket, *prefix, *seal, *names;
-    struct config_list recipient;
+    struct config_list recipient, gather;
     uint64_t expires_ms;
     bool read, write_only, all;
     char *set, *merge, *group, *limit;
@@ -71,6 +76,9 @@ void edge_put_terms(const struct edge_options *o, const char *prefix,
 int edge_group_put(const struct edge_options *o, const char *name,
                    struct err *err);
 int edge_groups_list(const struct edge_options *o, struct err *err);
+/* Finds the group that --group names in the new answer @a. */
+int edge_group_find(const struct edge_options *o, struct answer *a,
+                    const struct json_node **out, struct err *err);
 /* These concern the group that --group names. */
 int edge_group_code(const struct edge_options *o, struct err *err);
 int edge_group_show_policy(const struct edge_options *o, struct err *err);

@@ -2,10 +2,10 @@
 import collections
 import datetime
 
-from model.fleet import PLACE, holders, names_in
+from model.fleet import PLACE, holders, home, names_in
 from model.ledger import Fate
 from model.rules import Fault, Rule, Scope, at_end, begin, need, step
-from model.subjects.devices import flush, set_device_policy
+from model.subjects.devices import enrol, flush, set_device_policy, stop_agent
 
 SCOPE = Scope(requires="devices")
 
@@ -21,6 +21,17 @@ def gather_readings(w):
 def close_period(w):
     need(w.devices.items)
     w.readings = datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="seconds")
+
+
+@step("edge enroll", changes=["device gather"], weight=1.5, prefix=("s/", "wind/"))
+def enrol_with_gathering(w, prefix):
+    need(w.troubles.keys() <= {"agent", "card"})
+    if w.devices.runs:
+        stop_agent(w, "TERM")
+    enrol(w, f"--group fleet --gather {prefix}")
+    shown = home(w).ask("edge policy dev show").out
+    if lost := [kept for kept in (prefix, *w.devices.in_force) if f'"{kept}"' not in shown]:
+        raise Fault(Rule.APART, "a policy lacks a setting after enrolment with --gather", lost)
 
 
 def expected_in_table(w, store):
