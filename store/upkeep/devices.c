@@ -1,11 +1,13 @@
 /* devices.c: raises an alarm for each kind of trouble that devices report. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/alarm.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/json_tree.h"
+#include "base/mem.h"
 #include "base/names.h"
 #include "base/number.h"
 #include "base/units.h"
@@ -17,6 +19,7 @@
 #include "meta/tables/users/meta_user.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
+#include "store/upkeep/fleet_growth.h"
 
 #define PAUSE_MS 2000
 #define PAUSE_PER_DEVICE_MS 5 /* a round reads every device */
@@ -337,11 +340,26 @@ static void show(const struct alarm_kind *alarm, struct affected *a)
     }
 }
 
-static uint64_t devices_round(void *store)
+struct devices {
+    struct store *store;
+    struct fleet_growth *growth;
+};
+
+static void *devices_open(void *store, struct job *job)
 {
+    struct devices *d = mem_alloc(sizeof *d);
+
+    (void)job;
+    *d = (struct devices){store, fleet_growth_new(store)};
+    return d;
+}
+
+static uint64_t devices_round(void *state)
+{
+    struct devices *d = state;
     struct affected affected[TROUBLES] = {{0}};
     uint64_t total = 0;
-    int rc = read_reports(store, affected, &total);
+    int rc = read_reports(d->store, affected, &total);
 
     for (size_t t = 0; t < TROUBLES; t++) {
         if (rc == 0) {
@@ -349,12 +367,16 @@ static uint64_t devices_round(void *store)
         }
         buf_free(&affected[t].text);
     }
+    fleet_growth_check(d->growth);
     return PAUSE_MS + total * PAUSE_PER_DEVICE_MS;
 }
 
-static void devices_close(void *store)
+static void devices_close(void *state)
 {
-    (void)store;
+    struct devices *d = state;
+
+    fleet_growth_free(d->growth);
+    free(d);
     for (size_t t = 0; t < TROUBLES; t++) {
         alarm_clear(&troubles[t].alarm, 0);
     }
@@ -365,6 +387,7 @@ const struct job_kind devices_job = {
     .purpose = "raises alarms for the trouble that devices report",
     .place = JOB_EVERY_SERVER,
     .always = true,
+    .open = devices_open,
     .round = devices_round,
     .close = devices_close,
 };
