@@ -330,6 +330,10 @@ static void add_singles(struct listing *l)
             p->objects[p->count++] = *o;
             p->puts += o->kind == READINGS_PUT;
         } else {
+            if (!readings_stems_cover(&l->stems, o->name) &&
+                p->ungathered++ == 0) {
+                p->first_ungathered = mem_strdup(o->name);
+            }
             free_object(o);
         }
     }
@@ -382,6 +386,7 @@ void readings_plan_free(struct readings_plan *p)
         free_object(&p->objects[i]);
     }
     free(p->first_stray);
+    free(p->first_ungathered);
     free(p->objects);
     free(p->hours);
 }

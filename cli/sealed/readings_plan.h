@@ -77,6 +77,9 @@ struct readings_plan {
      * an agent that gave large readings no line. */
     uint64_t strays;
     char *first_stray;
+    /* Small objects of the period below a prefix that nothing gathers. */
+    uint64_t ungathered;
+    char *first_ungathered;
     char undone[64]; /* as in struct s3_page */
 };
 

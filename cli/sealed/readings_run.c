@@ -592,6 +592,12 @@ static void report(const struct run *run)
             "and %" PRIu64 " with other names",
             run->plan.others);
     }
+    if (p->ungathered > 0 && p->other_sealed == 0) {
+        say("no gather rule has delivered anything beside %" PRIu64
+            " object%s, such as %s; if those are readings, add a rule with "
+            "godwit edge enroll --gather or godwit edge policy",
+            p->ungathered, plural(p->ungathered), p->first_ungathered);
+    }
     if (run->plan.count == 0 && job->source.names != NULL) {
         say("omit --names unless the devices seal their objects' names");
     }

@@ -120,6 +120,11 @@ bool readings_stems_admit(const struct readings_stems *s,
     return o->received_ms <= stem->received_ms + OVERTAKE_MS;
 }
 
+bool readings_stems_cover(const struct readings_stems *s, const char *name)
+{
+    return stem_of(s, name) != NULL;
+}
+
 void readings_stems_free(struct readings_stems *s)
 {
     for (size_t i = 0; i < s->count; i++) {

@@ -31,6 +31,8 @@ void readings_stems_sort(struct readings_stems *s);
 /* Returns true, and sets o->rule, if the single object @o is worth fetching. */
 bool readings_stems_admit(const struct readings_stems *s,
                           struct readings_object *o);
+/* Returns true if @name lies below the stem of some gathered object. */
+bool readings_stems_cover(const struct readings_stems *s, const char *name);
 void readings_stems_free(struct readings_stems *s);
 
 /* Returns false if an object with another name than a message's is too large to

@@ -659,3 +659,11 @@ def test_a_folder_of_release_0_3_is_up_to_date(place):
     before = {path: (path.stat().st_ino, path.read_bytes()) for path in place.folder.iterdir()}
     place.update()
     assert {path: (path.stat().st_ino, path.read_bytes()) for path in place.folder.iterdir()} == before
+
+
+def test_a_prefix_without_a_gather_rule_is_named(store, tmp_path):
+    place = Place(store, tmp_path)
+    place.put(gathered(1))
+    assert "no gather rule" not in place.update()
+    store.client().put_object(Bucket="sensors", Key=f"{place.prefix}wind/now", Body=b"7")
+    assert f"no gather rule has delivered anything beside 1 object, such as {place.prefix}wind/now" in place.update()
