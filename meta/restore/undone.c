@@ -8,8 +8,14 @@
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
 
-struct undone_row { /* a folder gets one for each day */
-    char *place;    /* "BUCKET/" and a folder or prefix; "" is everywhere */
+/* Each `godwit readings` looks up the named objects of its period. Beyond this
+ * many rows, a folder gets one for each day. */
+#define NAMED_ROWS_MAX 100000
+
+struct undone_row {
+    /* "BUCKET/" and a folder or prefix, or a key and a line feed. "" is
+     * everywhere. */
+    char *place;
     uint64_t low, high;
 };
 
@@ -29,17 +35,42 @@ static void add(struct undone *u, struct undone_row n)
     u->rows[u->count++] = n;
 }
 
+struct comparison {
+    struct undone *undone;
+    struct meta_db *made;
+};
+
+/* If the key has another version, its presence cannot show that the lost one is
+ * back. */
+static bool is_key_free(struct meta_db *made, sqlite3_stmt *row)
+{
+    uint64_t taken = 0;
+    int rc = sql_number(made, NULL, &taken,
+                        SQL("SELECT count(*) FROM version WHERE bucket = ?1 "
+                            "AND key = CAST(?2 AS BLOB)",
+                            U64(column_u64(row, 2)),
+                            STRING((const char *)sqlite3_column_text(row, 3))));
+
+    return rc == 0 && taken == 0;
+}
+
 static bool add_version(void *arg, sqlite3_stmt *row)
 {
-    struct undone *u = arg;
+    const struct comparison *c = arg;
+    struct undone *u = c->undone;
     const char *name = (const char *)sqlite3_column_text(row, 0);
     const struct command_bytes attrs = column_bytes(row, 1);
     struct undone_row n;
 
-    if (name != NULL && u->span(name, attrs.p, attrs.len, &n.low, &n.high)) {
-        n.place = mem_strndup(name, (size_t)(strrchr(name, '/') + 1 - name));
-        add(u, n);
+    if (name == NULL || !u->span(name, attrs.p, attrs.len, &n.low, &n.high)) {
+        return true;
     }
+    if (u->count < NAMED_ROWS_MAX && is_key_free(c->made, row)) {
+        n.place = mem_printf("%s\n", name);
+    } else {
+        n.place = mem_strndup(name, (size_t)(strrchr(name, '/') + 1 - name));
+    }
+    add(u, n);
     return true;
 }
 
@@ -62,7 +93,7 @@ int undone_add(struct undone *u, struct meta_db *old, struct meta_db *made,
         rc = survivor_join(old, select, made,
                            "SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM version"
                            " WHERE (bucket, key, modified) = (?2, ?3, ?4))",
-                           add_version, u, err);
+                           add_version, &(struct comparison){u, made}, err);
     }
     free(select);
     return rc;

@@ -230,23 +230,6 @@ int meta_device_groups(struct meta *m, struct meta_device_group **out,
 
 /* ---- deliveries ---- */
 
-int meta_undone(struct meta *m, const char *bucket, const char *prefix,
-                uint64_t ms[2], struct err *err)
-{
-    struct query q = meta_query(
-        meta_first(m), err,
-        SQL("SELECT max(min(low), ?3), min(max(high), ?4) FROM undone WHERE"
-            " high >= ?3 AND low <= ?4 AND (instr(place, ?1 || '/' || ?2) = 1"
-            " OR instr(?1 || '/' || ?2, place) = 1) GROUP BY NULL",
-            STRING(bucket), STRING(prefix), U64(ms[0]), U64(ms[1])));
-
-    if (query_expect(&q, ERR_NOT_FOUND, "no restore has lost such readings")) {
-        ms[0] = column_u64(q.row, 0);
-        ms[1] = column_u64(q.row, 1);
-    }
-    return query_close(&q);
-}
-
 /* 0: none is known, or it has ended. */
 static uint64_t floor_on(struct meta_db *db, uint64_t number, int *rc,
                          struct err *err)

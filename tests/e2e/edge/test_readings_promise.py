@@ -149,3 +149,23 @@ def test_a_card_that_was_cloned_with_an_open_group_adds_no_reading(world):
                          CopySource=f"sensors/{key}")
     assert readings(world) == (0, [1, 2, 3, 4])
     assert readings(world, prefix="fleet/moved/") == (0, [1, 2, 3, 4])
+
+
+def test_a_gap_ends_when_each_lost_object_is_back(world):
+    device, store, backup = world.devices[0], world.store, str(world.folder / "backup")
+    world.catalogue("backup", "--output", backup)
+    for value in b"123":
+        device.put("sensors/fleet/t/now", bytes([value]))
+        device.flush()
+    boto = store.client()
+    keys = [o["Key"] for o in boto.list_objects_v2(Bucket="sensors")["Contents"]]
+    copies = [boto.get_object(Bucket="sensors", Key=key)["Body"].read() for key in keys]
+    store.stop()
+    world.catalogue("restore", "--from", backup, "--force")
+    store.start()
+    boto = store.client()
+    boto.put_bucket_versioning(Bucket="sensors", VersioningConfiguration={"Status": "Enabled"})
+    boto.delete_object(Bucket="sensors", Key=keys[1])  # a delete marker fills nothing
+    for i, expected in (0, (1, [1])), (2, (1, [1, 3])), (1, (0, [1, 2, 3])):
+        boto.put_object(Bucket="sensors", Key=keys[i], Body=copies[i])
+        assert readings(world) == expected
