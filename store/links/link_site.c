@@ -93,6 +93,8 @@ static int read_name(const struct link_transfer *t, const struct meta_object *o,
     return rc;
 }
 
+/* A site ignores a request that it gets twice, so a kept connection will do.
+ * s3_client_post opens a new one, which is needed only if that was closed. */
 static int request(const struct named *n, const char *const *pairs,
                    const void *body, size_t len, struct buf *answer,
                    struct err *err)
@@ -103,8 +105,17 @@ static int request(const struct named *n, const char *const *pairs,
         .headers = n->naming.headers,
         .header_count = n->naming.count,
         .body = {.data = len > 0 ? body : "", .size = len}};
+    struct http_response r = {0};
+    int rc = s3_client_call(n->client, "POST", &p, pairs, &r, err);
 
-    return s3_client_post(n->client, &p, pairs, answer, err);
+    if (rc == ERR_CLOSED) {
+        return s3_client_post(n->client, &p, pairs, answer, err);
+    }
+    if (rc == 0) {
+        buf_append(answer, r.body.data, r.body.len);
+        http_response_free(&r);
+    }
+    return rc;
 }
 
 /* Makes one request with the query @pairs, and @tags as its body if that is not
