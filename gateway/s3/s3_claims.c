@@ -171,11 +171,19 @@ bool s3_claims_take_kind(struct s3_claims *c, struct request *r,
     return good;
 }
 
+void s3_claims_skip_md5(struct s3_claims *c)
+{
+    CHECK(c->p == NULL);
+    c->skips_md5 = !c->has_md5;
+}
+
 /* ---- judging ---- */
 
 void s3_claims_begin(struct s3_claims *c, const void *p, size_t len)
 {
-    md5_begin(&c->bytes, &c->md5, p, len);
+    if (!c->skips_md5) {
+        md5_begin(&c->bytes, &c->md5, p, len);
+    }
     c->p = p;
     c->len = len;
 }
@@ -196,7 +204,9 @@ static void update_others(struct s3_claims *c, const void *p, size_t len)
 void s3_claims_end(struct s3_claims *c)
 {
     update_others(c, c->p, c->len);
-    md5_end(&c->bytes);
+    if (!c->skips_md5) {
+        md5_end(&c->bytes);
+    }
 }
 
 const uint64_t *s3_claims_crc64(const struct s3_claims *c)
@@ -206,21 +216,26 @@ const uint64_t *s3_claims_crc64(const struct s3_claims *c)
 
 void s3_claims_cancel(struct s3_claims *c)
 {
-    md5_cancel(&c->bytes);
+    if (!c->skips_md5) {
+        md5_cancel(&c->bytes);
+    }
 }
 
 void s3_claims_update_each(const struct s3_claimed claimed[], size_t count)
 {
     struct md5_bytes md5[S3_CLAIMED_MAX];
+    size_t hashed = 0;
 
     CHECK(count <= S3_CLAIMED_MAX);
     for (size_t i = 0; i < count; i++) {
         const struct s3_claimed *c = &claimed[i];
         update_others(c->claims, c->p, c->len);
-        md5[i] = (struct md5_bytes){
-            .digest = &c->claims->md5, .data = c->p, .len = c->len};
+        if (!c->claims->skips_md5) {
+            md5[hashed++] = (struct md5_bytes){
+                .digest = &c->claims->md5, .data = c->p, .len = c->len};
+        }
     }
-    md5_update_each(md5, count);
+    md5_update_each(md5, hashed);
 }
 
 /* The checksum, as it was given in a header or came behind the body. */

@@ -24,6 +24,7 @@ struct request;
 struct s3_claims {
     bool has_sha256; /* x-amz-content-sha256 is the body's */
     bool has_md5;
+    bool skips_md5;
     uint8_t md5_given[16];
     enum digest_kind kind; /* of the checksum */
     char
@@ -43,6 +44,9 @@ void s3_claims_free(struct s3_claims *c); /* a zeroed one is nothing */
  * False: it came with another, and a reply was made. Before the first byte. */
 bool s3_claims_take_kind(struct s3_claims *c, struct request *r,
                          const void *attrs, size_t len);
+/* Says that the caller will not use the MD5 of s3_claims_judge. It is then
+ * computed only to verify a Content-MD5. Call this before the first byte. */
+void s3_claims_skip_md5(struct s3_claims *c);
 /* Take the next bytes: from begin on others may hash them with theirs; end
  * returns when all digests have them, and may block for as long as that takes.
  * Cancel instead of end: no digest is wanted any more. */

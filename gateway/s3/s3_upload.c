@@ -16,6 +16,7 @@
 #include "gateway/s3/s3_form.h"
 #include "gateway/s3/s3_form_policy.h"
 #include "gateway/s3/s3_post.h"
+#include "gateway/s3/s3_replica.h"
 #include "gateway/s3/s3_room.h"
 #include "gateway/s3/s3_snowball.h"
 #include "gateway/s3/s3_sse.h"
@@ -110,10 +111,20 @@ static bool ask_catalogue(struct s3_upload *u)
            (!u->ask_room || s3_room_check(u->request, u->declared));
 }
 
+/* A replica keeps its source's ETag, and an MD5 is most of an upload's cost. */
+static bool has_given_etag(struct request *r)
+{
+    return r->op == S3_OP_PutObject && s3_replica_etag(r, NULL) != NULL &&
+           !s3_snowball_asked(r);
+}
+
 static bool parse_all_checks(struct request *r, struct s3_upload *u)
 {
     if (!s3_claims_read(r, &u->claims)) {
         return false;
+    }
+    if (has_given_etag(r)) {
+        s3_claims_skip_md5(&u->claims);
     }
     u->ask_room = !u->no_length && s3_room_is_doubtful(r, u->declared);
     if (u->store->cluster != NULL && (u->ask_room || s3_sse_must_ask(r))) {
