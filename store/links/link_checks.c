@@ -56,6 +56,12 @@ struct place {
     unsigned fails, waits;   /* turns in a row */
     bool saw_failures;       /* the backlog had some during the check */
     bool seen;               /* by the round at hand */
+
+    /* Frequent erasures must not keep a large bucket under comparison. So a
+     * check that they have started is followed by a rest, in proportion to its
+     * work. Its waits and failures do not count. */
+    bool is_for_erasure;
+    uint64_t worked_ms, rests_until_ms;
 };
 
 struct checker {
@@ -408,6 +414,22 @@ static void note_outcome(struct turn *t, int rc, const struct err *err)
     }
 }
 
+static void note_work(struct turn *t, uint64_t began_ms)
+{
+    struct place *p = t->place;
+    uint64_t now_ms = clock_mono_ms();
+
+    if (!p->is_for_erasure) {
+        return;
+    }
+    p->worked_ms += now_ms - began_ms;
+    if (t->state.stage == LINK_IDLE) {
+        p->rests_until_ms = now_ms + REST_PER_CHECK * p->worked_ms;
+        p->worked_ms = 0;
+        p->is_for_erasure = false;
+    }
+}
+
 static void take_turn(struct checker *k, const struct link_backlog *b,
                       struct place *p)
 {
@@ -421,6 +443,7 @@ static void take_turn(struct checker *k, const struct link_backlog *b,
                                                  .shared = &t.shared},
                                     .job = k->job}};
     struct err err = {{0}};
+    uint64_t began_ms = clock_mono_ms();
     int rc;
 
     CHECK(t.state.stage != LINK_IDLE);
@@ -435,6 +458,9 @@ static void take_turn(struct checker *k, const struct link_backlog *b,
                                              : compare(&t, &err);
     }
     note_outcome(&t, rc, &err);
+    if (rc == 0 && !t.waits) {
+        note_work(&t, began_ms);
+    }
     use_client(&t, NULL);
     s3_lifecycle_free(&t.comparison.lifecycle);
     link_shared_close(&t.shared);
@@ -466,13 +492,13 @@ static struct place *place_of(struct checker *k, const struct link_backlog *b)
     return p;
 }
 
-static void forget_unseen(struct checker *k)
+static void forget_unseen(struct checker *k, uint64_t now_ms)
 {
     struct place **at = &k->places;
 
     while (*at != NULL) {
         struct place *p = *at;
-        if (p->seen) {
+        if (p->seen || now_ms < p->rests_until_ms) {
             p->seen = false;
             at = &p->next;
         } else {
@@ -489,24 +515,15 @@ static bool may_begin(const struct link_backlog *b)
            !b->rules->disabled;
 }
 
-/* Frequent erasures must not keep a large bucket under comparison. */
-static bool has_rested(const struct link_check *c)
-{
-    uint64_t took_ms =
-        c->ended_ms > c->began_ms ? c->ended_ms - c->began_ms : 0;
-
-    return clock_real_ms() >= c->ended_ms + REST_PER_CHECK * took_ms;
-}
-
-static bool is_owed_to_erasure(const struct checker *k,
-                               const struct link_backlog *b)
+static bool is_owed_to_erasure(struct checker *k, const struct link_backlog *b)
 {
     enum link_erasure_check need = ERASURE_NEEDS_NO_CHECK;
 
-    return may_begin(b) && has_rested(b->check) &&
+    return may_begin(b) &&
            link_erasure_needs_check(k->store, b->bucket, b->rules, b->check,
                                     &need, NULL) == 0 &&
-           need == ERASURE_NEEDS_CHECK;
+           need == ERASURE_NEEDS_CHECK &&
+           clock_mono_ms() >= place_of(k, b)->rests_until_ms;
 }
 
 /* A restore also ends a check that was running in the backup. */
@@ -549,6 +566,9 @@ static void look_at(void *checker, const struct link_backlog *b)
     }
     /* The other side of a two-way link erases what it has made itself. */
     order.and_back = is_owed_to_erasure(k, b);
+    if (order.and_back) {
+        place_of(k, b)->is_for_erasure = true;
+    }
     /* In a group, each site requires its own check, and all wait for it. */
     required = is_required_now(k, b);
     order.and_back |= required && !b->rules->options.group;
@@ -579,7 +599,7 @@ static uint64_t checker_round(void *state)
     k->awaits_scan = false;
     if (meta_format(k->store->meta) >= META_FORMAT_MEND &&
         link_backlog_each(k->store, NULL, look_at, k, NULL) == 0) {
-        forget_unseen(k);
+        forget_unseen(k, clock_mono_ms());
     }
     rest_ms = REST_PER_WORK * (clock_mono_ms() - began_ms);
     if (k->awaits_scan && WAIT_MIN_MS + rest_ms < k->rest_ms) {
@@ -595,7 +615,7 @@ static void checker_close(void *state)
     struct checker *k = state;
 
     while (k->places != NULL) {
-        forget_unseen(k);
+        forget_unseen(k, UINT64_MAX);
     }
 }
 
