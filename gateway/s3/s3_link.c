@@ -426,6 +426,16 @@ static bool needs_comparison(const struct s3_replication *was,
     return now->existing && !same;
 }
 
+/* Returns true if the way back that this side has made has versions to send. */
+static bool receives_versions(const struct linking *l)
+{
+    const struct request *r = l->request;
+    const struct link_back back = {r->store, &l->remote, l->rules.bucket,
+                                   r->bucket, l->site};
+
+    return l->rules.options.both && l->back == 0 && !link_back_is_empty(&back);
+}
+
 /* This comes before the rules are stored, so that no crash separates them. */
 static int order_checks(struct linking *l, struct err *err)
 {
@@ -434,7 +444,8 @@ static int order_checks(struct linking *l, struct err *err)
 
     l->rules.since_ms = command_link_since(l->value->data);
     if (needs_comparison(&l->before, &l->rules)) {
-        rc = link_check_require(r->store, r->bucket, l->rules.since_ms, err);
+        rc = link_check_require(r->store, r->bucket, l->rules.since_ms,
+                                receives_versions(l), err);
     }
     if (rc != 0 || is_same_target(l)) {
         return rc;
@@ -527,8 +538,8 @@ static void require_check_again(struct request *r,
 {
     struct err err = {{0}};
 
-    if (was->count > 0 &&
-        link_check_require(r->store, r->bucket, now->since_ms, &err) != 0) {
+    if (was->count > 0 && link_check_require(r->store, r->bucket, now->since_ms,
+                                             false, &err) != 0) {
         log_errf(LOG_WARN, "could not order the check of a changed link",
                  "%s: %s", r->bucket, err.text);
     }

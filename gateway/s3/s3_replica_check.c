@@ -158,7 +158,10 @@ void s3_replica_check(struct request *r, struct command_more *more)
     rc = link_check_start(r->store, &order, &check, &err);
     running = check.stage == LINK_COMPARING || check.stage == LINK_SENDING;
     if (rc == 0 && running && check.trouble[0] != '\0') {
-        reply_error(r, S3_PreconditionFailed,
+        /* The other side takes a 412 as final, and stops waiting. */
+        bool is_pending = check.required != 0 && !rules->disabled;
+        reply_error(r,
+                    is_pending ? S3_ServiceUnavailable : S3_PreconditionFailed,
                     "the check of the reverse direction: %s", check.trouble);
         return;
     }

@@ -70,6 +70,22 @@ int link_back_exists(const struct link_back *b, bool *exists, struct err *err)
     return rc;
 }
 
+bool link_back_is_empty(const struct link_back *b)
+{
+    const struct s3_list_versions query = {.bucket = b->there};
+    struct s3_versions page = {.count = 0};
+    struct s3_client *client = NULL;
+    struct err ignored = {{0}};
+    bool is_empty =
+        remote_client(b->store, b->remote, ANSWER_MS, &client, &ignored) == 0 &&
+        s3_client_list_versions(client, &query, &page, &ignored) == 0 &&
+        page.count == 0 && page.next_key == NULL;
+
+    s3_versions_free(&page);
+    s3_client_free(client);
+    return is_empty;
+}
+
 static int delete_rules(const struct link_back *b, struct err *err)
 {
     struct s3_client *client;

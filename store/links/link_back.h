@@ -36,6 +36,8 @@ int link_back_put(const struct link_back *b, const struct buf *value,
 /* Sets *@exists to whether @there has a two-way link to a bucket that is named
  * like @here. */
 int link_back_exists(const struct link_back *b, bool *exists, struct err *err);
+/* Returns true if a listing shows that @there has no version. */
+bool link_back_is_empty(const struct link_back *b);
 /* Removes the two-way link from @there to @here, if there is one. Any other
  * link stays. */
 int link_back_remove(const struct link_back *b, struct err *err);

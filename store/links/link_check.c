@@ -197,7 +197,7 @@ static int require(void *since_ms, const struct buf *old, struct buf *out,
 }
 
 int link_check_require(struct store *store, const char *bucket,
-                       uint64_t since_ms, struct err *err)
+                       uint64_t since_ms, bool receives, struct err *err)
 {
     bool empty = false;
     int rc;
@@ -206,7 +206,7 @@ int link_check_require(struct store *store, const char *bucket,
         return 0;
     }
     rc = meta_bucket_is_empty(store->meta, bucket, &empty, err);
-    if (rc != 0 || empty) {
+    if (rc != 0 || (empty && !receives)) {
         return rc;
     }
     return change(store, bucket, require, &since_ms, err);

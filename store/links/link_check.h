@@ -123,9 +123,9 @@ int link_check_start(struct store *store, const struct link_check_order *o,
 /* Requires a check of a link that is new, or has changed its kind. The remote
  * may have some versions already, with other tags or locks, and the scan passes
  * over those. The job starts the check once the scan's versions are sent. An
- * empty bucket needs none. */
+ * empty bucket needs none, unless it @receives the other side's versions. */
 int link_check_require(struct store *store, const char *bucket,
-                       uint64_t since_ms, struct err *err);
+                       uint64_t since_ms, bool receives, struct err *err);
 /* Call it before @bucket gets a link that is made at @since_ms. If the bucket
  * has had a link before, the new one begins with a check, because the scan of
  * existing objects passes over what a Godwit has seen once. So it does if the

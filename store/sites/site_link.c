@@ -138,7 +138,8 @@ static int order_checks(struct store *store, const char *bucket,
     const struct link_check_order order = {bucket, since_ms, .and_back = true,
                                            .by_job = true};
     bool erased = false;
-    int rc = link_check_require(store, bucket, since_ms, err);
+    /* A group's status includes what the other sites have yet to send. */
+    int rc = link_check_require(store, bucket, since_ms, false, err);
 
     if (rc != 0) {
         return rc;
