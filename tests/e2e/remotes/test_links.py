@@ -483,10 +483,11 @@ def test_an_upload_may_take_longer_than_a_signature_lasts(make_server, tmp):
     pair.s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [
         {"PartNumber": n, "ETag": pair.s3.upload_part(**upload, PartNumber=n, Body=b"x")["ETag"]}
         for n in (1, 2)]})
-    linked = threading.Event()
+    linked, jumped = threading.Event(), threading.Event()
 
     def jump(data, _, answers):
-        if answers and pair.line.requests and data.startswith(b"HTTP/1.1 200"):
+        if answers and pair.line.requests and not jumped.is_set() and data.startswith(b"HTTP/1.1 200"):
+            jumped.set()  # The answers to the link's first check must not repeat it.
             linked.wait()
             clock.set(3600)
         return False
@@ -496,7 +497,7 @@ def test_an_upload_may_take_longer_than_a_signature_lasts(make_server, tmp):
     linked.set()
     eventually(lambda: pair.here.metrics()["godwit_link_sent_total"] == 1, timeout=120)
     clock.set(0)
-    assert len(pair.line.requests) == 2
+    assert jumped.is_set() and len(pair.line.requests) == 2
     pair.assert_same()
     pair.line.close()
 
