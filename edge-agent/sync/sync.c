@@ -195,8 +195,11 @@ void sync_delivered(struct sync *s, uint64_t id)
 
     /* What the cluster was not asked to store is never dropped as stored. */
     CHECK(under_way);
-    if (e != NULL && e->refusal != 0 && s->aside.probing) {
-        sync_retry_refused(s);
+    if (e != NULL && e->refusal != 0) {
+        s->aside.accepted = true;
+        if (s->aside.probing) {
+            sync_retry_refused(s);
+        }
     }
     s->unsaved_bytes += e != NULL ? e->stored_size : 0;
     spool_drop(s->spool, id, SPOOL_DELIVERED);

@@ -313,7 +313,8 @@ static uint64_t fill(struct flight *f, struct batch_writer *w,
             break;
         }
         id = e->id;
-        code = judge_size(f, bytes, e->stored_size);
+        code = sync_must_announce(s, e) ? ERR_LIMIT
+                                        : judge_size(f, bytes, e->stored_size);
         if (sync_drop_stray(s, id)) {
             continue;
         }

@@ -72,6 +72,7 @@ struct sync_aside {
     uint64_t put_off,
         put_off_ms;           /* an object that is told to wait; since when */
     bool probing;             /* a probe has begun since all were tried */
+    bool accepted;            /* a refused object, since the last refusal */
     uint64_t events;          /* objects that were refused, each counted once */
     char why[SYNC_ERROR_MAX]; /* of the last refusal */
 };
@@ -254,6 +255,9 @@ void sync_note_stuck(struct sync *s);
 void sync_clear_stuck(struct sync *s);
 /* Returns true if there is such a failure to report. */
 bool sync_is_stuck(const struct sync *s);
+/* Returns true if @e is to go as an upload in parts whatever its size, because
+ * the store will probably refuse it again, and can then do so at the start. */
+bool sync_must_announce(const struct sync *s, const struct index_entry *e);
 /* Lets all refused objects be sent again; or a few, if that is due. */
 void sync_retry_refused(struct sync *s);
 void sync_probe_refused(struct sync *s);

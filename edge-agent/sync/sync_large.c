@@ -27,6 +27,7 @@
 #include "crypto/prim.h"
 #include "edge-agent/sync/sync_upload.h"
 #include "fleet/batch.h"
+#include "fleet/sealed_to.h"
 
 #define UPLOAD_ID_MAX 1024
 #define ETAG_MAX 128 /* AWS's have 34 bytes */
@@ -69,6 +70,7 @@ static void end_large(struct sync *s)
 {
     sync_upload_forget(s);
     sync_large_free(s);
+    sync_plan_anew(&s->plan); /* other large objects waited */
 }
 
 /* Nobody wants the object any more. */
@@ -257,18 +259,30 @@ static void on_created(void *arg, int code, const struct uplink_answer *a,
     sync_pump(s);
 }
 
-static void send_create(struct flight *f, const struct spool_object *o)
+static int send_create(struct flight *f, const struct spool_object *o,
+                       struct err *err)
 {
     struct sync *s = f->sync;
     struct buf fields = {0};
-    char *path = mem_printf("%s?uploads", s->large->path);
-    struct uplink_request r = {.method = "POST", .path = path};
+    struct uplink_request r = {.method = "POST"};
+    struct sealed_to ids = {""};
+    int code = s->store == NULL ? sync_upload_recipients(s, &ids, err) : 0;
+    char *path;
 
+    if (code != 0) {
+        return code;
+    }
+    if (ids.text[0] != '\0') {
+        buf_printf(&fields, SEALED_TO_HEADER ": %s\r\n%s", ids.text,
+                   sync_key_headers(s));
+    }
+    r.path = path = mem_printf("%s?uploads", s->large->path);
     sync_put_meta(s, o, &fields);
     r.fields = (char *)fields.data;
     sync_send(f, FLIGHT_LARGE, &r, on_created);
     buf_free(&fields);
     free(path);
+    return 0;
 }
 
 static char *upload_path(const struct large *l, const char *more)
@@ -562,7 +576,6 @@ static void settle_doubt(struct sync *s, const struct uplink_answer *a)
     }
     s->files.settle(s->files.arg, arrived);
     end_large(s);
-    sync_plan_anew(&s->plan); /* large objects waited */
 }
 
 static void on_asked(void *arg, int code, const struct uplink_answer *a,
@@ -664,7 +677,6 @@ static void on_aborted(void *arg, int code, const struct uplink_answer *a,
             s->large->step = ASK;
         } else if (over) {
             end_large(s);
-            sync_plan_anew(&s->plan); /* other large ones waited */
         }
     }
     sync_pump(s);
@@ -725,7 +737,7 @@ void sync_large_step(struct flight *f)
     if (code == 0) {
         l->flying = true;
         if (l->step == CREATE) {
-            send_create(f, &o);
+            code = send_create(f, &o, &err);
         } else if (l->step == LIST) {
             send_list(f);
         } else if (l->step == PART) {
@@ -845,6 +857,10 @@ void sync_large_start(struct flight *f, uint64_t id)
             l->step = ASK;
         }
         sync_used(s, id);
+        if (spool_index_get(spool_held(s->spool), id)->refusal != 0) {
+            s->resized =
+                larger_u64(s->resized, id); /* a batch may have had it */
+        }
     }
     buf_free(&text);
     if (code != 0) {

@@ -18,13 +18,15 @@
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
-#include "edge-agent/sync/sync_internal.h"
+#include "edge-agent/sync/sync_upload.h"
 
 #define PROBE_FIRST_MS 4000
 #define PROBE_MAX_MS (60 * 60 * 1000)
 #define PROBE_OBJECTS 16
 #define PROBE_BYTES (32U * 1024) /* its last object may exceed this */
 #define STUCK_FAILURES 2         /* a busy server may ask for one pause */
+/* A smaller object costs little more than a request of its own. */
+#define ANNOUNCE_BYTES 2048
 
 static void plan_probe(struct sync_aside *a)
 {
@@ -82,6 +84,7 @@ void sync_refused(struct sync *s, uint64_t id, const char *why)
     }
     spool_refuse(s->spool, id, s->aside.why);
     s->plan.some_rest = true;
+    s->aside.accepted = false;
     if (s->aside.due_ms == 0) {
         plan_probe(&s->aside);
     }
@@ -120,6 +123,17 @@ void sync_retry_refused(struct sync *s)
         s->plan.some_rest = s->aside.probing = false;
         s->aside.due_ms = s->aside.pause_ms = 0;
     }
+}
+
+bool sync_must_announce(const struct sync *s, const struct index_entry *e)
+{
+    const struct large *l = s->large;
+
+    /* There is one upload at a time. Waiting for a long one would hold up all
+     * objects behind @e. */
+    return e->refusal != 0 && !e->overdue && e->stored_size > ANNOUNCE_BYTES &&
+           !s->aside.accepted &&
+           (l == NULL || (l->flying && l->step == CREATE));
 }
 
 static struct index_entry *next_to_probe(struct sync *s, uint64_t after)

@@ -351,8 +351,12 @@ bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large)
         sync_failed(s, "the spool: %s", err.text);
         return false;
     }
-    if (e->stored_size > SYNC_STORE_PART) {
-        *large = id;
+    if (e->stored_size > SYNC_STORE_PART || sync_must_announce(s, e)) {
+        if (s->large == NULL) {
+            *large = id;
+        } else {
+            sync_plan_put_back(&s->plan, id);
+        }
         return false;
     }
     buf_clear(&f->body);

@@ -8,8 +8,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "crypto/seal.h"
 #include "edge-agent/link/reserve.h"
 #include "edge-agent/state_file.h"
+#include "fleet/sealed_to.h"
 
 static char *file_path(const struct sync *s)
 {
@@ -155,4 +157,32 @@ uint64_t sync_upload_floor(struct sync *s)
 const char *sync_file_in_doubt(const struct sync *s)
 {
     return s->large != NULL && s->large->in_doubt ? s->large->identity : NULL;
+}
+
+/* A file can be sealed only once, so its bytes are kept for the first part. */
+int sync_upload_recipients(struct sync *s, struct sealed_to *out,
+                           struct err *err)
+{
+    struct large *l = s->large;
+    struct intake_envelope *e = NULL;
+    struct buf start = {0};
+    bool more = true;
+    uint64_t size;
+    int code = 0;
+
+    if (l->id == FILE_ID) {
+        while (code == 0 && l->more && l->bytes.len < SEAL_OPENING_MAX) {
+            code = s->files.read(s->files.arg, &l->bytes, &l->more, err);
+        }
+        *out = sealed_to_read(l->bytes.data, l->bytes.len);
+        return code;
+    }
+    code = intake_envelope_open(s->intake, l->id, &e, &size, err);
+    while (code == 0 && more && start.len < SEAL_OPENING_MAX) {
+        code = intake_envelope_next(e, &start, &more, err);
+    }
+    *out = sealed_to_read(start.data, start.len);
+    intake_envelope_close(e);
+    buf_free(&start);
+    return code;
 }

@@ -12,6 +12,8 @@
 
 #include "edge-agent/sync/sync_internal.h"
 
+struct sealed_to;
+
 #define FILE_ID INT64_MAX /* stands for a file; no held object has it */
 
 enum step { ASK, CREATE, LIST, PART, COMPLETE, ABORT };
@@ -62,5 +64,8 @@ void sync_upload_number(struct sync *s);
 uint64_t sync_upload_floor(struct sync *s);
 /* Returns the highest floor that this spool can have told. */
 uint64_t sync_upload_floor_max(const struct sync *s);
+/* Reads to whom the object of s->large is sealed, before its first part. */
+int sync_upload_recipients(struct sync *s, struct sealed_to *out,
+                           struct err *err);
 
 #endif

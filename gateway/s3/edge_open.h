@@ -87,6 +87,10 @@ struct edge_whole {
  * upload is to be completed as it came. A failure may have been replied to. */
 int edge_open_upload(struct request *r, struct edge_whole *w, bool *opened,
                      struct err *err);
+/* Refuses to create an upload that could not be completed with the recipients
+ * that its device announces (fleet/sealed_to.h). The completion still checks
+ * the real ones. Returns false if a reply was made. */
+bool edge_open_check_announced(struct request *r, const struct buf *attrs);
 /* Refuses a device's first part if the upload could never be opened, so that
  * the device does not send the rest with every retry. It does not wait. Returns
  * false if a reply was made. */

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "crypto/seal.h"
+#include "fleet/sealed_to.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/edge_open.h"
 #include "gateway/s3/edge_seal_mode.h"
@@ -21,8 +22,10 @@
 #include "meta/tables/objects/version_order.h"
 #include "meta/tables/usage/meta_limit.h"
 #include "policy/object_facts.h"
+#include "policy/store_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
+#include "store/jobs/policy_walk.h"
 #include "store/objects/s3_move.h"
 #include "store/objects/store_get.h"
 #include "store/store.h"
@@ -209,6 +212,56 @@ static bool lacks_key(struct request *r, const char *ids)
     }
     state = edge_open_key_state(r->store, ids);
     return state == EDGE_KEY_FOREIGN || state == EDGE_KEY_MAYBE_LOST;
+}
+
+/* Returns why the bucket's rules refuse an upload with these @attrs and the
+ * recipients @ids, or NULL. The caller frees it. */
+static char *find_objection(struct request *r, const struct buf *attrs,
+                            const char *ids)
+{
+    const struct store_rule *rule;
+    struct access_bucket *b = NULL;
+    struct object_facts facts;
+    size_t len = strlen(r->key);
+    char *why = NULL;
+
+    if (access_bucket(r->store, r->bucket, &b, NULL) != 0) {
+        return NULL;
+    }
+    object_facts_read(attrs->data, attrs->len, &facts);
+    facts.envelope = edge_open_key_state(r->store, ids) != EDGE_KEY_HELD;
+    facts.recipients = ids;
+    facts.recipients_len = strlen(ids);
+    rule = store_policy_unsealed(b->demands, r->key, len, &facts);
+    /* The store itself provides the other kinds of sealing. */
+    if (rule != NULL && rule->sealing == STORE_SEALING_END_TO_END) {
+        why = policy_wants_sealing(r->store, r->bucket, r->key);
+    } else if (store_policy_aimless(b->demands, r->key, len, &facts) != NULL) {
+        why = mem_strdup(command_refusal_text(COMMAND_REFUSED_AIMLESS));
+    }
+    access_bucket_free(b);
+    return why;
+}
+
+bool edge_open_check_announced(struct request *r, const struct buf *attrs)
+{
+    const char *ids = request_header(r, SEALED_TO_HEADER);
+    char *why;
+
+    if (ids == NULL || r->user == NULL || r->user->device == 0) {
+        return true;
+    }
+    if (strcmp(ids, OBJECT_ENVELOPE_AGE) != 0 && lacks_key(r, ids)) {
+        refuse(r, KEY_ID_MISSING);
+        return false;
+    }
+    why = find_objection(r, attrs, ids);
+    if (why == NULL) {
+        return true;
+    }
+    reply_error(r, s3_error_of(ERR_POLICY), "%s", why);
+    free(why);
+    return false;
 }
 
 bool edge_open_check_first_part(struct request *r)

@@ -6,8 +6,8 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "crypto/age.h"
 #include "crypto/seal.h"
+#include "fleet/sealed_to.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_reseal.h"
 #include "gateway/s3/s3_sse.h"
@@ -21,24 +21,10 @@
 
 void envelope_attr(const void *p, size_t len, struct buf *attrs)
 {
-    char text[SEAL_RECIPIENTS_MAX * (2 * SEAL_RECIPIENT_ID + 1) + 1];
-    struct seal_header header;
-    struct seal_head head;
-    size_t at = 0;
+    const struct sealed_to ids = sealed_to_read(p, len);
 
-    if (age_is_file(p, len)) {
-        s3_attrs_add(attrs, OBJECT_ENVELOPE, OBJECT_ENVELOPE_AGE);
-    } else if (seal_is_envelope(p, len) &&
-               seal_head_parse(p, len, &head, NULL) == 0 &&
-               seal_header_parse(head.header, head.header_len, &header, NULL) ==
-                   0) {
-        for (size_t i = 0; i < header.count; i++) {
-            text_hex(header.recipients[i], SEAL_RECIPIENT_ID, text + at);
-            at += (size_t)2 * SEAL_RECIPIENT_ID;
-            text[at++] = ',';
-        }
-        text[at - 1] = '\0';
-        s3_attrs_add(attrs, OBJECT_ENVELOPE, text);
+    if (ids.text[0] != '\0') {
+        s3_attrs_add(attrs, OBJECT_ENVELOPE, ids.text);
     }
 }
 

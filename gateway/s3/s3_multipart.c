@@ -132,6 +132,7 @@ void s3_create_upload(struct request *r)
     int rc;
 
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
+        !edge_open_check_announced(r, &attrs) ||
         !s3_reseal_upload_begin(r, &attrs) ||
         !choose_checksum(r, &attrs, &algorithm, &type) ||
         !s3_minio_upload_begin(r, &attrs) || !s3_sse_new(r, &sse)) {

@@ -69,6 +69,34 @@ def test_a_mistaken_deny_policy_loses_nothing(tmp_path):
             d.kill()
 
 
+def test_a_rule_refuses_an_object_before_it_travels(tmp_path):
+    with edge_device.tls_server() as store:
+        def run(*args):
+            return store.cli(*args, "--ca", store.tls_ca).stderr.decode()
+
+        versioned_bucket(store)
+        (tmp_path / "clips").mkdir()
+        (tmp_path / "rule.json").write_text(json.dumps({"version": 1, "bucket": "sensors", "rules": [
+            {"name": "keys", "prefix": "dev", "privacy": {"sealing": "end-to-end", "recipients": [edge_device.AGE]}}]}))
+        run("policy", "apply", str(tmp_path / "rule.json"))
+        d = Device(tmp_path, store, "--max-bytes", "4MiB", "--watch", str(tmp_path / "clips"))
+        try:
+            sent = {"picture": LARGE[:200_000], "clip": LARGE[:900_000]}
+            for name, body in sent.items():
+                d.give(name, body)
+            (tmp_path / "film").write_bytes(LARGE)  # It bypasses the spool.
+            (tmp_path / "film").rename(tmp_path / "clips/film")
+            for _ in range(3):
+                assert d.command("flush").returncode == 1
+            status = d.status()
+            assert status["set_aside_objects"] == 2 and status["sent_bytes"] < 300_000
+            run("policy", "rm", "sensors")
+            d.flush()
+            d.proper({**sent, "film": LARGE})
+        finally:
+            d.kill()
+
+
 def test_other_keys_pass_and_a_key_keeps_its_order(agent, store):
     for key, body in ("bad", b"1"), ("bad", b"2"), ("good", b"1"), ("bad", b"3"), ("good", b"2"):
         agent.give(key, body)
