@@ -16,6 +16,7 @@
 #include "fleet/ended.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/admin_devices.h"
+#include "gateway/admin/enrolment_notices.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/device_update.h"
@@ -204,6 +205,7 @@ int admin_device_group_code(struct request *r, struct err *err)
         rc = admin_propose(r, group.name);
     }
     if (rc == 0) {
+        enrolment_notices(r, group.defaults);
         admin_device_code_json(r->json, group.name, &code,
                                r->time_ms + expires_ms, false);
     }

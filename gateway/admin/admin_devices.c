@@ -21,6 +21,7 @@
 #include "fleet/habit.h"
 #include "fleet/obedience.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/enrolment_notices.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/fleet_state.h"
@@ -288,6 +289,13 @@ static int store_device(struct request *r, const struct asked *a,
     }
     if (rc == 0 && exists) {
         note_ended(a->ended, &old, &row);
+    }
+    if (rc == 0) {
+        char *terms = device_terms_of((const char *)row.iam.data,
+                                      (const char *)row.settings.data);
+
+        enrolment_notices(r, terms);
+        free(terms);
     }
     device_row_free(&row);
     meta_device_free(&old);

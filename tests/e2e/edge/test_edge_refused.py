@@ -90,6 +90,14 @@ def test_a_rule_refuses_an_object_before_it_travels(tmp_path):
                 assert d.command("flush").returncode == 1
             status = d.status()
             assert status["set_aside_objects"] == 2 and status["sent_bytes"] < 300_000
+
+            run("edge", "group", "devs", "--bucket", "sensors", "--recipient", d.recipient)
+            assert '"keys" requires other recipients' in run("edge", "enroll", "--group", "devs", "--limit", "2")
+            for name, terms, warned in (
+                    ("dev-a", ("--recipient", d.recipient), True), ("dev-b", ("--seal", "cluster"), True),
+                    ("dev-c", ("--recipient", edge_device.AGE), False), ("other", ("--seal", "cluster"), False)):
+                assert ("will refuse" in run("edge", "enroll", name, "--bucket", "sensors", *terms)) == warned
+
             run("policy", "rm", "sensors")
             d.flush()
             d.proper({**sent, "film": LARGE})
