@@ -282,6 +282,7 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     s->slots[slot] =
         (struct spool_slot){.sequence = head.sequence, .salt = head.salt};
     s->active = slot;
+    s->peak_slots = (uint32_t)larger_u64(s->peak_slots, spool_slots_used(s));
     s->file = file;
     s->at = 0;
     s->entry_count = 0;

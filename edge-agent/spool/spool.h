@@ -1,6 +1,6 @@
 /* spool.h: the objects that a device holds until they are delivered.
  *
- * A log over segments of 1 MiB that are zeroed once and reused for ever. What
+ * A log over segments of 1 MiB that are zeroed once and then reused. What
  * came in one round of the loop goes out by one write and one fdatasync; only
  * then are its objects durable and may be acknowledged. Format:
  * edge-agent/spool/spool_format.h. Invariants:

@@ -125,6 +125,17 @@ static int disk_sync_dir(void *data, struct err *err)
                : err_errno(err, "spool: fsync of the folder failed");
 }
 
+static int disk_remove(void *data, uint32_t number, struct err *err)
+{
+    const struct folder *f = data;
+    char name[NAME_SIZE];
+
+    if (unlinkat(f->fd, name_of(number, name), 0) != 0 && errno != ENOENT) {
+        return err_errno(err, "spool: remove %s", name);
+    }
+    return 0;
+}
+
 static int disk_segments(void *data, uint32_t *count, struct err *err)
 {
     const struct folder *f = data;
@@ -198,6 +209,7 @@ int spool_disk_open(const char *path, struct spool_disk *out, struct err *err)
         .write = disk_write,
         .sync = disk_sync,
         .sync_dir = disk_sync_dir,
+        .remove = disk_remove,
         .segments = disk_segments,
         .free_bytes = disk_free_bytes,
     };

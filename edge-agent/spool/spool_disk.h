@@ -36,6 +36,7 @@ struct spool_disk {
                  struct err *err);
     int (*sync)(void *data, int file, struct err *err); /* data, and size */
     int (*sync_dir)(void *data, struct err *err);
+    int (*remove)(void *data, uint32_t number, struct err *err);
     /* One more than the highest segment that there is. */
     int (*segments)(void *data, uint32_t *count, struct err *err);
     /* UINT64_MAX if the disk does not tell. May be NULL, which means that. */

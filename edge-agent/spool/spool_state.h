@@ -70,8 +70,10 @@ struct spool {
     struct spool_index *index;
     struct spool_slot *slots;
     uint32_t slot_count, slot_max;
-    uint32_t segment;  /* bytes of each */
-    uint64_t sequence; /* of the last segment begun */
+    uint32_t segment;     /* bytes of each */
+    uint64_t sequence;    /* of the last segment begun */
+    uint32_t peak_slots;  /* the most in use since the last spool_trim */
+    uint64_t trim_due_ms; /* 0 before its first call */
 
     /* The segment that is written, and the round not yet on the disk. */
     uint32_t active; /* SPOOL_NONE: none */

@@ -17,6 +17,7 @@
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/spool/spool_lane.h"
+#include "edge-agent/spool/spool_trim.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
 #include "edge-agent/sync/enroll.h"
@@ -551,6 +552,15 @@ static void save_cursor(struct sync *s, uint64_t now)
     s->save_failed = code != 0;
 }
 
+static void trim_spool(struct sync *s)
+{
+    struct err err = {{0}};
+
+    if (spool_trim(s->spool, clock_elapsed_ms(), &err) != 0) {
+        log_line(LOG_WARN, "could not shrink the spool", "err", err.text, NULL);
+    }
+}
+
 static void set_wake(struct sync *s, uint64_t now)
 {
     uint64_t due = now + sync_care_wait(s, !sync_is_idle(s));
@@ -631,6 +641,7 @@ void sync_pump(struct sync *s)
         }
     }
     save_cursor(s, now);
+    trim_spool(s);
     (void)tally_tick(&s->refusals); /* the sync wakes at least once a minute */
     (void)tally_tick(&s->damages);
     sync_flush_tell(s);

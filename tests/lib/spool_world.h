@@ -95,6 +95,20 @@ static inline int sim_open(void *data, uint32_t number, bool create, int *file,
     return 0;
 }
 
+static inline int sim_remove(void *data, uint32_t number, struct err *err)
+{
+    struct sim *m = data;
+    struct sim_file *f = &m->files[number];
+    int code = sim_call(m, err);
+
+    if (code == 0) {
+        memset(f->now, 0, FILE_SIZE);
+        memset(f->safe, 0, FILE_SIZE);
+        *f = (struct sim_file){.now = f->now, .safe = f->safe};
+    }
+    return code;
+}
+
 static inline void sim_close(void *data, int file)
 {
     (void)data;
@@ -271,6 +285,7 @@ static inline struct spool_disk sim_disk(struct sim *m)
         .write = sim_write,
         .sync = sim_sync,
         .sync_dir = sim_sync_dir,
+        .remove = sim_remove,
         .segments = sim_segments,
     };
 }
