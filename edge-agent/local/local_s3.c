@@ -381,6 +381,9 @@ static void local_s3_status(struct local_s3 *s, struct buf *out)
 
     json_write_text(&w, "version", GODWIT_VERSION);
     put_figures(s, out, &w);
+    if (s->options.sync == NULL) {
+        json_write_text(&w, "waiting_reason", "the device is not enrolled");
+    }
     s->options.status(s->options.arg, &w);
     json_write_finish(&w);
     buf_char(out, '\n');

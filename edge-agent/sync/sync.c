@@ -848,6 +848,7 @@ void sync_status(struct sync *s, struct json_writer *w)
     json_write_text(w, "gateway", s->url.authority);
     json_write_text(w, "device", s->id.device != NULL ? s->id.device : "");
     json_write_text(w, "link", uplink_state_name(best));
+    json_write_text(w, "waiting_reason", sync_waiting_reason(s));
     json_write_text(w, "last_error", s->error);
     json_write_u64(w, "retry_in_ms",
                    s->pause_until_ms > now ? s->pause_until_ms - now : 0);

@@ -264,6 +264,9 @@ void sync_probe_refused(struct sync *s);
 /* Writes members of the status. */
 void sync_refused_put(const struct sync *s, struct json_writer *w);
 
+/* sync_waiting.c: returns why objects wait, or "" if none does. */
+const char *sync_waiting_reason(const struct sync *s);
+
 /* sync_gateway.c: point @l at the gateway in use, and return its number. */
 size_t sync_gateway_aim(struct sync *s, struct uplink *l);
 /* Notes how an exchange went. Returns true if the gateway was @down and another

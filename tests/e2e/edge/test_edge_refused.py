@@ -90,6 +90,7 @@ def test_a_rule_refuses_an_object_before_it_travels(tmp_path):
                 assert d.command("flush").returncode == 1
             status = d.status()
             assert status["set_aside_objects"] == 2 and status["sent_bytes"] < 300_000
+            assert "has refused" in status["waiting_reason"]
 
             run("edge", "group", "devs", "--bucket", "sensors", "--recipient", d.recipient)
             assert '"keys" requires other recipients' in run("edge", "enroll", "--group", "devs", "--limit", "2")
@@ -108,6 +109,7 @@ def test_a_rule_refuses_an_object_before_it_travels(tmp_path):
 def test_other_keys_pass_and_a_key_keeps_its_order(agent, store):
     for key, body in ("bad", b"1"), ("bad", b"2"), ("good", b"1"), ("bad", b"3"), ("good", b"2"):
         agent.give(key, body)
+    util.eventually(lambda: "outside the hours" in agent.status()["waiting_reason"])
     for _ in range(2):
         out = agent.command("flush")
         assert out.returncode == 1 and "403 AccessDenied; the refused objects stay" in out.stderr
@@ -122,6 +124,7 @@ def test_other_keys_pass_and_a_key_keeps_its_order(agent, store):
     assert agent.command("refused", "retry").returncode == 0
     assert agent.opened(store.objects["box/bad"]) == b"3"
     assert "set_aside_reason" not in agent.status()
+    assert agent.status()["waiting_reason"] == ""
 
 
 def test_later_versions_are_listed_as_waiting(agent, tmp_path):
