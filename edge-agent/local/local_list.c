@@ -98,17 +98,34 @@ static void see(struct page *p, const struct local_list *q, const char *after,
     }
 }
 
+/* Returns how many bytes precede the listed key, or 0 if @o is elsewhere. */
+static size_t key_offset(const struct local_list *q,
+                         const struct spool_object *o)
+{
+    size_t len = strlen(q->bucket);
+
+    if (o->key_len > len && memcmp(o->key, q->bucket, len) == 0 &&
+        o->key[len] == '/') {
+        return len + 1;
+    }
+    if (q->place == NULL) {
+        return 0;
+    }
+    len = strlen(q->place);
+    return o->key_len > len && memcmp(o->key, q->place, len) == 0 ? len : 0;
+}
+
 static int collect(struct intake *in, const struct local_list *q,
                    const char *after, struct page *p, struct err *err)
 {
     struct spool *s = intake_spool(in);
-    size_t bucket_len = strlen(q->bucket);
     struct buf text = {0};
     int code = 0;
 
     for (uint64_t id = 0; (id = spool_next(s, id)) != 0;) {
         struct spool_object o;
         char *key;
+        size_t skip;
         code = spool_get(s, id, &o, &text, err);
         if (code == ERR_CORRUPT) {
             code = 0; /* verify tells of it */
@@ -117,12 +134,11 @@ static int collect(struct intake *in, const struct local_list *q,
         if (code != 0) {
             break;
         }
-        if (o.kind == SPOOL_DELETE || o.key_len <= bucket_len ||
-            memcmp(o.key, q->bucket, bucket_len) != 0 ||
-            o.key[bucket_len] != '/' || !spool_is_newest(s, id)) {
+        skip = key_offset(q, &o);
+        if (o.kind == SPOOL_DELETE || skip == 0 || !spool_is_newest(s, id)) {
             continue;
         }
-        key = mem_strndup(o.key + bucket_len + 1, o.key_len - bucket_len - 1u);
+        key = mem_strndup(o.key + skip, o.key_len - skip);
         see(p, q, after, key, id);
         free(key);
     }

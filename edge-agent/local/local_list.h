@@ -17,6 +17,7 @@ struct intake;
 
 struct local_list {
     const char *bucket;
+    const char *place; /* "BUCKET/PREFIX" that the bucket stands for, or NULL */
     const char *prefix;      /* "" for none */
     const char *delimiter;   /* "" for none; one byte or more */
     const char *start_after; /* "" for none */

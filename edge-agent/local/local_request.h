@@ -25,6 +25,7 @@ struct request {
     struct http_exchange *x;
     struct buf name; /* "BUCKET/KEY", decoded */
     size_t bucket_len;
+    const char *place; /* that the bucket in the path stands for, or NULL */
     struct checksum *checksum; /* of the body */
     struct intake_put *put;
     struct parts_request *parts; /* NULL: it is not of a multipart upload */

@@ -19,6 +19,7 @@
 #include "edge-agent/local/local_list.h"
 #include "edge-agent/local/local_request.h"
 #include "edge-agent/spool/spool_refused.h"
+#include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/sync.h"
 
 #define BUCKET_MIN 3 /* AWS "Bucket naming rules" */
@@ -299,6 +300,7 @@ static void list_objects(struct request *r)
     } else {
         struct local_list q = {
             .bucket = bucket,
+            .place = r->place,
             .prefix = prefix,
             .delimiter = delimiter,
             .start_after = start,
@@ -506,6 +508,27 @@ static int parse_path(struct request *r, struct err *err)
     return 0;
 }
 
+/* Replaces a relative name by the real one, once the device has a place. */
+static void resolve_name(struct request *r)
+{
+    const struct sync *sync = r->s3->options.sync;
+    char *bucket =
+        mem_printf("%.*s/", (int)r->bucket_len, (char *)r->name.data);
+    struct buf real = {0};
+
+    if (sync != NULL &&
+        backlog_is_relative(sync_place(sync), bucket, strlen(bucket))) {
+        r->place = sync_place(sync);
+        if (backlog_rename("", r->place, (char *)r->name.data, r->name.len,
+                           &real)) {
+            buf_free(&r->name);
+            r->name = real;
+            r->bucket_len = strcspn(r->place, "/");
+        }
+    }
+    free(bucket);
+}
+
 static void route_bucket(struct request *r)
 {
     if (strcmp(r->x->head.method, "GET") == 0) {
@@ -572,7 +595,10 @@ static void on_begin(void *arg, struct http_exchange *x)
     }
     if (parse_path(r, &err) != 0) {
         local_fail(r, ERR_BAD_INPUT, err.text);
-    } else if (r->bucket_len < r->name.len) {
+        return;
+    }
+    resolve_name(r);
+    if (r->bucket_len < r->name.len) {
         route_object(r);
     }
 }

@@ -26,9 +26,18 @@ static bool is_below(const char *place, const char *key, size_t len)
     return n > 0 && len > n && memcmp(key, place, n) == 0;
 }
 
+bool backlog_is_relative(const char *place, const char *key, size_t len)
+{
+    size_t n = strlen(BACKLOG_OWN_PLACE);
+
+    return len >= n && memcmp(key, BACKLOG_OWN_PLACE, n) == 0 &&
+           strncmp(place, BACKLOG_OWN_PLACE, n) != 0;
+}
+
 bool backlog_is_outside(const char *place, const char *key, size_t len)
 {
-    return place != NULL && !is_below(place, key, len);
+    return place != NULL && !is_below(place, key, len) &&
+           !backlog_is_relative(place, key, len);
 }
 
 bool backlog_rename(const char *from, const char *to, const char *key,
@@ -79,7 +88,7 @@ static void count_in(struct spool *s, void *arg)
         if (spool_get(s, id, &o, &text, NULL) == 0 &&
             backlog_rename(out->from, out->to, o.key, o.key_len, &name)) {
             size_t len = name.len - bucket;
-            out->count++;
+            out->count += backlog_is_outside(out->to, o.key, o.key_len);
             out->too_long +=
                 len > KEY_MAX ||
                 (out->sealed_names && seal_name_size((char *)name.data + bucket,

@@ -18,6 +18,14 @@ struct device_id;
 struct err;
 struct spool;
 
+/* At the local interface, this bucket stands for the device's place. Objects
+ * that arrive before there is one keep such a relative name in the spool. */
+#define BACKLOG_OWN_PLACE "this-device/"
+
+/* Returns true if @key is relative to @place. None is if the real bucket has
+ * that name. */
+bool backlog_is_relative(const char *place, const char *key, size_t len);
+
 enum backlog_fate { BACKLOG_ASK, BACKLOG_MOVE, BACKLOG_DROP };
 
 /* Appends the name of @key in the place @to: without @from, or without its
@@ -26,7 +34,8 @@ enum backlog_fate { BACKLOG_ASK, BACKLOG_MOVE, BACKLOG_DROP };
 bool backlog_rename(const char *from, const char *to, const char *key,
                     size_t len, struct buf *out);
 
-/* Returns true if @place is not NULL, and @key is not below it. */
+/* Returns true if @place is not NULL, and @key is neither below it nor
+ * relative. */
 bool backlog_is_outside(const char *place, const char *key, size_t len);
 
 /* Opens the spool in @data for reading, and calls @visit with it, unless there

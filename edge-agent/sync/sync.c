@@ -357,6 +357,11 @@ bool sync_landed_as(struct flight *f, int code, const struct uplink_answer *a,
     return answered && a->status == status;
 }
 
+const char *sync_place(const struct sync *s)
+{
+    return s->place;
+}
+
 int sync_cloud_name(const struct sync *s, const char *name, size_t len,
                     struct buf *out, struct err *err)
 {
@@ -377,11 +382,14 @@ int sync_cloud_name(const struct sync *s, const char *name, size_t len,
 int sync_object_name(const struct sync *s, const struct spool_object *o,
                      struct buf *out, struct err *err)
 {
+    const char *to = backlog_is_relative(s->place, o->key, o->key_len)
+                         ? s->place
+                         : s->id.moved_to;
+    const char *from = to == s->place ? "" : s->id.moved_from;
     struct buf moved = {0};
     int code;
 
-    if (!backlog_rename(s->id.moved_from, s->id.moved_to, o->key, o->key_len,
-                        &moved)) {
+    if (!backlog_rename(from, to, o->key, o->key_len, &moved)) {
         return sync_cloud_name(s, o->key, o->key_len, out, err);
     }
     code = sync_cloud_name(s, (char *)moved.data, moved.len, out, err);
@@ -764,6 +772,7 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
         return code;
     }
     *id = (struct device_id){0};
+    s->place = mem_printf("%s/%s", c->bucket, c->prefix);
     if (s->memory.number != s->id.number) {
         s->memory = (struct sync_memory){.skew_ms = s->memory.skew_ms,
                                          .seen_ms = s->memory.seen_ms,
@@ -818,6 +827,7 @@ void sync_free(struct sync *s)
     free(s->backlog_headers);
     free(s->usual_headers);
     free(s->update);
+    free(s->place);
     sync_parcel_free(s->parcel);
     tally_flush(&s->refusals);
     tally_flush(&s->damages);

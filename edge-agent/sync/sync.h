@@ -140,6 +140,8 @@ typedef void (*sync_done)(void *arg, int code, const char *why);
 void sync_flush(struct sync *s, sync_done done, void *arg);
 void sync_forget(struct sync *s, const void *arg); /* @done will not come */
 
+/* Returns "BUCKET/PREFIX", to which relative names belong (backlog.h). */
+const char *sync_place(const struct sync *s);
 /* Append "BUCKET/KEY" as the cluster has it: its names may be sealed. */
 int sync_cloud_name(const struct sync *s, const char *name, size_t len,
                     struct buf *out, struct err *err);

@@ -98,6 +98,7 @@ struct sync {
     struct intake *intake;
     struct spool *spool;
     const char *data;
+    char *place;                 /* "BUCKET/PREFIX" */
     const struct s3_keys *store; /* its keys; NULL: the cluster */
     bool snowball;         /* the store takes many small objects in one tar */
     struct device_id id;   /* empty with a store */

@@ -28,6 +28,23 @@ def b64(digest):
     return base64.b64encode(digest).decode()
 
 
+def test_one_url_works_before_and_after_the_enrolment(make_agent, store):
+    a = make_agent()
+    a.put("this-device/early", b"1")
+    assert "not enrolled" in a.status()["waiting_reason"]
+    a.stop()
+    code = edge_device.enrolment_code(store, "fixed", "sensors", "--recipient", a.recipient)
+    assert edge_agent.enroll(a.data, store.endpoint, code).returncode == 0
+    a.flags = ["--hours", util.distant_hours()]
+    a.start()
+    a.put("this-device/late", b"2")
+    assert a.ask("HEAD", "/this-device/late")[0] == 200
+    assert a.keys("this-device") == ["early", "late"]
+    assert a.command("flush").returncode == 0
+    stored = store.boto.list_objects_v2(Bucket="sensors", Prefix="fixed/")["Contents"]
+    assert [o["Key"] for o in stored] == ["fixed/early", "fixed/late"]
+
+
 def test_checksums_are_checked(make_agent):
     a = make_agent()
     body = b"123456789"
