@@ -109,9 +109,10 @@ static int add_claim(struct checksum *c, const struct http_field *f,
                    : 0;
     }
     if (text_starts(f->value, "STREAMING-")) {
-        return err_set(err, ERR_UNSUPPORTED,
-                       "the agent does not support aws-chunked bodies: send "
-                       "the body as it is");
+        return err_set(
+            err, ERR_UNSUPPORTED,
+            "the agent does not support this kind of aws-chunked body: send "
+            "the body as it is");
     }
     if (!read_value(&claim)) {
         return err_set(err, ERR_BAD_INPUT, "%s is not a checksum of %zu bytes",

@@ -26,7 +26,9 @@ struct request {
     struct buf name; /* "BUCKET/KEY", decoded */
     size_t bucket_len;
     const char *place; /* that the bucket in the path stands for, or NULL */
-    struct checksum *checksum; /* of the body */
+    struct checksum *checksum;  /* of the body */
+    struct http_chunks *chunks; /* NULL unless the body is aws-chunked */
+    bool chunks_ended;
     struct intake_put *put;
     struct parts_request *parts; /* NULL: it is not of a multipart upload */
     struct intake_read *read;
@@ -53,6 +55,16 @@ void local_fail(struct request *r, int code, const char *why);
 /* Returns the decoded value of @name in the query, or "". Sets *@bad if it is
  * malformed. The caller frees it. */
 char *local_parameter(const char *query, const char *name, bool *bad);
+/* Takes the next decoded bytes of the body. */
+void local_body(struct request *r, const uint8_t *p, size_t len);
+
+/* local_chunked.c: if the body comes in signed chunks, sets r->chunks, and
+ * makes the head describe the decoded body. Returns ERR_BAD_INPUT without its
+ * length. */
+int local_chunked_begin(struct request *r, struct err *err);
+void local_chunked_body(struct request *r, const uint8_t *p, size_t len);
+/* Returns false after answering that the body is incomplete. */
+bool local_chunked_end(struct request *r);
 
 /* local_refused.c: answers a request for /-/refused, followed by @rest. */
 void local_refused(struct request *r, const char *rest);

@@ -531,7 +531,19 @@ static void resolve_name(struct request *r)
 
 static void route_bucket(struct request *r)
 {
-    if (strcmp(r->x->head.method, "GET") == 0) {
+    static const char location[] =
+        "<LocationConstraint "
+        "xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"/>\n";
+    const struct http_head *h = &r->x->head;
+    bool get = strcmp(h->method, "GET") == 0;
+
+    /* Clients ask for a bucket and its region before they upload to it. */
+    if (strcmp(h->method, "HEAD") == 0) {
+        http_answer(r->x, 200, "", NULL, 0);
+    } else if (get && names_have(STRINGS("location", "location="), h->query)) {
+        http_answer(r->x, 200, "Content-Type: application/xml\r\n", location,
+                    strlen(location));
+    } else if (get) {
         list_objects(r);
     } else {
         local_error(r, 501, "NotImplemented",
@@ -593,7 +605,7 @@ static void on_begin(void *arg, struct http_exchange *x)
     if (!admit(r) || strncmp(x->head.path, "/-/", 3) == 0) {
         return;
     }
-    if (parse_path(r, &err) != 0) {
+    if (parse_path(r, &err) != 0 || local_chunked_begin(r, &err) != 0) {
         local_fail(r, ERR_BAD_INPUT, err.text);
         return;
     }
@@ -603,12 +615,8 @@ static void on_begin(void *arg, struct http_exchange *x)
     }
 }
 
-static void on_body(void *arg, struct http_exchange *x, const uint8_t *p,
-                    size_t len)
+void local_body(struct request *r, const uint8_t *p, size_t len)
 {
-    struct request *r = x->user;
-
-    (void)arg;
     checksum_update(r->checksum, p, len);
     if (r->parts != NULL) {
         local_parts_body(r, p, len);
@@ -617,12 +625,25 @@ static void on_body(void *arg, struct http_exchange *x, const uint8_t *p,
     }
 }
 
+static void on_body(void *arg, struct http_exchange *x, const uint8_t *p,
+                    size_t len)
+{
+    struct request *r = x->user;
+
+    (void)arg;
+    if (r->chunks != NULL) {
+        local_chunked_body(r, p, len);
+    } else {
+        local_body(r, p, len);
+    }
+}
+
 static void on_end(void *arg, struct http_exchange *x)
 {
     struct request *r = x->user;
 
     (void)arg;
-    if (!local_checked(r, r->checksum)) {
+    if (!local_chunked_end(r) || !local_checked(r, r->checksum)) {
         return;
     }
     if (r->parts != NULL) {
@@ -661,6 +682,7 @@ static void on_done(void *arg, struct http_exchange *x)
     }
     local_parts_done(r);
     checksum_free(r->checksum);
+    free(r->chunks);
     intake_put_abort(r->put);
     intake_read_close(r->read);
     intake_envelope_close(r->envelope);

@@ -9,7 +9,7 @@
  *     DELETE /-/refused/ID|all|backlog
  *
  * One sees what is buffered, and with a cache gets what the cluster has. Bodies
- * come plain: aws-chunked ones are refused, as is whatever else would be stored
+ * may be aws-chunked. Trailers are refused, as is whatever else would be stored
  * otherwise than asked. Headers kept: Content-Type, x-amz-meta-*, and
  * those that S3 keeps, like Cache-Control;
  * x-godwit-class (0 to 9) gives the class. Signatures are not looked at: who

@@ -8,10 +8,12 @@ import hashlib
 import io
 import os
 import re
+import shutil
 import zlib
 
 import boto3
 import boto3.s3.transfer
+import pytest
 
 from rig.edge import edge_agent
 from rig.edge import edge_at_store
@@ -43,6 +45,36 @@ def test_one_url_works_before_and_after_the_enrolment(make_agent, store):
     assert a.command("flush").returncode == 0
     stored = store.boto.list_objects_v2(Bucket="sensors", Prefix="fixed/")["Contents"]
     assert [o["Key"] for o in stored] == ["fixed/early", "fixed/late"]
+
+
+def test_signed_chunks_are_decoded(make_agent):
+    def put(body, length):
+        return a.ask("PUT", "/bucket/k", body, {
+            "x-amz-content-sha256": "STREAMING-AWS4-HMAC-SHA256-PAYLOAD", "Content-Encoding": "aws-chunked,br",
+            "x-amz-decoded-content-length": length})[0]
+
+    a = make_agent("--local-read")
+    body = b"".join(b"%x;chunk-signature=%s\r\n%s\r\n" % (len(run), b"0" * 64, run) for run in (b"abc", b"de", b""))
+    for wrong in (body, "4"), (body, "6"), (body, "x"), (body[:-2], "5"), (body + b"x", "5"), (b"plain\r\n", "5"):
+        assert put(*wrong) == 400
+    assert a.keys("bucket") == []
+    assert put(body, "5") == 200
+    _, content, fields = a.ask("GET", "/bucket/k")
+    assert (content, fields["Content-Encoding"]) == (b"abcde", "br")
+    assert a.ask("HEAD", "/bucket/")[0] == 200
+    assert b"<LocationConstraint" in a.ask("GET", "/bucket/?location=")[1]
+
+
+@pytest.mark.skipif(not shutil.which(os.environ.get("MC", "mcli")), reason="needs MinIO's client; set MC")
+def test_mc_copies_files(make_agent, tmp_path, monkeypatch):
+    a = make_agent("--local-read")
+    monkeypatch.setenv("MC_HOST_agent", f"http://any:anything@127.0.0.1:{a.port}")
+    for size, target in (0, ""), (100_000, "a/"), (17 * MIB, "b/"):
+        body = util.blob(size)
+        (tmp_path / "file").write_bytes(body)
+        util.run(os.environ.get("MC", "mcli"), "-C", str(tmp_path / "mc"), "cp", str(tmp_path / "file"),
+                 "agent/this-device/" + target)
+        assert a.ask("GET", f"/this-device/{target}file")[1] == body
 
 
 def test_checksums_are_checked(make_agent):
