@@ -53,11 +53,11 @@ struct agent {
     struct sync *sync; /* NULL: not enrolled */
     struct device_id id;
     struct device_id_settings settings;
-    struct agent_config c;   /* as given, and by the settings; borrows */
-    char *below;             /* "BUCKET/PREFIX" */
-    struct rules flags;      /* by the flags alone */
-    struct orders *orders;   /* NULL: not enrolled */
-    struct parcel parcel;    /* the newest that it has accepted */
+    struct agent_config c; /* as given, and by the settings; borrows */
+    char *below;           /* "BUCKET/PREFIX" */
+    struct rules flags;    /* by the flags alone */
+    struct orders *orders; /* NULL: not enrolled */
+    struct parcel_state parcels;
     struct seal_names names; /* with settings.names */
     struct cache *cache;     /* NULL: none */
     struct fetch *fetch;
@@ -517,7 +517,7 @@ static void on_flush(void *arg)
 /* A parcel's recipients replace all others. Returns false if it has none. */
 static bool use_parcel(struct agent *a)
 {
-    struct parcel *p = &a->parcel;
+    struct parcel *p = parcel_state_in_force(&a->parcels);
 
     if (p->recipient_count > 0) {
         a->c.recipient =
@@ -529,13 +529,14 @@ static bool use_parcel(struct agent *a)
 static void on_parcel(void *arg)
 {
     struct agent *a = arg;
+    const struct parcel *p = parcel_state_in_force(&a->parcels);
     struct seal_recipient keys[PARCEL_RECIPIENTS_MAX];
 
-    for (size_t i = 0; i < a->parcel.recipient_count; i++) {
-        (void)seal_recipient_parse(a->parcel.recipients[i], &keys[i], NULL);
+    for (size_t i = 0; i < p->recipient_count; i++) {
+        (void)seal_recipient_parse(p->recipients[i], &keys[i], NULL);
     }
     if (use_parcel(a)) {
-        intake_set_recipients(a->intake, keys, a->parcel.recipient_count);
+        intake_set_recipients(a->intake, keys, p->recipient_count);
     }
 }
 
@@ -557,7 +558,8 @@ static int use_settings(struct agent *a, struct err *err)
         code = device_id_open_prefix(&a->id, &a->settings, &a->names, err);
     }
     if (code == 0) {
-        code = parcel_state_load(c->data, a->id.number, &a->parcel, err);
+        code = parcel_state_load(c->data, &a->id, &c->update_key, &a->parcels,
+                                 err);
     }
     if (code != 0) {
         return code;
@@ -653,7 +655,7 @@ static int start_sync(struct agent *a, struct err *err)
         .keys = &a->keys,
         .proxy = a->c.proxy != NULL ? &a->proxy : NULL,
         .names = a->settings.names ? &a->names : NULL,
-        .parcel = &a->parcel,
+        .parcel = &a->parcels.held,
         .parcel_taken = on_parcel,
         .settings = on_settings,
         .report = on_report,
@@ -800,7 +802,7 @@ static void stop(struct agent *a)
     device_id_settings_free(&a->settings);
     mem_wipe(&a->names, sizeof a->names);
     orders_free(a->orders);
-    parcel_free(&a->parcel);
+    parcel_state_free(&a->parcels);
     s3_keys_free(&a->keys);
     free(a->below);
     if (a->signals.fd >= 0) {

@@ -172,23 +172,25 @@ static int print_recipients(const struct agent_config *c, struct err *err)
 {
     struct device_id id = {0};
     struct device_id_settings s = {0};
-    struct parcel p = {.serial = 0};
+    struct parcel_state parcels = {.held.serial = 0};
+    struct parcel *p;
     int code = device_id_load(c->data, &id, err);
 
     if (code == 0) {
         code = device_id_settings_read(&id.settings, &s, err);
     }
     if (code == 0) {
-        code = parcel_state_load(c->data, id.number, &p, err);
+        code = parcel_state_load(c->data, &id, &c->update_key, &parcels, err);
     }
-    if (code == 0 && p.recipient_count > 0) {
-        print_used(&(struct config_list){p.recipients, p.recipient_count}, &s,
+    p = parcel_state_in_force(&parcels);
+    if (code == 0 && p->recipient_count > 0) {
+        print_used(&(struct config_list){p->recipients, p->recipient_count}, &s,
                    "a parcel takes");
     } else if (code == 0) {
         print_used(c->recipient.count > 0 ? &c->recipient : &s.recipients, &s,
                    "the device's own recipients take");
     }
-    parcel_free(&p);
+    parcel_state_free(&parcels);
     device_id_settings_free(&s);
     device_id_free(&id);
     return code;

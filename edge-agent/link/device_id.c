@@ -68,6 +68,18 @@ static void read_held_keys(const struct json_node *root, struct held_keys *out)
     }
 }
 
+static int load_parcels(const char *data, struct device_id *id, struct err *err)
+{
+    int code =
+        read_file(data, "identity", "parcel.kept", &id->kept_parcel, err);
+
+    if (code == 0) {
+        code = read_file(data, "identity", "parcel.offered",
+                         &id->offered_parcel, err);
+    }
+    return code == ERR_NOT_FOUND ? ERR_CORRUPT : code;
+}
+
 static int load_device(const char *data, struct device_id *id, struct err *err)
 {
     struct buf json = {0};
@@ -88,6 +100,9 @@ static int load_device(const char *data, struct device_id *id, struct err *err)
         read_held_keys(root, &id->held);
         if (*id->gateway == '\0' || id->number == 0) {
             code = err_set(err, ERR_CORRUPT, "device.json names no gateway");
+        }
+        if (code == 0 && json_is_true(root, "parcels")) {
+            code = load_parcels(data, id, err);
         }
         json_tree_free(tree);
     }
@@ -139,6 +154,8 @@ void device_id_free(struct device_id *id)
     buf_free(&id->cert);
     buf_free(&id->ca);
     buf_free(&id->settings);
+    buf_free(&id->kept_parcel);
+    buf_free(&id->offered_parcel);
     free(id->gateway);
     free(id->device);
     free(id->moved_from);
@@ -175,9 +192,9 @@ int device_id_new_key(const char *data, struct buf *key, struct err *err)
 
 static void remove_folder(const char *data, const char *folder)
 {
-    static const char *const names[] = {"key.pem",     "cert.pem",
-                                        "ca.pem",      "settings.json",
-                                        "device.json", "names.key"};
+    static const char *const names[] = {
+        "key.pem",     "cert.pem",  "ca.pem",      "settings.json",
+        "device.json", "names.key", "parcel.kept", "parcel.offered"};
     char *path;
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
@@ -231,6 +248,19 @@ static void put_held_keys(const struct held_keys *keys, struct json_writer *w)
     json_write_end(w);
 }
 
+static int save_parcels(const char *data, const struct device_id *id,
+                        struct err *err)
+{
+    int code = write_file(data, "identity.new", "parcel.kept", &id->kept_parcel,
+                          0644, err);
+
+    if (code != 0) {
+        return code;
+    }
+    return write_file(data, "identity.new", "parcel.offered",
+                      &id->offered_parcel, 0644, err);
+}
+
 int device_id_save(const char *data, const struct device_id *id,
                    struct err *err)
 {
@@ -254,6 +284,10 @@ int device_id_save(const char *data, const struct device_id *id,
     }
     if (id->code_mark != NULL) {
         json_write_text(&w, "code_mark", id->code_mark);
+    }
+    if (code == 0 && id->kept_parcel.len + id->offered_parcel.len > 0) {
+        json_write_bool(&w, "parcels", true);
+        code = save_parcels(data, id, err);
     }
     put_held_keys(&id->held, &w);
     json_write_u64(&w, "number", id->number);

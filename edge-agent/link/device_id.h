@@ -71,6 +71,9 @@ struct device_id {
     char *drop_outside;
     char *code_mark; /* a digest of its enrolment code's secret; may be NULL */
     struct held_keys held;
+    /* The texts of parcel.kept and parcel.offered (parcel_state.h), or empty.
+     */
+    struct buf kept_parcel, offered_parcel;
 };
 
 /* ERR_NOT_FOUND: the device is not enrolled. ERR_CORRUPT: a file is none of

@@ -26,6 +26,7 @@
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
+#include "edge-agent/update/parcel_state.h"
 #include "fleet/obedience.h"
 
 #define REASON_MAX 200
@@ -275,15 +276,18 @@ static bool take_identity(const struct buf *body, struct device_id *id)
     struct json_tree *tree = device_id_parse((const char *)body->data);
     const struct json_node *answer = json_tree_root(tree);
     const struct json_node *settings = json_at(answer, "settings");
+    const char *parcel = json_text_or(answer, "parcel", "");
     bool whole;
 
     id->device = mem_strdup(json_text_or(answer, "device", ""));
     id->number = json_u64_or(answer, "number", 0);
     whole = *id->device != '\0' && id->number != 0 && settings != NULL &&
+            strlen(parcel) <= PARCEL_TEXT_MAX &&
             take_pem(answer, "certificate", &id->cert) &&
             take_pem(answer, "ca", &id->ca);
     if (whole) {
         buf_append(&id->settings, settings->raw, settings->raw_len);
+        buf_str(&id->offered_parcel, parcel);
     }
     json_tree_free(tree);
     return whole;
@@ -414,6 +418,7 @@ static int enroll_locked(struct enrolment *e, const char *data,
         sync_memory_load(data, &old);
         e->memory.data = old.data; /* the link's bill goes on */
         e->memory.number = e->id.number;
+        parcel_state_carry_over(data, &e->id);
         code = device_id_save(data, &e->id, err);
     }
     if (code == 0) {

@@ -7,12 +7,16 @@
 #include "base/err.h"
 #include "base/fs.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/reserve.h"
 #include "edge-agent/update/update_state.h"
 
 #define HEAD_MAX 128 /* a number and a digest */
+
+_Static_assert(PARCEL_TEXT_MAX <= DEVICE_ID_JSON_MAX,
+               "an identity holds parcels");
 
 static int take_file(char *text, uint64_t number, struct parcel *out)
 {
@@ -37,8 +41,8 @@ static int take_file(char *text, uint64_t number, struct parcel *out)
     return 0;
 }
 
-int parcel_state_load(const char *data, uint64_t number, struct parcel *out,
-                      struct err *err)
+static int load_held(const char *data, uint64_t number, struct parcel *out,
+                     struct err *err)
 {
     char *path = mem_printf("%s/parcel", data);
     struct buf b = {0};
@@ -54,6 +58,108 @@ int parcel_state_load(const char *data, uint64_t number, struct parcel *out,
     buf_free(&b);
     free(path);
     return code == ERR_NOT_FOUND ? 0 : code;
+}
+
+/* The sync reports a parcel that is refused, when it is offered it again. */
+static void accept_offered(const char *data, const struct device_id *id,
+                           const struct config_list *keys, struct parcel *held)
+{
+    struct device_id_settings enrolled = {0};
+    struct parcel p = {.serial = 0};
+
+    if (parcel_parse(id->offered_parcel.data, id->offered_parcel.len, &p,
+                     NULL) == 0 &&
+        p.serial > held->serial &&
+        device_id_settings_read(&id->settings, &enrolled, NULL) == 0 &&
+        parcel_state_judge(&p, held, keys, &enrolled, NULL) == 0) {
+        /* If this fails, the next start accepts it again. */
+        (void)parcel_state_save(data, id->number, &p, NULL);
+        parcel_free(held);
+        *held = p;
+    } else {
+        parcel_free(&p);
+    }
+    device_id_settings_free(&enrolled);
+}
+
+int parcel_state_load(const char *data, const struct device_id *id,
+                      const struct config_list *keys, struct parcel_state *out,
+                      struct err *err)
+{
+    const struct buf *kept = &id->kept_parcel;
+    int code = load_held(data, id->number, &out->held, err);
+
+    if (code != 0) {
+        return code;
+    }
+    if (kept->len > 0 &&
+        parcel_parse(kept->data, kept->len, &out->kept, err) != 0) {
+        return err_wrap(err, ERR_CORRUPT, "identity/parcel.kept");
+    }
+    if (keys != NULL && id->offered_parcel.len > 0) {
+        accept_offered(data, id, keys, &out->held);
+    }
+    return 0;
+}
+
+void parcel_state_free(struct parcel_state *s)
+{
+    parcel_free(&s->held);
+    parcel_free(&s->kept);
+}
+
+struct parcel *parcel_state_in_force(struct parcel_state *s)
+{
+    /* A restored store may offer an older parcel of the same group. */
+    if (s->held.recipient_count == 0 ||
+        (s->kept.serial > s->held.serial &&
+         strcmp(s->kept.place, s->held.place) == 0)) {
+        return &s->kept;
+    }
+    return &s->held;
+}
+
+/* Returns true if @next names a key that the device has not had, and none of
+ * the
+ * @former ones that @p has retired. That is a choice, such as a new owner's. */
+static bool chooses_new_keys(const struct config_list *next,
+                             const struct config_list *former, struct parcel *p)
+{
+    bool has_new = false;
+
+    for (size_t i = 0; i < next->count; i++) {
+        if (names_include(p->recipients, p->recipient_count, next->items[i])) {
+            continue;
+        }
+        if (names_include(former->items, former->count, next->items[i])) {
+            return false;
+        }
+        has_new = true;
+    }
+    return has_new;
+}
+
+void parcel_state_carry_over(const char *data, struct device_id *next)
+{
+    struct device_id_settings before = {0}, after = {0};
+    struct parcel_state state = {.held.serial = 0};
+    struct device_id present = {0};
+
+    if (device_id_load(data, &present, NULL) == 0 &&
+        parcel_state_load(data, &present, NULL, &state, NULL) == 0 &&
+        device_id_settings_read(&present.settings, &before, NULL) == 0 &&
+        device_id_settings_read(&next->settings, &after, NULL) == 0) {
+        struct parcel *p = parcel_state_in_force(&state);
+
+        if (p->recipient_count > 0 && !device_id_seals_to_cluster(&after) &&
+            !chooses_new_keys(&after.recipients, &before.recipients, p)) {
+            buf_append(&next->kept_parcel, p->text, p->len);
+        }
+    }
+    device_id_settings_free(&before);
+    device_id_settings_free(&after);
+    parcel_state_free(&state);
+    device_id_free(&present);
 }
 
 int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,

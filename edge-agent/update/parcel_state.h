@@ -6,6 +6,10 @@
  * The file counts only for the enrolment with this NUMBER. Its signature is not
  * checked again, so that removing an update key brings back no old recipients.
  *
+ * The settings of a new enrolment may name a key that the owner has retired. So
+ * its identity includes the parcel whose recipients the device used until then,
+ * and the one that its group offers. The latter needs a valid signature.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_EDGE_PARCEL_STATE_H
@@ -16,13 +20,27 @@
 #include "fleet/parcel.h"
 
 struct config_list;
+struct device_id;
 struct device_id_settings;
 struct err;
 
-/* Leaves @out alone if this enrolment has no parcel. Returns an error if the
- * file is unreadable, because the device then does not know its recipients. */
-int parcel_state_load(const char *data, uint64_t number, struct parcel *out,
+struct parcel_state {
+    struct parcel held; /* the newest that this enrolment has accepted */
+    struct parcel kept; /* of an earlier one; only its recipients count */
+};
+
+/* Fills the zeroed @out, and accepts the offered parcel of @id if one of the
+ * @keys, which may be NULL, has signed it. Returns an error if a file is
+ * unreadable, because the device then does not know its recipients. Free @out
+ * in any case. */
+int parcel_state_load(const char *data, const struct device_id *id,
+                      const struct config_list *keys, struct parcel_state *out,
                       struct err *err);
+void parcel_state_free(struct parcel_state *s);
+/* Returns the parcel whose recipients count. It may have none. */
+struct parcel *parcel_state_in_force(struct parcel_state *s);
+/* Sets next->kept_parcel, before @next replaces the present identity. */
+void parcel_state_carry_over(const char *data, struct device_id *next);
 /* Replaces the file atomically and durably. */
 int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
                       struct err *err);

@@ -24,6 +24,7 @@
 #include "crypto/pki.h"
 #include "fleet/key_id.h"
 #include "gateway/access/edge_auth.h"
+#include "gateway/edge/device_parcel.h"
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/gateway_internal.h"
@@ -147,15 +148,40 @@ static void put_opens(struct request *r, const struct asked *a,
     buf_free(&opens);
 }
 
+/* The settings of @d may name keys that its group's parcel has retired, so the
+ * device needs that parcel before it seals anything. One that is unreadable for
+ * good must not stop all enrolments. */
+static int find_parcel(struct store *store, const struct meta_device *d,
+                       struct parcel *out, struct err *err)
+{
+    struct parcel_offers offers = {.count = 0};
+    int rc = device_parcels_of(store, d, &offers, err);
+    const struct parcel_offer *offer = device_parcel_for(&offers, d->name, 0);
+
+    if (offer != NULL) {
+        rc = device_parcel_load(store, offer, out, err);
+        if (rc != ERR_UNAVAILABLE && rc != ERR_TIMEOUT && rc != ERR_BUSY) {
+            rc = 0;
+        }
+    }
+    device_parcels_free(&offers);
+    return rc;
+}
+
 static void answer(struct request *r, const struct asked *a,
                    const struct meta_device *d)
 {
     struct json_writer w;
     struct buf cert = {0};
     struct err err = {{0}};
-    int rc = certify(r, a, d->number, &cert, &err);
+    struct parcel parcel = {.serial = 0};
+    int rc = find_parcel(r->store, d, &parcel, &err);
 
+    if (rc == 0) {
+        rc = certify(r, a, d->number, &cert, &err);
+    }
     if (rc != 0) {
+        parcel_free(&parcel);
         fail(r, rc, &err);
         return;
     }
@@ -168,6 +194,10 @@ static void answer(struct request *r, const struct asked *a,
     json_write_raw(&w, "settings", "%s",
                    d->settings_len > 0 ? d->settings : "{}");
     put_opens(r, a, &w);
+    if (parcel.recipient_count > 0) {
+        json_write_text(&w, "parcel", parcel.text);
+    }
+    parcel_free(&parcel);
     reply_json_finish(r, 200, &w);
     buf_free(&cert);
 }

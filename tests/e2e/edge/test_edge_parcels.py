@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import socket
 
 import pytest
 
@@ -79,6 +80,31 @@ def refusal(store, group, *more):
 class Member(Agent):
     def arguments(self):
         return [EDGE, "run", "--data", self.data, "--listen", "127.0.0.1:0", *self.flags]
+
+
+def test_no_enrolment_brings_back_a_retired_key(store, owner, tmp_path):
+    def offline_recipients(folder, *terms, key=owner.public):
+        code = re.search(r"gwe1\S+", edge(store, "enroll", *terms))[0]
+        assert enroll(folder / "data", store.endpoint, code).returncode == 0
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            device = Member(folder, "--update-key", key, "--gateway", f"https://127.0.0.1:{silent.getsockname()[1]}")
+            try:
+                return device.status()["recipients"]
+            finally:
+                kill(device)
+
+    old, new, buyer = (identity(tmp_path / name) for name in ("old", "new", "buyer"))
+    edge(store, "group", "doors", "--bucket", "sensors", "--recipient", old)
+    send(store, "doors", "--key", owner.path, "--store", "s3://releases/doors", "--recipient", new)
+    assert offline_recipients(tmp_path, "--group", "doors", "--limit", "1") == [new]
+    alone = ("door", "--bucket", "sensors", "--recipient")  # Without a group, it is offered no parcel.
+    for _ in range(2):
+        assert offline_recipients(tmp_path, *alone, old) == [new]
+    assert offline_recipients(tmp_path, *alone, buyer) == [buyer]
+
+    other = tmp_path / "other"
+    other.mkdir()
+    assert offline_recipients(other, "gate", "--group", "doors", key=Owner(other).public) == [old]
 
 
 def test_a_group_gets_files_and_recipients(store, owner, tmp_path):
