@@ -18,14 +18,6 @@ def during(step):
 
 # By the feature, in the words with which the README lists it as having known faults.
 EXPECTED = {
-    "the agent's sources and retries": [
-        Entry("The store refuses an object only when all of it has arrived, at each attempt.",
-              "a device sends its data again and again", "; forget_recipient_in_rule"),
-    ],
-    "changes of the owner's key": [
-        Entry("A new code has the recipients of the device's first enrolment, which count until it has its parcel again.",
-              "a retired key opens newer data", "; retire_owner_key.*; enrol_again reason=new_right"),
-    ],
     "exports and erasures of a person's data": [
         Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
               "an abandoned backup brings back an erased version with its lock", ""),
