@@ -2057,7 +2057,7 @@ paths:
       security: []
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [code, request], properties: {sealed_to: {type: array, maxItems: 64, items: {type: string}}}}}}}
       responses:
-        "200": {description: "Number, certificate, CA and settings, and in `opens` the keys of sealed_to that the store has", content: {application/json: {schema: {type: object}}}}
+        "200": {description: "Number, certificate, CA and settings, in `parcel` the group's parcel if it has recipients, and in `opens` the keys of sealed_to that the store has", content: {application/json: {schema: {type: object}}}}
         "403": {$ref: "#/components/responses/EdgeError"}
   /-/edge/v1/renew:
     post:
