@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "client/s3_first_versions.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
 
@@ -470,7 +471,7 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
 }
 
 static int ask_versions(struct s3_client *c, const struct s3_list_versions *l,
-                        bool interop, bool *other_format,
+                        unsigned max, bool interop, bool *other_format,
                         struct s3_versions *out, struct err *err)
 {
     struct s3_call k = {.method = "GET", .bucket = l->bucket};
@@ -484,6 +485,9 @@ static int ask_versions(struct s3_client *c, const struct s3_list_versions *l,
     s3_query_given(&k, "key-marker", l->after_key);
     s3_query_given(&k, "version-id-marker", l->after_version);
     s3_query_given(&k, "delimiter", l->delimiter);
+    if (max > 0) {
+        s3_query_u64(&k, "max-keys", max);
+    }
     if (l->with_metadata) {
         s3_query(&k, "metadata", "true");
     }
@@ -504,14 +508,14 @@ static int ask_versions(struct s3_client *c, const struct s3_list_versions *l,
 }
 
 /* Google's store has a format of its own, unless it is asked for S3's. */
-static int get_versions(struct s3_client *c, const struct s3_list_versions *l,
-                        struct s3_versions *out, struct err *err)
+int s3_first_versions(struct s3_client *c, const struct s3_list_versions *l,
+                      unsigned max, struct s3_versions *out, struct err *err)
 {
     bool interop = atomic_load(&c->interop), other_format;
-    int rc = ask_versions(c, l, interop, &other_format, out, err);
+    int rc = ask_versions(c, l, max, interop, &other_format, out, err);
 
     if (other_format && !interop) {
-        rc = ask_versions(c, l, true, &other_format, out, err);
+        rc = ask_versions(c, l, max, true, &other_format, out, err);
         atomic_store(&c->interop, rc == 0);
     }
     return rc;
@@ -522,7 +526,7 @@ int s3_client_list_versions(struct s3_client *c,
                             struct s3_versions *out, struct err *err)
 {
     struct s3_list_versions from = *l;
-    int rc = get_versions(c, l, out, err);
+    int rc = s3_first_versions(c, l, 0, out, err);
 
     for (unsigned n = 0; rc == 0 && out->next_key != NULL &&
                          out->count + out->prefix_count == 0;
@@ -531,7 +535,7 @@ int s3_client_list_versions(struct s3_client *c,
         *out = (struct s3_versions){0};
         from.after_key = empty.next_key;
         from.after_version = empty.next_version;
-        rc = n < EMPTY_PAGES_MAX ? get_versions(c, &from, out, err)
+        rc = n < EMPTY_PAGES_MAX ? s3_first_versions(c, &from, 0, out, err)
                                  : err_set(err, ERR_CORRUPT, NO_PROGRESS);
         s3_versions_free(&empty);
     }

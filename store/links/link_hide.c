@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "client/s3_client.h"
+#include "client/s3_first_versions.h"
 #include "meta/meta.h"
 #include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/replication/meta_link.h"
@@ -12,6 +12,8 @@
 #include "store/documents/s3_replication.h"
 #include "store/links/link_internal.h"
 #include "store/store.h"
+
+#define NEWEST_MAX 4 /* versions that are listed before a whole page is */
 
 /* A marker with its own time hides no write that is still on its way. That
  * time is also its number, by which it is known again. */
@@ -127,14 +129,59 @@ static int remove_marker(const struct link_transfer *t, bool is_godwit,
     return rc;
 }
 
+/* Returns true if @page begins with the current version of @key, and has an
+ * object below it. Older versions then change nothing about hiding. */
+static bool shows_older_object(const struct s3_versions *page, const char *key)
+{
+    for (size_t i = 1; i < page->count && page->items[0].is_latest; i++) {
+        if (!page->items[i].is_marker && strcmp(page->items[i].key, key) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Lists the key's first page of versions, in order. If @others are owed for the
+ * key, the newest few may do, because a page for each version would cost the
+ * square of their number. */
+static int list_newest(const struct link_transfer *t, bool others,
+                       struct s3_versions *page, bool *more, struct err *err)
+{
+    const struct s3_list_versions l = {t->rules->bucket,
+                                       .prefix = t->owed->key};
+    int rc;
+
+    if (others) {
+        rc = s3_first_versions(t->client, &l, NEWEST_MAX, page, err);
+        *more = s3_versions_go_on(page, l.prefix);
+        s3_versions_interleave(page);
+        if (rc != 0 || page->next_key == NULL ||
+            shows_older_object(page, l.prefix)) {
+            return rc;
+        }
+        s3_versions_free(page);
+        *page = (struct s3_versions){.count = 0};
+    }
+    rc = link_next_versions(t, page, more, err);
+    s3_versions_interleave(page);
+    return rc;
+}
+
 int link_hide_end(const struct link_transfer *t, bool is_godwit,
                   const struct link_hiding *h, struct err *err)
 {
     struct s3_versions page = {.count = 0};
     bool hides = false; /* what a further page has is not known */
-    int rc = h->has_others ? link_next_versions(t, &page, &hides, err) : 0;
+    bool others = false;
+    int rc;
 
-    s3_versions_interleave(&page);
+    if (!h->has_others) {
+        return 0;
+    }
+    rc = meta_owes_beside(t->store->meta, t->bucket, t->owed, &others, err);
+    if (rc == 0) {
+        rc = list_newest(t, others, &page, &hides, err);
+    }
     for (size_t i = page.count; i-- > 0 && rc == 0 && !hides;) {
         const struct s3_version *v = &page.items[i];
         if (strcmp(v->key, t->owed->key) == 0) {
@@ -151,7 +198,7 @@ int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
                           struct err *err)
 {
     struct s3_versions page = {.count = 0};
-    bool more, others = false;
+    bool more = false, others = false;
     int rc;
 
     *out = (struct link_hiding){.stays = false};
@@ -161,13 +208,12 @@ int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
     /* In this order, the listing shows all that is no longer owed. */
     rc = meta_owes_beside(t->store->meta, t->bucket, t->owed, &others, err);
     if (rc == 0) {
-        rc = link_next_versions(t, &page, &more, err);
+        rc = list_newest(t, others, &page, &more, err);
     }
     if (rc != 0) {
         /* A key that may not list must still be able to erase. */
         return rc == ERR_DENIED ? 0 : rc;
     }
-    s3_versions_interleave(&page);
     out->has_others =
         page.count > 1 && strcmp(page.items[1].key, t->owed->key) == 0;
     if (out->has_others && would_reveal(&page, is_godwit, id)) {

@@ -9,6 +9,7 @@ import os
 
 import pytest
 
+from rig.cluster.relay import Relay
 from rig.remotes import disguises
 from rig.remotes.link_ends import Ends
 from rig.remotes.site_group import Site, settle
@@ -139,3 +140,21 @@ def test_the_workers_of_an_erasure_share_the_search_for_a_keys_replicas(ends, re
     here.drain()
     assert there.rows() == []
     assert sum(bool(key) or "versions" in query for key, query in relay.requests) <= 14 * len(versions)
+
+
+def test_an_erasure_does_not_list_all_versions_for_each_version(ends):
+    with Relay(("127.0.0.1", ends.there.server.port)) as wire:
+        ends.here.cli("remote", "add", "metered", "--url", "http://%s:%d" % wire.address,
+                      "--access-key", ends.there.server.credentials[0],
+                      "--secret-file", os.path.join(ends.here.server.data, "other-secret"))
+        here, there = ends.new_bucket()
+        here.link("metered")
+        versions = [here.put("k") for _ in range(100)]
+        here.drain()
+        with here.backlog():
+            here.cli("erase", f"s3://{here.bucket['Bucket']}/k")
+            eventually(lambda: not here.rows())
+            before = wire.back.bytes
+        here.drain()
+        assert there.rows() == []
+        assert wire.back.bytes - before <= 10_000 * len(versions)
