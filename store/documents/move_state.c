@@ -263,6 +263,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
 const char *move_state_name(const struct move_state *s)
 {
     bool fails = s->last.tally.count[MOVE_FAILED] > 0 ||
+                 s->fetched.count[MOVE_FAILED] > 0 ||
                  s->pass.trouble[0] != '\0' || s->read_trouble[0] != '\0';
 
     if (s->order >= MOVE_END) {

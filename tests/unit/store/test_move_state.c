@@ -47,6 +47,9 @@ static void each_step_waits_for_a_good_pass(void **state)
     assert_true(move_walk_is_due(&s.pass, NOW_MS + MOVE_REST_MAX_MS));
     assert_true(move_walk_is_due(&s.pass, NOW_MS / 2)); /* a clock went back */
     assert_string_equal(pass(&s, 0, 9), "ready");
+    s.fetched.count[MOVE_FAILED] = 1;
+    assert_string_equal(move_state_name(&s), "incomplete");
+    s.fetched.count[MOVE_FAILED] = 0;
     assert_int_equal(order(&s, MOVE_END, false, 0), ERR_PRECONDITION);
 
     number = s.pass.number;
