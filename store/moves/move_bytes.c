@@ -432,14 +432,19 @@ static uint64_t bytes_round(void *state)
     return rest_ms;
 }
 
+struct metric *move_fetched_metric(void)
+{
+    return metric_counter(
+        "godwit_move_bytes_total", NULL,
+        "Bytes fetched from the stores that buckets are being moved from.");
+}
+
 static void *bytes_open(void *store, struct job *job)
 {
     struct bytes *b = mem_alloc(sizeof *b);
 
     move_job_init(&b->job, store, job);
-    b->fetched = metric_counter(
-        "godwit_move_bytes_total", NULL,
-        "Bytes fetched from the stores that buckets are being moved from.");
+    b->fetched = move_fetched_metric();
     list_init(&b->claims);
     away_on_read(store, note_read, b);
     return b;

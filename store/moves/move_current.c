@@ -140,11 +140,13 @@ static int compare_objects(const struct move_key *k,
     return rc;
 }
 
-/* A proof is about the versions that were moved, so it only names the key. */
+/* Proofs and ordinary passes are about the versions that were moved, so they
+ * only name the key. */
 static void report(const struct move_key *k, const char *why,
                    struct move_tally *t)
 {
-    t->count[MOVE_DIFFERENT] += !k->page->is_proof;
+    t->count[MOVE_DIFFERENT] +=
+        !k->page->is_proof && move_state_is_cutting_over(k->page->state);
     move_tally_note(t, k->name, why);
 }
 
@@ -241,7 +243,6 @@ int move_check_current(const struct move_key *k, struct move_tally *t,
     struct meta_object o = {0};
     int rc;
 
-    CHECK(p->is_proof || move_state_is_cutting_over(p->state));
     rc = meta_version_get(p->store->meta, p->bucket, k->name,
                           META_VERSION_CURRENT, reads, &o, err);
     if (rc != 0) { /* the visit has counted why nothing is here */

@@ -13,7 +13,11 @@
 
 struct job;
 struct json_tree;
+struct metric;
 struct s3_client;
+
+/* Returns the counter of the bytes that moves have fetched. */
+struct metric *move_fetched_metric(void);
 
 /* The name under which the catalogue counts a bucket's bytes that are away. */
 void move_place(const char *bucket, char out[META_AWAY_PLACE_MAX + 1]);

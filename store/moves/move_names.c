@@ -11,7 +11,9 @@
 #include "store/documents/s3_attrs.h"
 #include "store/jobs/jobs.h"
 #include "store/moves/move_page.h"
+#include "store/moves/move_small.h"
 #include "store/moves/move_trouble.h"
+#include "store/moves/move_witness.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
 
@@ -233,7 +235,8 @@ static enum look how_to_look(const struct move_page *p,
         return LOOK_NOT;
     }
     if (pair->standing != MOVE_IS_HERE) {
-        return listed && s->last.done_ms == 0 && !p->is_linked
+        return listed && s->last.done_ms == 0 && !p->is_linked &&
+                       !p->copies_small
                    ? LOOK_AT_LISTING
                    : LOOK_BY_REQUEST;
     }
@@ -269,7 +272,12 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
         t->count[MOVE_EQUAL] += here;
         return here ? 0 : take(k, pair, NULL, t, err);
     }
-    rc = move_source_describe(&k->page->source, pair->there, listed, &v, err);
+    if (k->page->copies_small && pair->standing == MOVE_IS_ABSENT) {
+        rc = move_small_describe(&k->page->source, pair->there, &v, err);
+    } else {
+        rc = move_source_describe(&k->page->source, pair->there, listed, &v,
+                                  err);
+    }
     /* SeaweedFS lists some objects with another ETag than HEAD gives. */
     if (rc == 0 && pair->standing == MOVE_IS_STALE) {
         here = !pair->here->is_marker && move_is_described(&v, pair->here) &&
@@ -287,6 +295,7 @@ static int visit_pair(const struct move_key *k, const struct move_pair *pair,
         rc = take(k, pair, &v, t, err);
     }
     move_facts_free(&v.facts);
+    buf_free(&v.bytes);
     return rc == ERR_NO_KEY ? 0 : rc; /* it was deleted meanwhile */
 }
 
@@ -304,6 +313,10 @@ static int follow_deletion(const struct move_key *k,
     if (why != NULL) {
         move_lines_add(t->notes, "deletions in the old store, because %s", why);
         return ERR_RETAINED;
+    }
+    rc = move_witness_confirm(k->page, err);
+    if (rc != 0) {
+        return rc;
     }
     rc = move_remove(k, e, err);
     if (rc == 0) {

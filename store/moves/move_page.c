@@ -19,7 +19,9 @@
 #include "store/moves/move.h"
 #include "store/moves/move_count.h"
 #include "store/moves/move_history.h"
+#include "store/moves/move_small.h"
 #include "store/moves/move_sorted.h"
+#include "store/moves/move_witness.h"
 #include "store/store.h"
 
 #define PAGES_A_TURN 16 /* then the next bucket has its turn */
@@ -88,6 +90,15 @@ static void log_problem(const struct move_page *p, const char *key,
     }
 }
 
+/* Returns true if the listings suggest that an object of this store hides the
+ * old store's. Every pass compares those, so that the status names them. */
+static bool may_be_hidden(const struct move_key *k)
+{
+    return k->page->state->switched_ms == 0 && k->count > 0 &&
+           k->here.count > 0 && !k->here.entries[0].is_replica &&
+           !move_is_alike(k->pairs[k->count - 1].there, &k->here.entries[0]);
+}
+
 static int visit_history(const struct batch *b, const char *name,
                          const struct move_history *h, struct move_tally *t,
                          struct err *err)
@@ -109,7 +120,7 @@ static int visit_history(const struct batch *b, const char *name,
     if (rc == 0) {
         rc = b->page->visit(&key, t, err);
     }
-    if (rc == 0 && gives_verdict(b->page)) {
+    if (rc == 0 && (gives_verdict(b->page) || may_be_hidden(&key))) {
         rc = move_check_current(&key, t, err);
     }
     /* The next pass must ask for what this one could not complete. */
@@ -498,6 +509,10 @@ static int visit_page(struct move_page *p, struct listing *l, bool ahead,
         return rc;
     }
     rc = p->source.kind == REMOTE_GODWIT ? ask_restored(p, &r->err) : 0;
+    if (rc == 0) {
+        rc = move_witness_find(p, r->from, &versions, &r->err);
+    }
+    p->copies_small = move_small_suits(p, &versions);
     move_source_try_rights(&p->source, &versions);
     group(&versions, &b);
     for (unsigned i = 0; rc == 0 && again && i < VISITS_MAX; i++) {
@@ -567,6 +582,9 @@ const char *move_why_keep(const struct move_page *p)
     meta_remote_free(&remote);
     if (meta_point_now(p->store->meta, 0).era > s->started_ms) {
         return "the catalogue was restored";
+    }
+    if (p->lacks_witness) {
+        return "its disk may not be mounted";
     }
     if (p->source.restored) {
         return "the old store was restored";

@@ -64,11 +64,14 @@ struct move_page {
     struct store *store;
     struct move_source source;
     struct move_erasures erasures;
-    uint64_t site;             /* of the bucket here: replica_name.h */
-    bool is_linked;            /* the bucket here is replicated */
-    struct move_tally changes; /* of move_find_changes */
-    atomic_uint silence;       /* how often a store has not answered */
-    atomic_bool lacks_tags;    /* for the source */
+    uint64_t site;                     /* of the bucket here: replica_name.h */
+    bool is_linked;                    /* the bucket here is replicated */
+    struct move_tally changes;         /* of move_find_changes */
+    atomic_uint silence;               /* how often a store has not answered */
+    atomic_bool lacks_tags;            /* for the source */
+    bool copies_small;                 /* see move_small.h */
+    bool needs_witness, lacks_witness; /* see move_witness.h */
+    char witness[META_KEY_MAX + 1];
     atomic_uint
         *probes; /* counts the sample reads of a page (move_current.c) */
 };
@@ -161,8 +164,8 @@ int move_locate(const struct move_key *k, const struct s3_version *there,
                 struct err *err);
 
 /* Stores the version of @pair, which @v describes, with the time @time_ms and
- * its bytes away. @v is NULL for a delete marker. Returns ERR_EXISTS if it is
- * here or was deleted, or if move_judge_marker does. */
+ * its bytes away, unless @v has them. @v is NULL for a delete marker. Returns
+ * ERR_EXISTS if it is here or was deleted, or if move_judge_marker does. */
 int move_take(const struct move_key *k, const struct move_pair *pair,
               const struct move_version *v, uint64_t time_ms, struct err *err);
 /* Gives the version here the tags, hold and retention of @there, as far as the

@@ -63,6 +63,7 @@ struct move_version {
     uint64_t size_bytes, modified_ms;
     char etag[META_ETAG_MAX + 1];
     struct move_facts facts; /* the caller frees them, even after a failure */
+    struct buf bytes;        /* empty, unless move_small.h has read them */
 };
 /* Returns true if the listing has told all about @v but Expires and its
  * checksum. */

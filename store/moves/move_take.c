@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/metrics.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "meta/tables/moves/command_move.h"
@@ -14,8 +15,10 @@
 #include "store/documents/replica_name.h"
 #include "store/keys/master_keys.h"
 #include "store/moves/move_page.h"
+#include "store/moves/move_small.h"
 #include "store/objects/away.h"
 #include "store/objects/sse.h"
+#include "store/objects/store_put.h"
 #include "store/objects/upload_abort.h"
 #include "store/store.h"
 
@@ -121,18 +124,51 @@ static void next_content(struct taking *t, uint64_t bytes, struct buf *manifest,
                                  .manifest_len = manifest->len};
 }
 
-static int put_whole(struct taking *t, struct err *err)
+static int put_content(struct taking *t, const struct meta_content *content,
+                       struct err *err)
 {
-    struct buf manifest = {0}, command = {0};
-    struct meta_content content;
+    struct buf command = {0};
 
-    next_content(t, t->v->size_bytes, &manifest, &content);
     COMMAND(&command, OBJECT_PUT, .bucket = bytes_of(t->bucket),
-            .key = bytes_of(t->key->name), .content = command_content(&content),
+            .key = bytes_of(t->key->name), .content = command_content(content),
             .etag = bytes_of(t->v->etag), .attrs = bytes_of_buf(&t->attrs),
             .time_ms = store_date_ms(t->store));
-    buf_free(&manifest);
     return propose(t->key, &command, &t->more, err);
+}
+
+static int put_away(struct taking *t, struct err *err)
+{
+    struct buf manifest = {0};
+    struct meta_content content;
+    int rc;
+
+    next_content(t, t->v->size_bytes, &manifest, &content);
+    rc = put_content(t, &content, err);
+    buf_free(&manifest);
+    return rc;
+}
+
+/* Bytes that must be encrypted, or cannot be stored now, are fetched later. */
+static int put_whole(struct taking *t, struct err *err)
+{
+    struct meta_content content = {0};
+    struct store_put *put = NULL;
+    int rc;
+
+    if (t->v->bytes.len > 0 &&
+        sse_kind_of(t->attrs.data, t->attrs.len) == SSE_NONE) {
+        CHECK(t->v->bytes.len == t->v->size_bytes);
+        put = move_small_store(t->key, &t->v->bytes, &content);
+    }
+    if (put == NULL) {
+        return put_away(t, err);
+    }
+    rc = put_content(t, &content, err);
+    store_put_close(put, rc == 0 || rc == ERR_UNKNOWN);
+    if (rc == 0) {
+        metric_add(move_fetched_metric(), t->v->size_bytes);
+    }
+    return rc == ERR_BUSY ? put_away(t, err) : rc;
 }
 
 static int put_part(struct taking *t, const uint8_t *upload, uint32_t number,

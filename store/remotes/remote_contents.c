@@ -164,9 +164,38 @@ static bool date_moves(const struct search *s, const struct remote_marks *known)
 {
     uint64_t date_ms = known->of[MARK_CREATED];
 
+    if (known->of[MARK_PROTOCOL] != MARK_OF(REMOTE_PLAIN)) {
+        return false;
+    }
     return known->of[MARK_REDATED] != 0 ||
            s->oldest_ms + SECOND_MS <= date_ms ||
            s->newest_ms <= date_ms + SECOND_MS;
+}
+
+/* Returns ERR_MISMATCH unless deletions can explain the missing samples. With
+ * versioning they leave older versions. Without it, the move itself keeps its
+ * copies while in doubt (move_witness.h). */
+static int explain_missing(const struct search *s,
+                           const struct remote_marks *known, struct err *err)
+{
+    const struct s3_list_versions l = {.bucket = s->use.bucket};
+    struct s3_versions page = {0};
+    bool found = false;
+    int rc;
+
+    if (s->missing > SAMPLES / 2) {
+        return ERR_MISMATCH;
+    }
+    if (s->found > 0 || known->of[MARK_VERSIONING] != MARK_OF(true)) {
+        return 0;
+    }
+    rc = s3_client_list_versions(s->client, &l, &page, err);
+    for (size_t i = 0; i < page.count && !found; i++) {
+        found = page.items[i].time_ms <= s->newest_ms &&
+                was_there(s, page.items[i].key, page.items[i].size);
+    }
+    s3_versions_free(&page);
+    return rc == 0 && !found ? ERR_MISMATCH : rc;
 }
 
 int remote_use_survives(struct store *store, struct s3_client *client,
@@ -194,7 +223,7 @@ int remote_use_survives(struct store *store, struct s3_client *client,
      * the loss of many objects at once is a sign of another bucket. */
     if (rc == 0 && u.kind == USE_MOVE && s.missing > 0 &&
         date_moves(&s, known)) {
-        return s.missing > SAMPLES / 2 ? ERR_MISMATCH : 0;
+        return explain_missing(&s, known, err);
     }
     /* With nothing to compare, an erasure must not count at a new bucket. */
     if (rc == 0 && s.found == 0 && known->of[MARK_REDATED] == 0) {

@@ -8,7 +8,7 @@ import re
 import pytest
 
 from rig import small_disk
-from rig.remotes.moving import Move
+from rig.remotes.moving import Move, listing
 from rig.remotes.old_store import OldStore
 
 make_disk = small_disk.make_disk
@@ -41,6 +41,7 @@ def test_objects_from_before_the_move_hide_no_change(stores):
     for key, body in ("deleted", None), ("revived", None), ("revived", b"2"):
         old.put(key, body)
     assert move.look()["changed_here"] == 1
+    assert {"deleted", "rewritten"} <= set(named(move("status"))) and move.state()["state"] == "ready"
     assert named(move("cutover", "--frozen", ok=False)) == {
         "deleted": "the old store has deleted the version that is current here",
         "rewritten": "another version is current", "tagged": "its tags differ"}
@@ -95,6 +96,54 @@ def test_a_store_that_lists_by_age_is_counted_once(stores):
     old.remove(made["f"])
     move.look()
     assert move.prove() == {"equal": 9}
+
+
+def test_a_folder_without_its_disk_deletes_no_copy(stores):
+    old, move = stores(like="rclone", versioned=False)
+    made = {key: old.put(key, b"1") for key in ("a", "b", "log")}
+    move.look()
+    move.fetch()
+    disk, old.versions, old.ahead_ms = old.versions, {}, 0
+    for key in "log", "new":  # Clients go on writing, to the bare mount point.
+        old.put(key, b"2")
+    move("start")
+    move.wait(lambda state: "mount its disk" in state["pass"]["trouble"])
+    assert [row[0] for row in listing(move.s3)] == ["a", "b", "log"]
+
+    old.versions = disk
+    old.remove(made["a"])
+    move.look()
+    assert [row[0] for row in listing(move.s3)] == ["b", "log"]
+
+    def unmount_during_the_pass(method, key, query):
+        if key == "b":
+            old.versions = {}
+    old.before = unmount_during_the_pass
+    old.remove(made["b"])
+    move("start")
+    move.wait(lambda state: state["state"] == "incomplete")
+    move("switch", "--force")
+    assert [row[0] for row in listing(move.s3)] == ["b", "log"]
+
+
+def test_a_small_object_of_a_large_minio_bucket_takes_one_request(stores):
+    old, move = stores(like="minio")
+    unlisted = {"expires": "Tue, 01 Jan 2030 00:00:00 GMT", "x-amz-checksum-crc32": "NSRBwg=="}
+    for _ in range(500):
+        old.put("deleted", None)
+    old.put("tiny", b"abc", tags={"a": "b"}, headers=unlisted)
+    old.put("sealed", b"abc", headers={"x-amz-server-side-encryption": "AES256"})
+    for key, size in ("shared", 4096), ("alone", 60_000), ("large", 70_000):
+        old.put(key, b"x" * size)
+    damaged = old.put("damaged", b"1")
+    damaged.body = b"2"
+    assert move.look()["only_listed"] == 0
+    assert move.wait(lambda state: state["away_bytes"] == state["fetched"]["failed"] == 1)["state"] == "incomplete"
+    assert [method for method, key, query in old.asked
+            if key in ("tiny", "shared", "alone") and "tagging" not in query] == ["GET"] * 3
+    old.remove(damaged)
+    move.look()
+    assert move.prove("--bytes") == {"equal": 505} and move.state()["proof"]["taken"] == 0
 
 
 @pytest.mark.slow

@@ -163,10 +163,21 @@ def accept_if_doubted(w, said):
     return is_doubted
 
 
+def settle_emptied(w, said):
+    """A folder in which nothing is as it was looks as if its disk were gone. The operator confirms the deletions."""
+    if is_emptied := "mount its disk" in said:
+        if w.migration.crowd or w.migration.kind != "plain":
+            raise Fault(Rule.CALM, "the old store is taken for empty", said, ends_history=True)
+        for key, record in w.migration.old.items():
+            if not record.content:
+                w.store.send("DELETE", f"{APP}/{key}")
+    return is_emptied
+
+
 def order_move(w, verb, options=""):
     command = f"move {verb} far {' '.join(w.migration.buckets)} {options}"
     result = w.store.order(command, may_fail=True)
-    if accept_if_doubted(w, result.said):
+    if accept_if_doubted(w, result.said) or settle_emptied(w, result.said):
         result = w.store.order(command, may_fail=True)
     return result
 

@@ -246,6 +246,8 @@ class Handler(BaseHTTPRequestHandler):
         self.send_header("x-amz-request-id", "1")
         if self.server.store.like == "minio" and "?acl" not in self.path:  # as MinIO does
             self.send_header("Server", "MinIO")
+        if self.server.store.like == "rclone":
+            self.send_header("Server", "AmazonS3")
         length = {} if "Connection" in headers else {"Content-Length": len(body)}
         for name, value in {**headers, **length}.items():
             self.send_header(name, str(value))
