@@ -35,8 +35,9 @@ static const struct restore_rule rules[CHANGE_KINDS] = {
     [CHANGE_BUCKET_ACCESS] =
         {"Restrictions by access policies, ACLs and public access blocks",
          {KEPT, KEPT, UNDONE, UNDONE}},
-    [CHANGE_PROVIDER] = {"Removals and restrictions of identity providers",
-                         {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_PROVIDER] =
+        {"Removals and restrictions of identity providers, and sign-outs",
+         {KEPT, KEPT, UNDONE, UNDONE}},
     [CHANGE_CODE_USED] =
         {"Uses and revocations of enrolment codes and join tokens",
          {KEPT, KEPT, UNDONE, UNDONE}},

@@ -32,7 +32,8 @@ struct kind {
     /* In the new catalogue: a name or NULL, three keys, and the value. */
     const char *select;
     /* In the heir: the later value, and perhaps its site item. Without a row,
-     * there is no evidence. */
+     * there is no evidence. If it is NULL, @select runs in the heir instead,
+     * and all its rows are written. */
     const char *probe;
     const char *writes[WRITES_MAX];
 };
@@ -92,6 +93,17 @@ static const struct kind kinds[] = {
      "SELECT (SELECT policy FROM user WHERE name = ?1)",
      {"DELETE FROM user WHERE name = ?1 AND ?4 IS NULL",
       "UPDATE user SET policy = ?4 WHERE name = ?1"}},
+    /* Such a row only ever ends more sessions (store/identity/sign_out.h). */
+    {CHANGE_PROVIDER,
+     "Records of sign-outs that stay in force",
+     false,
+     NULL,
+     "SELECT NULL, name, created, 0, policy FROM user"
+     " WHERE name GLOB '/provider:signed-out:*'"
+     " OR name GLOB '/provider:ended:*'",
+     NULL,
+     {"INSERT INTO user (name, created, policy) VALUES (?1, ?2, ?4)"
+      " ON CONFLICT (name) DO UPDATE SET policy = ?4"}},
     {CHANGE_CODE_USED,
      "Enrolment codes that stay used or cancelled",
      false,
@@ -176,6 +188,17 @@ static sqlite3_value *copy_column(sqlite3_stmt *row, int at)
     return copy;
 }
 
+static void add_change(struct work *w, size_t kind, sqlite3_stmt *row,
+                       struct change c)
+{
+    for (int i = FIRST_KEY; i < VALUE; i++) {
+        c.parameters[i] = copy_column(row, i);
+    }
+    w->changes = array_grow(w->changes, w->count, sizeof c);
+    w->changes[w->count++] = c;
+    count(w, kind, (const char *)sqlite3_column_text(row, NAME));
+}
+
 static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
                     sqlite3_stmt *later)
 {
@@ -186,15 +209,10 @@ static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
         return;
     }
     CHECK(VALUE + sqlite3_column_count(later) <= PARAMETERS);
-    for (int i = FIRST_KEY; i < VALUE; i++) {
-        c.parameters[i] = copy_column(row, i);
-    }
     for (int i = 1; i < sqlite3_column_count(later); i++) {
         c.parameters[VALUE + i] = copy_column(later, i);
     }
-    w->changes = array_grow(w->changes, w->count, sizeof c);
-    w->changes[w->count++] = c;
-    count(w, kind, (const char *)sqlite3_column_text(row, NAME));
+    add_change(w, kind, row, c);
 }
 
 static int find_of_kind(struct work *w, size_t kind, struct meta_db *heir,
@@ -216,6 +234,18 @@ static int find_of_kind(struct work *w, size_t kind, struct meta_db *heir,
     return query_close(&rows);
 }
 
+static void copy_of_kind(struct work *w, size_t kind, struct meta_db *heir)
+{
+    struct query rows = sql_open_once(heir, NULL, kinds[kind].select);
+
+    while (query_next(&rows)) {
+        struct change c = {.kind = &kinds[kind]};
+        column_append(rows.row, VALUE, &c.value);
+        add_change(w, kind, rows.row, c);
+    }
+    query_close(&rows);
+}
+
 static int find_changes(struct work *w, const char *dir, unsigned partition,
                         const char *made_path, struct err *err)
 {
@@ -230,8 +260,13 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
     rc = meta_db_open(&made, made_path, META_DB_READER, err);
     if (rc == 0 && survivor_continues(&heir, &made)) {
         for (size_t i = 0; i < KINDS && rc == 0; i++) {
-            if ((partition == 0 || kinds[i].everywhere) &&
-                restore_keeps(w->mode, kinds[i].change)) {
+            if ((partition != 0 && !kinds[i].everywhere) ||
+                !restore_keeps(w->mode, kinds[i].change)) {
+                continue;
+            }
+            if (kinds[i].probe == NULL) {
+                copy_of_kind(w, i, &heir.db);
+            } else {
                 rc = find_of_kind(w, i, &heir.db, &made, err);
             }
         }

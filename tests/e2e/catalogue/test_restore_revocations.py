@@ -6,7 +6,7 @@ import json
 
 from rig.access.issuer import Issuer
 from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
-from rig.access.signin import PATIENT
+from rig.access.signin import PATIENT, Session, by_token, signed_sts, with_photos
 from rig.edge.edge_device import Device, edge, tls_server
 from rig.ports import free_port
 from rig.remotes.link_ends import restore
@@ -176,3 +176,20 @@ def test_buckets_objects_providers_and_tokens_keep_what_both_states_allow(make_s
     restore(s, tmp_path / "backup")
     assert answer(s, keys_of("stays")) == DENIED
     s.client().delete_bucket_policy(Bucket="bkt")  # no Deny locks the owner out
+
+
+def test_sessions_that_were_ended_stay_ended(make_server, tmp_path, request):
+    s, issuer = with_photos(make_server()), Issuer(algorithm="ES256")
+    request.addfinalizer(issuer.stop)
+    raw = s.raw()
+    s.cli("provider", "add", "corp", "--oidc", issuer.url, "--client-id", "godwit", *PATIENT)
+    s.cli("provider", "map", "corp", "--claim", "groups=staff", "--attach", "readonly")
+    sessions = [Session(raw, by_token(raw, issuer.token(sub=who, groups=["staff"])))
+                for who in ("stays", "earlier", "later", "quits")]
+    s.cli("provider", "sign-out", "corp", "--user", "earlier")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.cli("provider", "sign-out", "corp", "--user", "later")
+    assert signed_sts(raw, sessions[-1].keys, "EndSession").status == 200
+    for _ in range(2):
+        restore(s, tmp_path / "backup")
+        assert [one.request("GET", "/photos/x").status == 200 for one in sessions] == [True, False, False, False]
