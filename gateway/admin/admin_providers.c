@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json_tree.h"
 #include "base/json_write.h"
+#include "base/mem.h"
 #include "gateway/access/sts_person.h"
 #include "gateway/access/sts_web.h"
 #include "gateway/admin/admin.h"
@@ -147,32 +149,53 @@ static int change(struct request *r, const char *which,
         "the provider is being changed by other requests; try again");
 }
 
-/* Adds a provider; or, with ?provider=, changes its settings. */
-/* Sessions are stored nowhere, so the store cannot tell whether @user has any.
- */
+/* Returns the name that the sessions of @login carry, which the caller frees.
+ * A person may sign in by another one, such as a mail address. A sign-out must
+ * also work if the directory is down, or has deleted the person. */
+static char *name_in_directory(struct request *r, const struct record_row *p,
+                               const char *login)
+{
+    struct directory_person who = {.dn = NULL};
+    struct err why = {{0}};
+    int rc =
+        signin_ask_directory(r->gateway->signin, p, login, NULL, &who, &why);
+    char *name;
+
+    if (rc == 0 || who.disabled) {
+        name = mem_strdup(who.name);
+    } else {
+        notices_add(r,
+                    "the directory does not confirm this login name (%s), and "
+                    "a misspelt one ends no session",
+                    why.text);
+        name = dn_fold(login, strlen(login));
+    }
+    directory_person_free(&who);
+    return name;
+}
+
 static int sign_out_of(struct request *r, const struct record_row *p,
                        const char *user, struct err *err)
 {
-    bool directory = provider_is_directory(p);
-    char *folded = directory ? dn_fold(user, strlen(user)) : NULL;
-    int rc =
-        sign_out_person_command(r->store, p, folded != NULL ? folded : user,
-                                r->time_ms, &r->command, err);
+    char *name = NULL;
+    int rc;
 
-    free(folded);
+    if (provider_is_directory(p)) {
+        name = name_in_directory(r, p, user);
+    } else {
+        notices_add(r,
+                    "the store has no list of this provider's people, so check "
+                    "the name: it ends no session unless it is exactly the "
+                    "person's claim sub, as the audit log shows it");
+    }
+    notices_add(r,
+                "any access keys of the person, and sessions at other sites, "
+                "still work; use godwit key rm, and repeat this at each site");
+    rc = sign_out_person_command(r->store, p, name != NULL ? name : user,
+                                 clock_real_ms(), &r->command, err);
+    free(name);
     if (rc != 0) {
         return rc;
-    }
-    if (strchr(user, directory ? '=' : '@') != NULL) {
-        notices_add(r,
-                    "this ends no session unless the name is the person's %s, "
-                    "as the audit log shows it",
-                    directory ? "login name" : "claim sub");
-    }
-    if (record_row_has(p, PROVIDER_KEYS)) {
-        notices_add(r,
-                    "any access keys of the person still work; godwit key ls "
-                    "shows them, and godwit key rm removes them");
     }
     return request_propose_wait(r, NULL, err);
 }
@@ -204,6 +227,7 @@ static int sign_out(struct request *r, struct err *err)
     return rc;
 }
 
+/* Adds a provider; or, with ?provider=, changes its settings. */
 int admin_provider_put(struct request *r, struct err *err)
 {
     const char *which = request_param(r, "provider");

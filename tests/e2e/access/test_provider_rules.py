@@ -324,13 +324,14 @@ def test_an_administrator_ends_the_sessions_of_one_person(store, raw, iam, corp)
     sessions = [Session(raw, by_token(raw, token, **way)) for token in tokens.values() for way in ways]
     assert [s.may() for s in sessions] == ["get"] * 4
 
-    assert store.cli("provider", "sign-out", "corp", "--user", "Leaver").stderr == b""
+    said = store.cli("provider", "sign-out", "corp", "--user", "Leaver").stderr
+    assert b"access keys" in said and b"other sites" in said
     assert [s.request("GET", "/photos/x").status == 200 for s in sessions] == [False, False, True, True]
     for way in ways:
         assert "signed this person out" in refusal(by_token(raw, tokens["Leaver"], **way))[1]
     eventually(lambda: by_token(raw, corp.token(sub="Leaver", groups=["readers"])).status == 200)
     assert session(raw, corp, sub="Leaver", groups=["readers"]).may() == "get"
 
-    assert b"claim sub" in store.cli("provider", "sign-out", "corp", "--user", "leaver@example.org").stderr
+    assert b"claim sub" in store.cli("provider", "sign-out", "corp", "--user", "Laever").stderr
     for wrong in ["corp"], ["nobody", "--user", "Leaver"]:
         assert store.cli("provider", "sign-out", *wrong, check=False).returncode != 0
