@@ -217,6 +217,10 @@ export async function admin(method, name, query, { body, signal } = {}) {
   return answer;
 }
 
+/** The warnings about switching on the S3 settings that `query` names. @param {object} query */
+export const settingNotices = (query) => admin("GET", "console/warnings", query)
+  .then((answer) => answer.notices, () => ["the warnings about this change could not be loaded"]);
+
 const SLICE_VERSIONS = 100_000; // take about a second
 
 // A dry run. It is asked for in slices, because a large bucket takes longer than a proxy waits.

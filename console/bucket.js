@@ -1,9 +1,10 @@
 // The settings of a bucket. Each section reads and saves its own setting.
 
-import { admin, adminMaybe, all, may, pathOf, s3, send, text, xml, xmlText } from "./api.js";
+import { admin, adminMaybe, all, may, pathOf, s3, send, settingNotices, text, xml, xmlText } from
+  "./api.js";
 import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
-import { ask, badge, button, card, changed, choice, facts, field, h, hint, notice, pageOf, panel,
-  say, small, table, told } from "./dom.js";
+import { ask, badge, button, card, changed, choice, Declined, facts, field, h, hint, notice,
+  pageOf, panel, say, small, table, told, warnings } from "./dom.js";
 import { some, span } from "./format.js";
 import { notifications } from "./notify.js";
 import { bucketPolicy } from "./policy.js";
@@ -45,10 +46,10 @@ async function versioning(bucket) {
   const now = text(await get(bucket, "versioning", true), "Status");
   const on = now === "Enabled";
   const verb = on ? "Suspend" : "Enable";
-  const turn = () => change({ title: `${verb} versioning?`, verb,
-    body: h("p", {}, on ? "Existing versions stay. New uploads are no longer kept when they are " +
-      "overwritten or deleted." : "Overwritten and deleted objects will be kept as old versions, " +
-      "which take up space. Versioning can be suspended later, but not turned off."),
+  const turn = async () => change({ title: `${verb} versioning?`, verb,
+    body: [h("p", {}, on ? "Existing versions stay. New uploads are no longer kept when they are " +
+      "overwritten or deleted." : "Overwritten and deleted objects will be kept as old versions."),
+    !now && warnings(await settingNotices({ versioning: "" }))],
     act: () => put(bucket, "versioning", xml("VersioningConfiguration",
       xmlText("Status", on ? "Suspended" : "Enabled"))) });
 
@@ -62,18 +63,23 @@ async function lock(bucket, isSet) {
   const config = await get(bucket, "object-lock", isSet);
   const now = (name) => text(config, "Rule", "DefaultRetention", name);
   const unit = now("Years") ? "Years" : "Days";
-  const edit = () => change({ title: "Object Lock and default retention", body: [
-    !config && h("p", { class: "warn" }, "Saving enables Object Lock, which needs versioning. ",
-      "After that, neither can be turned off."),
+  const save = async ({ mode, period, unit }) => {
+    if (period && mode === "COMPLIANCE" && !await ask({ title: "Use compliance mode?",
+      verb: "Use it", danger: true, act: () => true,
+      body: warnings(await settingNotices({ compliance: period, unit })) })) throw new Declined();
+    await put(bucket, "object-lock", xml("ObjectLockConfiguration",
+      xmlText("ObjectLockEnabled", "Enabled"), period && xml("Rule", xml("DefaultRetention",
+        xmlText("Mode", mode), xmlText(unit, period)))));
+  };
+  const edit = async () => change({ title: "Object Lock and default retention", act: save, body: [
+    !config && [h("p", {}, "Saving enables Object Lock, which needs versioning."),
+      warnings(await settingNotices({ "object-lock": "" }))],
     h("p", {}, "New versions cannot be deleted during this period. Existing versions keep ",
       "their retention."),
     h("div", { class: "pair" },
       field("Period", h("input", { name: "period", type: "number", min: 1, value: now(unit) }),
         "Leave it empty for no default."), field("Unit", choice("unit", ["Days", "Years"], unit))),
-    modeField("mode", now("Mode"))],
-  act: (form) => put(bucket, "object-lock", xml("ObjectLockConfiguration",
-    xmlText("ObjectLockEnabled", "Enabled"), form.period && xml("Rule", xml("DefaultRetention",
-      xmlText("Mode", form.mode), xmlText(form.unit, form.period))))) });
+    modeField("mode", now("Mode"))] });
 
   return panel("Object Lock", small("Edit", "Object Lock", edit),
     h("p", {}, config ? badge("good", "Enabled") : badge("off", "Off")),

@@ -1,8 +1,8 @@
 // The buckets that the user can use, and the header that the pages of one bucket share.
 
-import { admin, may, s3 } from "./api.js";
+import { admin, may, s3, settingNotices } from "./api.js";
 import { ask, badge, button, check, crumbs, empty, field, filtered, h, head, icon, pageOf, small,
-  sure } from "./dom.js";
+  sure, warnings } from "./dom.js";
 import { count, size, time } from "./format.js";
 
 export const tabs = (bucket, here, ...more) => [
@@ -15,14 +15,19 @@ export const tabs = (bucket, here, ...more) => [
       "aria-current": name === here && "page" }, name)))];
 
 async function make() {
+  const locking = check("lock", "Enable Object Lock, so that versions can be protected from deletion");
+  const warned = h("div", { role: "status", hidden: true });
+  locking.addEventListener("change", async (event) => {
+    warned.hidden = !event.target.checked;
+    warned.replaceChildren(...warnings(await settingNotices({ versioning: "", "object-lock": "" })));
+  });
   const name = await ask({
     title: "Create a bucket", verb: "Create",
     body: [
       field("Name", h("input", { name: "name", required: true, minlength: 3,
         maxlength: 63, autocapitalize: "off" }),
       "Use 3 to 63 lower-case letters, digits, dots and hyphens."),
-      check("lock", "Enable Object Lock, so that versions can be protected from deletion. " +
-        "This cannot be undone."),
+      locking, warned,
     ],
     act: async ({ name, lock }) => {
       // In us-east-1, creating a bucket again would succeed and reset its ACL.

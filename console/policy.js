@@ -1,9 +1,9 @@
 // IAM policies of buckets, users and groups: in words, in a form, and as JSON.
 
-import { admin } from "./api.js";
+import { admin, settingNotices } from "./api.js";
 import { bucketsField, namesIn } from "./bucket_fields.js";
 import { difference, editor, onlyIn, parseJson } from "./document.js";
-import { badge, card, choice, field, h, hint, table } from "./dom.js";
+import { badge, card, choice, field, h, hint, table, warnings } from "./dom.js";
 
 /** @typedef {Record<string, any>} Statement @typedef {Record<string, string>} Form */
 
@@ -253,14 +253,15 @@ export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(curren
   columns: [["Users"], ...COLUMNS], cells: (s) => [who(s), ...cells(s)],
   fields: (old) => fields(old, bucket), build: (form, old) => build(form, old, bucket),
   resolve: (form) => resolve(form, bucket),
-  review: (rules, before) => {
+  review: async (rules, before) => {
     const denials = onlyIn(before, rules, describe).filter((s) => s.Effect === "Deny");
     const opened = (denials.length > 0 ? rules : onlyIn(rules, before, describe)).filter(isPublic);
     const body = difference(rules, before, describe);
+    const setting = opened.every((s) => !s.Condition && `${s.Action}` === "s3:GetObject" &&
+      `${s.Resource}` === `${S3}${bucket}/*`) ? "public-read" : "public";
     return opened.length === 0 ? { body } : { title: "Make this bucket public?",
-      verb: "Make it public", danger: true, body: [h("p", { class: "warn" },
-        "Anyone who can reach this server will have access without signing in",
-        opened.every((s) => s.Condition) ? " if they meet the policy's conditions." : "."), body] };
+      verb: "Make it public", danger: true,
+      body: [warnings(await settingNotices({ [setting]: "" })), body] };
   },
 }, current);
 

@@ -78,7 +78,7 @@ paths:
       summary: The web page; its files are below this path
       description: >-
         /-/console/buckets and /-/console/permissions tell the console what the user may use.
-        /-/console/principal gives it the ARN for a name.
+        /-/console/principal gives it the ARN for a name, and /-/console/warnings the warnings about S3 settings.
         They need a signature but no permission, and may change with the console.
         /-/console/sign-in names the identity providers, and needs no signature.
       security: []

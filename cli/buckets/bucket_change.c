@@ -283,9 +283,7 @@ static int plan_versioning(const struct bucket *b, bool on,
                "><Status>%s</Status></VersioningConfiguration>",
                on ? "Enabled" : "Suspended");
     if (now == VERSIONING_OFF) {
-        buf_str(&plan->warnings,
-                "versioning can later be suspended, but never removed; old "
-                "versions take space until they are deleted\n");
+        buf_str(&plan->warnings, SETTING_WARNING_VERSIONING);
     }
     return on ? 0 : check_suspending(b, err);
 }
@@ -326,16 +324,10 @@ static int plan_lock(const struct bucket *b, const struct bucket_wishes *w,
     }
     write_lock(&next, add_step(plan, "object-lock"));
     if (!now.on) {
-        buf_str(&plan->warnings,
-                "Object Lock can never be switched off, and "
-                "versioning can no longer be suspended\n");
+        buf_str(&plan->warnings, SETTING_WARNING_OBJECT_LOCK);
     }
     if (next.compliance) {
-        buf_printf(&plan->warnings,
-                   "nobody, not even root, can delete or erase a new version "
-                   "for %llu %s%s\n",
-                   (unsigned long long)next.count, next.years ? "year" : "day",
-                   next.count == 1 ? "" : "s");
+        setting_warnings_compliance(next.count, next.years, &plan->warnings);
     }
     plan->locks = !now.on || next.compliance;
     return 0;

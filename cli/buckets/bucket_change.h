@@ -12,10 +12,9 @@
 #include "base/text.h"
 #include "cli/buckets/bucket_settings.h"
 #include "gateway/admin/policy_notices.h"
+#include "gateway/admin/setting_warnings.h"
 
-#define BUCKET_PUBLIC_WARNING                                           \
-    "anyone who can reach the store can download every object of this " \
-    "bucket, and what is downloaded cannot be taken back\n"
+#define BUCKET_PUBLIC_WARNING SETTING_WARNING_PUBLIC_READ
 /* The warning about the erasure code @ec, which may be NULL. */
 #define BUCKET_EC_WARNING(ec) \
     ((ec) != NULL && text_ends(ec, "+0") ? POLICY_NO_PARITY "\n" : "")

@@ -122,6 +122,8 @@ void admin_console(struct request *r)
         serve_signed(r, console_show_buckets);
     } else if (strcmp(r->path, CONSOLE_PATH "/principal") == 0) {
         serve_signed(r, console_show_principal);
+    } else if (strcmp(r->path, CONSOLE_PATH "/warnings") == 0) {
+        serve_signed(r, console_show_warnings);
     } else if (strcmp(r->path, CONSOLE_PATH "/sign-in") == 0) {
         request_in_worker(r, console_show_sign_in);
     } else {

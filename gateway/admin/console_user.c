@@ -12,6 +12,7 @@
 #include "gateway/access/own_keys.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/setting_warnings.h"
 #include "gateway/admin/usage_report.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
@@ -289,6 +290,46 @@ void console_show_principal(struct request *r)
     } else {
         reply_error(r, S3_AccessDenied,
                     "you may not change this bucket's policy");
+    }
+    request_done(r);
+}
+
+/* ---- warnings ---- */
+
+static void reply_warnings(struct request *r, uint64_t compliance)
+{
+    static const struct {
+        const char *setting, *line;
+    } fixed[] = {{"versioning", SETTING_WARNING_VERSIONING},
+                 {"object-lock", SETTING_WARNING_OBJECT_LOCK},
+                 {"public-read", SETTING_WARNING_PUBLIC_READ},
+                 {"public", SETTING_WARNING_PUBLIC}};
+    struct json_writer w = json_write_start(&r->reply_body);
+    struct buf lines = {0};
+
+    for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
+        if (request_param(r, fixed[i].setting) != NULL) {
+            buf_str(&lines, fixed[i].line);
+        }
+    }
+    if (compliance > 0) {
+        bool years = strcmp(request_param_text(r, "unit"), "Years") == 0;
+        setting_warnings_compliance(compliance, years, &lines);
+    }
+    json_write_array(&w, "notices");
+    for (char *rest = (char *)lines.data; rest != NULL && *rest != '\0';) {
+        json_write_text(&w, NULL, strsep(&rest, "\n"));
+    }
+    reply_json_finish(r, 200, &w);
+    buf_free(&lines);
+}
+
+void console_show_warnings(struct request *r)
+{
+    uint64_t compliance = 0;
+
+    if (request_param_u64(r, "compliance", 0, 0, UINT32_MAX, &compliance)) {
+        reply_warnings(r, compliance);
     }
     request_done(r);
 }

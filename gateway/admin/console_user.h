@@ -26,4 +26,9 @@ void console_show_buckets(struct request *r);
  * error. */
 void console_show_principal(struct request *r);
 
+/* GET /-/console/warnings: the "notices" about switching on each setting that
+ * the query names: versioning, object-lock, public-read, public, and
+ * compliance=N with unit=Days or Years. */
+void console_show_warnings(struct request *r);
+
 #endif

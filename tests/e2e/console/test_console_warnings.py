@@ -4,6 +4,7 @@ Method: each action is done to twins, once by the command and once in a browser.
 twins differ only in their ends.
 """
 import json
+import pathlib
 import re
 
 import pytest
@@ -22,6 +23,9 @@ ODD = [{"name": "law", "prefix": "a*", "retention": {"minimum": "1d", "mode": "c
 DENY = {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]}
 FILES = {"hold": {"version": 1, "bucket": "@", "rules": [HOLD]}, "odd": {"version": 1, "bucket": "@", "rules": ODD},
          "deny": DENY}
+DEVICE = "mb @; edge enroll @ --bucket @ --seal cluster"
+FLEET = "mb @; edge group @ --bucket @ --seal cluster"
+REMOTE = "remote add @ --url FAR --access-key ACCESS --secret-key-file secret"
 GROUP = "group add @ --policy deny; user add @; group add @ @"
 
 
@@ -49,7 +53,49 @@ ACTIONS = [
     action("target-rm", "event target add @ --url ENDPOINT", "event target rm @", "events", ["Remove @", "Remove"],
            "event ls", 0),
     action("bucket-rm", "mb @", "rb @", "bucket/@", ["Delete bucket", "Delete"], "ls", 0),
+    action("versioning", "mb @", "bucket set @ --versioning on", "bucket/@", ["Enable versioning", "Enable"], "bucket show @", 1),
+    action("lock", "bucket add @ --versioning on", "bucket set @ --object-lock on --retention compliance:2d", "bucket/@",
+           ["Edit Object Lock", {"period": "2", "mode": "COMPLIANCE"}, "Save", "Use it"], "bucket show @", 2),
+    action("lock-new", "ls", "bucket add @ --object-lock on", "buckets",
+           ["Create bucket", {"name": "@"}, ("lock",), "Create"], "bucket show @", 2),
+    action("device-revoke", DEVICE, "edge revoke @", "devices/@", ["Revoke", "Revoke"], "edge ls", 0),
+    action("device-rm", DEVICE + "; edge revoke @", "edge rm @", "devices/@", ["Remove", "Remove"], "edge ls", 0),
+    action("fleet-rm", FLEET, "edge rm --group @", "device-groups/@", ["Remove", "Remove"], "edge groups", 0),
+    action("remote-rm", REMOTE, "remote rm @", "replication", ["Remove @", "Remove"], "remote ls", 0),
+    action("link-rm", REMOTE + "; bucket add @ --versioning on; bucket add @ --versioning on --endpoint FAR; link add @ @",
+           "link rm @", "replication", ["Unlink @", "Unlink"], "link ls", 0),
+    action("object-rm", "mb @; cp deny s3://@/k", "rm s3://@/k", "object/@/k", ["Delete", "Delete"], "ls s3://@", 0),
 ]
+CHANGE = re.compile(r'"(?:PUT|POST|DELETE)"|\b(?:put|drop|post|act|update|deleteObjects)\(')
+# For each script, its calls of that form: those that are compared above, and the number of others.
+# The others are helpers, or have no comparison yet.
+CHANGES = {
+    "api": ("", 6),
+    "audit": ("", 1),
+    "bucket": ("ec versioning lock", 8),
+    "bucket_fields": ("", 2),
+    "buckets": ("bucket-rm lock-new", 0),
+    "calendar": ("", 3),
+    "demands": ("policy-rm policy-apply", 0),
+    "device_groups": ("fleet-rm", 2),
+    "device_policy": ("", 5),
+    "devices": ("device-revoke device-rm", 3),
+    "dom": ("", 1),
+    "encryption": ("kms-disable kms-enable kms-rotate", 3),
+    "erasures": ("erase", 1),
+    "events": ("target-rm", 1),
+    "groups": ("group-rm member-rm", 3),
+    "keys": ("key-rm", 4),
+    "link": ("", 5),
+    "notify": ("", 1),
+    "object": ("object-rm", 8),
+    "objects": ("", 5),
+    "replication": ("remote-rm link-rm", 1),
+    "rules": ("", 5),
+    "servers": ("", 9),
+    "upload": ("", 8),
+    "users": ("user-rm", 5),
+}
 # Gathers every warning that appears, because dialogs close.
 WATCH = """window.warned = new Set();
     window.watcher ??= new MutationObserver(() => document.querySelectorAll("dialog .warn, .message span")
@@ -59,17 +105,20 @@ WATCH = """window.warned = new Set();
 
 
 class Twin:
-    def __init__(self, store, name, folder):
+    def __init__(self, store, name, folder, far=""):
+        self.far = far
         self.store, self.name, self.folder = store, name, folder / name
         self.folder.mkdir()
+        (self.folder / "secret").write_text(store.credentials[1])
         for file, document in FILES.items():
             (self.folder / file).write_text(self.own(json.dumps(document)))
 
     def own(self, text):
-        return text.replace("@", self.name).replace("ENDPOINT", self.store.endpoint)
+        return text.replace("@", self.name).replace("ENDPOINT", self.store.endpoint).replace("FAR", self.far).replace(
+            "ACCESS", self.store.credentials[0])
 
     def run(self, line, check=True):
-        done = self.store.cli(*(str(self.folder / w) if w in FILES else self.own(w) for w in line.split()), check=check)
+        done = self.store.cli(*(str(self.folder / w) if w in (*FILES, "secret") else self.own(w) for w in line.split()), check=check)
         return (done.stdout + done.stderr).decode().replace(self.name, "@")
 
     def state(self, line):
@@ -79,8 +128,10 @@ class Twin:
 
 
 @pytest.mark.parametrize("name, prepare, command, place, steps, show, count", ACTIONS)
-def test_the_console_does_as_the_command(page, store, tmp_path, name, prepare, command, place, steps, show, count):
-    typed, clicked = (Twin(store, f"{name}-{end}", tmp_path) for end in ("cli", "web"))
+def test_the_console_does_as_the_command(page, store, make_server, tmp_path, name, prepare, command, place, steps, show, count):
+    keys = dict(zip(("GODWIT_ACCESS_KEY_ID", "GODWIT_SECRET_ACCESS_KEY"), store.credentials))
+    far = make_server(env=keys).endpoint if REMOTE in prepare else ""
+    typed, clicked = (Twin(store, f"{name}-{end}", tmp_path, far) for end in ("cli", "web"))
     for twin in typed, clicked:
         for line in prepare.split(";"):
             twin.run(line)
@@ -95,11 +146,23 @@ def test_the_console_does_as_the_command(page, store, tmp_path, name, prepare, c
         if isinstance(step, str):
             page.press(clicked.own(step))
             continue
+        if isinstance(step, tuple):  # a box that warns when it is ticked
+            page.find(f"dialog [name={step[0]}]").click()
+            page.find("dialog .warn")
+            continue
         for field, value in step.items():
             page.run("arguments[0].value = arguments[1]", page.find(f"dialog [name={field}]"), clicked.own(value))
     page.until(lambda: clicked.state(show) == after, after)
     page.settled()
     page.until(lambda: set(page.run("return [...warned]")) == warnings, warnings)
+
+
+def test_a_new_action_needs_a_comparison():
+    scripts = (pathlib.Path(__file__).resolve().parents[3] / "console").glob("*.js")
+    found = {script.stem: len(CHANGE.findall(script.read_text())) for script in scripts}
+    assert {name: n for name, n in found.items() if n} == {
+        name: len(compared.split()) + others for name, (compared, others) in CHANGES.items()}, "add to ACTIONS and CHANGES"
+    assert sorted(" ".join(compared for compared, _ in CHANGES.values()).split()) == sorted(a.id for a in ACTIONS)
 
 
 def test_the_console_warns_before_it_ends_a_hold(page, store, tmp_path):
