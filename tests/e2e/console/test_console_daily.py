@@ -34,7 +34,7 @@ def test_charts_show_what_happened_before_the_page_was_opened(page, store):
         page.sees(f"in steps of {step}")
         assert {"in 3.0 KiB", "successful 2", "4xx 4", "5xx 0"} <= set(texts(page, ".key"))
         # The time before the start is a gap, and not a line at zero.
-        gap, line = (page.run("return arguments[0].getBBox()", page.find(css))
+        gap, line = (page.run("return document.querySelector(arguments[0]).getBBox()", css)
                      for css in (".area.none", ".line.three"))
         assert gap["x"] == 0 and 250 < gap["width"] <= line["x"] + 0.2
     page.look("traffic", ".chart")

@@ -28,9 +28,12 @@ NAMES = [f"n{i:04}" for i in range(COUNT)]
 
 
 class Refusing(Receiver):
+    taking = threading.Lock()  # events arrive concurrently, and share the script
+
     def take(self, path, headers, body):
-        self.script = [422] if b"Records" in body else []
-        return super().take(path, headers, body)
+        with self.taking:
+            self.script = [422] if b"Records" in body else []
+            return super().take(path, headers, body)
 
 
 def send_each(store, items, request):
