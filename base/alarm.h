@@ -18,8 +18,8 @@
 struct buf;
 struct wire_reader;
 
-/* A server reports at most this many alarms, the oldest ones. One cause can
- * raise an alarm for each of 64 drives, and nobody reads them all. */
+/* A server reports this many of its oldest alarms, and the oldest of each other
+ * kind. One cause can raise an alarm for each of 64 drives. */
 #define ALARMS_REPORTED_MAX 16
 /* Longer texts are cut off. */
 #define ALARM_TEXT_MAX 600

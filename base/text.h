@@ -82,10 +82,10 @@ char *text_basic8601(uint64_t time_ms, char *out); /* 20261123T010203Z */
 /* Formats a time for HTTP, such as "Mon, 23 Nov 2026 01:02:03 GMT". */
 char *text_http_date(uint64_t time_ms, char *out);
 bool text_parse_basic8601(const char *s, uint64_t *time_ms);
-/* Parses "2026-11-23T01:02:03Z", with or without fractions of a second. */
+/* Like text_parse_rfc3339, but the year must have four digits in UTC. */
 bool text_parse_iso8601(const char *s, uint64_t *time_ms);
-/* The same, but it may end in an offset such as +02:00 or -0930 instead of Z.
- */
+/* Parses "2026-11-23T01:02:03Z", with or without fractions of a second. It may
+ * end in an offset such as +02:00 or -0930 instead of Z. */
 bool text_parse_rfc3339(const char *s, uint64_t *time_ms);
 /* The same, or a day such as "2026-11-23", which begins at midnight UTC. */
 bool text_parse_day_or_time(const char *s, uint64_t *time_ms);

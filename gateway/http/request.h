@@ -318,7 +318,7 @@ void reply_error(struct request *r, enum s3_error e, const char *fmt, ...)
  * error reply. As a macro, it lets compilers see which outputs stay unset. */
 #define reply_refuse(...) (reply_error(__VA_ARGS__), false)
 
-/* Replies MalformedXML, and returns false. @err is only for the log. */
+/* Replies MalformedXML, and returns false. The message quotes @err. */
 static inline bool reply_malformed(struct request *r, const struct err *err)
 {
     r->err = *err;
