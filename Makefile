@@ -51,7 +51,7 @@ LIBS_object := -lzstd
 LIBS_meta := -lsqlite3
 LIBS_client := -lcurl -lssl -lcrypto -lexpat
 LIBS_gateway := -lmicrohttpd -lgnutls -lldap -llber
-LIBS_edge-agent := -lzstd
+LIBS_edge-agent := -lzstd -lz
 # Arch keeps mbedtls 3 beside version 4, in folders that a cross compiler must not use.
 ifneq ($(and $(filter cc gcc clang,$(CC)),$(wildcard /usr/include/mbedtls3)),)
 CPPFLAGS += -isystem /usr/include/mbedtls3
@@ -155,7 +155,7 @@ GNU_x86_64 := x86_64-linux-gnu
 GNU_arm64 := aarch64-linux-gnu
 GNU_armhf := arm-linux-gnueabihf
 STATIC := build-static-$(ARCH)
-STATIC_SOURCES := musl mbedtls libzstd
+STATIC_SOURCES := musl mbedtls libzstd zlib
 .PHONY: edge-static edge-static-test deps-cross
 edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godwit-edge (ARCH=x86_64|arm64|armhf)
 	$(if $(GNU_$(ARCH)),,$(error ARCH=$(ARCH): must be x86_64, arm64 or armhf))

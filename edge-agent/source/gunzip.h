@@ -1,9 +1,7 @@
 /* gunzip.h: reads a gzip file as if it were not compressed.
  *
- * The static agent has no space for zlib or isa-l. A reader takes 71 KiB of
- * memory, and writes nothing to the disk.
+ * A reader takes about 110 KiB of memory, and writes nothing to the disk.
  *
- * Source: RFC 1951 (DEFLATE), RFC 1952 (gzip).
  * Threads: any; a reader belongs to its caller.
  */
 #ifndef GODWIT_EDGE_GUNZIP_H

@@ -1,5 +1,5 @@
 # The libraries of the static agent, small, from Debian's sources: musl, mbedtls
-# as packaging/edge/mbedtls_config.h wants it, and zstd. `make edge-static` calls
+# as packaging/edge/mbedtls_config.h wants it, zstd and zlib. `make edge-static` calls
 # this with HOST, as in HOST-gcc, and OUT, a folder that gets include/, lib/ and
 # bin/musl-gcc, a compiler that takes these instead of the system's. Its programs are
 # static, and yet the kernel loads them at a random address.
@@ -22,9 +22,10 @@ FLAGS_libzstd += $(patsubst %,-DZSTD_EXCLUDE_%_BLOCK_COMPRESSOR, \
 objs = $(patsubst $(SRC)/%.c,$(OUT)/%.o,$(wildcard $(SRC)/$(1)))
 MBEDTLS := $(call objs,mbedtls/library/*.c)
 ZSTD := $(call objs,libzstd/lib/common/*.c) $(call objs,libzstd/lib/*compress/*.c)
+ZLIB := $(foreach f,inflate inftrees inffast adler32 crc32 zutil,$(OUT)/zlib/$(f).o)
 
 .PHONY: libs
-libs: $(OUT)/lib/libmbedtls.a $(OUT)/lib/libzstd.a
+libs: $(OUT)/lib/libmbedtls.a $(OUT)/lib/libzstd.a $(OUT)/lib/libz.a
 	@:
 
 # musl starts before there is a stack to protect, and knows which of its files must do
@@ -45,9 +46,10 @@ $(OUT)/bin/musl-gcc: $(SRC)/musl/debian/changelog packaging/edge/libs.mk packagi
 # The headers go where that compiler looks, with our configuration among them.
 HEADERS := $(OUT)/include/mbedtls/mbedtls_config.h
 $(HEADERS): packaging/edge/mbedtls_config.h packaging/edge/libs.mk $(OUT)/bin/musl-gcc \
-            $(SRC)/mbedtls/debian/changelog $(SRC)/libzstd/debian/changelog
+            $(SRC)/mbedtls/debian/changelog $(SRC)/libzstd/debian/changelog $(SRC)/zlib/debian/changelog
 	$(Q)rm -rf $(OUT)/include/mbedtls $(OUT)/include/psa
 	$(Q)cp -r $(SRC)/mbedtls/include/*/ $(SRC)/libzstd/lib/zstd*.h $(OUT)/include
+	$(Q)cp $(SRC)/zlib/zlib.h $(SRC)/zlib/zconf.h $(OUT)/include
 	$(Q)cp $< $@
 
 $(OUT)/%.o: $(SRC)/%.c $(HEADERS)
@@ -57,6 +59,7 @@ $(OUT)/%.o: $(SRC)/%.c $(HEADERS)
 
 $(OUT)/lib/libmbedtls.a: $(MBEDTLS)
 $(OUT)/lib/libzstd.a: $(ZSTD)
+$(OUT)/lib/libz.a: $(ZLIB)
 $(OUT)/lib/lib%.a:
 	@# What was built with the old one goes, too.
 	@rm -rf $@ $(OUT)/obj

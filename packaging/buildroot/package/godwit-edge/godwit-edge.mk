@@ -1,9 +1,9 @@
-# Builds the agent from this source tree, with Buildroot's mbedtls and zstd.
+# Builds the agent from this source tree, with Buildroot's mbedtls, zlib and zstd.
 
 GODWIT_EDGE_SITE = $(BR2_EXTERNAL_GODWIT_PATH)/../..
 GODWIT_EDGE_SITE_METHOD = local
 GODWIT_EDGE_OVERRIDE_SRCDIR_RSYNC_EXCLUSIONS = --exclude '/build*' --exclude /data
-GODWIT_EDGE_DEPENDENCIES = mbedtls zstd
+GODWIT_EDGE_DEPENDENCIES = mbedtls zlib zstd
 
 # The flags go into the environment, because the Makefile appends to them.
 define GODWIT_EDGE_BUILD_CMDS
