@@ -18,7 +18,7 @@ def during(step):
 
 # By the feature, in the words with which the README lists it as having known faults.
 EXPECTED = {
-    "exports and erasures of a person's data": [
+    "erasures after the restore of an abandoned backup": [
         Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
               "an abandoned backup brings back an erased version with its lock", ""),
     ],
