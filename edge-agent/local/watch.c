@@ -58,6 +58,7 @@ struct watch {
     /* Into the spool, and to the store: one file at a time, or NULL. */
     struct watched *reading, *sending;
     uint64_t flush_ms; /* the time of the newest file that a flush waits for */
+    uint64_t scan_ms;  /* when the latest scan began */
     uint64_t tell_ms;  /* no line about files that wait until then ... */
     uint64_t untold;   /* ... but a count of them */
     uint8_t *run;
@@ -157,6 +158,7 @@ static void on_scan_begins(void *arg)
 {
     struct watch *w = arg;
 
+    w->scan_ms = clock_mono_ms();
     watch_queue_begin_scan(&w->queue);
 }
 
@@ -166,6 +168,7 @@ static void on_scan_ends(void *arg)
 
     watch_loss_count_deleted(&w->queue, w->tree, w->intake);
     watch_queue_end_scan(&w->queue);
+    watch_queue_align(&w->queue, w->scan_ms, clock_mono_ms());
 }
 
 /* ---- what cannot be taken now ---- */

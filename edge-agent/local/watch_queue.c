@@ -215,6 +215,19 @@ void watch_queue_end_scan(struct watch_queue *q)
     }
 }
 
+void watch_queue_align(struct watch_queue *q, uint64_t start_ms,
+                       uint64_t end_ms)
+{
+    LIST_EACH (node, &q->files) {
+        struct watched *f = entry(node);
+        if (f->state == WATCHED_NEW && f->changed_ms >= start_ms &&
+            f->due_ms > f->changed_ms) {
+            f->due_ms += end_ms - f->changed_ms;
+            f->changed_ms = end_ms;
+        }
+    }
+}
+
 const struct watched *watch_queue_successor(const struct watch_queue *q,
                                             const struct watched *f)
 {

@@ -78,6 +78,11 @@ bool watch_queue_make_way(struct watch_queue *q);
 /* The queue forgets the files that are not noted between these two calls. */
 void watch_queue_begin_scan(struct watch_queue *q);
 void watch_queue_end_scan(struct watch_queue *q);
+/* Treats the new files that were found since @start_ms as found at @end_ms.
+ * After a slow scan, those that it met first would otherwise pass older ones.
+ */
+void watch_queue_align(struct watch_queue *q, uint64_t start_ms,
+                       uint64_t end_ms);
 
 /* Returns the youngest file after @f on the same disk that is not stored, or
  * NULL. */
