@@ -16,9 +16,9 @@
 #include "edge-agent/local/watch_queue.h"
 
 #define HASH_BYTES 8
-#define LATEST_BYTES_MAX (4000 * HASH_BYTES) /* over an hour at one a second \
-                                              */
-#define FIRST_BYTES_MAX 4096                 /* one block */
+/* That is over an hour at one file a second. */
+#define LATEST_BYTES_MAX (4000 * HASH_BYTES)
+#define FIRST_BYTES_MAX 4096 /* one block */
 
 struct watch_reuse {
     const struct agent_config *config;

@@ -210,10 +210,11 @@ void audit_check_verdict(const struct audit_check *c, struct buf *lines)
     }
 }
 
-#define SAVED_NUMBERS(X)                                              \
-    X(lines)                                                          \
-    X(entries) X(checkpoints) X(first) X(last) X(lost) X(base) X(cut) \
-        X(clock_ms)
+/* clang-format off */
+#define SAVED_NUMBERS(X) \
+    X(lines) X(entries) X(checkpoints) X(first) X(last) X(lost) X(base) X(cut) \
+    X(clock_ms)
+/* clang-format on */
 
 void audit_check_save(const struct audit_check *c, struct buf *out)
 {

@@ -6,12 +6,6 @@
 #ifndef GODWIT_META_LOCK_SETTER_H
 #define GODWIT_META_LOCK_SETTER_H
 
-#include <stdint.h>
-
-struct buf;
-struct err;
-struct meta;
-
 #define META_FORMAT_LOCK_SETTERS 12
 
 enum lock_setter {
@@ -32,11 +26,5 @@ enum lock_setter {
 #define META_OWED_RULE_ENDED 8
 /* The value of the parameter "bypass" with which such a removal is sent. */
 #define LOCK_BYPASS_OF_RULE "rule"
-
-/* Returns @setter, or LOCK_BY_UNKNOWN until all servers are upgraded. */
-uint8_t lock_setter_option(struct meta *m, enum lock_setter setter);
-/* Proposes and frees @command, which is an OWED_LOCK or OWED_LOCKS. */
-int lock_setter_propose_for_rule(struct meta *m, struct buf *command,
-                                 struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-#include "meta/tables/replication/lock_setter.h"
+#include "meta/propose_lock.h"
 
 #include "meta/meta.h"
 #include "meta/propose.h"
