@@ -593,7 +593,7 @@ static void report(const struct run *run)
             run->plan.others);
     }
     if (p->ungathered > 0 && p->other_sealed == 0) {
-        say("no gather rule has delivered anything beside %" PRIu64
+        say("no gather rule seems to cover %" PRIu64
             " object%s, such as %s; if those are readings, add a rule with "
             "godwit edge enroll --gather or godwit edge policy",
             p->ungathered, plural(p->ungathered), p->first_ungathered);

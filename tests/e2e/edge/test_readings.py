@@ -666,4 +666,4 @@ def test_a_prefix_without_a_gather_rule_is_named(store, tmp_path):
     place.put(gathered(1))
     assert "no gather rule" not in place.update()
     store.client().put_object(Bucket="sensors", Key=f"{place.prefix}wind/now", Body=b"7")
-    assert f"no gather rule has delivered anything beside 1 object, such as {place.prefix}wind/now" in place.update()
+    assert f"no gather rule seems to cover 1 object, such as {place.prefix}wind/now" in place.update()
