@@ -198,6 +198,8 @@ export async function send(method, path, more = {}) {
     credentials: "omit", redirect: "error",
   });
   if (!reply.ok) throw failed(reply, await reply.text());
+  const denied = reply.headers.get("x-godwit-denied-rights");
+  if (denied) warn([denied]);
   const warning = reply.headers.get("x-godwit-warning");
   if (warning) {
     say(`The policy was saved, but see ${decodeURIComponent(warning)}.`, "bad", true);
@@ -213,6 +215,7 @@ export async function admin(method, name, query, { body, signal } = {}) {
       : AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)].filter(Boolean)) });
   const answer = await reply.json();
   if (typeof answer.warning === "string") (answer.notices ??= []).push(answer.warning);
+  if (answer.denied_rights) (answer.notices ??= []).push(...answer.denied_rights);
   if (method !== "GET" && !("dry-run" in (query ?? {}))) warn(answer.notices);
   return answer;
 }

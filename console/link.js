@@ -31,8 +31,8 @@ export const startCheck = (bucket) => admin("POST", "links/check", { bucket });
 async function steps(form) {
   const { bucket, remote, target } = form;
   const there = `${remote}/${target}`;
-  const put = (/** @type {string} */ what, /** @type {string} */ body) =>
-    s3("PUT", bucket, undefined, { query: { [what]: "" }, body });
+  const put = (/** @type {string} */ what, /** @type {string} */ body, headers = {}) =>
+    s3("PUT", bucket, undefined, { query: { [what]: "" }, body, headers });
   const versioning = await s3("GET", bucket, undefined, { query: { versioning: "" } });
   const lock = (await adminMaybe("AdminBucket", "buckets", { bucket }))
     ?.configured.includes("object-lock");
@@ -47,7 +47,7 @@ async function steps(form) {
     [`Replicate the existing and future objects of ${bucket}${
       form.prefix && ` below ${form.prefix}`} to ${there}${form.both ? " and back" : ""}, ${
       form.removals || form.both ? "with" : "without"} permanent deletions.`,
-    () => put("replication", rule(form))],
+    () => put("replication", rule(form), { "x-godwit-try-rights": "true" })],
     may("AdminLinkCheck") && ["Start a check that compares both buckets.",
       () => startCheck(bucket)],
   ].filter(Boolean));
