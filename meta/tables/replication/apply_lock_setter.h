@@ -19,6 +19,7 @@
 #define GODWIT_META_APPLY_LOCK_SETTER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "meta/tables/replication/lock_setter.h"
 
