@@ -103,8 +103,8 @@ def dialogs_have_the_warnings(w, server, command):
 @soon
 def overview_has_the_findings(w):
     text, status = open_page(w, "overview").text("main"), w.store.ask("status --json")
-    if ("The store is healthy." in text) != status.ok:
-        yield Fault(Rule.TRUE, "the console and status disagree on the store's health", f"{text[:200]} {status.said}")
+    if ("The store is healthy." in text) != w.store.ask("status").ok:  # With --json, it always succeeds.
+        yield Fault(Rule.TRUE, "the console and status disagree on the store's health", text)
     if missing := status.out and [row["title"] for row in status.json["findings"] if row["title"] not in text]:
         yield Fault(Rule.TRUE, "the console lacks a finding of status", missing)
 
