@@ -4,7 +4,7 @@ import { admin } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { policyCard } from "./device_policy.js";
 import { ask, button, card, changed, check, choice, command, crumbs, empty, facts, field, filtered,
-  h, head, pageOf, sure } from "./dom.js";
+  h, head, pageOf, sure, warn } from "./dom.js";
 import { count, size, time } from "./format.js";
 import { groupParcelCard } from "./parcels.js";
 
@@ -39,6 +39,11 @@ export function termsOf({ name, bucket, prefix, seal, recipients, read }) {
     recipients: recipients.split(/\s+/).filter(Boolean) });
 }
 
+/** As pattern_warnings_prefix() does for the command. @param {string} prefix */
+export const warnOfPattern = (prefix) => /\*|\/[#+]\//.test(`/${prefix}/`) && warn([
+  "prefix is no pattern: #, + and * stand for themselves. For all that is below temp, write temp/",
+], true);
+
 const create = async () => ask({ title: "Create a group", verb: "Create",
   body: await termFields("Each device writes below PREFIX/DEVICE/."),
   act: async (form) => {
@@ -46,6 +51,7 @@ const create = async () => ask({ title: "Create a group", verb: "Create",
       throw new Error(`The group ${form.name} already exists.`);
     }
     await admin("POST", "devices/groups", {}, { body: termsOf(form) });
+    warnOfPattern(form.prefix);
     location.hash = pageOf("device-groups", form.name);
   } });
 

@@ -2,7 +2,7 @@
 
 import { admin } from "./api.js";
 import { newestObjects, recentReadings } from "./device_data.js";
-import { allGroups, tabs, termFields, termsOf } from "./device_groups.js";
+import { allGroups, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
 import { policyCard } from "./device_policy.js";
 import { ask, badge, button, card, changed, choice, command, crumbs, Declined, empty, facts,
   field, h, head, hint, notice, pageOf, sure, table, told } from "./dom.js";
@@ -71,6 +71,9 @@ async function enroll() {
       return admin("POST", "devices", { new: true }, { body }).catch(async (error) => {
         if (error.status !== 412 || !error.message.endsWith("already exists")) throw error;
         return await replace(body) ?? Promise.reject(new Declined());
+      }).then((answer) => {
+        warnOfPattern(form.prefix);
+        return answer;
       });
     },
   });

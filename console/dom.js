@@ -164,10 +164,12 @@ export const warnings = (notices = []) =>
   notices.map((words) => h("p", { class: "warn" }, sentence(words)));
 
 // Shows the warnings of a change, except those that the open dialog has shown already.
-export function warn(notices = []) {
+// With @adds, those of the action's earlier steps stay.
+export function warn(notices = [], adds = false) {
   const shown = [...document.querySelectorAll("dialog[open] .warn")].map((p) => p.textContent);
   const fresh = notices.map(sentence).filter((words) => !shown.includes(words));
-  if (fresh.length > 0) say(fresh.join(" "), "bad", true);
+  const earlier = adds ? messages.querySelector(".bad span")?.textContent : "";
+  if (fresh.length > 0) say([earlier, ...fresh].join(" ").trim(), "bad", true);
 }
 
 // Thrown when the user cancels a confirmation. It is no error to report.

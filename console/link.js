@@ -100,7 +100,7 @@ export async function addLink(remotes, linked) {
   act: async (/** @type {Form} */ form) => {
     if (linked.includes(form.bucket)) throw new Error(`${form.bucket} is linked already.`);
     if (!await review(form)) throw new Declined();
-    warn((await admin("GET", "links", { review: form.bucket }).catch(() => null))?.notices);
+    warn((await admin("GET", "links", { review: form.bucket }).catch(() => null))?.notices, true);
   } });
   if (!done) return;
   say("Replication has started.");
