@@ -39,7 +39,8 @@ export function termsOf({ name, bucket, prefix, seal, recipients, read }) {
     recipients: recipients.split(/\s+/).filter(Boolean) });
 }
 
-/** As pattern_warnings_prefix() does for the command. @param {string} prefix */
+// As pattern_warnings_prefix() does for the command.
+/** @param {string} prefix */
 export const warnOfPattern = (prefix) => /\*|\/[#+]\//.test(`/${prefix}/`) && warn([
   "prefix is no pattern: #, + and * stand for themselves. For all that is below temp, write temp/",
 ], true);
