@@ -32,9 +32,12 @@ if ! archives | grep -q .; then
 fi
 
 # Debian 12 has mbedtls 2.28, which its makers no longer maintain, and a zstd that cannot
-# be built without the compression strategies that the agent does not use.
+# be built without the compression strategies that the agent does not use. Its zlib is old too.
 suite_of() {
-    [ "$1" = musl ] && echo bookworm || echo trixie
+    case $1 in
+    mbedtls | libzstd | zlib) echo trixie ;;
+    *) echo bookworm ;;
+    esac
 }
 
 apt() {
