@@ -161,8 +161,10 @@ static int await_store(struct s3_client *client, const sigset_t *ends,
         rc = ask_store(client, err);
     }
     *is_ready = rc == 0;
-    return rc == 0 ? 0
-                   : err_wrap(err, rc, "cannot use the store at --endpoint");
+    if (rc != 0) {
+        return err_wrap(err, rc, "cannot use the store at --endpoint");
+    }
+    return 0;
 }
 
 static void announce(const struct options *o, const char *url)

@@ -373,10 +373,12 @@ int audit_sign(struct store *store, uint64_t *number, struct err *err)
             return 0;
         }
     }
-    return rc != 0 ? rc
-                   : err_set(err, ERR_BUSY,
-                             "old entries of the audit log are still expiring; "
-                             "try again");
+    if (rc != 0) {
+        return rc;
+    }
+    return err_set(err, ERR_BUSY,
+                   "old entries of the audit log are still expiring; "
+                   "try again");
 }
 
 /* A minute or a thousand entries after the last one. */

@@ -122,7 +122,9 @@ static int follow_in_bucket(void *follow, const char *name, struct err *err)
         struct meta_bucket b = {0};
         rc = (i == 0 ? meta_bucket_local : meta_bucket_get)(
             f->editor->store->meta, name, &b, err);
-        rc = rc == 0 ? follow_once(f, &b, err) : rc;
+        if (rc == 0) {
+            rc = follow_once(f, &b, err);
+        }
         meta_bucket_free(&b);
     }
     return rc == ERR_PRECONDITION
@@ -272,5 +274,8 @@ int name_mentions_follow(const struct mention_editor *e,
     if (rc == 0 && has_alias) {
         rc = follow_name(e, &(struct mentioned){from->row + 1, "/"}, to, err);
     }
-    return rc == 0 ? follow_name(e, from, to, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return follow_name(e, from, to, err);
 }
