@@ -42,9 +42,14 @@ def test_a_date_that_moves_does_not_make_another_bucket_unless_much_is_gone(serv
         change(old.put_object, ["only"])
         relay.changes["inbox"] += 3600
         move.look()
+        move.new.stop()  # It must not look between these changes.
         change(old.delete_object, ["only"])
         relay.changes["inbox"] += 1
         change(old.put_object, range(20))
+        move.new.start()
+        move("start")
+        move.wait(lambda state: "mount its disk" in state["pass"]["trouble"])
+        change(move.s3.delete_object, ["only"])
         move.look()
         assert move.s3.list_objects_v2(Bucket="inbox")["KeyCount"] == 20
 
