@@ -98,6 +98,11 @@ static inline enum remote_kind remote_kind_of(uint64_t mark)
 /* Gets the marks of @bucket, as the guard of @client has last verified them. */
 int remote_guard_marks(struct s3_client *client, const char *bucket,
                        struct remote_marks *out, struct err *err);
+/* The same, but they are verified again unless that was done at @since_us of
+ * the monotonic clock, or later. */
+int remote_guard_marks_since(struct s3_client *client, const char *bucket,
+                             uint64_t since_us, struct remote_marks *out,
+                             struct err *err);
 /* Reads what remote_record has stored. */
 int remote_recorded(struct store *store, const char *remote, const char *bucket,
                     struct remote_marks *out, struct err *err);

@@ -537,13 +537,20 @@ static int guard_exchange(void *guard, const struct s3_exchange *x,
 int remote_guard_marks(struct s3_client *client, const char *bucket,
                        struct remote_marks *out, struct err *err)
 {
+    return remote_guard_marks_since(client, bucket, 0, out, err);
+}
+
+int remote_guard_marks_since(struct s3_client *client, const char *bucket,
+                             uint64_t since_us, struct remote_marks *out,
+                             struct err *err)
+{
     struct guard *g = s3_client_guard_arg(client);
     struct contact c;
     int rc;
 
     CHECK(g != NULL);
     CHECK(current == NULL);
-    rc = check(g, &(struct s3_exchange){.bucket = bucket}, 0, &c, err);
+    rc = check(g, &(struct s3_exchange){.bucket = bucket}, since_us, &c, err);
     *out = c.known;
     return as_outage(rc);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "store/keys/remote.h"
 #include "store/store.h"
 
@@ -106,7 +107,9 @@ static int ask_is_rclone(const struct move_source *s, bool *is, struct err *err)
 static int refuse_folder(const struct move_page *p, struct err *err)
 {
     struct remote_marks marks = {{0}};
-    int rc = remote_guard_marks(p->source.client, p->bucket, &marks, err);
+    /* The date may have moved for the first time just now, as the disk went. */
+    int rc = remote_guard_marks_since(p->source.client, p->bucket,
+                                      clock_mono_us(), &marks, err);
     bool is_folder = marks.of[MARK_REDATED] != 0;
 
     if (rc == 0 && !is_folder) {

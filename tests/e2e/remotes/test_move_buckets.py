@@ -4,6 +4,8 @@ Method: relays give a second Godwit the habits of other stores.
 """
 import time
 
+import pytest
+
 from rig.remotes import disguises
 from rig.remotes.moving import Move
 from rig.util import eventually
@@ -60,3 +62,28 @@ def test_a_date_that_moves_does_not_make_another_bucket_unless_much_is_gone(serv
         move("cutover", "--frozen", ok=False)
         move.wait(lambda state: "remote accept" in state["pass"]["trouble"] + state["last"]["problems"])
         assert move.s3.list_objects_v2(Bucket="inbox")["KeyCount"] == 20
+
+
+@pytest.mark.parametrize("versioned, advice", [(False, "mount its disk"), (True, "remote accept")])
+def test_a_folder_that_loses_its_disk_during_a_pass_costs_no_copy(make_server, tmp, versioned, advice):
+    server = make_server()
+    old = server.client()
+    old.create_bucket(Bucket="inbox")
+    if versioned:
+        old.put_bucket_versioning(Bucket="inbox", VersioningConfiguration={"Status": "Enabled"})
+    version = old.put_object(Bucket="inbox", Key="only").get("VersionId", "null")
+
+    def unmount_before_the_listing(request):
+        if "versions" in request.query:
+            del relay.answer
+            old.delete_object(Bucket="inbox", Key="only", VersionId=version)
+            relay.changes["inbox"] += 1
+
+    with disguises.Folders(server.port) as relay:
+        relay.changes["inbox"] += 3600
+        move = Move(make_server(), relay.url, server.credentials, tmp, "inbox")
+        move.look()
+        relay.answer = unmount_before_the_listing
+        move("start")
+        state = move.wait(lambda state: advice in str(state) or state["last"]["removed"])
+        assert move.s3.list_objects_v2(Bucket="inbox")["KeyCount"] == 1, state
