@@ -47,6 +47,10 @@ def run(argv: list[str], typed: str = "") -> str:
     return done.stdout
 
 
+def pipe(writer: list[str], reader: list[str]) -> None:
+    run(["bash", "-eo", "pipefail", "-c", f"{shlex.join(writer)} | {shlex.join(reader)}"])
+
+
 def scratch() -> tempfile.TemporaryDirectory:
     """A temporary folder in /var/tmp, because /tmp may be too small for a system."""
     return tempfile.TemporaryDirectory(prefix="godwit-fresh.", dir="/var/tmp")

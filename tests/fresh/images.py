@@ -48,5 +48,5 @@ def import_base() -> None:
 
 
 def send(names: str, machine, command: str) -> None:
-    """Pipes an archive of the images @names into @command on the virtual @machine."""
-    sh(f"podman save -m {names} | {shlex.join(machine.argv(command))}")
+    """Pipes an archive of the images @names into @command on @machine."""
+    debian.pipe(argv(f"podman save -m {names}"), machine.argv(command))

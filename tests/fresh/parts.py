@@ -19,13 +19,10 @@ PATTERNS = {
     "make-test-13": r"_make\.py::test_make_test_on_debian_13",
     "make-test": r"_make\.py::",
     "systemd": r"_services\.py::",
+    "kubernetes": r"_containers\.py::.* k8s\b",
     "images": r"_containers\.py::(?!.* machine\b)",
     "drop-in": r"_containers\.py::.* minio_image\b",
-    "containers": r"_containers\.py::(?!.* k8s\b)",
-    "helm-growth": r"_containers\.py::test_a_new_server_joins",
-    "helm-secrets": r"_containers\.py::test_helm_uses_existing_secrets",
-    "helm": r"_containers\.py::.* installed\b",
-    "manifest": r"_containers\.py::",
+    "containers": r"_containers\.py::",
     "rest": r"",
 }
 NAMES = list(PATTERNS)

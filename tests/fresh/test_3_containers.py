@@ -1,8 +1,9 @@
 """Goal: the manual's commands for podman, Compose, Helm and Kubernetes start a store that
-keeps its objects. Method: an ordinary user runs the images in a virtual machine, which
-also becomes the node of a real Kubernetes cluster. Docker's Compose talks to podman.
+keeps its objects. Method: an ordinary user runs the images in a virtual machine, where
+Docker's Compose talks to podman. A real Kubernetes cluster runs in a container.
 Each test continues where the previous one ended.
 """
+import contextlib
 import json
 import os
 import re
@@ -11,6 +12,7 @@ import subprocess
 
 import pytest
 
+import debian
 import images
 import kube
 from rig import minio_setups
@@ -144,14 +146,12 @@ def test_compose_carries_an_object_from_the_device_to_the_cluster(docs, compose)
 # ---- Kubernetes ----
 
 @pytest.fixture(scope="module")
-def k8s(built, machine, tmp_path_factory):
+def k8s(built):
     if not all(map(shutil.which, kube.PROGRAMS)):
         pytest.skip(f"PATH must have {', '.join(kube.PROGRAMS)}")
-    folder = str(tmp_path_factory.mktemp("kubernetes"))
-    with kube.control_plane(folder) as config:
-        kube.start_node(machine, config)
-        cluster = kube.Kubernetes(folder, machine)
-        cluster.until(f"kubectl wait --for condition=Ready node/{kube.NODE}")
+    with debian.scratch() as folder, contextlib.closing(kube.Kubernetes(folder)) as cluster:
+        cluster.start_control_plane()
+        cluster.start_node()
         cluster.sh("head -c 1000000 /dev/urandom > object")
         yield cluster
 
@@ -185,7 +185,7 @@ def keys(k8s, pod) -> str:
 
 @pytest.fixture(scope="module")
 def installed(docs, k8s):
-    """Installs the chart and stores the object, for whichever test begins a part. Returns the first servers."""
+    """Installs the chart and stores the object. Returns the first servers."""
     k8s.add_volumes(3)
     k8s.sh(docs.take(PAGES, "helm install godwit"))
     servers = wait_for_servers(k8s, 3)
@@ -216,7 +216,7 @@ def test_the_first_pod_rejoins_after_its_volume_is_lost(docs, k8s, installed):
 def test_an_upgrade_restarts_one_server_at_a_time(k8s, installed):
     join_secret = "kubectl get secret/godwit-join -o jsonpath={.data}"
     before, old = (keys(k8s, "godwit-0"), k8s.sh(join_secret)), k8s.uids("pods")
-    k8s.node.sh("sudo ctr -n k8s.io images tag localhost/godwit:latest localhost/godwit:next")
+    k8s.sh("ctr -n k8s.io images tag localhost/godwit:latest localhost/godwit:next")
     k8s.sh(f"helm upgrade godwit {CHART} --set image=localhost/godwit:next,minReadySeconds=5")
     counts = []
 

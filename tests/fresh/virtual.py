@@ -14,12 +14,11 @@ from rig.documented import ROOT
 from rig.server import free_port
 from rig.util import eventually
 
-# qemu's own network. The guest reaches the host's loopback interface at HOST.
-NETWORK, HOST, GUEST = "10.0.3.0/24", "10.0.3.2", "10.0.3.15"
+NETWORK = "10.0.3.0/24"  # qemu's own
 PACKAGES = ("linux-image-cloud-amd64", "systemd-sysv", "udev", "libpam-systemd",
             "dbus-user-session", "network-manager", "openssh-server", "e2fsprogs", "procps",
             "podman", "crun", "uidmap", "slirp4netns", "netavark", "aardvark-dns", "s3fs", "rclone", "fuse3",
-            "containerd", "containernetworking-plugins", "iptables", "ca-certificates")
+            "iptables", "ca-certificates")
 
 
 def make_disk(folder: str) -> None:
@@ -34,7 +33,7 @@ def make_disk(folder: str) -> None:
     system.write("/etc/hostname", "localhost\n")
     system.write(f"/var/lib/systemd/linger/{USER}", "")  # containers outlive an ssh login
     system.as_root(f"chown -R {USER}: /home/{USER}; rm /usr/sbin/policy-rc.d /etc/resolv.conf; "
-                   "systemctl disable containerd apt-daily.timer apt-daily-upgrade.timer")
+                   "systemctl disable apt-daily.timer apt-daily-upgrade.timer")
     for name in "vmlinuz", "initrd.img":
         run(["cp", *glob.glob(f"{system.root}/boot/{name}-*"), f"{folder}/{name}"])
     run(["mkfs.ext4", "-q", "-d", system.root, f"{folder}/disk", "32G"])
@@ -55,12 +54,11 @@ def kept_disk() -> str:
 
 
 class VirtualMachine:
-    """Boots the kept disk, and never changes it. The console's output is in @folder. The guest's port
-    forwarded_port is reachable as the same port of the host's 127.0.0.1."""
+    """Boots the kept disk, and never changes it. The console's output is in @folder."""
 
     def __init__(self, folder: str):
         kept = kept_disk()
-        self.forwarded_port, ssh_port = free_port(), free_port()
+        ssh_port = free_port()
         self.ssh = ["ssh", "-F", "none", "-i", f"{kept}/key", "-p", str(ssh_port),
                     "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
                     "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR",
@@ -75,9 +73,7 @@ class VirtualMachine:
             "-append", "root=/dev/vda rw console=ttyS0 mitigations=off init_on_alloc=0 norandmaps",
             "-drive", f"file={kept}/disk,format=raw,if=virtio,snapshot=on",
             "-device", "virtio-rng-pci", "-nic",
-            f"user,model=virtio-net-pci,ipv6=off,net={NETWORK},"
-            f"hostfwd=tcp:127.0.0.1:{ssh_port}-:22,"
-            f"hostfwd=tcp:127.0.0.1:{self.forwarded_port}-:{self.forwarded_port}"],
+            f"user,model=virtio-net-pci,ipv6=off,net={NETWORK},hostfwd=tcp:127.0.0.1:{ssh_port}-:22"],
             stdin=subprocess.DEVNULL)
 
     def close(self) -> None:
@@ -103,8 +99,7 @@ class VirtualMachine:
 
     def receive(self, folder: str | os.PathLike[str], names: list[str], command: str = "tar -x") -> None:
         """Pipes a tar archive of the host's files @names in @folder into @command."""
-        run(["bash", "-eo", "pipefail", "-c", shlex.join(["tar", "-cC", str(folder), *names]) +
-             " | " + shlex.join(self.argv(command))])
+        debian.pipe(["tar", "-cC", str(folder), *names], self.argv(command))
 
     def receive_packages(self) -> None:
         packages = glob.glob("build/godwit*_amd64.deb", root_dir=ROOT)
