@@ -78,8 +78,8 @@ def test_a_voter_stays_while_the_others_need_it():
         third.kill9()  # it still counts as heard
         refused = first.cli("node", "rm", "2")
         assert refused.returncode == 1 and "majority" in refused.stderr, refused
-        assert servers(first, "state") == ["in"] * 3
-        serves(first)
+        serves(first)  # The status shows the server's own copy, which a read brings up to date.
+        assert servers(first, "state") == ["in"] * 3, refused
         until(lambda: first.cli("node", "rm", "3", "--force").returncode == 0)
         run(first, "node", "rm", "2")
         second.kill9()
