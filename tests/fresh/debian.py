@@ -9,6 +9,7 @@ from the archives that this machine's own packages come from.
 """
 import os
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -20,6 +21,7 @@ KEPT_HOURS = 12  # how long later runs may use what is costly to make, but grows
 USER, UID = "ada", 1000
 TREE = f"/home/{USER}/godwit"
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+AUTHORITIES = "/usr/local/share/ca-certificates"
 
 # Runs a command in the system $1, with the folder $2, if any, mounted at $3. A plain
 # chroot would not do: it forbids the namespaces that Chromium's sandbox needs.
@@ -118,6 +120,9 @@ def workstation(root: str, tree: str = "", release: str = "12") -> Debian:
     system = Debian(root)
     system.write("/etc/hosts", f"127.0.0.1 localhost {os.uname().nodename}\n")
     system.write("/etc/dpkg/dpkg.cfg.d/no-sync", "force-unsafe-io\n")
+    # Behind a proxy or a mirror, pip needs the authorities that this machine has added.
+    if os.path.isdir(AUTHORITIES):
+        shutil.copytree(AUTHORITIES, root + AUTHORITIES, dirs_exist_ok=True)
     system.install("git", "make", "sudo")
     system.as_root(f"useradd -m -u {UID} -s /bin/bash {USER}; install -d -o {USER} {TREE}")
     system.write(f"/etc/sudoers.d/{USER}", f"{USER} ALL=(ALL) NOPASSWD: ALL\n", 0o440)
