@@ -346,6 +346,11 @@ def test_shrink_keeps_what_matters():
     assert sorted(sizes)[len(sizes) // 2] < 12, sizes
 
 
+def test_a_history_that_is_too_hard_to_shrink_stays_whole():
+    wrong = [put("a", 0, 1), put("b", 2, 3), get("a", 4, 5)]
+    assert shrink(wrong, limit=1) == wrong
+
+
 def test_what_is_shrunk_is_truly_wrong():
     """Small enough to try every order; the shrunk one too."""
     rng = random.Random(17)

@@ -31,6 +31,7 @@ EMPTY = hashlib.sha256(b"").hexdigest()
 # Mostly rows of the catalogue, and some in shards of one piece and of more.
 SIZES = (0,) * 12 + (300, 300, 4000, 5000, 20000, 70000)
 MIX = {"get": 38, "put": 30, "cas": 12, "create": 6, "delete": 8, "list": 6}
+SHOWN = 40  # operations of a reduced history
 
 
 def expand(label):
@@ -459,7 +460,7 @@ def judge(history, least=0):
         raise AssertionError(
             f"{len(violations)} keys are not linearizable; the history is "
             f"in {save(history)}\n{first}\nreduced:\n  " + "\n  ".join(
-                map(repr, sorted(small, key=lambda op: op.start))))
+                map(repr, sorted(small, key=lambda op: op.start)[:SHOWN])))
     return linear.summary(history)
 
 

@@ -353,7 +353,8 @@ def shrink(ops, limit=200_000):
     if plain:
         return plain.ops
     ops = list(ops)
-    assert bad(ops)
+    if not bad(ops):  # The caller's search may have had a higher limit.
+        return ops
     moments = sorted({op.end for op in ops if op.outcome != UNKNOWN})
     low, high = 0, len(moments) - 1
     while low < high:
