@@ -121,7 +121,9 @@ static bool commit(struct meta *m, struct meta_entry *list, struct err *err)
         }
     }
     rc = rc == 0 ? meta_learn_format(m, err) : rc;
+    meta_readers_changing(m->readers, true);
     rc = rc == 0 ? meta_apply_commit(&m->apply, err) : rc;
+    meta_readers_changing(m->readers, false);
     if (rc == 0) {
         return true;
     }
@@ -160,7 +162,6 @@ static void finish(struct meta *m, struct meta_entry *list)
         bytes += e->len;
         last = e->index;
     }
-    meta_readers_changed(m->readers);
     pthread_mutex_lock(&m->apply_mutex);
     CHECK(bytes <= m->behind_bytes);
     m->behind_bytes -= bytes;

@@ -55,11 +55,11 @@ int meta_sum(struct meta *m, bool local, struct err *err, uint64_t *out,
              struct sql sql);
 
 /* From now on a connection that is given back keeps its snapshot, and the next
- * read uses it again, unless meta_readers_changed was called since it began:
+ * read uses it again, unless meta_readers_changing was called since it began:
  * beginning and ending a read costs four system calls and two locks. */
 void meta_readers_keep(struct meta_readers *r);
-/* The database has changed: after each COMMIT and before its answers. */
-void meta_readers_changed(struct meta_readers *r);
+/* Call it with true before each COMMIT, and with false afterwards. */
+void meta_readers_changing(struct meta_readers *r, bool changing);
 /* Let go of snapshots that idle connections keep; before a checkpoint, which
  * they would hold back. NULL is nothing. */
 void meta_readers_release(struct meta_readers *r);

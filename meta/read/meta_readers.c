@@ -2,8 +2,8 @@
  *
  * A connection keeps its snapshot while nothing changes, because beginning a
  * read transaction costs several system calls. The apply thread increments a
- * counter before it acknowledges a commit, so a reader notices when its
- * snapshot is stale. The database is not memory-mapped: that is faster, but
+ * counter before and after each commit, so a reader notices when its
+ * snapshot may be stale. The database is not memory-mapped: that is faster, but
  * counts as the server's memory. */
 #include <pthread.h>
 #include <stdatomic.h>
@@ -38,7 +38,7 @@ struct meta_readers {
     bool keep;
     atomic_bool ended;        /* nothing is read any more */
     atomic_bool refused;      /* the database is unusable */
-    atomic_ullong generation; /* counts changes of the database */
+    atomic_ullong generation; /* odd during a commit */
 };
 
 struct meta_readers *meta_readers_new(const char *db_path)
@@ -116,14 +116,15 @@ static int end_read(struct meta_db *db)
     return sql_run(db, NULL, SQL("COMMIT")); /* a read can lose nothing */
 }
 
-/* A snapshot at least as new as this call. */
+/* Gets a snapshot at least as new as this call. During a commit, another
+ * reader may already have seen the change, so no kept snapshot will do. */
 static int begin_read(struct meta_readers *r, struct meta_db *db,
                       struct err *err)
 {
     uint64_t generation = atomic_load(&r->generation);
     int rc;
 
-    if (db->reading && db->generation == generation) {
+    if (db->reading && db->generation == generation && generation % 2 == 0) {
         return 0;
     }
     if (db->reading) {
@@ -176,9 +177,11 @@ void meta_readers_keep(struct meta_readers *r)
     r->keep = true;
 }
 
-void meta_readers_changed(struct meta_readers *r)
+void meta_readers_changing(struct meta_readers *r, bool changing)
 {
-    atomic_fetch_add(&r->generation, 1);
+    bool was_changing = atomic_fetch_add(&r->generation, 1) % 2 != 0;
+
+    CHECK(was_changing != changing);
 }
 
 void meta_readers_release(struct meta_readers *r)
