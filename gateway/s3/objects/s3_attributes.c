@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/http/request.h"
+#include "gateway/s3/objects/s3_get.h"
 #include "gateway/s3/s3_sse.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_xml.h"
@@ -166,8 +167,8 @@ static void show(struct request *r, const struct meta_object *o,
     if ((wanted & SHOW_PARTS) != 0 && o->parts > 0) {
         rc = show_parts(r, &parts, o, after, max, &err);
     }
-    if (rc != 0) { /* deleted since its row was read */
-        reply_err(r, rc == ERR_NOT_FOUND ? ERR_NO_KEY : rc, &err);
+    if (rc != 0) {
+        s3_get_reply_body_err(r, rc, &err);
         goto out;
     }
     b = reply_xml(r, 200, root);

@@ -214,10 +214,10 @@ static bool choose_part(struct request *r, struct get *g)
             "parameter");
     }
     g->status = 206;
+    if (number > 1 && number > g->object.parts) {
+        return reply_refuse(r, S3_InvalidPartNumber, NULL);
+    }
     if (g->object.parts == 0) {
-        if (number != 1) {
-            return reply_refuse(r, S3_InvalidPartNumber, NULL);
-        }
         if (g->object.size_bytes == 0) {
             g->status = 200;
         }
@@ -226,7 +226,8 @@ static bool choose_part(struct request *r, struct get *g)
     rc = meta_part_get(r->store->meta, g->object.body, (uint32_t)number, &part,
                        &r->err);
     if (rc != 0) {
-        return reply_refuse(r, S3_InvalidPartNumber, NULL);
+        s3_get_reply_body_err(r, rc, &r->err);
+        return false;
     }
     g->offset = part.offset;
     g->left = part.size_bytes;
@@ -314,6 +315,23 @@ void s3_get_reply_err(struct request *r, int rc, const struct err *err)
     }
 }
 
+void s3_get_reply_body_err(struct request *r, int rc, const struct err *err)
+{
+    struct meta_object successor;
+    uint64_t which;
+
+    if (rc != ERR_NOT_FOUND) {
+        s3_get_reply_err(r, rc, err);
+        return;
+    }
+    if (s3_version_param(r, &which) &&
+        s3_version_get(r, which, false, &successor)) {
+        meta_object_free(&successor);
+        reply_error(r, S3_ServiceUnavailable,
+                    "the object has just been replaced; try again");
+    }
+}
+
 static void stream(struct request *r)
 {
     struct get *g = r->state;
@@ -322,12 +340,10 @@ static void stream(struct request *r)
 
     reply_object_headers(r, g, g->status != 206);
     rc = reply_stream(r, g->status, g->left, &bytes, &err);
-    if (rc == ERR_NOT_FOUND) {
-        rc = ERR_NO_KEY; /* replaced and collected since the row was read */
-    }
     if (rc != 0) {
         buf_clear(&r->reply_headers);
-        s3_get_reply_err(r, rc == ERR_CORRUPT ? ERR_UNAVAILABLE : rc, &err);
+        s3_get_reply_body_err(r, rc == ERR_CORRUPT ? ERR_UNAVAILABLE : rc,
+                              &err);
     }
     request_done(r);
 }

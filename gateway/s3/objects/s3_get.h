@@ -23,6 +23,9 @@ const struct meta_object *s3_get_row(const struct request *r);
 void s3_get_answer(struct request *r);
 /* Like reply_err, for an error of store_get_take. */
 void s3_get_reply_err(struct request *r, int rc, const struct err *err);
+/* The same for the body of the request's own object. ERR_NOT_FOUND means that
+ * it has gone since its row was read, but the key may have a new one. */
+void s3_get_reply_body_err(struct request *r, int rc, const struct err *err);
 
 /* For an object that is in no catalogue: judges the request's conditions and
  * range, and adds the reply's headers. Returns the status with which to send

@@ -4,6 +4,7 @@ keeps hold up no other garbage, no erasure and no write.
 Method: garbage is due at once. A download is left open until newer garbage has been collected."""
 import json
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -45,6 +46,28 @@ def test_an_overwritten_object_arrives_and_takes_no_quota(make_server):
     assert raw.put("bkt", "other", BODY).status == 200
     assert download.yields(BODY)
     await_collection(raw, pinned=0)
+
+
+def test_an_object_of_parts_is_never_missing_while_it_is_overwritten(make_server):
+    """Its parts leave the catalogue at once, also between a read of its row and that of a part."""
+    s, raw = with_bucket(make_server(*FLAGS))
+
+    def overwrite(times):
+        for _ in range(times):
+            put_parts(raw, "k", [b"x"], ENCRYPTED)
+
+    def read(query):
+        reader, statuses = s.raw(), set()
+        while not (statuses and writing.done()):
+            statuses.add(reader.request("GET", "bkt", "k", query=query).status)
+        return statuses
+
+    overwrite(1)
+    with ThreadPoolExecutor(7) as pool:
+        writing = pool.submit(overwrite, 100)
+        statuses = set().union(*pool.map(read, [{}, {"partNumber": "1"}] * 3))
+    writing.result()
+    assert statuses - {503} == {200, 206}
 
 
 @pytest.mark.parametrize("headers, runs", [((), 2), (ENCRYPTED, 3)], ids=["plain", "encrypted"])
