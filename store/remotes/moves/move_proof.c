@@ -174,8 +174,10 @@ static int judge_object(const struct move_key *k, const struct move_pair *pair,
         if (rc == 0) {
             rc = compare(k, pair, &there, &o, out, err);
         }
-        again = rc == 0 && repairs < REPAIRS_MAX &&
-                repair(k, pair, &there, &o, out);
+        /* If its parts are gone, the row tells what has become of it. */
+        again =
+            repairs < REPAIRS_MAX &&
+            (rc == 0 ? repair(k, pair, &there, &o, out) : rc == ERR_NOT_FOUND);
         repairs += again;
         move_facts_free(&there.facts);
         meta_object_free(&o);

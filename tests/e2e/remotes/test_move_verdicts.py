@@ -8,8 +8,10 @@ import re
 import pytest
 
 from rig import small_disk
+from rig.remotes import disguises
 from rig.remotes.moving import Move, listing
 from rig.remotes.old_store import OldStore
+from rig.storage.long_reads import put_parts
 
 make_disk = small_disk.make_disk
 PHOTOS = {"Bucket": "photos"}
@@ -167,3 +169,21 @@ def test_a_store_with_a_full_drive_is_not_cut_over(make_disk, stores):
     move.new.flags += ["--reserve", "100MiB"]
     move.new.restart()
     assert "this store takes no writes" in move("cutover", "--frozen", ok=False)
+
+
+def test_an_object_of_parts_that_is_deleted_during_its_proof_is_no_failure(make_server, tmp):
+    old = make_server()
+    old.raw().request("PUT", "bkt")
+    put_parts(old.raw(), "k", [bytes(5 << 20), b"end"])
+
+    def delete_the_copy(request):
+        if request.key:
+            move.s3.delete_object(Bucket="bkt", Key="k")
+
+    with disguises.Plain(old.port) as relay:
+        move = Move(make_server(), relay.url, old.credentials, tmp, "bkt")
+        move.look()
+        move.fetch()
+        move("cutover", "--frozen")
+        relay.answer = delete_the_copy
+        assert move.prove("--bytes") == {"deleted_here": 1}
