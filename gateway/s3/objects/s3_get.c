@@ -439,15 +439,20 @@ static bool open_sealed(struct request *r, struct meta_object *o)
     struct meta_part run = {0};
     struct sse_how how;
     uint64_t i;
+    int rc;
 
     sse_how_of(o->attrs, o->attrs_len, &how);
     if (how.kind != SSE_C ||
         !text_u64(request_header(r, REPLICA_SEALED_HEADER), &i) ||
-        i >= run_count(o) ||
-        run_get(r->store, o, (uint32_t)i, &run, &r->err) != 0) {
+        i >= run_count(o)) {
         return reply_refuse(r, S3_InvalidArgument,
                             REPLICA_SEALED_HEADER
                             ": names no part of an SSE-C object");
+    }
+    rc = run_get(r->store, o, (uint32_t)i, &run, &r->err);
+    if (rc != 0) {
+        s3_get_reply_body_err(r, rc, &r->err);
+        return false;
     }
     free(o->manifest);
     o->manifest = run.manifest;
