@@ -144,6 +144,8 @@ def kept_clone(release: str = "12") -> str:
         return clone(path)
     git = ["git", "-c", f"safe.directory={path}", "-C", path]
     run([*git, "fetch", "-q", ROOT, "HEAD"])
+    # After a chown, git would write every file again, and make would compile them all.
+    run([*git, "update-index", "-q", "--refresh"])
     run([*git, "reset", "-q", "--hard", "FETCH_HEAD"])
     # What was built keeps its owner: a file that sudo has left there may be a fault.
     run(["chown", "-R", f"{UID}:{UID}", *(f"{path}/{name}" for name in os.listdir(path) if not name.startswith("build"))])
