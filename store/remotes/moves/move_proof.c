@@ -155,8 +155,8 @@ static int judge_object(const struct move_key *k, const struct move_pair *pair,
                         struct move_tally *t, struct verdict *out,
                         struct err *err)
 {
-    unsigned repairs = 0;
-    bool again;
+    unsigned repeats = 0;
+    bool repaired = false, again;
     int rc;
 
     do {
@@ -175,15 +175,16 @@ static int judge_object(const struct move_key *k, const struct move_pair *pair,
             rc = compare(k, pair, &there, &o, out, err);
         }
         /* If its parts are gone, the row tells what has become of it. */
-        again =
-            repairs < REPAIRS_MAX &&
-            (rc == 0 ? repair(k, pair, &there, &o, out) : rc == ERR_NOT_FOUND);
-        repairs += again;
+        again = rc == ERR_NOT_FOUND;
+        if (rc == 0 && repeats < REPAIRS_MAX) {
+            again = repair(k, pair, &there, &o, out);
+            repaired |= again;
+        }
         move_facts_free(&there.facts);
         meta_object_free(&o);
-    } while (again);
+    } while (again && repeats++ < REPAIRS_MAX);
     t->count[MOVE_AWAY] += out->away;
-    t->count[MOVE_TAKEN] += rc == 0 && repairs > 0 && out->why == NULL;
+    t->count[MOVE_TAKEN] += rc == 0 && repaired && out->why == NULL;
     return rc;
 }
 
