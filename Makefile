@@ -341,7 +341,7 @@ $(B)/sim: $(call objs,tests/sim) $(call link_archives,meta)
 QUICK_TESTS := $(shell grep '^tests/' tests/quick.txt)
 SLOW_TESTS := $(shell grep '^tests/' tests/slow.txt)
 
-test: ## install what is missing, build, run the tests of every part: ten minutes
+test: ## install what is missing, build, run the tests of every part
 	$(Q)packaging/deps.sh build unit test
 	$(Q)$(MAKE) --no-print-directory $(JOBS) quick-built
 
