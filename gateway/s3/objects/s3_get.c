@@ -214,7 +214,7 @@ static bool choose_part(struct request *r, struct get *g)
             "parameter");
     }
     g->status = 206;
-    if (number > 1 && number > g->object.parts) {
+    if (number > run_count(&g->object)) {
         return reply_refuse(r, S3_InvalidPartNumber, NULL);
     }
     if (g->object.parts == 0) {
