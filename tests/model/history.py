@@ -66,6 +66,7 @@ class Finding:
 class Outcome:
     lines: list
     findings: list = dataclasses.field(default_factory=list)
+    replayed: int = 0  # how many of the given steps were taken, to which a history may add a last `mend`
     seconds: float = 0
     error: str = ""  # of the test itself
 
@@ -184,12 +185,18 @@ class Run:
             if len(self.outcome.lines) > self.length:
                 return
 
+    def replay(self, steps):
+        try:
+            for line in steps:
+                self.take(line)
+        finally:
+            self.outcome.replayed = len(self.outcome.lines) - 1
+
     def play(self, steps, dice):
         try:
             self.w.begin()
             self.check()
-            for line in steps:
-                self.take(line)
+            self.replay(steps)
             if dice:
                 self.draw(dice)
             self.take("mend")

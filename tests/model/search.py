@@ -72,6 +72,8 @@ class Search:
     def record(self, name, outcome):
         self.lengths.append(len(outcome.lines) - 1)
         print(f"{name}, {outcome.seconds:.0f} s: {len(outcome.lines) - 1} steps of {outcome.lines[0]}")
+        if self.options.files:
+            print(f"  Steps of the file that were possible: {outcome.replayed}")
         self.unmet -= scenes.pairs_of(history.traits_at_work(outcome.lines))
         if outcome.error:
             self.errors += 1

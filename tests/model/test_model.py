@@ -54,7 +54,13 @@ def replays(request, tmp_path_factory):
 def test_a_recorded_history_breaks_no_rule(path, replays):
     lines, done = history.read(path), replays[path].result()
     assert done.returncode == 0, done.stdout + done.stderr
-    assert f"1 histories, {len(lines) - 1} steps" in done.stdout, "a step was not possible"
+    assert f"that were possible: {len(lines) - 1}\n" in done.stdout
+
+
+def test_the_closing_mend_does_not_hide_an_impossible_step(tmp_path):
+    (tmp_path / "short.txt").write_text("health objects devices\nmend\ngo_offline\n")
+    done = search(tmp_path / "short.txt", "--output", tmp_path)
+    assert "1 histories, 2 steps" in done.stdout and "that were possible: 1\n" in done.stdout, done
 
 
 def test_a_lost_object_is_reported_with_its_shortest_history(tmp_path, monkeypatch):
