@@ -60,8 +60,12 @@ class World:
         return len(self.failures) <= 1 and all(trouble.bearable for trouble in self.failures)
 
     @property
+    def has_drive_for_each_shard(self):
+        return sum(len(drive_folders(server)) for server in self.servers) >= SHARDS
+
+    @property
     def bears_drive_loss(self):
-        return sum(len(drive_folders(server)) for server in self.servers) >= SHARDS and len(self.servers) != 2
+        return self.has_drive_for_each_shard and len(self.servers) != 2
 
     @property
     def usable(self):

@@ -12,6 +12,7 @@ LIMITS = {"bytes": "10G", "objects": "1M", "requests": "100000/s"}
 @step("bucket set", changes=["bucket {name}"], weight=3, name=tuple(VALUES), to=("on", "on", "off"))
 def set_bucket(w, name, to):
     need("sites" not in w.subjects or w.copies and not w.troubles)  # a join refuses other settings
+    need((name, to) != ("ec", "on") or w.has_drive_for_each_shard)
     w.store.order(f"bucket set {BUCKET} --{name.replace('_', '-')} {VALUES[name][to == 'off']}")
 
 
