@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "cluster/cluster_internal.h"
+#include "crypto/requests/sigv4.h"
 
 bool clocks_outvote(const int64_t *offsets_ms, size_t count, size_t servers,
                     int64_t apart_ms)
@@ -28,7 +29,7 @@ bool clocks_outvote(const int64_t *offsets_ms, size_t count, size_t servers,
     return false;
 }
 
-bool cluster_clock_is_outvoted(struct cluster *c, int64_t apart_ms)
+bool cluster_clock_is_outvoted(struct cluster *c)
 {
     uint64_t now_ms = clock_mono_ms();
     struct buf offsets = {0};
@@ -47,7 +48,8 @@ bool cluster_clock_is_outvoted(struct cluster *c, int64_t apart_ms)
     }
     pthread_mutex_unlock(&c->mutex);
     outvoted = clocks_outvote((const void *)offsets.data,
-                              offsets.len / sizeof(int64_t), servers, apart_ms);
+                              offsets.len / sizeof(int64_t), servers,
+                              SIGV4_SKEW_MAX_MS);
     buf_free(&offsets);
     return outvoted;
 }

@@ -19,7 +19,8 @@ struct cluster;
  * and further than that from this clock. So a majority is never outvoted. */
 bool clocks_outvote(const int64_t *offsets_ms, size_t count, size_t servers,
                     int64_t apart_ms);
-/* The same for the clocks in the last heartbeats. @c may be NULL. */
-bool cluster_clock_is_outvoted(struct cluster *c, int64_t apart_ms);
+/* The same for the clocks in the last heartbeats, and the skew that a signature
+ * allows. @c may be NULL. */
+bool cluster_clock_is_outvoted(struct cluster *c);
 
 #endif

@@ -14,6 +14,7 @@
 #include "base/monitor/alarm.h"
 #include "base/threads/latch.h"
 #include "base/wire.h"
+#include "cluster/clocks.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/members.h"
 #include "meta/disk/meta_stop.h"
@@ -678,6 +679,7 @@ static bool round_of(struct cluster *c)
 
     /* First: all below may wait for a leader, and the leader for a ping. */
     ping_all(c);
+    meta_set_clock_outvoted(c->meta, cluster_clock_is_outvoted(c));
     cluster_renew(c);
     rc = meta_registry_local(c->meta, &r, &err);
     meta_stats(c->meta, &stats);

@@ -129,6 +129,7 @@ struct meta {
     atomic_bool backing_up;
     _Atomic(enum raft_fitness) fitness; /* meta_fitness.h */
     _Atomic uint64_t stalled_ms;
+    atomic_bool clock_outvoted;
     pthread_mutex_t export_mutex;  /* guards META_EXPORT_FILE */
     struct raft_tap *_Atomic tap;  /* meta_export_log; or NULL */
     _Atomic uint64_t export_clean; /* meta_export_clean */

@@ -8,8 +8,9 @@
 
 void meta_pass_time(struct meta *m)
 {
-    struct raft_machine machine = {.lacks_space =
-                                       atomic_load(&m->room) != META_ROOM};
+    struct raft_machine machine = {.should_not_lead =
+                                       atomic_load(&m->room) != META_ROOM ||
+                                       atomic_load(&m->clock_outvoted)};
     struct raft_core_view v;
     enum raft_fitness before;
 
@@ -31,6 +32,13 @@ void meta_pass_time(struct meta *m)
         log_errf(LOG_WARN, "this server leaves requests to the others",
                  "partition %u: %s", m->partition,
                  raft_fitness_text(v.fitness));
+    }
+}
+
+void meta_set_clock_outvoted(struct meta *m, bool outvoted)
+{
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        atomic_store(&meta_partition(m, i)->clock_outvoted, outvoted);
     }
 }
 

@@ -10,6 +10,10 @@
 
 struct meta;
 
+/* A server whose clock is outvoted should not lead, because the leader's jobs
+ * sign their requests to other stores with that clock. */
+void meta_set_clock_outvoted(struct meta *m, bool outvoted);
+
 /* These two return the worst of all partitions, and take no lock. */
 enum raft_fitness meta_fitness(struct meta *m);
 uint64_t meta_stalled_ms(struct meta *m);

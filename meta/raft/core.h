@@ -178,7 +178,7 @@ enum raft_event_type {
 struct raft_machine {
     uint64_t applied; /* the index that it has finished */
     bool is_behind;   /* it was given more than that */
-    bool lacks_space;
+    bool should_not_lead;
 };
 
 struct raft_event {

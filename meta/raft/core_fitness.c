@@ -52,7 +52,7 @@ static void measure(struct raft_core *c, const struct raft_machine *machine)
     f->measured_ms = c->now;
     f->own.stalled_ms = MAX(storing_ms, applying_ms);
     f->own.unheard_ms = is_unheard(c) ? f->own.unheard_ms + elapsed_ms : 0;
-    f->own.lacks_space = machine->lacks_space;
+    f->own.should_not_lead = machine->should_not_lead;
     f->delay_ms = MAX(f->delay_ms, f->own.stalled_ms);
 }
 

@@ -16,23 +16,20 @@ enum raft_fitness raft_fitness_of(const struct raft_progress *p)
     if (is_too_long(p, p->unheard_ms)) {
         return RAFT_UNHEARD;
     }
-    return p->lacks_space ? RAFT_LACKS_SPACE : RAFT_FIT;
+    return p->should_not_lead ? RAFT_SHOULD_NOT_LEAD : RAFT_FIT;
 }
 
 bool raft_fitness_serves(enum raft_fitness fitness)
 {
-    return fitness <= RAFT_LACKS_SPACE;
+    return fitness <= RAFT_SHOULD_NOT_LEAD;
 }
 
 const char *raft_fitness_text(enum raft_fitness fitness)
 {
-    CHECK(fitness != RAFT_FIT);
-    switch (fitness) {
-        case RAFT_LACKS_SPACE:
-            return "the disk of its data folder is full";
-        case RAFT_UNHEARD:
-            return "it cannot reach the catalogue's leader";
-        default: /* A later release may send other reasons. */
-            return "its copy of the catalogue stores no more changes";
+    CHECK(!raft_fitness_serves(fitness));
+    if (fitness == RAFT_UNHEARD) {
+        return "it cannot reach the catalogue's leader";
     }
+    /* A later release may send other reasons. */
+    return "its copy of the catalogue stores no more changes";
 }

@@ -23,9 +23,9 @@
 /* From the best to the worst. The numbers are sent to other servers. */
 enum raft_fitness {
     RAFT_FIT,
-    RAFT_LACKS_SPACE, /* it serves, but should not lead */
-    RAFT_UNHEARD,     /* it hears the leader, but cannot call it */
-    RAFT_STALLED,     /* its log is not made durable, or not applied */
+    RAFT_SHOULD_NOT_LEAD, /* it lacks space, or its clock is wrong */
+    RAFT_UNHEARD,         /* it hears the leader, but cannot call it */
+    RAFT_STALLED,         /* its log is not made durable, or not applied */
 };
 
 struct raft_progress {
@@ -33,13 +33,13 @@ struct raft_progress {
     uint64_t unheard_ms; /* the leader has been saying that it hears nothing */
     /* A majority of the voters has lately waited no longer than this. */
     uint64_t majority_delay_ms;
-    bool lacks_space;
+    bool should_not_lead;
 };
 
 enum raft_fitness raft_fitness_of(const struct raft_progress *p);
 /* Returns true if a member in this state can serve requests. */
 bool raft_fitness_serves(enum raft_fitness fitness);
-/* Returns what is wrong with an unfit member, as a clause. */
+/* Returns what is wrong with a member that cannot serve, as a clause. */
 const char *raft_fitness_text(enum raft_fitness fitness);
 
 #endif

@@ -46,11 +46,11 @@ struct service_record measured_service(struct store *store)
     struct meta_stats meta;
 
     meta_stats(store->meta, &meta);
-    return (struct service_record){.phase = phase_of(store),
-                                   .leaderless_ms = meta.leaderless_ms,
-                                   .fitness = meta_fitness(store->meta),
-                                   .clock_outvoted = cluster_clock_is_outvoted(
-                                       store->cluster, TIMEKEEPER_APART_MS)};
+    return (struct service_record){
+        .phase = phase_of(store),
+        .leaderless_ms = meta.leaderless_ms,
+        .fitness = meta_fitness(store->meta),
+        .clock_outvoted = cluster_clock_is_outvoted(store->cluster)};
 }
 
 static enum key_source key_source_of(const struct store *store)

@@ -1,5 +1,5 @@
 """Goal: `godwit link check` comes to its end across a change of leader, and works with a
-peer that runs release 0.2.0. So does the removal of a two-way link.
+peer that runs release 0.2.0. So does the removal of a two-way link. One wrong clock stops no link.
 """
 import base64
 import json
@@ -9,12 +9,13 @@ from contextlib import closing
 
 import pytest
 
-from rig.cluster.cluster import ACCESS, SECRET, Cluster
+from rig.cluster.cluster import ACCESS, SECRET, Cluster, persist
 from rig.cut_line import CutLine
 from rig.releases.release import V0_2
 from rig.server import Server
 from rig.access.users import code
 from rig.util import eventually
+from rig.wall_clock import WallClock
 
 BUCKET = {"Bucket": "photos"}
 
@@ -50,6 +51,23 @@ def link_of(store):
 def drain(store):
     eventually(lambda: (link := link_of(store)) and link["owed"] == 0 and
                link["existing"] == "done" and link["check"]["state"] == "idle", timeout=120)
+
+
+def test_a_link_goes_on_although_its_leader_has_a_wrong_clock(tmp_path, monkeypatch):
+    """The remote refuses that server's signatures, so it must give up every partition."""
+    monkeypatch.setenv("GODWIT_LOOPBACK", "1")
+    clocks, keys = [WallClock(str(tmp_path)) for _ in range(3)], list("abcdefghijkl")
+    with closing(Server()) as there, Cluster(3, flags=["--partitions", "4"], clocks=clocks) as three:
+        leader, far = three.leader(), there.client()
+        other = next(member for member in three.members if member is not leader)
+        for s3 in there.client(ACCESS, SECRET, endpoint=other.endpoint), far:
+            s3.create_bucket(**BUCKET, ObjectLockEnabledForBucket=True)
+        add_remote(other, there.endpoint, there.credentials, tmp_path)
+        assert other.cli("link", "add", "photos", "dr").returncode == 0
+        clocks[three.members.index(leader)].set(-1200)
+        for key in keys:
+            persist(lambda: other.raw().put("photos", key, b"x"))
+        eventually(lambda: set(keys_of(far)) == set(keys), timeout=120, every=0.5)
 
 
 def test_a_check_outlasts_its_leader(tmp_path, monkeypatch):

@@ -762,7 +762,7 @@ void sim_core_event(struct sim_member *m, struct sim_event *e)
         case SIM_TICK:
             raft_driver_time(
                 m->core->driver,
-                &(struct raft_machine){.lacks_space = m->lacks_space});
+                &(struct raft_machine){.should_not_lead = m->lacks_space});
             sim_forget_check_heard(m);
             break;
         case SIM_MESSAGE:

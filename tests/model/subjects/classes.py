@@ -33,6 +33,11 @@ def is_at_remote(w, version):
     return "remote" in w.store.ask(f"explain s3://{version.path}").out
 
 
+def await_transition(w, version):
+    if not wait_for(lambda: is_at_remote(w, version)):
+        raise Fault(Rule.CALM, "a class's data does not reach its remote", w.store.ask("class ls").said, ends_history=True)
+
+
 @step(weight=4, key=KEYS, size=SIZES)
 def put_in_class(w, key, size):
     def put():
@@ -41,15 +46,15 @@ def put_in_class(w, key, size):
         return version
 
     need(w.classes and w.ledger.has_room(size))
-    if w.troubles or w.ledger.rules:  # a locked version stays here
+    if w.ledger.rules or not all(name.startswith("clock ") for name in w.troubles):  # a locked version stays here
         put()
+        return
+    if w.troubles:  # A wrong clock stops nothing, but the change of leader may repeat a transfer.
+        await_transition(w, put())
         return
     # Each object is read back. What an outage or a lock has kept here may go out in the same pass.
     with costs.job(w, "tiering", ["vault"], lambda: costs.sizes_in(w.store, BUCKET, w.classes), transfers=2):
-        version = put()
-        if not wait_for(lambda: is_at_remote(w, version)):
-            raise Fault(Rule.CALM, "a class's data does not reach its remote", w.store.ask("class ls").said,
-                        ends_history=True)
+        await_transition(w, put())
 
 
 @step("remote add", weight=0.5, key=KEYS)

@@ -120,7 +120,7 @@ static void a_servers_fault_is_critical_if_no_other_one_serves(void **state)
 static void a_stalled_catalogue_fails_its_server(void **state)
 {
     (void)state;
-    second->service.fitness = RAFT_LACKS_SPACE;
+    second->service.fitness = RAFT_SHOULD_NOT_LEAD;
     second->data_folder.stalled_ms = 9000;
     expect("", "");
     second->service.fitness = RAFT_UNHEARD;
