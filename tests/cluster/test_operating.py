@@ -20,6 +20,10 @@ pytestmark = pytest.mark.skipif(
     reason=str(cluster_module.why_not()))
 
 
+def await_status(member, words):
+    until(lambda: words in member.cli("status").stdout, lambda: member.cli("status").stdout)
+
+
 def test_a_fourth_server_gets_its_share(three):
     count = fill(three)
     at_rest(three)
@@ -41,9 +45,13 @@ def test_a_drained_server_is_emptied_and_let_go(three):
     result = admin.cli("node", "remove", "4")
     assert result.returncode == 1 and "slots" in result.stderr, result
     assert admin.cli("node", "drain", "4").returncode == 0
-    assert "Draining   server 4: drive" in admin.cli("status").stdout
-    until(lambda: "server 4 is empty: godwit node rm 4" in
-          admin.cli("status").stdout, lambda: admin.cli("status").stdout)
+    assert "Draining   server 4" in admin.cli("status").stdout
+    await_status(admin, "server 4 is empty: godwit node rm 4")
+    # So few objects may have moved before `status` looks. A drive that is away stays in doubt.
+    fourth.stop()
+    await_status(admin, "Draining   server 4: drive")
+    fourth.start()
+    await_status(admin, "server 4 is empty: godwit node rm 4")
     removed = admin.cli("node", "remove", "4")
     assert removed.returncode == 0, removed
     whole(three, count)
@@ -71,8 +79,7 @@ def test_a_refused_removal_has_changed_nothing():
         c.spread()
         count = fill(c, 5)
         assert first.cli("node", "drain", "1").returncode == 0
-        until(lambda: "server 1 is empty" in first.cli("status").stdout,
-              lambda: first.cli("status").stdout)
+        await_status(first, "server 1 is empty")
         refused = first.cli("node", "remove", "1")
         assert refused.returncode == 1 and "catalogue" in refused.stderr
         assert len(drives_of(c, 1)) == 2
