@@ -12,6 +12,7 @@ from __future__ import annotations
 import argparse
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import tempfile
@@ -22,6 +23,7 @@ sys.path.insert(0, str(HERE.parent))
 
 import may_fail  # noqa: E402
 from rig import ROOT  # noqa: E402
+from rig.cluster.upgrading import PRESENT_FORMAT  # noqa: E402
 from rig.releases.release import RELEASES  # noqa: E402
 from rig.server import GODWIT  # noqa: E402
 
@@ -37,6 +39,14 @@ def check_out(tree: pathlib.Path) -> None:
     (tree / "build").mkdir()
     for name in FETCHED:
         (tree / name).symlink_to(ROOT / name)
+
+
+def set_present_format(tree: pathlib.Path) -> None:
+    """The release's upgrade tests have the format of the program under test as a constant."""
+    rig = tree / "tests/rig/cluster/upgrading.py"
+    text, count = re.subn(r"(?m)^PRESENT_FORMAT = \d+", f"PRESENT_FORMAT = {PRESENT_FORMAT}", rig.read_text())
+    assert count == 1, f"{rig} does not define PRESENT_FORMAT"
+    rig.write_text(text)
 
 
 def select(tree: pathlib.Path, beginnings: list[str]) -> list[str]:
@@ -68,6 +78,7 @@ def main() -> int:
         if options.list:
             print(*select(tree, options.paths), sep="\n")
             return 0
+        set_present_format(tree)
         jobs = ["--jobs", options.jobs] if options.jobs else []
         return subprocess.call(
             [sys.executable, "tests/run.py", *jobs, *select(tree, options.paths),
