@@ -54,5 +54,7 @@ def test_functions_guard_their_stack_and_their_entry(program):
 def test_the_c_library_checks_the_sizes_of_buffers(program):
     if "INTERP" not in output("readelf", "-Wl", program):
         pytest.skip("musl, the static agent's C library, has no such checks")
+    if "__gcov_dump" in output("readelf", "-W", "--syms", program):
+        pytest.skip("make coverage does not optimize, and the C library checks only optimized code")
     called = set(re.findall(r" UND (\w+)", output("readelf", "-W", "--dyn-syms", program)))
     assert {"__snprintf_chk", "__vsnprintf_chk"} <= called
