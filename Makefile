@@ -418,22 +418,27 @@ sanitize-built: all $(SENDERS) $(B)/tests/godwit-next
 	$(Q)GODWIT_KILLS=60 $(RUN_TESTS) $(CHOSEN_PYTHON)
 
 COVERED_UNITS = $(CHOSEN_UNITS:%=$(B)/%)
-.PHONY: coverage coverage-built coverage-report test-released
+.PHONY: coverage coverage-built coverage-report coverage-counts test-released
 coverage: deps deps-readers ## which lines and branches TESTS (all) reach: build-coverage/report/
 	$(Q)packaging/deps.sh coverage
 	$(Q)$(MAKE) --no-print-directory $(JOBS) CC=gcc SAN= B=build-coverage COVERED=1 \
 	    CFLAGS="-O0 -pipe --coverage" LDFLAGS=--coverage coverage-built
-# The report is written even if a test fails.
+# The report is written even if a test fails. The release check takes the counts instead.
+COVERAGE_OUTPUT ?= report
 coverage-built: all $(SENDERS) $(B)/tests/godwit-next $(COVERED_UNITS)
 	$(if $(COVERED_UNITS)$(CHOSEN_PYTHON),,$(error TESTS=$(TESTS): no test's path begins so))
 	$(Q)find $(B) -name '*.gcda' -delete
 	$(Q)KEEP_COUNTS=1 $(RUN_TESTS) $(COVERED_UNITS) $(CHOSEN_PYTHON); status=$$?; \
-	    $(MAKE) --no-print-directory coverage-report && exit $$status
+	    $(MAKE) --no-print-directory coverage-$(COVERAGE_OUTPUT) && exit $$status
+# A thread that is running when its process is killed can leave a negative count, which gcovr cannot parse.
 coverage-report:
 	@mkdir -p build-coverage/report
 	$(Q)gcovr --root . --exclude-branches-by-pattern '\s*CHECK.*' --print-summary \
 	    --txt build-coverage/report/lines.txt --html-details build-coverage/report/index.html \
-	    --json build-coverage/report/counts.json $(FOLDERS:%=build-coverage/%)
+	    $(FOLDERS:%=build-coverage/%) --gcov-ignore-parse-errors
+coverage-counts:
+	$(Q)cd build-coverage && gcov --branch-probabilities --json-format --stdout \
+	    $$(find $(FOLDERS) -name '*.gcno') > counts.new && mv counts.new counts.jsonl
 
 test-released: deps deps-readers ## the last release's own end-to-end TESTS (all), against these programs
 	$(Q)$(MAKE) --no-print-directory $(JOBS) all $(SENDERS) $(B)/tests/godwit-next

@@ -10,7 +10,9 @@ import json
 import pathlib
 import zlib
 
-COUNTS = pathlib.Path("build-coverage/report/counts.json")  # `make coverage` writes it.
+# `make coverage-counts` writes gcov's own JSON here, a line for each object file. That of gcovr cannot be added up,
+# because which lines it lists depends on which were reached.
+COUNTS = pathlib.Path("build-coverage/counts.jsonl")
 PAGE = pathlib.Path("bench/results/coverage.md")
 KINDS = ("lines", "branches")
 Sum = dict[str, dict[str, str]]
@@ -21,19 +23,28 @@ def decode(text: str) -> tuple[int, int]:
     return int(count), int(mask, 16)
 
 
+def reached_in(lines: list[dict], source: bytes) -> dict[str, list[bool]]:
+    """A thread that was running when its process was killed can leave a negative count, which proves nothing."""
+    assertions = {number for number, text in enumerate(source.splitlines(), 1) if text.lstrip().startswith(b"CHECK")}
+    branches = [branch for line in lines if line["line_number"] not in assertions for branch in line["branches"]]
+    return {kind: [item["count"] > 0 for item in items] for kind, items in zip(KINDS, (lines, branches))}
+
+
 def add(total: Sum) -> None:
     """What was counted for another text of a file is dropped, so a mend can only lower the figures."""
-    for file in json.loads(COUNTS.read_text())["files"]:
-        lines = [line for line in file["lines"] if not (line.get("gcovr/noncode") or line.get("gcovr/excluded"))]
-        branches = [branch for line in lines for branch in line["branches"]]
-        shape = [(line["line_number"], len(line["branches"])) for line in lines]
-        checksum = f"{zlib.crc32(pathlib.Path(file['file']).read_bytes() + str(shape).encode()):x}"
-        if total.get(file["file"], {}).get("checksum") != checksum:
-            total[file["file"]] = {"checksum": checksum, **dict.fromkeys(KINDS, "0:0")}
-        entry = total[file["file"]]
-        for kind, items in zip(KINDS, (lines, branches)):
-            mask = sum(1 << place for place, item in enumerate(items) if item["count"])
-            entry[kind] = f"{len(items)}:{mask | decode(entry[kind])[1]:x}"
+    for file in (file for unit in COUNTS.read_text().splitlines() for file in json.loads(unit)["files"]):
+        path = pathlib.Path(file["file"])
+        if path.suffix != ".c" or not path.exists():
+            continue
+        source = path.read_bytes()
+        shape = [(line["line_number"], len(line["branches"])) for line in file["lines"]]
+        checksum = f"{zlib.crc32(source + str(shape).encode()):x}"
+        if total.get(str(path), {}).get("checksum") != checksum:
+            total[str(path)] = {"checksum": checksum, **dict.fromkeys(KINDS, "0:0")}
+        entry = total[str(path)]
+        for kind, reached in reached_in(file["lines"], source).items():
+            mask = sum(bit << place for place, bit in enumerate(reached))
+            entry[kind] = f"{len(reached)}:{mask | decode(entry[kind])[1]:x}"
 
 
 def row(name: str, entries: list[dict[str, str]]) -> str:
@@ -54,6 +65,6 @@ def write_page(total: Sum, commit: str, day: str) -> None:
         "# What the tests reach\n\n"
         f"Command: `make release-check STAGES=coverage`, {day}, commit {commit[:8]}\n\n"
         "gcov counts the unit tests and the Python tests of `make test-all`, in a build without optimization.\n"
-        "The branches of assertions are left out.\n\n"
+        "Functions in headers and the branches of assertions are left out.\n\n"
         "| folder | lines | reached | branches | taken |\n|---|---|---|---|---|\n"
         + "".join(row(*folder) for folder in folders.items()) + row("all", sum(folders.values(), [])))

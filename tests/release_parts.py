@@ -62,5 +62,5 @@ PARTS = [
     Part("soak", "soak SOAK_MINUTES=60"),
     Part("bench-compare", "bench-compare"),
     # No other stage can count as well: sanitizers add branches, and the others must test the real build.
-    *divided(5, "coverage", "coverage", pattern=f"{PYTHON}|{UNIT}"),
+    *divided(5, "coverage", "coverage COVERAGE_OUTPUT=counts", pattern=f"{PYTHON}|{UNIT}"),
 ]

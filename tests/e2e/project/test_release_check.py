@@ -134,12 +134,28 @@ def test_coverage_is_the_union_of_the_parts(check, monkeypatch, tmp_path):
     commit("mkdir base && touch base/a.c")
     assert check()[0] == 1, "tests without counts are of no use"
     assert check("coverage-1-of-2", DO=counting(1, 1, 0, 0))[0] == 1 and not release_coverage.PAGE.exists()
-    assert check(DO=counting(0, 5, 5, 0))[0] == 0
+    assert check(DO=counting(0, 5, 5, -1))[0] == 0
     assert "| base | 4 | 75.0% | 8 | 37.5% |" in release_coverage.PAGE.read_text()
     assert check() == (0, [])
     commit("echo other > base/a.c")
     check("--again", "coverage-1-of-2", DO=counting(0, 0, 0, 1))
     assert "| all | 4 | 25.0% |" in release_coverage.PAGE.read_text()
+
+
+def test_the_counts_of_real_runs_add_up(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "build-coverage/base").mkdir(parents=True)
+    (tmp_path / "a.c").write_text("#define CHECK(x) if (!(x)) return 1\nvoid f(void)\n{\n}\nvoid g(void)\n{\n}\n"
+                                  "int main(int n, char **v) {\n CHECK(v);\n if (n > 1)\n f();\n else\n g(); }\n")
+    subprocess.run(["gcc", "--coverage", "-o", "build-coverage/base/a", "a.c"], check=True)
+    total = {}
+    for arguments, row in ([], "| all | 9 | 66.7% | 2 | 50.0% |\n"), (["f"], "| all | 9 | 100.0% | 2 | 100.0% |\n"):
+        subprocess.run(["build-coverage/base/a", *arguments], check=True)
+        subprocess.run(["make", "-f", ROOT / "Makefile", "coverage-counts", "FOLDERS=base"], check=True,
+                       env={"PATH": os.environ["PATH"]})
+        os.remove("build-coverage/base/a.gcda")
+        release_coverage.add(total)
+        assert release_coverage.row("all", list(total.values())) == row
 
 
 def test_fresh_parts_share_their_commands_and_fail_by_a_skip(check, monkeypatch, tmp_path):
