@@ -15,4 +15,6 @@ def kill(process: subprocess.Popen[bytes]) -> None:
         process.send_signal(signal.SIGPWR)  # for tests/covered.c
         with contextlib.suppress(subprocess.TimeoutExpired):
             process.wait(WRITING_SECONDS)
+        if process.returncode == -signal.SIGPWR:  # A program without counts, such as a release, has no handler.
+            process.returncode = -signal.SIGKILL
     process.kill()
