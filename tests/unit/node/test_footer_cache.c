@@ -305,16 +305,31 @@ static void damage_to_the_cache_costs_one_slower_start(void **state)
     assert_int_equal(stale_lines, 0);
 }
 
-/* Empties segment 1, and gives its number to the keys from 100 on. */
-static void reuse_a_segment(const struct drive_ops *ops)
+/* Behind the cache, a new segment with the keys from 100 on replaces segment 1.
+ * Its file is moved there, because the number that it would get after a
+ * compaction depends on the order of the threads. */
+static void reuse_a_segment(void)
 {
-    open_store(ops);
-    delete_some(SHARDS);
-    shard_store_compact_now(store);
-    shard_store_close(store);
-    open_store(ops);
+    struct volume *v;
+
+    open_store(&blind);
     put_some(100);
     shard_store_close(store);
+    v = open_volume(&blind, 0);
+    for (uint32_t i = 2; i < v->segment_count; i++) {
+        const struct segment *g = v->segments[i];
+        uint64_t len;
+        void *bytes;
+
+        if (g == NULL || g->header.sequence + 1 != v->next_sequence) {
+            continue;
+        }
+        bytes = fake_disk_bytes(disk, g->name, &len);
+        assert_int_equal(real->unlink(real->data, "fake", g->name, NULL), 0);
+        write_whole("00000001.seg", bytes, len);
+        free(bytes);
+    }
+    volume_free(v);
 }
 
 static void an_earlier_release_voids_the_cache(void **state)
@@ -323,7 +338,7 @@ static void an_earlier_release_voids_the_cache(void **state)
     new_disk(1);
     fill(&watched, 8);
     assert_int_equal(real->unlink(real->data, "fake", "drive.test", NULL), 0);
-    reuse_a_segment(&blind);
+    reuse_a_segment();
     assert_cache_changes_nothing();
     assert_int_equal(stale_lines, 0);
 }
@@ -335,7 +350,7 @@ static void a_segment_that_changed_behind_the_cache_is_kept(void **state)
     for (unsigned how = 0; how < 4; how++) {
         new_disk(1);
         fill(&watched, how == 0 ? 2 : 8);
-        reuse_a_segment(&blind);
+        reuse_a_segment();
         open_store(&watched);
         assert_int_equal(stale_lines, how == 0);
         if (how == 1) {
@@ -365,7 +380,7 @@ static void a_start_with_time_to_spare_compares_every_segment(void **state)
     (void)state;
     new_disk(1);
     fill(&watched, 8);
-    reuse_a_segment(&blind);
+    reuse_a_segment();
     assert_int_equal(recovery_open(&o, &v, &made, NULL), 0);
     assert_int_equal(stale_lines, 1);
     volume_free(v);
@@ -380,7 +395,7 @@ static void new_segments_follow_those_that_the_cache_hides(void **state)
     (void)state;
     new_disk(1);
     fill(&watched, 8);
-    reuse_a_segment(&blind);
+    reuse_a_segment();
     v = open_volume(&blind, 0);
     next = v->next_sequence;
     volume_free(v);
