@@ -8,7 +8,9 @@
 #include "base/check.h"
 #include "meta/raft/raft_message.h"
 
-#define NEWER_FIELDS 24 /* bytes at a note's end that release 0.3.0 omits */
+/* The two groups of fields at a note's end, which older members omit. */
+#define NEED_BYTES 24
+#define HEALTH_BYTES 10
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -21,7 +23,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size > 0 && raft_note_decode(data, size, &note, &terms, NULL) == 0) {
         raft_note_encode(&note, &once);
-        CHECK(once.len <= size || once.len == size + NEWER_FIELDS);
+        CHECK(once.len <= size || once.len == size + HEALTH_BYTES ||
+              once.len == size + NEED_BYTES + HEALTH_BYTES);
+        if (note.health.is_unheard) { /* Any byte but 0 means so. */
+            size_t flag = once.len - HEALTH_BYTES + 1;
+            CHECK(flag < size && data[flag] != 0 && once.data[flag] == 1);
+            once.data[flag] = data[flag];
+        }
         CHECK(memcmp(once.data, data, once.len < size ? once.len : size) == 0);
         for (size_t i = size; i < once.len; i++) {
             CHECK(once.data[i] == 0);
