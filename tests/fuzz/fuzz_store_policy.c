@@ -6,9 +6,25 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
 #include "policy/store_policy.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static bool needs_no_rules(const uint8_t *document, size_t len)
+{
+    struct json_tree *tree;
+    const struct json_node *root;
+    bool found;
+
+    CHECK(json_tree_read(document, len, &tree, NULL) == 0);
+    root = json_tree_root(tree);
+    found = json_tree_member(root, "subject") != NULL ||
+            json_tree_member(root, "redact") != NULL ||
+            json_tree_member(root, "residency") != NULL;
+    json_tree_free(tree);
+    return found;
+}
 
 /* The attrs of an object are what stands behind the first NUL. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -29,7 +45,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(p == NULL && err.text[0] != '\0');
         return 0;
     }
-    CHECK(p->count >= 1 && (p->realm != 0) == (p->data.count > 0));
+    CHECK(p->count > 0 || needs_no_rules(data, len));
+    CHECK((p->realm != 0) == (p->data.count > 0));
     CHECK(store_policy_weakens(p, p) == NULL);
     store_policy_judge(p, &v, 2000, &verdict);
     CHECK(verdict.kept != STORE_KEPT_RETENTION || verdict.until_ms > 2000);
