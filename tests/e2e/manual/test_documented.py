@@ -547,6 +547,10 @@ def test_buckets(machines, serve):
         m.run("BUCKETS.md", f"godwit bucket {start}")
     assert m.sh("echo open | godwit cp --quiet - s3://photos/a && "
                 "curl -sf http://127.0.0.1:9000/photos/a") == "open\n"
+    m.sh("godwit rm s3://photos/a")
+    marker = re.search(r"DELETED +\* (\w+)", m.run("BUCKETS.md", "godwit ls --versions"))[1]
+    m.sh(m.text("BUCKETS.md", "godwit rm --version-id", {"ID": marker}))
+    assert m.sh("godwit cat s3://photos/a") == "open\n"
     m.run("LIFECYCLE.md", "aws --endpoint-url")
     assert 'rule-id="logs"' in m.sh("echo a | godwit cp --quiet - s3://photos/logs/a && "
                                     "curl -sfI http://127.0.0.1:9000/photos/logs/a")
