@@ -548,8 +548,9 @@ static const struct cli_verb user_verbs[] = {
      "--account, the user gets its own account as a colleague: its policy can "
      "grant access to every bucket. For a tenant, use `godwit account add`."},
     {"show NAME",
-     "Describe a user, with its canonical id and its policy. Policies and ACLs "
-     "refer to the user by that id."},
+     "Describe a user, with its canonical id and its policy. In policies and "
+     "ACLs, that id stands for the user's whole account. To name one user of "
+     "an account in a policy, use its ARN."},
     {"policy NAME",
      "Change a user's policies. --policy replaces its own policy. Attached "
      "policies stay in force until you name them in --detach."},
