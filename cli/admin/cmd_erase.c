@@ -181,8 +181,10 @@ static void print_clean(const struct json_node *e)
     answer_print_if(e, "shared?", ", but the " KEPT_FOR_COPIES);
     printf(answer_bool(e, "in_backups")
                ? "; earlier backups still reveal the erased data until you run "
-                 "`godwit kms root rotate`"
-               : "; earlier backups can no longer be decrypted");
+                 "`godwit kms root rotate` and destroy your copies of the old "
+                 "root key"
+               : "; earlier backups can no longer be decrypted, except with a "
+                 "copy of an old root key");
 }
 
 /* "running", "blocked: 2 held", "done, not clean on server 3" */
@@ -650,8 +652,8 @@ const struct cli_command cli_erase = {
     "the traces from its catalogue, and all deleted data from its drives. In a "
     "large store, that begins within the servers' --erase-interval. Then "
     "`godwit receipt get ID` returns a signed receipt.\n\n"
-    "Earlier backups of the catalogue still contain the encryption keys, and "
-    "copies made by clients still contain the data.",
+    "Earlier backups of the catalogue still contain the encryption keys and "
+    "the smallest objects, and copies made by clients still contain the data.",
     table,
     CLI_ACT(act, struct options, 1, 2),
     CLI_OTHER_NAMES("version", "version-id"),

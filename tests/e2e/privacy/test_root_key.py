@@ -194,7 +194,7 @@ def test_backups_end_with_the_root_key_of_their_day(store, tmp):
             env=environment())
 
     s.cli("kms", "root", "rotate")
-    assert b"earlier backups can no longer" in state()
+    assert b"earlier backups can no longer be decrypted, except with a copy of an old root key" in state()
     s.stop()
     done = restore()
     assert done.returncode != 0 and "is encrypted with the root key" in done.stderr
