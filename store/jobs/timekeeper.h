@@ -14,12 +14,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "crypto/requests/sigv4.h"
+
 struct json_writer;
 struct store;
 
 /* Clocks may differ by this much without a warning. S3 allows the same clock
  * skew for signed requests. */
-#define TIMEKEEPER_APART_MS ((uint64_t)900000)
+#define TIMEKEEPER_APART_MS SIGV4_SKEW_MAX_MS
 
 enum time_trouble {
     TIME_GOOD,
