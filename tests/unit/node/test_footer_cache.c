@@ -311,6 +311,7 @@ static void damage_to_the_cache_costs_one_slower_start(void **state)
 static void reuse_a_segment(void)
 {
     struct volume *v;
+    int moved = 0;
 
     open_store(&blind);
     put_some(100);
@@ -328,8 +329,10 @@ static void reuse_a_segment(void)
         assert_int_equal(real->unlink(real->data, "fake", g->name, NULL), 0);
         write_whole("00000001.seg", bytes, len);
         free(bytes);
+        moved++;
     }
     volume_free(v);
+    assert_int_equal(moved, 1);
 }
 
 static void an_earlier_release_voids_the_cache(void **state)
