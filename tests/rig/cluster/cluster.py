@@ -148,7 +148,7 @@ class Member:
     def stop(self):
         """SIGTERM; the server must end well."""
         status = self.process.term(60)
-        if release.aborted_at_stop(self.program, status, self.log(2)):  # An empty line follows the message.
+        if release.aborted_at_stop(self.program, status, self.log()):  # Other threads may log after the abort.
             self.host.processes.remove(self.process)
             return
         assert status == 0, f"{self} ended with {status}:\n{self.log()}"
