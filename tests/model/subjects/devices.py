@@ -154,8 +154,9 @@ def film(w, count, size, folder):
 def reuse_clip_name(w):
     """The recorder's counter or clock has gone back. The newer clip replaces the other, and the agent says so."""
     device = w.devices
-    need(not w.troubles and not may_be_full(w) and not waiting_files())
+    need(not w.troubles and not may_be_full(w))
     old = need([item for item in device.arrived("file") if item.recorded_under is device.process])[-1]
+    need(wait_for(lambda: not waiting_files()))  # A file that was set aside for deletion can outlast a flush.
     before, content = device.status().get("replaced_files", 0), w.ledger.content(1000)
     w.shell.write("card/recording", content)
     w.shell.must(f"mv card/recording card/camera/{old.name}")
