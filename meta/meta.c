@@ -12,6 +12,8 @@
 #include "base/monitor/metrics.h"
 #include "base/threads/latch.h"
 #include "meta/apply/apply_step.h"
+#include "meta/command/command_access.h"
+#include "meta/command/command_decode.h"
 #include "meta/damage/meta_damage.h"
 #include "meta/damage/meta_repair.h"
 #include "meta/db/db_damage.h"
@@ -587,14 +589,18 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
                       struct meta_proposal *p, struct err *err)
 {
     struct buf stamped = {0};
-    int rc;
+    bool is_stamped = meta_format(m) >= AUDIT_STAMP_FORMAT &&
+                      audit_stamp_add(command, clock_real_ms(), &stamped);
+    int rc = propose_and_wait(m, is_stamped ? &stamped : command, p, err);
 
-    if (meta_format(m) < AUDIT_STAMP_FORMAT ||
-        !audit_stamp_add(command, clock_real_ms(), &stamped)) {
-        return propose_and_wait(m, command, p, err);
-    }
-    rc = propose_and_wait(m, &stamped, p, err);
     buf_wipe(&stamped);
+    /* Requests are authorized by the local copy without a barrier, and the
+     * leader answers before that copy has the change. The change is committed,
+     * so it has succeeded even if this wait fails. */
+    if (rc == 0 && m->partition == 0 &&
+        command_access_changes(command_peek(command->data, command->len))) {
+        (void)meta_barrier(meta_partition(m, 0), NULL);
+    }
     return rc;
 }
 
