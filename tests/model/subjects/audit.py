@@ -11,10 +11,11 @@ from model.ledger import BUCKET
 from model.machines import succeeded
 from model.rules import Fault, Rule, at_end, begin, need, observe, restored, soon, step
 
-# The operation that is logged for each command that changes something whenever it succeeds.
+# The operation that is logged for each command that changes something whenever it succeeds. The first match counts.
 OPERATIONS = {
     "audit level ": "AUDIT_SETTINGS", "(mb|bucket add) ": "BUCKET_CREATE", "(rb|bucket rm) ": "BUCKET_DELETE",
     "user add ": "USER_PUT", "user rm ": "USER_REMOVE", "key add ": "KEY_(PUT|SET)", "key rm ": "KEY_REMOVE",
+    r"group (add|rm) \S+ [^-]": "GROUP_MEMBER",
     "group add ": "GROUP_PUT", "group rm ": "GROUP_REMOVE", "limit set ": "LIMIT_SET", "policy apply ": "BUCKET_CONFIG",
     "erase '?s3:": "ERASE_BEGIN", "erase cancel ": "ERASE_CANCEL", "kms (add|rotate) ": "MASTER_KEY_PUT",
     "kms (disable|enable) ": "MASTER_KEY_STATE", "kms root rotate": "ROOT_KEY", "remote add ": "REMOTE_PUT",
