@@ -18,7 +18,7 @@ B ?= build$(VARIANT)
 
 FOLDERS := base policy crypto fleet net erasure node object meta cluster client events store gateway cli edge-agent
 # Numbers and dots only: agents compare it (fleet/release.h), and packages carry it.
-VERSION := 0.6.0
+VERSION := 0.7.0
 
 CFLAGS ?= -O2 -g
 # `make lint` makes errors of warnings. Nobody's build fails by those of a newer
