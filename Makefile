@@ -265,7 +265,10 @@ RUN_TESTS = $(call run_tests,$(B))
 E2E_TESTS := $(sort $(wildcard tests/e2e/test_*.py tests/e2e/*/test_*.py))
 CLUSTER_TESTS := $(sort $(wildcard tests/cluster/test_*.py))
 PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS) tests/model/test_model.py
-.PHONY: unit unit-built portable e2e cluster sim
+# Variants of the server, which Python tests start.
+TEST_SERVERS := $(B)/tests/godwit-next $(B)/tests/godwit-advancing
+.PHONY: unit unit-built test-servers portable e2e cluster sim
+test-servers: $(TEST_SERVERS)
 .PHONY: test test-all test-rest units tools quick-built rest-built all-built
 unit: unit-built ## unit tests only
 	$(Q)$(RUN_TESTS) $(UNIT_BIN)
@@ -275,10 +278,10 @@ unit-built: $(UNIT_BIN)
 portable: ## build, and run unit tests, on Debian 12 and 13 and for arm64 (root or sudo)
 	$(Q)$(SUDO) tests/portable.sh
 
-e2e: all $(SENDERS) ## end-to-end tests only
+e2e: all $(SENDERS) $(TEST_SERVERS) ## end-to-end tests only
 	$(Q)$(RUN_TESTS) $(E2E_TESTS)
 
-cluster: all $(B)/tests/godwit-next ## tests of many servers, and of histories, only
+cluster: all $(TEST_SERVERS) ## tests of many servers, and of histories, only
 	$(Q)$(RUN_TESTS) $(CLUSTER_TESTS)
 
 .PHONY: model
@@ -318,6 +321,11 @@ $(B)/tests/format-next.o: meta/format.c Makefile
 	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=13 \
 	    $(ALL_CFLAGS) -c -o $@ $<
 $(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(INSTRUMENTS) $(call link_archives,cli)
+	@echo "  LD    $@"
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
+
+# The server whose jobs' clock a test can advance (tests/rig/jobs.py).
+$(B)/tests/godwit-advancing: $(B)/cli/main.o $(B)/tests/rig/job_clock.o $(INSTRUMENTS) $(call link_archives,cli)
 	@echo "  LD    $@"
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(call link_libs,cli)
 
@@ -361,8 +369,8 @@ SAN_CFLAGS := CFLAGS="-Og -g1" WERROR=
 UNIT_TESTS = $(UNIT_BIN:$(B)/%=$(TEST_B)/%)
 units:
 	$(Q)$(MAKE) --no-print-directory SAN=$(TEST_SAN) B=$(TEST_B) $(if $(TEST_SAN),$(SAN_CFLAGS)) \
-	    all unit-built
-tools: all $(SENDERS) $(B)/sim $(B)/tests/godwit-next
+	    all test-servers unit-built
+tools: all $(SENDERS) $(B)/sim $(TEST_SERVERS)
 
 quick-built: units
 	$(Q)$(call run_tests,$(TEST_B)) $(UNIT_TESTS) $(QUICK_TESTS)
@@ -414,7 +422,7 @@ sanitize-address: deps deps-readers ## the Python TESTS (all) under ASan and UBS
 sanitize-thread: deps deps-readers ## the Python TESTS (all) under TSan
 	$(Q)$(MAKE) --no-print-directory $(JOBS) SAN=thread CC=clang CFLAGS="-O1 -g1" sanitize-built
 # With its usual 200 kills, the test of crashes would run so long that it counts as hung.
-sanitize-built: all $(SENDERS) $(B)/tests/godwit-next
+sanitize-built: all $(SENDERS) $(TEST_SERVERS)
 	$(Q)GODWIT_KILLS=60 $(RUN_TESTS) $(CHOSEN_PYTHON)
 
 COVERED_UNITS = $(CHOSEN_UNITS:%=$(B)/%)
@@ -425,7 +433,7 @@ coverage: deps deps-readers ## which lines and branches TESTS (all) reach: build
 	    CFLAGS="-O0 -pipe --coverage" LDFLAGS=--coverage coverage-built
 # The report is written even if a test fails. The release check takes the counts instead.
 COVERAGE_OUTPUT ?= report
-coverage-built: all $(SENDERS) $(B)/tests/godwit-next $(COVERED_UNITS)
+coverage-built: all $(SENDERS) $(TEST_SERVERS) $(COVERED_UNITS)
 	$(if $(COVERED_UNITS)$(CHOSEN_PYTHON),,$(error TESTS=$(TESTS): no test's path begins so))
 	$(Q)find $(B) -name '*.gcda' -delete
 	$(Q)KEEP_COUNTS=1 $(RUN_TESTS) $(COVERED_UNITS) $(CHOSEN_PYTHON); status=$$?; \
@@ -441,7 +449,7 @@ coverage-counts:
 	    $$(find $(FOLDERS) -name '*.gcno') > counts.new && mv counts.new counts.jsonl
 
 test-released: deps deps-readers ## the last release's own end-to-end TESTS (all), against these programs
-	$(Q)$(MAKE) --no-print-directory $(JOBS) all $(SENDERS) $(B)/tests/godwit-next
+	$(Q)$(MAKE) --no-print-directory $(JOBS) all $(SENDERS) $(TEST_SERVERS)
 	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) tests/released/run_released.py $(TESTS)
 
 # Fuzzers: tests/fuzz/fuzz_<name>.c with libFuzzer, FUZZ_SECONDS each.

@@ -26,6 +26,7 @@ enum topic_id {
     TOPIC_SURVIVAL,
     TOPIC_RECORD,
     TOPIC_PINS,
+    TOPIC_JOB,
     TOPICS
 };
 

@@ -360,6 +360,29 @@ paths:
         - {name: paused, in: query, required: true, schema: {type: boolean}}
       responses:
         "200": {$ref: "#/components/responses/Done"}
+  /-/jobs/run:
+    post:
+      operationId: AdminJobRun
+      tags: [cluster]
+      summary: Start a round of a background job, here and at the leader
+      description: The answer is 412 if the job is paused, and 503 if the leader does not answer.
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}, description: "As jobs of /-/status has it"}
+        - {name: wait, in: query, schema: {type: boolean}, description: "Answer when the round has ended, or after ten seconds"}
+        - {name: request, in: query, schema: {type: integer}, description: "From an earlier answer, to ask about that round instead of starting another"}
+      responses:
+        "200":
+          description: Whether a round that began after the request has ended
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, request, done]
+                properties:
+                  name: {type: string}
+                  request: {type: integer}
+                  done: {type: boolean}
+                  warning: {type: string, description: "Why deletion is paused, if it is"}
   /-/clock:
     get:
       operationId: AdminClock

@@ -22,6 +22,7 @@
 #include "store/health/measured.h"
 #include "store/health/survival_facts.h"
 #include "store/identity/credentials.h"
+#include "store/jobs/job_request.h"
 #include "store/keys/root_source.h"
 #include "store/logs/traffic.h"
 #include "store/open/folders.h"
@@ -94,6 +95,7 @@ static int open_http(struct gateway *g, struct err *err)
     topic_serve(g->store->cluster, &survival_facts_topic, g->store);
     topic_serve(g->store->cluster, &measured_topic, g->store);
     topic_serve(g->store->cluster, &pin_poll_topic, g->store);
+    topic_serve(g->store->cluster, &job_request_topic, g->store);
     admin_trace_open(g);
     rc = http_open(g, &g->http, err);
     if (rc != 0) {

@@ -7,6 +7,18 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/table.h"
 
+struct options {
+    struct cli_options common;
+    bool wait;
+};
+
+static const struct config_row table[] = {
+    CLI_ROW(struct options, "wait", BOOL, wait, NULL, 0, 0, NULL,
+            "run: return when the round has ended."),
+    CLI_ADMIN_ROWS(struct options),
+    CLI_ROWS_END,
+};
+
 static void print_jobs(const struct json_node *status)
 {
     static const struct column columns[] = {{"JOB", -11, "{name}"},
@@ -43,10 +55,41 @@ static int list(const struct cli_options *o, struct err *err)
     return rc;
 }
 
+static void print_run(const struct json_node *root)
+{
+    answer_print(root, answer_bool(root, "done")
+                           ? "{name} has finished a round\n"
+                           : "{name} is starting a round\n");
+}
+
+static int run(const struct options *o, const char *name, struct err *err)
+{
+    const char *wait = o->wait ? "true" : NULL;
+    struct answer a = {0};
+    int rc = cli_ask(&o->common, "POST", "/-/jobs/run",
+                     STRINGS("name", name, "wait", wait), &a, err);
+
+    /* The server waits for some seconds before each answer. */
+    while (rc == 0 && o->wait && !answer_bool(a.root, "done")) {
+        char id[24];
+        snprintf(id, sizeof id, "%llu", answer_u64(a.root, "request"));
+        rc = cli_ask(&o->common, "POST", "/-/jobs/run",
+                     STRINGS("name", name, "wait", wait, "request", id), &a,
+                     err);
+    }
+    if (rc == 0) {
+        answer_warn(&a);
+    }
+    return answer_end(&o->common, &a, print_run, rc);
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     const struct cli_options *o = options;
 
+    if (rest == 2 && strcmp(argv[1], "run") == 0) {
+        return run(options, argv[2], err);
+    }
     if (rest == 1 && strcmp(argv[1], "ls") == 0) {
         return list(o, err);
     }
@@ -57,7 +100,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
                                 argv[1][0] == 'p' ? "true" : "false"),
                         NULL, err);
     }
-    return err_set(err, ERR_BAD_INPUT, "expected ls, pause JOB or resume JOB");
+    return err_set(err, ERR_BAD_INPUT,
+                   "expected ls, pause JOB or resume JOB, or run JOB");
 }
 
 static const struct cli_verb verbs[] = {
@@ -70,15 +114,19 @@ static const struct cli_verb verbs[] = {
      "not done: for example, expired objects stay, or lost shards go "
      "unnoticed."},
     {"resume JOB", "Continue a paused job."},
+    {"run JOB",
+     "Start a round of a job now, instead of at its next interval. In a "
+     "cluster, the leader runs it too. "
+     "Delays, pauses, hours and the store's time hold as in any other round."},
     {NULL, NULL},
 };
 
 const struct cli_command cli_job = {
     "job",
     NULL,
-    "show, pause and resume background jobs",
+    "show, run, pause and resume background jobs",
     "These subcommands act on the background jobs of one server.",
-    cli_admin_table,
-    CLI_ACT(act, struct cli_options, 1, 2),
+    table,
+    CLI_ACT(act, struct options, 1, 2),
     .verbs = verbs,
 };

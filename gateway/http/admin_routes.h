@@ -57,6 +57,7 @@ enum route_flag {
     X(POST, "/-/rebalance", AdminRebalance, admin_rebalance,                   \
       ROUTE_CLUSTER | ROUTE_EARLY)                                             \
     X(POST, "/-/jobs", AdminJob, admin_job, 0)                                 \
+    X(POST, "/-/jobs/run", AdminJobRun, admin_job_run, 0)                      \
     X(POST, "/-/drives", AdminDrive, admin_drive, ROUTE_EARLY)                 \
     X(GET, "/-/clock", AdminClock, admin_clock, 0)                             \
     X(POST, "/-/clock", AdminClockSetBack, admin_clock_set_back, 0)            \

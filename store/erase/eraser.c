@@ -137,8 +137,8 @@ static void see_requests(struct eraser *e, bool again)
 static uint64_t eraser_round(void *state)
 {
     struct eraser *e = state;
-    uint64_t now = clock_mono_ms();
-    bool again = now >= e->again_ms;
+    uint64_t now = job_clock_ms();
+    bool again = job_is_due(e->job, e->again_ms);
 
     e->blocked_us = 0;
     see_requests(e, again);

@@ -584,7 +584,7 @@ static struct lane *lane_of(struct event_sender *s, struct meta *part,
 static uint64_t start_lane(struct event_sender *s, struct lane *l,
                            const struct meta_event_target *t)
 {
-    uint64_t now = clock_mono_ms();
+    uint64_t now = job_clock_ms();
 
     if (!serves(l, t)) {
         clear_lane(l); /* the target is new, or was changed */

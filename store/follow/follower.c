@@ -306,14 +306,14 @@ int follower_try(struct store *store, const char *remote, const char *path,
 
 static bool is_due(const struct turn *t)
 {
-    return clock_mono_ms() >= t->at_ms;
+    return job_clock_ms() >= t->at_ms;
 }
 
 static void note(struct turn *t, int rc, uint64_t most_ms)
 {
-    t->at_ms =
-        rc == 0 ? 0
-                : clock_mono_ms() + rng_pause_ms(t->fails, AGAIN_MS, most_ms);
+    t->at_ms = rc == 0
+                   ? 0
+                   : job_clock_ms() + rng_pause_ms(t->fails, AGAIN_MS, most_ms);
     t->fails = rc == 0 ? 0 : t->fails + 1;
 }
 
@@ -459,10 +459,10 @@ static void probe_if_due(struct follower *f)
                           r->place.bucket, marks.of, REMOTE_MARKS, NULL) == 0 &&
         memcmp(&marks, &r->marks, sizeof marks) != 0) {
         r->marks = marks;
-    } else if (clock_mono_ms() < r->probed_ms + PROBE_MS) {
+    } else if (!job_is_due(f->job, r->probed_ms + PROBE_MS)) {
         return;
     }
-    r->probed_ms = clock_mono_ms();
+    r->probed_ms = job_clock_ms();
     if (reach(f, true, &err) != 0 ||
         place_check_chain(&r->place, r->current->id, r->current->bases,
                           r->current->logs, &err) != 0) {
@@ -543,7 +543,7 @@ static int begin_chain(struct follower *f, struct err *err)
         drop_current(r);
         r->current = r->next;
         atomic_store(&shown.damaged, false);
-        r->probed_ms = clock_mono_ms();
+        r->probed_ms = job_clock_ms();
         r->sweep.at_ms = 0;
         record(f, begun_ms, 0, false, NULL); /* the age after a restart */
     } else {
@@ -565,8 +565,8 @@ static void renew(struct follower *f)
     note(&r->base, rc, rc == ERR_PRECONDITION ? IDLE_MS : AGAIN_MAX_MS);
     r->base_trouble = rc != 0 && rc != ERR_CLOSED ? err : (struct err){{0}};
     if (rc == 0) {
-        uint64_t now_ms = clock_mono_ms();
-        r->base.at_ms = now_ms + REST_PER_WORK * (now_ms - begun_ms);
+        r->base.at_ms =
+            job_clock_ms() + REST_PER_WORK * (clock_mono_ms() - begun_ms);
     } else if (r->current == NULL) {
         set_feeding(f, false);
     }
@@ -600,10 +600,10 @@ static void sweep(struct follower *f)
         now_ms = clock_real_ms();
         s.next_ms = s.next_ms > now_ms + IDLE_MS ? s.next_ms - now_ms : IDLE_MS;
         r->sweep.at_ms =
-            clock_mono_ms() + (s.next_ms < SWEEP_MS ? s.next_ms : SWEEP_MS);
+            job_clock_ms() + (s.next_ms < SWEEP_MS ? s.next_ms : SWEEP_MS);
     }
     if (rc == 0 && s.foreign[0] != '\0') {
-        r->sweep.at_ms = clock_mono_ms() + PROBE_MS;
+        r->sweep.at_ms = job_clock_ms() + PROBE_MS;
         alarm_raise(&copy_untidy, 0,
                     "%s/%s: the folder %s is damaged, or was written by a copy "
                     "of this store.",

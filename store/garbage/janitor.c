@@ -5,7 +5,6 @@
  */
 #include <stdlib.h>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/monitor/deletion.h"
 #include "base/monitor/metrics.h"
@@ -89,10 +88,12 @@ static void abort_old_uploads(struct janitor *j)
 static void round_of(struct janitor *j)
 {
     const struct server_options *o = j->store->options;
-    uint64_t now = clock_mono_ms();
+    uint64_t now = job_clock_ms();
     bool leader = store_leads(j->store);
 
-    if (leader && (now >= j->garbage_at_ms || garbage_is_urgent(&j->garbage)) &&
+    if (leader &&
+        (job_is_due(j->job, j->garbage_at_ms) ||
+         garbage_is_urgent(&j->garbage)) &&
         store_may_delete(j->store, NULL)) {
         garbage_collect_due(&j->garbage);
         j->garbage_at_ms = now + o->gc_interval_ms;
@@ -105,7 +106,7 @@ static void round_of(struct janitor *j)
         complain("could not collect the audit entries of other partitions",
                  meta_gather_audit(j->store->meta, &err), &err);
     }
-    if (leader && job_goes_on(j->job) && now >= j->buckets_at_ms) {
+    if (leader && job_goes_on(j->job) && job_is_due(j->job, j->buckets_at_ms)) {
         struct err err = {{0}};
         complain(
             "could not finish interrupted bucket changes in other catalogue "
@@ -113,7 +114,7 @@ static void round_of(struct janitor *j)
             meta_settle_buckets(j->store->meta, &err), &err);
         j->buckets_at_ms = now + BUCKETS_EVERY_MS;
     }
-    if (leader && job_goes_on(j->job) && now >= j->uploads_at_ms &&
+    if (leader && job_goes_on(j->job) && job_is_due(j->job, j->uploads_at_ms) &&
         store_may_delete(j->store, NULL)) {
         abort_old_uploads(j);
         j->uploads_at_ms =

@@ -47,6 +47,7 @@ struct orphans {
     struct store *store;
     struct job *job;
     struct metric *collected;
+    uint64_t search_at_ms;
     /* Of the last search: */
     uint64_t searched_ms, worked_us; /* 0: there was none */
     uint64_t forgotten;              /* when it began */
@@ -149,6 +150,9 @@ static void search(struct orphans *o)
     o->searched_ms = clock_mono_ms();
     /* Only the next search shows that the deletions have succeeded. */
     o->worked_us = count > 0 ? 0 : clock_worked_us() - began_us;
+    o->search_at_ms =
+        job_clock_ms() +
+        search_pace_ms(o->store->options->orphan_age_ms, o->worked_us);
 }
 
 static uint64_t shortest_rest_ms(const struct orphans *o)
@@ -244,9 +248,7 @@ static uint64_t orphans_round(void *state)
         rested_ms >= shortest_rest_ms(o)) {
         abandon(o, &o->unknown);
         search(o);
-    } else if (o->searched_ms == 0 ||
-               rested_ms >=
-                   search_pace_ms(options->orphan_age_ms, o->worked_us)) {
+    } else if (job_is_due(o->job, o->search_at_ms)) {
         search(o);
     }
     if (clock_mono_ms() >= o->leftovers_due_ms) {

@@ -221,7 +221,8 @@ static uint64_t tasks_round(void *state)
 
     if (!store_leads(w->store)) {
         forget(w);
-    } else if ((revision != w->revision || began_ms >= w->until_ms) &&
+    } else if ((revision != w->revision || began_ms >= w->until_ms ||
+                job_is_requested(w->job)) &&
                look_at_all(w) == 0) {
         w->revision = revision;
     }

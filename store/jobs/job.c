@@ -17,6 +17,11 @@
 /* How soon a job runs here when this server has become the leader. */
 #define ELSEWHERE_MS 500
 
+struct job_request {
+    uint64_t id;
+    uint64_t round; /* the first that begins after the request; 0 if unused */
+};
+
 struct job {
     const struct job_kind *kind;
     void *store, *state;
@@ -29,6 +34,12 @@ struct job {
     struct s3_client *client; /* job_use_client */
     struct job_progress progress;
     uint64_t began_ms; /* the task */
+    /* The numbers, from 1, of the last round that has begun, the last that has
+     * ended without a stop, and the last that was requested. */
+    uint64_t begun, ended, requested;
+    bool is_requested; /* the round that has begun last */
+    struct job_request requests[JOB_REQUESTS_MAX];
+    size_t oldest_request;
 };
 
 bool job_rest(struct job *j, uint64_t ms)
@@ -55,6 +66,21 @@ bool job_rest(struct job *j, uint64_t ms)
 bool job_goes_on(struct job *j)
 {
     return job_rest(j, 0);
+}
+
+bool job_is_requested(struct job *j)
+{
+    bool is_requested;
+
+    pthread_mutex_lock(&j->mutex);
+    is_requested = j->is_requested;
+    pthread_mutex_unlock(&j->mutex);
+    return is_requested;
+}
+
+bool job_is_due(struct job *j, uint64_t at_ms)
+{
+    return job_clock_ms() >= at_ms || job_is_requested(j);
 }
 
 void job_use_client(struct job *j, struct s3_client *client)
@@ -124,6 +150,31 @@ static void set_state(struct job *j, enum job_state state)
     pthread_mutex_unlock(&j->mutex);
 }
 
+static bool may_run(struct job *j)
+{
+    return j->kind->may_run == NULL || j->kind->may_run(j->store);
+}
+
+static void begin_round(struct job *j)
+{
+    pthread_mutex_lock(&j->mutex);
+    j->begun++;
+    j->is_requested = j->begun == j->requested;
+    pthread_mutex_unlock(&j->mutex);
+    set_state(j, JOB_RUNNING);
+}
+
+static void end_round(struct job *j)
+{
+    set_state(j, JOB_IDLE);
+    pthread_mutex_lock(&j->mutex);
+    if (!j->stopping) { /* which may have cut the round short */
+        j->ended = j->begun;
+    }
+    j->is_requested = false;
+    pthread_mutex_unlock(&j->mutex);
+}
+
 /* Gives how long to rest. */
 static uint64_t run_round(struct job *j)
 {
@@ -133,13 +184,13 @@ static uint64_t run_round(struct job *j)
         set_state(j, JOB_ELSEWHERE);
         return ELSEWHERE_MS;
     }
-    if (j->kind->may_run != NULL && !j->kind->may_run(j->store)) {
+    if (!may_run(j)) {
         set_state(j, JOB_PAUSED);
         return ELSEWHERE_MS;
     }
-    set_state(j, JOB_RUNNING);
+    begin_round(j);
     rest = j->kind->round(j->state);
-    set_state(j, JOB_IDLE);
+    end_round(j);
     metric_observe_us(j->rounds, clock_mono_us() - began);
     return rest;
 }
@@ -147,10 +198,13 @@ static uint64_t run_round(struct job *j)
 /* Until the next round is due. Returns false if the job is stopped. */
 static bool wait_for_round(struct job *j, uint64_t ms)
 {
+    uint64_t began_ms = job_clock_ms(), waited_ms = 0;
+
     pthread_mutex_lock(&j->mutex);
     j->progress.rounds += j->progress.state == JOB_IDLE;
-    if (!j->stopping && !j->woken) {
-        latch_cond_wait(&j->cond, &j->mutex, ms);
+    while (!j->stopping && !j->woken && waited_ms < ms) {
+        job_clock_wait(&j->cond, &j->mutex, ms - waited_ms);
+        waited_ms = job_clock_ms() - began_ms;
     }
     j->woken = false;
     pthread_mutex_unlock(&j->mutex);
@@ -218,12 +272,18 @@ struct job *job_start(const struct job_kind *kind, void *store,
     return j;
 }
 
+/* Under the mutex. Threads that work for the job may wait on @cond too. */
+static void wake(struct job *j)
+{
+    j->woken = true;
+    pthread_cond_broadcast(&j->cond);
+}
+
 void job_wake(struct job *j)
 {
     if (j != NULL) {
         pthread_mutex_lock(&j->mutex);
-        j->woken = true;
-        pthread_cond_signal(&j->cond);
+        wake(j);
         pthread_mutex_unlock(&j->mutex);
     }
 }
@@ -233,8 +293,49 @@ void job_pause(struct job *j, bool paused)
     CHECK(!j->kind->always);
     pthread_mutex_lock(&j->mutex);
     j->paused = paused;
-    pthread_cond_broadcast(&j->cond);
+    wake(j);
     pthread_mutex_unlock(&j->mutex);
+}
+
+/* Under the mutex. Returns the round that serves the request @id, or 0. */
+static uint64_t find_request(const struct job *j, uint64_t id)
+{
+    for (size_t i = 0; i < JOB_REQUESTS_MAX; i++) {
+        if (j->requests[i].id == id) {
+            return j->requests[i].round;
+        }
+    }
+    return 0;
+}
+
+/* Under the mutex. */
+static void add_request(struct job *j, uint64_t id)
+{
+    j->requested = j->begun + 1;
+    j->requests[j->oldest_request] = (struct job_request){id, j->requested};
+    j->oldest_request = (j->oldest_request + 1) % JOB_REQUESTS_MAX;
+    wake(j);
+}
+
+enum job_outcome job_request(struct job *j, uint64_t id)
+{
+    enum job_outcome outcome = JOB_PENDING;
+    bool allowed = may_run(j);
+    uint64_t round;
+
+    pthread_mutex_lock(&j->mutex);
+    round = find_request(j, id);
+    if (round != 0 && j->ended >= round) {
+        outcome = JOB_DONE;
+    } else if (j->paused) {
+        outcome = JOB_REFUSED_PAUSED;
+    } else if (!allowed) {
+        outcome = JOB_REFUSED_MAY_NOT;
+    } else if (round == 0) {
+        add_request(j, id);
+    }
+    pthread_mutex_unlock(&j->mutex);
+    return outcome;
 }
 
 void job_leave(struct job *j)

@@ -20,8 +20,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "store/jobs/job_clock.h"
+
 #define JOB_NAME_MAX 15 /* Linux's limit for thread names */
 #define JOB_TASK_MAX 96
+/* Requests that a job remembers. One that it has forgotten costs another round,
+ * so this only has to exceed the number of operators who wait at once. */
+#define JOB_REQUESTS_MAX 64
 
 /* Which servers run a job. */
 enum job_place {
@@ -93,8 +98,25 @@ void job_wake(struct job *job);
  * round waits in job_goes_on. */
 void job_pause(struct job *job, bool paused);
 
+/* The numbers are sent to other servers (docs/internals/WIRE.md). */
+enum job_outcome {
+    JOB_PENDING,
+    JOB_DONE,
+    JOB_REFUSED_PAUSED,  /* by an operator */
+    JOB_REFUSED_MAY_NOT, /* by the callback may_run */
+};
+
+/* Asks for a round that begins after the first call with this @id, and returns
+ * JOB_DONE once such a round has ended. Call it again to find out. */
+enum job_outcome job_request(struct job *job, uint64_t id);
+
 /* ---- called by the round, and by threads that work for it ---- */
 
+/* Returns true during a round that serves a job_request. */
+bool job_is_requested(struct job *job);
+/* Returns true if work that was planned for @at_ms, by job_clock_ms, is due, or
+ * if the round was requested. Never use this for a safeguard. */
+bool job_is_due(struct job *job, uint64_t at_ms);
 /* Returns false if the job is being stopped, so the round must end. */
 bool job_goes_on(struct job *job);
 /* Sleeps for @ms or until the job is stopped. Returns false if the job is being

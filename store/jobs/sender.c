@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/rng.h"
 #include "meta/meta.h"
+#include "store/jobs/job_clock.h"
 #include "store/store.h"
 
 #define CLOSE_POLL_MS 5
@@ -58,7 +59,7 @@ bool sender_lane_is_running(struct sender_lane *l)
 void sender_lane_back_off(struct sender_lane *l, uint64_t first_ms,
                           uint64_t most_ms)
 {
-    l->next_ms = clock_mono_ms() + rng_pause_ms(l->fails++, first_ms, most_ms);
+    l->next_ms = job_clock_ms() + rng_pause_ms(l->fails++, first_ms, most_ms);
 }
 
 void sender_lane_recover(struct sender_lane *l)

@@ -33,7 +33,7 @@ struct sender_lane {
     bool seen;        /* set by @poll: the queue exists, and is led here */
     unsigned running; /* workers; guarded by the mutex */
     unsigned fails;   /* in a row */
-    uint64_t next_ms; /* nothing is sent before this monotonic time */
+    uint64_t next_ms; /* nothing is sent before this job_clock_ms */
 };
 
 struct sender_kind {

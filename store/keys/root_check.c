@@ -103,7 +103,7 @@ static bool is_due(const struct store *store)
     return clock_mono_ms() - state.checked_ms >= interval_ms;
 }
 
-void root_check_if_due(struct store *store)
+void root_check_if_due(struct store *store, bool is_requested)
 {
     struct err err = {{0}};
 
@@ -113,7 +113,7 @@ void root_check_if_due(struct store *store)
     pthread_mutex_lock(&state.mutex);
     if (state.checked_ms == 0) { /* the start has just run the command */
         state.checked_ms = clock_mono_ms();
-    } else if (is_due(store)) {
+    } else if (is_requested || is_due(store)) {
         check_command(store, FAILURES_TOLERATED, &err);
     }
     pthread_mutex_unlock(&state.mutex);

@@ -10,6 +10,8 @@
 #ifndef GODWIT_STORE_ROOT_CHECK_H
 #define GODWIT_STORE_ROOT_CHECK_H
 
+#include <stdbool.h>
+
 struct err;
 struct store;
 
@@ -17,9 +19,9 @@ struct store;
  * the restart of a key service for an outage. */
 #define ROOT_CHECK_RETRY_MS 300000
 
-/* Runs the command if a check is due. Another key, or three failures in
- * succession, raises the alarm. */
-void root_check_if_due(struct store *store);
+/* Runs the command if a check is due or @is_requested. Another key, or three
+ * failures in succession, raises the alarm. */
+void root_check_if_due(struct store *store, bool is_requested);
 /* Reads a provided key's source now, if that is allowed. Returns
  * ERR_PRECONDITION, and raises an alarm, if it does not give the root key. */
 int root_check_now(struct store *store, struct err *err);

@@ -384,11 +384,11 @@ int audit_sign(struct store *store, uint64_t *number, struct err *err)
 /* A minute or a thousand entries after the last one. */
 static void sign_if_due(struct audit *a)
 {
-    uint64_t now = clock_mono_ms();
+    uint64_t now = job_clock_ms();
     struct meta_audit_state state;
     struct err err = {{0}};
 
-    if (now < a->look_at_ms) {
+    if (!job_is_due(a->job, a->look_at_ms)) {
         return;
     }
     a->look_at_ms = now + POINT_LOOK_MS;
@@ -396,7 +396,7 @@ static void sign_if_due(struct audit *a)
         meta_audit_state_local(a->store->meta, &state, NULL) != 0 ||
         state.number <= state.checkpoint ||
         (state.number - state.checkpoint < POINT_EVERY &&
-         now < a->point_ms + POINT_EVERY_MS)) {
+         !job_is_due(a->job, a->point_ms + POINT_EVERY_MS))) {
         return;
     }
     if (sign(a->store, &state, &err) != 0) {

@@ -317,13 +317,14 @@ static uint64_t inventory_round(void *state)
     struct meta_record *list = NULL;
     size_t count = 0;
 
-    if ((revision == v->revision && clock_mono_ms() < v->read_ms + READ_MS) ||
+    if ((revision == v->revision &&
+         !job_is_due(v->job, v->read_ms + READ_MS)) ||
         meta_records(v->store->meta, META_RECORD_INVENTORY, &list, &count,
                      NULL) != 0) {
         return LOOK_MS;
     }
     v->revision = revision;
-    v->read_ms = clock_mono_ms();
+    v->read_ms = job_clock_ms();
     for (size_t i = 0; i < count; i++) {
         struct s3_inventory_entry e;
         struct wire_reader r;

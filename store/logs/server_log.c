@@ -518,15 +518,32 @@ static void show_alarm(struct server_logs *l)
     }
 }
 
+/* Ends the wait of the logs that are still gathering lines. */
+static void make_all_ready(struct server_logs *l)
+{
+    struct list_node *gathering = &l->queues[QUEUE_GATHERING];
+
+    pthread_mutex_lock(&l->mutex);
+    while (!list_empty(gathering)) {
+        requeue(l, LIST_OF(gathering->next, struct open_log, in_queue),
+                QUEUE_READY);
+    }
+    pthread_mutex_unlock(&l->mutex);
+}
+
 static uint64_t logs_round(void *state)
 {
+    struct server_logs *l = state;
     uint64_t until_ms = clock_mono_ms() + ROUND_MS;
     bool more = true;
 
-    while (more && clock_mono_ms() < until_ms) {
-        more = deliver_one(state, false);
+    if (job_is_requested(l->job)) {
+        make_all_ready(l);
     }
-    show_alarm(state);
+    while (more && clock_mono_ms() < until_ms) {
+        more = deliver_one(l, false);
+    }
+    show_alarm(l);
     return more ? 1 : LOOK_MS;
 }
 

@@ -156,7 +156,7 @@ static void search(struct backups *b, uint64_t until_ms)
     } else {
         alarm_clear(&rescue_unfinished, 0);
     }
-    b->search_at_ms = clock_mono_ms() + b->again_ms;
+    b->search_at_ms = job_clock_ms() + b->again_ms;
     b->again_ms = backoff_next_ms(b->again_ms, ROUND_MS, AGAIN_MAX_MS);
 }
 
@@ -179,7 +179,7 @@ static uint64_t backups_round(void *state)
 
     begin_record(b);
     judge_backup(b->work.store);
-    if (clock_mono_ms() >= b->search_at_ms) {
+    if (job_is_due(b->work.job, b->search_at_ms)) {
         search(b, UINT64_MAX);
     }
     return ROUND_MS;

@@ -201,7 +201,8 @@ static uint64_t rehearse_round(void *store)
                        : now_ms >= r.store->start_ms + FIRST_MS;
     due |= r.fails > 0 ||
            (r.succeeded_ms != 0 && clock_real_ms() - r.succeeded_ms >= WEEK_MS);
-    if (asked != r.done || (due && now_ms >= r.again_ms)) {
+    if (asked != r.done || job_is_requested(r.job) ||
+        (due && now_ms >= r.again_ms)) {
         int rc = rehearse(&err);
         r.setup = setup;
         pthread_mutex_lock(&r.mutex);

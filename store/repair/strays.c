@@ -119,8 +119,8 @@ static void settle(struct strays *w, bool anyway)
     strays = object_settle(store->objects, may_delete, ask_arrivals, w);
     if (strays == 0) {
         w->look_at_ms =
-            clock_mono_ms() + search_pace_ms(store->options->orphan_age_ms,
-                                             clock_worked_us() - began_us);
+            job_clock_ms() + search_pace_ms(store->options->orphan_age_ms,
+                                            clock_worked_us() - began_us);
     }
     w->settled_epoch =
         strays == 0 || (w->keeps && !w->waits) ? own : UINT32_MAX;
@@ -217,8 +217,8 @@ static bool on_copied(void *arg, uint64_t bytes)
 static uint64_t strays_round(void *state)
 {
     struct strays *w = state;
-    uint64_t now = clock_mono_ms(), age = w->store->options->orphan_age_ms;
-    bool anyway = now >= w->look_at_ms;
+    uint64_t now = job_clock_ms(), age = w->store->options->orphan_age_ms;
+    bool anyway = job_is_due(w->job, w->look_at_ms);
 
     if (anyway) {
         w->look_at_ms = now + search_pace_ms(age, 0);

@@ -107,7 +107,7 @@ static void sweep_on(struct bundles *b)
     } else if (s->partition + 1 < meta_partitions(meta)) {
         *s = (struct sweep){.partition = s->partition + 1};
     } else {
-        *s = (struct sweep){.at_ms = clock_mono_ms() + SWEEP_EVERY_MS};
+        *s = (struct sweep){.at_ms = job_clock_ms() + SWEEP_EVERY_MS};
     }
     free(list);
 }
@@ -115,13 +115,14 @@ static void sweep_on(struct bundles *b)
 static uint64_t bundles_round(void *state)
 {
     struct bundles *b = state;
-    uint64_t now_ms = clock_mono_ms();
-    uint64_t share =
-        now_ms >= b->recoded_at_ms ? META_HOLLOW_RECODED : BUNDLE_HOLLOW;
+    uint64_t now_ms = job_clock_ms();
+    uint64_t share = job_is_due(b->work.job, b->recoded_at_ms)
+                         ? META_HOLLOW_RECODED
+                         : BUNDLE_HOLLOW;
     struct err err = {{0}};
     int rc = 0;
 
-    if (now_ms < b->work.rest_until_ms) {
+    if (clock_mono_ms() < b->work.rest_until_ms) {
         return ROUND_MS;
     }
     b->work.advanced = b->more = false;
@@ -132,7 +133,7 @@ static uint64_t bundles_round(void *state)
     if (share == META_HOLLOW_RECODED && rc == 0 && !b->more) {
         b->recoded_at_ms = now_ms + RECODED_EVERY_MS;
     }
-    if (rc != ERR_FULL && now_ms >= b->sweep.at_ms &&
+    if (rc != ERR_FULL && job_is_due(b->work.job, b->sweep.at_ms) &&
         job_goes_on(b->work.job)) {
         sweep_on(b);
     }

@@ -59,7 +59,7 @@ struct recode {
     bool stuck;             /* new shards do not get to all drives */
     uint64_t now_ms;        /* the cluster's time as the round began */
     uint64_t aged_ms;       /* what came to its age by then is stored so */
-    uint64_t ages_at_ms;    /* when to look for more: clock_mono_ms */
+    uint64_t ages_at_ms;    /* when to look for more: job_clock_ms */
     uint64_t count_at_ms;   /* when to count the small shards: likewise */
     struct metric *runs;
 };
@@ -648,7 +648,7 @@ static bool knows_codes(const struct recode *r, const struct pass *p)
 static void rest_after_failure(struct recode *r)
 {
     r->rest_until_ms =
-        clock_mono_ms() +
+        job_clock_ms() +
         backoff_ms(r->failures++, FAILED_WAIT_MS, FAILED_WAIT_MAX_MS);
 }
 
@@ -755,13 +755,13 @@ static void round_of(struct recode *r)
     r->now_ms = meta_clock_ms(r->store->meta);
     /* A bucket is gone through for that, so once a day. */
     ages = r->now_ms / DAY_MS != r->aged_ms / DAY_MS &&
-           clock_mono_ms() >= r->ages_at_ms;
+           job_is_due(r->job, r->ages_at_ms);
     if (judge_buckets(r, ages) && ages) {
         r->aged_ms = r->now_ms;
     }
     if (ages) { /* what has failed waits for the next one, too */
         r->ages_at_ms =
-            clock_mono_ms() + r->store->options->lifecycle_interval_ms;
+            job_clock_ms() + r->store->options->lifecycle_interval_ms;
     }
 }
 
@@ -776,17 +776,17 @@ static void count_small_shards(struct recode *r)
         atomic_store(&r->store->shards_counted, found.counted);
     }
     rest_ms = (clock_mono_ms() - began_ms) * COUNT_REST_TIMES;
-    r->count_at_ms = clock_mono_ms() + COUNT_REST_MS + rest_ms;
+    r->count_at_ms = job_clock_ms() + COUNT_REST_MS + rest_ms;
 }
 
 static uint64_t recode_round(void *state)
 {
     struct recode *r = state;
 
-    if (clock_mono_ms() >= r->rest_until_ms) {
+    if (job_is_due(r->job, r->rest_until_ms)) {
         round_of(r);
     }
-    if (clock_mono_ms() >= r->count_at_ms) {
+    if (job_is_due(r->job, r->count_at_ms)) {
         count_small_shards(r);
     }
     return ROUND_MS;

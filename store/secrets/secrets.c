@@ -284,14 +284,14 @@ static uint64_t count(struct secrets *s)
     uint64_t revision = meta_access_revision(s->store->meta);
     uint64_t began_ms = clock_mono_ms();
 
-    if (s->counted_ms != 0 && began_ms < s->counted_ms + ANYWAY_MS &&
+    if (s->counted_ms != 0 && !job_is_due(s->job, s->counted_ms + ANYWAY_MS) &&
         revision == s->revision &&
         s->census.plaintext + s->census.unreadable == 0) {
         return LOOK_MS;
     }
     if (secrets_count(s->store, &s->census, NULL) == 0) {
         s->revision = revision;
-        s->counted_ms = began_ms;
+        s->counted_ms = job_clock_ms();
         judge(s->store, &s->census);
     }
     began_ms = (clock_mono_ms() - began_ms) * REST_FACTOR;

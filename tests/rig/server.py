@@ -51,13 +51,15 @@ def environment(**more):
 
 class Server:
     own_session = True
+    job_clock = None
 
     def __init__(self, data=None, flags=(), env=None, port=None, tls_ca=None,
-                 start=True):
+                 start=True, job_clock=None):
         self.own_data = data is None
         self.data = data or scratch()
         self.flags = list(flags)
-        self.env = dict(env or {})
+        self.env = dict(env or {}) | (job_clock.env() if job_clock else {})
+        self.job_clock = job_clock
         self.port = port or free_port()
         self.tls_ca = tls_ca
         self.process = None
@@ -73,7 +75,8 @@ class Server:
 
     # Life.
     def command(self, *more):
-        out = [GODWIT, "server", "--data", self.data, "--listen",
+        program = self.job_clock.program(GODWIT) if self.job_clock else GODWIT
+        out = [program, "server", "--data", self.data, "--listen",
                f"127.0.0.1:{self.port}"]
         if not any(f.startswith("--segment-bytes") for f in self.flags):
             out += ["--segment-bytes", SEGMENT]

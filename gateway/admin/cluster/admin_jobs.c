@@ -1,12 +1,25 @@
-/* Background jobs: what each does, and pausing one on this server. */
+/* Background jobs: what each does, running one now, and pausing one on this
+ * server. */
 #include <string.h>
 
+#include "base/backoff.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json/json_write.h"
+#include "base/rng.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "store/jobs/job_request.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
+
+/* A longer wait would take a worker for too long, and meet the time-outs of
+ * proxies. The client asks again. */
+#define WAIT_MS 10000
+#define LOOK_MIN_MS 2 /* between looks at a request; it doubles */
+#define LOOK_MAX_MS 250
+/* Every reader of JSON keeps such a number exact. */
+#define REQUEST_ID_MAX (((uint64_t)1 << 53) - 1)
 
 static const char *const places[] = {
     [JOB_EVERY_SERVER] = "every-server",
@@ -55,15 +68,25 @@ void admin_jobs_json(struct store *store, struct json_writer *w)
     json_write_end(w);
 }
 
-int admin_job(struct request *r, struct err *err)
+/* Returns NULL, with a message in @err, if the request names no job. */
+static struct job *named_job(struct request *r, struct err *err)
 {
     const char *name = request_param_text(r, "name");
-    const char *paused = request_param_text(r, "paused");
     struct job *job = jobs_find(r->store->jobs, name);
 
     if (job == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "name: there is no job \"%.64s\"",
-                       name);
+        err_set(err, ERR_BAD_INPUT, "name: there is no job \"%.64s\"", name);
+    }
+    return job;
+}
+
+int admin_job(struct request *r, struct err *err)
+{
+    const char *paused = request_param_text(r, "paused");
+    struct job *job = named_job(r, err);
+
+    if (job == NULL) {
+        return ERR_BAD_INPUT;
     }
     if (strcmp(paused, "true") != 0 && strcmp(paused, "false") != 0) {
         return err_set(err, ERR_BAD_INPUT, "paused: must be true or false");
@@ -71,8 +94,58 @@ int admin_job(struct request *r, struct err *err)
     if (job_kind(job)->always) {
         return err_set(
             err, ERR_BAD_INPUT,
-            "name: %s cannot be paused, because requests depend on it", name);
+            "name: %s cannot be paused, because requests depend on it",
+            job_kind(job)->name);
     }
     jobs_pause(r->store->jobs, job, strcmp(paused, "true") == 0);
+    return 0;
+}
+
+/* Repeats the request @id until it is done, for @wait_ms at most. */
+static int await_round(struct store *store, const struct job_kind *kind,
+                       uint64_t id, uint64_t wait_ms, bool *done,
+                       struct err *err)
+{
+    uint64_t end_ms = clock_mono_ms() + wait_ms;
+
+    for (unsigned looks = 0;; looks++) {
+        int rc = job_request_ask(store, kind, id, done, err);
+        /* After an election, the new leader takes the request. */
+        bool may_end = rc == ERR_UNAVAILABLE || (rc == 0 && !*done);
+        if (!may_end || clock_mono_ms() >= end_ms ||
+            atomic_load(&store->leaving)) {
+            return rc;
+        }
+        clock_sleep_ms(backoff_ms(looks, LOOK_MIN_MS, LOOK_MAX_MS));
+    }
+}
+
+int admin_job_run(struct request *r, struct err *err)
+{
+    uint64_t wait_ms = admin_param_is_true(r, "wait") ? WAIT_MS : 0;
+    struct job *job = named_job(r, err);
+    struct err why = {{0}};
+    bool done = false;
+    uint64_t id;
+    int rc;
+
+    if (job == NULL) {
+        return ERR_BAD_INPUT;
+    }
+    if (!request_param_u64(r, "request", 1 + rng_u64() % REQUEST_ID_MAX, 1,
+                           REQUEST_ID_MAX, &id)) {
+        return ADMIN_REPLIED;
+    }
+    rc = await_round(r->store, job_kind(job), id, wait_ms, &done, err);
+    if (rc != 0) {
+        return admin_show_error(r, rc, err);
+    }
+    json_write_text(r->json, "name", job_kind(job)->name);
+    json_write_u64(r->json, "request", id);
+    json_write_bool(r->json, "done", done);
+    /* A round that must leave its work undone still ends. */
+    if (!store_may_delete(r->store, &why)) {
+        admin_warn(r, why.text);
+    }
     return 0;
 }

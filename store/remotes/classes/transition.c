@@ -183,7 +183,7 @@ static void note_result(const struct task *k, int rc, const struct err *err)
         p->fails = p->version == k->digest ? p->fails + 1 : 0;
         p->version = k->digest;
         p->until_ms =
-            clock_mono_ms() +
+            job_clock_ms() +
             rng_pause_ms(p->fails, tick_ms(t), tick_ms(t) * PAUSE_TICKS_MAX);
     }
     if (k->outcome != NULL && failed) {
@@ -243,7 +243,7 @@ static bool may_start(const struct task *k)
     bool may;
 
     pthread_mutex_lock(&t->mutex);
-    may = (p->version != k->digest || p->until_ms <= clock_mono_ms()) &&
+    may = (p->version != k->digest || job_is_due(t->job, p->until_ms)) &&
           (k->outcome == NULL || k->outcome->fails < FAILS_MAX);
     if (!may && k->outcome != NULL) {
         k->outcome->unfinished = true;
@@ -407,9 +407,9 @@ static void reserve_drives(struct transition *t, bool changed)
 {
     struct err err = {{0}};
 
-    if (changed || (!t->reserved && clock_mono_ms() >= t->reserve_at_ms)) {
+    if (changed || (!t->reserved && job_is_due(t->job, t->reserve_at_ms))) {
         t->reserved = labels_follow_classes(t->store, &err) == 0;
-        t->reserve_at_ms = clock_mono_ms() + tick_ms(t);
+        t->reserve_at_ms = job_clock_ms() + tick_ms(t);
         if (!t->reserved && job_goes_on(t->job)) {
             log_errf(LOG_WARN, "could not reserve drives for storage classes",
                      "%s", err.text);
@@ -420,14 +420,14 @@ static void reserve_drives(struct transition *t, bool changed)
 static uint64_t transition_round(void *state)
 {
     struct transition *t = state;
-    uint64_t now_ms = clock_mono_ms(), before = t->digest;
+    uint64_t now_ms = job_clock_ms(), before = t->digest;
 
     if (classes_read(t->store, true, &t->classes, NULL) == 0) {
         t->digest = classes_digest(&t->classes);
         reserve_drives(t, t->digest != before);
     }
     if (t->classes.count > 0) {
-        bool ticks = now_ms >= t->tick_at_ms || t->digest != before;
+        bool ticks = job_is_due(t->job, t->tick_at_ms) || t->digest != before;
         bool moves = lifecycle_take_moves(t->store->lifecycle);
         if (ticks) {
             t->tick_at_ms = now_ms + tick_ms(t);

@@ -399,7 +399,7 @@ static void note_outcome(struct turn *t, int rc, const struct err *err)
     p->fails = rc != 0 ? p->fails + 1 : 0;
     p->waits = rc == 0 && t->waits ? p->waits + 1 : 0;
     p->next_ms =
-        clock_mono_ms() +
+        job_clock_ms() +
         (p->fails > 0   ? rng_pause_ms(p->fails - 1, AGAIN_MIN_MS, AGAIN_MAX_MS)
          : p->waits > 0 ? rng_pause_ms(p->waits - 1, WAIT_MIN_MS, WAIT_MAX_MS)
                         : 0);
@@ -410,7 +410,7 @@ static void note_outcome(struct turn *t, int rc, const struct err *err)
         p->step = s->step;
     } else {
         p->step = 0;
-        p->next_ms = clock_mono_ms() + WAIT_MIN_MS;
+        p->next_ms = job_clock_ms() + WAIT_MIN_MS;
     }
 }
 
@@ -582,10 +582,10 @@ static void look_at(void *checker, const struct link_backlog *b)
         return;
     }
     p = place_of(k, b);
-    if (clock_mono_ms() >= p->next_ms) {
+    if (job_is_due(k->job, p->next_ms)) {
         take_turn(k, b, p);
     }
-    now_ms = clock_mono_ms();
+    now_ms = job_clock_ms();
     rest_ms = p->next_ms > now_ms ? p->next_ms - now_ms : 1;
     k->rest_ms = rest_ms < k->rest_ms ? rest_ms : k->rest_ms;
 }

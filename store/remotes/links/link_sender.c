@@ -196,7 +196,7 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
     CHECK(l->base.running > 0);
     CHECK(l->taken <= l->count);
     any = go && !s->base.stopping && l->taken < l->count &&
-          clock_mono_ms() >= l->base.next_ms && is_open(l);
+          job_clock_ms() >= l->base.next_ms && is_open(l);
     if (any) {
         *row = l->rows[l->taken];
         l->rows[l->taken++].key = NULL;
@@ -221,12 +221,12 @@ static void note_result(struct lane *l, unsigned slot, int rc)
     pthread_mutex_lock(&l->sender->base.mutex);
     CHECK(l->flying[slot] != 0);
     l->flying[slot] = 0;
-    if (link_result_is_outage(rc) && clock_mono_ms() >= l->base.next_ms) {
+    if (link_result_is_outage(rc) && job_clock_ms() >= l->base.next_ms) {
         sender_lane_back_off(&l->base, LINK_AGAIN_MIN_MS,
                              LINK_OUTAGE_AGAIN_MAX_MS);
     } else if (rc == LINK_LATER && l->queue == META_QUEUE_SECOND) {
         /* The next site has probably not passed on the later rows either. */
-        l->base.next_ms = clock_mono_ms() + LINK_LATER_MIN_MS;
+        l->base.next_ms = job_clock_ms() + LINK_LATER_MIN_MS;
     } else if (rc == 0) {
         sender_lane_recover(&l->base);
     }
@@ -656,7 +656,7 @@ static void start_workers(struct lane *l)
     pthread_mutex_lock(&s->base.mutex);
     while (l->base.running < width_of(l) && is_open(l) &&
            l->base.running < rows_open(l) &&
-           clock_mono_ms() >= l->base.next_ms) {
+           job_clock_ms() >= l->base.next_ms) {
         struct lane_work *w = mem_alloc(sizeof *w);
         *w = (struct lane_work){.work.fn = run_lane, .lane = l};
         l->base.running++;

@@ -15,7 +15,6 @@
  */
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -213,14 +212,14 @@ static size_t send_all(struct sites *s, const struct site_state *state)
         }
         p = peer_of(s, n++, site);
         rotating +=
-            follow_rotation(s, state, site, clock_mono_ms() >= p->next_ms);
-        if (clock_mono_ms() >= p->next_ms &&
-            (p->sent < newest || clock_mono_ms() >= p->ask_ms)) {
+            follow_rotation(s, state, site, job_clock_ms() >= p->next_ms);
+        if (job_clock_ms() >= p->next_ms &&
+            (p->sent < newest || job_is_due(s->job, p->ask_ms))) {
             if (send_items(s, state, site, p->sent, p->sent >= newest, &err) ==
                 0) {
                 p->sent = newest;
                 p->fails = 0;
-                p->ask_ms = clock_mono_ms() + ASK_MS / 2;
+                p->ask_ms = job_clock_ms() + ASK_MS / 2;
             } else {
                 if (p->fails >= FAILS_FORGIVEN) {
                     alarm_raise(&silent_alarm, 0, "%s: %s.", site->url,
@@ -229,7 +228,7 @@ static size_t send_all(struct sites *s, const struct site_state *state)
                 log_errf(LOG_WARN, "a site does not accept changes", "%s: %s",
                          site->url, err.text);
                 p->next_ms =
-                    clock_mono_ms() +
+                    job_clock_ms() +
                     rng_pause_ms(p->fails++, AGAIN_MIN_MS, AGAIN_MAX_MS);
             }
         }
@@ -525,9 +524,9 @@ static void look(struct sites *s)
     metric_set(s->unsettled, state.stored.count > 0 ? (int64_t)left : 0);
     s->fails = left > 0 ? s->fails + 1 : 0;
     s->again_ms =
-        left > 0 ? clock_mono_ms() +
+        left > 0 ? job_clock_ms() +
                        rng_pause_ms(s->fails - 1, AGAIN_MIN_MS, AGAIN_MAX_MS)
-        : s->member ? clock_mono_ms() + ASK_MS
+        : s->member ? job_clock_ms() + ASK_MS
                     : s->all_ms;
     site_state_free(&state);
 }
@@ -536,7 +535,7 @@ static uint64_t sites_round(void *state)
 {
     struct sites *s = state;
     uint64_t revision = meta_access_revision(s->store->meta);
-    uint64_t now_ms = clock_mono_ms();
+    uint64_t now_ms = job_clock_ms();
     bool live = store_may_send(s->store, NULL);
 
     if (live != s->live) {
@@ -552,7 +551,7 @@ static uint64_t sites_round(void *state)
     if (revision != s->revision) {
         s->fails = 0;
     }
-    if (revision != s->revision || now_ms >= s->again_ms) {
+    if (revision != s->revision || job_is_due(s->job, s->again_ms)) {
         s->revision = revision;
         look(s);
     }

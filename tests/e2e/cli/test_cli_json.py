@@ -30,7 +30,7 @@ simulate --zones 3 --nodes 1 --drives 2 --years 1
 old = identity add --output old.key | new = identity add --output new.key | identity show old.key
 seal -r {old[recipient]} text | open --identity old.key text.sealed --output opened
 ~status | diagnose | -trace --for 100ms | support --output support.tar | usage | clock | clock set-back
-job ls | job pause janitor | job resume janitor
+job ls | job pause janitor | job resume janitor | job run janitor --wait
 mb s3://data | cp text s3://data/a | cp text.sealed s3://data/sealed | mv s3://data/a s3://data/b
 sync folder s3://data/folder/ | du s3://data | ls | ls s3://data --summary | ls s3://data --versions
 find s3://data size>0 | cat s3://data/b | stat s3://data/b | share s3://data/b | explain s3://data/b

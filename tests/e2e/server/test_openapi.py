@@ -114,6 +114,7 @@ ASKED = [  # in this order; what is made is then shown
     ("POST", "rebalance", "", None),
     ("POST", "jobs", "name=recode&paused=true", None),
     ("POST", "jobs", "name=recode&paused=false", None),
+    ("POST", "jobs/run", "name=recode&wait=true", None),
     ("POST", "limits", "bucket=sensors&bytes=9999999&warn_at=1", None),
     ("POST", "classes", "name=COLD&ec=4%2B2", None),
     ("GET", "classes", "", None),

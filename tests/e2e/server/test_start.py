@@ -46,7 +46,8 @@ def test_every_command_of_the_list_has_help():
 def test_each_form_of_a_command_has_a_line_of_its_own():
     forms = ("usage: godwit job ls [options]\n"
              "   or: godwit job pause JOB [options]\n"
-             "   or: godwit job resume JOB [options]\n")
+             "   or: godwit job resume JOB [options]\n"
+             "   or: godwit job run JOB [options]\n")
     assert run_godwit("job", "--help").stdout.startswith(
         forms + "   or: godwit job ... list ...  (the same as ls)\n\n")
     assert ".nf\n" + re.sub(r"(?m)^.*: ", "", forms) + ".fi\n" in run_godwit("man").stdout

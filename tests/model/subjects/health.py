@@ -54,6 +54,12 @@ def pause_job_briefly(w, job):
     w.store.order(f"job resume {job}")
 
 
+@step("job run", weight=0.3, job=("janitor", "orphans", "strays", "lifecycle", "eraser", "backups", "access-log"))
+def run_job_early(w, job):
+    """It skips no safeguard, so nothing in the ledger changes."""
+    w.store.order(f"job run {job}")
+
+
 @step("catalogue shrink", weight=0.2)
 def shrink_catalogue(w):
     w.store.order("catalogue shrink")

@@ -633,7 +633,7 @@ ROUTES = documented_routes()
 ADMIN = ["Status"] + ["Admin" + name for name in """
     Explain Lost Heal Catalogue CatalogueShrink CatalogueResume Follow FollowSet FollowStop
     Tokens TokenCreate TokenRevoke Trace Support Rehearse
-    Server Drive Rebalance Job Clock ClockSetBack Bucket BucketSet Users UserPut UserRemove
+    Server Drive Rebalance Job JobRun Clock ClockSetBack Bucket BucketSet Users UserPut UserRemove
     AccessWho AccessCan Groups GroupPut GroupRemove GroupJoin GroupLeave Keys KeyPut KeyRemove
     EventsRefused EventRetry EventDrop
     MasterKeys MasterKeySet Events EventTarget EventTargetRemove Providers ProviderPut

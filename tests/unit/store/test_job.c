@@ -1,8 +1,8 @@
 /* test_job.c: threads that do background jobs.
  *
- * Goal: a round runs when it is due, woken or led here, never when the job is
- * paused or another server leads, and a stop ends whatever a round waits for.
- * Method: a job whose round counts, and tells each count by a latch.
+ * Goal: a round runs when it is due, woken, requested or led here, never when
+ * the job is paused or another server leads, and a stop ends whatever a round
+ * waits for. Method: a job whose round counts, and tells each count by a latch.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/threads/latch.h"
 #include "store/jobs/job.h"
+#include "store/jobs/job_steps.h"
 
 #define LONG_MS 60000 /* reached only when the test fails */
 
@@ -23,6 +24,10 @@ struct work {
     struct latch rounds;
     atomic_bool leads;
     atomic_bool rests; /* each round does, for LONG_MS */
+    bool is_held;      /* each round is, until it is released */
+    struct latch releases;
+    _Atomic uint64_t due_rounds; /* that found due what was planned for never */
+    uint64_t begun;
     uint64_t pause_ms;
     struct job *job;
 };
@@ -48,7 +53,11 @@ static uint64_t round_of(void *state)
 
     job_begin(w->job, 4, "counting");
     job_did(w->job, 1);
+    w->due_rounds += job_is_due(w->job, UINT64_MAX);
     latch_signal(&w->rounds);
+    if (w->is_held) {
+        latch_wait(&w->releases, ++w->begun, LONG_MS);
+    }
     if (atomic_load(&w->rests)) {
         job_rest(w->job, LONG_MS);
     }
@@ -164,6 +173,80 @@ static void progress_tells_how_much_is_left(void **state)
     job_stop(job);
 }
 
+static void await_request(struct job *job, uint64_t id)
+{
+    while (job_request(job, id) == JOB_PENDING) {
+        clock_sleep_ms(1);
+    }
+    assert_int_equal(job_request(job, id), JOB_DONE);
+}
+
+static void a_request_gets_one_round_however_often_it_is_repeated(void **state)
+{
+    struct work w = {.pause_ms = 0};
+    struct job *job = start(&every, &w, LONG_MS);
+
+    (void)state;
+    assert_true(latch_wait(&w.rounds, 1, LONG_MS));
+    for (uint64_t id = 1; id <= 2 * JOB_REQUESTS_MAX; id++) {
+        await_request(job, id);
+        assert_int_equal(atomic_load(&w.due_rounds), id);
+    }
+    job_stop(job);
+}
+
+static void a_round_that_has_begun_does_not_serve_a_request(void **state)
+{
+    struct work w = {.is_held = true};
+    struct job *job;
+
+    (void)state;
+    latch_init(&w.releases);
+    job = start(&every, &w, LONG_MS);
+    assert_true(latch_wait(&w.rounds, 1, LONG_MS));
+    assert_int_equal(job_request(job, 7), JOB_PENDING);
+    latch_signal(&w.releases);
+    assert_true(latch_wait(&w.rounds, 2, LONG_MS));
+    assert_int_equal(job_request(job, 7), JOB_PENDING);
+    latch_signal(&w.releases);
+    await_request(job, 7);
+    assert_int_equal(atomic_load(&w.due_rounds), 1);
+    job_stop(job);
+    latch_close(&w.releases);
+}
+
+static void a_round_that_a_stop_cuts_short_serves_no_request(void **state)
+{
+    struct work w = {.rests = true};
+    struct job *job;
+
+    (void)state;
+    latch_init(&w.rounds);
+    job = job_new(&every, &w, leads);
+    assert_int_equal(job_request(job, 7), JOB_PENDING);
+    job_run(job);
+    assert_true(latch_wait(&w.rounds, 1, LONG_MS));
+    job_join(job);
+    assert_int_equal(job_request(job, 7), JOB_PENDING);
+    job_close(job);
+    job_free(job);
+}
+
+static void a_paused_job_refuses_a_request(void **state)
+{
+    struct work w = {.pause_ms = 0};
+    struct job *job = start(&every, &w, LONG_MS);
+
+    (void)state;
+    await_request(job, 1);
+    job_pause(job, true);
+    assert_int_equal(job_request(job, 1), JOB_DONE);
+    assert_int_equal(job_request(job, 2), JOB_REFUSED_PAUSED);
+    job_pause(job, false);
+    await_request(job, 2);
+    job_stop(job);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +256,10 @@ int main(void)
         cmocka_unit_test(only_the_leader_runs_the_leaders_jobs),
         cmocka_unit_test(a_paused_job_begins_no_round),
         cmocka_unit_test(progress_tells_how_much_is_left),
+        cmocka_unit_test(a_request_gets_one_round_however_often_it_is_repeated),
+        cmocka_unit_test(a_round_that_has_begun_does_not_serve_a_request),
+        cmocka_unit_test(a_round_that_a_stop_cuts_short_serves_no_request),
+        cmocka_unit_test(a_paused_job_refuses_a_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
