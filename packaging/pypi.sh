@@ -1,16 +1,27 @@
 #!/bin/sh
-# Unpack one wheel of PyPI into build/pypi/NAME, unless that version is there.
+# Provide one wheel of PyPI as build/pypi/NAME. That is a link into the user's cache, so
+# that each version is fetched and unpacked once for all checkouts.
 # usage: pypi.sh NAME VERSION [with-dependencies]
 set -eu
 cd "$(dirname "$0")/.."
-folder=build/pypi/$1
-[ "$(cat "$folder/version" 2>/dev/null)" != "$2" ] || exit 0
-packaging/deps.sh pypi
-echo "fetching $1 $2 from PyPI"
+link=build/pypi/$1
+[ "$(cat "$link/version" 2>/dev/null)" != "$2" ] || exit 0
+python=${PYTHON:-/usr/bin/python3}
+platform=$("$python" -c 'import sysconfig; print(sysconfig.get_config_var("SOABI"))')
+folder=${XDG_CACHE_HOME:-$HOME/.cache}/godwit/pypi/$platform/$1-$2
 alone=--no-deps
 [ $# = 2 ] || alone=
-rm -rf "$folder"
-PIP_ROOT_USER_ACTION=ignore "${PYTHON:-/usr/bin/python3}" -m pip install --quiet \
-    --disable-pip-version-check ${alone:+"$alone"} --no-compile --only-binary :all: \
-    --no-warn-conflicts --target "$folder" "$1==$2"
-echo "$2" >"$folder/version"
+mkdir -p build/pypi "${folder%/*}"
+exec 9>"$folder.lock"
+flock 9
+if [ ! -e "$folder/version" ]; then
+    packaging/deps.sh pypi
+    echo "fetching $1 $2 from PyPI"
+    rm -rf "$folder"
+    PIP_ROOT_USER_ACTION=ignore "$python" -m pip install --quiet \
+        --disable-pip-version-check ${alone:+"$alone"} --no-compile --only-binary :all: \
+        --no-warn-conflicts --target "$folder" "$1==$2"
+    echo "$2" >"$folder/version"
+fi
+rm -rf "$link"
+ln -s "$folder" "$link"
