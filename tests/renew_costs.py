@@ -3,7 +3,7 @@
 
 usage: tests/renew_costs.py LOG...
 
-A program that passed in a LOG gets its last time there. The others keep their times, and a new
+A program that passed in a LOG gets its last times there. The others keep their times, and a new
 file of Python tests gets the median of those files. Programs that no longer exist are removed.
 """
 from __future__ import annotations
@@ -17,15 +17,19 @@ import sys
 sys.dont_write_bytecode = True
 import changed  # noqa: E402
 import run  # noqa: E402
+from run import Cost  # noqa: E402
+
+PASSED = re.compile(r" 0 failed +(\d+) s +(\d+) s CPU  (\S+)$", re.M)
+HEAD = "# The seconds that each test program takes, and its seconds of a processor: tests/renew_costs.py.\n"
 
 
-def renewed(costs: dict[str, float], log: str, names: list[str]) -> dict[str, float]:
-    costs = costs | {name: float(seconds) for seconds, name in re.findall(r" 0 failed +(\d+) s .* CPU  (\S+)$", log, re.M)}
-    moved = {os.path.basename(name): seconds for name, seconds in costs.items() if name not in names}
-    median = statistics.median(seconds for name, seconds in costs.items() if name.endswith(".py"))
-    found = {name: costs.get(name, moved.get(os.path.basename(name), median if name.endswith(".py") else 0))
+def renewed(costs: dict[str, Cost], log: str, names: list[str]) -> dict[str, Cost]:
+    costs = costs | {name: Cost(float(seconds), float(processor)) for seconds, processor, name in PASSED.findall(log)}
+    moved = {os.path.basename(name): cost for name, cost in costs.items() if name not in names}
+    median = Cost(*map(statistics.median, zip(*(cost for name, cost in costs.items() if name.endswith(".py")))))
+    found = {name: costs.get(name, moved.get(os.path.basename(name), median if name.endswith(".py") else Cost(0, 0)))
              for name in names}
-    return {name: seconds for name, seconds in found.items() if seconds or name.endswith(".py")}
+    return {name: cost for name, cost in found.items() if cost.seconds or name.endswith(".py")}
 
 
 def main() -> None:
@@ -34,8 +38,9 @@ def main() -> None:
     log = "\n".join(pathlib.Path(path).read_text(errors="replace") for path in sys.argv[1:])
     os.chdir(os.path.dirname(run.HERE))
     costs = renewed(run.read_costs(), log, [run.short_name(test) for test in changed.listed("list-tests")])
-    rows = [f"{costs[name]:.0f} {name}\n" for name in sorted(costs, key=lambda name: (-costs[name], name))]
-    pathlib.Path(run.COSTS).write_text("# Seconds that each test program takes: tests/renew_costs.py.\n" + "".join(rows))
+    rows = [f"{cost.seconds:.0f} {cost.processor:.0f} {name}\n"
+            for name, cost in sorted(costs.items(), key=lambda item: (-item[1].seconds, item[0]))]
+    pathlib.Path(run.COSTS).write_text(HEAD + "".join(rows))
 
 
 if __name__ == "__main__":

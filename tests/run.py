@@ -45,6 +45,7 @@ import tempfile
 import threading
 import time
 import xml.etree.ElementTree as tree
+from typing import NamedTuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.dont_write_bytecode = True
@@ -64,6 +65,11 @@ HUNG_SECONDS = 1500
 UNDER = os.environ.get("UNDER", "").split()
 PYTEST = [sys.executable, "-X", "faulthandler", "-m", "pytest"]
 worker = threading.local()  # has the launcher of this thread
+
+
+class Cost(NamedTuple):
+    seconds: float
+    processor: float  # of the program and of all children that it has waited for
 
 
 @dataclasses.dataclass
@@ -252,21 +258,22 @@ def run_simulator(path: str, seconds: int, hung_seconds: float) -> Result:
                   processor, output)
 
 
-def read_costs() -> dict[str, float]:
+def read_costs() -> dict[str, Cost]:
     costs = {}
     if os.path.exists(COSTS):
         with open(COSTS, encoding="utf-8") as file:
             for line in file:
                 if not line.startswith("#"):
-                    seconds, name = line.split(None, 1)
-                    costs[name.strip()] = float(seconds)
+                    seconds, processor, name = line.split(None, 2)
+                    costs[name.strip()] = Cost(float(seconds), float(processor))
     return costs
 
 
-def cost(path: str, costs: dict[str, float]) -> float:
+def cost(path: str, costs: dict[str, Cost]) -> float:
     """Seconds that are expected; a test that is new comes first."""
-    is_long = path.endswith(".py") or os.path.basename(path) == "sim"
-    return costs.get(short_name(path), float("inf") if is_long else 0)
+    if known := costs.get(short_name(path)):
+        return known.seconds
+    return float("inf") if path.endswith(".py") or os.path.basename(path) == "sim" else 0
 
 
 def show(result: Result, done: int, count: int) -> None:

@@ -189,8 +189,9 @@ def test_the_real_parts_have_every_test_once(monkeypatch):
 
 
 def test_costs_are_renewed_from_a_log(capsys):
-    run.show(run.Result("a/ran.py", passed=1, seconds=30), 1, 2)
+    run.show(run.Result("a/ran.py", passed=1, seconds=30, processor=12), 1, 2)
     run.show(run.Result("a/failed.py", failed=10, seconds=1), 2, 2)
-    old = {"a/ran.py": 5, "a/failed.py": 20, "old/moved.py": 10, "a/gone": 3}
-    wanted = {"a/ran.py": 30, "a/failed.py": 20, "a/moved.py": 10, "a/new.py": 20}
+    Cost = run.Cost
+    old = {"a/ran.py": Cost(5, 1), "a/failed.py": Cost(20, 2), "old/moved.py": Cost(10, 4), "a/gone": Cost(3, 3)}
+    wanted = {"a/ran.py": (30, 12), "a/failed.py": (20, 2), "a/moved.py": (10, 4), "a/new.py": (20, 4)}
     assert renew_costs.renewed(old, capsys.readouterr().out, [*wanted, "a/quick_unit"]) == wanted
