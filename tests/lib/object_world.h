@@ -13,6 +13,7 @@
 #ifndef GODWIT_TESTS_OBJECT_WORLD_H
 #define GODWIT_TESTS_OBJECT_WORLD_H
 
+#include <endian.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -226,21 +227,34 @@ static inline void world_reopen(struct world *w, uint32_t without)
 /* Of these seeds most, not all, can be compressed. */
 #define WORLD_SOFT ((uint64_t)1 << 20)
 
-static inline uint8_t world_byte(uint64_t seed, uint64_t i)
+/* The eight bytes among which byte @i is, the first in the lowest bits. */
+static inline uint64_t world_word(uint64_t seed, uint64_t i)
 {
     uint64_t x = (i / 8 + (seed << 32) + 1) * 0x9e3779b97f4a7c15u;
-    uint8_t byte;
 
     x ^= x >> 29;
-    byte = (uint8_t)(x >> (i % 8 * 8));
-    return (seed & WORLD_SOFT) && (i >> 16) % 7 != 6 ? byte & 3 : byte;
+    return (seed & WORLD_SOFT) && (i >> 16) % 7 != 6 ? x & 0x0303030303030303u
+                                                     : x;
+}
+
+static inline uint8_t world_byte(uint64_t seed, uint64_t i)
+{
+    return (uint8_t)(world_word(seed, i) >> (i % 8 * 8));
 }
 
 static inline void world_fill(uint64_t seed, uint64_t at, uint8_t *out,
                               size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
-        out[i] = world_byte(seed, at + i);
+    /* A word at a time, because a sanitizer checks each store. */
+    for (size_t i = 0; i < n;) {
+        if ((at + i) % 8 == 0 && n - i >= 8) {
+            uint64_t word = htole64(world_word(seed, at + i));
+            memcpy(out + i, &word, 8);
+            i += 8;
+        } else {
+            out[i] = world_byte(seed, at + i);
+            i++;
+        }
     }
 }
 
@@ -248,9 +262,16 @@ static inline void world_fill(uint64_t seed, uint64_t at, uint8_t *out,
 static inline size_t world_compare(uint64_t seed, uint64_t at, const uint8_t *p,
                                    size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (p[i] != world_byte(seed, at + i)) {
-            return i;
+    uint8_t wanted[4096];
+
+    for (size_t done = 0; done < n; done += sizeof wanted) {
+        size_t len = n - done < sizeof wanted ? n - done : sizeof wanted, i = 0;
+        world_fill(seed, at + done, wanted, len);
+        if (memcmp(p + done, wanted, len) != 0) {
+            while (p[done + i] == wanted[i]) {
+                i++;
+            }
+            return done + i;
         }
     }
     return n;
