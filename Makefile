@@ -372,8 +372,9 @@ units:
 	    all test-servers unit-built
 tools: all $(SENDERS) $(B)/sim $(TEST_SERVERS)
 
+# Sweeps take a sample (tests/lib/sweep.h), and tests that are marked slow are left out.
 quick-built: units
-	$(Q)$(call run_tests,$(TEST_B)) $(UNIT_TESTS) $(QUICK_TESTS)
+	$(Q)GODWIT_SAMPLE=1 $(call run_tests,$(TEST_B)) $(UNIT_TESTS) $(QUICK_TESTS) -- -m "not slow"
 rest-built: tools
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim \
 	    $(filter-out $(QUICK_TESTS) $(SLOW_TESTS),$(PYTHON_TESTS))

@@ -33,7 +33,7 @@ from release_parts import PARTS, Part  # noqa: E402
 
 # Variables that begin so would narrow a part, or make it check another build.
 NARROWING = ("MAKE", "MFLAGS", "TESTS", "TEST_SAN", "SAN", "CFLAGS", "SIM_SECONDS", "MODEL_", "BENCH_",
-             "PYTEST_ADDOPTS", "BELOW", "FUZZ", "FRESH_PART", "GODWIT_KILLS", "GODWIT_EDGE",
+             "PYTEST_ADDOPTS", "BELOW", "FUZZ", "FRESH_PART", "GODWIT_KILLS", "GODWIT_SAMPLE", "GODWIT_EDGE",
              "ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS")
 FOLDER = pathlib.Path("release-check")  # `make clean` leaves it alone.
 NOT_RUN, UNFINISHED, FAILED, PASSED = "not run", "did not finish", "failed", "passed"

@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "crypto/seal/age.h"
 #include "crypto/seal/chunks.h"
+#include "tests/lib/sweep.h"
 #include "tests/lib/temp_dir.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
@@ -304,12 +305,12 @@ static void a_file_cut_changed_or_lengthened_does_not_open(void **state)
 
     (void)state;
     write_file(2, 30, &file);
-    for (size_t len = 0; len < file.len; len++) {
+    for (size_t len = 0; len < file.len; len += sweep_step(5)) {
         assert_int_not_equal(
             read_file(&own[1], file.data, len, 1 << 20, &out, NULL), 0);
         assert_int_equal(out.len, 0);
     }
-    for (size_t bit = 0; bit < 8 * file.len; bit++) {
+    for (size_t bit = 0; bit < 8 * file.len; bit += sweep_step(13)) {
         file.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
         assert_int_not_equal(
             read_file(&own[1], file.data, file.len, 1 << 20, &out, NULL), 0);

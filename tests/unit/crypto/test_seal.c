@@ -24,6 +24,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/seal/seal.h"
+#include "tests/lib/sweep.h"
 
 #define GOLDEN "tests/golden/seal-v1.txt"
 #define AES PRIM_AES_256_GCM
@@ -291,7 +292,7 @@ static void an_envelope_cut_anywhere_does_not_open(void **state)
     (void)state;
     seal_whole(s, text, 40, &b);
     whole = b.len;
-    for (b.len = 0; b.len < whole; b.len++) {
+    for (b.len = 0; b.len < whole; b.len += sweep_step(5)) {
         assert_shut(&b, text, 40, NULL);
     }
     buf_clear(&b);
@@ -318,7 +319,7 @@ static void every_flipped_bit_of_a_small_envelope_is_found(void **state)
         struct seal_segment *s = segment_for(2, a == 0 ? AES : CHACHA);
         struct buf b = {0}, out = {0};
         seal_whole(s, text, sizeof text, &b);
-        for (size_t bit = 0; bit < 8 * b.len; bit++) {
+        for (size_t bit = 0; bit < 8 * b.len; bit += sweep_step(13)) {
             b.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
             assert_int_not_equal(
                 open_runs(&own, b.data, b.len, b.len, &out, NULL), 0);

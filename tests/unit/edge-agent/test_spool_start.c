@@ -15,11 +15,12 @@
 
 #include "base/log.h"
 #include "tests/lib/spool_world.h"
+#include "tests/lib/sweep.h"
 
 static void power_may_go_in_any_call(void **state)
 {
     (void)state;
-    for (long n = 0; n < 200; n++) {
+    for (long n = 0; n < 200; n += sweep_step(7)) {
         struct world *w = mem_alloc(sizeof *w);
         world_init(w, 7);
         world_open(w);
@@ -37,7 +38,7 @@ static void power_may_go_in_any_call(void **state)
 static void power_may_go_again_and_again(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 30; seed++) {
+    for (uint64_t seed = 1; seed <= 30; seed += sweep_step(7)) {
         struct world *w = mem_alloc(sizeof *w);
         world_init(w, seed);
         world_open(w);
@@ -90,7 +91,7 @@ static void power_may_go_while_it_starts(void **state)
 static void the_power_may_go_after_a_kill(void **state)
 {
     (void)state;
-    for (long n = 0; n < 160; n++) {
+    for (long n = 0; n < 160; n += sweep_step(7)) {
         struct world *w = mem_alloc(sizeof *w);
         struct spool_disk disk;
         world_init(w, (uint64_t)n + 1);
@@ -124,7 +125,7 @@ static void the_power_may_go_after_a_kill(void **state)
 static void an_id_that_was_told_is_never_used_again(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 20; seed++) {
+    for (uint64_t seed = 1; seed <= 20; seed += sweep_step(3)) {
         struct world *w = mem_alloc(sizeof *w);
         uint64_t told;
         world_init(w, seed);
@@ -153,7 +154,7 @@ static void an_id_that_was_told_is_never_used_again(void **state)
 static void the_floor_that_was_told_never_falls(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 20; seed++) {
+    for (uint64_t seed = 1; seed <= 20; seed += sweep_step(3)) {
         struct world *w = mem_alloc(sizeof *w);
         uint64_t told;
         world_init(w, seed);
@@ -188,7 +189,7 @@ static void the_floor_that_was_told_never_falls(void **state)
 static void a_footer_tells_of_no_torn_round(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 60; seed++) {
+    for (uint64_t seed = 1; seed <= 60; seed += sweep_step(5)) {
         struct world *w = mem_alloc(sizeof *w);
         world_init(w, seed);
         world_open(w);
@@ -205,7 +206,7 @@ static void a_footer_tells_of_no_torn_round(void **state)
 static void a_call_that_fails_loses_only_its_round(void **state)
 {
     (void)state;
-    for (long n = 5; n < 110; n++) {
+    for (long n = 5; n < 110; n += sweep_step(7)) {
         struct world *w = mem_alloc(sizeof *w);
         world_init(w, 11);
         world_open(w);

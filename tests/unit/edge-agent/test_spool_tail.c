@@ -16,6 +16,7 @@
 
 #define FILES 17
 #include "tests/lib/spool_world.h"
+#include "tests/lib/sweep.h"
 
 #define READING 732 /* 700 bytes, sealed */
 #define KEY "sensors/dev42/00000.5"
@@ -132,7 +133,7 @@ static void put_alone(struct world *w)
 static void no_torn_write_harms_a_shared_block(void **state)
 {
     (void)state;
-    for (long n = 0; n < 48; n++) {
+    for (long n = 0; n < 48; n += sweep_step(5)) {
         struct world *w = world_new((uint64_t)n + 1, 4);
         fill_half(w);
         /* Around the segment's first round, and around its end. */

@@ -16,6 +16,7 @@
 
 #include "base/err.h"
 #include "edge-agent/sync/sync_plan.h"
+#include "tests/lib/sweep.h"
 
 #define HOUR 3600000ull
 
@@ -239,7 +240,7 @@ static void end_one(struct model *m, bool again)
 static void in_every_run_order_is_kept_and_all_is_delivered(void **state)
 {
     (void)state;
-    for (unsigned seed = 0; seed < 200; seed++) {
+    for (unsigned seed = 0; seed < 200; seed += sweep_step(7)) {
         struct model m = {.x = spool_index_new()};
         uint64_t id = 1;
         srand(seed);

@@ -21,6 +21,7 @@
 #include "base/wire.h"
 #include "crypto/sign.h"
 #include "meta/tables/audit/audit_check.h"
+#include "tests/lib/sweep.h"
 
 #define LINES_MAX 64
 
@@ -196,7 +197,7 @@ static bool is_checkpoint(const struct made *m, size_t line)
 static void a_log_as_it_was_made_is_good(void **state)
 {
     (void)state;
-    for (seed = 1; seed < 60; seed++) {
+    for (seed = 1; seed < 60; seed += sweep_step(5)) {
         uint64_t at = seed;
         struct made m;
         make(&m, draw(20));
@@ -214,7 +215,7 @@ static void any_byte_that_is_changed_is_found(void **state)
     (void)state;
     seed = 77;
     make(&m, 3);
-    for (size_t i = 0; i < m.text.len; i++) {
+    for (size_t i = 0; i < m.text.len; i += sweep_step(5)) {
         uint8_t was = m.text.data[i];
         m.text.data[i] = was ^ (uint8_t)(1u << draw(8));
         assert_int_not_equal(check(m.text.data, m.text.len), 0);
@@ -233,7 +234,7 @@ static void every_value_of_a_byte_is_found(void **state)
     begin(&m);
     add_entry(&m, AUDIT_DECISION, 0);
     add_checkpoint(&m, secret);
-    for (size_t i = 0; i < m.text.len; i += 7) {
+    for (size_t i = 0; i < m.text.len; i += 7 * sweep_step(5)) {
         uint8_t was = m.text.data[i];
         for (unsigned v = 0; v < 256; v += 1 + draw(40)) {
             m.text.data[i] = (uint8_t)v;
@@ -269,7 +270,7 @@ static void time_goes_back_only_where_an_operator_set_it(void **state)
 static void a_removed_line_is_found(void **state)
 {
     (void)state;
-    for (uint64_t round = 1; round < 15; round++) {
+    for (uint64_t round = 1; round < 15; round += sweep_step(3)) {
         struct made m;
         seed = round;
         make(&m, draw(12));

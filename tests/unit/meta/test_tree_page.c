@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "meta/db/tree_page.h"
+#include "tests/lib/sweep.h"
 #include "tests/lib/temp_dir.h"
 
 static const uint8_t kinds[] = {2, 5, 10, 13};
@@ -223,7 +224,7 @@ static void random_bytes_are_no_tree_page(void **state)
     size_t start, end;
 
     (void)state;
-    for (unsigned i = 0; i < 50000; i++) {
+    for (unsigned i = 0; i < 50000; i += sweep_step(5)) {
         rng_bytes(page, TREE_PAGE_MIN);
         page[0] = kinds[i % 4];
         page[3] = 0;

@@ -25,6 +25,7 @@
 #include "tests/lib/fake_disk.h"
 #include "tests/lib/shard_inside.h"
 #include "tests/lib/shard_wait.h"
+#include "tests/lib/sweep.h"
 
 #define KEYS 24
 #define VERSIONS_MAX 4096
@@ -345,7 +346,7 @@ static void a_power_cut_loses_nothing_acknowledged(void **state)
     static struct history h;
 
     (void)state;
-    for (uint64_t seed = begin; seed < begin + seeds; seed++) {
+    for (uint64_t seed = begin; seed < begin + seeds; seed += sweep_step(5)) {
         history_init(&h, seed);
         run_history(&h);
         history_close(&h);
@@ -395,7 +396,7 @@ static void sweep(int code, bool sticky, long step)
     if (getenv("GODWIT_SEEDS") != NULL) {
         step = 1;
     }
-    for (long n = 0; reached && n < 400; n += step) {
+    for (long n = 0; reached && n < 400; n += step * sweep_step(5)) {
         history_init(&h, 77 + (uint64_t)n);
         reached = run_with_fault(&h, n, code, sticky);
         history_close(&h);

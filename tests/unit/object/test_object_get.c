@@ -17,6 +17,7 @@
 #include "crypto/digest.h"
 #include "object/object_move.h"
 #include "tests/lib/object_world.h"
+#include "tests/lib/sweep.h"
 
 static const uint64_t sizes[] = {1,       4095, 65536,   65537,       200000,
                                  MIB - 1, MIB,  MIB + 1, 2 * MIB + 77};
@@ -75,7 +76,7 @@ static void every_pair_of_drives_may_be_lost(void **state)
     world_open(w, 0);
     put_all(w, manifests);
     for (unsigned a = 0; a < WORLD_DRIVES; a++) {
-        for (unsigned b = a; b < WORLD_DRIVES; b++) {
+        for (unsigned b = a; b < WORLD_DRIVES; b += sweep_step(3)) {
             world_reopen(w, 1u << a | 1u << b);
             for (uint64_t i = 0; i < SIZES; i++) {
                 assert_int_equal(world_get_all(w, &manifests[i], i, NULL), 0);
@@ -98,7 +99,7 @@ static void other_policies_lose_m_drives_too(void **state)
         w->options.policy = policies[p];
         world_open(w, 0);
         put_all(w, manifests);
-        for (unsigned first = 0; first < WORLD_DRIVES; first++) {
+        for (unsigned first = 0; first < WORLD_DRIVES; first += sweep_step(5)) {
             uint32_t lost = 0;
             for (unsigned i = 0; i < policies[p].m; i++) {
                 lost |= 1u << (first + i * 5) % WORLD_DRIVES;
@@ -246,7 +247,7 @@ static void ranges_are_what_was_put(void **state)
     assert_int_equal(world_put(w, 3, size, 2 * MIB - 5000, &manifest, NULL), 0);
     for (size_t l = 0; l < 3; l++) {
         world_reopen(w, lost[l]);
-        for (int i = 0; i < 250; i++) {
+        for (int i = 0; i < 250; i += sweep_step(5)) {
             uint64_t offset = random_below(&seed, size);
             uint64_t left = size - offset;
             uint64_t length = 1 + random_below(&seed, i % 2 ? 5000 : left);

@@ -20,6 +20,7 @@
 #include "object/object_internal.h"
 #include "object/object_mend.h"
 #include "tests/lib/object_world.h"
+#include "tests/lib/sweep.h"
 
 #define ALL ((1u << WORLD_DRIVES) - 1)
 
@@ -347,7 +348,7 @@ static void ranges_are_what_was_put(void **state)
     assert_int_equal(world_put(w, 3, size, 2 * MIB - 5000, &b, NULL), 0);
     for (size_t l = 0; l < 3; l++) {
         world_reopen(w, lost[l]);
-        for (int i = 0; i < 100; i++) {
+        for (int i = 0; i < 100; i += sweep_step(3)) {
             uint64_t offset, length;
             x = x * 6364136223846793005u + 1442695040888963407u;
             offset = (x >> 33) % size;

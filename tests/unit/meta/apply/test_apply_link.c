@@ -21,6 +21,7 @@
 #include "meta/tables/replication/command_link.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
+#include "tests/lib/sweep.h"
 
 #define OWED "SELECT count(*) FROM owed"
 #define READY "SELECT count(*) FROM owed WHERE next < 9223372036854775807"
@@ -647,7 +648,7 @@ static void step(struct base *b, uint64_t *seed, uint64_t sent[KEYS],
 static void every_change_gets_there_in_order(void **state)
 {
     (void)state;
-    for (uint64_t n = 1; n <= SEEDS; n++) {
+    for (uint64_t n = 1; n <= SEEDS; n += sweep_step(7)) {
         uint64_t seed = n, sent[KEYS] = {0}, last[KEYS] = {0};
         struct command_owed o;
         struct base b;

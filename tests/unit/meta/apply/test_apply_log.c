@@ -23,6 +23,7 @@
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
+#include "tests/lib/sweep.h"
 
 #define ENTRIES 250
 
@@ -64,7 +65,7 @@ static void replay(struct base *b, const struct log *l, int from, int to,
 static void the_same_log_gives_the_same_rows(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 10; seed++) {
+    for (uint64_t seed = 1; seed <= 10; seed += sweep_step(3)) {
         struct log l;
         struct base one, other;
         struct buf a = {0}, c = {0};
@@ -153,7 +154,7 @@ static void a_replay_from_any_earlier_point_changes_nothing(void **state)
     base_init(&whole);
     replay(&whole, &l, 0, ENTRIES, 10);
     dump(&whole, &want);
-    for (int crash = 0; crash <= ENTRIES; crash += 13) {
+    for (int crash = 0; crash <= ENTRIES; crash += 13 * sweep_step(3)) {
         struct base b;
         base_init(&b);
         replay(&b, &l, 0, crash, 5);

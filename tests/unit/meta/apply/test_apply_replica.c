@@ -19,6 +19,7 @@
 #include "meta/tables/replication/command_link.h"
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
+#include "tests/lib/sweep.h"
 
 #define SITES_MAX 3
 #define DAY_MS ((uint64_t)86400000)
@@ -790,7 +791,7 @@ static void assert_equal_sites(struct ring *r)
 static void sites_end_equal(void **state)
 {
     (void)state;
-    for (uint64_t n = 1; n <= SEEDS; n++) {
+    for (uint64_t n = 1; n <= SEEDS; n += sweep_step(5)) {
         struct ring *r = mem_alloc(sizeof *r);
         *r = (struct ring){.count = 2 + n % 2, .seed = n, .now_ms = 1000};
         buf_char(&r->removed, ' ');
