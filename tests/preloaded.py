@@ -55,6 +55,8 @@ def become_pytest(arguments: list[str], folder: str, env: dict[str, str], output
     os.environ.update(env)
     tempfile.tempdir = None  # so that it looks at TMPDIR again
     sys.path[0], sys.argv[1:] = folder, arguments
+    # Each file would otherwise compile the rigs anew. Its children still write nothing.
+    sys.dont_write_bytecode = False
     runpy.run_module("pytest", run_name="__main__", alter_sys=True)
     sys.exit()
 

@@ -93,16 +93,22 @@ class _Refused:
         return True
 
 
-def eventually(check, timeout=30, every=0.1, what="condition"):
-    """Wait until @check() is true; gives its value."""
-    end = time.monotonic() + timeout
+def pause_after(waited):
+    """Many checks start a command, so a long wait looks less often. It then ends an eighth later at most."""
+    return min(max(waited / 8, 0.1), 1)
+
+
+def eventually(check, timeout=30, every=None, what="condition"):
+    """Wait until @check() is true; gives its value. Pass @every to catch a state that passes."""
+    began = time.monotonic()
     while True:
         value = check()
         if value:
             return value
-        if time.monotonic() > end:
+        waited = time.monotonic() - began
+        if waited > timeout:
             raise AssertionError(f"{what} did not come within {timeout} s")
-        time.sleep(every)
+        time.sleep(pause_after(waited) if every is None else every)
 
 
 @contextlib.contextmanager
