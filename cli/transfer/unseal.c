@@ -12,6 +12,7 @@
 #include "base/files/text_file.h"
 #include "base/mem.h"
 #include "base/settings/config.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/squeeze.h"
 #include "crypto/seal/age.h"
 #include "crypto/seal/seal.h"
@@ -100,41 +101,81 @@ int unseal_read_identities(const char *path, struct unseal_identities *out,
     return 0;
 }
 
-static int add_identities(const char *path, struct unseal_identities *all,
-                          struct err *err)
+static void append(struct unseal_identities *all,
+                   const struct unseal_identities *more)
+{
+    CHECK(all->count + more->count <= UNSEAL_IDENTITIES_MAX);
+    for (size_t i = 0; i < more->count; i++) {
+        all->items[all->count++] = more->items[i];
+    }
+}
+
+/* Adds the identities in @path if @all then has at most @max. */
+static int add_identities(const char *path, size_t max,
+                          struct unseal_identities *all, struct err *err)
 {
     struct unseal_identities more = {NULL, 0};
     int rc = unseal_read_identities(path, &more, err);
 
-    if (rc == 0 && all->count + more.count > UNSEAL_IDENTITIES_MAX) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "--identity: the files have more than %d identities",
-                     UNSEAL_IDENTITIES_MAX);
+    if (rc != 0) {
+        return rc;
     }
-    for (size_t i = 0; rc == 0 && i < more.count; i++) {
-        all->items[all->count++] = more.items[i];
+    if (all->count + more.count > max) {
+        rc = err_set(err, ERR_BAD_INPUT,
+                     "--identity %s: the files have more than %d identities",
+                     path, UNSEAL_IDENTITIES_MAX);
+    } else {
+        append(all, &more);
     }
     unseal_identities_free(&more);
+    return rc;
+}
+
+/* The last file is read first, so that the others cannot take its room. */
+static int read_files(const struct config_list *paths, bool needs_all,
+                      struct unseal_identities *out, struct err *err)
+{
+    struct unseal_identities all = {NULL, 0}, last;
+    int rc;
+
+    CHECK(paths->count > 0);
+    rc = unseal_read_identities(paths->items[paths->count - 1], &last, err);
+    if (rc != 0) {
+        return rc;
+    }
+    all.items = mem_calloc(UNSEAL_IDENTITIES_MAX, sizeof *all.items);
+    for (size_t i = 0; rc == 0 && i + 1 < paths->count; i++) {
+        struct err why = {{0}};
+
+        rc = add_identities(paths->items[i], UNSEAL_IDENTITIES_MAX - last.count,
+                            &all, needs_all ? err : &why);
+        if (rc != 0 && !needs_all) {
+            err_wrap(&why, rc, "one --identity is skipped");
+            warnings_show(why.text);
+            rc = 0;
+        }
+    }
+    if (rc == 0) {
+        append(&all, &last);
+        *out = all;
+    } else {
+        unseal_identities_free(&all);
+    }
+    unseal_identities_free(&last);
     return rc;
 }
 
 int unseal_read_identity_files(const struct config_list *paths,
                                struct unseal_identities *out, struct err *err)
 {
-    struct unseal_identities all = {
-        mem_calloc(UNSEAL_IDENTITIES_MAX, sizeof *all.items), 0};
+    return read_files(paths, false, out, err);
+}
 
-    CHECK(paths->count > 0);
-    for (size_t i = 0; i < paths->count; i++) {
-        int rc = add_identities(paths->items[i], &all, err);
-
-        if (rc != 0) {
-            unseal_identities_free(&all);
-            return rc;
-        }
-    }
-    *out = all;
-    return 0;
+int unseal_require_identity_files(const struct config_list *paths,
+                                  struct unseal_identities *out,
+                                  struct err *err)
+{
+    return read_files(paths, true, out, err);
 }
 
 void unseal_identities_free(struct unseal_identities *i)
