@@ -15,7 +15,9 @@ elif [ "${archived#?Format}" = "$archived" ]; then
     printf '%.10s\n' "$archived"
 # Without a .git of its own, git would name the commit of an enclosing repository.
 elif [ -e .git ] && commit=$(git rev-parse --verify HEAD 2>/dev/null); then
-    changes=$(git --no-optional-locks status --porcelain --untracked-files=no)
+    # The release check writes these two while it tests the commit. No program is built from them.
+    changes=$(git --no-optional-locks status --porcelain --untracked-files=no -- \
+        . ':!release-check' ':!tests/fuzz/corpus')
     printf '%.10s%s\n' "$commit" "${changes:+-modified}"
 else
     echo unknown

@@ -50,6 +50,8 @@ FOUNDATION = ("Makefile", "packaging/hardening.sh", "tests/run.py", "tests/prelo
 # The programs in these folders have commands of their own, such as `make fresh-test`.
 RUN_SEPARATELY = ("bench/", "tests/faults/", "tests/fresh/", "tests/fuzz/", "tests/interop/", "tests/journey/",
                   "tests/seeded/", "tests/soak/")
+# Checks write these tracked files, and no test depends on them. They are pathspecs of git.
+WITHOUT_RECORDS = (".", ":!release-check", ":!tests/fuzz/corpus")
 
 
 def lines_of(*command: str) -> list[str]:
@@ -67,7 +69,8 @@ def listed(target: str) -> dict[str, list[str]]:
 
 
 def files_since(commit: str) -> list[str]:
-    return git("diff", "--name-only", "--no-renames", commit, "--") + git("ls-files", "-o", "--exclude-standard")
+    return (git("diff", "--name-only", "--no-renames", commit, "--", *WITHOUT_RECORDS)
+            + git("ls-files", "-o", "--exclude-standard", "--", *WITHOUT_RECORDS))
 
 
 def closure(first: str, neighbours: Callable[[str], Iterable[str]]) -> set[str]:

@@ -6,7 +6,8 @@ usage: make release-check [STAGES="STAGE-OR-PART ..."]
 
 A part that has passed on this commit or an ancestor is not run again, except for the ordinary tests
 that reach what has changed since. Any other part resumes with the test programs that have not passed.
-The whole record is release-check/VERSION.json. The exit status is 0 only if all parts have passed.
+The whole record is release-check/VERSION.json. Commit it with the fuzzers' corpus, at any time: such
+a commit changes no source. The exit status is 0 only if all parts have passed.
 """
 from __future__ import annotations
 
@@ -27,8 +28,8 @@ from collections.abc import Iterator
 sys.dont_write_bytecode = True
 import changed  # noqa: E402
 import release_coverage  # noqa: E402
-from changed import git  # noqa: E402
-from fresh.parts import TAKEN  # noqa: E402
+from changed import WITHOUT_RECORDS, git  # noqa: E402
+from fresh.part_names import TAKEN  # noqa: E402
 from release_parts import PARTS, Part  # noqa: E402
 
 # Variables that begin so would narrow a part, or make it check another build.
@@ -45,9 +46,23 @@ REPORTS = (re.compile(r"\[ *\d+/\d+\] +\d+ passed +(?:0|(?P<failed>\d+)) failed 
 listed = functools.cache(changed.listed)
 
 
-def clean_commit() -> str | None:
-    """The commit that is checked out, or None if a file differs from it that the check does not write."""
-    return None if git("status", "--porcelain", "--", f":!{release_coverage.PAGE}") else git("rev-parse", "HEAD")[0]
+def is_clean() -> bool:
+    """Is everything committed, apart from the files that the check writes?"""
+    return not git("status", "--porcelain", "--", *WITHOUT_RECORDS, f":!{release_coverage.PAGE}")
+
+
+def has_present_sources(commit: str) -> bool:
+    """Does @commit differ from the one that is checked out only in the record and the corpus?"""
+    return not git("diff", "--name-only", commit, "HEAD", "--", *WITHOUT_RECORDS)
+
+
+def as_lines(value: object, depth: int = 2) -> str:
+    """JSON with a line for each part, command and source file, so that a commit shows what has changed."""
+    if not depth or not value or not isinstance(value, (dict, list)):
+        return json.dumps(value, separators=(",", ":"))
+    if isinstance(value, list):
+        return "[\n" + ",\n".join(as_lines(item, depth - 1) for item in value) + "\n]"
+    return "{\n" + ",\n".join(f"{json.dumps(name)}: {as_lines(value[name], depth - 1)}" for name in sorted(value)) + "\n}"
 
 
 @functools.cache
@@ -89,7 +104,7 @@ class Record:
 
     def save(self) -> None:
         with self.path.with_suffix(".new").open("w") as new:
-            print(json.dumps(self.data, indent=0), file=new, flush=True)
+            print(as_lines(self.data), file=new, flush=True)
             os.fsync(new.fileno())
         os.replace(new.name, self.path)
 
@@ -99,7 +114,7 @@ class Record:
     def result(self, part: Part) -> str:
         if not self.attempts(part) or not is_ancestor((last := self.attempts(part)[-1])["commit"]):
             return NOT_RUN
-        if last["result"] == PASSED and part.follows_changes and last["commit"] != self.head:
+        if last["result"] == PASSED and part.follows_changes and not has_present_sources(last["commit"]):
             return BEHIND
         return last["result"]
 
@@ -114,7 +129,7 @@ class Record:
         if again or self.result(part) == NOT_RUN:
             return tests
         left, commit = self.data["left"][part.name], self.attempts(part)[-1]["commit"]
-        if commit == self.head:
+        if has_present_sources(commit):
             return left
         if part.listing != "list-tests":  # Nothing says what the other programs reach.
             return tests
@@ -150,7 +165,7 @@ class Attempt:
         return sorted(set(self.tests) - self.passed | self.failed)
 
     def save(self, result: str) -> None:
-        if clean_commit() != self.record.head:
+        if not is_clean() or not has_present_sources(self.record.head):
             sys.exit(f"release-check: the sources changed during {self.part.name}, so the rest of it does not count")
         self.entry.update(result=result, minutes=round((time.monotonic() - self.began) / 60))
         # If no test is left although the part has not passed, the fault may lie with any of them.
@@ -213,7 +228,7 @@ class Attempt:
 
 
 def run_parts(parts: list[Part], again: bool) -> None:
-    if clean_commit() is None:
+    if not is_clean():
         sys.exit("release-check: commit or remove the changes that `git status` shows first")
     FOLDER.mkdir(exist_ok=True)
     with (FOLDER / "lock").open("w") as lock:

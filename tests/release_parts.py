@@ -6,7 +6,7 @@ import os
 import re
 import zlib
 
-from fresh.parts import NAMES as FRESH_PARTS
+from fresh.part_names import NAMES as FRESH_PARTS
 
 PYTHON, UNIT, HISTORIES = r".*\.py", r"tests/unit/.*", r"tests/model/test_model\.py"
 
@@ -57,7 +57,7 @@ PARTS = [
     Part("journey", "journey"),
     # The parts take turns at consecutive seeds, so together they meet the same pairs of subjects as one hour.
     *divided(3, "model", "model MODEL_MINUTES=20 MODEL_SEED={seed}00{number} MODEL_STRIDE={count}"),
-    *divided(4, "fuzz", "fuzz FUZZ_MINUTES=60 FUZZ_CORPUS=release-check/corpus", pattern=".*", listing="list-fuzzers"),
+    *divided(4, "fuzz", "fuzz FUZZ_MINUTES=60", pattern=".*", listing="list-fuzzers"),
     # This alone stays an hour. A slow leak shows only in a process that lives, and two halves would miss it.
     Part("soak", "soak SOAK_MINUTES=60"),
     Part("bench-compare", "bench-compare"),

@@ -79,6 +79,18 @@ def test_a_new_commit_compiles_only_the_main_files(source):
     assert build(source) == (second, MAINS)
 
 
+def test_what_the_release_check_writes_does_not_modify_a_commit(source):
+    records = [source / "release-check/1.0.json", source / "tests/fuzz/corpus/fuzz_a.tar.xz"]
+    for path in records:
+        path.parent.mkdir(parents=True)
+        path.touch()
+    first = commit(source)
+    for path in records:
+        path.write_text("renewed")
+    assert tool(source, "git", "status", "--porcelain").count(" M ") == 2
+    assert tool(source, "packaging/commit.sh") == first + "\n"
+
+
 def test_a_shallow_clone_knows_its_commit(source, tmp_path):
     commit(source)
     last = commit(source)

@@ -35,6 +35,7 @@ some:
 """
 STAND_INS = [Part("thread", "some", pattern=".*"), Part("tests", "some", pattern=".*", follows_changes=True),
              Part("soak", "soak SOAK_MINUTES=60")]
+COMMIT = "git add . && git -c user.name=a -c user.email=a@example.org commit -q --no-gpg-sign --allow-empty -m next"
 
 
 def sh(command):
@@ -42,8 +43,7 @@ def sh(command):
 
 
 def commit(change="true"):
-    return sh(f"{change} && git add . && git -c user.name=a -c user.email=a@example.org "
-              "commit -q --no-gpg-sign --allow-empty -m next && git rev-parse --short=8 HEAD")
+    return sh(f"{change} && {COMMIT} && git rev-parse --short=8 HEAD")
 
 
 @pytest.fixture
@@ -99,8 +99,43 @@ def test_one_file_carries_the_record_but_not_to_another_branch_or_version(check,
     assert check() == (0, [])
     commit("sed -i s/1.0/1.1/ Makefile")
     assert check("soak") == (1, ["soak60"])
-    sh("git checkout -q HEAD~2")
+    sh("git checkout -q HEAD~2 && cp ../project/release-check/1.0.json release-check")
     assert check("soak") == (1, ["soak60"]) and "is no ancestor" in check.said
+
+
+def test_a_fresh_clone_resumes_from_the_committed_record(check, monkeypatch):
+    check("tests")
+    check("thread", KILL=B)
+    commit("touch release-check/taken.json release-check/1.0.new")
+    assert sh("git ls-files release-check") == "release-check/1.0.json", "the logs and the lock stay out"
+    sh("git clone -q . ../other")
+    monkeypatch.chdir("../other")
+    assert check("--show") == (1, []) and "tests passed" in check.said
+    assert check("thread") == (1, [B, C])
+    commit()
+    assert check() == (0, ["soak60"])
+    assert sh("git diff --numstat").split() == ["2", "0", "release-check/1.0.json"], "its attempt, and what it has left"
+
+
+def test_the_record_and_the_corpus_are_no_sources(check, monkeypatch):
+    """Nothing says what the programs of such a listing reach, so any change of a source repeats them all."""
+    monkeypatch.setattr(release_check, "PARTS", [*STAND_INS, Part("fuzz", "some", pattern=".*", listing="list-other")])
+    commit("echo 'list-other: list-tests' >> Makefile")
+    renew = "mkdir -p tests/fuzz/corpus && echo more >> tests/fuzz/corpus/fuzz_a.tar.xz"
+    check("tests")
+    check("fuzz", FAIL=B)
+    assert check("thread", DO=renew) == (1, TESTS) and "thread passed" in check.said
+    assert check("soak", DO=f"{renew} && {COMMIT}") == (1, ["soak60"]) and "soak passed" in check.said
+    commit()
+    assert check() == (0, [B])
+    commit(f"echo pass > {C}")
+    assert check() == (0, [C])
+    assert "sources changed" in check("--again", "soak", DO=f"touch new.c && {COMMIT}")[0]
+
+
+def test_the_record_is_shown_without_pytest(check):
+    done = subprocess.run([sys.executable, "-S", "-E", ROOT / "tests/release_check.py", "--show"], capture_output=True, text=True)
+    assert f"0 of {len(PARTS)} parts have passed" in done.stdout, done.stderr
 
 
 def test_only_positive_evidence_counts(check, capsys):
