@@ -91,7 +91,7 @@ def upgrade(c):
             server.install_release(THIS_BUILD)
             server.boot()
             server.await_ready()
-            wait_until_none(lambda: faults(server) - {"link-failing"})  # as UPGRADE.md says
+            wait_until_none(lambda: faults(server))
     for computer in *c.devices, c.admin, c.clerk, c.owner:
         computer.shut_down()
         computer.install_release(THIS_BUILD)
