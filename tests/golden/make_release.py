@@ -482,6 +482,7 @@ def pack(e: Estate) -> None:
         assert home.read_text() == released.home_of(home.parent), "home_of() must write the same"
     for home in folder.rglob("home"):  # A machine's id is confidential.
         home.write_text(re.sub(r"(?m)^machine \w+", "machine " + "0" * 32, home.read_text()))
+    released.make_reserves_sparse(folder)  # fallocate leaves what was allocated but never written.
     for path in folder.rglob("*"):
         if path.is_file():
             run("fallocate", "--dig-holes", str(path), check=path.stat().st_size > 0)

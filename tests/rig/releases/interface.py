@@ -11,6 +11,7 @@ The running programs are those of released.py.
 """
 from __future__ import annotations
 
+import functools
 import json
 import os
 import pathlib
@@ -109,9 +110,14 @@ def command_line(estate: Estate) -> Iterator[str]:
     yield from _flags("godwit-edge", text)
 
 
+@functools.cache
+def _parsed(openapi: str) -> Any:
+    return yaml.load(openapi, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+
+
 def routes(openapi: str) -> Iterator[str]:
     """test_openapi.py checks that the document has the routes that are served."""
-    document = yaml.safe_load(openapi)
+    document = _parsed(openapi)
     for path, methods in document["paths"].items():
         for method, operation in methods.items():
             yield f"route {method.upper()} {path}"
@@ -160,21 +166,28 @@ def _json(question: str, text: str) -> Iterator[str]:
         text = text[end:]
 
 
-def answers(estate: Estate, openapi: str) -> Iterator[str]:
-    """The members in the answers to QUESTIONS, and to each GET of the admin API."""
+def answers(estate: Estate, openapi: str, only: set[str] | None = None) -> Iterator[str]:
+    """The members in the answers to QUESTIONS, and to each GET of the admin API. With @only, it asks
+    just the questions that give those lines."""
+    def is_wanted(question: str) -> bool:
+        return only is None or any(line.startswith(f"json {question}: ") for line in only)
+
     paths = [line.split()[2] for line in routes(openapi) if line.startswith("route GET")
              and line != "route GET /-/trace"]  # That one waits for requests.
     for since, questions in QUESTIONS.items():
         for name, lines in questions.items() if since <= estate.release.format else ():
             for line in lines:
-                yield from _json(f"{name}: {line}", estate.attempt(name, line + " --json").stdout)
-    for path in paths:
+                if is_wanted(f"{name}: {line}"):
+                    yield from _json(f"{name}: {line}", estate.attempt(name, line + " --json").stdout)
+    for path in (path for path in paths if is_wanted(f"GET {path}")):
         reply = estate.raw("c1" if path == "/-/tokens" else "one").request(
             "GET", path=path, query={"detail": ""} if path == "/-/health" else {})
         if reply.status == 200 and "json" in reply.headers.get("content-type", ""):
             yield from _json(f"GET {path}", reply.body.decode())
-    yield from _json("simulate", estate.cli("one", SIMULATION))
-    yield from _json("godwit-edge status", estate.device("status --json"))
+    if is_wanted("simulate"):
+        yield from _json("simulate", estate.cli("one", SIMULATION))
+    if is_wanted("godwit-edge status"):
+        yield from _json("godwit-edge status", estate.device("status --json"))
 
 
 def start(estate: Estate) -> None:
@@ -186,9 +199,12 @@ def start(estate: Estate) -> None:
 
 def observe(estate: Estate, openapi: str) -> set[str]:
     """Call start() first. @openapi is the text of docs/openapi.yaml."""
-    lines = {*command_line(estate), *routes(openapi), *answers(estate, openapi),
-             *metrics(estate), *counter_names(estate)}
-    # A member that was null in the record may have any type.
+    return _also_untyped({*command_line(estate), *routes(openapi), *answers(estate, openapi),
+                          *metrics(estate), *counter_names(estate)})
+
+
+def _also_untyped(lines: set[str]) -> set[str]:
+    """A member that was null in the record may have any type."""
     return lines | {line.rpartition(" ")[0] for line in lines
                     if line.startswith("json") and line.rpartition(" ")[2] in TYPES.values()}
 
@@ -199,8 +215,10 @@ def check(release: Release, folder: pathlib.Path) -> None:
     assert len(missing) > 3000
     with unpacked(release, folder) as estate:
         start(estate)
+        openapi = (ROOT / "docs/openapi.yaml").read_text()
+        missing -= observe(estate, openapi)
         # Some metrics and members appear only once a background job has run.
         end = time.monotonic() + 60
         while missing and time.monotonic() < end:
-            missing -= observe(estate, (ROOT / "docs/openapi.yaml").read_text())
+            missing -= _also_untyped({*answers(estate, openapi, missing), *metrics(estate)})
     assert not missing, "\n".join(["These are gone:", *sorted(missing)])

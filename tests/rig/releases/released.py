@@ -20,10 +20,12 @@ From program format 10 on there is also:
 from __future__ import annotations
 
 import contextlib
+import functools
 import json
 import os
 import pathlib
 import subprocess
+import tempfile
 from collections.abc import Iterator
 from typing import Any
 
@@ -225,9 +227,27 @@ def home_of(data: pathlib.Path) -> str:
     return f"born {born}\npath {data.resolve()}\nmachine {id_file.read_text() if lasts else ''}"
 
 
+def make_reserves_sparse(folder: pathlib.Path) -> None:
+    """A catalogue's reserve is zeros, of which a server knows only the length. They are 97% of the stores' bytes."""
+    for path in folder.rglob("reserve"):
+        if "meta" in path.relative_to(folder).parts:
+            size = path.stat().st_size
+            os.truncate(path, 0)
+            os.truncate(path, size)
+
+
+@functools.cache
+def _original(release: Release) -> tempfile.TemporaryDirectory[str]:
+    """Unpacking takes far longer than a copy, so a process does it once."""
+    folder = tempfile.TemporaryDirectory(prefix="godwit-release.")
+    run("tar", "--no-same-owner", "-xf", str(archive(release)), cwd=folder.name)
+    make_reserves_sparse(pathlib.Path(folder.name))
+    return folder
+
+
 def unpacked(release: Release, folder: pathlib.Path) -> contextlib.AbstractContextManager[Estate]:
     """The stores look as if the release had run in @folder. Copies would wait to be resumed."""
-    run("tar", "--no-same-owner", "-xf", str(archive(release)), cwd=folder)
+    run("cp", "-a", *map(str, pathlib.Path(_original(release).name).iterdir()), str(folder))
     for home in folder.glob("*/home"):
         home.write_text(home_of(home.parent))
     return estate(release, folder)

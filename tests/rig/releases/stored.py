@@ -14,6 +14,7 @@ import time
 import pytest
 
 from rig.events.receiver import Receiver
+from rig.jobs import run_job
 from rig.releases import released
 from rig.releases.released import MEMBERS
 from rig.storage.traces import catalogue_files_with, ledger_rows, stored_secrets
@@ -421,6 +422,7 @@ class Format11(NewCopies):
         assert estate.is_held("far", "ruled/held")
         estate.cli("one", "policy rm ruled")
         eventually(lambda: not estate.is_held("far", "ruled/held"), timeout=120)
+        run_job(estate["one"], "eraser")
         eventually(lambda: b"person/" not in estate.raw("one").request("GET", "ruled", query={"versions": ""}).body,
                    timeout=120)
 
