@@ -30,17 +30,22 @@ pytestmark = pytest.mark.skipif(cluster_module.why_not() is not None,
                                 reason=str(cluster_module.why_not()))
 
 
-def cases(releases) -> list:
-    """CI has time for the last two releases. It opens the stores of all of them in tests/e2e/releases."""
-    return [pytest.param(old, id=old.name, marks=[] if old in RELEASES[-2:] else [pytest.mark.slow])
+LAST = RELEASES[-1]
+# Only a release of a lower format is shut out after an upgrade.
+LAST_OF_LOWER_FORMAT = [old for old in RELEASES if old.format < PRESENT_FORMAT][-1]
+
+
+def cases(releases, *in_ci: Release) -> list:
+    """CI opens the stores of the other releases in tests/e2e/releases."""
+    return [pytest.param(old, id=old.name, marks=[] if old in in_ci else [pytest.mark.slow])
             for old in releases]
 
 
 def only(*releases: Release) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("old", cases(releases))
+    return pytest.mark.parametrize("old", cases(releases, LAST))
 
 
-@pytest.fixture(params=cases(RELEASES))
+@pytest.fixture(params=cases(RELEASES, LAST, LAST_OF_LOWER_FORMAT))
 def old(request: pytest.FixtureRequest) -> Release:
     return request.param
 
@@ -230,7 +235,7 @@ def test_who_was_away_takes_a_copy_of_the_other(
     note(judge(load.stop(), least=500))
 
 
-@only(V0_5)  # It keeps the log for a server that is away.
+@only(V0_5, LAST)  # These keep the log for a server that is away.
 def test_a_new_server_takes_a_copy_of_the_other(released: str) -> None:
     """First the release leads, and then the present program."""
     with Cluster(1, start=False, flags=["--orphan-age", "0s"]) as c:
@@ -340,7 +345,7 @@ def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
     eventually(lambda: usage() == (True, 5))
 
 
-@only(V0_2, V0_4, V0_5)
+@only(V0_2, V0_4, V0_5, LAST)
 def test_what_the_release_could_do_works_in_a_mixed_cluster(
         three: Cluster, released: str) -> None:
     """An upgraded leader takes the commands, and is then downgraded. All copies of the
@@ -374,7 +379,7 @@ def test_what_the_release_could_do_works_in_a_mixed_cluster(
         run(member, "audit", "verify")
 
 
-@only(V0_3, V0_4, V0_5)
+@only(V0_3, V0_4, V0_5, LAST)
 def test_a_cluster_is_recovered_from_the_drives_of_the_release(released: str) -> None:
     """All data folders are lost. The release's archive has no mirror of a cluster, because
     that would double its size."""

@@ -4,8 +4,8 @@
 usage: tests/golden/make_release.py VERSION      (0.2.0 or later)
 
 It builds the release from its commit, uses each feature of its program formats from 3 on,
-and leaves work unfinished: a replication backlog, waiting events, an open upload, a move
-and a device's spool. expect.json in the archive has what the release said of it all.
+and leaves work unfinished: a replication backlog, waiting events, an open upload, a move,
+a device's spool and requests for kept recordings. expect.json in the archive has what the release said of it all.
 
 An encrypted copy of a catalogue takes 0.5 to 1 MB that cannot be packed. So the archive has
 one backup, one followed copy and one mirror, all of the server `one`. Only `drill` has another mirror.
@@ -126,6 +126,16 @@ def shared_chunks(e: Estate, expect: Expect) -> None:
     expect["receipt_key"] = e.cli("one", "receipt key").strip()
 
 
+def signed_out(e: Estate, expect: Expect, issuer: Issuer) -> None:
+    """Two people have sessions that outlast the tests' clock. One of them is signed out."""
+    raw, expect["sessions"] = e.raw("one"), {}
+    for who in "stays", "left":
+        token = issuer.token(sub=who, groups=["readers"], exp=int(time.time()) + 86400)
+        keys = Session(raw, by_token(raw, token, DurationSeconds=43200)).keys
+        expect["sessions"][who] = [keys.access_key, keys.secret_key, keys.token]
+    e.cli("one", "provider sign-out corp --user left")
+
+
 def people(e: Estate, expect: Expect) -> None:
     keys = expect["keys"] = {"lab": keys_of(e.ask("one", "account add lab"))}
     lab = e.raw("one", keys["lab"])
@@ -150,6 +160,8 @@ def people(e: Estate, expect: Expect) -> None:
         reply = session.request("POST", "/-/keys", query={"own": ""}, body=b"{}")
         assert reply.status == 200, reply
         keys["person"] = keys_of(json.loads(reply.body))
+        if e.release.format >= 12:
+            signed_out(e, expect, issuer)
     finally:
         issuer.stop()
 
@@ -398,6 +410,132 @@ def revoked_user(e: Estate, expect: Expect) -> None:
     eventually(lambda: e.raw("twin", keys).request("GET").status == 403, timeout=60)
 
 
+def slices(e: Estate, expect: Expect) -> None:
+    """The small parts of an object share one object at the remote."""
+    s3, where = e["one"].client(), {"Bucket": "tiers", "Key": "joined"}
+    parts = [pattern(50_000, number) for number in range(3)]
+    before = len(e.raw("far").list_keys("vault"))
+    where["UploadId"] = s3.create_multipart_upload(**where, StorageClass="VAULT")["UploadId"]
+    s3.complete_multipart_upload(**where, MultipartUpload={"Parts": [
+        {"PartNumber": number, "ETag": s3.upload_part(**where, PartNumber=number, Body=part)["ETag"]}
+        for number, part in enumerate(parts, 1)]})
+    eventually(lambda: len(e.ask("one", "explain s3://tiers/joined").get("away", ())) == 3, timeout=60)
+    assert len(e.raw("far").list_keys("vault")) == before + 1
+    expect["slices"] = {"parts": [md5(part) for part in parts], "across": md5(parts[0][-10:] + parts[1][:10])}
+
+
+def lock_setters(e: Estate, expect: Expect) -> None:
+    """The source holds two replicas, and a client of the remote holds one of them too."""
+    for name in "one", "far":
+        e[name].client().create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    e.cli("one", "link add locked far")
+    for path in "locked/source", "locked/both":
+        put(e, "one", path)
+        e.set_hold("one", path, "ON")
+        eventually(lambda: e.is_held("far", path), timeout=60)
+    e.set_hold("far", "locked/both", "ON")
+
+
+def shared_rules(e: Estate, expect: Expect) -> None:
+    """The sites share a rule that holds an object."""
+    e.cli("c1", "site share-rules")
+    bucket(e, "c1", "shared", versioned=True)
+    (e.folder / "shared.json").write_text(json.dumps({"version": 1, "bucket": "shared", "rules": [
+        {"name": "court", "retention": {"hold": True}}]}))
+    e.cli("c1", "policy apply shared.json")
+    put(e, "c1", "shared/held")
+    eventually(lambda: "court" in e.attempt("twin", "policy show shared").stdout
+               and e.is_held("twin", "shared/held"), timeout=60)
+
+
+def recordings(e: Estate, expect: Expect) -> None:
+    """The car has delivered one clip, and erased one. While it was offline, it had a trigger, and the
+    store got three requests, of which one is cancelled, and another erasure."""
+    def record(*names: str) -> None:
+        for name in names:  # A large one has a file of its own in the ring.
+            body = pattern(80_000 if name.endswith("large") else 3000, name)
+            e.record(name, body)
+            expect["clips"][name] = md5(body)
+
+    def ask(whom: str, prefix: str) -> None:
+        fetches[prefix] = e.ask("one", f"edge fetch {whom} --since {since} --until {now()} --prefix {prefix}/")["id"]
+
+    def now() -> str:
+        return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="milliseconds")
+
+    expect["clips"], fetches, since = {}, {}, now()
+    expect |= {"fetches": fetches, "since": since}
+    bucket(e, "one", "cars", versioned=True)
+    recipient = e.cli("one", "identity show owner.key").split()[-1]
+    e.cli("one", f"edge group cars --bucket cars --prefix cars/ --recipient {recipient}")
+    (e.folder / "keep.json").write_text(json.dumps({"keep": [{"prefix": "", "size": "4MiB"}]}))
+    e.cli("one", "edge policy --group cars --set keep.json")
+    code = e.cli("one", "edge enroll car --group cars").split()[-1]
+    e.device(f"enroll --gateway {e['one'].endpoint} --code {code}", "car")
+    (e.folder / "inbox").mkdir()
+    e.start_car()
+    e.device("flush", "car")
+    record("sent/small", "kept/small", "kept/large", "asked/small", "asked/large", "group/small",
+           "cancelled/small", "erased/small", "doomed/small")
+    ask("car", "sent")
+    eventually(lambda: e.ask("one", f"edge fetch --id {fetches['sent']}")["state"] == "done", timeout=60)
+    e.cli("one", "erase s3://cars/cars/car/erased/ --recursive --wait")
+    eventually(lambda: e.device("flush", "car") is not None
+               and json.loads(e.device("status --json", "car"))["kept_objects"] == 8, timeout=60)
+    assert e["one"].stop() == 0
+    record("crash/small")
+    e.device("trigger --before 1m --after 0s --prefix crash/ --reason braking", "car")
+    expect["car"] = {name: value for name, value in json.loads(e.device("status --json", "car")).items()
+                     if name.startswith("kept_")}
+    e.stop_agent()
+    e.start("one")
+    ask("car", "asked")
+    ask("--group cars", "group")
+    ask("car", "cancelled")
+    e.cli("one", f"edge fetch --id {fetches['cancelled']} --cancel")
+    e.cli("one", "erase s3://cars/cars/car/doomed/ --recursive")
+    eventually(lambda: e.attempt("one", "receipt get 5").returncode == 0, timeout=90)
+    expect["holdings"] = e.listing("one", "edge show car")["kept"]["rules"]
+    assert e.clips() == ["sent/small"] and expect["holdings"]
+
+
+def worn(e: Estate, expect: Expect) -> None:
+    """A read has found a damaged block on one drive. Another drive is drained."""
+    def drives() -> list[dict[str, Any]]:
+        return e.status("worn")["drives"]
+
+    e.start("worn")
+    bucket(e, "worn", "worn")
+    body = pattern(200_000, "worn")
+    assert e.raw("worn").put("worn", "k", body).status == 200
+    damaged = e.ask("worn", "explain s3://worn/k")["chunks"][0]["shards"][0]["drive"]
+    assert e["worn"].stop() == 0
+    for path in (e.folder / f"worn/drives/{damaged}").rglob("*"):
+        if path.is_file() and body[:509] in (data := path.read_bytes()):
+            path.write_bytes(data.replace(body[:509], bytes(509), 1))
+    e.start("worn")
+    assert e.raw("worn").get("worn", "k").body == body
+    eventually(lambda: drives()[damaged]["corrupt"])
+    drained = (damaged + 1) % 3
+    e.cli("worn", f"drive drain {drained}")
+    eventually(lambda: drained not in {shard["drive"] for shard in
+                                       e.ask("worn", "explain s3://worn/k")["chunks"][0]["shards"]}, timeout=60)
+    expect["worn"] = {"damaged": damaged, "corrupt": drives()[damaged]["corrupt"], "drained": drained,
+                      "state": drives()[drained]["state"], "contents": e.contents("worn")}
+
+
+def unchecked_link(e: Estate, expect: Expect) -> None:
+    """A new link has sent its bucket, but has yet to make the check that it requires."""
+    for name in "one", "far":
+        bucket(e, name, "unchecked", versioned=True)
+    put(e, "one", "unchecked/existing")
+    e.cli("one", "job pause link_checks")
+    e.cli("one", "link add unchecked far")
+    eventually(lambda: e.raw("far").head("unchecked", "existing").status == 200
+               and e.link("unchecked")["owed"] == 0, timeout=60)
+    assert e.link("unchecked")["existing"] == "walking"
+
+
 def cluster(e: Estate, expect: Expect) -> None:
     e.start("c1")
     for name in MEMBERS[1:]:
@@ -446,6 +584,9 @@ def fill(e: Estate) -> None:
         steps = [drill, declared_upload, *steps]
     if e.release.format >= 11:  # Before the followed copy, which an erasure would renew.
         steps[-1:-1] = [narrow_device, revoked_user, rule_locks]
+    if e.release.format >= 12:  # A restart would end the pause of the last step.
+        steps = [worn, *steps[:-1], slices, lock_setters, shared_rules, recordings, followed_copy, unchecked_link]
+        one.flags += ["--part-min", "1"]
     flags, ca = one.flags, one.tls_ca
     one.flags, one.tls_ca = [flag for flag in flags if flag not in ("--tls", "auto")], None
     e.start("one", "far", "twin")
@@ -478,6 +619,8 @@ def pack(e: Estate) -> None:
         names += ["earlier", "camera", "camera.conf", "received", "retired.key", "renewed.key"]
     if release.format >= 10:
         names += ["store.json"]
+    if release.format >= 12:
+        names += ["car", "inbox"]
     for home in folder.glob("*/home"):
         assert home.read_text() == released.home_of(home.parent), "home_of() must write the same"
     for home in folder.rglob("home"):  # A machine's id is confidential.

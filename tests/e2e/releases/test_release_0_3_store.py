@@ -3,12 +3,15 @@ goes on.
 
 Method: tests/golden/make_release.py made an archive of stores and a device with that
 release, and recorded what it answered. stored.py has the tests."""
+import pytest
+
 from rig.releases import stored
 from rig.releases.release import V0_3
 
 CLOCK = "2026-12-29T05:11:00Z"  # shortly after the archive was made, so nothing has expired
 
 
+@pytest.mark.slow
 class TestStores(stored.Stores):
     release = V0_3
 

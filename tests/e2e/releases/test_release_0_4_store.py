@@ -3,16 +3,20 @@ goes on.
 
 Method: tests/golden/make_release.py made an archive of stores and a device with that
 release, and recorded what it answered. stored.py has the tests."""
+import pytest
+
 from rig.releases import stored
 from rig.releases.release import V0_4
 
 CLOCK = "2026-12-30T10:09:00Z"  # shortly after the archive was made, so nothing has expired
 
 
+@pytest.mark.slow
 class TestStores(stored.Stores):
     release = V0_4
 
 
+@pytest.mark.slow
 class TestFormat9(stored.Format9):
     release = V0_4
 

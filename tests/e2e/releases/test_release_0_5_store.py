@@ -3,20 +3,25 @@ goes on.
 
 Method: tests/golden/make_release.py made an archive of stores and a device with that
 release, and recorded what it answered. stored.py has the tests."""
+import pytest
+
 from rig.releases import stored
 from rig.releases.release import V0_5
 
 CLOCK = "2026-12-31T10:32:00Z"  # shortly after the archive was made, so nothing has expired
 
 
+@pytest.mark.slow
 class TestStores(stored.Stores):
     release = V0_5
 
 
+@pytest.mark.slow
 class TestFormat9(stored.Format9):
     release = V0_5
 
 
+@pytest.mark.slow
 class TestFormat10(stored.Format10):
     release = V0_5
 

@@ -65,6 +65,11 @@ QUESTIONS = {8: {
               "diagnose --data lost --drive drill/drives/0 --drive drill/drives/1"],
 }, 11: {
     "one": ["edge show meter", "erase show 2", "receipt get 3"],
+}, 12: {
+    "one": ["edge show car", "edge fetches car", "edge fetches --group cars", "edge fetch car --since 1h",
+            "edge fetch --group cars --since 1h", "erase show 5", "receipt get 5",
+            "explain s3://tiers/joined", "provider sign-out corp --user left"],
+    "worn": ["status"],
 }}
 SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}

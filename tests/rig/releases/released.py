@@ -16,6 +16,11 @@ From program format 9 on there are also:
 From program format 10 on there is also:
 
     drill    a single server with three drives, which was restored and resumed as a drill
+
+From program format 12 on there are also:
+
+    car      an agent that keeps its recordings, and watches the folder `inbox`
+    worn     a single server with a drive that had damage, and one that is drained
 """
 from __future__ import annotations
 
@@ -39,7 +44,8 @@ from rig.util import eventually, exclusive, md5, run
 GOLDEN = ROOT / "tests/golden"
 # The catalogues and the device remember these ports. The system hands out none of them.
 PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925,
-         "drill": 21926}
+         "drill": 21926, "worn": 21927}
+FIRST_FORMATS = {"drill": 10, "worn": 12}
 CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
 HOOK_PORT, AGENT_PORT, CLOSED_PORT, TEAM_PORT = 21940, 21941, 21942, 21943
 MEMBERS = tuple(CLUSTER_PORTS)
@@ -66,7 +72,7 @@ class Estate:
         self.edge = os.environ.get("GODWIT_EDGE") or os.path.join(
             os.path.dirname(server_module.GODWIT), "godwit-edge")
         self.servers = {name: self._server(name) for name in PORTS
-                        if name != "drill" or release.format >= 10}
+                        if release.format >= FIRST_FORMATS.get(name, 0)}
 
     def _server(self, name: str) -> Server:
         flags, ca = ["--name", name, "--partitions", "2" if name in MEMBERS else "0"], None
@@ -78,6 +84,8 @@ class Estate:
             flags += ["--drives", "2", "--ec", "1+1", "--segment-bytes", "9MiB"]
         if name == "drill":
             flags += ["--drives", "3"]
+        if name == "worn":
+            flags += ["--drives", "3", "--ec", "1+1", "--segment-bytes", "9MiB", "--catalogue-mirror", "off"]
         if name in MEMBERS:
             flags += ["--cluster", f"127.0.0.1:{CLUSTER_PORTS[name]}", "--zone", f"zone-{name}",
                       "--drives", "2"]
@@ -153,6 +161,26 @@ class Estate:
     def start_camera(self) -> None:
         self.start_agent("camera", "--config", "camera.conf", "--receive", str(self.folder / "received"))
 
+    def start_car(self) -> None:
+        self.start_agent("car", "--watch", str(self.folder / "inbox"))
+
+    def record(self, name: str, body: bytes) -> None:
+        reply = self.to_agent("PUT", f"/cars/cars/car/{name}", body, {"x-godwit-duration": "1ms"})
+        assert reply.status == 200, reply
+
+    def clips(self) -> list[str]:
+        """The recordings that the car has delivered, once for each version."""
+        listing = self.raw("one").request("GET", "cars", query={"versions": ""}).xml
+        return [entry.findtext("Key").removeprefix("cars/car/") for entry in listing.iter("Version")]
+
+    def link(self, bucket: str) -> Any:
+        """What `one` says of a bucket's link."""
+        return next(link for link in self.ask("one", "link ls")["links"] if link["bucket"] == bucket)
+
+    def set_hold(self, name: str, path: str, status: str) -> None:
+        bucket, key = path.split("/", 1)
+        self[name].client().put_object_legal_hold(Bucket=bucket, Key=key, LegalHold={"Status": status})
+
     def received(self) -> dict[str, str]:
         """The files of the camera's parcel. It has none while one parcel replaces another."""
         with contextlib.suppress(FileNotFoundError):
@@ -169,8 +197,9 @@ class Estate:
         return self.cli("one", f"event target add team --url http://127.0.0.1:{TEAM_PORT}/ "
                                f"--users {users} --json")
 
-    def to_agent(self, method: str, path: str, body: bytes = b"") -> Any:
-        return S3("127.0.0.1", AGENT_PORT, "", "").request(method, path=path, body=body, sign=False)
+    def to_agent(self, method: str, path: str, body: bytes = b"", headers: dict[str, str] | None = None) -> Any:
+        return S3("127.0.0.1", AGENT_PORT, "", "").request(
+            method, path=path, body=body, headers=headers or {}, sign=False)
 
     def stop_agent(self) -> None:
         if self.agent is not None:

@@ -3,6 +3,8 @@ CLOCK, and a class for each class here whose data that release stored:
 
     class TestStores(stored.Stores):
         release = V0_2
+
+CI runs each class for the first release that has it, and for the last. The others are marked slow.
 """
 import base64
 import hmac
@@ -41,6 +43,10 @@ def check_buckets(estate, expect, *buckets):
     check_contents(estate.contents("one", *buckets), {
         path: facts for path, facts in expect["contents"]["one"].items()
         if path.replace("?", "/").partition("/")[0] in buckets})
+
+
+def claims(receipt):
+    return json.loads(base64.urlsafe_b64decode(receipt.split(".")[1] + "=="))
 
 
 def recorded(estate):
@@ -248,6 +254,19 @@ class NewCopies:
         return recorded(estate)
 
 
+class OneCopy:
+    """The tests share a copy of the archive, because each has data of its own."""
+
+    @pytest.fixture(scope="class")
+    def estate(self, tmp_path_factory):
+        with released.unpacked(self.release, tmp_path_factory.mktemp("release")) as e:
+            yield e
+
+    @pytest.fixture(scope="class")
+    def expect(self, estate):
+        return recorded(estate)
+
+
 class Format9(NewCopies):
     """What releases store since program format 9."""
 
@@ -415,8 +434,7 @@ class Format11(NewCopies):
 
     def test_the_end_of_a_rule_frees_its_replicas_and_the_erasure_that_waits(self, estate, expect):
         estate.start("far", "one")
-        now, then = (json.loads(base64.urlsafe_b64decode(receipt.split(".")[1] + "=="))
-                     for receipt in (estate.cli("one", "receipt get 3"), expect["interim"]))
+        now, then = claims(estate.cli("one", "receipt get 3")), claims(expect["interim"])
         for member in "interim_of", "done", "erased", "locked":
             assert as_recorded(now[member], then[member]) == then[member], member
         assert estate.is_held("far", "ruled/held")
@@ -438,3 +456,91 @@ class Format11(NewCopies):
                           for shown in (estate.ask("one", "edge show meter"), expect["meter"]))
         assert as_recorded(settings, then) == then
         assert settings["write_only"] and settings["policy"]["overrides"]
+
+
+class Format12(OneCopy):
+    """What releases store since program format 12. Each test starts what it needs."""
+
+    def test_the_car_keeps_its_ring_and_its_trigger_while_it_is_offline(self, estate, expect):
+        estate.device("verify", "car")
+        estate.start_car()
+        assert as_recorded(json.loads(estate.device("status --json", "car")), expect["car"]) == expect["car"]
+        estate.stop_agent()
+
+    def test_a_new_link_is_done_only_after_its_check(self, estate):
+        estate.start("one")
+        assert estate.link("unchecked")["existing"] == "walking"
+        assert estate["one"].stop() == 0  # so that it tries again at once
+        estate.start("far")
+        estate.start("one")
+        eventually(lambda: estate.link("unchecked")["existing"] == "done", timeout=120)
+        assert estate.link("unchecked")["check"]["compared"] == 1
+
+    def test_requests_and_erasures_reach_the_kept_recordings(self, estate, expect):
+        def states():
+            return {name: estate.ask("one", f"edge fetch --id {number}")["state"]
+                    for name, number in expect["fetches"].items()}
+
+        def named(*folders):
+            return sorted(name for name in expect["clips"] if name.partition("/")[0] in folders)
+
+        estate.start("far", "one")
+        holdings = estate.listing("one", "edge show car")["kept"]["rules"]
+        assert as_recorded(holdings, expect["holdings"]) == expect["holdings"]
+        assert states() == {"sent": "done", "asked": "waiting", "group": "waiting", "cancelled": "cancelled"}
+        assert "kept" in claims(estate.cli("one", "receipt get 5"))["left"]
+        estate.start_car()
+        estate.device("flush", "car")
+        eventually(lambda: set(states().values()) == {"done", "cancelled"}, timeout=120)
+        eventually(lambda: estate.clips() == named("sent", "asked", "group", "crash"), timeout=120)
+        eventually(lambda: "braking" in estate.cli("one", "edge fetches car"), timeout=120)
+        eventually(lambda: "kept" not in claims(estate.cli("one", "receipt get 5")).get("left", {}), timeout=120)
+        estate.cli("one", f"edge fetch car --since {expect['since']} --wait")
+        assert estate.clips() == named("sent", "asked", "group", "crash", "kept", "cancelled")
+        estate.cli("one", "cp -r --identity owner.key s3://cars/cars/car/ opened/")
+        for name in estate.clips():
+            assert md5((estate.folder / "opened" / name).read_bytes()) == expect["clips"][name], name
+        estate.record("new", b"new")
+        estate.device("flush", "car")
+        assert "new" not in estate.clips(), "the rule still keeps"
+        estate.stop_agent()
+
+    def test_slices_of_one_remote_object_are_read(self, estate, expect):
+        estate.start("far", "one")
+        raw = estate.raw("one")
+        for number, digest in enumerate(expect["slices"]["parts"], 1):
+            assert md5(raw.request("GET", "tiers", "joined", {"partNumber": str(number)}).body) == digest
+        across = raw.request("GET", "tiers", "joined", headers={"Range": "bytes=49990-50009"})
+        assert md5(across.body) == expect["slices"]["across"]
+        estate.cli("one", "class check VAULT")
+
+    def test_the_source_ends_its_own_holds_but_not_a_clients(self, estate):
+        estate.start("far", "one")
+        for path in "locked/both", "locked/source":
+            assert estate.is_held("far", path)
+            estate.set_hold("one", path, "OFF")
+        eventually(lambda: not estate.is_held("far", "locked/source") and estate.link("locked")["owed"] == 0,
+                   timeout=120)
+        assert estate.is_held("far", "locked/both")
+
+    def test_a_person_stays_signed_out(self, estate, expect):
+        def code(who):
+            *keys, token = expect["sessions"][who]
+            return estate.raw("one", keys).request("GET", "plain", "1", headers={"x-amz-security-token": token}).code
+
+        estate.start("one")
+        assert (code("stays"), code("left")) == (None, "InvalidAccessKeyId")
+
+    def test_drives_remember_their_damage_and_their_drain(self, estate, expect):
+        estate.start("worn")
+        drives, then = estate.status("worn")["drives"], expect["worn"]
+        assert drives[then["damaged"]]["corrupt"] >= then["corrupt"] > 0
+        assert drives[then["drained"]]["state"] == then["state"] == "draining"
+        check_contents(estate.contents("worn"), then["contents"])
+
+    def test_the_sites_go_on_sharing_their_rules(self, estate):
+        estate.start("twin", *MEMBERS)
+        assert estate.is_held("twin", "shared/held") and estate.is_held("c1", "shared/held")
+        estate.cli("twin", "policy rm shared")
+        eventually(lambda: "court" not in estate.attempt("c1", "policy show shared").stdout
+                   and not estate.is_held("c1", "shared/held"), timeout=120)
