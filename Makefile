@@ -247,7 +247,7 @@ $(foreach f,$(FOLDERS),$(eval $(call unit_rules,$(f))))
 $(B)/tests/unit/meta/test_meta_sql $(patsubst %,$(B)/tests/unit/meta/apply/test_apply_%,device link replica): \
     private WHOLE = $(call objs,meta)
 
-MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key seal_name seal age)
+MBED_UNIT := $(patsubst %,$(B)/tests/unit/crypto/test_%_mbed,prim hpke seal_key seal_name seal seal_vectors age)
 UNIT_BIN += $(MBED_UNIT)
 .PHONY: mbed-unit-built
 mbed-unit-built: $(MBED_UNIT)
