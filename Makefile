@@ -510,6 +510,18 @@ run: deps-build ## install what is missing, build and start a whole store on 127
 	$(Q)$(MAKE) --no-print-directory $(JOBS) $(B)/godwit
 	$(Q)$(B)/godwit server --data ./data
 
+# The Python package. Its checks run in a virtual environment, which is kept in a cache.
+PACKAGE_TESTS := $(sort $(wildcard tests/python/test_*.py))
+IN_VENV = venv=$$(PYTHON=$(PYTHON) tests/python/environment.sh) &&
+RUN_PACKAGE_TESTS = $(IN_VENV) GODWIT=$(CURDIR)/$(B)/godwit "$$venv/bin/python" tests/run.py $(PACKAGE_TESTS)
+.PHONY: python-lint python-test python-test-all
+python-lint: ## check the types of the Python package in python/
+	$(Q)$(IN_VENV) cd python && "$$venv/bin/mypy" --cache-dir "$$venv/mypy-cache"
+python-test: all ## test the Python package; fetches its dependencies from PyPI
+	$(Q)$(RUN_PACKAGE_TESTS) -- -m 'not slow'
+python-test-all: all ## also with more seeds, all releases' archives, and the oldest and newest Python
+	$(Q)export PYTHON_SEEDS=10; $(RUN_PACKAGE_TESTS)
+
 .PHONY: docs
 docs: ## the manual as a searchable site, in build/site/
 	$(Q)packaging/deps.sh docs

@@ -49,7 +49,7 @@ FOUNDATION = ("Makefile", "packaging/hardening.sh", "tests/run.py", "tests/prelo
               "tests/sanitized.c")
 # The programs in these folders have commands of their own, such as `make fresh-test`.
 RUN_SEPARATELY = ("bench/", "tests/faults/", "tests/fresh/", "tests/fuzz/", "tests/interop/", "tests/journey/",
-                  "tests/seeded/", "tests/soak/")
+                  "tests/seeded/", "tests/soak/", "python/", "tests/python/")
 # Checks write these tracked files, and no test depends on them. They are pathspecs of git.
 WITHOUT_RECORDS = (".", ":!release-check", ":!tests/fuzz/corpus")
 

@@ -213,7 +213,7 @@ def test_the_real_parts_have_every_test_once(monkeypatch):
     assert {target for part in PARTS for target in (part.arguments.split()[0], part.listing)} <= set(targets)
     tests = list(changed.listed("list-tests"))
     assert len(set(map(run.short_name, tests))) == len(tests), "the check knows a result by this name"
-    files = changed.git("ls-files", "tests/**/test_*.py", "tests/unit/**/test_*.c", ":!tests/fresh")
+    files = changed.git("ls-files", "tests/**/test_*.py", "tests/unit/**/test_*.c", ":!tests/fresh", ":!tests/python")
     assert {file.removesuffix(".c") for file in files} <= set(tests)
     python = [test for test in tests if test.endswith(".py")]
     for stages, wanted in (("histories unit tests", tests), ("thread", python), ("address", python),

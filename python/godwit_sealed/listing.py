@@ -1,0 +1,70 @@
+"""The objects of a store under their plain names."""
+import errno
+import warnings
+from collections.abc import Iterator
+from itertools import islice
+
+from .errors import NamesWarning, WrongKeyError
+from .names import Names, looks_sealed
+from .store import Entry, Store
+
+_SAMPLE_NAMES = 1000  # one page
+
+
+class Listing:
+    """Takes and gives plain keys. It never answers "nothing" if the names key is to blame."""
+
+    def __init__(self, store: Store, names: Names | None) -> None:
+        self._store, self._names = store, names
+
+    def stored_key(self, key: str) -> str:
+        return self._names.seal(key) if self._names else key
+
+    def _plain_key(self, key: str) -> str | None:
+        return self._names.open(key) if self._names else key
+
+    def check_names_key(self, bucket: str) -> None:
+        """Called when nothing was found, which is also the result of a wrong or missing key."""
+        top = (name for entry in self._store.entries(bucket, "", recursive=False)
+               if (name := entry.key.rstrip("/")))  # An empty name opens with every key.
+        try:
+            if self._names is None:
+                if any(map(looks_sealed, islice(top, _SAMPLE_NAMES))):
+                    warnings.warn(f"{bucket}: some names look sealed; to find them, pass names=, "
+                                  "or --names to the command", NamesWarning)
+                return
+            name = ""
+            for name in top:
+                if self._names.open(name) is not None:
+                    return
+        except PermissionError:
+            return  # A user of one folder needs the right key to get any answer but a refusal.
+        if name:
+            raise WrongKeyError(f"{bucket}: the names key opens none of its names. Either they are not "
+                                "sealed, or they have another key; resealing does not change it")
+
+    def not_found(self, bucket: str, key: str) -> FileNotFoundError:
+        self.check_names_key(bucket)
+        return FileNotFoundError(errno.ENOENT, "there is no such object or folder", f"{bucket}/{key}")
+
+    def head(self, bucket: str, key: str) -> Entry | None:
+        try:
+            return self._store.head(bucket, self.stored_key(key))._replace(key=key) if key else None
+        except FileNotFoundError:
+            return None
+
+    def is_folder(self, bucket: str, key: str) -> bool:
+        """Raises FileNotFoundError if the bucket is missing."""
+        first = next(self._store.entries(bucket, self.stored_key(key and key + "/"), recursive=False), None)
+        return first is not None or not key
+
+    def below(self, bucket: str, prefix: str, depth: int | None, unopened: list[str]) -> Iterator[Entry]:
+        """Yields the entries down to `depth` levels, and adds the names that do not open to `unopened`."""
+        for entry in self._store.entries(bucket, self.stored_key(prefix), recursive=depth is None):
+            key = self._plain_key(entry.key)
+            if key is None or not key.startswith(prefix):
+                unopened.append(f"{bucket}/{entry.key}")
+                continue
+            yield entry._replace(key=key)
+            if depth is not None and depth > 1 and entry.is_folder and key != prefix:
+                yield from self.below(bucket, key, depth - 1, unopened)
