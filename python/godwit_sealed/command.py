@@ -2,12 +2,14 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import os
 import re
 import signal
 import sys
 import warnings
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -19,6 +21,7 @@ if TYPE_CHECKING:
     from .filesystem import SealedFileSystem
 
 _URL = re.compile("(godwit|s3)://")
+_PIPE_BYTES = 1 << 20  # what Linux allows any user by default
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -46,8 +49,12 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _file_system(options: argparse.Namespace) -> SealedFileSystem:
-    from .filesystem import SealedFileSystem  # Importing s3fs takes longer than opening most files.
-
+    # Importing s3fs takes longer than opening most files. Its objects stay to the end, so the
+    # garbage collector would search them in vain, now and at the exit.
+    gc.disable()
+    from .filesystem import SealedFileSystem
+    gc.freeze()
+    gc.enable()
     return SealedFileSystem(options.identity, options.names, options.allow_unsealed,
                             endpoint_url=options.endpoint)
 
@@ -60,6 +67,15 @@ def _open(options: argparse.Namespace) -> PlainFile:
     return open_sealed(source, options.identity, allow_unsealed=options.allow_unsealed)
 
 
+def _widen_pipe(descriptor: int) -> None:
+    """A pipe holds one chunk by default, so its two ends could only take turns."""
+    if sys.platform == "linux":
+        import fcntl
+
+        with suppress(OSError):  # It is no pipe, or the user's pipes are at their limit.
+            fcntl.fcntl(descriptor, fcntl.F_SETPIPE_SZ, _PIPE_BYTES)
+
+
 def _run(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
     url = _URL.match(options.source)
     if options.verb == "download":
@@ -68,6 +84,7 @@ def _run(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
         count = _file_system(options).download_folder(options.source[url.end():], options.folder, options.overwrite)
         print(f"Opened {count} object{'' if count == 1 else 's'}.")
     elif options.output == "-":
+        _widen_pipe(sys.stdout.fileno())
         with _open(options) as plain, open(sys.stdout.fileno(), "wb", closefd=False) as output:
             copy(plain, output)
     else:

@@ -7,7 +7,7 @@ import os
 from collections.abc import Sequence
 from typing import BinaryIO
 
-from .errors import about
+from .errors import SealError, about
 from .identity import FilePath, Identities, Identity, load_identities
 from .source import FileSource, Source
 from .text import END, Piece, open_text
@@ -38,8 +38,11 @@ class PlainFile(io.BufferedIOBase):
     def _piece_at(self, position: int, until: int) -> Piece:
         self._check_open()
         if not self._piece.answers(position):
-            with about(self._label):
+            try:
                 self._piece = self._text.piece(position, until)
+            except SealError:
+                with about(self._label):  # Entering this for every chunk would cost time.
+                    raise
             if self._piece.last:
                 self._size = self._piece.end
         return self._piece
