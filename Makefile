@@ -516,7 +516,8 @@ IN_VENV = venv=$$(PYTHON=$(PYTHON) tests/python/environment.sh) &&
 RUN_PACKAGE_TESTS = $(IN_VENV) GODWIT=$(CURDIR)/$(B)/godwit "$$venv/bin/python" tests/run.py $(PACKAGE_TESTS)
 .PHONY: python-lint python-test python-test-all
 python-lint: ## check the types of the Python package in python/
-	$(Q)$(IN_VENV) cd python && "$$venv/bin/mypy" --cache-dir "$$venv/mypy-cache"
+	$(Q)$(IN_VENV) cd python && for system in linux win32; do \
+	    "$$venv/bin/mypy" --platform $$system --cache-dir "$$venv/mypy-$$system" || exit; done
 python-test: all ## test the Python package; fetches its dependencies from PyPI
 	$(Q)$(RUN_PACKAGE_TESTS) -- -m 'not slow'
 python-test-all: all ## also with more seeds, all releases' archives, and the oldest and newest Python

@@ -98,12 +98,12 @@ def test_the_folder_the_wheel_and_a_git_url_install(python, wheel, tmp_path, use
     """Each replaces the one before. The git URL has the last commit."""
     call(python, "-m", "venv", tmp_path / "venv")
     programs = tmp_path / "venv/bin"
-    env = user_environment | {"PATH": f"{programs}:{os.environ['PATH']}", "PIP_QUIET": "1"}
+    env = user_environment | {"PATH": f"{programs}:{os.environ['PATH']}", "PIP_QUIET": "1", "PIP_COMPILE": "0"}
     shutil.copytree(SOURCE, tmp_path / "python")
     commands = INSTALL, f"pip install {wheel}", f"pip install 'git+file://{ROOT}#subdirectory=python'"
     for number, install in enumerate(commands):
         call("bash", "-ec", install, cwd=tmp_path, env=env)
         (folder := tmp_path / str(number)).mkdir()
-        follow_the_page(folder, programs)
+        follow_the_page(folder, programs, PYTHONDONTWRITEBYTECODE="")
         call(programs / "python", "-c", CHECK_VECTORS, cwd=ROOT / "tests")
         call(programs / "python", *PIP, "uninstall", "--yes", PROJECT["name"])

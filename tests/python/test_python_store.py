@@ -122,13 +122,14 @@ def test_a_seek_fetches_only_its_chunks(fs, line, put):
 
 
 def test_many_files_can_be_half_read(fs, put):
-    path = put("a", LONG[:2 * MIB])
+    """Each holds a connection, and s3fs would allow only ten."""
+    path = put("a", LONG)
     files = [fs.open(path) for _ in range(12)]
     for file in files:
         file.seek(CHUNK)
         assert file.read1() == LONG[CHUNK:2 * CHUNK]
     for file in files:
-        assert file.read() == LONG[2 * CHUNK:2 * MIB]
+        assert file.read(MIB) == LONG[2 * CHUNK:][:MIB]
         file.close()
 
 
