@@ -691,6 +691,12 @@ def bench_proxy():
     of_proxy.measure(Result("proxy", "The decrypting proxy, against godwit cat"), ROUNDS)
 
 
+def bench_python():
+    """A sealed video through the Python package."""
+    import of_python
+    of_python.measure(Result("python", "The Python package, against godwit cat"), ROUNDS)
+
+
 def bench_readings():
     """Sealed readings as a table."""
     import of_readings
@@ -736,7 +742,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "fetch": bench_fetch, "listening": bench_listening, "listeners": bench_listeners,
            "moves": bench_moves, "copies": bench_copies, "ceilings": bench_ceilings,
            "readings": bench_readings, "proxy": bench_proxy, "growth": bench_growth,
-           "sync": bench_sync, "checksums": bench_checksums,
+           "python": bench_python, "sync": bench_sync, "checksums": bench_checksums,
            "hardening": bench_hardening, **SIZE}
 
 

@@ -4,7 +4,7 @@
 #
 # NAME: codec small large memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves copies peers peers-plain
-# peers-costs peers-cluster ceilings growth readings proxy sync checksums hardening fleet
+# peers-costs peers-cluster ceilings growth readings proxy python sync checksums hardening fleet
 # fetch listening listeners failures;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
@@ -22,7 +22,7 @@
 # peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
 # copies needs minio, rclone and 16 GB below /tmp. It copies BENCH_OBJECTS (20000) small objects,
 # and BENCH_LARGE_MIB (2048) of large ones.
-# proxy needs ffmpeg, and takes BENCH_LARGE_MIB as the size of its video.
+# proxy and python need ffmpeg, and take BENCH_LARGE_MIB as the size of their video.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
 # the sizes of its fleets, and listeners takes the last. listening simulates BENCH_HOURS (36).
 # failures needs root and nftables, and lets each failure last for 15 seconds by default.
