@@ -86,6 +86,8 @@ def measure(result: Any, rounds: int) -> None:
                 kib, user, system = map(float, usage.read_text().split())
                 peaks[what].append(kib / 1024)
                 seconds[what].append(user + system)
+        start = [into_pipe([python, "-c", READ_RANGE, key, "0"], env) for _ in range(rounds)]
+    result.measured("a process that only starts, and reads 1 kB", start, "s")
     for what in commands:
         result.measured(what, rates[what], "MB/s")
         result.measured(f"memory of {what}", peaks[what], "MiB")
