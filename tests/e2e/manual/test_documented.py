@@ -615,7 +615,7 @@ def test_limits(machines, serve):
 def test_classes(machines, serve):
     ran.add("classes")
     m = machines()
-    serve(m, "godwit server --data D --gc-delay 1s --lifecycle-interval 1s", drives=12)
+    serve(m, "godwit server --data D --gc-delay 1s", drives=12)
     m.host.spawn(["bash", "-c", "exec build/godwit server --data there --listen "
                   "127.0.0.1:9300"], os.path.join(m.folder, "log-there"), m.env,
                  m.folder)
@@ -637,10 +637,11 @@ def test_classes(machines, serve):
     assert row(classes, "VAULT")[0].startswith("aws/vault")
     m.sh("godwit mb films && head -c 300000 /dev/urandom > film")
     m.run("CLASSES.md", "godwit cp --storage-class")
-    m.until("s3 films/film --head | grep -i 'storage-class: VAULT'")
-    m.until(m.text("CLASSES.md", "godwit explain", {}) + " | grep 'in bucket vault of remote aws'")
+    rounds = "for job in transition lifecycle transition away; do godwit job run $job --wait || exit; done; "
+    m.until(rounds + "s3 films/film --head | grep -i 'storage-class: VAULT'")
+    m.until(rounds + m.text("CLASSES.md", "godwit explain", {}) + " | grep 'in bucket vault of remote aws'")
     m.run("CLASSES.md", "godwit class empty")
-    m.until("godwit class rm VAULT")
+    m.until(rounds + "godwit class rm VAULT")
     assert "VAULT" not in m.sh("s3 films/film --head")
     m.sh("godwit cat s3://films/film | cmp - film")
 
