@@ -71,6 +71,7 @@ RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6)
 def _build(commit: str, target: str, optimization: str, path: str) -> None:
     env = {name: value for name, value in environment().items()
            if name not in OF_MAKE}
+    env["CCACHE_DISABLE"] = "1"  # The whole program is kept, so its objects need not be.
     with tempfile.TemporaryDirectory(prefix="godwit-release.") as folder:
         archive = os.path.join(folder, "source.tar")
         subprocess.run(["git", "archive", "-o", archive, f"{commit}:"],
