@@ -172,6 +172,7 @@ static void end_round(struct job *j)
         j->ended = j->begun;
     }
     j->is_requested = false;
+    j->progress.rounds++;
     pthread_mutex_unlock(&j->mutex);
 }
 
@@ -201,7 +202,6 @@ static bool wait_for_round(struct job *j, uint64_t ms)
     uint64_t began_ms = job_clock_ms(), waited_ms = 0;
 
     pthread_mutex_lock(&j->mutex);
-    j->progress.rounds += j->progress.state == JOB_IDLE;
     while (!j->stopping && !j->woken && waited_ms < ms) {
         job_clock_wait(&j->cond, &j->mutex, ms - waited_ms);
         waited_ms = job_clock_ms() - began_ms;
@@ -317,7 +317,7 @@ static void add_request(struct job *j, uint64_t id)
     wake(j);
 }
 
-enum job_outcome job_request(struct job *j, uint64_t id)
+static enum job_outcome request(struct job *j, uint64_t id, bool starts)
 {
     enum job_outcome outcome = JOB_PENDING;
     bool allowed = may_run(j);
@@ -331,11 +331,21 @@ enum job_outcome job_request(struct job *j, uint64_t id)
         outcome = JOB_REFUSED_PAUSED;
     } else if (!allowed) {
         outcome = JOB_REFUSED_MAY_NOT;
-    } else if (round == 0) {
+    } else if (round == 0 && starts) {
         add_request(j, id);
     }
     pthread_mutex_unlock(&j->mutex);
     return outcome;
+}
+
+enum job_outcome job_request(struct job *j, uint64_t id)
+{
+    return request(j, id, true);
+}
+
+enum job_outcome job_request_peek(struct job *j, uint64_t id)
+{
+    return request(j, id, false);
 }
 
 void job_leave(struct job *j)

@@ -109,6 +109,8 @@ enum job_outcome {
 /* Asks for a round that begins after the first call with this @id, and returns
  * JOB_DONE once such a round has ended. Call it again to find out. */
 enum job_outcome job_request(struct job *job, uint64_t id);
+/* Returns what job_request would, but asks for no round. */
+enum job_outcome job_request_peek(struct job *job, uint64_t id);
 
 /* ---- called by the round, and by threads that work for it ---- */
 

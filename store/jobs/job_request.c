@@ -14,6 +14,12 @@
 
 #define ASK_MS 2000 /* the answers come from memory */
 
+struct question {
+    uint32_t asker;
+    uint64_t id;
+    bool starts; /* or else it only asks what the answer would be */
+};
+
 /* A server's answer. */
 struct part {
     enum job_outcome outcome; /* JOB_DONE if the server takes no part */
@@ -32,12 +38,14 @@ static unsigned partitions_of(struct store *store, const struct job_kind *kind)
 }
 
 static struct part take_part(struct store *store, struct job *job,
-                             uint32_t asker, uint64_t id)
+                             const struct question *q)
 {
     const struct job_kind *kind = job_kind(job);
     unsigned partitions = partitions_of(store, kind);
     struct part part = {.outcome = JOB_DONE};
-    bool takes_part = kind->place == JOB_EVERY_SERVER && asker == own_id(store);
+    bool takes_part =
+        kind->place == JOB_EVERY_SERVER && q->asker == own_id(store);
+    uint64_t id = q->id;
 
     for (unsigned i = 0; i < partitions; i++) {
         struct meta_stats stats;
@@ -50,7 +58,8 @@ static struct part take_part(struct store *store, struct job *job,
         }
     }
     if (takes_part) {
-        part.outcome = job_request(job, id);
+        part.outcome =
+            q->starts ? job_request(job, id) : job_request_peek(job, id);
     }
     return part;
 }
@@ -62,23 +71,23 @@ static int answer(void *arg, const uint8_t *question, size_t len,
     struct wire_reader in;
     struct part part;
     struct job *job;
-    uint32_t asker;
-    uint64_t id;
+    struct question q;
     char *name;
 
     if (!atomic_load(&store->ready)) {
         return err_set(err, ERR_UNAVAILABLE, "it is starting");
     }
     wire_init(&in, question, len);
-    asker = get_u32(&in);
-    id = get_u64(&in);
+    q.asker = get_u32(&in);
+    q.id = get_u64(&in);
+    q.starts = get_u8(&in) != 0;
     name = get_text(&in, JOB_NAME_MAX);
     job = name != NULL ? jobs_find(store->jobs, name) : NULL;
     free(name);
     if (job == NULL) {
         return err_set(err, ERR_UNSUPPORTED, "it has no such job");
     }
-    part = take_part(store, job, asker, id);
+    part = take_part(store, job, &q);
     put_u8(out, (uint8_t)part.outcome);
     for (unsigned i = 0; i < partitions_of(store, job_kind(job)); i++) {
         put_u8(out, part.leads[i]);
@@ -111,9 +120,11 @@ static int refuse(const struct job_kind *kind, const struct topic_answer *a,
         snprintf(where, sizeof where, " on server %u", a->server);
     }
     if (outcome == JOB_REFUSED_PAUSED) {
-        return err_set(err, ERR_PRECONDITION,
-                       "%s is paused%s; godwit job resume continues it",
-                       kind->name, where);
+        return err_set(
+            err, ERR_PRECONDITION,
+            "%s is paused%s; to continue it, run godwit job resume %s%s",
+            kind->name, where, kind->name,
+            a->server != 0 ? " at that server" : "");
     }
     return err_set(err, ERR_PRECONDITION,
                    "%s may not run now%s; godwit status says why", kind->name,
@@ -163,19 +174,33 @@ static int conclude(const struct job_kind *kind, unsigned partitions,
                    "%s needs the leader, which has not answered", kind->name);
 }
 
-int job_request_ask(struct store *store, const struct job_kind *kind,
-                    uint64_t id, bool *done, struct err *err)
+static int ask_all(struct store *store, const struct job_kind *kind,
+                   const struct question *q, bool *done, struct err *err)
 {
     struct buf question = {0};
     struct topic_answers all;
     int rc;
 
-    put_u32(&question, own_id(store));
-    put_u64(&question, id);
+    put_u32(&question, q->asker);
+    put_u64(&question, q->id);
+    put_u8(&question, q->starts);
     put_text(&question, kind->name);
     topic_ask(store->cluster, &job_request_topic, store, &question, &all);
     rc = conclude(kind, partitions_of(store, kind), &all, done, err);
     topic_answers_free(&all);
     buf_free(&question);
     return rc;
+}
+
+int job_request_ask(struct store *store, const struct job_kind *kind,
+                    uint64_t id, bool *done, struct err *err)
+{
+    struct question q = {.asker = own_id(store), .id = id, .starts = false};
+    int rc = ask_all(store, kind, &q, done, err);
+
+    if (rc != 0 || *done) {
+        return rc;
+    }
+    q.starts = true;
+    return ask_all(store, kind, &q, done, err);
 }

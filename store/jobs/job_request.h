@@ -5,6 +5,9 @@
  * it received the request and runs the job regardless of who leads. It starts a
  * round when it first sees the id, and answers whether that round has ended.
  *
+ * A request that one server refuses must start no round on another. So they are
+ * first asked only what they would answer.
+ *
  * The asker keeps no state. A server that has restarted, or that has become the
  * leader, does not know the id, and so starts a round of its own.
  *

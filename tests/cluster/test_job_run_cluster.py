@@ -46,6 +46,20 @@ def test_a_pause_at_the_leader_is_named(cluster):
     refused = follower.cli("job", "run", "eraser", "--wait")
     assert leader.cli("job", "resume", "eraser").returncode == 0
     assert refused.returncode == 1 and "eraser is paused on server" in refused.stderr
+    assert "godwit job resume eraser at that server" in refused.stderr
+
+
+def test_a_request_that_one_server_refuses_starts_no_round_on_another(cluster):
+    def rounds(member):
+        return next(job["rounds"] for job in member.status()["jobs"] if job["name"] == "scrubber")
+
+    leader, follower = cluster.leader(), follower_of(cluster)
+    run_job(leader, "scrubber", "scrubber")
+    before = rounds(leader)
+    assert follower.cli("job", "pause", "scrubber").returncode == 0
+    assert follower.cli("job", "run", "scrubber", "--wait").returncode == 1
+    run_job(leader, "scrubber")  # It would follow a round of the refused request.
+    assert rounds(leader) == before + 1
 
 
 def test_the_next_leader_runs_the_job_while_the_last_is_away(cluster):

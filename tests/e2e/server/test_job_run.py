@@ -89,7 +89,7 @@ def test_a_paused_job_is_refused_and_stays_paused(store):
     store.cli("job", "pause", "lifecycle")
     for wait in ([], ["--wait"]):
         refused = store.cli("job", "run", "lifecycle", *wait, check=False, text=True)
-        assert refused.returncode == 1 and "lifecycle is paused; godwit job resume" in refused.stderr
+        assert refused.returncode == 1 and "lifecycle is paused; to continue it, run godwit job resume" in refused.stderr
     assert keys() == {"old/a", "new/a"}
     store.cli("job", "resume", "lifecycle")
 

@@ -239,6 +239,8 @@ static void a_paused_job_refuses_a_request(void **state)
 
     (void)state;
     await_request(job, 1);
+    assert_int_equal(job_request_peek(job, 1), JOB_DONE);
+    assert_int_equal(job_request_peek(job, 2), JOB_PENDING);
     job_pause(job, true);
     assert_int_equal(job_request(job, 1), JOB_DONE);
     assert_int_equal(job_request(job, 2), JOB_REFUSED_PAUSED);
