@@ -204,6 +204,8 @@ class SealedFileSystem(AbstractFileSystem):
 
     def _write_all(self, files: Sequence[tuple[str, str]], folder: FilePath, unopened: list[str],
                    overwrite: bool) -> None:
+        if files:
+            self._listing.warn_of_sealed(self._split(files[0][1])[0], (self._split(path)[1] for _, path in files))
         failures = [f"{name!r}: the names key does not open this name" for name in unopened]
         failures += Writer(self._key_files, overwrite).write_all(
             [(name, partial(self._open, path)) for name, path in files], folder)

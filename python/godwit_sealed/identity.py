@@ -17,11 +17,15 @@ _FILE_BYTES_MAX = 256 << 10  # more than `godwit` reads, even in UTF-16
 _BLANKS = re.compile("[\\s\u00ad\u200b-\u200f\u202a-\u202e\u2060\ufeff]")
 
 
+def _has_key(line: str) -> bool:
+    return _BLANKS.sub("", line)[:1] not in ("", "#")
+
+
 class Identity:
-    """One private key. `Identity("AGE-SECRET-KEY-1...")` serves keys that are not in a file."""
+    """One private key that is not in a file. `text` may have the comments of an identity file."""
 
     def __init__(self, text: str) -> None:
-        secret = from_bech32(_BLANKS.sub("", text), _PREFIX)
+        secret = from_bech32(_BLANKS.sub("", "".join(filter(_has_key, text.split("\n")))), _PREFIX)
         if secret is None or len(secret) != 32:
             raise IdentityError("not an identity (expected AGE-SECRET-KEY-1 followed by 58 "
                                 "characters, with a correct checksum)")
@@ -51,7 +55,7 @@ def parse_identities(data: bytes) -> list[Identity]:
         raise IdentityError(f"not an identity file: it has more than {_FILE_BYTES_MAX} bytes")
     identities = []
     for number, line in enumerate(_decode(data).split("\n"), 1):
-        if _BLANKS.sub("", line)[:1] not in ("", "#"):
+        if _has_key(line):
             with about(f"line {number}"):
                 identities.append(Identity(line))
     if not identities:

@@ -1,7 +1,7 @@
 """The objects of a store under their plain names."""
 import errno
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 
 from .errors import NamesWarning, WrongKeyError
@@ -23,15 +23,19 @@ class Listing:
     def _plain_key(self, key: str) -> str | None:
         return self._names.open(key) if self._names else key
 
+    def warn_of_sealed(self, bucket: str, keys: Iterable[str]) -> None:
+        """Without a names key, sealed names would pass for plain ones."""
+        if self._names is None and any(looks_sealed(key.partition("/")[0]) for key in islice(keys, _SAMPLE_NAMES)):
+            warnings.warn(f"{bucket}: some names look sealed; to find them, pass names=, "
+                          "or --names to the command", NamesWarning)
+
     def check_names_key(self, bucket: str) -> None:
         """Called when nothing was found, which is also the result of a wrong or missing key."""
         top = (name for entry in self._store.entries(bucket, "", recursive=False)
                if (name := entry.key.rstrip("/")))  # An empty name opens with every key.
         try:
             if self._names is None:
-                if any(map(looks_sealed, islice(top, _SAMPLE_NAMES))):
-                    warnings.warn(f"{bucket}: some names look sealed; to find them, pass names=, "
-                                  "or --names to the command", NamesWarning)
+                self.warn_of_sealed(bucket, top)
                 return
             name = ""
             for name in top:
@@ -52,6 +56,11 @@ class Listing:
             return self._store.head(bucket, self.stored_key(key))._replace(key=key) if key else None
         except FileNotFoundError:
             return None
+        except PermissionError:
+            # The user of one folder has no right to an object that is named like that folder.
+            if self.is_folder(bucket, key):
+                return None
+            raise
 
     def is_folder(self, bucket: str, key: str) -> bool:
         """Raises FileNotFoundError if the bucket is missing."""

@@ -175,6 +175,7 @@ def test_a_bad_identity_is_named_but_never_quoted(tmp_path):
     with pytest.raises(IdentityError, match="^identity: give the name of a file, not the private key itself$"):
         opened(b"", secret)
     assert Identity(f"\u00a0{secret.lower()}\u200b").secret == bytes(range(32))
+    assert Identity(f"# created: today\r\n# public key: age1\r\n{secret}\r\n").secret == bytes(range(32))
 
 
 @pytest.mark.parametrize("platform", ["linux", "darwin", "win32"])

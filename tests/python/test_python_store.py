@@ -4,6 +4,7 @@ Method: a real store behind a line that records requests. PYTHON_SEEDS (1) is th
 for each setting of the agent."""
 import errno
 import io
+import json
 import os
 import pickle
 import random
@@ -221,6 +222,27 @@ def test_names_that_do_not_open_are_reported(options, put, bucket, owner, tmp_pa
         with pytest.raises(DownloadError, match=f"{moved}': the names key does not open"):
             download(f"{bucket}/d/", tmp_path)
         assert files_in(tmp_path) == {"a": b"a"}
+
+
+def test_a_download_without_the_key_of_sealed_names_says_so(fs, put, bucket, owner, tmp_path):
+    put("a folder/a", b"a", names=owner.key)
+    with pytest.warns(NamesWarning, match="look sealed"):
+        fs.download_folder(bucket, tmp_path)
+
+
+def test_the_user_of_one_folder_finds_and_gets_it(store, options, put, bucket, tmp_path, tmp_path_factory):
+    put("d/a", b"a"), put("other", b"b")
+    (policy := tmp_path_factory.mktemp("policy") / "json").write_text(json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{bucket}/d/*"},
+        {"Effect": "Allow", "Action": "s3:ListBucket", "Resource": f"arn:aws:s3:::{bucket}",
+         "Condition": {"StringLike": {"s3:prefix": "d/*"}}}]}))
+    ann = json.loads(store.cli("user", "add", "ann", "--account", "root", "--policy", str(policy), "--json").stdout)
+    fs = with_options(options, key=ann["access_key"], secret=ann["secret_key"])
+    assert fs.isdir(f"{bucket}/d") and fs.exists(f"{bucket}/d/")
+    fs.get(f"{bucket}/d/", tmp_path, recursive=True)
+    assert files_in(tmp_path) == {"a": b"a"}
+    with pytest.raises(PermissionError):
+        fs.exists(f"{bucket}/other")
 
 
 def test_it_only_reads(fs, put, bucket):
