@@ -277,10 +277,11 @@ def test_a_new_key_works_at_its_first_token(store, issuer, role):
     assume(store, role, issuer.token())
     issuer.rotate()
     assume(store, role, issuer.token())
+    unknown = Key("none")
     asked, begun = len(issuer.asked), time.monotonic()
-    for _ in range(5):  # keys that nobody has
+    for _ in range(5):  # a key that nobody has
         with refused(400, "InvalidIdentityToken"):
-            assume(store, role, issuer.token(key=Key("none")))
+            assume(store, role, issuer.token(key=unknown))
     # One fetch, which is two requests, in ten seconds.
     fetches = 1 + int((time.monotonic() - begun) / 10)
     assert len(issuer.asked) <= asked + 2 * fetches

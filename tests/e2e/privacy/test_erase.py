@@ -20,6 +20,7 @@ from botocore.exceptions import ClientError
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
+from rig.jobs import JobClock
 from rig.s3.s3http import S3
 from rig.server import PARTITIONS, run_godwit
 from rig.storage.traces import files_with, keys_in_catalogue
@@ -398,7 +399,8 @@ def test_who_may_ask(store, s3, bucket, tmp_path):
 def test_no_clock_says_what_was_there(tmp_path):
     from rig import server as server_module
     clock = WallClock(str(tmp_path))
-    store = server_module.Server(env=clock.env())
+    jobs = JobClock(tmp_path)
+    store = server_module.Server(env=clock.env(), job_clock=jobs)
     try:
         s3 = store.client()
         s3.create_bucket(Bucket="people", ObjectLockEnabledForBucket=True)
@@ -420,7 +422,7 @@ def test_no_clock_says_what_was_there(tmp_path):
         assert versions() == [later["VersionId"], held]
         s3.put_object_legal_hold(Bucket="people", Key="k", VersionId=held,
                                  LegalHold={"Status": "OFF"})
-        eventually(lambda: show(store, number_of(asked))["state"] == "done")
+        jobs.advance_until(lambda: show(store, number_of(asked))["state"] == "done")
         assert versions() == [later["VersionId"]]
     finally:
         store.close()

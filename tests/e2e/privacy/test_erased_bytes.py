@@ -44,7 +44,7 @@ def put(s, key, body, bucket="bkt"):
 
 
 def show(s):
-    return json.loads(s.cli("erase", "ls", "--json").stdout)["erasures"][-1]
+    return json.loads(s.raw().request("GET", path="/-/erasures").body)["erasures"][-1]
 
 
 def await_reason(s, reason):

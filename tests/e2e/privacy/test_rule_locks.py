@@ -59,7 +59,7 @@ def lock(caller, version):
 
 def settle(pair, bucket):
     def is_idle(server):
-        links = json.loads(server.cli("link", "ls", "--json").stdout)["links"]
+        links = json.loads(server.raw().request("GET", path="/-/links").body)["links"]
         return all(row["owed"] == 0 and row["existing"] != "walking" for row in links if row["bucket"] == bucket)
     eventually(lambda: is_idle(pair.here) and is_idle(pair.there) and is_idle(pair.here), timeout=120)
 

@@ -16,6 +16,7 @@ import threading
 import pytest
 
 from rig.cut_line import CutLine
+from rig.jobs import run_job
 from rig.remotes.link_ends import restore
 from rig.storage.mistakes import alarms
 from rig.server import Server, run_godwit
@@ -273,7 +274,7 @@ def test_what_the_remote_lets_expire_is_not_sent_again(sides, remote):
                    "Expiration": {"ExpiredObjectDeleteMarker": True}}]})
     here.hide("gone")
     here.drain()
-    eventually(lambda: there.rows() == [])
+    eventually(lambda: run_job(there.server, "timekeeper", "lifecycle") or there.rows() == [])
     assert here.check() == ({"sent": 1, "ended": 1} if remote == "godwit" else {"sent": 1})
     assert [row[0] for row in there.rows()] == ["key"]
 

@@ -53,7 +53,7 @@ class Pair:
                 "Role": "", "Rules": list(rules) or [RULE]})
 
     def state(self):
-        out = self.here.cli("link", "ls", "--json").stdout
+        out = self.here.raw().request("GET", path="/-/links").body
         return json.loads(out)["links"][0]
 
     def wait(self, ready=lambda state: state["owed"] == 0 and

@@ -19,6 +19,7 @@ import pytest
 import yaml
 
 from rig import ROOT
+from rig.jobs import run_job
 from rig.remotes.moving import Move, contents, listing
 from rig.remotes.old_store import OldStore
 from rig.util import blob, eventually, refused
@@ -465,6 +466,7 @@ def test_an_open_erasure_spares_later_versions_that_arrive_out_of_order(from_fak
     move.new.cli("job", "resume", "move-names")
     move.look()
     move.s3.put_object_legal_hold(**PHOTOS, Key="ann/held", LegalHold={"Status": "OFF"})
+    run_job(move.new, "eraser")
     eventually(lambda: state() == "done", timeout=300)
     assert [row[1] for row in listing(move.s3)] == [here, later[0].id, later[1].id]
 

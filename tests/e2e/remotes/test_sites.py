@@ -16,6 +16,7 @@ import pytest
 
 from rig.cut_line import CutLine
 from rig.access.users import KEYS, code
+from rig.jobs import run_job
 from rig.util import eventually
 
 NAME = "x-amz-godwit-replica"
@@ -42,7 +43,7 @@ class Site:
         self.server.cli("link", "add", "both", "other", "--removals")
 
     def link(self):
-        return json.loads(self.server.cli("link", "ls", "--json").stdout)["links"][0]
+        return json.loads(self.server.raw().request("GET", path="/-/links").body)["links"][0]
 
     def rows(self):
         """Objects, then delete markers; of each key the oldest first."""
@@ -202,6 +203,7 @@ def test_an_erasure_spares_a_later_write_that_arrives_late(make_server):
     arrive(2, erasure()["created_ms"] + 1)
     site.s3.put_object_legal_hold(**where, VersionId=held["VersionId"],
                                   LegalHold={"Status": "OFF"})
+    run_job(site.server, "eraser")
     eventually(lambda: erasure()["state"] == "done", timeout=120)
     assert [row["Key"] for row in site.rows()] == ["ann/new"] * 2
 

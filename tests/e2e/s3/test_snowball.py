@@ -89,7 +89,7 @@ def test_each_file_is_an_object(store, bucket, form):
     assert headers["x-godwit-skipped"] == "0"
     assert keys(store, bucket) == sorted(files, key=str.encode)
     for name, body in files.items():
-        assert get(store, bucket, name) == body, name
+        assert store.raw().get(bucket, name).body == body, name
     head = store.boto.head_object(Bucket=bucket, Key="mid",
                                   ChecksumMode="ENABLED")
     assert head["ETag"].strip('"') == hashlib.md5(files["mid"]).hexdigest()

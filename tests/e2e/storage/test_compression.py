@@ -475,8 +475,9 @@ def test_what_is_overwritten_or_deleted_meanwhile_is_left_alone(recoder):
 
 
 def test_recoding_goes_on_after_kill_9(recoder):
-    client = recoder.client()
-    objects = {f"k{i:02}": blob(CHUNK, i) for i in range(24)}
+    recoder.flags += ["--recode-rate", "4"]  # so that the walk lasts until the kill
+    client = recoder.restart().client()
+    objects = {f"k{i:02}": blob(MIB, i) for i in range(24)}
     for key, body in objects.items():
         client.put_object(Bucket="bkt", Key=key, Body=body)
     recoder.cli("bucket", "set", "bkt", "--ec", "3+3")

@@ -28,7 +28,10 @@ def all_there(c, count, members=None):
 
 
 def explain(member, key):
-    result = member.cli("explain", f"s3://bkt/{key}", "--json")
+    reply = member.raw().request("GET", path="/-/explain", query={"bucket": "bkt", "key": key})
+    if reply.status == 200:
+        return json.loads(reply.body)
+    result = member.cli("explain", f"s3://bkt/{key}", "--json")  # It retries, and says what is wrong.
     assert result.returncode == 0, result.stdout + result.stderr
     return json.loads(result.stdout)
 
