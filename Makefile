@@ -269,7 +269,7 @@ PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS) tests/model/test_model.py
 TEST_SERVERS := $(B)/tests/godwit-next $(B)/tests/godwit-advancing
 .PHONY: unit unit-built test-servers portable e2e cluster sim
 test-servers: $(TEST_SERVERS)
-.PHONY: test test-all test-rest units tools quick-built rest-built all-built
+.PHONY: test test-all test-rest units tools quick-unit-built quick-built rest-built all-built
 unit: unit-built ## unit tests only
 	$(Q)$(RUN_TESTS) $(UNIT_BIN)
 
@@ -348,6 +348,8 @@ $(B)/sim: $(call objs,tests/sim) $(call link_archives,meta)
 
 QUICK_TESTS := $(shell grep '^tests/' tests/quick.txt)
 SLOW_TESTS := $(shell grep '^tests/' tests/slow.txt)
+LONG_UNIT_BIN := $(addprefix $(B)/,$(shell grep '^tests/' tests/long-units.txt))
+QUICK_UNIT_BIN := $(filter-out $(LONG_UNIT_BIN),$(UNIT_BIN))
 
 test: ## install what is missing, build, run the tests of every part
 	$(Q)packaging/deps.sh build unit test
@@ -367,16 +369,20 @@ TEST_SAN ?= $(SAN)
 TEST_B = $(if $(filter-out $(SAN),$(TEST_SAN)),build-$(subst $(comma),-,$(TEST_SAN)),$(B))
 SAN_CFLAGS := CFLAGS="-Og -g1" WERROR=
 UNIT_TESTS = $(UNIT_BIN:$(B)/%=$(TEST_B)/%)
+UNITS_GOAL := unit-built
+quick-built: UNITS_GOAL := quick-unit-built
+quick-unit-built: $(QUICK_UNIT_BIN)
 units:
 	$(Q)$(MAKE) --no-print-directory SAN=$(TEST_SAN) B=$(TEST_B) $(if $(TEST_SAN),$(SAN_CFLAGS)) \
-	    all test-servers unit-built
+	    all test-servers $(UNITS_GOAL)
 tools: all $(SENDERS) $(B)/sim $(TEST_SERVERS)
 
 # Sweeps take a sample (tests/lib/sweep.h), and tests that are marked slow are left out.
 quick-built: units
-	$(Q)GODWIT_SAMPLE=1 $(call run_tests,$(TEST_B)) $(UNIT_TESTS) $(QUICK_TESTS) -- -m "not slow"
-rest-built: tools
-	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim \
+	$(Q)GODWIT_SAMPLE=1 PYTEST_ADDOPTS="-m 'not slow' $$PYTEST_ADDOPTS" \
+	    $(call run_tests,$(TEST_B)) $(QUICK_UNIT_BIN:$(B)/%=$(TEST_B)/%) $(QUICK_TESTS)
+rest-built: tools $(LONG_UNIT_BIN)
+	$(Q)GODWIT_SAMPLE=1 $(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(B)/sim $(LONG_UNIT_BIN) \
 	    $(filter-out $(QUICK_TESTS) $(SLOW_TESTS),$(PYTHON_TESTS))
 all-built: tools
 	$(Q)$(MAKE) --no-print-directory units
