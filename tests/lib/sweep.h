@@ -1,8 +1,8 @@
 /* sweep.h: repeats one check for many seeds, or for every place of a fault.
  *
- * `make test` sets GODWIT_SAMPLE, and then a sweep takes only every few cases,
- * always the same ones. Every other way to run a test, such as the release
- * check, takes all.
+ * `make test` and CI set GODWIT_SAMPLE, and then a sweep takes only every few
+ * cases, always the same ones. Every other way to run a test, such as the
+ * release check, takes all.
  */
 #ifndef GODWIT_TESTS_SWEEP_H
 #define GODWIT_TESTS_SWEEP_H
