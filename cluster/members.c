@@ -33,12 +33,19 @@ static enum fitness fitness_of(const struct member_server *s)
     return s->leaving ? LEAVING : STAYING;
 }
 
-/* One of one or two, three of three or four, five of five or more. Servers that
- * are not heard count, because they may return. */
+/* One of one or two, three of three or four, five of five or more. */
+unsigned members_voters_among(unsigned with_role, unsigned voters_max)
+{
+    unsigned n = with_role < voters_max ? with_role : voters_max;
+
+    return n == 0 ? 0 : n - (n % 2 == 0);
+}
+
+/* Servers that are not heard count, because they may return. */
 static unsigned wanted_voters(const struct member_server *servers, size_t count,
                               unsigned max)
 {
-    unsigned with_role = 0, staying = 0, n;
+    unsigned with_role = 0, staying = 0;
     bool has_successor = false;
 
     for (size_t i = 0; i < count; i++) {
@@ -47,11 +54,10 @@ static unsigned wanted_voters(const struct member_server *servers, size_t count,
         staying += s->in && s->meta && !s->leaving;
         has_successor |= fitness_of(s) == STAYING;
     }
-    n = with_role < max ? with_role : max;
-    if (has_successor && n >= 2 * staying) {
+    if (has_successor && with_role >= 2 * staying && max >= 2 * staying) {
         return 2 * staying - 1; /* the most of which they are a majority */
     }
-    return n == 0 ? 0 : n - (n % 2 == 0);
+    return members_voters_among(with_role, max);
 }
 
 static bool votes(const struct meta_member *m)
@@ -59,44 +65,92 @@ static bool votes(const struct meta_member *m)
     return m != NULL && m->role == META_VOTER;
 }
 
-/* The servers of one fitness. An id of 0 means that there is none. */
+/* A server, and the staying voters in its zone. Its id is 0 if there is none.
+ */
+struct candidate {
+    uint32_t id;
+    unsigned zone_votes;
+    bool fit;
+};
+
+/* The servers of one fitness. */
 struct tally {
     unsigned voters;
-    uint32_t last_voter; /* apart from the leader */
-    uint32_t first_standby;
+    struct candidate to_demote; /* never the leader */
+    struct candidate to_promote;
 };
+
+static unsigned votes_in_zone(const struct meta_member *members,
+                              size_t member_count,
+                              const struct member_server *servers,
+                              size_t server_count, uint16_t zone)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < server_count; i++) {
+        count += servers[i].zone == zone &&
+                 fitness_of(&servers[i]) == STAYING &&
+                 members_votes(members, member_count, servers[i].id);
+    }
+    return count;
+}
+
+/* Among equals, the oldest servers get and keep the votes. */
+static void count_in(struct tally *t, struct candidate c, bool is_voter,
+                     bool leads)
+{
+    t->voters += is_voter;
+    if (is_voter && !leads && c.zone_votes >= t->to_demote.zone_votes) {
+        t->to_demote = c;
+    }
+    if (!is_voter &&
+        (t->to_promote.id == 0 || c.zone_votes < t->to_promote.zone_votes)) {
+        t->to_promote = c;
+    }
+}
 
 static struct member_step give_role(uint32_t server, enum meta_role role)
 {
     return (struct member_step){.server = server, .role = role};
 }
 
+/* The voter that is then too many is demoted by the next step. */
+static struct member_step even_out_zones(const struct tally *t)
+{
+    if (t->to_promote.fit &&
+        t->to_promote.zone_votes + 1 < t->to_demote.zone_votes) {
+        return give_role(t->to_promote.id, META_VOTER);
+    }
+    return (struct member_step){0};
+}
+
 static struct member_step next_vote(const struct tally t[FITNESSES],
-                                    unsigned want, unsigned max)
+                                    unsigned want, unsigned max, bool is_calm)
 {
     unsigned able = t[STAYING].voters + t[LEAVING].voters;
     bool has_room = able < want || able + t[UNABLE].voters <= max;
 
-    if (t[STAYING].voters < want && t[STAYING].first_standby != 0 && has_room) {
-        return give_role(t[STAYING].first_standby, META_VOTER);
+    if (t[STAYING].voters < want && t[STAYING].to_promote.id != 0 && has_room) {
+        return give_role(t[STAYING].to_promote.id, META_VOTER);
     }
     if (able < want) {
-        return give_role(t[LEAVING].first_standby, META_VOTER);
+        return give_role(t[LEAVING].to_promote.id, META_VOTER);
     }
-    if (t[UNABLE].last_voter != 0) {
-        return give_role(t[UNABLE].last_voter, META_SPARE);
+    if (t[UNABLE].to_demote.id != 0) {
+        return give_role(t[UNABLE].to_demote.id, META_SPARE);
     }
     if (able == want) {
-        return (struct member_step){0};
+        return is_calm ? even_out_zones(&t[STAYING]) : (struct member_step){0};
     }
-    if (t[LEAVING].last_voter != 0) {
-        return give_role(t[LEAVING].last_voter, META_STANDBY);
+    if (t[LEAVING].to_demote.id != 0) {
+        return give_role(t[LEAVING].to_demote.id, META_STANDBY);
     }
     if (t[LEAVING].voters > 0) { /* the leader itself */
-        return (struct member_step){
-            .server = t[STAYING].last_voter, .role = META_VOTER, .lead = true};
+        return (struct member_step){.server = t[STAYING].to_demote.id,
+                                    .role = META_VOTER,
+                                    .lead = true};
     }
-    return give_role(t[STAYING].last_voter, META_STANDBY);
+    return give_role(t[STAYING].to_demote.id, META_STANDBY);
 }
 
 struct member_step members_next(const struct meta_member *members,
@@ -107,6 +161,7 @@ struct member_step members_next(const struct meta_member *members,
 {
     const struct member_server *own = server_of(servers, server_count, self);
     struct tally tallies[FITNESSES] = {{0}};
+    bool is_calm = true;
 
     /* A leader that was removed is listened to no longer: with a vote less the
      * others may be no majority, for ever. Its successor goes on. */
@@ -124,22 +179,23 @@ struct member_step members_next(const struct meta_member *members,
     for (size_t i = 0; i < server_count; i++) {
         const struct member_server *s = &servers[i];
         const struct meta_member *m = member_of(members, member_count, s->id);
-        struct tally *t = &tallies[fitness_of(s)];
+        const struct candidate c = {
+            s->id,
+            votes_in_zone(members, member_count, servers, server_count,
+                          s->zone),
+            s->fit};
         if (s->in && s->heard && m == NULL) { /* first let it in */
             return give_role(s->id, META_SPARE);
         }
         if (s->in && s->heard && m->role == META_SPARE) { /* gets the log */
             return give_role(s->id, META_STANDBY);
         }
-        t->voters += votes(m);
-        if (votes(m) && s->id != self) {
-            t->last_voter = s->id;
-        } else if (!votes(m) && t->first_standby == 0) {
-            t->first_standby = s->id;
-        }
+        count_in(&tallies[fitness_of(s)], c, votes(m), s->id == self);
+        is_calm = is_calm && !(s->in && s->other_version) &&
+                  (!votes(m) || (fitness_of(s) == STAYING && s->fit));
     }
     return next_vote(tallies, wanted_voters(servers, server_count, voters_max),
-                     voters_max);
+                     voters_max, is_calm);
 }
 
 bool members_votes(const struct meta_member *members, size_t count,

@@ -1,11 +1,15 @@
 /* members.h: who should vote in the catalogue.
  *
  * Every server is a member of the catalogue and gets its log, so that it can
- * be asked for reads; of those with the meta role the first CLUSTER_VOTERS
- * (three until there are five) by id vote, the others stand by. A voter that is
+ * be asked for reads; of those with the meta role CLUSTER_VOTERS (three until
+ * there are five) vote, and the others stand by. A voter that is
  * not heard gives its vote to a standby that is; a removed server leaves. An
  * even number of voters gains nothing, so the second server stands by until
  * there is a third.
+ *
+ * A new vote goes to the zone with the fewest, and a spare one is taken from
+ * the zone with the most. While all voters are well, a vote also moves to even
+ * the zones out.
  *
  * A server that is being drained will be removed, and then nobody listens to it
  * any more. So it gives its vote to one that stays, and the servers that stay
@@ -28,6 +32,9 @@ struct member_server {
     bool meta;    /* and has the role */
     bool heard;   /* lately */
     bool leaving; /* is being drained */
+    uint16_t zone;
+    bool fit;           /* has caught up, and could lead */
+    bool other_version; /* than the leader, so an upgrade is under way */
 };
 
 struct member_step {
@@ -45,6 +52,9 @@ struct member_step members_next(const struct meta_member *members,
                                 const struct member_server *servers,
                                 size_t server_count, uint32_t self,
                                 unsigned voters_max);
+
+/* Returns how many of @with_role servers with the role meta vote. */
+unsigned members_voters_among(unsigned with_role, unsigned voters_max);
 
 bool members_votes(const struct meta_member *members, size_t count,
                    uint32_t server);

@@ -5,12 +5,15 @@
  * removal of a server, and only those who answer it count for the quorum.
  */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/members.h"
+#include "meta/format.h"
+#include "meta/members/meta_fitness.h"
 
 #define ROLL_CALL_MS 2000 /* as long as a ping may take */
 
@@ -22,21 +25,35 @@ struct roll {
     size_t server_count;
 };
 
+/* A server that is down counts with the version that it had last. */
+static bool has_other_version(struct cluster *c, const struct meta_server *s)
+{
+    char version[CLUSTER_VERSION_MAX + 1];
+
+    cluster_version(c, s->id, version);
+    return s->format != format_own() ||
+           (version[0] != '\0' && strcmp(version, format_program()) != 0);
+}
+
 static void roll_read(struct cluster *c, unsigned partition,
                       const struct meta_registry *r, struct roll *out)
 {
-    out->member_count =
-        meta_members(meta_partition(c->meta, partition), out->members);
+    struct meta *m = meta_partition(c->meta, partition);
+
+    out->member_count = meta_members(m, out->members);
     out->server_count = r->server_count;
     out->servers = mem_calloc(r->server_count + 1, sizeof *out->servers);
     for (size_t i = 0; i < r->server_count; i++) {
         const struct meta_server *s = &r->servers[i];
-        out->servers[i] =
-            (struct member_server){.id = s->id,
-                                   .in = s->state != META_SERVER_REMOVED,
-                                   .meta = (s->roles & META_SERVER_META) != 0,
-                                   .heard = cluster_hears(c, s->id),
-                                   .leaving = s->state == META_SERVER_DRAINING};
+        out->servers[i] = (struct member_server){
+            .id = s->id,
+            .in = s->state != META_SERVER_REMOVED,
+            .meta = (s->roles & META_SERVER_META) != 0,
+            .heard = cluster_hears(c, s->id),
+            .leaving = s->state == META_SERVER_DRAINING,
+            .zone = s->zone_id,
+            .fit = s->id == c->identity.server || meta_is_successor(m, s->id),
+            .other_version = has_other_version(c, s)};
     }
 }
 

@@ -18,7 +18,8 @@ void meta_set_clock_outvoted(struct meta *m, bool outvoted);
 enum raft_fitness meta_fitness(struct meta *m);
 uint64_t meta_stalled_ms(struct meta *m);
 
-/* Returns true if this server leads @partition, and @server is fit to do so. */
+/* Returns true if this server leads @partition, and @server is fit to do so, or
+ * would be if it had a vote. */
 bool meta_is_successor(struct meta *partition, uint32_t server);
 
 #endif

@@ -45,8 +45,7 @@ void meta_show_members(struct meta *m)
     pthread_mutex_lock(&m->apply_mutex);
     m->member_count = 0;
     for (unsigned i = 0; i < s->count && i < META_MEMBERS_MAX; i++) {
-        m->is_successor[i] = s->list[i].role == RAFT_VOTER &&
-                             raft_core_is_successor(core, s->list[i].id);
+        m->is_successor[i] = raft_core_is_successor(core, s->list[i].id);
         m->members[m->member_count++] =
             (struct meta_member){.server = (uint32_t)s->list[i].id,
                                  .role = role_of(s->list[i].role)};

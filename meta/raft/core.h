@@ -272,7 +272,7 @@ const struct raft_servers *raft_core_servers(const struct raft_core *c);
 struct raft_need raft_core_need(const struct raft_core *c);
 /* Leading: does a member fetch the snapshot that it is offered (L3)? */
 bool raft_core_offer_is_fetched(const struct raft_core *c);
-/* Returns true if this member leads, and the voter @id is fit to do so. */
+/* Returns true if this member leads, and @id would be fit to as a voter. */
 bool raft_core_is_successor(const struct raft_core *c, uint64_t id);
 /* NULL: it is not in memory. */
 struct raft_entry *raft_core_entry(const struct raft_core *c, uint64_t index);

@@ -128,9 +128,8 @@ static uint64_t majority_delay_ms(const struct raft_core *c)
 
 static bool is_successor(const struct raft_core *c, const struct core_peer *p)
 {
-    return p->votes && hears(c, p) && p->forgot == 0 &&
-           p->state == CORE_STREAM && p->match >= c->first &&
-           p->health.fitness == RAFT_FIT;
+    return hears(c, p) && p->forgot == 0 && p->state == CORE_STREAM &&
+           p->match >= c->first && p->health.fitness == RAFT_FIT;
 }
 
 bool raft_core_is_successor(const struct raft_core *c, uint64_t id)
@@ -150,7 +149,8 @@ static const struct core_peer *best_successor(const struct raft_core *c)
 
     for (unsigned i = 0; i < c->peer_count; i++) {
         const struct core_peer *p = &c->peers[i];
-        if (is_successor(c, p) && (best == NULL || p->match > best->match)) {
+        if (p->votes && is_successor(c, p) &&
+            (best == NULL || p->match > best->match)) {
             best = p;
         }
     }

@@ -23,8 +23,8 @@ struct world {
 
 static void add_server(struct world *w, uint32_t id)
 {
-    w->servers[w->server_count++] =
-        (struct member_server){id, true, true, true, false};
+    w->servers[w->server_count++] = (struct member_server){
+        .id = id, .in = true, .meta = true, .heard = true, .fit = true};
 }
 
 static struct meta_member *find(struct world *w, uint32_t id)
@@ -272,6 +272,81 @@ static void a_drained_voter_without_a_successor_keeps_its_vote(void **state)
     assert_false(has_quorum(&w));
 }
 
+/* Servers join one by one, in the zones that the letters of @zones name. */
+static void join_zones(struct world *w, const char *zones)
+{
+    begin(w);
+    w->servers[0].zone = (uint16_t)zones[0];
+    for (uint32_t i = 1; zones[i] != '\0'; i++) {
+        settle(w, 5);
+        add_server(w, i + 1);
+        w->servers[i].zone = (uint16_t)zones[i];
+    }
+}
+
+/* Returns the zones of the voters, once nothing moves. */
+static const char *voting_zones(struct world *w)
+{
+    static char zones[MAX + 1];
+    size_t count = 0;
+
+    settle(w, 5);
+    for (size_t i = 0; i < w->server_count; i++) {
+        if (members_votes(w->members, w->member_count, w->servers[i].id)) {
+            zones[count++] = (char)w->servers[i].zone;
+        }
+    }
+    zones[count] = '\0';
+    return zones;
+}
+
+static void votes_spread_over_the_zones(void **state)
+{
+    static const char *const cases[][2] = {
+        {"aabc", "abc"},     {"aaab", "aab"},       {"aabb", "aab"},
+        {"aaabc", "aaabc"},  {"aaabbc", "aabbc"},   {"aaaaabc", "aaabc"},
+        {"aabbcc", "aabbc"}, {"aaaaaaaa", "aaaaa"}, {"aaabbbcc", "aabbc"}};
+    struct world w;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        join_zones(&w, cases[i][0]);
+        assert_string_equal(voting_zones(&w), cases[i][1]);
+    }
+    join_zones(&w, "aabc");
+    w.servers[3].meta = false;
+    assert_string_equal(voting_zones(&w), "aab");
+}
+
+static void a_vote_changes_its_zone_only_while_all_is_calm(void **state)
+{
+    struct world w;
+
+    (void)state;
+    for (size_t unfit = 1; unfit < 4; unfit++) {
+        join_zones(&w, "aabc");
+        w.servers[unfit].fit = false;
+        assert_string_equal(voting_zones(&w), "aab");
+        w.servers[unfit].fit = true;
+        w.servers[unfit].other_version = true;
+        assert_string_equal(voting_zones(&w), "aab");
+        w.servers[unfit].other_version = false;
+        assert_string_equal(voting_zones(&w), "abc");
+    }
+}
+
+static void a_lost_vote_goes_to_the_zone_that_lost_it(void **state)
+{
+    struct world w;
+
+    (void)state;
+    join_zones(&w, "aabbcac");
+    assert_string_equal(voting_zones(&w), "aabbc");
+    w.servers[4].heard = false;
+    assert_true(step(&w, 5));
+    assert_int_equal(find(&w, 7)->role, META_VOTER);
+}
+
 static void leads_are_spread_over_the_voters(void **state)
 {
     const struct meta_member members[] = {{1, META_VOTER},
@@ -293,6 +368,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(leads_are_spread_over_the_voters),
         cmocka_unit_test(voters_are_one_three_or_five),
+        cmocka_unit_test(votes_spread_over_the_zones),
+        cmocka_unit_test(a_vote_changes_its_zone_only_while_all_is_calm),
+        cmocka_unit_test(a_lost_vote_goes_to_the_zone_that_lost_it),
         cmocka_unit_test(a_lost_voter_is_replaced_by_one_that_is_heard),
         cmocka_unit_test(a_lost_voter_without_a_standby_keeps_its_vote),
         cmocka_unit_test(a_server_without_the_role_stands_by),
