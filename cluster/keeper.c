@@ -427,6 +427,25 @@ static void take_server(struct cluster *c, const struct meta_server *s)
     }
 }
 
+static const struct alarm_kind relayed = {
+    "server-relayed", "Two servers reach each other only through a third.",
+    "Repair the network or the firewall between them. Requests are served "
+    "meanwhile, but more slowly."};
+
+static void report_relay(struct cluster *c, uint32_t server)
+{
+    uint32_t relay =
+        c->drive_peers != NULL ? peers_relay_of(c->drive_peers, server) : 0;
+
+    if (relay == 0) {
+        alarm_clear(&relayed, server);
+        return;
+    }
+    alarm_raise(&relayed, server,
+                "server %u reaches the drives of server %u through server %u",
+                c->identity.server, server, relay);
+}
+
 static void save_addresses(struct cluster *c, const struct meta_registry *r)
 {
     struct join_server *list = mem_calloc(r->server_count + 1, sizeof *list);
@@ -695,6 +714,7 @@ static bool round_of(struct cluster *c)
     if (rc == 0) {
         for (size_t i = 0; i < r.server_count; i++) {
             take_server(c, &r.servers[i]);
+            report_relay(c, r.servers[i].id);
             if (r.servers[i].id == c->identity.server &&
                 r.servers[i].state == META_SERVER_REMOVED) {
                 atomic_store(&c->row_removed, true);

@@ -4,9 +4,11 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/threads/latch.h"
 #include "node/peers_private.h"
+#include "node/shard_index.h"
 #include "node/shard_wire.h"
 
 /* Shards looked at for one page, and read from the index at a time. */
@@ -20,6 +22,7 @@ struct peers *peers_new(void)
     p->table = mem_calloc(PEERS_DRIVES, sizeof *p->table);
     CHECK(pthread_mutex_init(&p->mutex, NULL) == 0);
     latch_cond_init(&p->cond);
+    list_init(&p->leaving);
     return p;
 }
 
@@ -119,17 +122,26 @@ void peers_renumber(struct peers *p, uint16_t from, uint16_t to)
     pthread_mutex_unlock(&p->mutex);
 }
 
-/* Lock held. */
-static struct peer_server *know_server(struct peers *p, uint32_t id)
+struct peer_server *peers_find_server(struct peers *p, uint32_t id)
 {
-    struct peer_server *v;
-
     for (size_t i = 0; i < p->server_count; i++) {
         if (p->servers[i]->id == id) {
             return p->servers[i];
         }
     }
+    return NULL;
+}
+
+/* Lock held. */
+static struct peer_server *know_server(struct peers *p, uint32_t id)
+{
+    struct peer_server *v = peers_find_server(p, id);
+
+    if (v != NULL) {
+        return v;
+    }
     v = mem_alloc(sizeof *v);
+    v->direct.server = v->relayed.server = v;
     v->peers = p;
     v->id = id;
     p->servers =
@@ -175,6 +187,8 @@ void peers_remove(struct peers *p, uint16_t drive)
 void peers_heard(struct peers *p, uint32_t server)
 {
     pthread_mutex_lock(&p->mutex);
+    /* Also a server without drives can relay. */
+    know_server(p, server)->heard_ms = clock_mono_ms();
     for (size_t i = 0; i < p->count; i++) {
         struct peer *d = p->list[i];
         const struct peer_server *v = atomic_load(&d->server);
@@ -317,7 +331,7 @@ static int look_up(struct peers *p, uint16_t drive, struct shard_store **store,
                    struct shard_route *route, struct err *err)
 {
     struct peer *d = find(p, drive);
-    struct peer_server *v;
+    struct peer_server *v, *relay;
 
     *store = d != NULL ? d->store : NULL;
     if (*store != NULL) {
@@ -327,8 +341,11 @@ static int look_up(struct peers *p, uint16_t drive, struct shard_store **store,
     if (v == NULL) {
         return unknown(drive, err);
     }
+    relay = atomic_load(&v->relay);
     *route = (struct shard_route){.net = atomic_load(&p->net),
                                   .server = v->id,
+                                  .relay = relay != NULL ? relay->id : 0,
+                                  .is_relayed = relay != NULL && v->is_relayed,
                                   .drive = drive,
                                   .timeout_ms = p->timeout_ms,
                                   .knows_background = v->knows_background,
@@ -359,10 +376,15 @@ void peers_put(struct peers *p, uint16_t drive, struct shard_put *put)
 void peers_get(struct peers *p, uint16_t drive, struct shard_get *get)
 {
     struct shard_store *s;
-    struct shard_route route;
+    struct shard_route route = {0};
     struct err err;
     int rc = look_up(p, drive, &s, &route, &err);
 
+    if (get->is_last_resort && route.net != NULL) {
+        route.is_relayed = false;
+        route.timeout_ms = PEERS_LAST_RESORT_MS;
+        rc = 0;
+    }
     if (rc != 0) {
         get->done(get, rc, &err);
     } else if (s != NULL) {
@@ -409,6 +431,21 @@ static int look_up_to_ask(struct peers *p, uint16_t drive,
     return rc == ERR_NOT_FOUND ? ERR_IO : rc;
 }
 
+void peers_send(struct peers *p, uint16_t drive, struct shard_send *send)
+{
+    struct shard_store *s;
+    struct shard_route route;
+    struct err err;
+    int rc = look_up_to_ask(p, drive, &s, &route, &err);
+
+    CHECK(s == NULL);
+    if (rc != 0) {
+        send->done(send, rc, &err);
+    } else {
+        shard_client_send(&route, send);
+    }
+}
+
 static int no_shard(uint16_t drive, struct err *err)
 {
     return err_set(err, ERR_NOT_FOUND, "drive %u: no such shard",
@@ -430,6 +467,51 @@ int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
     return rc;
 }
 
+void peers_leaving_begin(struct peers *p, struct leaving_shard *l)
+{
+    pthread_mutex_lock(&p->mutex);
+    list_push(&p->leaving, &l->node);
+    pthread_mutex_unlock(&p->mutex);
+}
+
+void peers_leaving_end(struct peers *p, struct leaving_shard *l)
+{
+    pthread_mutex_lock(&p->mutex);
+    list_remove(&l->node);
+    pthread_mutex_unlock(&p->mutex);
+}
+
+static bool is_leaving(struct peers *p, uint16_t drive,
+                       const struct shard_key *key)
+{
+    bool found = false;
+
+    pthread_mutex_lock(&p->mutex);
+    LIST_EACH (node, &p->leaving) {
+        const struct leaving_shard *l =
+            LIST_OF(node, struct leaving_shard, node);
+        found |= l->drive == drive && shard_key_compare(&l->key, key) == 0;
+    }
+    pthread_mutex_unlock(&p->mutex);
+    return found;
+}
+
+/* The shard is read last, so a deletion that has just ended is noticed too. */
+static int verify_local(struct peers *p, uint16_t drive, struct shard_store *s,
+                        const struct shard_key *key, struct shard_info *out,
+                        struct err *err)
+{
+    *out = (struct shard_info){.key = *key};
+    if (is_leaving(p, drive, key)) {
+        return err_set(err, ERR_BUSY, "drive %u: the shard is being moved away",
+                       (unsigned)drive);
+    }
+    if (!shard_store_stat(s, key, out)) {
+        return no_shard(drive, err);
+    }
+    return shard_store_verify(s, key, err);
+}
+
 int peers_verify(struct peers *p, uint16_t drive, const struct shard_key *key,
                  struct shard_info *out, struct err *err)
 {
@@ -437,15 +519,13 @@ int peers_verify(struct peers *p, uint16_t drive, const struct shard_key *key,
     struct shard_route route;
     int rc = look_up_to_ask(p, drive, &s, &route, err);
 
-    if (rc == 0 && s == NULL) {
+    if (rc != 0) {
+        return rc;
+    }
+    if (s == NULL) {
         return shard_client_info(&route, SHARD_VERIFY, key, out, err);
     }
-    if (rc == 0) {
-        *out = (struct shard_info){.key = *key};
-        shard_store_stat(s, key, out);
-        rc = shard_store_verify(s, key, err);
-    }
-    return rc;
+    return verify_local(p, drive, s, key, out, err);
 }
 
 /* A page of the shards of one group. */

@@ -7,7 +7,8 @@
  *
  * Every second, a STATS request asks each server for the state of its drives. A
  * server that does not answer counts as unreachable until it answers again.
- * Meanwhile, requests to its drives fail at once.
+ * Meanwhile, requests to its drives fail at once. But if a third server still
+ * reaches it, all requests go through that one (shard_relay.h).
  *
  * To shut down, close the object store, then call peers_stop, net_close,
  * peers_free.
@@ -26,6 +27,7 @@ struct shard_page;
 
 #define PEERS_TIMEOUT_MS 20000
 #define PEERS_REFRESH_MS 1000
+#define PEERS_LAST_RESORT_MS 1000
 /* A server counts as unreachable if it has not answered for this long. The
  * value must exceed the time that a message can wait to be sent on a busy
  * connection. */
@@ -86,6 +88,11 @@ size_t peers_all(struct peers *p, struct peer_info *out, size_t max);
  * which does not block. */
 void peers_heard(struct peers *p, uint32_t server);
 
+/* Returns true if @server has answered lately, without a relay. */
+bool peers_reaches(struct peers *p, uint32_t server);
+/* Returns the server that relays the requests for @server, or 0. */
+uint32_t peers_relay_of(struct peers *p, uint32_t server);
+
 /* ---- how a drive is ---- */
 
 enum peer_state {
@@ -117,11 +124,24 @@ void peers_local_stats(struct peers *p, struct shard_store *s,
  * ERR_TIMEOUT (no reply in time), ERR_BUSY (too much is queued) or ERR_IO
  * (broken connection). A put may have succeeded despite such an error. */
 void peers_put(struct peers *p, uint16_t drive, struct shard_put *put);
+/* The polls may not know yet that a server is back, or that its relay is gone.
+ * So a last resort goes to the server itself whatever they say, but waits only
+ * for PEERS_LAST_RESORT_MS. */
 void peers_get(struct peers *p, uint16_t drive, struct shard_get *get);
 void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 /* Like shard_store_get_now, but returns false for a remote drive. */
 bool peers_get_now(struct peers *p, uint16_t drive,
                    const struct shard_get *get);
+
+struct shard_send {
+    struct shard_info shard;
+    uint16_t target; /* a drive */
+    void (*done)(struct shard_send *send, int status, const struct err *err);
+};
+/* Has the server of the remote @drive copy a shard to another drive, as
+ * background work. done() gets the errors of a get. It gets ERR_IO if the other
+ * drive did not take the shard, or if that server runs a release before 0.7. */
+void peers_send(struct peers *p, uint16_t drive, struct shard_send *send);
 
 /* Looks up a shard on @drive. If the drive is remote, the call blocks until the
  * drive's server answers. It returns ERR_NOT_FOUND if the shard is missing, and
@@ -131,9 +151,21 @@ int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
                struct shard_info *out, struct err *err);
 /* Reads a whole shard, checks every block, and describes the shard in *@out.
  * Even if the result is ERR_CORRUPT, the function tries to fill *@out. If it
- * cannot, it sets @out->length to 0. */
+ * cannot, it sets @out->length to 0. A shard that is leaving gives ERR_BUSY. */
 int peers_verify(struct peers *p, uint16_t drive, const struct shard_key *key,
                  struct shard_info *out, struct err *err);
+
+/* A local shard that may be deleted at any moment, because another drive has a
+ * copy. Nobody may delete that copy on the strength of this one. */
+struct leaving_shard {
+    uint16_t drive;
+    struct shard_key key;
+    struct list_node node; /* private */
+};
+/* @l must stay valid between these two calls. */
+void peers_leaving_begin(struct peers *p, struct leaving_shard *l);
+void peers_leaving_end(struct peers *p, struct leaving_shard *l);
+
 /* Lists up to @max (1..SHARD_LIST_MAX) shards of @drive in key order. The list
  * starts after the key @after, or at the first key if @after is NULL. Only
  * shards of placement group @group are listed, unless @group is

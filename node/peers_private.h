@@ -17,16 +17,29 @@
 
 #define PEERS_DRIVES 65536 /* ids */
 
+/* A STATS request to a server. */
+struct peer_poll {
+    struct peer_server *server;
+    bool asking; /* the call is under way */
+    struct net_call call;
+    uint8_t head[SHARD_CLIENT_HEAD_MAX];
+};
+
 /* A server that was ever known; stays until the end. Peers' mutex, but for the
  * constant id and what is atomic. */
 struct peer_server {
     struct peers *peers;
     uint32_t id;
     atomic_ullong answered_ms; /* a verb, last */
+    uint64_t polled_ms;        /* its last direct answer to STATS */
+    uint64_t heard_ms;         /* its last peers_heard */
     atomic_bool knows_background;
-    bool asking; /* the call is under way */
-    struct net_call call;
-    uint8_t head[SHARD_ASK_BYTES_MAX];
+    struct peer_poll direct, relayed;
+    bool is_cut_off;    /* the last direct poll has failed, */
+    struct err why_cut; /* for this reason */
+    /* The server to try if this one cannot be reached; or NULL. */
+    _Atomic(struct peer_server *) relay;
+    atomic_bool is_relayed; /* that has worked, so all requests go there */
 };
 
 /* A drive that was ever known; stays until the end, so that who looks it up
@@ -51,11 +64,14 @@ struct peers {
     size_t count;
     struct peer_server **servers;
     size_t server_count;
-    size_t asking; /* servers */
+    size_t asking;            /* polls */
+    struct list_node leaving; /* struct leaving_shard */
     bool changed, stopping, started;
     pthread_t thread;
 };
 
+/* Returns the server @id, or NULL if it was never known. Lock held. */
+struct peer_server *peers_find_server(struct peers *p, uint32_t id);
 /* Say of a drive that it failed. */
 void peers_set_failed(struct shard_store_stats *s, uint16_t drive,
                       const char *why);

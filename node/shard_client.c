@@ -8,8 +8,10 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/wire.h"
 #include "crypto/digest.h"
 #include "net/net.h"
+#include "node/peers.h"
 #include "node/shard_index.h"
 
 #define ASKED_MAGIC 0x444b5341u
@@ -19,11 +21,13 @@ struct asked {
     uint32_t magic;
     struct net_call call;
     struct shard_ask ask;
-    uint8_t head[SHARD_ASK_BYTES_MAX];
-    struct shard_put *put; /* one of the three */
+    struct shard_route route;
+    uint64_t began_ms;
+    uint8_t head[SHARD_CLIENT_HEAD_MAX];
+    struct shard_put *put; /* one of the four */
     struct shard_get *get;
     struct shard_delete *del;
-    atomic_ullong *answered_ms;
+    struct shard_send *send;
 };
 
 /* What object/ knows to handle; all else is a drive that failed. In particular
@@ -46,13 +50,48 @@ static int as_shard_error(int status)
     }
 }
 
-static void ask(struct net_call *c, const struct shard_ask *a, uint8_t *head)
+/* Completes @c as the request @a, with its head in @head. Returns the server to
+ * call. */
+static uint32_t address(const struct shard_route *r, const struct shard_ask *a,
+                        struct net_call *c, uint8_t head[SHARD_CLIENT_HEAD_MAX])
 {
+    size_t prefix = r->is_relayed ? SHARD_RELAYED_BYTES : 0;
+
+    CHECK(r->server != 0);
+    store_u32(head, r->server);
     c->service = NET_SHARD;
-    c->type = (uint8_t)a->verb;
+    c->type = (uint8_t)(a->verb | (r->is_relayed ? SHARD_RELAYED : 0));
     c->stream = a->drive; /* a drive gets its requests in order */
     c->head = head;
-    c->head_len = shard_ask_encode(a, head);
+    c->head_len = prefix + shard_ask_encode(a, head + prefix);
+    c->timeout_ms = r->timeout_ms;
+    return r->is_relayed ? r->relay : r->server;
+}
+
+/* Returns true if a call that began at @began_ms and has ended with @status is
+ * worth repeating through the relay, and changes @r to that. The polls notice a
+ * cut link only as late as the calls on it do. */
+static bool turn_to_relay(struct shard_route *r, int status, uint64_t began_ms)
+{
+    uint64_t spent_ms;
+
+    if (r->is_relayed || r->relay == 0 ||
+        (status != ERR_UNAVAILABLE && status != ERR_UNKNOWN)) {
+        return false;
+    }
+    spent_ms = clock_mono_ms() - began_ms;
+    if (spent_ms >= r->timeout_ms) {
+        return false;
+    }
+    r->timeout_ms -= spent_ms;
+    r->is_relayed = true;
+    return true;
+}
+
+static void call(struct asked *x)
+{
+    net_call(x->route.net, address(&x->route, &x->ask, &x->call, x->head),
+             &x->call);
 }
 
 /* The answer to a get is what was asked for: 0 or an error. */
@@ -99,8 +138,8 @@ static void on_answer(struct net_call *c)
     int status = as_shard_error(c->status);
 
     CHECK_OBJ(x, ASKED_MAGIC);
-    if (x->answered_ms != NULL && has_answered(c->status)) {
-        atomic_store(x->answered_ms, clock_mono_ms());
+    if (x->route.answered_ms != NULL && has_answered(c->status)) {
+        atomic_store(x->route.answered_ms, clock_mono_ms());
     }
     if (status == 0 && x->get != NULL) {
         status = check_got(x, &c->err);
@@ -110,10 +149,16 @@ static void on_answer(struct net_call *c)
     }
     buf_free(&c->reply_head);
     buf_free(&c->reply_body);
+    if (x->get != NULL && turn_to_relay(&x->route, c->status, x->began_ms)) {
+        call(x);
+        return;
+    }
     if (x->put != NULL) {
         x->put->done(x->put, status, &c->err);
     } else if (x->get != NULL) {
         x->get->done(x->get, status, &c->err);
+    } else if (x->send != NULL) {
+        x->send->done(x->send, status, &c->err);
     } else {
         x->del->done(x->del, status, &c->err);
     }
@@ -126,13 +171,11 @@ static struct asked *asked_new(const struct shard_route *r,
 {
     struct asked *x = mem_alloc(sizeof *x);
 
-    CHECK(r->server != 0);
     x->magic = ASKED_MAGIC;
     x->ask = *a;
     x->ask.drive = r->drive;
-    x->answered_ms = r->answered_ms;
-    ask(&x->call, &x->ask, x->head);
-    x->call.timeout_ms = r->timeout_ms;
+    x->route = *r;
+    x->began_ms = clock_mono_ms();
     x->call.done = on_answer;
     return x;
 }
@@ -163,7 +206,7 @@ void shard_client_put(const struct shard_route *r, struct shard_put *put)
     x->call.body_len = put->length;
     x->call.has_body_crc = true;
     x->call.body_crc = a.body_crc;
-    net_call(r->net, r->server, &x->call);
+    call(x);
 }
 
 void shard_client_get(const struct shard_route *r, struct shard_get *get)
@@ -189,7 +232,7 @@ void shard_client_get(const struct shard_route *r, struct shard_get *get)
     x->get = get;
     x->call.into = get->out;
     x->call.into_max = get->length;
-    net_call(r->net, r->server, &x->call);
+    call(x);
 }
 
 void shard_client_delete(const struct shard_route *r, struct shard_delete *del)
@@ -198,22 +241,40 @@ void shard_client_delete(const struct shard_route *r, struct shard_delete *del)
     struct asked *x = asked_new(r, &a);
 
     x->del = del;
-    net_call(r->net, r->server, &x->call);
+    call(x);
+}
+
+void shard_client_send(const struct shard_route *r, struct shard_send *send)
+{
+    struct shard_ask a = {.verb = SHARD_SEND,
+                          .key = send->shard.key,
+                          .group = send->shard.group,
+                          .length = send->shard.length,
+                          .target = send->target};
+    struct asked *x = asked_new(r, &a);
+
+    x->send = send;
+    x->route.timeout_ms *= 2; /* it is a get and a put */
+    call(x);
 }
 
 /* Ask and wait; the answer's head is in @c, for the caller to free. */
 static int ask_wait(const struct shard_route *r, struct shard_ask *a,
                     struct net_call *c, struct err *err)
 {
-    uint8_t head[SHARD_ASK_BYTES_MAX];
+    const uint64_t began_ms = clock_mono_ms();
+    struct shard_route route = *r;
+    uint8_t head[SHARD_CLIENT_HEAD_MAX];
     int rc;
 
     memset(c, 0, sizeof *c);
     a->drive = r->drive;
-    ask(c, a, head);
-    c->timeout_ms = r->timeout_ms;
-    rc = as_shard_error(net_call_wait(r->net, r->server, c));
-    buf_free(&c->reply_body);
+    do {
+        buf_free(&c->reply_head);
+        rc = net_call_wait(r->net, address(&route, a, c, head), c);
+        buf_free(&c->reply_body);
+    } while (turn_to_relay(&route, rc, began_ms));
+    rc = as_shard_error(rc);
     if (rc != 0 && err != NULL) {
         *err = c->err;
     }
@@ -272,10 +333,10 @@ int shard_client_list(const struct shard_route *r, uint32_t group,
     return rc;
 }
 
-void shard_client_ask_stats(struct net_call *c,
-                            uint8_t head[SHARD_ASK_BYTES_MAX])
+void shard_client_stats(const struct shard_route *r, struct net_call *c,
+                        uint8_t head[SHARD_CLIENT_HEAD_MAX])
 {
-    struct shard_ask a = {.verb = SHARD_STATS};
+    const struct shard_ask a = {.verb = SHARD_STATS};
 
-    ask(c, &a, head);
+    net_call(r->net, address(r, &a, c, head), c);
 }

@@ -6,7 +6,8 @@
  *
  * Errors are those of shard_store.h, ERR_TIMEOUT, ERR_BUSY, and ERR_IO for all
  * that keeps an answer from coming: not reached, broken off, refused, wrong on
- * the way.
+ * the way. A request that only reads is repeated through the route's relay if
+ * its connection fails.
  *
  * Threads: any.
  */
@@ -19,11 +20,16 @@
 
 struct net;
 struct net_call;
+struct shard_send;
+
+#define SHARD_CLIENT_HEAD_MAX (SHARD_RELAYED_BYTES + SHARD_ASK_BYTES_MAX)
 
 /* Where a drive is. */
 struct shard_route {
     struct net *net;
     uint32_t server;
+    uint32_t relay;  /* a server that may reach it too; or 0 */
+    bool is_relayed; /* only that one does */
     uint16_t drive;
     uint64_t timeout_ms;
     bool knows_background; /* the server: SHARD_KNOWS_BACKGROUND */
@@ -35,6 +41,7 @@ struct shard_route {
 void shard_client_put(const struct shard_route *r, struct shard_put *put);
 void shard_client_get(const struct shard_route *r, struct shard_get *get);
 void shard_client_delete(const struct shard_route *r, struct shard_delete *del);
+void shard_client_send(const struct shard_route *r, struct shard_send *send);
 
 /* @verb is SHARD_STAT or SHARD_VERIFY. */
 int shard_client_info(const struct shard_route *r, enum shard_verb verb,
@@ -45,9 +52,10 @@ int shard_client_list(const struct shard_route *r, uint32_t group,
                       const struct shard_key *after, struct shard_info *shards,
                       uint16_t max, struct shard_page *out, struct err *err);
 
-/* Fill @c with the question for the stats of all drives of a server, whose head
- * is put to @head; the answer's head is for shard_stats_decode. */
-void shard_client_ask_stats(struct net_call *c,
-                            uint8_t head[SHARD_ASK_BYTES_MAX]);
+/* Asks for the stats of all drives of a server, by the call @c, of which only
+ * done is set. @head is kept until then. The answer's head is for
+ * shard_stats_decode. */
+void shard_client_stats(const struct shard_route *r, struct net_call *c,
+                        uint8_t head[SHARD_CLIENT_HEAD_MAX]);
 
 #endif

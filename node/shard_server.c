@@ -17,6 +17,7 @@
 #include "crypto/digest.h"
 #include "net/net.h"
 #include "node/peers.h"
+#include "node/shard_relay.h"
 #include "node/shard_wire.h"
 
 #define TASK_MAGIC 0x4b534154u
@@ -36,6 +37,7 @@ struct shard_server {
     atomic_size_t drive_bytes[COUNTERS];
     atomic_size_t background_bytes;
     atomic_ullong refused;
+    struct shard_relay relay;
 
     pthread_mutex_t mutex; /* guards all below */
     pthread_cond_t cond;
@@ -58,7 +60,7 @@ struct task {
     struct net_request *request;
     struct shard_store *store;
     struct shard_ask ask;
-    struct reply_bytes *bytes; /* of a get */
+    struct reply_bytes *bytes; /* of a get or a send */
     union {
         struct shard_put put;
         struct shard_get get;
@@ -95,8 +97,10 @@ static bool task_enter(struct shard_server *s)
     return ok;
 }
 
-static void task_leave(struct shard_server *s)
+static void task_leave(void *server)
 {
+    struct shard_server *s = server;
+
     pthread_mutex_lock(&s->mutex);
     if (--s->tasks == 0) {
         pthread_cond_broadcast(&s->cond);
@@ -197,7 +201,7 @@ static int begin_delete(struct task *t)
     return 0;
 }
 
-/* ---- get ---- */
+/* ---- get, send ---- */
 
 static void bytes_free(void *arg)
 {
@@ -257,12 +261,38 @@ static void send_bytes(struct task *t)
               t->ask.length, bytes_free, t->bytes);
 }
 
+static void on_sent(struct shard_put *put, int status, const struct err *err)
+{
+    struct task *t = LIST_OF(put, struct task, put);
+
+    CHECK_OBJ(t, TASK_MAGIC);
+    bytes_free(t->bytes);
+    /* The caller must not take the target's error for one of this drive. */
+    answer(t->server, t->request, status != 0 ? ERR_IO : 0, err, NULL, 0);
+    task_free(t);
+}
+
+static void put_on_target(struct task *t)
+{
+    t->put = (struct shard_put){.key = t->ask.key,
+                                .group = t->ask.group,
+                                .data = t->bytes->p,
+                                .length = t->ask.length,
+                                .background = true,
+                                .done = on_sent};
+    peers_put(t->server->peers, t->ask.target, &t->put);
+}
+
 static void on_got(struct shard_get *get, int status, const struct err *err)
 {
     struct task *t = LIST_OF(get, struct task, get);
     struct shard_server *s = t->server;
 
     CHECK_OBJ(t, TASK_MAGIC);
+    if (status == 0 && t->ask.verb == SHARD_SEND) {
+        put_on_target(t);
+        return;
+    }
     if (status == 0) {
         send_bytes(t);
     } else {
@@ -313,7 +343,6 @@ static void run_verify(struct work *w)
     struct shard_info info = {.key = t->ask.key};
     uint8_t head[SHARD_INFO_BYTES];
     struct err err = {{0}};
-    bool known;
     int rc;
 
     CHECK_OBJ(t, TASK_MAGIC);
@@ -322,14 +351,9 @@ static void run_verify(struct work *w)
         task_free(t);
         return;
     }
-    known = shard_store_stat(t->store, &t->ask.key, &info);
-    rc = shard_store_verify(t->store, &t->ask.key, &err);
-    if (rc == 0 && !known) { /* came this moment */
-        rc = err_set(&err, ERR_NOT_FOUND, "drive %u: no such shard",
-                     (unsigned)t->ask.drive);
-    }
+    rc = peers_verify(s->peers, t->ask.drive, &t->ask.key, &info, &err);
     shard_info_encode(SHARD_VERIFY, &info, head);
-    answer(s, t->request, rc, &err, head, known ? sizeof head : 0);
+    answer(s, t->request, rc, &err, head, info.length > 0 ? sizeof head : 0);
     task_free(t);
 }
 
@@ -409,6 +433,7 @@ static int begin(struct task *t, bool *ended, struct err *err)
         case SHARD_PUT:
             return begin_put(t, err);
         case SHARD_GET:
+        case SHARD_SEND:
             return begin_get(t, err);
         case SHARD_DELETE:
             return begin_delete(t);
@@ -428,14 +453,8 @@ static int begin(struct task *t, bool *ended, struct err *err)
 static int judge(struct shard_server *s, const struct net_request *r,
                  struct task *t, struct err *err)
 {
-    int rc;
+    int rc = shard_ask_decode(r->type, r->head, r->head_len, &t->ask, err);
 
-    if (r->server == 0) {
-        return err_set(
-            err, ERR_DENIED,
-            "shard: only servers of the cluster may make this request");
-    }
-    rc = shard_ask_decode(r->type, r->head, r->head_len, &t->ask, err);
     if (rc == 0 && t->ask.verb != SHARD_PUT) { /* a put's: when it is begun */
         rc = shard_ask_check_body(&t->ask, r->body_len, r->body_crc, err);
     }
@@ -453,20 +472,13 @@ static int judge(struct shard_server *s, const struct net_request *r,
     return 0;
 }
 
-static void on_request(void *arg, struct net_request *r)
+static void serve(struct shard_server *s, struct net_request *r)
 {
-    struct shard_server *s = arg;
-    struct task *t;
+    struct task *t = mem_alloc(sizeof *t);
     struct err err = {{0}};
     bool ended = false;
     int rc;
 
-    if (!task_enter(s)) {
-        err_set(&err, ERR_CLOSED, "shard: the server is stopping");
-        refuse(s, r, ERR_CLOSED, &err);
-        return;
-    }
-    t = mem_alloc(sizeof *t);
     t->magic = TASK_MAGIC;
     t->server = s;
     t->request = r;
@@ -485,6 +497,35 @@ static void on_request(void *arg, struct net_request *r)
     }
 }
 
+static void relay(struct shard_server *s, struct net_request *r)
+{
+    struct err err = {{0}};
+    int rc = shard_relay_pass_on(&s->relay, r, &err);
+
+    if (rc != 0) {
+        refuse(s, r, rc, &err);
+        task_leave(s);
+    }
+}
+
+static void on_request(void *arg, struct net_request *r)
+{
+    static const struct err stranger = {
+        "shard: only servers of the cluster may make this request"};
+    static const struct err stopping = {"shard: the server is stopping"};
+    struct shard_server *s = arg;
+
+    if (r->server == 0) {
+        refuse(s, r, ERR_DENIED, &stranger);
+    } else if (!task_enter(s)) {
+        refuse(s, r, ERR_CLOSED, &stopping);
+    } else if (r->type & SHARD_RELAYED) {
+        relay(s, r);
+    } else {
+        serve(s, r);
+    }
+}
+
 /* ---- life ---- */
 
 struct shard_server *shard_server_new(struct net *n, struct peers *p)
@@ -493,6 +534,8 @@ struct shard_server *shard_server_new(struct net *n, struct peers *p)
 
     s->net = n;
     s->peers = p;
+    s->relay = (struct shard_relay){
+        .net = n, .peers = p, .on_replied = task_leave, .arg = s};
     s->pool = pool_new(SHARD_SERVER_GETS_MAX);
     s->verifiers = workers_new("shard-verify", SHARD_SERVER_VERIFIERS,
                                SHARD_SERVER_VERIFIES_MAX);

@@ -29,6 +29,7 @@ static const struct verb {
     [SHARD_LIST] = {"list", HEAD + KEY + 8 + CRC},
     [SHARD_STATS] = {"stats", HEAD + CRC},
     [SHARD_VERIFY] = {"verify", HEAD + KEY + CRC},
+    [SHARD_SEND] = {"send", HEAD + KEY + 12 + CRC},
 };
 
 const char *shard_verb_name(uint8_t verb)
@@ -175,6 +176,11 @@ size_t shard_ask_encode(const struct shard_ask *a,
             store_u16(p + 4, a->max);
             p[6] = a->from_start;
             break;
+        case SHARD_SEND:
+            store_u32(p, a->group);
+            store_u32(p + 4, a->length);
+            store_u16(p + 8, a->target);
+            break;
         default:
             break;
     }
@@ -229,6 +235,18 @@ static int take_list(const uint8_t *p, struct shard_ask *a, struct err *err)
     return check_zero(p + 7, 1, a->verb, err);
 }
 
+static int take_send(const uint8_t *p, struct shard_ask *a, struct err *err)
+{
+    a->group = load_u32(p);
+    a->length = load_u32(p + 4);
+    a->target = load_u16(p + 8);
+    a->background = true;
+    if (a->length < 1 || a->length > SHARD_BYTES_MAX) {
+        return bad(a->verb, "length", a->length, err);
+    }
+    return check_zero(p + 10, 2, a->verb, err);
+}
+
 int shard_ask_decode(uint8_t type, const void *p, size_t len,
                      struct shard_ask *out, struct err *err)
 {
@@ -259,6 +277,8 @@ int shard_ask_decode(uint8_t type, const void *p, size_t len,
         rc = take_get(in + HEAD + KEY, &a, err);
     } else if (rc == 0 && a.verb == SHARD_LIST) {
         rc = take_list(in + HEAD + KEY, &a, err);
+    } else if (rc == 0 && a.verb == SHARD_SEND) {
+        rc = take_send(in + HEAD + KEY, &a, err);
     }
     if (rc == 0) {
         *out = a;

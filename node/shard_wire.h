@@ -38,8 +38,13 @@ enum shard_verb {
     SHARD_LIST = 5,
     SHARD_STATS = 6,  /* statistics of all drives of the server */
     SHARD_VERIFY = 7, /* read a whole shard and check it */
+    SHARD_SEND = 8,   /* put a shard on another drive, of any server */
 };
-#define SHARD_VERBS 8
+#define SHARD_VERBS 9
+/* With this bit in its type, a request is for another server (shard_relay.h).
+ * That server's id, a u32, then precedes the head. */
+#define SHARD_RELAYED 128
+#define SHARD_RELAYED_BYTES 4
 
 #define SHARD_LIST_MAX 1024 /* shards in one answer */
 #define SHARD_STATS_MAX 256 /* drives in one answer */
@@ -63,13 +68,14 @@ struct shard_ask {
     struct shard_key key;
     /* LIST: if true, the listing ignores @key and starts at the first shard. */
     bool from_start;
-    /* PUT: the shard's placement group. LIST: the group to list, or
+    /* PUT, SEND: the shard's placement group. LIST: the group to list, or
      * SHARD_ANY_GROUP for all. */
     uint32_t group;
     uint32_t offset;   /* GET */
-    uint32_t length;   /* PUT, GET */
+    uint32_t length;   /* PUT, GET, SEND */
+    uint16_t target;   /* SEND: the other drive */
     bool frees;        /* PUT: see struct shard_put */
-    bool background;   /* PUT, GET */
+    bool background;   /* PUT, GET; a SEND always is */
     uint32_t body_crc; /* PUT: CRC32C of the body */
     uint16_t max;      /* LIST: 1..SHARD_LIST_MAX */
 };
@@ -88,7 +94,7 @@ int shard_ask_check_body(const struct shard_ask *a, size_t len, uint32_t crc,
 /* Returns a verb's name, such as "put", or "?" for an unknown verb. */
 const char *shard_verb_name(uint8_t verb);
 
-/* ---- answers; those of PUT and DELETE have no head ---- */
+/* ---- answers; those of PUT, DELETE and SEND have no head ---- */
 
 #define SHARD_GOT_BYTES 20
 #define SHARD_INFO_BYTES 36

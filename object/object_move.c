@@ -28,6 +28,7 @@ struct batch {
         struct shard_key key; /* of the copy */
         struct shard_get get;
         struct shard_put put;
+        struct shard_send send;
         struct pulse_ask pulse;
         struct batch *all;
         uint8_t *data;
@@ -216,45 +217,114 @@ static int cancelled(struct err *err)
     return err_set(err, ERR_CLOSED, "the move was cancelled");
 }
 
-static int copy_page(struct object_store *s, unsigned slot, uint16_t from,
-                     uint16_t to, const struct shard_info *page, size_t count,
-                     struct object_copied *out, struct err *err,
-                     bool (*go_on)(void *arg, uint64_t bytes), void *arg)
+struct slot_copy {
+    struct object_store *store;
+    uint16_t from, to;
+    bool is_direct; /* the shards need not pass through this server */
+    bool (*go_on)(void *arg, uint64_t bytes);
+    void *arg;
+    struct object_copied *copied;
+};
+
+static int copy_through_here(struct slot_copy *c,
+                             const struct shard_info *shards, size_t count,
+                             struct err *err)
 {
-    size_t i = 0;
+    struct batch *b = batch_new(c->store);
     int rc = 0;
 
-    while (i < count && rc == 0) {
-        struct batch *b = batch_new(s);
-        size_t bytes = 0;
-        for (; i < count && b->count < BATCH_SHARDS; i++) {
-            if (page[i].key.slot != slot) {
-                continue;
-            }
-            if (bytes > 0 && bytes + page[i].length > OBJECT_COPY_BYTES) {
-                break;
-            }
-            if (!batch_add(b, &page[i])) {
-                rc = err_set(err, ERR_NOMEM, "no memory for a move");
-                break;
-            }
-            bytes += page[i].length;
-        }
-        if (rc == 0 && bytes > 0 && !object_pace(s, bytes, go_on, arg)) {
-            rc = cancelled(err);
-        }
-        if (rc == 0 && b->count > 0) {
-            rc = batch_run(b, from, to, err);
-        }
-        if (rc == 0) {
-            count_batch(b, out);
-        }
-        batch_unref(b);
-        if (rc == 0 && !go_on(arg, bytes)) {
-            rc = cancelled(err);
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (!batch_add(b, &shards[i])) {
+            rc = err_set(err, ERR_NOMEM, "no memory for a move");
         }
     }
+    rc = rc == 0 ? batch_run(b, c->from, c->to, err) : rc;
+    if (rc == 0) {
+        count_batch(b, c->copied);
+    }
+    batch_unref(b);
     return rc;
+}
+
+static void on_sent(struct shard_send *send, int status, const struct err *err)
+{
+    answered(LIST_OF(send, struct batch_item, send), status, err);
+}
+
+/* Has the source's server send the shards. Returns false if that failed for any
+ * reason but a missing or damaged shard. */
+static bool copy_directly(struct slot_copy *c, const struct shard_info *shards,
+                          size_t count)
+{
+    struct object_store *s = c->store;
+    struct batch *b = batch_new(s);
+    bool done;
+
+    for (; b->count < count; b->count++) {
+        struct batch_item *item = &b->items[b->count];
+        item->all = b;
+        item->length = shards[b->count].length;
+        item->send = (struct shard_send){shards[b->count], c->to, on_sent};
+        /* A delay may be either drive's, so neither counts as hung for it. */
+        expect(item, PLACEMENT_NO_DRIVE, PULSE_READ);
+        peers_send(s->options.peers, c->from, &item->send);
+    }
+    done = batch_wait(b, b->count,
+                      s->options.get_timeout_ms + s->options.put_timeout_ms);
+    for (unsigned i = 0; done && i < b->count; i++) {
+        done = b->items[i].status == 0 || is_of_shard(b->items[i].status);
+    }
+    if (done) {
+        count_batch(b, c->copied);
+    }
+    batch_unref(b);
+    return done;
+}
+
+static int copy_batch(struct slot_copy *c, const struct shard_info *shards,
+                      size_t count, size_t bytes, struct err *err)
+{
+    struct drive_pulse *pulse = c->store->pulse;
+    int rc = 0;
+
+    if (!object_pace(c->store, bytes, c->go_on, c->arg)) {
+        return cancelled(err);
+    }
+    c->is_direct = c->is_direct && !drive_is_hung(pulse, c->from, PULSE_READ) &&
+                   !drive_is_hung(pulse, c->to, PULSE_WRITE) &&
+                   copy_directly(c, shards, count);
+    if (!c->is_direct) {
+        rc = copy_through_here(c, shards, count, err);
+    }
+    return rc == 0 && !c->go_on(c->arg, bytes) ? cancelled(err) : rc;
+}
+
+static int copy_page(struct slot_copy *c, unsigned slot,
+                     const struct shard_page *page, struct err *err)
+{
+    struct shard_info batch[BATCH_SHARDS];
+    size_t count = 0, bytes = 0;
+
+    for (size_t i = 0; i < page->count; i++) {
+        const struct shard_info *shard = &page->shards[i];
+        if (shard->key.slot != slot) {
+            continue;
+        }
+        if (count == BATCH_SHARDS ||
+            (count > 0 && bytes + shard->length > OBJECT_COPY_BYTES)) {
+            int rc = copy_batch(c, batch, count, bytes, err);
+            if (rc != 0) {
+                return rc;
+            }
+            count = bytes = 0;
+        }
+        batch[count++] = *shard;
+        bytes += shard->length;
+    }
+    if (count == 0) {
+        return page->count > 0 && !c->go_on(c->arg, 0) ? cancelled(err) : 0;
+    }
+    return copy_batch(c, batch, count, bytes, err);
 }
 
 int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
@@ -262,6 +332,15 @@ int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
                      bool (*go_on)(void *arg, uint64_t bytes), void *arg,
                      struct object_copied *out, struct err *err)
 {
+    struct peers *peers = s->options.peers;
+    struct slot_copy copy = {.store = s,
+                             .from = from,
+                             .to = to,
+                             .is_direct = peers_store(peers, from) == NULL &&
+                                          peers_store(peers, to) == NULL,
+                             .go_on = go_on,
+                             .arg = arg,
+                             .copied = out};
     struct shard_info *shards = mem_calloc(PAGE, sizeof *shards);
     struct shard_page page = {0};
     struct shard_key after;
@@ -270,11 +349,9 @@ int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
 
     *out = (struct object_copied){0};
     do {
-        rc = peers_list(s->options.peers, from, group, at, shards, PAGE, &page,
-                        err);
+        rc = peers_list(peers, from, group, at, shards, PAGE, &page, err);
         if (rc == 0) {
-            rc = copy_page(s, slot, from, to, shards, page.count, out, err,
-                           go_on, arg);
+            rc = copy_page(&copy, slot, &page, err);
         }
         after = page.last;
         at = &after;
@@ -426,21 +503,63 @@ static bool may_settle(struct settle *w, bool *asked)
 }
 
 /* The copy on drive @to has just been verified, which took time. */
-static void delete_stray(struct settle *w, const struct shard_info *info,
-                         uint16_t to)
+static bool may_still_delete(struct settle *w, const struct shard_info *info,
+                             uint16_t to)
 {
     struct peers *peers = w->store->options.peers;
 
     if (w->may_delete != NULL && !w->may_delete(w->arg)) {
-        return;
+        return false;
     }
     if (peers_store(peers, to) == peers_store(peers, w->drive)) {
         deletion_refuse(DELETER_STRAYS, w->drive,
                         "the drives %u and %u are one, so the copy that was "
                         "verified is the only one",
                         w->drive, to);
-    } else if (other_home(w, info) == to) {
-        object_forget_shard(w->store, w->drive, &info->key);
+        return false;
+    }
+    return other_home(w, info) == to;
+}
+
+/* A stray, from before its other copy is verified until it is gone or stays. */
+struct departure {
+    struct object_store *store;
+    struct leaving_shard leaving;
+    struct shard_delete del;
+};
+
+static void end_departure(struct departure *d)
+{
+    struct object_store *s = d->store;
+
+    peers_leaving_end(s->options.peers, &d->leaving);
+    free(d);
+    atomic_fetch_sub(&s->pending, 1);
+}
+
+static void on_deleted(struct shard_delete *del, int status,
+                       const struct err *err)
+{
+    (void)status; /* the next search finds a stray that has stayed */
+    (void)err;
+    end_departure(LIST_OF(del, struct departure, del));
+}
+
+static void move_stray(struct settle *w, const struct shard_info *info,
+                       uint16_t to)
+{
+    struct object_store *s = w->store;
+    struct departure *d = mem_alloc(sizeof *d);
+
+    *d = (struct departure){.store = s,
+                            .leaving = {.drive = w->drive, .key = info->key},
+                            .del = {.key = info->key, .done = on_deleted}};
+    atomic_fetch_add(&s->pending, 1);
+    peers_leaving_begin(s->options.peers, &d->leaving);
+    if (hand_on(w, info, to) && may_still_delete(w, info, to)) {
+        peers_delete(s->options.peers, w->drive, &d->del);
+    } else {
+        end_departure(d);
     }
 }
 
@@ -461,8 +580,8 @@ static void settle_page(struct settle *w, const struct shard_info *page,
             continue;
         }
         w->strays++;
-        if (may && hand_on(w, &page[i], to)) {
-            delete_stray(w, &page[i], to);
+        if (may) {
+            move_stray(w, &page[i], to);
         }
     }
 }

@@ -21,12 +21,11 @@
  * drive. That shard is a stray too, and step 4 later moves it to its proper
  * drive.
  *
- * Step 4 has a known race. Two servers with different layouts may each regard
- * their own copy of a shard as a stray, and both delete it at the same moment.
- * The shard is then missing until it is rebuilt, either by a read or by the
- * background job "mender". To make the race unlikely, the background job
- * "strays", which performs step 4, fetches the newest layout before each scan
- * of the drives.
+ * Two servers with different layouts may each take their own copy of a shard
+ * for the stray. Each marks its copy as leaving (node/peers.h) before it asks
+ * about the other, and a leaving copy is never verified. So the server that
+ * marks last gets a refusal, and keeps its copy. Releases before 0.7 set no
+ * mark, so the job "strays" also fetches the newest layout before each search.
  *
  * Threads: any, but only one thread at a time may call object_settle. Calls may
  * block until they time out.
@@ -55,7 +54,8 @@ struct object_copied {
  * drive @to. After each batch it calls @go_on(arg, bytes), and stops with
  * ERR_CLOSED if @go_on returns false. It also stops if either drive fails.
  * Damaged shards are skipped and counted in @out->missed; they are rebuilt
- * later. */
+ * later. This server keeps the pace, but the shards pass through it only if the
+ * server of @from cannot send them itself. */
 int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
                      uint16_t from, uint16_t to,
                      bool (*go_on)(void *arg, uint64_t bytes), void *arg,

@@ -48,6 +48,7 @@ struct rescue {
     uint32_t begin, end;
     uint32_t late; /* asked, and not answered within hedge_ms */
     bool looked;   /* for strays */
+    bool insists;  /* it has come to the last resort */
     struct fetch fetches[GEOMETRY_SLOTS_MAX];
     struct object_bytes spans[GEOMETRY_SLOTS_MAX];
 };
@@ -152,6 +153,7 @@ static void ask(struct chunk_read *r, struct fetch *f, unsigned shard)
         .offset = f->begin,
         .length = f->end - f->begin,
         .out = f->data,
+        .is_last_resort = r->rescue != NULL && r->rescue->insists,
         .done = on_fetched,
     };
     pthread_mutex_lock(&r->mutex);
@@ -327,33 +329,42 @@ static struct rescue_view view(const struct chunk_read *r)
     return v;
 }
 
-/* Is @shard worth asking? Not a piece that is still awaited; what failed is not
- * asked again, but for a drive that gave no answer. */
-static bool is_worth_asking(const struct chunk_read *r, unsigned shard)
-{
-    const struct rescue *x = r->rescue;
-    const struct fetch *f;
+enum prospect {
+    PROSPECT_NONE, /* it is at hand or awaited, or the rescue has asked for it
+                    */
+    PROSPECT_GOOD,
+    /* Its drive hangs, or has failed to give the piece. But a piece may have
+     * been asked for long ago, for a slow client, and its drive may be back. */
+    PROSPECT_POOR,
+};
 
-    if (x->fetches[shard].asked) {
-        return false;
+/* Lock held. Says what asking for @shard may bring. */
+static enum prospect prospect_of(const struct chunk_read *r, unsigned shard)
+{
+    const struct fetch *piece =
+        shard < r->chunk.shape.pieces ? &r->pieces[shard] : NULL;
+
+    if (r->rescue->fetches[shard].asked) {
+        return PROSPECT_NONE;
     }
-    if (shard >= r->chunk.shape.pieces || !r->pieces[shard].asked) {
-        return true;
+    if (piece != NULL && piece->asked) {
+        if (!piece->done || covers(r, piece, shard)) {
+            return PROSPECT_NONE;
+        }
+        if (piece->status != 0 && piece->status != ERR_TIMEOUT) {
+            return PROSPECT_POOR;
+        }
     }
-    f = &r->pieces[shard];
-    return f->done && (f->status == ERR_TIMEOUT ||
-                       (f->status == 0 && !covers(r, f, shard)));
+    return is_hung(r, shard) ? PROSPECT_POOR : PROSPECT_GOOD;
 }
 
-/* Lock held. Shards worth asking whose drives are hung, or are not. */
-static uint32_t worth_asking(const struct chunk_read *r, bool hung)
+/* Lock held. */
+static uint32_t shards_with(const struct chunk_read *r, enum prospect prospect)
 {
     uint32_t mask = 0;
 
     for (unsigned i = 0; i < shape_shards(&r->chunk.shape); i++) {
-        if (is_worth_asking(r, i) && is_hung(r, i) == hung) {
-            mask |= 1u << i;
-        }
+        mask |= (uint32_t)(prospect_of(r, i) == prospect) << i;
     }
     return mask;
 }
@@ -371,12 +382,13 @@ static bool suffices(const struct chunk_read *r, uint32_t can, uint32_t bad,
 }
 
 /* Lock held. What to ask now: as little as will do, if all answer that are not
- * late. When it cannot be done without those, or without hung drives, then all
- * others: one of them may still be the earlier. */
+ * late. When it cannot be done without those, or without poor prospects, then
+ * all others: one of them may still be the earlier. */
 static uint32_t next_shards(const struct chunk_read *r,
                             const struct rescue_view *v)
 {
-    uint32_t others = worth_asking(r, false), hung = worth_asking(r, true);
+    uint32_t others = shards_with(r, PROSPECT_GOOD);
+    uint32_t poor = shards_with(r, PROSPECT_POOR);
     uint32_t use;
 
     if (suffices(r, v->have | (v->open & ~r->rescue->late) | others, v->bad,
@@ -386,10 +398,10 @@ static uint32_t next_shards(const struct chunk_read *r,
     if (suffices(r, v->have | v->open | others, v->bad, &use)) {
         return others;
     }
-    if (suffices(r, v->have | v->open | others | hung, v->bad, &use)) {
-        return others | (use & hung);
+    if (suffices(r, v->have | v->open | others | poor, v->bad, &use)) {
+        return others | (use & poor);
     }
-    return others | hung;
+    return others | poor;
 }
 
 /* Lock held, let go to ask. False when there is nothing to ask. */
@@ -448,6 +460,32 @@ static bool ask_strays(struct chunk_read *r, const struct rescue_view *v)
     return found;
 }
 
+/* Asks once more where another server has given no answer, because that may
+ * have come back a moment ago. Lock held, let go to ask. Returns false if there
+ * is no such shard. */
+static bool ask_absent_servers(struct chunk_read *r)
+{
+    struct rescue *x = r->rescue;
+    bool asked = false;
+
+    if (x->insists) {
+        return false;
+    }
+    x->insists = true;
+    pthread_mutex_unlock(&r->mutex);
+    for (unsigned shard = 0; shard < shape_shards(&r->chunk.shape); shard++) {
+        const struct fetch last = x->fetches[shard]; /* none is open */
+        if (last.status == ERR_IO &&
+            peers_store(r->store->options.peers, last.drive) == NULL) {
+            x->fetches[shard] = (struct fetch){0};
+            rescue_ask(r, shard, last.drive);
+            asked = true;
+        }
+    }
+    pthread_mutex_lock(&r->mutex);
+    return asked;
+}
+
 static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
 {
     const char *why =
@@ -490,7 +528,7 @@ static int gather(struct chunk_read *r, uint64_t deadline,
             continue; /* some may have answered already */
         }
         if (v.open == 0 && !v.slow) {
-            if (ask_strays(r, &v)) {
+            if (ask_strays(r, &v) || ask_absent_servers(r)) {
                 continue;
             }
             rc = too_few(r, v.have, ERR_UNAVAILABLE, err);

@@ -156,6 +156,30 @@ static void puts_and_gets_may_be_background_work(void **state)
     }
 }
 
+static void a_send_names_its_target(void **state)
+{
+    static const uint8_t fields[] = {9, 0, 0, 0, 0, 1, 0, 0, 2, 3, 0, 0};
+    struct shard_ask ask = {.verb = SHARD_SEND,
+                            .key = {1, 2, 3},
+                            .group = 9,
+                            .length = 256,
+                            .target = 0x302,
+                            .background = true};
+    struct shard_ask back;
+    uint8_t head[SHARD_ASK_BYTES_MAX];
+    size_t len = shard_ask_encode(&ask, head);
+
+    (void)state;
+    assert_memory_equal(head + 24, fields, sizeof fields);
+    assert_int_equal(shard_ask_decode(SHARD_SEND, head, len, &back, NULL), 0);
+    same_ask(&back, &ask);
+    assert_int_equal(back.target, ask.target);
+    ask.length = SHARD_BYTES_MAX + 1;
+    len = shard_ask_encode(&ask, head);
+    assert_int_equal(shard_ask_decode(SHARD_SEND, head, len, &back, NULL),
+                     ERR_BAD_INPUT);
+}
+
 static void a_put_may_say_that_it_frees_more(void **state)
 {
     struct shard_ask ask = asks[0], back;
@@ -491,6 +515,7 @@ int main(void)
         cmocka_unit_test(the_golden_heads_are_written_again),
         cmocka_unit_test(each_question_comes_back_as_it_went),
         cmocka_unit_test(a_put_may_say_that_it_frees_more),
+        cmocka_unit_test(a_send_names_its_target),
         cmocka_unit_test(puts_and_gets_may_be_background_work),
         cmocka_unit_test(no_flipped_bit_of_a_question_is_taken),
         cmocka_unit_test(a_question_of_another_length_is_refused),

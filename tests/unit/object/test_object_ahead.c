@@ -103,12 +103,43 @@ static void windows_of_another_size_follow_without_a_gap(void **state)
     assert_int_equal(f->at, SIZE);
 }
 
+static void set_drives_present(struct world *w, uint32_t slots,
+                               const struct manifest *m, bool present)
+{
+    for (unsigned slot = 0; slot < 6; slot++) {
+        uint16_t drive = world_drive_of(w, m, slot);
+        if (slots >> slot & 1) {
+            fake_disk_set_present(w->disks[drive], present);
+            world_await(w, drive, present ? DRIVE_UP : DRIVE_FAILED);
+        }
+    }
+}
+
+/* So it is for a slow client, while servers are restarted one by one. */
+static void a_drive_that_has_come_back_is_asked_again(void **state)
+{
+    struct fixture *f = *state;
+    struct manifest m;
+
+    assert_int_equal(
+        manifest_decode(f->manifest.data, f->manifest.len, &m, NULL), 0);
+    set_drives_present(f->w, 1 << 0 | 1 << 1, &m, false);
+    take(f, WINDOW); /* and the next window of piece 0 is asked for in vain */
+    set_drives_present(f->w, 1 << 0 | 1 << 1, &m, true);
+    set_drives_present(f->w, 1 << 2 | 1 << 3, &m, false);
+    while (f->at < SIZE) {
+        take(f, WINDOW);
+    }
+    manifest_free(&m);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(the_windows_in_advance_double_up_to_eight),
         TEST(a_busy_pool_gives_one_window_only),
+        TEST(a_drive_that_has_come_back_is_asked_again),
         TEST(windows_of_another_size_follow_without_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
