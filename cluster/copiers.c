@@ -1,6 +1,7 @@
 #include "cluster/copiers.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -34,9 +35,52 @@ struct copiers {
     uint8_t *states; /* enum copy_state of each move */
     size_t count, ended_count;
     size_t running, running_max;
+    bool winds_down;
     atomic_bool cancelled;
     struct list_node ended; /* not joined yet; guarded by c->mutex */
 };
+
+/* Returns the next move of the group of the move @index, or @count. */
+static size_t next_of_group(const struct map_move *moves, size_t count,
+                            size_t index)
+{
+    size_t next = index + 1;
+
+    while (next < count && moves[next].group != moves[index].group) {
+        next++;
+    }
+    return next;
+}
+
+void copiers_line_up(const struct map_move *moves, uint8_t *states,
+                     size_t count)
+{
+    memset(states, COPY_WAITS, count);
+    for (size_t i = 0; i < count; i++) {
+        size_t next = next_of_group(moves, count, i);
+        if (next < count) {
+            states[next] = COPY_FOLLOWS;
+        }
+    }
+}
+
+size_t copiers_end(const struct map_move *moves, uint8_t *states, size_t count,
+                   size_t index, bool succeeded)
+{
+    size_t next = next_of_group(moves, count, index), ended = 1;
+
+    CHECK(states[index] == COPY_RUNS);
+    states[index] = COPY_ENDED;
+    if (succeeded && next < count) {
+        states[next] = COPY_WAITS;
+    }
+    for (; !succeeded && next < count;
+         next = next_of_group(moves, count, next)) {
+        states[next] = COPY_ENDED;
+        ended++;
+    }
+    return ended;
+}
 
 size_t copiers_choose(const struct map_move *moves, const uint8_t *states,
                       size_t count)
@@ -116,7 +160,8 @@ static bool begin_one(struct copiers *all)
     const struct map_move *move = &all->moves[i];
     struct copier *k;
 
-    if (i == all->count || all->running == all->running_max) {
+    if (i == all->count || all->running == all->running_max ||
+        all->winds_down) {
         return false;
     }
     k = mem_alloc(sizeof *k);
@@ -148,9 +193,9 @@ static struct copier *join_one(struct copiers *all, uint64_t ms)
     }
     k = LIST_OF(node, struct copier, node);
     pthread_join(k->thread, NULL);
-    all->states[k->index] = COPY_ENDED;
     all->running--;
-    all->ended_count++;
+    all->ended_count += copiers_end(all->moves, all->states, all->count,
+                                    k->index, k->status == 0);
     return k;
 }
 
@@ -173,6 +218,7 @@ struct copiers *copiers_new(struct cluster *c, const struct placement_map *map,
     all->moves = moves;
     all->states = mem_calloc(count, sizeof *all->states);
     all->count = count;
+    copiers_line_up(moves, all->states, count);
     all->running_max =
         object_background_bytes(objects) /
         (shard_bytes > OBJECT_COPY_BYTES ? shard_bytes : OBJECT_COPY_BYTES);
@@ -202,9 +248,15 @@ size_t copiers_run(struct copiers *all, uint64_t ms, struct placement_map *map,
     return all->ended_count - before;
 }
 
+void copiers_wind_down(struct copiers *all)
+{
+    all->winds_down = true;
+}
+
 bool copiers_are_done(const struct copiers *all)
 {
-    return all->ended_count == all->count;
+    return all->ended_count == all->count ||
+           (all->winds_down && all->running == 0);
 }
 
 void copiers_free(struct copiers *all)

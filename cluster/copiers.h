@@ -1,8 +1,12 @@
-/* copiers.h: copies the slots of one wave of a plan, many at a time.
+/* copiers.h: copies the slots of a plan, many at a time.
  *
  * A slot's shards lie scattered over its drive, so a rotating drive gives them
  * more slowly than another takes them. Therefore several drives feed each
  * target at once. Each move under way has a thread, which ends with the move.
+ *
+ * A group's moves follow each other in the order of the plan, but no group
+ * waits for another: most moves of one wave may have the same source, whose
+ * link would then be the only busy one.
  *
  * Threads: the mover's.
  */
@@ -25,10 +29,25 @@ struct placement_map;
  * stay below SHARD_SERVER_DRIVE_MAX. */
 #define COPIERS_PER_TARGET 24
 
+enum copy_state {
+    COPY_WAITS,
+    COPY_RUNS,
+    COPY_ENDED,
+    COPY_FOLLOWS /* an earlier move of its group has not ended */
+};
+
+/* Sets the @states of @count @moves of which none has begun. */
+void copiers_line_up(const struct map_move *moves, uint8_t *states,
+                     size_t count);
+
+/* Ends the move @index. If it has failed, so have the later ones of its group,
+ * which were planned for the layout after it. Returns how many have ended. */
+size_t copiers_end(const struct map_move *moves, uint8_t *states, size_t count,
+                   size_t index, bool succeeded);
+
 /* Returns the move that should begin next, or @count if none may now. Of the
  * @count @moves, those are under way whose @states say so. The choice is the
  * first of the waiting moves whose drives have least to do. */
-enum copy_state { COPY_WAITS, COPY_RUNS, COPY_ENDED };
 size_t copiers_choose(const struct map_move *moves, const uint8_t *states,
                       size_t count);
 
@@ -46,7 +65,10 @@ struct copiers *copiers_new(struct cluster *c, const struct placement_map *map,
 size_t copiers_run(struct copiers *all, uint64_t ms, struct placement_map *map,
                    struct err *err);
 
-/* Returns true if every move has ended. */
+/* Begins no further move. */
+void copiers_wind_down(struct copiers *all);
+
+/* Returns true if no move is under way, and none will begin. */
 bool copiers_are_done(const struct copiers *all);
 
 /* Cancels the moves under way and waits for them. What has been copied counts

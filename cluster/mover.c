@@ -32,7 +32,7 @@ struct mover {
     unsigned map;            /* of the layout, that the plan is for */
     uint32_t first;          /* its first group */
     size_t done;             /* moves of the plan that were made or given up */
-    struct copiers *copiers; /* of the wave under way; or NULL */
+    struct copiers *copiers; /* of the batch under way; or NULL */
     uint64_t revision;
     bool outdated; /* a drive has begun or ceased to take shards */
     char said[ERR_TEXT_SIZE];
@@ -106,8 +106,8 @@ static bool is_gone(const struct mover *v, uint16_t id)
     return d == NULL || d->state == MAP_DRIVE_GONE;
 }
 
-/* The next moves: all that leave drives that are gone, or those of one wave, as
- * many as others can be told of. */
+/* The next moves: all that leave drives that are gone, or as many others as the
+ * servers can be told of. */
 static size_t next_batch(const struct mover *v)
 {
     const struct map_move *first = &v->plan.moves[v->done];
@@ -118,8 +118,7 @@ static size_t next_batch(const struct mover *v)
     if (!gone && max > OBJECT_ARRIVALS_MAX) {
         max = OBJECT_ARRIVALS_MAX;
     }
-    while (n < max && is_gone(v, first[n].from) == gone &&
-           (gone || first[n].wave == first->wave)) {
+    while (n < max && is_gone(v, first[n].from) == gone) {
         n++;
     }
     return n;
@@ -152,7 +151,7 @@ static void show_progress(struct mover *v, size_t made)
     pthread_mutex_unlock(&v->c->mutex);
 }
 
-static void end_wave(struct mover *v)
+static void end_batch(struct mover *v)
 {
     copiers_free(v->copiers);
     v->copiers = NULL;
@@ -160,7 +159,7 @@ static void end_wave(struct mover *v)
 
 static void drop_plan(struct mover *v)
 {
-    end_wave(v);
+    end_batch(v);
     map_plan_free(&v->plan);
     v->plan = (struct map_plan){0};
     v->done = 0;
@@ -242,10 +241,14 @@ static bool write_grown(struct mover *v, const struct meta_registry *r,
 }
 
 /* A new plan cancels the copies under way, which may have taken hours. So a
- * drive that is only full or silent for now must wait for the wave's end. */
+ * drive that is only full or silent for now must wait for their end, and no
+ * further one begins. */
 static bool needs_plan(struct mover *v, const struct meta_registry *r)
 {
     v->outdated = v->outdated || v->drives.changed;
+    if (v->outdated && v->copiers != NULL) {
+        copiers_wind_down(v->copiers);
+    }
     return take_replan(v->c) || v->drives.upset ||
            v->revision != r->cluster.revision || v->done == v->plan.count ||
            (v->outdated && v->copiers == NULL);
@@ -283,7 +286,7 @@ static bool step(struct mover *v, const struct meta_registry *r,
         rc = write_maps(v->c, &maps, r, err);
     }
     if (v->copiers != NULL && copiers_are_done(v->copiers)) {
-        end_wave(v);
+        end_batch(v);
     }
     if (rc == 0) {
         v->done += n; /* what was not made comes with the next plan */

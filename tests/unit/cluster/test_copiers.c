@@ -77,6 +77,28 @@ static void a_move_that_has_ended_makes_room_and_is_not_repeated(void **state)
     assert_int_equal(copiers_choose(moves, states, count), COPIERS_PER_SOURCE);
 }
 
+static void a_move_waits_only_for_its_own_group(void **state)
+{
+    static const struct map_move plan[] = {{.group = 0},
+                                           {.group = 1},
+                                           {.group = 0, .wave = 1},
+                                           {.group = 1, .wave = 1},
+                                           {.group = 1, .wave = 2}};
+
+    (void)state;
+    copiers_line_up(plan, states, 5);
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(copiers_choose(plan, states, 5), i);
+        states[i] = COPY_RUNS;
+    }
+    assert_int_equal(copiers_choose(plan, states, 5), 5);
+    assert_int_equal(copiers_end(plan, states, 5, 0, true), 1);
+    assert_int_equal(copiers_choose(plan, states, 5), 2);
+    states[2] = COPY_RUNS;
+    assert_int_equal(copiers_end(plan, states, 5, 1, false), 3);
+    assert_int_equal(copiers_choose(plan, states, 5), 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -84,6 +106,7 @@ int main(void)
         cmocka_unit_test(a_drive_that_drains_is_not_swamped),
         cmocka_unit_test(few_moves_spread_over_all_targets),
         cmocka_unit_test(a_move_that_has_ended_makes_room_and_is_not_repeated),
+        cmocka_unit_test(a_move_waits_only_for_its_own_group),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
