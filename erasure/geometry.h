@@ -96,8 +96,7 @@ unsigned ec_policy_tolerates(struct ec_policy policy);
  *
  * For a code with local groups, t is 2 or 3, so only one shard may be missing.
  * If more were missing, some combinations of later losses could not be decoded.
- * For example, in a cluster of ten drives of which two are down, the code 6+2+2
- * refuses writes, while 6+4 accepts them. */
+ * erasure/spread.h says what a write does if too few drives work for that. */
 unsigned geometry_write_quorum(const struct chunk_shape *shape);
 
 struct chunk_shape geometry_shape(struct ec_policy policy,

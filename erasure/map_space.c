@@ -164,6 +164,46 @@ static void count_move(struct ledger *l, unsigned map,
     }
 }
 
+/* Returns true if rebuilding the slots of the drives that are gone would crowd
+ * them on so few drives that the map survived no drive's loss. Writes can do
+ * better while those slots stay where they are (spread.h). */
+static bool is_better_to_wait(const struct placement_map *map,
+                              const struct map_drive *drives,
+                              const struct map_drive *all_up, size_t count)
+{
+    size_t usable = map_usable_drives(&map->zones, drives, count);
+
+    return usable > 1 &&
+           usable * ec_policy_tolerates(map->policy) < map_slots(map) &&
+           map_survives(map, all_up, count).drives > 0 &&
+           map_survives(map, drives, count).groups_lost == 0;
+}
+
+/* Like map_plan, unless it is better to wait for the drives that are gone. */
+static int plan_moves(const struct placement_map *map,
+                      const struct map_drive *drives, size_t count,
+                      struct map_plan *out, struct err *err)
+{
+    struct map_drive *all_up = mem_calloc(count + 1, sizeof *all_up);
+    bool any_gone = false;
+    int rc;
+
+    for (size_t i = 0; i < count; i++) {
+        all_up[i] = drives[i];
+        if (drives[i].state == MAP_DRIVE_GONE) {
+            all_up[i].state = MAP_DRIVE_UP;
+            all_up[i].free_bytes = 0;
+            any_gone = true;
+        }
+    }
+    if (any_gone && is_better_to_wait(map, drives, all_up, count)) {
+        drives = all_up;
+    }
+    rc = map_plan(map, drives, count, out, err);
+    free(all_up);
+    return rc;
+}
+
 struct trial {
     size_t homeless;
     double excess; /* of the drives that were closed */
@@ -177,7 +217,7 @@ static struct trial try_once(struct ledger *l, enum counted what)
 
     for (unsigned i = 0; i < l->maps->count; i++) {
         struct map_plan plan = {0}; /* stays empty without a usable drive */
-        map_plan(&l->maps->maps[i], l->drives, l->count, &plan, NULL);
+        plan_moves(&l->maps->maps[i], l->drives, l->count, &plan, NULL);
         for (size_t n = 0; n < plan.count; n++) {
             count_move(l, i, &plan.moves[n], what);
         }
@@ -240,7 +280,7 @@ int map_space_plan(const struct map_list *maps, unsigned index,
     int rc;
 
     CHECK(index < maps->count);
-    rc = map_plan(&maps->maps[index], drives, count, out, err);
+    rc = plan_moves(&maps->maps[index], drives, count, out, err);
     if (rc != 0 || out->count == 0) {
         return rc;
     }
@@ -258,7 +298,7 @@ int map_space_plan(const struct map_list *maps, unsigned index,
     }
     if (any_closed) {
         map_plan_free(out);
-        rc = map_plan(&maps->maps[index], l.drives, count, out, err);
+        rc = plan_moves(&maps->maps[index], l.drives, count, out, err);
         CHECK(rc == 0); /* free space decides no error */
     }
     trim(&l, index, out);

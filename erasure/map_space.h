@@ -11,6 +11,10 @@
  * it to the others. Only a drive without slots, on which no write depends,
  * takes as much as fits.
  *
+ * The slots of a drive that is gone stay on it if the other drives are so few
+ * that the map would survive no further loss. Leave the drive out of the list
+ * to have them rebuilt all the same.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_ERASURE_MAP_SPACE_H

@@ -1,5 +1,6 @@
 #include "object/object_handoff.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "base/rng.h"
@@ -44,31 +45,50 @@ static bool is_in(const struct object_store *s, uint32_t realm, uint16_t drive)
     return realm == 0 && unused;
 }
 
-uint16_t object_substitute(struct object_store *s, uint32_t group,
-                           const uint16_t *used, size_t used_count,
-                           unsigned max, uint16_t own)
+/* Returns how unsuited the drive @d is, or UINT_MAX if it is ruled out. */
+static unsigned burden_of(const struct substitute_wish *wish,
+                          const struct peer_info *d,
+                          const struct peer_info *all, size_t count)
 {
-    uint32_t realm = object_store_realm(s, group);
+    unsigned on_drive = 0, on_server = 0;
+
+    for (unsigned i = 0; i < wish->failing_count; i++) {
+        if (wish->failing[i] == d->drive) {
+            return UINT_MAX;
+        }
+        /* The rest of its server may be about to fail too. */
+        on_server += 2 * (server_of(all, count, wish->failing[i]) == d->server);
+    }
+    for (unsigned i = 0; i < wish->held->count; i++) {
+        uint16_t holder = wish->held->copies[i].drive;
+        on_drive += holder == d->drive;
+        on_server += server_of(all, count, holder) == d->server;
+    }
+    if (d->drive == wish->avoided || on_drive >= wish->shards_max) {
+        return UINT_MAX;
+    }
+    return on_drive * SAME_DRIVE + on_server;
+}
+
+uint16_t object_substitute(struct object_store *s,
+                           const struct substitute_wish *wish)
+{
+    uint32_t realm = object_store_realm(s, wish->group);
     size_t count;
     struct peer_info *all = object_all_drives(s, &count);
     size_t first = count > 0 ? (size_t)(rng_u64() % count) : 0;
     uint16_t best = PLACEMENT_NO_DRIVE;
-    unsigned least = max * SAME_DRIVE;
+    unsigned least = UINT_MAX;
 
     for (size_t i = 0; i < count; i++) {
         const struct peer_info *d = &all[(first + i) % count];
-        unsigned load = 0;
-        if (d->drive == own || !object_drive_is_well(s, d->drive) ||
-            !is_in(s, realm, d->drive)) {
+        unsigned burden;
+        if (!object_drive_is_well(s, d->drive) || !is_in(s, realm, d->drive)) {
             continue;
         }
-        for (size_t n = 0; n < used_count; n++) {
-            load += used[n] == d->drive
-                        ? SAME_DRIVE
-                        : server_of(all, count, used[n]) == d->server;
-        }
-        if (load < least) {
-            least = load;
+        burden = burden_of(wish, d, all, count);
+        if (burden < least) {
+            least = burden;
             best = d->drive;
         }
     }

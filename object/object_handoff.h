@@ -12,17 +12,26 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct err;
+#include "erasure/spread.h"
+
 struct object_store;
 struct shard_key;
 
-/* A drive that is up for one more shard of a chunk of @group whose others are,
- * or were tried, on @used, and in the zones that the group keeps to: one that
- * has fewest of them, then one whose server has, and fewer than @max. Never
- * @own; PLACEMENT_NO_DRIVE when there is none. */
-uint16_t object_substitute(struct object_store *s, uint32_t group,
-                           const uint16_t *used, size_t count, unsigned max,
-                           uint16_t own);
+struct substitute_wish {
+    uint32_t group;
+    const struct chunk_spread *held; /* the chunk's other copies */
+    unsigned shards_max;             /* of the chunk, on the substitute */
+    uint16_t avoided;                /* a drive, or PLACEMENT_NO_DRIVE */
+    /* Drives that have refused a shard of the chunk, or are late with one. */
+    uint16_t failing[SPREAD_COPIES_MAX];
+    unsigned failing_count;
+};
+
+/* Returns a drive for one more shard of a chunk, or PLACEMENT_NO_DRIVE. It is
+ * up, and in the group's zones. Of those, it has the fewest of the chunk's
+ * shards, and then its server has. */
+uint16_t object_substitute(struct object_store *s,
+                           const struct substitute_wish *wish);
 
 /* The drive other than @own that has the shard; PLACEMENT_NO_DRIVE. Asks all
  * that are up, one after the other. */

@@ -90,7 +90,8 @@ struct object_store {
     atomic_bool stopping;
     pthread_t repair_thread;
 
-    atomic_bool leaving;        /* object_store_leave */
+    atomic_uint_least64_t doubted_ms; /* the last object_doubt_puts */
+    atomic_bool leaving;              /* object_store_leave */
     atomic_size_t pooled_bytes; /* that object_bytes_new has from the pool */
     struct drive_pulse *pulse;
     struct object_mend *mend;

@@ -40,9 +40,9 @@ bool object_mend_wanted(struct object_store *s);
 /* Asks for a walk at once. */
 void object_mend_request(struct object_store *s);
 
-/* Makes each put that is open now check its shards when it is closed. A walk
- * cannot do that, because the manifest is not in the catalogue yet. Any thread
- * may call this function. */
+/* Queues a check of the shards of each open put, and makes the put check them
+ * again when it ends. A walk cannot do that, because the manifest is not in the
+ * catalogue yet. Any thread may call this function. */
 void object_doubt_puts(struct object_store *s);
 
 /* Returns a number that grows whenever the other servers must walk too, because

@@ -3,20 +3,13 @@
 #include <stdlib.h>
 
 #include "crypto/digest.h"
-#include "erasure/lrc.h"
+#include "erasure/spread.h"
 #include "node/peers.h"
 #include "object/object_internal.h"
 
 static bool is_readable(const struct chunk_shape *shape, uint32_t away_slots)
 {
-    uint32_t shards = 0;
-
-    for (unsigned i = 0; i < shape_shards(shape); i++) {
-        if ((away_slots >> shard_slot(shape, i) & 1) == 0) {
-            shards |= 1u << i;
-        }
-    }
-    return lrc_decodes(shape->pieces, shape->l, shape->m - shape->l, shards);
+    return spread_decodes(shape, shape_slots(shape) & ~away_slots);
 }
 
 static bool any_drive_is_away(struct object_store *s)

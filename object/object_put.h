@@ -82,6 +82,8 @@ int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
 
 /* Waits until every chunk has its write quorum on stable media, then appends
  * the encoded manifest to @manifest. At least one chunk must have been written.
+ * If drives have changed since the put was opened, its shards are checked, and
+ * ERR_UNAVAILABLE means that a chunk is lost (object_recheck.h).
  * As a safety check, @bytes must be the caller's own count of the bytes
  * that it received. If @bytes differs from the number of bytes written, the
  * process aborts, so that wrong data is never acknowledged. */

@@ -13,6 +13,7 @@
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/object_internal.h"
+#include "object/object_mend.h"
 #include "object/object_pins.h"
 #include "object/pace.h"
 #include "object/pack.h"
@@ -184,12 +185,11 @@ static bool is_there(struct object_store *s, uint16_t drive)
 }
 
 /* Slot by slot and in place, so that readers need no lock: a group never
- * changes by more than a move at a time. Gives whether a drive of this server
- * got a slot. */
-static bool change_slots(struct object_store *s, struct group_table *old,
+ * changes by more than a move at a time. */
+static void change_slots(struct object_store *s, struct group_table *old,
                          const struct group_table *now)
 {
-    bool came = false;
+    bool came = false, emptied = false;
 
     for (uint32_t i = 0; i < old->count; i++) {
         const struct placement_group *g = &now->groups[i];
@@ -200,6 +200,7 @@ static bool change_slots(struct object_store *s, struct group_table *old,
             }
             __atomic_store_n(&old->groups[i].slots[n], g->slots[n],
                              __ATOMIC_RELAXED);
+            emptied |= !is_there(s, from);
             if (peers_store(s->options.peers, g->slots[n]) != NULL) {
                 came = true;
                 if (!is_there(s, from)) {
@@ -208,7 +209,12 @@ static bool change_slots(struct object_store *s, struct group_table *old,
             }
         }
     }
-    return came;
+    if (came) {
+        object_mend_later(s);
+    }
+    if (emptied) {
+        object_doubt_puts(s);
+    }
 }
 
 int object_store_set_groups(struct object_store *s,
@@ -229,9 +235,7 @@ int object_store_set_groups(struct object_store *s,
         free(now);
         return rc;
     }
-    if (change_slots(s, old, now)) {
-        object_mend_later(s);
-    }
+    change_slots(s, old, now);
     if (now->count > old->count) {
         now->older = old;
         atomic_store(&s->table, now);

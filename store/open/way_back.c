@@ -329,8 +329,14 @@ int way_back_check(struct store *store, const struct follower_state *copy,
 
     master_keys_roots(store, &roots);
     w.roots = roots.keys;
-    rc = rc == 0 ? choose_chains(&w, store, err) : rc;
-    rc = rc == ERR_CORRUPT ? ERR_IO : rc; /* the operator must delete that */
+    if (rc == 0) {
+        rc = place_check_chain(&w.place, copy->chain, copy->bases, copy->logs,
+                               err);
+    }
+    if (rc == 0) {
+        rc = choose_chains(&w, store, err);
+        rc = rc == ERR_CORRUPT ? ERR_IO : rc; /* the operator must delete it */
+    }
     for (unsigned i = 0; rc == 0 && i < store->partitions; i++) {
         rc = get_base(&w, i, UINT64_MAX, NULL, &made_ms, err);
     }

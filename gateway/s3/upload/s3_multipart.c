@@ -50,6 +50,7 @@
 #include "store/identity/access.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
+#include "store/objects/part_check.h"
 #include "store/objects/sse.h"
 #include "store/rewrite/recode.h"
 
@@ -302,6 +303,7 @@ struct completion {
     struct command_more more;     /* of a device's delivery, or a replica */
     char *minio_id;
     uint32_t realm; /* the zones that its parts must be in; 0: any */
+    struct part_check shards;
 };
 
 /* A device's parts are as small as its memory requires, and a replica has those
@@ -363,6 +365,7 @@ static bool take_part(struct completion *c, const struct meta_part *p)
 {
     const char *check = c->wanted.checks[c->next];
     bool last = c->next == c->wanted.count - 1;
+    struct err lost;
 
     if (strcmp(c->wanted.parts[c->next].etag, p->etag) != 0 ||
         (check != NULL &&
@@ -380,6 +383,11 @@ static bool take_part(struct completion *c, const struct meta_part *p)
             "part %u is stored outside the zones that the bucket's "
             "policy now allows: upload it again",
             p->number);
+    }
+    if (part_check_take(&c->shards, p, &lost) != 0) {
+        return reply_refuse(c->request, S3_InvalidPart,
+                            "part %u: %s: upload it again", p->number,
+                            lost.text);
     }
     if (!s3_compose_add(&c->object, p->etag, p->check, p->size_bytes)) {
         return refuse_part(c, S3_InvalidPart);
@@ -519,12 +527,14 @@ static bool merge(struct completion *c)
     bool more = true;
     bool good = true;
 
+    c->shards = part_check_begin(r->store, c->upload.created_ms);
     while (good && more && c->next < c->wanted.count) {
         struct meta_part *parts = NULL;
         struct err err = {{0}};
         size_t count = 0;
         int rc = meta_upload_parts(r->store->meta, c->id, after, PAGE_MAX,
-                                   c->realm != 0, &parts, &count, &err);
+                                   c->realm != 0 || c->shards.is_needed, &parts,
+                                   &count, &err);
         if (rc != 0) {
             reply_failed(c, rc, &err);
             return false;

@@ -175,6 +175,24 @@ static void drives_that_are_not_measured_set_no_limit(void **state)
     assert_int_equal(move(), 2 * GROUPS);
 }
 
+static void a_rebuild_that_would_survive_nothing_waits(void **state)
+{
+    (void)state;
+    make(3, 80, MAP_DRIVE_UP);
+    map_list_free(&maps);
+    drives[1] = drives[4]; /* one drive for each server */
+    count = 3;
+    add_map();
+    assert_int_equal(judge().unabsorbed_server, 0);
+    drives[2].state = MAP_DRIVE_GONE;
+    assert_int_equal(judge().lacking_bytes, 0);
+    assert_int_equal(move(), 0);
+
+    drives[0].measured = drives[1].measured = false;
+    count = 2; /* it is removed */
+    assert_int_equal(move(), 2 * GROUPS);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, tear_down)
 
 int main(void)
@@ -182,6 +200,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_rebuild_that_fits_is_made),
         TEST(a_rebuild_waits_for_the_bytes_that_were_foretold),
+        TEST(a_rebuild_that_would_survive_nothing_waits),
         TEST(maps_share_the_space),
         TEST(others_take_the_part_of_a_drive_that_is_short),
         TEST(a_rebuild_under_way_does_not_make_the_rest_seem_to_fit),

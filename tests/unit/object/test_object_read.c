@@ -246,16 +246,21 @@ static void what_is_written_without_a_drive_bears_g_more(void **state)
     }
 }
 
-static void a_write_that_two_drives_miss_is_refused(void **state)
+static void a_write_is_refused_unless_one_more_drive_may_fail(void **state)
 {
     struct world *w = *state;
     struct buf b = {0};
     struct err err = {{0}};
 
     world_open(w, 1u << 2 | 1u << 7);
+    assert_int_equal(world_put(w, 1, MIB, MIB, &b, &err), 0);
+    world_reopen(w, 1u << 2 | 1u << 7 | 1u << 8);
+    assert_int_equal(world_get_all(w, &b, 1, NULL), 0);
+    buf_clear(&b);
+    world_reopen(w, 0x1f);
     assert_int_equal(world_put(w, 1, MIB, MIB, &b, &err), ERR_UNAVAILABLE);
     assert_non_null(
-        strstr(err.text, "8 of 10 shards were stored, but 9 are needed"));
+        strstr(err.text, " of 10 shards were stored, but 9 are needed"));
     /* A short chunk is Reed-Solomon: 1+4 here, where 3 copies are enough. */
     assert_int_equal(world_put(w, 2, 60000, 60000, &b, &err), 0);
     assert_int_equal(world_get_all(w, &b, 2, NULL), 0);
@@ -597,7 +602,7 @@ int main(void)
         TEST(more_losses_are_borne_when_they_leave_enough),
         TEST(verify_says_lost_only_of_what_is),
         TEST(what_is_written_without_a_drive_bears_g_more),
-        TEST(a_write_that_two_drives_miss_is_refused),
+        TEST(a_write_is_refused_unless_one_more_drive_may_fail),
         TEST(a_lost_piece_is_read_from_its_local_group),
         TEST(without_its_local_group_it_is_read_from_k_others),
         TEST(a_slow_local_group_is_gone_round),

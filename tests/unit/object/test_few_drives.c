@@ -1,0 +1,185 @@
+/* test_few_drives.c: writes while drives are away and few are left.
+ *
+ * Goal: a store that survives the loss of a drive takes writes while one is
+ * away, if two are left, and each such write survives one more loss (P3).
+ * Method: many codes and sizes on two to six drives.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "erasure/spread.h"
+#include "object/object_move.h"
+#include "tests/lib/object_world.h"
+
+/* One piece, two, three, and as many as a code has. */
+static const uint32_t sizes[] = {5000, 100000, 190000, 600000};
+#define SIZES (sizeof sizes / sizeof sizes[0])
+
+/* Opens a store on @drives drives, without those in the mask @away. */
+static void open_on(struct world *w, unsigned drives, uint32_t away)
+{
+    world_open(w, away | UINT32_MAX << drives);
+    for (uint32_t i = 0; i < WORLD_GROUPS; i++) {
+        place_group(&w->groups[i], drives);
+    }
+    assert_int_equal(
+        object_store_set_groups(w->objects, w->groups, WORLD_GROUPS, NULL), 0);
+}
+
+static struct world *new_world(struct ec_policy code)
+{
+    struct world *w = world_new(code);
+
+    w->segment_bytes = MIB;
+    return w;
+}
+
+static void end_world(struct world *w)
+{
+    world_close(w);
+    world_free(w);
+}
+
+/* Returns true if the first chunk is whole without the drive @lost. */
+static bool is_whole_without(struct world *w, const struct buf *manifest,
+                             unsigned lost)
+{
+    struct chunk_shape shape;
+    struct manifest m;
+    uint32_t slots = 0;
+
+    assert_int_equal(manifest_decode(manifest->data, manifest->len, &m, NULL),
+                     0);
+    shape = geometry_shape(m.policy, m.chunks[0].bytes);
+    for (unsigned drive = 0; drive < WORLD_DRIVES; drive++) {
+        for (unsigned slot = 0; slot < GEOMETRY_SLOTS_MAX; slot++) {
+            struct shard_key key = manifest_shard(&m, 0, slot);
+            struct shard_info info;
+            if (drive != lost && w->stores[drive] != NULL &&
+                shard_store_stat(w->stores[drive], &key, &info)) {
+                slots |= 1u << slot;
+            }
+        }
+    }
+    manifest_free(&m);
+    return spread_decodes(&shape, slots);
+}
+
+static void write_with_one_away(struct ec_policy code, unsigned drives)
+{
+    struct world *w = new_world(code);
+
+    open_on(w, drives, 1);
+    assert_false(object_put_lacks_quorum(w->objects));
+    for (unsigned i = 0; i < 2 * SIZES; i++) {
+        uint32_t size = sizes[i % SIZES];
+        struct buf manifest = {0};
+        struct err err;
+        if (world_put(w, i, size, size, &manifest, &err) != 0) {
+            fail_msg("%u+%u on %u drives: %s", code.k, code.m, drives,
+                     err.text);
+        }
+        for (unsigned lost = 1; lost < drives; lost++) {
+            if (!is_whole_without(w, &manifest, lost)) {
+                fail_msg("%u+%u on %u drives: %u bytes need drive %u", code.k,
+                         code.m, drives, size, lost);
+            }
+        }
+        buf_free(&manifest);
+    }
+    end_world(w);
+}
+
+static void each_write_survives_one_more_lost_drive(void **state)
+{
+    static const struct ec_policy codes[] = {{1, 1, 0}, {1, 2, 0}, {2, 1, 0},
+                                             {2, 2, 0}, {4, 2, 0}, {6, 4, 0},
+                                             {4, 3, 2}, {6, 4, 2}};
+    unsigned shapes = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
+        unsigned slots = (unsigned)codes[i].k + codes[i].m;
+        for (unsigned drives = 3; drives <= WORLD_DRIVES; drives++) {
+            if (drives * ec_policy_tolerates(codes[i]) >= slots) {
+                write_with_one_away(codes[i], drives);
+                shapes++;
+            }
+        }
+    }
+    assert_int_equal(shapes, 30);
+}
+
+static void either_of_two_drives_gives_the_whole_object(void **state)
+{
+    struct world *w = new_world((struct ec_policy){.k = 4, .m = 2});
+    struct buf manifest = {0};
+
+    (void)state;
+    open_on(w, 3, 1);
+    assert_int_equal(world_put(w, 1, 900000, 300000, &manifest, NULL), 0);
+    object_settle(w->objects, NULL, NULL, NULL); /* which must keep them */
+    assert_int_equal(world_shards_on(w, 1), 3 * 4);
+    assert_int_equal(world_shards_on(w, 2), 3 * 4);
+    for (unsigned lost = 1; lost <= 2; lost++) {
+        world_close(w);
+        open_on(w, 3, 1u | 1u << lost);
+        assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
+    }
+
+    world_close(w);
+    open_on(w, 3, 0);
+    while (object_settle(w->objects, NULL, NULL, NULL) > 0) {
+        clock_sleep_ms(20); /* deletes are not waited for */
+    }
+    assert_int_equal(world_shards(w), 3 * 6);
+    assert_int_equal(world_defects(w, &manifest), 0);
+    buf_free(&manifest);
+    end_world(w);
+}
+
+static void a_drive_that_hangs_counts_as_away(void **state)
+{
+    struct world *w = new_world((struct ec_policy){.k = 4, .m = 2});
+    struct buf manifest = {0};
+
+    (void)state;
+    open_on(w, 3, 0);
+    fake_disk_hang(w->disks[0], true);
+    assert_int_equal(world_put(w, 1, 300000, 300000, &manifest, NULL), 0);
+    assert_true(is_whole_without(w, &manifest, 1));
+    assert_true(is_whole_without(w, &manifest, 2));
+    fake_disk_hang(w->disks[0], false);
+    buf_free(&manifest);
+    end_world(w);
+}
+
+static void a_single_drive_takes_no_write_for_two(void **state)
+{
+    struct world *w = new_world((struct ec_policy){.k = 2, .m = 2});
+    struct buf manifest = {0};
+
+    (void)state;
+    open_on(w, 2, 1);
+    assert_true(object_put_lacks_quorum(w->objects));
+    assert_int_equal(world_put(w, 1, 300000, 300000, &manifest, NULL),
+                     ERR_UNAVAILABLE);
+    assert_int_equal(world_shards(w), 0);
+    end_world(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_write_survives_one_more_lost_drive),
+        cmocka_unit_test(either_of_two_drives_gives_the_whole_object),
+        cmocka_unit_test(a_drive_that_hangs_counts_as_away),
+        cmocka_unit_test(a_single_drive_takes_no_write_for_two),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
