@@ -155,5 +155,9 @@ void plan_drives_warn_of_drain(const char *name,
                  after->drives > 0 && after->nodes == 0
                      ? ", but not the loss of a server"
                      : "");
+    } else if (after->zones == 0 && before->zones > 0) {
+        snprintf(out, size,
+                 "without %s, the data %s, but not the loss of a zone", name,
+                 map_survives_text(after, text));
     }
 }
