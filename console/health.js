@@ -32,7 +32,8 @@ export function redundancy(s) {
     return { level: "warn", title: "Redundancy is unknown.", advice: "This server cannot tell yet." };
   }
   return { level: s.survives.disks > 0 ? "good" : "warn", title: s.survives.title,
-    advice: [`The store survives ${s.survives.summary}.`, ...s.survives.details].join(" ") };
+    advice: [`The store survives ${s.survives.summary}.`, ...s.survives.details,
+      ...s.survives.service ?? []].join(" ") };
 }
 
 // ---- health ----

@@ -2306,6 +2306,14 @@ components:
         latest_ms: {type: integer, minimum: 0, description: "The latest that it has been; new objects are not dated before it"}
         says: {type: string, description: "How it is"}
         todo: {type: string, description: "What to do; empty when the clocks agree"}
+    Absences:
+      type: object
+      description: How many may be away at once, whichever they are, while requests succeed. The numbers are alternatives.
+      required: [drives, servers, zones]
+      properties:
+        drives: {type: integer}
+        servers: {type: integer}
+        zones: {type: integer}
     Rehearsal:
       type: object
       required: [running, failure, succeeded_ms]
@@ -2356,6 +2364,9 @@ components:
             title: {type: string, description: "A headline"}
             summary: {type: string, description: "The numbers in words, which follow 'The store survives'"}
             details: {type: array, items: {type: string}, description: "The sentences of says, and those on the erasure code and the data folders"}
+            keeps_reading: {$ref: "#/components/schemas/Absences"}
+            keeps_writing: {$ref: "#/components/schemas/Absences"}
+            service: {type: array, items: {type: string}, description: "Those two in words, and advice if the loss of one server or zone would stop requests"}
         undecided_accounts:
           type: object
           description: Accounts of an earlier release whose policies can grant access to other accounts

@@ -422,6 +422,7 @@ static void print_verdict(const struct json_node *json,
     if (survival != NULL) {
         answer_print(survival, "Survives   {summary}\n");
         answer_print_each(survival, "details", "           {}\n");
+        answer_print_each(survival, "service?", "           {}\n");
     }
     answer_free(&translated);
 }

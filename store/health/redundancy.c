@@ -60,7 +60,8 @@ void redundancy_judge(const struct survey *s, struct redundancy *out)
             servers_text(s->silent, text));
     } else if (s->cut_off.count > 0) {
         say(out, REDUNDANCY_DEGRADED, bring_back,
-            "shards are missing, because %s cannot use every drive",
+            "shards are missing, because a drive has failed or is out of "
+            "reach, so %s cannot use every drive",
             servers_text(s->cut_off, text));
     } else if (s->paused.count > 0) {
         say(out, REDUNDANCY_CHECKING,

@@ -21,6 +21,11 @@ static bool outlasts_data_folder(const struct survival_drive *d)
     return works(d) && !(d->flags & SURVIVAL_NESTED);
 }
 
+static bool takes_shards(const struct survival_drive *d)
+{
+    return works(d) && !(d->flags & (SURVIVAL_READ_ONLY | SURVIVAL_FULL));
+}
+
 static unsigned drives_with_any(const struct survival_facts *f, unsigned flags)
 {
     unsigned count = 0;
@@ -239,6 +244,123 @@ static unsigned catalogue_disks(const struct census *c, int margin)
     return MAX(by_voters, by_mirrors);
 }
 
+/* ---- the service ---- */
+
+/* Two drives can each hold a whole chunk (erasure/spread.h). */
+#define WRITE_DRIVES_MIN 2
+
+size_t survival_domain_of(const struct survival_facts *f,
+                          enum failure_scope scope, size_t server)
+{
+    size_t first = 0;
+
+    CHECK(scope != SCOPE_DRIVE);
+    if (scope == SCOPE_SERVER) {
+        return server;
+    }
+    while (f->servers[first].zone != f->servers[server].zone) {
+        first++;
+    }
+    return first;
+}
+
+unsigned *survival_drives_by_domain(const struct survival_facts *f,
+                                    const struct placement_map *map,
+                                    enum failure_scope scope, size_t *count)
+{
+    bool *has_slots = mem_calloc(UINT16_MAX + 1, sizeof *has_slots); /* by id */
+    unsigned *drives;
+
+    *count = scope == SCOPE_DRIVE ? f->drive_count : f->server_count;
+    drives = mem_calloc(*count + 1, sizeof *drives);
+    for (uint32_t i = 0; i < map->count; i++) {
+        for (unsigned slot = 0; slot < map_slots(map); slot++) {
+            has_slots[map->groups[i].slots[slot]] = true;
+        }
+    }
+    for (size_t i = 0; i < f->drive_count; i++) {
+        const struct survival_drive *d = &f->drives[i];
+        size_t domain =
+            scope == SCOPE_DRIVE ? i : survival_domain_of(f, scope, d->server);
+        drives[domain] += takes_shards(d) && has_slots[d->id];
+    }
+    free(has_slots);
+    return drives;
+}
+
+unsigned survival_gateway_domains(const struct survival_facts *f,
+                                  enum failure_scope scope)
+{
+    bool *seen = mem_calloc(f->server_count + 1, sizeof *seen);
+    unsigned count = 0;
+
+    for (size_t i = 0; i < f->server_count; i++) {
+        size_t domain = survival_domain_of(f, scope, i);
+        if (!f->servers[i].lacks_gateway_role && !seen[domain]) {
+            seen[domain] = true;
+            count++;
+        }
+    }
+    free(seen);
+    return count;
+}
+
+/* Returns how many domains, but at most @most, may be away before @map has too
+ * few drives for a write. At worst those with the most drives go first. */
+static unsigned domains_before_writes_stop(const struct survival_facts *f,
+                                           const struct placement_map *map,
+                                           enum failure_scope scope,
+                                           unsigned most)
+{
+    size_t count;
+    unsigned *drives = survival_drives_by_domain(f, map, scope, &count);
+    unsigned left = 0, away = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        left += drives[i];
+    }
+    for (; away < most; away++) {
+        size_t largest = 0;
+        for (size_t i = 1; i < count; i++) {
+            largest = drives[i] > drives[largest] ? i : largest;
+        }
+        left -= drives[largest];
+        drives[largest] = 0;
+        if (left < WRITE_DRIVES_MIN) {
+            break;
+        }
+    }
+    free(drives);
+    return away;
+}
+
+/* Reads need what survival needs, and a gateway. Writes also need the working
+ * homes to yield a chunk, and enough drives (object/chunk_write.c). */
+static void promise_service(const struct survival_facts *f, struct survival *s)
+{
+    const struct map_survival writable =
+        objects_survive(f, NODE_IS_SERVER, takes_shards);
+    const unsigned survived[SCOPES] = {s->store.drives, s->store.servers,
+                                       s->store.zones};
+    const unsigned decodable[SCOPES] = {writable.drives, writable.nodes,
+                                        writable.zones};
+
+    for (enum failure_scope scope = SCOPE_DRIVE; scope < SCOPES; scope++) {
+        unsigned away = survived[scope];
+        if (scope != SCOPE_DRIVE) {
+            unsigned gateways = survival_gateway_domains(f, scope);
+            away = gateways > 0 ? MIN(away, gateways - 1) : 0;
+        }
+        s->keeps_reading[scope] = away;
+        away = f->catalogue_is_full ? 0 : MIN(away, decodable[scope]);
+        for (unsigned i = 0; i < f->maps->count && away > 0; i++) {
+            away =
+                domains_before_writes_stop(f, &f->maps->maps[i], scope, away);
+        }
+        s->keeps_writing[scope] = away;
+    }
+}
+
 /* ---- all together ---- */
 
 /* Call it only if the drives cannot restore the store. */
@@ -304,6 +426,7 @@ struct survival survival_evaluate(const struct survival_facts *f)
         return s;
     }
     promise(f, &c, margin, &s);
+    promise_service(f, &s);
     if (s.obstacle == OBSTACLE_NONE) {
         s.drives_with_data_folders = MIN(outside.drives, (unsigned)margin);
     }

@@ -17,6 +17,9 @@ struct tolerance {
     unsigned drives, disks, servers, zones;
 };
 
+/* What can fail as a whole. */
+enum failure_scope { SCOPE_DRIVE, SCOPE_SERVER, SCOPE_ZONE, SCOPES };
+
 /* Why the drives could not replace all data folders. */
 enum restore_obstacle {
     OBSTACLE_NONE,
@@ -32,6 +35,9 @@ struct survival {
     struct map_survival objects; /* without the catalogue and the key */
     enum restore_obstacle obstacle;
     unsigned drives_with_data_folders; /* 0 if there is an obstacle */
+    /* How many of each scope may be away while all downloads, or all uploads,
+     * succeed. Such an upload survives the loss of one more drive. */
+    unsigned keeps_reading[SCOPES], keeps_writing[SCOPES];
 
     /* The rest says why the numbers are not higher. */
     bool is_uncertain; /* shards may be missing on drives that work */
@@ -47,5 +53,18 @@ struct survival {
 };
 
 struct survival survival_evaluate(const struct survival_facts *f);
+
+/* Returns a number below f->server_count that is the same for all servers in
+ * one domain of @scope, which is not SCOPE_DRIVE. It is the index of one. */
+size_t survival_domain_of(const struct survival_facts *f,
+                          enum failure_scope scope, size_t server);
+/* Returns, for each domain of @scope, how many writable drives @map has there.
+ * It sets *@count to the array's length. The caller frees the array. */
+unsigned *survival_drives_by_domain(const struct survival_facts *f,
+                                    const struct placement_map *map,
+                                    enum failure_scope scope, size_t *count);
+/* Returns how many domains of @scope have a server with the role gateway. */
+unsigned survival_gateway_domains(const struct survival_facts *f,
+                                  enum failure_scope scope);
 
 #endif

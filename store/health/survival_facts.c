@@ -159,14 +159,37 @@ static bool is_voter(struct meta *meta, uint32_t server)
     return false;
 }
 
-static uint16_t zone_of(const struct meta_registry *r, uint32_t server)
+static void add_registration(const struct meta_server *row,
+                             struct survival_server *s)
 {
-    for (size_t i = 0; i < r->server_count; i++) {
-        if (r->servers[i].id == server) {
-            return r->servers[i].zone_id;
+    if (row == NULL) {
+        return;
+    }
+    s->name = row->name;
+    s->zone = row->zone_id;
+    s->zone_name = row->zone;
+    s->lacks_gateway_role = !(row->roles & META_SERVER_GATEWAY);
+    /* A server that is being drained gets no vote. */
+    s->lacks_meta_role =
+        !(row->roles & META_SERVER_META) || row->state == META_SERVER_DRAINING;
+}
+
+static void add_lack_of_space(const struct measured *m,
+                              struct survival_facts *f)
+{
+    for (size_t i = 0; i < m->server_count; i++) {
+        f->catalogue_is_full |= m->servers[i].record.data_folder.refuses_writes;
+    }
+    for (size_t i = 0; i < m->drive_count; i++) {
+        if (m->drives[i].condition != CONDITION_FULL) {
+            continue;
+        }
+        for (size_t n = 0; n < f->drive_count; n++) {
+            if (f->drives[n].id == m->drives[i].stats.drive) {
+                f->drives[n].flags |= SURVIVAL_FULL;
+            }
         }
     }
-    return 0;
 }
 
 /* A drive's own server may not have noticed that writes to it never end. */
@@ -195,13 +218,17 @@ void survival_facts_gather(struct store *store, const struct health *health,
         .drives_expected = m->drive_count,
         .maps = &m->maps,
         .shards = m->shards,
+        .slots_are_moving = m->layout.moves_left > 0,
         .groups_lost = m->layout.groups_lost};
     out->shards.chunks_lost = health->found.chunks_lost;
     for (size_t i = 0; i < all.count; i++) {
         decode_answer(&all.items[i].bytes, (uint16_t)i, out);
         out->servers[i].votes = is_voter(store->meta, all.items[i].server);
-        out->servers[i].zone = zone_of(&m->registry, all.items[i].server);
+        add_registration(
+            meta_registry_server(&m->registry, all.items[i].server),
+            &out->servers[i]);
     }
+    add_lack_of_space(m, out);
     if (atomic_load(&store->ready)) {
         discount_hung_drives(store->objects, out);
     }

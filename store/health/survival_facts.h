@@ -19,6 +19,7 @@ enum survival_drive_flag {
     SURVIVAL_READ_ONLY = 4,
     SURVIVAL_NESTED = 8, /* it lies inside the data folder */
     SURVIVAL_HAS_SHARE = 16,
+    SURVIVAL_FULL = 32, /* the server that asks sets it */
 };
 
 enum survival_key_flag {
@@ -30,6 +31,8 @@ enum survival_key_flag {
 struct survival_server {
     bool answered, votes;
     uint16_t zone;
+    const char *name, *zone_name; /* NULL without a cluster */
+    bool lacks_gateway_role, lacks_meta_role;
     uint64_t data_disk;
     /* The fewest lost drives that can break its mirror of the catalogue. It is
      * 0 if that mirror would not outlast the data folder anyway. */
@@ -55,7 +58,9 @@ struct survival_facts {
     size_t drives_expected;
     const struct map_list *maps;
     struct survey shards;
-    uint32_t groups_lost; /* awaited drives do not count as lost here */
+    bool slots_are_moving;
+    bool catalogue_is_full; /* on any server */
+    uint32_t groups_lost;   /* awaited drives do not count as lost here */
 };
 
 extern const struct topic survival_facts_topic;

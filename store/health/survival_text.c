@@ -1,8 +1,11 @@
 #include "store/health/survival_text.h"
 
+#include <string.h>
+
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/json/json_write.h"
+#include "store/health/survival_advice.h"
 
 static const char *plural(unsigned count)
 {
@@ -237,6 +240,58 @@ static void put_code(struct ec_policy p, struct json_writer *w)
                      code, tolerated, plural(tolerated));
 }
 
+static struct tolerance as_tolerance(const unsigned away[SCOPES])
+{
+    return (struct tolerance){.drives = away[SCOPE_DRIVE],
+                              .servers = away[SCOPE_SERVER],
+                              .zones = away[SCOPE_ZONE]};
+}
+
+static void put_absences(const char *name, const unsigned away[SCOPES],
+                         struct json_writer *w)
+{
+    json_write_object(w, name);
+    json_write_u64(w, "drives", away[SCOPE_DRIVE]);
+    json_write_u64(w, "servers", away[SCOPE_SERVER]);
+    json_write_u64(w, "zones", away[SCOPE_ZONE]);
+    json_write_end(w);
+}
+
+static void put_service_sentence(const char *requests,
+                                 const unsigned away[SCOPES],
+                                 struct json_writer *w)
+{
+    struct buf list = {0};
+
+    if (away[SCOPE_DRIVE] == 0) {
+        json_write_textf(w, NULL, "%s need every drive.", requests);
+        return;
+    }
+    put_tolerance(as_tolerance(away), "", &list);
+    json_write_textf(w, NULL, "%s go on without any %s.", requests,
+                     (const char *)list.data);
+    buf_free(&list);
+}
+
+static void put_service(const struct survival_facts *f,
+                        const struct survival *s, struct json_writer *w)
+{
+    put_absences("keeps_reading", s->keeps_reading, w);
+    put_absences("keeps_writing", s->keeps_writing, w);
+    json_write_array(w, "service");
+    if (s->keeps_reading[SCOPE_DRIVE] == 0) {
+        /* The summary says that nothing is promised. */
+    } else if (memcmp(s->keeps_reading, s->keeps_writing,
+                      sizeof s->keeps_reading) == 0) {
+        put_service_sentence("Reads and writes", s->keeps_reading, w);
+    } else {
+        put_service_sentence("Reads", s->keeps_reading, w);
+        put_service_sentence("Writes", s->keeps_writing, w);
+    }
+    survival_advice_json(f, s, w);
+    json_write_end(w);
+}
+
 void survival_text_json(const struct survival_facts *f,
                         const struct survival *s, struct json_writer *w)
 {
@@ -267,6 +322,7 @@ void survival_text_json(const struct survival_facts *f,
     }
     json_write_text(w, NULL, (const char *)restore.data);
     json_write_end(w);
+    put_service(f, s, w);
     json_write_end(w);
     buf_free(&summary);
     buf_free(&restore);

@@ -1,0 +1,141 @@
+"""Goal: a cluster reads and writes through every loss that its status promises to serve through, and
+status says what would help a shape that cannot. P3.
+
+Method: each test has a cluster of its own, with default options but for those that it names. What is
+away has been killed, so nothing is handed over first.
+"""
+import contextlib
+import itertools
+import json
+
+import pytest
+
+from rig.cluster.changing import at_rest
+from rig.cluster.cluster import Cluster, persist
+from rig.util import blob, eventually
+
+SIZES = (100, 20_000, 300_000, 5_000_000)  # in the catalogue, in a shared chunk, in a chunk of its own, in several
+
+
+@contextlib.contextmanager
+def shaped(shape, *flags):
+    """@shape has a word for each server: the letter of its zone, and the number of its drives."""
+    words = shape.split()
+    with Cluster(len(words), flags, zones=[word[0] for word in words], start=False) as c:
+        for member, word in zip(c.members, words):
+            member.more = ["--drives", word[1:]]
+        c.start()
+        assert c.raw(0).request("PUT", "bkt").status == 200
+        yield c
+
+
+def survives(c):
+    return c.live()[0].status()["survives"]
+
+
+def promise(c):
+    """Waits until status is certain, and until nothing moves that would change its answer."""
+    at_rest(c)
+    c.settle()
+    return eventually(lambda: (said := survives(c))["service"] and said, timeout=120, what="a promise")
+
+
+def write(c, prefix):
+    """Only the first request may meet an election."""
+    persist(lambda: c.live()[0].raw().put("bkt", "first", b"first"))
+    bodies = {f"{prefix}-{size}": blob(size) for size in SIZES}
+    for member, (key, body) in zip(itertools.cycle(c.live()), bodies.items()):
+        reply = member.raw().put("bkt", key, body)
+        assert reply.status == 200, (member, key, reply)
+    return bodies
+
+
+def assert_served(members, bodies):
+    for member in members:
+        persist(lambda: member.raw().head("bkt", "first"))
+        for key, body in bodies.items():
+            reply = member.raw().get("bkt", key)
+            assert reply.status == 200 and reply.body == body, (member, key, reply.body[:400])
+
+
+@pytest.mark.parametrize("lost", [0, 1])
+def test_an_upload_to_two_of_three_drives_survives_the_loss_of_either(lost):
+    with shaped("a1 b1 c1", "--repair-after", "1s") as c:
+        assert promise(c)["keeps_writing"] == {"drives": 1, "servers": 1, "zones": 1}
+        away = c.members[2]
+        away.kill9()
+        bodies = write(c, "new")
+        eventually(lambda: "server-down" in json.dumps(c.members[0].status()["findings"]), timeout=120)
+        bodies |= write(c, "later")  # a rebuild on the two drives would have made these weaker
+        c.members[lost].kill9()
+        away.start()
+        assert_served(c.live(), bodies)
+
+
+SLOW_SHAPES = ("a2 b2 c2", "a1 a1 a1", "a1 b1 c1 d1", "a3 b2 c2", "a1 b1 c1 d1 e1", "a1 a1 b1 b1 c1 c1",
+               "a1 b1 c1 d1 e1 f1", "a2 a2 a2 b2 c2", "a6 b6 c6 d6")
+
+
+@pytest.mark.parametrize("shape", ["a2 b1 c1", *(pytest.param(shape, marks=pytest.mark.slow) for shape in SLOW_SHAPES)])
+def test_what_status_says_may_be_away_may_be_away(shape):
+    with shaped(shape) as c:
+        said, bodies = promise(c), write(c, "before")
+        assert said["keeps_reading"] == said["keeps_writing"] and said["keeps_writing"]["servers"] > 0
+        zones = sorted({member.zone for member in c.members})
+        absences = {*itertools.combinations(c.members, said["keeps_writing"]["servers"]),
+                    *(tuple(member for member in c.members if member.zone in away)
+                      for away in itertools.combinations(zones, said["keeps_writing"]["zones"]))} - {()}
+        for number, away in enumerate(sorted(absences, key=repr)):
+            for member in away:
+                member.kill9()
+            news = write(c, f"without{number}")
+            assert_served(c.live(), bodies | news)
+            c.start_all()
+            eventually(lambda: survives(c) == said, timeout=120, what="the same promise as before")
+
+
+def voting_zones(c):
+    return sorted(row["zone"] for row in c.live()[0].status()["cluster"]["servers"] if row["catalogue"] in ("votes", "leads"))
+
+
+def test_advice_on_zones_is_no_alarm_and_a_new_zone_gets_a_vote():
+    with shaped("a3 a3 b3") as c:
+        first = c.members[0]
+        advice = " ".join(promise(c)["service"])
+        assert "Add a server with drives to zone b." in advice and "zone a, which has 2 of 3 votes" in advice
+        assert "zone a, which has 2 of 3 votes" in " ".join(first.cli("status").stdout.split())
+        eventually(lambda: json.load(first.open("/-/health", 10))["state"] == "ok", timeout=120)
+
+        newcomer = c.add("c")
+        newcomer.more = ["--drives", "2"]
+        newcomer.start(first.peer_address, first.token())
+        eventually(lambda: voting_zones(c) == ["a", "b", "c"], timeout=120)
+        eventually(lambda: survives(c)["keeps_writing"]["zones"] == 1, timeout=120)
+        bodies = write(c, "before")
+        for member in c.members[:2]:
+            member.kill9()
+        assert_served(c.live(), bodies | write(c, "after"))
+
+
+@pytest.mark.slow
+def test_the_drain_of_a_zones_last_server_warns_and_status_then_asks_for_a_server():
+    with shaped("a1 a1 b1 c1") as c:
+        first = c.members[0]
+        eventually(lambda: survives(c)["keeps_writing"]["zones"] == 1, timeout=120)
+        assert "but not the loss of a zone" in first.cli("node", "drain", "3").stderr
+        assert first.cli("cluster", "rebalance", timeout=300).returncode == 0
+        eventually(lambda: "Add 1 server with the role meta outside that zone" in " ".join(survives(c)["service"]), timeout=120)
+
+
+def test_followers_that_are_cut_from_each_other_serve_each_others_uploads():
+    with shaped("a2 b2 c2") as c:
+        if not c.lab.separate:
+            pytest.skip(c.lab.why)
+        leader = c.leader()
+        one, other = [member for member in c.members if member is not leader]
+        c.lab.cut(one.host, other.host)
+        assert_served(c.members, write(c, "cut"))
+        assert [member.health("ready") for member in c.members] == [200] * 3
+        eventually(lambda: "server-relayed" in one.cli("status").stdout, timeout=120)
+        c.lab.heal()
+        c.settle(120)
