@@ -201,6 +201,18 @@ void journal_sync(struct journal *j)
     pthread_mutex_unlock(&j->mutex);
 }
 
+void journal_leave_drive(struct journal *j, const struct mirror_drive *d)
+{
+    pthread_mutex_lock(&j->mutex);
+    if (j->stream != NULL) {
+        stream_leave_drive(j->stream, d);
+    }
+    if (j->next != NULL) {
+        stream_leave_drive(j->next, d);
+    }
+    pthread_mutex_unlock(&j->mutex);
+}
+
 void journal_state(struct journal *j, struct journal_state *out)
 {
     pthread_mutex_lock(&j->mutex);

@@ -30,6 +30,8 @@ bool journal_switch(struct journal *j, struct stream_writer *w,
 bool journal_switched(struct journal *j, uint64_t ms);
 /* Begins to sync what has been written. */
 void journal_sync(struct journal *j);
+/* Like stream_leave_drive, for the journal's streams. */
+void journal_leave_drive(struct journal *j, const struct mirror_drive *d);
 
 struct journal_state {
     bool is_open;

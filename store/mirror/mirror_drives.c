@@ -73,6 +73,16 @@ static void note_drives(struct mirror *m, uint64_t full)
     pthread_mutex_unlock(&m->mutex);
 }
 
+/* A journal stays open until another replaces it, which takes enough drives. */
+static void leave_drive(struct mirror *m, size_t drive)
+{
+    for (unsigned i = 0; i < m->part_count; i++) {
+        if (m->parts[i].journal != NULL) { /* the start looks first */
+            journal_leave_drive(m->parts[i].journal, m->drives[drive]);
+        }
+    }
+}
+
 /* A failed drive is left alone: its folder may be a bare mount point. */
 void mirror_look(struct mirror *m,
                  void (*visit)(struct mirror *m, size_t drive,
@@ -96,6 +106,8 @@ void mirror_look(struct mirror *m,
             }
             mirror_drive_visit(m->drives[i], &v);
             mem_wipe(&v, sizeof v);
+        } else {
+            leave_drive(m, i);
         }
     }
     listing_free(&m->listing);

@@ -128,6 +128,24 @@ static bool is_done(const struct stream_writer *w, enum mirror_thread thread)
     return true;
 }
 
+/* Closes the file of a fragment that was given up, once no thread uses it, so
+ * that its disk can be unmounted. The mutex is held, but not for the closing.
+ */
+static void close_if_given_up(struct stream_writer *w, struct fragment *p)
+{
+    int fd;
+
+    if (!p->given_up || p->waiting[MIRROR_FAST] + p->waiting[MIRROR_SLOW] > 0 ||
+        p->fd < 0) {
+        return;
+    }
+    fd = p->fd;
+    p->fd = -1;
+    pthread_mutex_unlock(&w->mutex);
+    close(fd);
+    pthread_mutex_lock(&w->mutex);
+}
+
 /* Releases the mutex, and a reference. */
 static void let_go(struct stream_writer *w)
 {
@@ -185,6 +203,7 @@ static void run_errand(struct work *work)
     if (--o->left == 0) {
         order_free(o);
     }
+    close_if_given_up(w, p);
     let_go(w);
 }
 
@@ -353,6 +372,21 @@ int stream_finish(struct stream_writer *w, struct err *err)
         rc = stream_wait(w, MIRROR_SLOW, err);
     }
     return rc;
+}
+
+void stream_leave_drive(struct stream_writer *w, const struct mirror_drive *d)
+{
+    struct err why;
+
+    err_set(&why, ERR_IO, "%s: the drive has failed", mirror_drive_dir(d));
+    pthread_mutex_lock(&w->mutex);
+    for (unsigned i = 0; i < w->head.n; i++) {
+        if (w->fragments[i].drive == d) {
+            give_up(w, &w->fragments[i], ERR_IO, &why);
+            close_if_given_up(w, &w->fragments[i]);
+        }
+    }
+    pthread_mutex_unlock(&w->mutex);
 }
 
 void stream_state(struct stream_writer *w, struct stream_state *out)

@@ -43,6 +43,9 @@ int stream_wait(struct stream_writer *w, enum mirror_thread thread,
                 struct err *err);
 /* Makes the stream durable, and then gives the fragments their final names. */
 int stream_finish(struct stream_writer *w, struct err *err);
+/* Gives up the fragment on the failed drive @d, if there is one, and closes its
+ * file. */
+void stream_leave_drive(struct stream_writer *w, const struct mirror_drive *d);
 
 struct stream_state {
     struct stream_name name;
