@@ -1,5 +1,6 @@
 #include "store/follow/follower.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -48,6 +49,8 @@
 #define REST_PER_WORK 4    /* so that frequent erasures share new bases */
 /* Of all partitions. If more entries wait, new bases are needed. */
 #define FEED_BYTES ((size_t)128 << 20)
+
+static const struct err lost_there = {"the remote has lost it"};
 
 static const struct alarm_kind copy_behind = {
     .name = "catalogue-copy-behind",
@@ -99,24 +102,39 @@ static struct {
     struct follower_state state;
     uint64_t fresh_ms;        /* the copy has the changes up to then */
     struct s3_client *client; /* to interrupt it */
-    atomic_bool damaged;      /* the chain in use is */
+    char in_use[CHAIN_ID_LEN + 1], reported_lost[CHAIN_ID_LEN + 1]; /* or "" */
 } shown = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 static bool needs_bases(const struct follower *f);
 
-void follower_mend(void)
+void follower_report_loss(const char *chain)
 {
-    atomic_store(&shown.damaged, true);
+    pthread_mutex_lock(&shown.mutex);
+    snprintf(shown.reported_lost, sizeof shown.reported_lost, "%s", chain);
+    pthread_mutex_unlock(&shown.mutex);
+}
+
+/* The mutex is held. */
+static bool is_reported_lost(const char *chain)
+{
+    return chain[0] != '\0' && strcmp(chain, shown.reported_lost) == 0;
 }
 
 void follower_look(struct follower_state *out)
 {
-    uint64_t now_ms = clock_real_ms();
+    uint64_t now_ms = clock_real_ms(), fresh_ms;
 
     pthread_mutex_lock(&shown.mutex);
     *out = shown.state;
-    if (out->uploads && now_ms > shown.fresh_ms) {
-        out->age_ms = now_ms - shown.fresh_ms;
+    fresh_ms = shown.fresh_ms;
+    if (is_reported_lost(shown.in_use)) { /* the job may be busy, or paused */
+        out->is_whole = false;
+        out->chain[0] = '\0';
+        out->trouble = lost_there;
+        fresh_ms = out->since_ms;
+    }
+    if (out->uploads && now_ms > fresh_ms) {
+        out->age_ms = now_ms - fresh_ms;
     }
     pthread_mutex_unlock(&shown.mutex);
 }
@@ -152,10 +170,12 @@ static void show(const struct follower *f)
     }
     if (r != NULL && s.trouble.text[0] == '\0' && !needs_bases(f)) {
         strcpy(s.chain, r->current->id);
+        s.bases = r->current->bases;
         s.logs = r->current->logs;
     }
     pthread_mutex_lock(&shown.mutex);
     shown.state = s;
+    strcpy(shown.in_use, s.is_whole ? r->current->id : "");
     pthread_mutex_unlock(&shown.mutex);
     follower_look(&s);
     failing = s.trouble.text[0] != '\0';
@@ -336,6 +356,18 @@ static void drop_current(struct run *r)
     r->log_trouble.text[0] = '\0';
 }
 
+/* The chain in use cannot restore the catalogue, so a new one is due now. */
+static void lose_current(struct follower *f)
+{
+    struct run *r = f->run;
+
+    drop_current(r);
+    show_fresh(f->places.active->since_ms);
+    r->base_trouble = lost_there;
+    r->base.at_ms = 0;
+    show(f);
+}
+
 static bool is_full(const struct run *r)
 {
     return (r->current != NULL && r->current->batch.len >= PIECE_BYTES) ||
@@ -454,6 +486,7 @@ static void probe_if_due(struct follower *f)
     struct run *r = f->run;
     struct remote_marks marks = {{0}};
     struct err err = {{0}};
+    int rc;
 
     if (meta_remote_marks(f->store->meta, f->places.active->remote,
                           r->place.bucket, marks.of, REMOTE_MARKS, NULL) == 0 &&
@@ -463,10 +496,28 @@ static void probe_if_due(struct follower *f)
         return;
     }
     r->probed_ms = job_clock_ms();
-    if (reach(f, true, &err) != 0 ||
-        place_check_chain(&r->place, r->current->id, r->current->bases,
-                          r->current->logs, &err) != 0) {
+    rc = reach(f, true, &err);
+    if (rc == 0) {
+        char id[CHAIN_ID_LEN + 1]; /* the listing's pauses may drop the chain */
+        rc = place_check_chain(&r->place, strcpy(id, r->current->id),
+                               r->current->bases, r->current->logs, &err);
+    }
+    if (rc == ERR_CORRUPT) {
+        lose_current(f);
+    } else if (rc != 0) {
         r->sweep.at_ms = 0; /* which looks closer, and raises an alarm */
+    }
+}
+
+static void heed_report(struct follower *f)
+{
+    bool lost;
+
+    pthread_mutex_lock(&shown.mutex);
+    lost = f->run->current != NULL && is_reported_lost(f->run->current->id);
+    pthread_mutex_unlock(&shown.mutex);
+    if (lost) {
+        lose_current(f);
     }
 }
 
@@ -490,9 +541,9 @@ static bool needs_bases(const struct follower *f)
                    memcmp(root, w->root, ROOT_KEY) != 0;
 
     mem_wipe(root, sizeof root);
-    return w == NULL || (f->run->log.fails == 0 &&
-                         (new_key || atomic_load(&shown.damaged) ||
-                          writer_is_long(w) || w->applied[0] < f->run->erased));
+    return w == NULL ||
+           (f->run->log.fails == 0 &&
+            (new_key || writer_is_long(w) || w->applied[0] < f->run->erased));
 }
 
 /* The request also shows that the remote answers, before the database is copied
@@ -542,7 +593,6 @@ static int begin_chain(struct follower *f, struct err *err)
     if (rc == 0) {
         drop_current(r);
         r->current = r->next;
-        atomic_store(&shown.damaged, false);
         r->probed_ms = job_clock_ms();
         r->sweep.at_ms = 0;
         record(f, begun_ms, 0, false, NULL); /* the age after a restart */
@@ -587,9 +637,7 @@ static void sweep(struct follower *f)
 
     rc = rc == 0 ? sweep_run(f->store, &r->place, &s, &err) : rc;
     if (s.lost) {
-        drop_current(r);
-        show_fresh(at->since_ms);
-        err_set(&r->base_trouble, ERR_NOT_FOUND, "the remote has lost it");
+        lose_current(f);
         return;
     }
     if (rc == 0 && s.erased > (s.whole ? at->whole : at->wiped)) {
@@ -707,6 +755,7 @@ static uint64_t follow_round(void *state)
 
     see_setting(f);
     if ((r = f->run) != NULL) {
+        heed_report(f);
         send_entries(f, false, &err);
         see_erasures(f);
         if (is_due(&r->base) && needs_bases(f)) {

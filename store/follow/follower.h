@@ -4,9 +4,9 @@
  *
  * The leader uploads all partitions. It begins a chain when it starts to lead,
  * when the log has outgrown the bases, when an erasure is due, and for a new
- * root key. The last chain goes on until the next is complete. No chain is
- * begun while deletion is paused, because a restore takes the newest one, and
- * this catalogue may be the wrong one.
+ * root key, and when the remote has lost a piece. The last chain goes on until
+ * the next is complete. No chain is begun while deletion is paused, because a
+ * restore takes the newest one, and this catalogue may be the wrong one.
  *
  * Threads: any; follower_try blocks.
  */
@@ -34,10 +34,12 @@ struct follower_state {
     struct err trouble; /* of the last upload, or empty */
     /* The chain in use, or "" while there is trouble or a new one is due. */
     char chain[CHAIN_ID_LEN + 1];
-    uint64_t logs; /* its log pieces */
+    uint64_t bases, logs; /* its pieces */
 };
 void follower_look(struct follower_state *out);
-void follower_mend(void); /* has a new chain replace the one in use */
+/* Reports that @chain lacks a piece, or has a damaged one. If it is in use, it
+ * no longer counts as whole, and a new one replaces it. */
+void follower_report_loss(const char *chain);
 /* Opens the place of the copy. Free it and its client even after a failure. */
 int follower_place(struct store *store, struct place *out, struct err *err);
 

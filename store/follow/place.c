@@ -327,9 +327,10 @@ int place_check_chain(struct place *p, const char *chain, uint64_t bases,
     int rc = walk(p, chain, false, count_page, &c, err);
 
     if (rc == 0 && c.found < bases + heads + logs) {
-        return err_set(err, ERR_NO_KEY, "a piece of the copy is missing");
+        return err_set(err, ERR_CORRUPT, "%s%s: lacks objects", p->prefix,
+                       chain);
     }
-    return rc;
+    return rc == ERR_NO_BUCKET ? ERR_CORRUPT : rc;
 }
 
 /* ---- removing ---- */

@@ -54,8 +54,8 @@ struct chains {
  * those of which only noncurrent versions are left. */
 int place_chains(struct place *p, bool versions, struct chains *out,
                  struct err *err);
-/* Returns ERR_NO_KEY unless the store lists the head of @chain, its @bases base
- * pieces, and its first @logs log pieces. */
+/* Returns ERR_CORRUPT if the store lacks the bucket, the head of @chain, one of
+ * its @bases base pieces, or one of its first @logs log pieces. */
 int place_check_chain(struct place *p, const char *chain, uint64_t bases,
                       uint64_t logs, struct err *err);
 /* Deletes every version of every piece of @chain. It succeeds only once a

@@ -119,7 +119,7 @@ static int check(unsigned part, struct err *err)
             if (rc != 0 && !is_copy) {
                 mirror_mend(r.store->mirror, part);
             } else if (rc == ERR_CORRUPT) {
-                follower_mend();
+                follower_report_loss(c.chain);
             }
             return rc == 0 ? 0 : ERR_CORRUPT;
         }

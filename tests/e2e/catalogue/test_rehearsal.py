@@ -124,3 +124,40 @@ def test_a_damaged_followed_copy_is_replaced(make_server, tmp):
     s.cli("job", "pause", "follow")  # so it does not learn of the stop
     s.cli("catalogue", "follow", "--stop")
     assert "keeps no mirror and no copy" in rehearse(s).stderr
+
+
+@pytest.mark.parametrize("lost", ["base", "every file", "bucket"])
+def test_a_followed_copy_that_has_lost_files_is_not_current_until_it_is_made_again(make_server, tmp, lost):
+    far, s = make_server(), make_server(*NO_MIRROR)
+    far.client().create_bucket(Bucket="copies")
+    add_remote(s, far, tmp)
+    s.cli("catalogue", "follow", PLACE)
+    await_copy(s)
+    s.cli("job", "pause", "follow")  # so that the new upload waits for the test
+    for version in versions(far):
+        if lost != "base" or os.path.basename(version["Key"]).startswith("base"):
+            assert far.raw().delete("copies", version["Key"]).status == 204
+    if lost == "bucket":
+        far.client().delete_bucket(Bucket="copies")
+    assert rehearse(s).returncode != 0
+    assert status(s)["follow"]["state"] != "following"
+
+    if lost == "bucket":
+        far.client().create_bucket(Bucket="copies")
+        s.cli("remote", "accept", "far")
+    s.cli("job", "resume", "follow")
+    await_copy(s)
+    assert rehearse(s).returncode == 0
+
+
+def test_the_job_finds_a_lost_base_without_a_recovery_check(make_server, tmp):
+    far, s = make_server(), make_server(*NO_MIRROR)
+    far.client().create_bucket(Bucket="copies")
+    add_remote(s, far, tmp)
+    s.cli("catalogue", "follow", PLACE)
+    await_copy(s)
+    key = next(v["Key"] for v in versions(far) if os.path.basename(v["Key"]).startswith("base"))
+    assert far.raw().delete("copies", key).status == 204
+    s.cli("job", "run", "follow", "--wait")  # instead of a minute's wait
+    eventually(lambda: chains(far) - {key.split("/")[2]}, timeout=90)
+    await_copy(s)
