@@ -12,6 +12,8 @@ PAGES = {"key-marker": "NextKeyMarker", "version-id-marker": "NextVersionIdMarke
 def versions_named_by(server, command):
     """Returns the URL, the id and the state of each version below the URLs in @command."""
     places = [word.removeprefix("s3://").partition("/") for word in shlex.split(command) if word.startswith("s3://")]
+    if "--names" in command:  # the store has such names only in their sealed form
+        places = [(bucket, "/", "") for bucket, _, _ in places]
     return {(f"s3://{bucket}/{row.findtext('Key')}", *map(row.findtext, ("VersionId", "ETag", "LastModified")))
             for bucket, _, prefix in places if succeeded(server.request("HEAD", bucket))
             for row in server.rows(bucket, {"versions": "", "prefix": prefix}, PAGES)
