@@ -5,6 +5,7 @@
     history.py     runs one history
     rules.py       the six rules, and how subjects declare their steps and checks
     ledger.py      what was acknowledged
+    promise.py     which failures the store has promised to serve through
     world.py       the state of one history
     machines.py    processes and clients, with a transcript of what they were told
     lines.py       relays that can be cut

@@ -7,6 +7,7 @@ As text, a history has a line with its subjects and its setting, and then a line
     erase by=key key=ann/a
     again
 """
+import collections
 import ctypes
 import dataclasses
 import fnmatch
@@ -67,6 +68,7 @@ class Outcome:
     lines: list
     findings: list = dataclasses.field(default_factory=list)
     replayed: int = 0  # how many of the given steps were taken, to which a history may add a last `mend`
+    overlaps: collections.Counter = dataclasses.field(default_factory=collections.Counter)
     seconds: float = 0
     error: str = ""  # of the test itself
 
@@ -79,7 +81,7 @@ class Run:
     def __init__(self, shell, head, until, length):
         names, setting = parse(head)
         self.w = World(shell, names, scenes.DEFAULTS | setting, self.report)
-        self.outcome, self.until, self.length = Outcome([head]), until, length
+        self.outcome, self.until, self.length = Outcome([head], overlaps=self.w.overlaps), until, length
         self.reported, self.settings = set(), {}
 
     def is_new(self, fault):
@@ -131,6 +133,7 @@ class Run:
                                   f"from {before[name]} to {self.settings[name]}", self.outcome.lines[-1].split()[0]))
 
     def check(self, meant=()):
+        self.w.note_failures()
         self.w.steer_balancers()
         self.settle("watch")
         if self.w.must_serve:

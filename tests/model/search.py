@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Runs random histories of the whole product, or replays some. Exits with 1 if it finds a fault
-that tests/model/expected.py does not list. GODWIT names the server, beside which the agent is.
+that tests/model/expected.py does not list, or if no two things overlapped in a search that could have
+had them. GODWIT names the server, beside which the agent is.
 MODEL_PATIENCE is the number of seconds after which a lasting disagreement is a fault (90)."""
 import argparse
 import collections
@@ -24,6 +25,7 @@ from rig import ROOT  # noqa: E402
 from run import MEMORY, memory_has_room  # noqa: E402
 
 DETAIL_CHARACTERS = 600
+OVERLAPPING = {"races", "transfers"}  # subjects
 
 
 def parse_options():
@@ -57,6 +59,7 @@ class Search:
         self.new = {}  # for each fault, the file and the finding of its shortest history
         self.known = collections.Counter()
         self.lengths, self.errors = [], 0
+        self.overlaps, self.could_overlap = collections.Counter(), False
         self.unmet = set()  # the pairs of traits that no history has had yet
         self.ending = threading.Event()
 
@@ -75,6 +78,8 @@ class Search:
         if self.options.files:
             print(f"  Steps of the file that were possible: {outcome.replayed}")
         self.unmet -= scenes.pairs_of(history.traits_at_work(outcome.lines))
+        self.overlaps += outcome.overlaps
+        self.could_overlap |= not OVERLAPPING.isdisjoint(outcome.lines[0].split())
         if outcome.error:
             self.errors += 1
             print(f"{self.save(name, 'The test itself failed.', outcome.lines)}: {outcome.error}")
@@ -86,6 +91,12 @@ class Search:
             print(f"  FAULT {path.stem} after {finding.lines[-1].split()[0]}: {describe(finding)}")
             if finding.what not in self.new or len(finding.lines) < len(self.new[finding.what][1].lines):
                 self.new[finding.what] = path, finding
+
+    @property
+    def lacks_overlap(self):
+        """A search by chosen subjects, or of chosen seeds, needs an overlap only if it had a subject for one."""
+        is_general = not (self.options.subjects or self.options.count)
+        return not self.options.files and (is_general or self.could_overlap) and not self.overlaps
 
     def side_by_side(self, tasks):
         """@tasks yields names, functions and their arguments, and is asked when a job is free."""
@@ -151,6 +162,10 @@ class Search:
                 self.ending.set()  # a signal reaches only this thread, which then waits for the others
         for line in scenes.describe(self.unmet):
             print(f"Not reached: {line}")
+        if self.lacks_overlap:
+            print("Nothing overlapped, so this search says nothing about requests that run side by side.")
+        for kind, count in sorted(self.overlaps.items()):
+            print(f"Overlapped, {count} times: {kind}")
         for entry, count in self.known.most_common():
             print(f"Expected, {count} times: {entry.why}")
         print(f"{len(self.lengths)} histories, {sum(self.lengths)} steps: {len(self.new)} new faults, "
@@ -177,7 +192,7 @@ def main():
         # Leaving the block would signal the workers, and one that has just been forked can miss that.
         pool.close()
         pool.join()
-    return 1 if search.new or search.errors else 0
+    return 1 if search.new or search.errors or search.lacks_overlap else 0
 
 
 if __name__ == "__main__":

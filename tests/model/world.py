@@ -2,18 +2,23 @@
 
 A subject keeps what only it needs in an attribute of its own name, which its `begin` sets.
 """
+import collections
 import dataclasses
 import functools
 import glob
+import itertools
 from collections.abc import Callable
 
 from model.ledger import BUCKET, Ledger
 from model.lines import Line
 from model.machines import Server
+from model.promise import Loss, Promise
 from model.rules import HOOKS, need
 from rig.ports import free_port
 
 SHARDS = 6  # of the default erasure code
+UNEQUAL_DRIVES = (2, 1, 1, 3, 2)  # by the number of servers before the new one
+SHARED_ZONES = ("east", "east", "west", "north", "west")
 
 
 @dataclasses.dataclass
@@ -22,7 +27,7 @@ class Trouble:
     mend: Callable
     server: Server | None = None  # whose hardware it is
     stops_server: bool = False    # clients cannot use that server
-    bearable: bool = True         # the store must go on serving, if it has no other trouble
+    loss: Loss = Loss.NOTHING
     lasts: Callable = lambda: True  # false once the store has overcome it by itself
 
 
@@ -44,6 +49,9 @@ class World:
         self.ledger = Ledger()
         self.servers = []
         self.troubles = {}
+        self.promise = Promise()  # as status gave it before the present failures
+        self.suffered = {}  # the failures since then: a replaced disk may not have been rebuilt yet
+        self.overlaps = collections.Counter()  # by kind, how often two things were really at work together
         self.balancers = []
         self.copies = {}  # the other stores to which the bucket is replicated now, by their role
 
@@ -55,17 +63,17 @@ class World:
         """The troubles of the store's own hardware."""
         return [trouble for trouble in self.troubles.values() if trouble.server]
 
+    def note_failures(self):
+        present = {name: trouble for name, trouble in self.troubles.items() if trouble.server}
+        self.suffered = present and self.suffered | present
+
     @property
     def must_serve(self):
-        return len(self.failures) <= 1 and all(trouble.bearable for trouble in self.failures)
+        return self.promise.covers(list(self.suffered.values()))
 
     @property
     def has_drive_for_each_shard(self):
         return sum(len(drive_folders(server)) for server in self.servers) >= SHARDS
-
-    @property
-    def bears_drive_loss(self):
-        return self.has_drive_for_each_shard and len(self.servers) != 2
 
     @property
     def usable(self):
@@ -81,12 +89,26 @@ class World:
     def is_cluster(self):
         return self.setting["servers"] != "single"
 
+    @property
+    def zones(self):
+        return [server.options["zone"] for server in self.servers if self.is_cluster]
+
+    @property
+    def drives_of_next_server(self):
+        return UNEQUAL_DRIVES[len(self.servers)] if self.setting["drives"] == "unequal" else self.setting["drives"]
+
+    def zone_for(self, newcomer):
+        if self.setting["zones"] == "own":
+            return newcomer.name
+        return next(zone for place, zone in enumerate(SHARED_ZONES)
+                    if self.zones.count(zone) <= SHARED_ZONES[:place].count(zone))
+
     def add_server(self):
         server = Server(self.shell, self.ledger.name("server"))
         if self.is_cluster:
-            server.options |= {"cluster": f"127.0.0.1:{free_port()}", "name": server.name, "zone": server.name}
+            server.options |= {"cluster": f"127.0.0.1:{free_port()}", "name": server.name, "zone": self.zone_for(server)}
         if "drives" not in self.subjects:
-            server.options["drives"] = self.setting["drives"]
+            server.options["drives"] = self.drives_of_next_server
         if self.setting["partitions"] > 1:
             server.options["partitions"] = self.setting["partitions"]  # drawn
         for prepare in self.hooks("prepare"):
@@ -109,16 +131,19 @@ class World:
             begin(self)
         self.shell.observers = [functools.partial(observe, self) for observe in self.hooks("observe")]
 
-    def cut(self, name, *lines, how="refuse", **more):
-        """Cuts the relays @lines in one of the ways of CUTS, until the troubles are mended."""
+    def cut(self, name, *lines, how="refuse", callers=(), **more):
+        """Cuts the relays @lines in one of the ways of CUTS, until the troubles are mended. If there are
+        @callers, one for each line, only the connections of that server are cut."""
         def mend():
             for line in lines:
                 self.shell.note(f"# Mend the relay on port {line.port}.")
                 line.mend()
 
         need(name not in self.troubles)
-        for line in lines:
-            self.shell.note(f"# Cut the relay on port {line.port}: {how} (tests/model/lines.py).")
+        for line, caller in itertools.zip_longest(lines, callers):
+            whom = f" for {caller.name}" if caller else ""
+            self.shell.note(f"# Cut the relay on port {line.port}{whom}: {how} (tests/model/lines.py).")
+            line.caller = caller
             line.cut(how)
         self.troubles[name] = Trouble(mend, **more)
 

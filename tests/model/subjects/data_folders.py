@@ -3,6 +3,7 @@ import os
 import shutil
 
 from model.machines import RESERVE_BYTES, succeeded
+from model.promise import Loss
 from model.rules import Scope, begin, need, observe, prepare, step, wait_for
 from model.subjects.backups import hardware, restore_mirrors, stored_root_key
 from model.subjects.servers import NUMBERS, ROLES, VOTERS, pick, pick_by_role
@@ -41,7 +42,7 @@ def fill_data_disk(w, role):
     disk = os.path.dirname(server.data)
     w.shell.run(f"dd if=/dev/zero of={disk}/filler bs=1M count={DISK_BYTES // MIB}")
     w.troubles[f"full {disk}"] = Trouble(
-        lambda: w.shell.must(f"rm {disk}/filler"), server, stops_server=True, bearable=len(w.servers) >= VOTERS,
+        lambda: w.shell.must(f"rm {disk}/filler"), server, stops_server=True, loss=Loss.SERVER,
         lasts=lambda: shutil.disk_usage(disk).free < RESERVE_BYTES // 2)
 
 
@@ -70,4 +71,4 @@ def roll_catalogue_back(w):
     server.launch()
     wait_for(lambda: not server.runs or succeeded(server.get("")))
     if len(w.servers) == 1:
-        w.troubles["rolled back"] = Trouble(lambda: restore_mirrors(w), server, stops_server=True, bearable=False)
+        w.troubles["rolled back"] = Trouble(lambda: restore_mirrors(w), server, stops_server=True, loss=Loss.STORE)

@@ -10,8 +10,10 @@ import shutil
 import types
 
 from model.ledger import BUCKET
+from model.lines import open_files
 from model.machines import RESERVE_BYTES
-from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, soon, step, wait_for
+from model.promise import Loss
+from model.rules import Fault, Rule, Scope, at_end, begin, need, prepare, soon, step, wait_for, watch
 from model.subjects.servers import rebalance_as_far_as_it_fits
 from model.subjects.views import readable_versions
 from model.world import SHARDS, Trouble
@@ -35,14 +37,19 @@ def attach(w, path):
     w.shell.mount(f"--bind {disk_of(path)}", path)
 
 
+def disk_bytes(w):
+    """A server's only drive holds two shards of each chunk."""
+    return DISK_BYTES[w.setting["disks"]] * (2 if w.setting["drives"] in (1, "unequal") else 1)
+
+
 def new_disk(w, path):
-    w.shell.mount(f"-t tmpfs -o size={DISK_BYTES[w.setting['disks']]},mode=700 disk", disk_of(path))
+    w.shell.mount(f"-t tmpfs -o size={disk_bytes(w)},mode=700 disk", disk_of(path))
     attach(w, path)
 
 
 @prepare
 def mount_disks(w, server):
-    server.drives = [f"{server.name}-drive{n}" for n in range(w.setting["drives"])]
+    server.drives = [f"{server.name}-drive{n}" for n in range(w.drives_of_next_server)]
     for path in server.drives:
         new_disk(w, path)
 
@@ -77,7 +84,7 @@ def is_out_of_service(server, path):
 
 
 def fail(w, how, server, path, mend, **more):
-    w.troubles[f"{how} {path}"] = Trouble(mend, server, bearable=w.bears_drive_loss, **more)
+    w.troubles[f"{how} {path}"] = Trouble(mend, server, loss=Loss.DRIVE, **more)
 
 
 def all_is_readable(w):
@@ -143,7 +150,7 @@ def replace_rotten_disk(w, server, path, was_noticed):
 def rot_drive(w, drive):
     """Blocks all over a disk are damaged. That needs no finding, because they are rebuilt when they are read."""
     server, path = pick(w, drive)
-    need(not w.failures and w.bears_drive_loss)
+    need(not w.failures and w.promise.drives)
     w.shell.note(f"# Flip a bit every {ROT_STRIDE_BYTES} bytes of {path}/*.seg.")
     for segment in glob.glob(f"{path}/*.seg"):
         with contextlib.suppress(FileNotFoundError, IndexError):  # compaction goes on meanwhile
@@ -168,7 +175,7 @@ def replace_disk(w):
 
 @step(weight=1.5, drive=NUMBERS)
 def enlarge_disk(w, drive):
-    w.shell.must(f"mount -o remount,size={2 * DISK_BYTES[w.setting['disks']]} {pick(w, drive)[1]}")
+    w.shell.must(f"mount -o remount,size={2 * disk_bytes(w)} {pick(w, drive)[1]}")
 
 
 @step(weight=0.5)
@@ -217,6 +224,16 @@ def load_store(w):
         content = w.ledger.content(LOAD_OBJECT_BYTES)
         w.store.send("PUT", f"{BUCKET}/{content.name}", body=content)
         w.drives.load.append(content)
+
+
+@watch
+def lost_disks_are_let_go(w):
+    """A disk is lost at once, so its step unmounts lazily. The operator's plain umount fails while a file is open."""
+    for server, path in all_drives(w):
+        if f"lost {path}" in w.troubles and server.runs:
+            disk = os.stat(disk_of(path)).st_dev
+            if any(file.st_dev == disk for file in open_files(server.process.pid)):
+                yield Fault(Rule.CALM, "a failed disk cannot be unmounted", about=path)
 
 
 @soon

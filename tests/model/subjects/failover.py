@@ -2,6 +2,7 @@
 import types
 
 from model.ledger import BUCKET, KEYS
+from model.promise import Loss
 from model.rules import Scope, begin, need, step, watch
 from model.subjects.links import is_connected
 from model.subjects.locks import set_hold, set_retention
@@ -68,7 +69,7 @@ def fail_over(w, back_at):
         server.stop("KILL")
     for server in w.servers:  # troubles are mended from the last to the first
         w.troubles[f"power of {server.name}"] = Trouble(
-            fail_back if server is w.servers[0] else lambda: None, server, stops_server=True, bearable=False)
+            fail_back if server is w.servers[0] else lambda: None, server, stops_server=True, loss=Loss.STORE)
 
 
 def replica(w):

@@ -28,10 +28,21 @@ def stop_following(w):
     w.following.on = False
 
 
+@step("catalogue rehearse", weight=1.5)
+def lose_copies(w):
+    """Somebody empties the bucket. The recovery check finds that, and the backup is then uploaded again."""
+    need(w.following.on and not w.troubles)
+    peer = w.remotes.peer
+    for key in peer.current_keys("copies"):
+        peer.send("DELETE", f"copies/{key}")
+    if not wait_for(lambda: w.store.order("catalogue rehearse", may_fail=True).ok):
+        raise Fault(Rule.CALM, "a continuous backup that has lost its files is not made again", w.shell.orders[-1][2].said)
+
+
 @step("policy apply", weight=0.3)
 def confine_catalogue(w):
     need(w.is_cluster and not w.following.confined)
-    bucket, zones = w.ledger.name("confined"), [server.options["zone"] for server in w.servers]
+    bucket, zones = w.ledger.name("confined"), sorted(set(w.zones))
     w.store.make_bucket(bucket)
     path = w.shell.write("residency.json", {
         "version": 1, "bucket": bucket,

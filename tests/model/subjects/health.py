@@ -3,12 +3,16 @@ import os
 import re
 
 from model.ledger import BUCKET, Fate
-from model.rules import Fault, Rule, Scope, at_end, need, step, wait_for, watch
+from model.promise import Promise
+from model.rules import Fault, Rule, Scope, at_end, check, need, step, wait_for, watch
 from model.subjects.locks import lift_locks, shows_lock
 
 SCOPE = Scope(
     # "single" is one server without --cluster.
-    settings={"servers": ("single", 1, 2, 3), "drives": (6, 2, 8), "partitions": (1, 4)})
+    settings={"servers": ("single", 1, 2, 3), "drives": (6, 2, 8, 1, "unequal"), "zones": ("own", "shared"),
+              "partitions": (1, 4)},
+    excused={"drives=1 drives=unequal zones=shared with servers=single servers=1 servers=2":
+             "These shapes matter once a server may fail. Smaller ones come about when a server retires."})
 
 
 def complaints(result):
@@ -84,6 +88,13 @@ def servers_serve(w):
     for server in w.usable if w.must_serve else ():
         if not (server.is_ready() and server.get("").status == 200):
             yield Fault(Rule.CALM, "a sound server does not serve", server.log(), ends_history=True)
+
+
+@check
+def note_promise(w):
+    if not w.failures:
+        w.promise = Promise.of(w.store.admin("status"))
+    return ()
 
 
 def alarms(result):

@@ -1,5 +1,7 @@
-"""A member whose port for the cluster is cut, while its own calls to the others still pass."""
+"""A member whose port for the cluster is cut, while its own calls to the others still pass, and two
+followers that cannot reach each other."""
 from model.lines import CUTS
+from model.promise import Loss
 from model.rules import Scope, need, prepare, step
 from model.subjects.servers import ROLES, VOTERS, advertise_relay, pick_by_role
 
@@ -15,5 +17,13 @@ def stand_behind_relay(w, server):
 def cut_cluster_port(w, role, how):
     need(not w.failures and len(w.servers) > 1)
     server = pick_by_role(w, role)
-    w.cut(f"port {server.name}", server.relay, how=how, server=server, stops_server=True,
-          bearable=len(w.servers) >= VOTERS)
+    w.cut(f"port {server.name}", server.relay, how=how, server=server, stops_server=True, loss=Loss.SERVER)
+
+
+@step(weight=3, how=("refuse", "silent"))
+def cut_between_followers(w, how):
+    """Both must go on serving. With partitions, each server leads some."""
+    need(not w.failures and len(w.servers) >= VOTERS and w.setting["partitions"] == 1)
+    leader = pick_by_role(w, "leader")
+    one, other = [server for server in w.servers if server is not leader][:2]
+    w.cut("link between followers", one.relay, other.relay, how=how, callers=(other, one), server=one)

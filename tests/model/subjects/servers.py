@@ -2,6 +2,7 @@
 import shlex
 
 from model.machines import refusal
+from model.promise import Loss
 from model.rules import Fault, Rule, Scope, need, soon, step, wait_for
 from model.subjects.backups import remove_old_catalogues
 from model.subjects.views import diagnose
@@ -42,7 +43,7 @@ def give_new_address(w, server):
 
 
 def takes_new_zones(w):
-    """Each server has a zone of its own, which an earlier residency rule rightly keeps out."""
+    """A new server may have a new zone, which an earlier residency rule rightly keeps out."""
     return not ("following" in w.subjects and w.following.confined)
 
 
@@ -56,19 +57,20 @@ def lose_server(w, server):
     need(not any(name.startswith("rotten") for name in w.troubles))  # as in drives.pick
     need(len(w.usable) > 1 and not any(trouble.server is server for trouble in w.failures))
     server.stop("KILL")
-    w.troubles[f"down {server.name}"] = Trouble(server.launch, server, stops_server=True, bearable=len(w.servers) >= VOTERS)
+    w.troubles[f"down {server.name}"] = Trouble(server.launch, server, stops_server=True, loss=Loss.SERVER)
 
 
 def rebalance_as_far_as_it_fits(w):
-    """The command may rightly say that the rest has too little space."""
+    """The command may rightly say that the rest has too little space, if the disks are loaded or one is full."""
     result = w.store.order("cluster rebalance", may_fail=True)
-    if not (result.ok or "space" in result.said):
+    is_tight = is_loaded(w) or any(name.startswith("full ") for name in w.troubles)
+    if not (result.ok or is_tight and "space" in result.said):
         w.report(refusal("cluster rebalance", result))
 
 
 @step("cluster rebalance", weight=2)
 def await_rebuild(w):
-    need(any(name.startswith("down") for name in w.troubles))
+    need(w.setting["repair"] == "soon" and any(name.startswith("down") for name in w.troubles))
     rebalance_as_far_as_it_fits(w)
 
 
@@ -87,7 +89,7 @@ def replace_lost_server(w):
 
 @step("token add", "cluster rebalance", weight=1.5)
 def add_server(w):
-    need(len(w.servers) < VOTERS and not w.troubles and takes_new_zones(w))
+    need(len(set(w.zones)) < VOTERS and not w.troubles and takes_new_zones(w))
     w.add_server()
     w.store.order("cluster rebalance")
 
@@ -189,3 +191,6 @@ def three_servers_vote(w):
         rows = [row for row in w.store.admin("status")["cluster"]["servers"] if row["name"] in names]
         if sum(row["catalogue"] in ("votes", "leads") for row in rows) < VOTERS:
             yield Fault(Rule.CALM, "three servers do not get three votes", rows, ends_history=True)
+        zone_of = {server.name: server.options["zone"] for server in w.servers}
+        if {zone_of[row["name"]] for row in rows if row["catalogue"] in ("votes", "leads")} != set(w.zones):
+            yield Fault(Rule.CALM, "a zone gets no vote", rows)

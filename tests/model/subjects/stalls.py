@@ -3,8 +3,9 @@ import fcntl
 import os
 import signal
 
+from model.promise import Loss
 from model.rules import Scope, need, prepare, step
-from model.subjects.servers import ROLES, VOTERS, pick_by_role
+from model.subjects.servers import ROLES, pick_by_role
 from model.world import Trouble, drive_folders
 from rig.storage import hung_disk
 from rig.util import preload
@@ -34,8 +35,8 @@ def hang_disk(w, role):
     lock = w.shell.enter_context(open(server.env["HUNG_LOCK"]))
     w.shell.note(f"exec 9<{lock.name}; flock 9  # see tests/rig/storage/hung_disk.c")
     fcntl.flock(lock, fcntl.LOCK_EX)
-    bearable = w.bears_drive_loss if is_drive else len(w.servers) >= VOTERS
-    w.troubles[f"hanging {server.name}"] = Trouble(wake, server, stops_server=not is_drive, bearable=bearable)
+    loss = Loss.DRIVE if is_drive else Loss.SERVER
+    w.troubles[f"hanging {server.name}"] = Trouble(wake, server, stops_server=not is_drive, loss=loss)
 
 
 @step(weight=1.5, role=ROLES)
@@ -47,5 +48,4 @@ def freeze_server(w, role):
     need(not w.failures and len(w.servers) > 1)
     server = pick_by_role(w, role)
     send("STOP")
-    w.troubles[f"frozen {server.name}"] = Trouble(lambda: send("CONT"), server, stops_server=True,
-                                                  bearable=len(w.servers) >= VOTERS)
+    w.troubles[f"frozen {server.name}"] = Trouble(lambda: send("CONT"), server, stops_server=True, loss=Loss.SERVER)

@@ -2,15 +2,20 @@
 server, with what the history has broken, and with what clients experience."""
 import copy
 import dataclasses
+import itertools
 import json
 import re
 
 from model.ledger import BUCKET, Content
 from model.machines import ANONYMOUS, succeeded
-from model.rules import Fault, Rule, begin, prepare, watch
+from model.promise import Promise
+from model.rules import Fault, Rule, Scope, begin, check, prepare, soon, watch
 from model.subjects.health import complaints, is_calm
 from model.subjects.objects import write
+from model.world import drive_folders
 
+# A rebuild soon ends many a trouble by itself, and so would hide that the store does not serve until then.
+SCOPE = Scope(settings={"repair": ("soon", "late")})
 PROBES = "probes"  # a bucket without versions, locks or links
 PROBE = Content("probe", 150_000)
 SMALL_PROBES = 3  # for each further partition, so that all are likely to get one
@@ -115,13 +120,35 @@ def disagreements(w, server, view, others):
 
 @prepare
 def repair_and_collect_soon(w, server):
-    server.options = {"repair-after": "5s", "gc-delay": "1s", "gc-interval": "1s"} | server.options
+    repair = {"repair-after": "5s"} if w.setting["repair"] == "soon" else {}
+    server.options = repair | {"gc-delay": "1s", "gc-interval": "1s"} | server.options
 
 
 @begin
 def store_something(w):
     w.store.make_bucket(PROBES)
     write(w, "first", 300_000)
+
+
+def least_promise(w):
+    """What the manual promises for the plain shapes. Otherwise a store could excuse itself by promising nothing."""
+    counts = {len(drive_folders(server)) for server in w.servers}
+    is_even = len(set(w.zones)) == len(w.servers) >= 3 and (min(counts) > 1 or counts == {1})
+    return Promise(drives=int(is_even or w.has_drive_for_each_shard and w.setting["zones"] == "own"), servers=int(is_even))
+
+
+@soon
+def status_promises_what_the_shape_gives(w):
+    if not w.failures and not Promise.of(status := w.store.admin("status")).includes(least_promise(w)):
+        yield Fault(Rule.CALM, "status promises less than the shape gives", status["survives"])
+
+
+@check
+def each_server_reads_what_another_has_acknowledged(w):
+    for writer, reader in itertools.permutations(w.usable if w.failures else (), 2):
+        if succeeded(writer.request("PUT", f"{PROBES}/shared", body=bytes(PROBE))):
+            if (reply := reader.get(f"{PROBES}/shared")).body != bytes(PROBE):
+                yield Fault(Rule.KEPT, "a server cannot read what another has acknowledged", [list(w.troubles), reply.body[:400]])
 
 
 @watch

@@ -15,6 +15,7 @@ import json
 import os
 import random
 import socket
+import ssl
 import sys
 import tempfile
 import threading
@@ -68,7 +69,8 @@ class Cut(Exception):
 class Wire:
     """One S3 connection: knows whether a request may have arrived."""
 
-    def __init__(self, access, secret, timeout):
+    def __init__(self, access, secret, timeout, tls=False):
+        self.tls = tls
         self.signer = Signer(access, secret)
         self.timeout = timeout
         self.sock = None
@@ -79,11 +81,19 @@ class Wire:
             self.sock.close()
         self.sock = None
 
+    def connect(self, peer):
+        sock = socket.create_connection(peer, self.timeout)
+        if not self.tls:
+            return sock
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # certificates are not what is judged here
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        return context.wrap_socket(sock)
+
     def request(self, peer, method, path, query=(), headers=(), body=b""):
         if self.sock is None or self.peer != peer:
             self.close()
             try:
-                self.sock = socket.create_connection(peer, self.timeout)
+                self.sock = self.connect(peer)
             except OSError as error:
                 raise NotSent(str(error)) from None
             self.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -160,7 +170,7 @@ class Client(threading.Thread):
         self.load = load
         self.number = number
         self.rng = random.Random(f"{load.seed}/{number}")
-        self.wire = Wire(load.access, load.secret, load.timeout)
+        self.wire = Wire(load.access, load.secret, load.timeout, load.tls)
         self.peer = load.endpoints[number % len(load.endpoints)]
         self.known = {}  # key -> what it held when last looked at
         self.ops = []
@@ -296,7 +306,8 @@ class Load:
 
     def __init__(self, endpoints, access, secret, bucket, *, clients=16,
                  keys=20, seed=0, timeout=5.0, mix=None, sizes=SIZES,
-                 pause=0.0, prefix="k"):
+                 pause=0.0, prefix="k", tls=False):
+        self.tls = tls
         self.endpoints = list(endpoints)
         self.access = access
         self.secret = secret
@@ -316,7 +327,7 @@ class Load:
 
     def make_bucket(self, tries=1):
         """A PUT of the bucket; repeated, since it may be there by then."""
-        wire = Wire(self.access, self.secret, self.timeout)
+        wire = Wire(self.access, self.secret, self.timeout, self.tls)
         for left in reversed(range(tries)):
             try:
                 reply = wire.request(self.endpoints[0], "PUT",
