@@ -612,6 +612,11 @@ def bench_failures():
                                float(os.environ.get("BENCH_SECONDS", "15"))))
 
 
+def bench_rebalancing():
+    import of_rebalancing
+    of_rebalancing.measure(Result("rebalancing", "Growing and draining behind slow links"))
+
+
 def bench_peers_cluster():
     """Three servers, at two distances from each other."""
     import of_peers_cluster
@@ -735,7 +740,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "encryption": bench_encryption, "seal": bench_seal,
            "audit": bench_audit, "peers": bench_peers,
            "peers-plain": bench_peers_plain, "peers-costs": bench_peers_costs,
-           "failures": bench_failures,
+           "failures": bench_failures, "rebalancing": bench_rebalancing,
            "peers-cluster": bench_peers_cluster, "cores": bench_cores,
            "bundles": bench_bundles, "erasure": bench_erasure,
            "links": bench_links, "fleet": bench_fleet,
