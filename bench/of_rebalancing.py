@@ -157,5 +157,7 @@ def measure(result: Any) -> None:
         f"{LINK_BYTES_PER_S // 10**6} MB/s in each direction, with packets of {MTU} bytes. Four servers hold {OBJECTS} objects "
         f"of {OBJECT_BYTES >> 20} MiB (BENCH_OBJECTS) at 4+2, and no client works. The time runs from the start of the new "
         "servers, or from the first `godwit node drain`, until `godwit cluster rebalance` ends. A server's own shards are those "
-        "that it has lost or gained by then, as `godwit explain` shows them.")
+        "that it has lost or gained by then, as `godwit explain` shows them. "
+        "The leader's link also carries about 0.2 MB/s of heartbeats, polls and changes of the layout, "
+        "and the copies that are cancelled when a further server or drain makes a new plan.")
     result.write()
