@@ -175,7 +175,7 @@ static void show(const struct follower *f)
     }
     pthread_mutex_lock(&shown.mutex);
     shown.state = s;
-    strcpy(shown.in_use, s.is_whole ? r->current->id : "");
+    strcpy(shown.in_use, r != NULL && s.is_whole ? r->current->id : "");
     pthread_mutex_unlock(&shown.mutex);
     follower_look(&s);
     failing = s.trouble.text[0] != '\0';
