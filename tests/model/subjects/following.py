@@ -41,7 +41,7 @@ def lose_copies(w):
 
 @step("policy apply", weight=0.3)
 def confine_catalogue(w):
-    need(w.is_cluster and not w.following.confined)
+    need(w.is_cluster and not w.following.confined and w.has_drive_for_each_shard)  # or a strict rule is refused
     bucket, zones = w.ledger.name("confined"), sorted(set(w.zones))
     w.store.make_bucket(bucket)
     path = w.shell.write("residency.json", {
