@@ -5,17 +5,20 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/wire.h"
-#include "crypto/digest.h"
 #include "edge-agent/keep/keep_internal.h"
-#include "edge-agent/link/reserve.h"
+#include "edge-agent/link/small_file.h"
 
-#define MAGIC 0x51525747u /* "GWRQ" */
-#define VERSION 1
-#define FILE_MAX (1U << 20) /* Full tables take a fifth of this. */
+static const struct small_format format = {
+    .damage =
+        "the requests for recordings are damaged; what they have marked is "
+        "still delivered",
+    .bytes_max = 1U << 20, /* Full tables take a fifth of this. */
+    .magic = 0x51525747u,  /* "GWRQ" */
+    .sum = SMALL_FILE_SUM_LAST,
+    .reserve_bytes_max = SIZE_MAX};
 
 /* One description of the fields serves for both directions. */
 struct codec {
@@ -158,16 +161,13 @@ static int write_file(struct keep *k, struct err *err)
     struct codec c = {.out = &b};
     int code;
 
-    put_u32(&b, MAGIC);
-    put_u32(&b, VERSION);
     code_tables(&c, k);
     for (size_t i = 0; i < k->references.count; i++) {
         if (!k->references.items[i].withdrawn) {
             code_reference(&c, &k->references.items[i]);
         }
     }
-    put_u32(&b, crc32c(0, b.data, b.len));
-    code = reserve_write(k->data, path, &b, 0600, err);
+    code = small_file_save(&format, k->data, path, &b, err);
     buf_free(&b);
     free(path);
     return code;
@@ -195,21 +195,13 @@ int keep_file_save(struct keep *k, struct err *err)
     return 0;
 }
 
-static int decode(struct keep *k, const struct buf *b, struct err *err)
+static int decode(struct keep *k, const struct buf *b)
 {
     struct spool_references *list = &k->references;
     struct codec c = {0};
     uint64_t last = 0;
 
-    if (b->len < 12 || load_u32(b->data) != MAGIC ||
-        load_u32(b->data + b->len - 4) != crc32c(0, b->data, b->len - 4)) {
-        return ERR_CORRUPT;
-    }
-    if (load_u32(b->data + 4) != VERSION) {
-        return err_set(err, ERR_VERSION,
-                       "%s/requests was written by a newer agent", k->data);
-    }
-    wire_init(&c.in, b->data + 8, b->len - 12);
+    wire_init(&c.in, b->data, b->len);
     code_tables(&c, k);
     k->quota.used_bytes = k->prepaid_bytes;
     list->items = mem_calloc(KEEP_REFERENCES_MAX, sizeof list->items[0]);
@@ -230,16 +222,12 @@ int keep_file_load(struct keep *k, struct err *err)
 {
     char *path = mem_printf("%s/requests", k->data);
     struct buf b = {0};
-    int code = fs_read(path, FILE_MAX, &b, err);
+    int code = small_file_load(&format, path, &b, err);
 
-    if (code == 0) {
-        code = decode(k, &b, err);
+    if (code == 0 && decode(k, &b) != 0) {
+        code = small_file_damaged(&format, path);
     }
-    if (code == ERR_CORRUPT || code == ERR_LIMIT) {
-        log_line(LOG_ERROR,
-                 "the requests for recordings are damaged; what they have "
-                 "marked is still delivered",
-                 "path", path, NULL);
+    if (code == ERR_CORRUPT) {
         while (k->count > 0) {
             keep_remove_request(k, 0);
         }

@@ -5,17 +5,24 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/rng.h"
 #include "base/settings/config.h"
 #include "crypto/prim.h"
+#include "edge-agent/link/small_file.h"
 #include "edge-agent/mqtt/mqtt_wire.h"
 
 #define FILE_MAX \
     ((size_t)(2 + MQTT_TOPICS_MAX + MQTT_REMOVED_MAX) * (MQTT_TOPIC_MAX + 1))
+
+static const struct small_format format = {
+    .damage =
+        "the MQTT session is damaged; the broker may keep its queue for the "
+        "former client identifier",
+    .bytes_max = FILE_MAX,
+    .head_bytes = MQTT_SECRET + 2};
 
 static char *default_client(bool unique)
 {
@@ -24,6 +31,16 @@ static char *default_client(bool unique)
     gethostname(host, sizeof host - 1);
     return unique ? mem_printf("godwit-edge-%s-%08x", host, (unsigned)rng_u64())
                   : mem_printf("godwit-edge-%s", host);
+}
+
+static int load(const char *path, struct buf *body)
+{
+    int code = small_file_load(&format, path, body, NULL);
+
+    if (code == 0 && body->data[body->len - 1] != '\0') {
+        return small_file_damaged(&format, path);
+    }
+    return code;
 }
 
 static void decode(struct mqtt_session *s)
@@ -63,9 +80,7 @@ void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
     bool known;
 
     *s = (struct mqtt_session){.topics = topics};
-    known = fs_read(path, FILE_MAX, &s->file, NULL) == 0 &&
-            s->file.len > MQTT_SECRET + 1 &&
-            s->file.data[s->file.len - 1] == '\0';
+    known = load(path, &s->file) == 0;
     if (known) {
         decode(s);
     } else {
@@ -75,7 +90,7 @@ void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
     encode(s, &now);
     if ((now.len != s->file.len ||
          memcmp(now.data, s->file.data, now.len) != 0) &&
-        fs_write(path, now.data, now.len, 0600, &err) != 0) {
+        small_file_save(&format, data, path, &now, &err) != 0) {
         log_line(LOG_WARN, "could not save the MQTT session", "err", err.text,
                  NULL);
         if (!known) { /* the next start must find the same session */

@@ -5,22 +5,32 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "crypto/prim.h"
+#include "edge-agent/link/small_file.h"
 
 #define ENTRY_BYTES 8
 #define FILE_MAX 4096 /* one block; the oldest entry gives way */
 
-static void add(const char *path, struct buf *list, const uint8_t *entry)
+static const struct small_format format = {
+    .damage =
+        "the list of sources that have worked is damaged; one that is down may "
+        "stop the start",
+    .bytes_max = FILE_MAX,
+    .entry_bytes = ENTRY_BYTES};
+
+static void add(const char *data, const char *path, struct buf *list,
+                const uint8_t *entry)
 {
     struct err err = {{0}};
-    size_t skip;
 
+    if (list->len == FILE_MAX) {
+        list->len -= ENTRY_BYTES;
+        memmove(list->data, list->data + ENTRY_BYTES, list->len);
+    }
     buf_append(list, entry, ENTRY_BYTES);
-    skip = list->len > FILE_MAX ? ENTRY_BYTES : 0;
-    if (fs_write(path, list->data + skip, list->len - skip, 0600, &err) != 0) {
+    if (small_file_save(&format, data, path, list, &err) != 0) {
         log_line(LOG_WARN, "could not note that a source works", "err",
                  err.text, NULL);
     }
@@ -34,10 +44,10 @@ bool known_sources_admit(const char *data, const char *source, bool opened)
     bool known;
 
     prim_sha256(source, strlen(source), digest);
-    known = fs_read(path, FILE_MAX, &list, NULL) == 0 && list.len > 0 &&
+    known = small_file_load(&format, path, &list, NULL) == 0 && list.len > 0 &&
             memmem(list.data, list.len, digest, ENTRY_BYTES) != NULL;
     if (opened && !known) {
-        add(path, &list, digest);
+        add(data, path, &list, digest);
     }
     buf_free(&list);
     free(path);

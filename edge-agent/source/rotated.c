@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "edge-agent/link/small_file.h"
 #include "edge-agent/source/file_times.h"
 #include "edge-agent/source/gunzip.h"
 #include "edge-agent/spool/spool_format.h"
@@ -23,6 +24,13 @@
 #define OLD_BYTES_MAX (PRINT_BYTES << 20)
 #define GZIP_SUFFIX ".gz"
 #define LISTINGS_MAX 3 /* of a folder that keeps changing */
+
+static const struct small_format format = {
+    .damage =
+        "the list of rotated files is damaged; their times decide which of "
+        "them are read",
+    .bytes_max = OLD_BYTES_MAX,
+    .entry_bytes = PRINT_BYTES};
 
 /* A list without this entry is from an agent that ignored compressed files. */
 static const uint8_t covers_gzip[PRINT_BYTES] = {0};
@@ -305,7 +313,7 @@ static void save(struct old_files *old)
         qsort(prints->data, prints->len / PRINT_BYTES, PRINT_BYTES, compare);
     }
     if (fs_mkdirs(folder, &err) != 0 ||
-        fs_write(old->path, prints->data, prints->len, 0600, &err) != 0) {
+        small_file_save(&format, old->data, old->path, prints, &err) != 0) {
         log_line(LOG_WARN, "could not save which rotated files are read", "err",
                  err.text, NULL);
     }
@@ -322,8 +330,9 @@ static void add_compressed(void *arg, struct log_file *f, char style)
 bool old_files_load(struct old_files *old, const char *data, const char *name,
                     const char *log)
 {
-    *old = (struct old_files){mem_printf("%s/tail/%s.old", data, name), {0}};
-    if (fs_read(old->path, OLD_BYTES_MAX, &old->prints, NULL) != 0) {
+    *old = (struct old_files){.data = data,
+                              .path = mem_printf("%s/tail/%s.old", data, name)};
+    if (small_file_load(&format, old->path, &old->prints, NULL) != 0) {
         return false;
     }
     if (!has_print(old, covers_gzip)) {

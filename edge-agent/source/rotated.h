@@ -47,11 +47,13 @@ void rotated_each(const char *path, uint64_t inode,
                   void *arg);
 
 struct old_files {
+    const char *data;
     char *path;        /* of NAME.old */
     struct buf prints; /* sorted */
 };
 
-/* Returns false if nothing was saved for the source @name of the file @log. */
+/* Keeps @data. Returns false if nothing was saved for the source @name of the
+ * file @log. */
 bool old_files_load(struct old_files *old, const char *data, const char *name,
                     const char *log);
 /* Makes the old files those of @log that changed until @changed_ns. A failure

@@ -18,18 +18,29 @@
 #include "crypto/digest.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
-#include "edge-agent/link/reserve.h"
+#include "edge-agent/link/small_file.h"
 #include "edge-agent/source/file_times.h"
 #include "edge-agent/watch/watch_queue.h"
 #include "edge-agent/watch/watch_tree.h"
 
-#define HEADER_BYTES 12
+#define HEAD_BYTES 8
 #define ITEM_BYTES 12
 /* After a burst, the list costs the flash one block in ten minutes. */
 #define BLOCK_BYTES 4096
 #define BLOCK_MS ((uint64_t)10 * 60 * 1000)
 #define BURST_BLOCKS 4
 #define FOUND 1u /* the lowest bit of a stamp: this scan has met the file */
+
+static const struct small_format format = {
+    .damage =
+        "the list of waiting files is damaged; those that have vanished are "
+        "not counted",
+    .bytes_max = 4 + HEAD_BYTES + WATCH_INVENTORY_MAX * ITEM_BYTES,
+    .sum = SMALL_FILE_SUM_FIRST,
+    .head_bytes = HEAD_BYTES,
+    .entry_bytes = ITEM_BYTES,
+    /* A full disk's reserve is for the records that deliveries depend on. */
+    .reserve_bytes_max = BLOCK_BYTES};
 
 /* Each member is a hash. A collision can only hide a loss. */
 struct item {
@@ -135,15 +146,12 @@ static void load(struct watch_inventory *v)
 
     v->delivered = count_delivered(v);
     v->on_disk = true;
-    if (fs_read(v->path, HEADER_BYTES + WATCH_INVENTORY_MAX * ITEM_BYTES, &b,
-                NULL) != 0 ||
-        b.len < HEADER_BYTES ||
-        load_u32(b.data) != crc32c(0, b.data + 4, b.len - 4) ||
-        load_u64(b.data + 4) < v->delivered) {
+    if (small_file_load(&format, v->path, &b, NULL) != 0 ||
+        load_u64(b.data) < v->delivered) {
         invalidate(v);
         b.len = 0;
     }
-    for (size_t at = HEADER_BYTES; at + ITEM_BYTES <= b.len; at += ITEM_BYTES) {
+    for (size_t at = HEAD_BYTES; at < b.len; at += ITEM_BYTES) {
         const uint8_t *p = b.data + at;
         insert(v, v->count,
                (struct item){load_u32(p), load_u32(p + 4), load_u32(p + 8)});
@@ -160,19 +168,15 @@ static void save(struct watch_inventory *v)
     if (v->count == 0 || (!v->dirty && delivered == v->delivered)) {
         return;
     }
-    buf_reserve(&b, HEADER_BYTES + v->count * ITEM_BYTES);
-    b.len = HEADER_BYTES;
-    for (size_t i = 0; i < v->count; i++, b.len += ITEM_BYTES) {
-        store_u32(b.data + b.len, v->items[i].path);
-        store_u32(b.data + b.len + 4, v->items[i].stamp);
-        store_u32(b.data + b.len + 8, v->items[i].volume);
+    buf_reserve(&b, HEAD_BYTES + v->count * ITEM_BYTES);
+    put_u64(&b, delivered);
+    for (size_t i = 0; i < v->count; i++) {
+        put_u32(&b, v->items[i].path);
+        put_u32(&b, v->items[i].stamp);
+        put_u32(&b, v->items[i].volume);
     }
-    store_u64(b.data + 4, delivered);
-    store_u32(b.data, crc32c(0, b.data + 4, b.len - 4));
-    /* A full disk's reserve is for the records that deliveries depend on. */
-    v->dirty = (b.len <= BLOCK_BYTES
-                    ? reserve_write(v->config->data, v->path, &b, 0600, &err)
-                    : fs_write(v->path, b.data, b.len, 0600, &err)) != 0;
+    v->dirty =
+        small_file_save(&format, v->config->data, v->path, &b, &err) != 0;
     if (v->dirty) {
         log_line(LOG_WARN, "could not save which watched files wait", "err",
                  err.text, NULL);

@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/files/fs.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "crypto/prim.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/link/small_file.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_queue.h"
 
@@ -19,6 +19,13 @@
 /* That is over an hour at one file a second. */
 #define LATEST_BYTES_MAX (4000 * HASH_BYTES)
 #define FIRST_BYTES_MAX 4096 /* one block */
+
+static const struct small_format format = {
+    .damage =
+        "the list of earlier file names is damaged; a name that is used again "
+        "may bring no advice",
+    .bytes_max = FIRST_BYTES_MAX,
+    .entry_bytes = HASH_BYTES};
 
 struct watch_reuse {
     const struct agent_config *config;
@@ -65,7 +72,8 @@ static void remember(struct watch_reuse *r, const uint8_t *hash)
     if ((r->count & (r->count - 1)) == 0) {
         push(&r->first, FIRST_BYTES_MAX, hash);
         /* A failure costs only advice. */
-        (void)fs_write(r->path, r->first.data, r->first.len, 0600, NULL);
+        (void)small_file_save(&format, r->config->data, r->path, &r->first,
+                              NULL);
     }
 }
 
@@ -77,7 +85,7 @@ struct watch_reuse *watch_reuse_new(const struct agent_config *c,
     r->config = c;
     r->intake = in;
     r->path = mem_printf("%s/watch-names", c->data);
-    (void)fs_read(r->path, FIRST_BYTES_MAX, &r->first, NULL);
+    (void)small_file_load(&format, r->path, &r->first, NULL);
     return r;
 }
 

@@ -1,0 +1,131 @@
+#include "edge-agent/link/small_file.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/err.h"
+#include "base/files/fs.h"
+#include "base/log.h"
+#include "base/wire.h"
+#include "crypto/digest.h"
+#include "edge-agent/link/reserve.h"
+
+#define VERSION 1
+#define WORD sizeof(uint32_t)
+#define SECTOR_BYTES 512
+
+static void wrap(const struct small_format *f, const struct buf *body,
+                 struct buf *file)
+{
+    if (f->sum == SMALL_FILE_SUM_FIRST) {
+        put_u32(file, 0);
+    }
+    if (f->magic != 0) {
+        put_u32(file, f->magic);
+        put_u32(file, VERSION);
+    }
+    buf_append(file, body->data, body->len);
+    if (f->sum == SMALL_FILE_SUM_FIRST) {
+        store_u32(file->data, crc32c(0, file->data + WORD, file->len - WORD));
+    } else if (f->sum == SMALL_FILE_SUM_LAST) {
+        put_u32(file, crc32c(0, file->data, file->len));
+    }
+}
+
+/* Leaves the body in @file. */
+static int unwrap(const struct small_format *f, struct buf *file)
+{
+    size_t first = f->sum == SMALL_FILE_SUM_FIRST ? WORD : 0;
+    size_t last = f->sum == SMALL_FILE_SUM_LAST ? WORD : 0;
+    size_t start = first + (f->magic != 0 ? 2 * WORD : 0), summed;
+    uint8_t *p = file->data;
+
+    if (file->len < start + f->head_bytes + last) {
+        return ERR_CORRUPT;
+    }
+    summed = file->len - first - last;
+    if (f->sum != SMALL_FILE_NO_SUM &&
+        load_u32(last != 0 ? p + summed : p) != crc32c(0, p + first, summed)) {
+        return ERR_CORRUPT;
+    }
+    if (f->magic != 0 && load_u32(p + first) != f->magic) {
+        return ERR_CORRUPT;
+    }
+    if (f->magic != 0 && load_u32(p + first + WORD) != VERSION) {
+        return ERR_VERSION;
+    }
+    file->len -= start + last;
+    memmove(p, p + start, file->len);
+    return 0;
+}
+
+int small_file_load(const struct small_format *f, const char *path,
+                    struct buf *body, struct err *err)
+{
+    int code;
+
+    CHECK(body->len == 0);
+    code = fs_read(path, f->bytes_max, body, err);
+    if (code == 0) {
+        code = unwrap(f, body);
+    }
+    if (code != 0) {
+        buf_wipe(body);
+    }
+    if (code == ERR_VERSION) {
+        return err_set(err, code, "%s was written by a newer agent", path);
+    }
+    if (code != 0) {
+        return code == ERR_CORRUPT || code == ERR_LIMIT
+                   ? small_file_damaged(f, path)
+                   : code;
+    }
+    if (f->entry_bytes != 0 && (body->len - f->head_bytes) % f->entry_bytes) {
+        body->len -= (body->len - f->head_bytes) % f->entry_bytes;
+        (void)small_file_damaged(f, path);
+    }
+    body->data[body->len] = '\0';
+    return 0;
+}
+
+int small_file_damaged(const struct small_format *f, const char *path)
+{
+    log_line(LOG_ERROR, f->damage, "path", path, NULL);
+    return ERR_CORRUPT;
+}
+
+int small_file_save(const struct small_format *f, const char *data,
+                    const char *path, const struct buf *body, struct err *err)
+{
+    struct buf file = {0};
+    int code;
+
+    wrap(f, body, &file);
+    code = file.len <= f->reserve_bytes_max && f->reserve_bytes_max > 0
+               ? reserve_write(data, path, &file, 0600, err)
+               : fs_write(path, file.data, file.len, 0600, err);
+    buf_wipe(&file);
+    return code;
+}
+
+bool small_file_overwrite(const struct small_format *f, const char *path,
+                          const struct buf *body, bool durably)
+{
+    int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+    struct buf file = {0};
+    bool written;
+
+    if (fd < 0) {
+        return false;
+    }
+    wrap(f, body, &file);
+    CHECK(file.len <= SECTOR_BYTES);
+    written = fs_write_all(fd, file.data, file.len) == 0 &&
+              (!durably || fdatasync(fd) == 0);
+    buf_free(&file);
+    close(fd);
+    return written;
+}
