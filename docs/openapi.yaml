@@ -3216,6 +3216,7 @@ components:
         lost_messages: {type: integer, description: Lines and messages that could not be stored}
         dropped_files: {type: integer, description: Watched files that were dropped from a full disk}
         replaced_files: {type: integer, description: Watched files that had the name of an earlier one}
+        erasures_damaged: {type: integer, description: "1 while the device has a damaged list of erasures"}
         discarded: {type: integer, description: "Rejected messages and lines that are lost, since the agent's start"}
         unredacted: {$ref: "#/components/schemas/Count"}
         recipients: {type: array, items: {type: string}, description: "The public keys that the device seals to"}

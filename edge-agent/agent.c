@@ -22,6 +22,7 @@
 #include "crypto/seal/seal_name.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/losses.h"
+#include "edge-agent/keep/erase_file.h"
 #include "edge-agent/keep/keep.h"
 #include "edge-agent/link/address.h"
 #include "edge-agent/link/device_id.h"
@@ -457,6 +458,7 @@ static void on_status(void *arg, struct json_writer *w)
     }
     put_recipients(a, w);
     intake_status(a->intake, w);
+    erase_file_status(a->c.data, w);
     intake_keep_status(a->intake, w);
     if (a->fetch != NULL) {
         fetch_status(a->fetch, w);
@@ -659,6 +661,7 @@ static void on_report(void *arg, struct json_writer *w)
     outages_tell(&a->outages_told, &outages, clock_elapsed_ms());
     put_recipients(a, w);
     intake_status(a->intake, w);
+    erase_file_status(a->c.data, w);
     orders_save(a->orders);
     orders_report(a->orders, w);
 }

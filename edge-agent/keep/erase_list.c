@@ -9,10 +9,6 @@
 #include "base/number.h"
 #include "base/units.h"
 #include "base/wire.h"
-#include "crypto/digest.h"
-
-#define MAGIC 0x52455747u /* "GWER" */
-#define VERSION 1
 
 void erase_list_free(struct erase_list *l)
 {
@@ -260,9 +256,6 @@ static void put_selector(struct buf *out, const struct keep_selector *s)
 
 void erase_list_encode(const struct erase_list *l, struct buf *out)
 {
-    CHECK(out->len == 0);
-    put_u32(out, MAGIC);
-    put_u32(out, VERSION);
     put_u16(out, (uint16_t)l->rule_count);
     put_u16(out, (uint16_t)l->count);
     for (size_t i = 0; i < l->rule_count; i++) {
@@ -281,7 +274,6 @@ void erase_list_encode(const struct erase_list *l, struct buf *out)
         put_u64(out, (uint64_t)e->received.end_ms);
         put_u8(out, (uint8_t)e->state);
     }
-    put_u32(out, crc32c(0, out->data, out->len));
 }
 
 static void get_selector(struct wire_reader *in, struct keep_selector *s)
@@ -309,20 +301,12 @@ static void get_item(struct wire_reader *in, struct erase_item *e)
     }
 }
 
-int erase_list_decode(struct erase_list *l, const struct buf *file)
+int erase_list_decode(struct erase_list *l, const struct buf *body)
 {
     struct wire_reader in;
 
     CHECK(l->items == NULL && l->rules == NULL);
-    if (file->len < 16 || load_u32(file->data) != MAGIC ||
-        load_u32(file->data + file->len - 4) !=
-            crc32c(0, file->data, file->len - 4)) {
-        return ERR_CORRUPT;
-    }
-    wire_init(&in, file->data + 4, file->len - 8);
-    if (get_u32(&in) != VERSION) {
-        return ERR_VERSION;
-    }
+    wire_init(&in, body->data, body->len);
     l->rule_count = (size_t)smaller_u64(get_u16(&in), KEEP_RETENTIONS_MAX);
     l->count = (size_t)smaller_u64(get_u16(&in), ERASE_LIST_MAX);
     l->rules = mem_calloc(l->rule_count + 1, sizeof *l->rules);

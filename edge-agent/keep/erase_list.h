@@ -71,8 +71,9 @@ enum erase_action erase_list_decide(struct erase_list *l,
                                     const struct stamp *period,
                                     struct keep_candidate *c);
 
+/* Appends the body of the file (erase_file.h). */
 void erase_list_encode(const struct erase_list *l, struct buf *out);
-/* Fills an empty list, which stays empty with ERR_CORRUPT or ERR_VERSION. */
-int erase_list_decode(struct erase_list *l, const struct buf *file);
+/* Fills an empty list, which stays empty with ERR_CORRUPT. */
+int erase_list_decode(struct erase_list *l, const struct buf *body);
 
 #endif

@@ -6,23 +6,20 @@
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/units.h"
+#include "edge-agent/keep/erase_file.h"
 #include "edge-agent/keep/erase_list.h"
 #include "edge-agent/keep/keep_internal.h"
-#include "edge-agent/link/reserve.h"
 #include "edge-agent/ring/ring_write.h"
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/sync/sync_reference.h"
 
-#define FILE_PATH "%s/erasures"
-#define FILE_MAX (1U << 20) /* A full list takes a fifth of this. */
-#define FILES_PER_STEP 16   /* Removing a large object takes a sync. */
-#define AHEAD_NOISE_MS 250  /* A busy loop takes an answer so late. */
+#define FILES_PER_STEP 16  /* Removing a large object takes a sync. */
+#define AHEAD_NOISE_MS 250 /* A busy loop takes an answer so late. */
 #define RETRY_MS MINUTE_MS
 #define PAUSE_MIN_MS 1000
 #define PAUSE_MAX_MS HOUR_MS /* as in the store */
@@ -40,7 +37,6 @@ struct sweep {
 struct keep_eraser {
     struct keep *keep;
     struct timebase *times;
-    char *path;
     struct loop_timer timer;
     struct erase_list list;
     struct sweep sweep;
@@ -71,21 +67,17 @@ static void update_pause(struct keep_eraser *e)
 /* A failure loses nothing that the cluster would not send again. */
 static void save(struct keep_eraser *e)
 {
-    struct buf file = {0};
     struct err err = {{0}};
 
     if (!e->list.dirty) {
         return;
     }
-    erase_list_encode(&e->list, &file);
-    e->list.dirty =
-        ring_sync(e->keep->ring, &err) != 0 ||
-        reserve_write(e->keep->data, e->path, &file, 0600, &err) != 0;
+    e->list.dirty = ring_sync(e->keep->ring, &err) != 0 ||
+                    erase_file_save(e->keep->data, &e->list, &err) != 0;
     if (e->list.dirty) {
         log_line(LOG_ERROR, "could not save the erasures", "err", err.text,
                  NULL);
     }
-    buf_free(&file);
 }
 
 /* ---- one object ---- */
@@ -553,29 +545,6 @@ void keep_eraser_acknowledged(struct keep_eraser *e)
 
 /* ---- life ---- */
 
-static int load(const char *path, struct erase_list *list, struct err *err)
-{
-    struct buf file = {0};
-    int code = fs_read(path, FILE_MAX, &file, err);
-
-    if (code == 0) {
-        code = erase_list_decode(list, &file);
-    }
-    buf_free(&file);
-    if (code == ERR_VERSION) {
-        return err_set(err, code, "%s was written by a newer agent", path);
-    }
-    if (code == ERR_CORRUPT || code == ERR_LIMIT) {
-        log_line(LOG_ERROR,
-                 "the erasures and retention rules are damaged; the cluster "
-                 "will send them again",
-                 "path", path, NULL);
-        list->dirty = true;
-        return 0;
-    }
-    return code == ERR_NOT_FOUND ? 0 : code;
-}
-
 bool keep_eraser_has_objects(const struct ring *ring)
 {
     for (unsigned i = 0; i < RING_RULES_MAX; i++) {
@@ -591,21 +560,16 @@ bool keep_eraser_has_objects(const struct ring *ring)
 int keep_eraser_inherit(const char *data, const struct keep_erasures *former,
                         struct err *err)
 {
-    char *path = mem_printf(FILE_PATH, data);
     struct erase_list list = {0};
-    struct buf file = {0};
-    int code = load(path, &list, err);
+    int code = erase_file_load(data, true, &list, err);
 
     if (code == 0) {
         code = erase_list_inherit(&list, former, err);
     }
     if (code == 0) {
-        erase_list_encode(&list, &file);
-        code = reserve_write(data, path, &file, 0600, err);
+        code = erase_file_save(data, &list, err);
     }
-    buf_free(&file);
     erase_list_free(&list);
-    free(path);
     return code;
 }
 
@@ -616,9 +580,9 @@ int keep_eraser_new(struct keep *k, struct keep_eraser **out, struct err *err)
 
     e->keep = k;
     e->times = ring_timebase(k->ring);
-    e->path = mem_printf(FILE_PATH, k->data);
     loop_timer_init(&e->timer, on_timer);
-    code = load(e->path, &e->list, err);
+    code = erase_file_load(k->data, keep_eraser_has_objects(k->ring), &e->list,
+                           err);
     if (code != 0) {
         keep_eraser_free(e);
         return code;
@@ -638,6 +602,5 @@ void keep_eraser_free(struct keep_eraser *e)
     }
     loop_timer_clear(&e->timer);
     erase_list_free(&e->list);
-    free(e->path);
     free(e);
 }

@@ -176,6 +176,12 @@ static bool has_damaged_recordings(const struct reported *r, struct buf *why)
     return is_recent(r->kept.damaged_ms);
 }
 
+static bool has_damaged_erasures(const struct reported *r, struct buf *why)
+{
+    (void)why;
+    return figure(r, "erasures_damaged") > 0;
+}
+
 /* Until the device has learnt the time, its objects may still get their date.
  */
 static bool has_undated_recordings(const struct reported *r, struct buf *why)
@@ -298,6 +304,12 @@ static const struct trouble {
                "In the last day, a device has found kept recordings damaged.",
                "Fetch what you need from the device, and replace its card or "
                "disk."}},
+    {.test = has_damaged_erasures,
+     .alarm = {"device-erasures-damaged",
+               "A device has lost its list of erasures, and may keep "
+               "recordings that were erased before its last enrolment.",
+               "Repeat those erasures with godwit erase. Then remove the file "
+               "erasures.damaged from the agent's data folder."}},
     {.test = has_undated_recordings,
      .alarm = {"device-recordings-undated",
                "A device keeps recordings whose date is unknown, because its "

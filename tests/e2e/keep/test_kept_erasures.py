@@ -267,6 +267,27 @@ def test_a_hold_postpones_an_erasure_and_the_maximum(store, make_device, set_rul
     assert fetch_all(d) == {"cam/other"}
 
 
+def test_damaged_erasures_are_reported_until_their_file_is_removed(store, make_device):
+    def advice():
+        rows = json.loads(store.cli("status", "--ca", store.tls_ca, "--json", check=False).stdout)["findings"]
+        return [row for row in rows if row["name"] == "device-erasures-damaged" and d.name in str(row)]
+
+    d = keep(make_device())
+    record(d, "cam/clip", 10)
+    d.stop()
+    pathlib.Path(d.data, "erasures").write_bytes(b"damaged")
+    for _ in range(2):
+        d.start()
+        d.flush()
+        assert d.status()["erasures_damaged"] == 1
+        d.stop()
+    assert eventually(advice)[0]["severity"] == "advice"
+    pathlib.Path(d.data, "erasures.damaged").unlink()
+    d.start()
+    d.flush()
+    eventually(lambda: not advice())
+
+
 @pytest.mark.slow
 def test_the_maximum_works_offline_on_what_is_asked_for(store, make_device, set_rules):
     d = keep(make_device())

@@ -90,9 +90,9 @@ static bool obey(void)
     buf_clear(&bytes);
     erase_list_encode(&list, &bytes);
     erase_list_free(&list);
-    bytes.data[20] ^= 1;
+    bytes.len--;
     assert_int_equal(erase_list_decode(&list, &bytes), ERR_CORRUPT);
-    bytes.data[20] ^= 1;
+    bytes.len++;
     assert_int_equal(erase_list_decode(&list, &bytes), 0);
     buf_free(&bytes);
     return sweep;
