@@ -8,6 +8,8 @@
 # release had it: for tests, not for packages.
 # usage: sources.sh DIR PACKAGE ...; `make edge-sources` calls it
 set -eu
+# shellcheck source=packaging/edge/suites.sh
+. "$(dirname "$0")/suites.sh"
 dir=$1
 shift
 mkdir -p "$dir/apt"
@@ -30,15 +32,6 @@ if ! archives | grep -q .; then
     [ "$(id -u)" = 0 ] || sudo=sudo
     $sudo apt-get update -q >/dev/null
 fi
-
-# Debian 12 has mbedtls 2.28, which its makers no longer maintain, and a zstd that cannot
-# be built without the compression strategies that the agent does not use. Its zlib is old too.
-suite_of() {
-    case $1 in
-    mbedtls | libzstd | zlib) echo trixie ;;
-    *) echo bookworm ;;
-    esac
-}
 
 apt() {
     program=$1
