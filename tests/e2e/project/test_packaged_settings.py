@@ -125,6 +125,23 @@ def test_the_agents_example_command_works_with_the_proc_of_its_unit():
     assert "load average" in run(command).stdout
 
 
+def test_the_agent_does_not_wait_for_the_network():
+    with open(f"{ROOT}/packaging/systemd/godwit-edge.service") as unit:
+        assert not [line for line in unit if line.startswith(("After=", "Wants=", "Requires=")) and "network" in line]
+
+
+def test_a_bill_of_materials_names_the_release_and_the_source_of_each_package(tmp_path):
+    for name in "musl", "mbedtls":
+        (tmp_path / name / "debian").mkdir(parents=True)
+        (tmp_path / name / "debian/changelog").write_text(f"{name} (1.2-3) unstable; urgency=low\n")
+    text = subprocess.check_output([f"{ROOT}/packaging/sbom.sh", "edge", "1", "static", "gcc", tmp_path / "musl", tmp_path / "mbedtls"])
+    packages = {p["name"]: p for p in json.loads(text)["packages"]}
+    assert (packages["debian"]["SPDXID"], packages["debian"]["versionInfo"]) == ("SPDXRef-OperatingSystem", "13")
+    for name, release in ("musl", 12), ("mbedtls", 13):
+        assert f"distro=debian-{release}&" in packages[name]["externalRefs"][0]["referenceLocator"]
+        assert packages[name]["sourceInfo"] == f"built package from: {name} 1.2-3"
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("words, package, relation", [
     (["installed"], "dpkg", "CONTAINS"), (["depends", "libstdc++6 (>= 12), a | b"], "libstdc++6", "DEPENDS_ON")])
