@@ -1,5 +1,9 @@
 #include "crypto/mbed/mbed.h"
 
+#ifdef MBEDTLS_USE_PSA_CRYPTO
+#include <psa/crypto.h>
+#endif
+
 #include "base/check.h"
 #include "base/rng.h"
 
@@ -83,9 +87,13 @@ int mbed_read(mbedtls_ssl_context *ssl, void *p, size_t len)
 
 #else
 
-/* Before version 4, only TLS 1.3 needs PSA, and starts it by itself. */
+/* Before version 4, TLS 1.3 starts PSA by itself. Nothing else needs it, unless
+ * the library was built to use it for keys, certificates and TLS 1.2. */
 void mbed_start(void)
 {
+#ifdef MBEDTLS_USE_PSA_CRYPTO
+    CHECK(psa_crypto_init() == PSA_SUCCESS);
+#endif
 }
 
 int mbed_generate_p256(mbedtls_pk_context *key)
