@@ -14,6 +14,7 @@
 #include "crypto/mbed/mbed.h"
 #include "crypto/prim.h"
 #include "crypto/tls/pki.h"
+#include "edge-agent/link/cert_refusal.h"
 #include "edge-agent/link/cert_time.h"
 #include "fleet/hello.h"
 
@@ -179,11 +180,15 @@ static int read_certificates(const char *path, mbedtls_x509_crt *out,
     int code = read_file(path, &text, &len, err);
     int mbed = code == 0 ? mbedtls_x509_crt_parse(out, text.data, len) : 0;
 
-    buf_free(&text);
     /* Above zero: so many were no certificates that it knows. */
-    return code != 0 || (mbed >= 0 && out->raw.p != NULL)
-               ? code
-               : from_mbed(err, ERR_BAD_INPUT, mbed, path);
+    if (code == 0 && (mbed < 0 || out->raw.p == NULL)) {
+        const char *why = cert_refusal(text.data, text.len);
+
+        code = why != NULL ? err_set(err, ERR_BAD_INPUT, "%s: %s", path, why)
+                           : from_mbed(err, ERR_BAD_INPUT, mbed, path);
+    }
+    buf_wipe(&text);
+    return code;
 }
 
 static int read_key(const char *path, mbedtls_pk_context *out, struct err *err)

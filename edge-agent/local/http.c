@@ -29,6 +29,9 @@
 #define BACKLOG 128
 #define TICK_MS 1000
 #define BUFFER_KEPT 4096 /* bytes of each between requests */
+#define OTHER_SOCKET                                         \
+    "give all commands another path with --socket, such as " \
+    "/run/godwit-edge.socket"
 #define EXCHANGE_MAGIC 0x48545458u
 
 enum phase {
@@ -686,6 +689,20 @@ int http_listen(struct http_server *s, const char *address, unsigned *port,
     return 0;
 }
 
+/* FAT answers EPERM, and network file systems the others. */
+static int explain_bind(const char *path, struct err *err)
+{
+    int error = errno;
+    int code = err_errno(err, "listen at %s", path);
+
+    if (error == EPERM || error == EOPNOTSUPP || error == ENOSYS) {
+        return err_wrap(err, code,
+                        "this file system cannot hold a socket, as is usual "
+                        "for FAT and network shares; " OTHER_SOCKET);
+    }
+    return code;
+}
+
 int http_listen_path(struct http_server *s, const char *path, struct err *err)
 {
     struct sockaddr_un a = {.sun_family = AF_UNIX};
@@ -694,9 +711,10 @@ int http_listen_path(struct http_server *s, const char *path, struct err *err)
     int fd, code;
 
     if (strlen(path) >= sizeof a.sun_path) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "%s: a socket's path may have at most %zu bytes", path,
-                       sizeof a.sun_path - 1);
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%s: a socket's path may have at most %zu bytes; " OTHER_SOCKET,
+            path, sizeof a.sun_path - 1);
     }
     strcpy(a.sun_path, path);
     if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) && unlink(path) != 0) {
@@ -709,7 +727,7 @@ int http_listen_path(struct http_server *s, const char *path, struct err *err)
     mask = umask(0177);
     code = bind(fd, (struct sockaddr *)&a, sizeof a) == 0
                ? 0
-               : err_errno(err, "listen at %s", path);
+               : explain_bind(path, err);
     umask(mask);
     if (code == 0) {
         code = add_listener(s, fd, path, err);
