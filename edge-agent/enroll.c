@@ -29,6 +29,7 @@
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
 #include "edge-agent/update/parcel_state.h"
+#include "fleet/enrolment.h"
 #include "fleet/keep_orders.h"
 #include "fleet/obedience.h"
 
@@ -400,6 +401,22 @@ static int carry_over(struct enrolment *e, const char *data, struct err *err)
     return erase_handover_save(e->handover, err);
 }
 
+/* A try that the store has accepted, and the agent has refused, leaves its key
+ * bound to the earlier code. That key is kept until the store turns it down,
+ * because the same code works only with it. */
+static int ask_with_free_key(struct enrolment *e, const char *data,
+                             struct err *err)
+{
+    int code = ask_any(e, err);
+
+    if (e->status != 403 || e->body.len == 0 ||
+        strstr((char *)e->body.data, ENROLMENT_KEY_TAKEN) == NULL) {
+        return code;
+    }
+    code = device_id_replace_new_key(data, &e->id.key, err);
+    return code == 0 ? ask_any(e, err) : code;
+}
+
 static int enroll_locked(struct enrolment *e, const char *data,
                          struct buf *name, struct err *err)
 {
@@ -413,7 +430,8 @@ static int enroll_locked(struct enrolment *e, const char *data,
         code = erase_handover_new(data, &e->handover, err);
     }
     if (code == 0) {
-        code = ask_any(e, err);
+        code =
+            repeated != 0 ? ask_any(e, err) : ask_with_free_key(e, data, err);
     }
     if (code == 0) {
         code = read_answer(e, err);

@@ -169,22 +169,28 @@ void device_id_free(struct device_id *id)
 
 int device_id_new_key(const char *data, struct buf *key, struct err *err)
 {
-    char *folder = mem_printf("%s/identity.new", data);
     struct buf again = {0};
-    int code = reserve_mkdirs(data, folder, err);
 
-    free(folder);
-    if (code != 0) {
-        return code;
-    }
     /* One that cannot be used is replaced. */
     if (read_file(data, "identity.new", "key.pem", key, NULL) == 0 &&
         edge_tls_request_new(key, &again, NULL) == 0) {
         buf_free(&again);
         return 0;
     }
+    return device_id_replace_new_key(data, key, err);
+}
+
+int device_id_replace_new_key(const char *data, struct buf *key,
+                              struct err *err)
+{
+    char *folder = mem_printf("%s/identity.new", data);
+    int code = reserve_mkdirs(data, folder, err);
+
+    free(folder);
     buf_wipe(key);
-    code = edge_tls_key_new(key, err);
+    if (code == 0) {
+        code = edge_tls_key_new(key, err);
+    }
     return code == 0
                ? write_file(data, "identity.new", "key.pem", key, 0600, err)
                : code;

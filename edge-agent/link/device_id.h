@@ -83,6 +83,9 @@ void device_id_free(struct device_id *id); /* wipes */
 
 /* The key to enrol with: made when there is none from an earlier try. */
 int device_id_new_key(const char *data, struct buf *key, struct err *err);
+/* Makes another in any case, and wipes what @key has. */
+int device_id_replace_new_key(const char *data, struct buf *key,
+                              struct err *err);
 /* Replace all. */
 int device_id_save(const char *data, const struct device_id *id,
                    struct err *err);

@@ -22,6 +22,7 @@
 #include "cluster/ca_cert.h"
 #include "crypto/digest.h"
 #include "crypto/tls/pki.h"
+#include "fleet/enrolment.h"
 #include "fleet/keep_orders.h"
 #include "fleet/keep_support.h"
 #include "fleet/key_id.h"
@@ -254,8 +255,7 @@ static void answer_again(struct request *r, const struct asked *a,
 }
 
 #define EXPIRED "the enrolment code has expired: ask for a new one"
-#define KEY_TAKEN \
-    "this key already belongs to an enrolled device: create a new key"
+#define KEY_TAKEN ENROLMENT_KEY_TAKEN ": create a new key"
 
 static void refuse(struct request *r, const struct asked *a, int rc,
                    const struct err *err)
