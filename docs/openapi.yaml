@@ -3214,8 +3214,14 @@ components:
         lost_files: {type: integer, description: Watched files that were overwritten or deleted while they waited}
         lost_logs: {type: integer, description: Files of followed logs that vanished with unread lines}
         lost_messages: {type: integer, description: Lines and messages that could not be stored}
-        dropped_files: {type: integer, description: Watched files that were dropped from a full disk}
+        dropped_files: {type: integer, description: Watched files that were dropped from a full disk or for a newer one}
         replaced_files: {type: integer, description: Watched files that had the name of an earlier one}
+        vanished_lines: {type: integer, description: Lines that were only in memory when the agent stopped}
+        possible_losses: {type: integer, description: How often a source may have lost its last data in a sudden stop}
+        stopped_after_ms: {type: integer, description: "The last such stop came after this time, by the device's clock"}
+        stopped_before_ms: {type: integer, description: And before this one}
+        repeated_files: {type: integer, description: Watched files that may have been stored twice}
+        absent_files: {type: integer, description: Watched files that wait on a volume that is gone}
         erasures_damaged: {type: integer, description: "1 while the device has a damaged list of erasures"}
         discarded: {type: integer, description: "Rejected messages and lines that are lost, since the agent's start"}
         unredacted: {$ref: "#/components/schemas/Count"}

@@ -76,6 +76,14 @@ void habit_note_losses(struct habit *h, const struct json_node *before,
     if (has_moved(before, report, "replaced_files")) {
         h->replaced_ms = now_ms;
     }
+    if (has_moved(before, report, "vanished_lines") ||
+        has_moved(before, report, "possible_losses") ||
+        has_moved(before, report, "repeated_files")) {
+        h->stopped_ms = now_ms;
+    }
+    if (has_grown(before, report, "absent_files")) {
+        h->absent_ms = now_ms;
+    }
     if (!discards && has_grown(before, report, "rejected")) {
         h->rejected_ms = now_ms;
     }
@@ -112,6 +120,12 @@ void habit_put(const struct habit *h, const char *report, size_t len,
     if (h->replaced_ms != 0) {
         json_write_u64(&w, "replaced_ms", h->replaced_ms);
     }
+    if (h->stopped_ms != 0) {
+        json_write_u64(&w, "stopped_ms", h->stopped_ms);
+    }
+    if (h->absent_ms != 0) {
+        json_write_u64(&w, "absent_ms", h->absent_ms);
+    }
     json_write_finish(&w);
     /* Only an empty object has no quote. */
     buf_str(out, memchr(members, '"', rest) != NULL ? "," : "");
@@ -137,6 +151,8 @@ void habit_read(const char *stored, struct habit *out)
         .earlier_gap_ms = json_u64_or(habit, "earlier_gap_ms", 0),
         .lost_ms = json_u64_or(habit, "lost_ms", 0),
         .replaced_ms = json_u64_or(habit, "replaced_ms", 0),
+        .stopped_ms = json_u64_or(habit, "stopped_ms", 0),
+        .absent_ms = json_u64_or(habit, "absent_ms", 0),
         .unplanned_ms = json_u64_or(habit, "unplanned_ms", 0),
         .rejected_ms = json_u64_or(habit, "rejected_ms", 0)};
     json_tree_free(tree);

@@ -35,6 +35,8 @@ struct habit {
     /* The same for a loss that none of the device's settings asks for. */
     uint64_t unplanned_ms;
     uint64_t replaced_ms; /* the same for watched files that reuse a name */
+    uint64_t stopped_ms;  /* for what a sudden stop has lost, or may have */
+    uint64_t absent_ms;   /* for files on a volume that is gone */
 };
 
 /* Updates @h for a report that arrived at @now_ms. @seen_ms is the time of the

@@ -10,6 +10,7 @@
 #include "base/monitor/alarm.h"
 #include "base/names.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "base/units.h"
 #include "fleet/habit.h"
 #include "fleet/keep_orders.h"
@@ -79,6 +80,28 @@ static bool has_unplanned_loss(const struct reported *r, struct buf *why)
     append_total(r, "lost_logs", "unread log files", why);
     append_total(r, "lost_messages", "lines or messages", why);
     return is_recent(r->habit.unplanned_ms);
+}
+
+static bool has_stopped_suddenly(const struct reported *r, struct buf *why)
+{
+    char after[TEXT_TIME_MAX];
+
+    buf_printf(why,
+               "in all %" PRIu64 " possible losses, %" PRIu64
+               " lines lost, %" PRIu64 " files perhaps repeated",
+               figure(r, "possible_losses"), figure(r, "vanished_lines"),
+               figure(r, "repeated_files"));
+    if (figure(r, "stopped_after_ms") > 0) {
+        buf_printf(why, "; the last possible loss was after %s",
+                   text_iso8601(figure(r, "stopped_after_ms"), after));
+    }
+    return is_recent(r->habit.stopped_ms);
+}
+
+static bool has_absent_files(const struct reported *r, struct buf *why)
+{
+    buf_printf(why, "%" PRIu64 " files", figure(r, "absent_files"));
+    return figure(r, "absent_files") > 0 && is_recent(r->habit.absent_ms);
 }
 
 static bool has_rejected(const struct reported *r, struct buf *why)
@@ -221,6 +244,18 @@ static const struct trouble {
                "Name recordings by the time in UTC, or turn on the bucket's "
                "versioning. If this is intended, give the agent "
                "--watch-replace PATTERN."}},
+    {.test = has_stopped_suddenly,
+     .alarm = {"device-stopped-suddenly",
+               "In the last day, a device has reported that a power cut or a "
+               "kill may have lost the last data of a source.",
+               "godwit-edge status names the sources. Let programs sync their "
+               "files, lower --lines-wait, or stop the agent before the power "
+               "goes."}},
+    {.test = has_absent_files,
+     .alarm = {"device-files-absent",
+               "In the last day, a device has lost a card or disk on which "
+               "files were waiting.",
+               "Put it back, and the files arrive. Otherwise they are lost."}},
     {.test = has_rejected,
      .alarm =
          {"device-objects-rejected",

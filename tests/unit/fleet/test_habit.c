@@ -66,7 +66,7 @@ static void a_report_comes_back_as_it_was_sent(void **state)
 {
     static const char *const reports[] = {
         "{}", "{\"a\":{}}", "{\"godwit_habit\":{\"gap_ms\":9},\"b\":1}"};
-    const struct habit habit = {1, 2, 3, 4, 5, 6, 7};
+    const struct habit habit = {1, 2, 3, 4, 5, 6, 7, 8, 9};
 
     (void)state;
     for (size_t i = 0; i < sizeof reports / sizeof reports[0]; i++) {
@@ -120,6 +120,40 @@ static void only_new_losses_are_noted(void **state)
     json_tree_free(before);
 }
 
+static void sudden_stops_and_absent_files_raise_no_alarm(void **state)
+{
+    static const struct {
+        const char *report;
+        uint64_t stopped_ms, absent_ms;
+    } rows[] = {
+        {"{\"possible_losses\":1}", 1, 0},
+        {"{\"possible_losses\":1,\"absent_files\":7}", 1, 2},
+        {"{\"possible_losses\":1,\"absent_files\":3}", 1, 2},
+        {"{\"possible_losses\":1,\"vanished_lines\":9}", 4, 2},
+        {"{\"repeated_files\":1}", 5, 2},
+    };
+    struct json_tree *before = NULL;
+    struct habit h = {0};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct json_tree *report = json_tree_of(rows[i].report);
+        struct buf stored = {0};
+
+        habit_note_losses(&h, json_tree_root(before), json_tree_root(report),
+                          i + 1);
+        habit_put(&h, "{}", 2, &stored);
+        habit_read((char *)stored.data, &h);
+        assert_int_equal(h.stopped_ms, rows[i].stopped_ms);
+        assert_int_equal(h.absent_ms, rows[i].absent_ms);
+        assert_int_equal(h.lost_ms + h.unplanned_ms, 0);
+        buf_free(&stored);
+        json_tree_free(before);
+        before = report;
+    }
+    json_tree_free(before);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -127,6 +161,7 @@ int main(void)
         cmocka_unit_test(an_outage_counts_for_one_to_two_weeks),
         cmocka_unit_test(a_report_comes_back_as_it_was_sent),
         cmocka_unit_test(only_new_losses_are_noted),
+        cmocka_unit_test(sudden_stops_and_absent_files_raise_no_alarm),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
