@@ -20,8 +20,8 @@
 #include "base/text.h"
 #include "base/threads/loop.h"
 #include "crypto/seal/seal_name.h"
+#include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake_keep.h"
-#include "edge-agent/intake/losses.h"
 #include "edge-agent/keep/erase_file.h"
 #include "edge-agent/keep/keep.h"
 #include "edge-agent/link/address.h"
@@ -67,7 +67,8 @@ struct agent {
     struct mqtt *mqtt;
     struct sources *sources;
     struct outages_told outages_told;
-    size_t gathered; /* objects that wait for a commit */
+    uint64_t accounts_told; /* accounts_news at the last report */
+    size_t gathered;        /* objects that wait for a commit */
     uint64_t
         commit_ms; /* with --commit-delay: when they wait no longer; or 0 */
     char *budget_path;
@@ -375,7 +376,7 @@ static int open_spool(struct agent *a, const struct agent_config *c,
         code = intake_new(&a->disk, &options, &a->intake, err);
     }
     if (code == 0) {
-        losses_load(intake_losses(a->intake), c->data);
+        accounts_load(intake_accounts(a->intake), c->data);
         code = intake_open_ring(a->intake, c->data, a->below, err);
     }
     if (code == 0 && a->id.drop_outside != NULL) {
@@ -472,6 +473,7 @@ static void on_status(void *arg, struct json_writer *w)
     json_write_u64(w, "watch_taken", st.taken);
     json_write_u64(w, "watch_refused", st.refused);
     json_write_u64(w, "watch_waiting", st.waiting);
+    accounts_put(intake_accounts(a->intake), w);
 }
 
 /* Starts everything that brings objects in, except for the local S3 interface.
@@ -643,7 +645,8 @@ static bool has_news(void *arg)
     const struct agent *a = arg;
     const struct outages outages = find_outages(a);
 
-    return outages_are_news(&a->outages_told, &outages, clock_elapsed_ms());
+    return accounts_news(intake_accounts(a->intake)) != a->accounts_told ||
+           outages_are_news(&a->outages_told, &outages, clock_elapsed_ms());
 }
 
 static void on_report(void *arg, struct json_writer *w)
@@ -659,6 +662,7 @@ static void on_report(void *arg, struct json_writer *w)
     json_write_u64(w, "watch_waiting", watched.waiting);
     outages_put(&outages, w);
     outages_tell(&a->outages_told, &outages, clock_elapsed_ms());
+    a->accounts_told = accounts_news(intake_accounts(a->intake));
     put_recipients(a, w);
     intake_status(a->intake, w);
     erase_file_status(a->c.data, w);

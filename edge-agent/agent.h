@@ -31,7 +31,7 @@ struct agent_config {
     char *data;
     struct config_list listen;
     char *socket;
-    struct config_list watch, watch_replace;
+    struct config_list watch, watch_replace, watch_latest;
     bool watch_subfolders, watch_drop;
     struct sources_config sources;
     struct config_list recipient, redact_metadata, reveal_subject;

@@ -319,6 +319,20 @@ static int cmd_ls(const struct agent_config *c, char **args, struct err *err)
     return code;
 }
 
+static void print_account(const struct json_node *account)
+{
+    static const char *const terms[] = {"seen",   "stored",  "waiting",
+                                        "absent", "dropped", "lost"};
+
+    printf("%-22s %s %s:", "source", json_text_or(account, "kind", ""),
+           json_text_or(account, "name", ""));
+    for (size_t i = 0; i < sizeof terms / sizeof terms[0]; i++) {
+        printf("%s %llu %s", i > 0 ? "," : "",
+               (unsigned long long)json_u64_or(account, terms[i], 0), terms[i]);
+    }
+    putchar('\n');
+}
+
 /* {"name":value,...}, a line for each; strings without their quotes. */
 static void print_members(const char *json)
 {
@@ -328,7 +342,11 @@ static void print_members(const char *json)
     for (const struct json_node *m =
              root != NULL && root->kind == JSON_OBJECT ? root->first : NULL;
          m != NULL; m = m->next) {
-        if (m->kind == JSON_STRING) {
+        if (strcmp(m->name, "sources") == 0) {
+            JSON_EACH (account, root, "sources") {
+                print_account(account);
+            }
+        } else if (m->kind == JSON_STRING) {
             printf("%-22s %s\n", m->name, m->text);
         } else {
             printf("%-22s %.*s\n", m->name, (int)m->raw_len, m->raw);
@@ -354,24 +372,34 @@ static int cmd_status(const struct agent_config *c, char **args,
     return code;
 }
 
+/* Prints the value of each field @name in @head, between two texts. */
+static void print_fields(const struct buf *head, const char *name,
+                         const char *before, const char *after)
+{
+    char *start = mem_printf("\r\n%s: ", name);
+    const char *at = head->len > 0 ? (const char *)head->data : "";
+
+    while ((at = strstr(at, start)) != NULL) {
+        at += strlen(start);
+        fprintf(stderr, "%s%.*s%s\n", before, (int)strcspn(at, "\r"), at,
+                after);
+    }
+    free(start);
+}
+
 /* A loss does not fail the flush: scripts repeat a flush until it succeeds, and
  * no repetition brings the data back. */
 static int cmd_flush(const struct agent_config *c, char **args, struct err *err)
 {
-    static const char field[] = "\r\n" LOSSES_FIELD ": ";
     struct buf head = {0};
     struct ask a = {.method = "POST", .head = &head};
     int code = ask_path(c, &a, "/-/flush", NULL, err);
-    const char *lost = head.len > 0 ? strstr((char *)head.data, field) : NULL;
 
     (void)args;
-    if (lost != NULL) {
-        lost += strlen(field);
-        fprintf(stderr,
-                "The sources have lost data since the previous flush: %.*s. "
-                "The agent's log has the names.\n",
-                (int)strcspn(lost, "\r"), lost);
-    }
+    print_fields(&head, LOSSES_FIELD,
+                 "The sources have lost data since the previous flush: ",
+                 ". The agent's log has the names.");
+    print_fields(&head, FLUSH_NOTICE, "", "");
     buf_free(&head);
     return code;
 }

@@ -29,6 +29,9 @@ const struct config_row agent_table[] = {
     {"watch-replace", CONFIG_LIST, AT(watch_replace), NULL, 0, 0, "PATTERN",
      "Give no advice when a watched file with such a name, for example "
      "latest*.jpg, replaces an earlier one."},
+    {"watch-latest", CONFIG_LIST, AT(watch_latest), NULL, 0, 0, "PATTERN",
+     "Of the watched files with such a name, only the newest matters. One that "
+     "gives way to a newer one while it waits counts as dropped, not as lost."},
     {"tail", CONFIG_LIST, AT(sources.tail), NULL, 0, 0, "NAME=FILE",
      "Follow a growing file, also across rotation, and store its lines below "
      "NAME/."},

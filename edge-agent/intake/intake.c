@@ -191,6 +191,16 @@ void intake_set_recipients(struct intake *in, const struct seal_recipient *keys,
     end_segments(in);
 }
 
+static void settle_origins(void *arg)
+{
+    struct intake *in = arg;
+
+    if (in->settle_origins != NULL) {
+        in->settle_origins(in->settle_arg);
+        in->settled_number = intake_next_number(in);
+    }
+}
+
 int intake_new(const struct spool_disk *disk, const struct intake_options *o,
                struct intake **out, struct err *err)
 {
@@ -230,6 +240,7 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
     in->algorithm = o->algorithm;
     rng_bytes(in->mask, sizeof in->mask);
     set_local_read(in, o->local_read);
+    so.saving = settle_origins;
     so.arg = in;
     code = spool_open(disk, &so, &in->spool, err);
     if (code != 0) {
@@ -261,7 +272,7 @@ void intake_free(struct intake *in)
     for (size_t i = 0; i < INTAKE_EVENTS; i++) {
         tally_flush(&in->tallies[i]);
     }
-    losses_save(&in->losses);
+    accounts_close(&in->accounts);
     spool_close(in->spool);
     seal_segment_free(in->segment);
     seal_segment_free(in->apart);
@@ -300,7 +311,7 @@ void intake_status(struct intake *in, struct json_writer *w)
     if (in->overwritten > 0) {
         json_write_u64(w, "overwritten", in->overwritten);
     }
-    losses_put(&in->losses, w);
+    accounts_put_totals(&in->accounts, w);
     gather_status(in->gather, w);
 }
 
@@ -315,20 +326,21 @@ void intake_rejected(struct intake *in, const char *key, size_t key_len,
     }
 }
 
-struct losses *intake_losses(struct intake *in)
+struct accounts *intake_accounts(struct intake *in)
 {
-    return &in->losses;
+    return &in->accounts;
 }
 
-void intake_discarded(struct intake *in, const char *key, size_t key_len,
-                      const char *why)
+void intake_discarded(struct intake *in, struct account *a, const char *key,
+                      size_t key_len, const char *why)
 {
-    losses_add(&in->losses, LOSS_MESSAGE);
+    account_enter(a, ENTRY_DISCARDED, 1);
     in->discarded++;
     intake_rejected(in, key, key_len, why);
 }
 
-void intake_lost_log(struct intake *in, const char *path, uint64_t bytes)
+void intake_lost_log(struct intake *in, struct account *a, const char *path,
+                     uint64_t bytes)
 {
     struct buf why = {0};
 
@@ -336,42 +348,47 @@ void intake_lost_log(struct intake *in, const char *path, uint64_t bytes)
     if (bytes > 0) {
         buf_printf(&why, " (%llu bytes)", (unsigned long long)bytes);
     }
-    losses_add(&in->losses, LOSS_LOG);
+    account_enter(a, ENTRY_LOG_LOST, 1);
     in->discarded++;
     intake_rejected(in, path, strlen(path), (char *)why.data);
     buf_free(&why);
 }
 
-static void lose_file(struct intake *in, enum loss_kind kind, const char *name,
-                      uint64_t bytes, const char *why)
+static void lose_file(struct intake *in, const char *name, uint64_t bytes,
+                      const char *why)
 {
-    losses_add(&in->losses, kind);
     spool_count(in->spool, SPOOL_SHED, bytes);
     tally_add(&in->tallies[INTAKE_SHED], name, strlen(name), why);
 }
 
-void intake_shed_file(struct intake *in, const char *name, uint64_t bytes)
+void intake_shed_file(struct intake *in, struct account *a, const char *name,
+                      uint64_t bytes)
 {
-    lose_file(in, LOSS_DROPPED, name, bytes, "a watched file on a full disk");
+    account_enter(a, ENTRY_SHED, 1);
+    lose_file(in, name, bytes, "a watched file on a full disk");
 }
 
-void intake_overwritten_file(struct intake *in, const char *name,
-                             uint64_t bytes)
+void intake_overwritten_file(struct intake *in, struct account *a,
+                             const char *name, uint64_t bytes)
 {
     in->overwritten++;
-    lose_file(in, LOSS_FILE, name, bytes,
+    account_enter(a, ENTRY_REMOVED, 1);
+    lose_file(in, name, bytes,
               "a watched file was overwritten while it waited");
 }
 
-void intake_deleted_file(struct intake *in, const char *name, uint64_t bytes)
+void intake_deleted_file(struct intake *in, struct account *a, const char *name,
+                         uint64_t bytes)
 {
-    lose_file(in, LOSS_FILE, name, bytes,
+    account_enter(a, ENTRY_REMOVED, 1);
+    lose_file(in, name, bytes,
               "another program deleted a watched file while it waited");
 }
 
-void intake_replaced_file(struct intake *in, const char *name)
+void intake_replaced_file(struct intake *in, struct account *a,
+                          const char *name)
 {
-    losses_add(&in->losses, LOSS_REPLACED);
+    account_enter(a, ENTRY_REPLACED, 1);
     tally_add(&in->tallies[INTAKE_REPLACED], name, strlen(name),
               "it replaces that one unless the bucket has versioning; use "
               "unique names, or --watch-replace if this is intended");
@@ -388,7 +405,7 @@ void intake_tick(struct intake *in, int *timeout_ms)
 {
     shorten(timeout_ms, gather_close(in->gather, false));
     shorten(timeout_ms, keeping_tick(in));
-    shorten(timeout_ms, losses_tick(&in->losses));
+    shorten(timeout_ms, accounts_tick(&in->accounts));
     for (size_t i = 0; i < INTAKE_EVENTS; i++) {
         shorten(timeout_ms, tally_tick(&in->tallies[i]));
     }
@@ -405,6 +422,12 @@ void intake_watch_keys(struct intake *in,
 {
     in->changed = changed;
     in->changed_arg = arg;
+}
+
+void intake_on_settling(struct intake *in, void (*fn)(void *arg), void *arg)
+{
+    in->settle_origins = fn;
+    in->settle_arg = arg;
 }
 
 /* ---- waiting ---- */
@@ -483,6 +506,10 @@ bool intake_commit(struct intake *in)
         free(w->why);
         free(w);
         any = true;
+    }
+    if (intake_next_number(in) - in->settled_number >=
+        INTAKE_UNSETTLED_MAX / 2) {
+        settle_origins(in);
     }
     return any;
 }

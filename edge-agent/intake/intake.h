@@ -28,6 +28,7 @@
 #include "edge-agent/intake/series.h"
 #include "edge-agent/spool/spool.h"
 
+struct account;
 struct buf;
 struct config_list;
 struct edge_gather;
@@ -43,6 +44,7 @@ struct json_writer;
 #define INTAKE_META_MAX 32
 #define INTAKE_HEADERS_MAX 5
 #define INTAKE_HEADER_BYTES_MAX 1024 /* of a value */
+#define INTAKE_UNSETTLED_MAX 1024    /* see intake_on_settling */
 #define INTAKE_MARKS_MAX 1024 /* the latest are kept with their readings */
 
 struct intake_options {
@@ -103,6 +105,11 @@ struct intake_duration {
     uint64_t ms;
 };
 
+/* Says from which file an object was made (edge-agent/watch/watch_origin.h). */
+struct intake_origin {
+    uint64_t identity, size, changed_ns;
+};
+
 struct intake_what {
     const char *key; /* "BUCKET/KEY" */
     size_t key_len;
@@ -119,7 +126,8 @@ struct intake_what {
     /* If not 0, it is kept with a gathered reading, for intake_marks: a number
      * of 16 bits that mostly counts up, above a checksum of 32 bits. */
     uint64_t mark;
-    uint64_t time_ms; /* when it was made; 0: now */
+    const struct intake_origin *origin; /* kept with it; may be NULL */
+    uint64_t time_ms;                   /* when it was made; 0: now */
     struct intake_duration duration;
     /* Its key's extension gives its content type, unless names are sealed. */
     bool typed_by_key;
@@ -181,6 +189,10 @@ void intake_watch_keys(struct intake *in,
                        void (*changed)(void *arg, const char *key, size_t len),
                        void *arg);
 
+/* @fn, which may be NULL, is called before a start could miss an object
+ * among the latest INTAKE_UNSETTLED_MAX. It must not call the intake. */
+void intake_on_settling(struct intake *in, void (*fn)(void *arg), void *arg);
+
 size_t intake_waiting(const struct intake *in); /* for the next commit */
 /* Returns true if intake_commit has somebody to call back without a write. */
 bool intake_answers_due(const struct intake *in);
@@ -193,20 +205,25 @@ void intake_flush(struct intake *in);
  * offered again unless its sender repeats it. */
 void intake_rejected(struct intake *in, const char *key, size_t key_len,
                      const char *why);
-/* The same for an object that is lost, because its sender is not told. */
-void intake_discarded(struct intake *in, const char *key, size_t key_len,
-                      const char *why);
+/* The same for an object that is lost, because its sender is not told. This and
+ * the next functions enter it in the account @a of its source. */
+void intake_discarded(struct intake *in, struct account *a, const char *key,
+                      size_t key_len, const char *why);
 /* Counts and logs a file that was dropped by the rule for a full spool. */
-void intake_shed_file(struct intake *in, const char *name, uint64_t bytes);
+void intake_shed_file(struct intake *in, struct account *a, const char *name,
+                      uint64_t bytes);
 /* The same for a file that was overwritten or deleted while it waited. */
-void intake_overwritten_file(struct intake *in, const char *name,
-                             uint64_t bytes);
-void intake_deleted_file(struct intake *in, const char *name, uint64_t bytes);
+void intake_overwritten_file(struct intake *in, struct account *a,
+                             const char *name, uint64_t bytes);
+void intake_deleted_file(struct intake *in, struct account *a, const char *name,
+                         uint64_t bytes);
 /* Counts and logs a stored file that has the name of an earlier one. */
-void intake_replaced_file(struct intake *in, const char *name);
+void intake_replaced_file(struct intake *in, struct account *a,
+                          const char *name);
 /* Counts and logs one file of the log @path that is gone with @bytes unread (0:
  * an unknown number). */
-void intake_lost_log(struct intake *in, const char *path, uint64_t bytes);
+void intake_lost_log(struct intake *in, struct account *a, const char *path,
+                     uint64_t bytes);
 
 /* Call before the loop waits and before intake_commit. Logs the summaries and
  * stores the gathered readings that are due, and shortens *@timeout_ms (-1:
@@ -239,6 +256,10 @@ void intake_meta_free(struct intake_meta *m);
  * oldest first. */
 void intake_marks(const struct spool_object *o,
                   void (*fn)(void *arg, uint64_t mark), void *arg);
+
+/* Returns false if the object was made of no watched file. */
+bool intake_origin_read(const struct spool_object *o,
+                        struct intake_origin *out);
 
 /* Give the object as a self-contained envelope, run by run. */
 struct intake_envelope;

@@ -3,10 +3,10 @@
 #define GODWIT_EDGE_INTAKE_INTERNAL_H
 
 #include "base/list.h"
+#include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/budget.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/intake/keeping.h"
-#include "edge-agent/intake/losses.h"
 #include "edge-agent/intake/shrink.h"
 #include "edge-agent/intake/tally.h"
 
@@ -50,7 +50,10 @@ struct intake {
     void *changed_arg;
     struct budget budget;
     struct tally tallies[INTAKE_EVENTS];
-    struct losses losses;
+    struct accounts accounts;
+    void (*settle_origins)(void *arg); /* or NULL */
+    void *settle_arg;
+    uint64_t settled_number;         /* intake_next_number at its last call */
     uint64_t discarded, overwritten; /* since the start */
     uint64_t counted_ms; /* when counters were last saved for their own sake */
     struct shrink *shrink; /* for small texts; NULL: none yet */

@@ -266,6 +266,12 @@ uint64_t intake_next_number(const struct intake *in)
     return spool_coming_id(in->spool) + in->keeping.taken;
 }
 
+bool intake_was_stored(struct intake *in, uint64_t id)
+{
+    return id >= RING_ID_MIN ? ring_was_stored(in->keeping.ring, id)
+                             : id < spool_coming_id(in->spool);
+}
+
 uint64_t intake_round_bytes(const struct intake *in)
 {
     return spool_round_bytes(in->spool) + in->keeping.round_bytes;

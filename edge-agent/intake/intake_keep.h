@@ -40,7 +40,9 @@ uint64_t intake_round_bytes(const struct intake *in); /* await a commit */
 uint64_t intake_next_number(const struct intake *in);
 /* Returns the id of the object that was finished last. */
 uint64_t intake_last_id(const struct intake *in);
-/* Makes that object durable now. It calls nobody back. */
+/* Returns true if the object @id is durable. Ask before a start accepts any. */
+bool intake_was_stored(struct intake *in, uint64_t id);
+/* Makes the last object durable now. It calls nobody back. */
 int intake_commit_last(struct intake *in, struct err *err);
 /* As spool_find and spool_get. Only recent kept objects are found by key. */
 int intake_find(struct intake *in, const char *key, size_t len, uint64_t *id,

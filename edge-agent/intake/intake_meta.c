@@ -134,6 +134,12 @@ int intake_meta_write(struct buf *b, const struct intake_what *what,
         bytes += strlen(name) + strlen(value);
         code = put_pair(b, name, value, err);
     }
+    if (what->origin != NULL) {
+        put_u8(b, 0); /* the end of the marks, where older agents stop */
+        put_u64(b, what->origin->identity);
+        put_u64(b, what->origin->size);
+        put_u64(b, what->origin->changed_ns);
+    }
     if (code == 0 && (bytes > METADATA_BYTES_MAX || b->len > SPOOL_META_MAX)) {
         code = err_set(err, ERR_LIMIT,
                        "the metadata is too long: the limit is %d bytes, or %d "

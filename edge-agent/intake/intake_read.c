@@ -82,6 +82,24 @@ void intake_marks(const struct spool_object *o,
     intake_meta_free(&m);
 }
 
+bool intake_origin_read(const struct spool_object *o, struct intake_origin *out)
+{
+    struct intake_meta m;
+    struct wire_reader r;
+    bool has_marks;
+
+    if (intake_meta_read(o, &m, NULL) != 0) {
+        return false;
+    }
+    wire_init(&r, m.marks, m.marks_len);
+    has_marks = get_u8(&r) != 0;
+    out->identity = get_u64(&r);
+    out->size = get_u64(&r);
+    out->changed_ns = get_u64(&r);
+    intake_meta_free(&m);
+    return !has_marks && wire_ok(&r);
+}
+
 void intake_meta_fields(const struct intake_meta *m, struct buf *out)
 {
     for (size_t i = 0; i < m->count; i++) {

@@ -17,13 +17,16 @@
 
 static const struct {
     const char *member;
-    const char *words; /* for a flush; NULL if only the store can tell */
+    const char *words; /* for a flush; NULL if others tell it */
 } kinds[LOSS_KINDS] = {
     [LOSS_MESSAGE] = {"lost_messages", "discarded lines or messages"},
     [LOSS_LOG] = {"lost_logs", "log files with unread lines"},
     [LOSS_FILE] = {"lost_files", "overwritten or deleted files"},
     [LOSS_DROPPED] = {"dropped_files", "files dropped from a full disk"},
     [LOSS_REPLACED] = {"replaced_files", NULL},
+    [LOSS_VANISHED] = {"vanished_lines", "lines that were only in memory"},
+    [LOSS_POSSIBLE] = {"possible_losses", NULL},
+    [LOSS_REPEATED] = {"repeated_files", NULL},
 };
 
 static void put_counts(const uint64_t *counts, struct json_writer *w)
@@ -44,8 +47,10 @@ static void encode(const struct losses *l, struct buf *text)
     put_counts(l->flushed, &w);
     json_write_end(&w);
     json_write_finish(&w);
-    CHECK(text->len <= FILE_BYTES);
-    buf_printf(text, "%*s", (int)(FILE_BYTES - text->len), "");
+    CHECK(text->len <= FILE_MAX);
+    while (text->len < FILE_BYTES) {
+        buf_char(text, ' ');
+    }
 }
 
 /* Puts the counts into the page cache, which outlasts a kill. The kernel writes
@@ -62,7 +67,7 @@ static bool overwrite(const struct losses *l)
         return false;
     }
     encode(l, &text);
-    written = write(fd, text.data, text.len) == FILE_BYTES;
+    written = write(fd, text.data, text.len) == (ssize_t)text.len;
     buf_free(&text);
     close(fd);
     return written;
@@ -85,10 +90,12 @@ void losses_load(struct losses *l, const char *data)
     free(path);
 }
 
-void losses_add(struct losses *l, enum loss_kind kind)
+void losses_add(struct losses *l, enum loss_kind kind, uint64_t count,
+                bool is_quiet)
 {
     CHECK(kind < LOSS_KINDS);
-    l->count[kind]++;
+    l->count[kind] += count;
+    l->flushed[kind] += is_quiet ? count : 0;
     l->dirty = true;
     (void)losses_tick(l);
     if (l->dirty && l->data != NULL) {

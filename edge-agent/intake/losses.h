@@ -1,8 +1,10 @@
-/* losses.h: the one count of what the sources have seen and will not deliver.
+/* losses.h: the totals of what the sources have seen and will not deliver.
  *
- * The counts are kept in DATA/losses.json, so that a device which restarts
- * while it is offline still reports them. To spare the flash, only the first
- * loss in LOSSES_SAVE_MS is synced at once.
+ * Only the accounts of the sources add to them (account.h). They also cover
+ * sources that are gone, and the time before accounts. They are kept in
+ * DATA/losses.json, so that a device which restarts while it is offline still
+ * reports them. To spare the flash, only the first loss in LOSSES_SAVE_MS is
+ * synced at once.
  *
  * Threads: the agent's loop.
  */
@@ -13,18 +15,21 @@
 #include <stdint.h>
 
 struct buf;
-struct intake;
 struct json_writer;
 
 #define LOSSES_SAVE_MS (10 * 60 * 1000)
-#define LOSSES_FIELD "x-godwit-lost" /* in the answer to a flush */
+#define LOSSES_FIELD "x-godwit-lost"   /* in the answer to a flush */
+#define FLUSH_NOTICE "x-godwit-notice" /* the same, with a whole sentence */
 
 enum loss_kind {
     LOSS_MESSAGE,  /* a line or message that could not be stored */
     LOSS_LOG,      /* the unread lines of one file of a log */
     LOSS_FILE,     /* a waiting file that was overwritten or deleted */
-    LOSS_DROPPED,  /* a waiting file that --watch-drop gave up */
+    LOSS_DROPPED,  /* a waiting file that the owner has chosen to give up */
     LOSS_REPLACED, /* a file whose name came again; the store may keep both */
+    LOSS_VANISHED, /* a line that was only in memory when the agent stopped */
+    LOSS_POSSIBLE, /* a sudden stop of a source that may have lost something */
+    LOSS_REPEATED, /* a file that may have been stored twice */
     LOSS_KINDS
 };
 
@@ -37,12 +42,11 @@ struct losses {
     uint64_t save_ms; /* the earliest time of the next save */
 };
 
-/* Returns the agent's counts, which its intake holds. */
-struct losses *intake_losses(struct intake *in);
-
 /* Keeps @data. */
 void losses_load(struct losses *l, const char *data);
-void losses_add(struct losses *l, enum loss_kind kind);
+/* A flush does not mention what @is_quiet. */
+void losses_add(struct losses *l, enum loss_kind kind, uint64_t count,
+                bool is_quiet);
 /* Saves changed counts now. */
 void losses_save(struct losses *l);
 /* Saves them if that is due. Returns the milliseconds until it is, or

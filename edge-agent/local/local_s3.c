@@ -11,8 +11,8 @@
 #include "base/names.h"
 #include "base/s3/s3_range.h"
 #include "base/text.h"
+#include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake_keep.h"
-#include "edge-agent/intake/losses.h"
 #include "edge-agent/keep/keep.h"
 #include "edge-agent/keep/trigger.h"
 #include "edge-agent/local/cache.h"
@@ -212,7 +212,19 @@ static void on_settled(void *arg, int code, const char *why)
     struct buf fields = {0};
 
     if (code == 0 && r->flushing) {
-        losses_end_flush(intake_losses(r->s3->intake), &fields);
+        accounts_end_flush(intake_accounts(r->s3->intake), &fields);
+    }
+    if (code == 0 && r->flushing && *why != '\0') {
+        struct err text = {{0}};
+
+        err_set(&text, 0, "%s", why);
+        name_make_printable(text.text);
+        buf_printf(
+            &fields,
+            FLUSH_NOTICE
+            ": All objects are delivered, but the store may not have got the "
+            "device's report, nor the device its latest policy: %s.\r\n",
+            text.text);
     }
     r->waiting = r->flushing = false;
     if (code != 0) {

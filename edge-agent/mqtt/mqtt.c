@@ -25,6 +25,7 @@
 #include "base/threads/loop.h"
 #include "crypto/digest.h"
 #include "edge-agent/agent.h"
+#include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/resolve.h"
@@ -64,11 +65,13 @@ struct kept {
     uint16_t id;         /* 0: nobody waits for a PUBACK */
     uint64_t mark;
     bool settled;
+    char *topic; /* for the log, if no broker would repeat it; or NULL */
 };
 
 struct mqtt {
     struct loop *loop;
     struct intake *intake;
+    struct account *account;
     struct mqtt_session session;
     struct mqtt_topics topics;
     const char *bucket, *prefix;
@@ -309,6 +312,7 @@ static struct kept *await(struct mqtt *m, uint16_t id, uint64_t mark)
 static void forget_kept(struct kept *k)
 {
     list_remove(&k->node);
+    free(k->topic);
     free(k);
 }
 
@@ -362,9 +366,14 @@ static void on_kept(void *arg, int code, const char *why)
     struct mqtt *m = k->mqtt;
     bool heard = k->connection == m->connection && m->phase >= SUBSCRIBE;
 
+    account_set_waiting(m->account, m->account->now.waiting - 1);
     if (code == 0) {
         m->taken++;
+        account_enter(m->account, ENTRY_STORED, 1);
         remember(m, k->mark);
+    } else if (k->topic != NULL) {
+        intake_discarded(m->intake, m->account, k->topic, strlen(k->topic),
+                         why);
     }
     k->settled = true;
     if (code == 0 && heard) {
@@ -420,7 +429,7 @@ static int keep(struct mqtt *m, const struct buf *name, const uint8_t *bytes,
 /* It will never be an object: the broker is to keep it no longer. */
 static void refuse(struct mqtt *m, const struct mqtt_packet *p, const char *why)
 {
-    intake_discarded(m->intake, p->topic, p->topic_len, why);
+    intake_discarded(m->intake, m->account, p->topic, p->topic_len, why);
     m->refused++;
     acknowledge(m, p->id);
 }
@@ -472,10 +481,15 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
         return;
     }
     k = await(m, p->id, mark);
+    if (p->qos == 0) {
+        k->topic = mem_strndup(p->topic, p->topic_len);
+        account_expose(m->account);
+    }
     name_it(m, p, crc, &name);
     code = keep(m, &name, bytes, p->bytes_left, k, &err);
     buf_free(&name);
     if (code == 0) {
+        account_set_waiting(m->account, m->account->now.waiting + 1);
         return; /* on_kept has it */
     }
     forget_kept(k);
@@ -484,7 +498,8 @@ static void take_message(struct mqtt *m, const struct mqtt_packet *p,
         return;
     }
     if (p->qos == 0) { /* no broker repeats it */
-        intake_discarded(m->intake, p->topic, p->topic_len, err.text);
+        intake_discarded(m->intake, m->account, p->topic, p->topic_len,
+                         err.text);
     }
     hand_back(m, err.text);
 }
@@ -815,6 +830,8 @@ int mqtt_new(struct loop *loop, struct intake *in, struct keep *keep,
         mqtt_free(m);
         return code;
     }
+    m->account =
+        accounts_open(intake_accounts(in), SOURCE_MQTT, m->url.authority);
     mqtt_session_open(&m->session, c->data,
                       spool_coming_id(intake_spool(in)) <= 1, &m->topics.all);
     m->login.client =

@@ -10,9 +10,11 @@
 #include "base/json/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/threads/loop.h"
+#include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/redact.h"
 #include "edge-agent/intake/unspooled.h"
@@ -28,6 +30,10 @@ struct lines {
     char *folder;    /* "BUCKET/PREFIXNAME/" */
     struct buf text; /* secret */
     uint64_t count;
+    struct account *account;
+    struct account_held held;
+    uint64_t left_count; /* see lines_left_behind */
+    struct account_held left;
     uint64_t first_ms; /* when the oldest line came */
     bool blocked;      /* the spool refused them; the timer tries again */
     struct intake_arrival arrival;
@@ -109,6 +115,12 @@ void lines_put_string(struct buf *out, const char *p, size_t len, bool percent)
 
 /* ---- storing ---- */
 
+static void update_account(struct lines *l)
+{
+    account_set_waiting(l->account, l->count);
+    account_set_held(l->account, l->held);
+}
+
 static int put_object(struct lines *l, struct err *err)
 {
     char *key = readings_name_make(l->folder, l->first_ms, clock_real_ms(),
@@ -139,20 +151,32 @@ static int store(struct lines *l, struct err *err)
     if (l->on_store != NULL) {
         l->on_store(l->arg, intake_last_id(l->o.intake));
     }
+    l->held.object_id = intake_last_id(l->o.intake);
+    update_account(l);
     code = intake_commit_last(l->o.intake, err);
+    l->held.object_id = 0;
+    update_account(l);
     if (code != 0 && l->on_store != NULL) {
         l->on_store(l->arg, 0);
     }
     return code;
 }
 
-void lines_discard(struct lines *l)
+static void clear(struct lines *l)
 {
     buf_wipe(&l->text);
     intake_arrival_end(&l->arrival);
     l->count = 0;
+    l->held = (struct account_held){0};
     l->blocked = false;
     loop_timer_clear(&l->timer);
+    update_account(l);
+}
+
+void lines_discard(struct lines *l)
+{
+    account_enter(l->account, ENTRY_VANISHED, l->held.fleeting);
+    clear(l);
 }
 
 void lines_flush(struct lines *l)
@@ -163,7 +187,8 @@ void lines_flush(struct lines *l)
         return;
     }
     if (store(l, &err) == 0) {
-        lines_discard(l);
+        account_enter(l->account, ENTRY_STORED, l->count);
+        clear(l);
         return;
     }
     if (!l->blocked) {
@@ -205,6 +230,9 @@ static void add_record(struct lines *l, bool timed, const void *rest,
                              strlen(l->folder), true);
         loop_timer_set(l->o.loop, &l->timer, l->o.wait_ms);
     }
+    account_expose(l->account);
+    l->held.fleeting += l->account->kind != SOURCE_TAIL;
+    update_account(l);
     buf_char(&l->text, '{');
     if (timed) {
         buf_printf(&l->text, "\"time\":\"%s\"", text_iso8601(now, time));
@@ -229,7 +257,8 @@ void lines_add_members(struct lines *l, const struct buf *members, bool percent)
 
 void lines_reject(struct lines *l, const char *why)
 {
-    intake_discarded(l->o.intake, l->folder, strlen(l->folder), why);
+    intake_discarded(l->o.intake, l->account, l->folder, strlen(l->folder),
+                     why);
 }
 
 /* Returns true for a line of indented JSON, such as `  "gps": 5,`. */
@@ -347,7 +376,23 @@ void lines_add(struct lines *l, const struct line *line)
 
 /* ---- life ---- */
 
-struct lines *lines_new(const struct lines_options *o, const char *name)
+static void settle_previous_run(struct lines *l)
+{
+    const struct account_state *s = &l->account->now;
+
+    if (s->held.object_id != 0 &&
+        intake_was_stored(l->o.intake, s->held.object_id)) {
+        account_enter(l->account, ENTRY_STORED, s->waiting);
+    } else {
+        account_enter(l->account, ENTRY_VANISHED, s->held.fleeting);
+        l->left_count = s->waiting - smaller_u64(s->waiting, s->held.fleeting);
+        l->left = s->held;
+    }
+    update_account(l);
+}
+
+struct lines *lines_new(const struct lines_options *o, enum source_kind kind,
+                        const char *name)
 {
     struct lines *l = mem_alloc(sizeof *l);
 
@@ -355,7 +400,37 @@ struct lines *lines_new(const struct lines_options *o, const char *name)
     l->o.place = NULL;
     l->folder = mem_printf("%s%s/", o->place, name);
     loop_timer_init(&l->timer, on_timer);
+    l->account = accounts_open(intake_accounts(o->intake), kind, name);
+    settle_previous_run(l);
     return l;
+}
+
+struct account *lines_account(const struct lines *l)
+{
+    return l->account;
+}
+
+uint64_t lines_left_behind(const struct lines *l, struct account_held *held)
+{
+    *held = l->left;
+    return l->left_count;
+}
+
+void lines_set_place(struct lines *l, uint64_t offset, uint64_t check)
+{
+    l->held.offset = offset;
+    l->held.check = check;
+}
+
+void lines_orphan(struct lines *l)
+{
+    l->held.fleeting = l->count;
+    update_account(l);
+}
+
+bool lines_has_orphans(const struct lines *l)
+{
+    return l->held.fleeting > 0;
 }
 
 void lines_on_store(struct lines *l, void (*fn)(void *arg, uint64_t id),
@@ -391,7 +466,7 @@ void lines_free(struct lines *l)
     for (uint64_t i = 0; i < l->count; i++) {
         lines_reject(l, "the agent stopped before a line could be stored");
     }
-    lines_discard(l);
+    clear(l);
     free(l->folder);
     free(l);
 }

@@ -20,6 +20,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "edge-agent/intake/account.h"
+
 struct buf;
 struct intake;
 struct lines;
@@ -47,7 +49,19 @@ struct line {
     bool split; /* it is a piece of a longer line */
 };
 
-struct lines *lines_new(const struct lines_options *o, const char *name);
+/* Settles what the previous run had in memory, so call it before an object is
+ * accepted. */
+struct lines *lines_new(const struct lines_options *o, enum source_kind kind,
+                        const char *name);
+struct account *lines_account(const struct lines *l);
+/* For a log: returns how many lines the previous run had read and not stored,
+ * apart from those that it knew to be gone. *@held says where they end. */
+uint64_t lines_left_behind(const struct lines *l, struct account_held *held);
+/* For a log: notes that the lines end at this place. */
+void lines_set_place(struct lines *l, uint64_t offset, uint64_t check);
+/* For a log: notes that no file has the waiting lines any more. */
+void lines_orphan(struct lines *l);
+bool lines_has_orphans(const struct lines *l);
 /* Stores the waiting lines, or counts them as rejected. Accepts NULL. */
 void lines_free(struct lines *l);
 
@@ -75,7 +89,7 @@ void lines_reject(struct lines *l, const char *why);
 
 /* Stores the waiting lines now. */
 void lines_flush(struct lines *l);
-/* Forgets the waiting lines without counting them. */
+/* Forgets the waiting lines, and counts only the orphans as lost. */
 void lines_discard(struct lines *l);
 uint64_t lines_waiting(const struct lines *l);
 /* Returns true while the spool refuses the waiting lines. */

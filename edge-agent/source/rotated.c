@@ -14,8 +14,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
-#include "edge-agent/source/file_times.h"
 #include "edge-agent/source/gunzip.h"
 #include "edge-agent/spool/spool_format.h"
 
@@ -23,7 +23,8 @@
 #define PRINT_BYTES 20
 #define OLD_BYTES_MAX (PRINT_BYTES << 20)
 #define GZIP_SUFFIX ".gz"
-#define LISTINGS_MAX 3 /* of a folder that keeps changing */
+#define DATE_BYTES_MIN 8 /* 20261225 */
+#define LISTINGS_MAX 3   /* of a folder that keeps changing */
 
 static const struct small_format format = {
     .damage =
@@ -47,12 +48,6 @@ struct visitor {
     bool opaque; /* It wants the opaque files instead of the others. */
 };
 
-static uint64_t changed_ns_of(const struct stat *st)
-{
-    return (uint64_t)st->st_mtim.tv_sec * 1000000000 +
-           (uint64_t)st->st_mtim.tv_nsec;
-}
-
 bool log_file_stat(struct log_file *f)
 {
     struct stat st;
@@ -63,7 +58,7 @@ bool log_file_stat(struct log_file *f)
     }
     f->inode = st.st_ino;
     f->size = (uint64_t)st.st_size;
-    f->changed_ns = changed_ns_of(&st);
+    f->changed_ns = file_modified_ns(&st);
     /* A gzip file ends with the size of its contents. */
     if (f->gzip != NULL && pread(f->fd, size, 4, st.st_size - 4) == 4) {
         f->size = load_u32(size);
@@ -105,11 +100,15 @@ struct log_file log_file_open(const char *path)
     return open_in(AT_FDCWD, path, 0);
 }
 
-/* Returns true if the @len bytes at @p are a separator and numbers. */
+/* Returns true if the @len bytes at @p are a separator and numbers. These may
+ * end in a time of day, such as "T10:30:00+01:00" or " 10h30m". */
 static bool is_numbering(const char *p, size_t len)
 {
+    size_t date = strspn(p, "0123456789.-_T");
+
     return len > 1 && strchr(".-_", *p) != NULL &&
-           strspn(p, "0123456789.-_T") >= len;
+           (date >= len || (date > DATE_BYTES_MIN &&
+                            strspn(p, "0123456789.-_T :,+Zhms") >= len));
 }
 
 /* Returns how @name is made of the log's name @base: ROTATED_SUFFIX; or the
@@ -198,7 +197,7 @@ static uint64_t folder_changed_ns(DIR *dir)
 {
     struct stat st;
 
-    return fstat(dirfd(dir), &st) == 0 ? changed_ns_of(&st) : 0;
+    return fstat(dirfd(dir), &st) == 0 ? file_modified_ns(&st) : 0;
 }
 
 /* A listing can miss a file that is renamed or compressed meanwhile. */

@@ -39,7 +39,8 @@ struct sources {
 /* Adds a source with the name that @option begins with, and returns what
  * follows the name. Returns NULL with ERR_BAD_INPUT in @err. */
 static const char *add_named(struct sources *s, const struct lines_options *o,
-                             const char *option, struct err *err)
+                             enum source_kind kind, const char *option,
+                             struct err *err)
 {
     struct source *source = &s->items[s->count];
     size_t len = 0;
@@ -63,7 +64,7 @@ static const char *add_named(struct sources *s, const struct lines_options *o,
             return NULL;
         }
     }
-    source->lines = lines_new(o, source->name);
+    source->lines = lines_new(o, kind, source->name);
     s->count++;
     return option + len;
 }
@@ -72,7 +73,7 @@ static int add_tail(struct sources *s, const struct lines_options *o,
                     const char *data, const char *option, struct err *err)
 {
     struct source *source = &s->items[s->count];
-    const char *rest = add_named(s, o, option, err);
+    const char *rest = add_named(s, o, SOURCE_TAIL, option, err);
 
     if (rest == NULL) {
         return ERR_BAD_INPUT;
@@ -100,7 +101,7 @@ static int add_command(struct sources *s, const struct lines_options *o,
                        const char *option, struct err *err)
 {
     struct source *source = &s->items[s->count];
-    const char *rest = add_named(s, o, option, err);
+    const char *rest = add_named(s, o, SOURCE_COMMAND, option, err);
     const char *equals = rest != NULL ? strchr(rest, '=') : NULL;
     uint64_t every_ms = 0;
 
@@ -126,7 +127,8 @@ static int add_all(struct sources *s, const struct lines_options *o,
 
     for (size_t i = 0; i < c->syslog.count; i++) {
         if (i == 0) {
-            (void)add_named(s, o, SYSLOG, err); /* the first name is free */
+            (void)add_named(s, o, SOURCE_SYSLOG, SYSLOG,
+                            err); /* the first name is free */
         }
         s->count = i + 1;
         code = syslog_server_new(o->loop, s->items[0].lines, data,
@@ -174,8 +176,7 @@ int sources_new(struct loop *loop, struct intake *in, const char *data,
                        "times in all",
                        SOURCES_MAX);
     }
-    tail_places_settle(data, spool_coming_id(intake_spool(in)),
-                       intake_ring(in));
+    tail_places_settle(data, in);
     s = mem_alloc(sizeof *s + count * sizeof s->items[0]);
     code = add_all(s, &o, data, c, err);
     if (code != 0) {

@@ -13,16 +13,13 @@
 #include "edge-agent/source/rotated.h"
 #include "edge-agent/source/tail_backlog.h"
 #include "edge-agent/source/tail_place.h"
+#include "edge-agent/source/tail_resume.h"
+#include "edge-agent/source/tail_trail.h"
 
-/* A file is recognized by so many bytes before the offset. Inode numbers are
- * reused, and a truncated file may have grown again. */
-#define CHECK_BYTES 256
 #define COPY_NS ((uint64_t)60 * 1000000000) /* see holds_place */
 #define READ_BYTES (2 * LINES_TEXT_MAX)
-/* So many NULs in place of a line are a hole. No encoding of text has them. */
-#define HOLE_MIN 16
 
-_Static_assert(CHECK_BYTES + READ_BYTES <= GUNZIP_WINDOW_BYTES,
+_Static_assert(TAIL_CHECK_BYTES + READ_BYTES <= GUNZIP_WINDOW_BYTES,
                "a read can be repeated without decoding the file again");
 
 struct tail {
@@ -39,12 +36,13 @@ struct tail {
     struct tail_place left;   /* the end of the previous file */
     struct tail_backlog backlog;
     struct old_files old;
+    struct tail_trail *trail;
+    bool located;   /* a file has been opened since the start */
     size_t skipped; /* files counted as lost that the backlog may have too */
     char style;     /* of the name that the file was seen to get when rotated */
     bool leaving;   /* the next file has begun */
     bool begun;     /* the saved place is in the open file */
     uint32_t listed;        /* if not, its hash among the later files, or 0 */
-    bool orphans;           /* some waiting lines are no longer in any file */
     uint64_t unread;        /* bytes of lines that the latest read has left */
     int error;              /* the errno that was logged last */
     bool flushing, stepped; /* a flush has begun; the file was read since */
@@ -69,23 +67,12 @@ static void note_error(struct tail *t, int error)
     }
 }
 
+static void lose_file(struct tail *t, uint64_t unread_bytes)
+{
+    intake_lost_log(t->intake, lines_account(t->lines), t->path, unread_bytes);
+}
+
 /* ---- finding the file ---- */
-
-static size_t check_len(uint64_t offset)
-{
-    return offset < CHECK_BYTES ? (size_t)offset : CHECK_BYTES;
-}
-
-/* Returns true if the file has the bytes that were read before @place. */
-static bool continues(const struct log_file *f, const struct tail_place *place)
-{
-    char bytes[CHECK_BYTES];
-    size_t len = check_len(place->offset);
-
-    return len > 0 &&
-           log_file_read(f, bytes, len, place->offset - len) == (ssize_t)len &&
-           spool_hash(bytes, len) == place->check;
-}
 
 /* A search among the rotated files. */
 struct search {
@@ -116,7 +103,7 @@ static void holds_place(void *arg, struct log_file *f, char style)
         (same || s->best.fd < 0 ||
          (s->best.changed_ns < at->changed_ns && s->best.inode != at->inode &&
           f->changed_ns > s->best.changed_ns)) &&
-        continues(f, at)) {
+        tail_place_is_in(at, f)) {
         s->tail->style = style;
         choose(s, f);
     }
@@ -136,11 +123,11 @@ static bool is_open_file(const struct tail *t, const struct log_file *f)
 /* Returns true if @f is the previous file, which may have grown since. */
 static bool is_previous_file(const struct tail *t, const struct log_file *f)
 {
-    bool may_be = f->gzip != NULL ? t->left.offset >= CHECK_BYTES &&
+    bool may_be = f->gzip != NULL ? t->left.offset >= TAIL_CHECK_BYTES &&
                                         f->size > t->left.offset
                                   : f->inode == t->left.inode;
 
-    return may_be && continues(f, &t->left);
+    return may_be && tail_place_is_in(&t->left, f);
 }
 
 static void learn_style(void *arg, struct log_file *f, char style)
@@ -196,7 +183,7 @@ static void unlist_open_file(struct tail *t)
 static void count_missing_files(struct tail *t)
 {
     for (size_t i = t->skipped; i < t->backlog.count; i++) {
-        intake_lost_log(t->intake, t->path, t->backlog.later[i].size);
+        lose_file(t, t->backlog.later[i].size);
     }
     t->skipped = 0;
     tail_backlog_clear(&t->backlog);
@@ -215,7 +202,7 @@ static void count_opaque_files(struct tail *t, const struct log_file *next,
         t->file.fd < 0 && (t->unread > 0 || live->inode == t->at.inode);
 
     for (size_t i = spares_first; i < count; i++) {
-        intake_lost_log(t->intake, t->path, 0);
+        lose_file(t, 0);
         t->skipped++;
     }
 }
@@ -227,7 +214,7 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
     struct log_file live = log_file_open(t->path);
 
     if (t->file.gzip != NULL && gunzip_is_damaged(t->file.gzip)) {
-        intake_lost_log(t->intake, t->path, 0);
+        lose_file(t, 0);
     }
     if (from_start && t->at.changed_ns != 0) {
         count_opaque_files(t, f, &live);
@@ -247,12 +234,56 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
     log_file_close(&live);
     t->file = *f;
     t->leaving = false;
+    t->located = true;
+    tail_trail_change_file(t->trail);
     if (from_start) {
-        t->at = (struct tail_place){.changed_ns = f->changed_ns};
+        t->at = (struct tail_place){.changed_ns = f->changed_ns,
+                                    .marks = t->at.marks};
         t->begun = false;
         tail_backlog_set_current(&t->backlog, 0, 0);
     }
     t->at.inode = f->inode;
+}
+
+/* Call if no file has the saved place. Goes on after the last line that was
+ * stored and is still there, and returns true, if the log has lost its end. */
+static bool resume(struct tail *t)
+{
+    struct account *account = lines_account(t->lines);
+    const struct tail_resume search = {t->trail, &t->old, t->at,
+                                       account->start == ACCOUNT_RESTARTED};
+    struct tail_place place = {0};
+    struct log_file f = tail_resume_find(&search, t->path, &place);
+
+    if (f.fd < 0) {
+        return false;
+    }
+    log_line(LOG_WARN,
+             "a followed file has lost its end; going on after the last stored "
+             "line that it still has",
+             "path", t->path, NULL);
+    account_doubt(account);
+    if (t->unread > 0) {
+        lose_file(t, t->unread);
+        t->unread = 0;
+    }
+    t->at = t->taken = t->stored = place;
+    tail_place_save(t->data, t->name, &place, 0, &place);
+    go_to(t, &f, false);
+    return true;
+}
+
+/* An older agent has left no marks, so the bytes before its place get one. */
+static void begin_trail(struct tail *t)
+{
+    char bytes[TAIL_CHECK_BYTES];
+    size_t len = tail_place_check_len(t->at.offset);
+    uint64_t start = t->at.offset - len;
+
+    if (t->at.marks == 0 && len > 0 &&
+        log_file_read(&t->file, bytes, len, start) == (ssize_t)len) {
+        tail_trail_add(t->trail, t->at.marks++, &t->file, start, bytes, len);
+    }
 }
 
 /* No file is open: opens the one that holds t->at, or else the next one. */
@@ -260,12 +291,16 @@ static void locate(struct tail *t)
 {
     struct log_file live = log_file_open(t->path), f = {.fd = -1};
     int error = live.fd < 0 ? errno : 0;
-    bool holds = live.fd >= 0 && continues(&live, &t->at);
+    bool holds = live.fd >= 0 && tail_place_is_in(&t->at, &live);
 
     note_error(t, error);
     if (t->at.offset > 0 && (!holds || live.inode != t->at.inode)) {
         f = find_rotated(t, &live, holds_place);
         holds = holds || f.fd >= 0;
+    }
+    if (!holds && !t->located && resume(t)) {
+        log_file_close(&live);
+        return;
     }
     if (!holds) {
         f = find_rotated(t, &live, comes_next);
@@ -284,10 +319,13 @@ static void locate(struct tail *t)
                  "path", t->path, NULL);
     }
     if (t->unread > 0 && !holds) {
-        intake_lost_log(t->intake, t->path, t->unread);
+        lose_file(t, t->unread);
     }
-    t->orphans |= !holds && t->at.offset > 0 && lines_waiting(t->lines) > 0;
+    if (!holds && t->at.offset > 0) {
+        lines_orphan(t->lines);
+    }
     go_to(t, &live, !holds);
+    begin_trail(t);
     t->unread = 0;
 }
 
@@ -333,12 +371,12 @@ static bool replaces(struct tail *t, const struct log_file *next)
         return false;
     }
     if (place.offset == 0) {
-        char bytes[CHECK_BYTES];
+        char bytes[TAIL_CHECK_BYTES];
         ssize_t n = pread(t->file.fd, bytes, sizeof bytes, 0);
         place.offset = n > 0 ? (uint64_t)n : 0;
         place.check = spool_hash(bytes, (size_t)place.offset);
     }
-    if (!continues(next, &place)) {
+    if (!tail_place_is_in(&place, next)) {
         return false;
     }
     rotated = find_rotated(t, next, same_file);
@@ -361,11 +399,12 @@ static size_t count_nuls(const char *p, size_t len)
     return n;
 }
 
-static bool begins_line(const char *bytes, size_t at)
+/* @at is where t->at is in @bytes. */
+static bool begins_line(const struct tail *t, const char *bytes, size_t at)
 {
-    return at == 0 || bytes[at - 1] == '\n' ||
-           (at >= HOLE_MIN &&
-            count_nuls(bytes + at - HOLE_MIN, HOLE_MIN) == HOLE_MIN);
+    return at == 0 || t->at.is_torn || bytes[at - 1] == '\n' ||
+           (at >= TAIL_HOLE_MIN && count_nuls(bytes + at - TAIL_HOLE_MIN,
+                                              TAIL_HOLE_MIN) == TAIL_HOLE_MIN);
 }
 
 /* A writer without O_APPEND leaves a hole when its log is truncated, and a
@@ -388,7 +427,7 @@ static enum progress pass_hole(struct tail *t, char *bytes)
         nuls = n > 0 ? (ssize_t)count_nuls(bytes, (size_t)n) : 0;
         end += nuls;
     } while (n > 0 && nuls == n);
-    back = check_len((uint64_t)end);
+    back = tail_place_check_len((uint64_t)end);
     if (n <= 0 || log_file_read(&t->file, bytes, back, (uint64_t)end - back) !=
                       (ssize_t)back) {
         return n == 0 ? READ_ALL : READ_BLOCKED;
@@ -407,8 +446,8 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
     for (;;) {
         struct line line;
         size_t used = lines_cut(bytes + at, len - at, at_end, &line), back;
-        if (begins_line(bytes, at) &&
-            count_nuls(bytes + at, len - at) >= HOLE_MIN) {
+        if (begins_line(t, bytes, at) &&
+            count_nuls(bytes + at, len - at) >= TAIL_HOLE_MIN) {
             return READ_HOLE;
         }
         if (used == 0) {
@@ -417,12 +456,16 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
         if (!lines_room(t->lines, line.len)) {
             return READ_BLOCKED;
         }
-        line.split = line.split || !begins_line(bytes, at);
+        line.split = line.split || !begins_line(t, bytes, at);
+        tail_trail_add(t->trail, t->at.marks++, &t->file, t->at.offset,
+                       bytes + at, used);
+        t->at.is_torn = false;
         at += used;
         t->at.offset += used;
-        back = check_len(t->at.offset);
+        back = tail_place_check_len(t->at.offset);
         t->at.check = spool_hash(bytes + at - back, back);
         t->taken = t->at;
+        lines_set_place(t->lines, t->at.offset, t->at.check);
         lines_add(t->lines, &line);
     }
 }
@@ -431,7 +474,7 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
  * empty file with a new time may have been filled and rotated between polls. */
 static bool was_truncated(const struct tail *t, const char *bytes, size_t len)
 {
-    size_t back = check_len(t->at.offset);
+    size_t back = tail_place_check_len(t->at.offset);
 
     if (back == 0) {
         return len == 0 && t->file.changed_ns != t->at.changed_ns;
@@ -442,7 +485,7 @@ static bool was_truncated(const struct tail *t, const char *bytes, size_t len)
 /* The check is read together with the new bytes, so both are of one file. */
 static enum progress read_some(struct tail *t)
 {
-    size_t back = check_len(t->at.offset);
+    size_t back = tail_place_check_len(t->at.offset);
     char *bytes = mem_alloc(back + READ_BYTES);
     enum progress progress = READ_BLOCKED;
     /* The time comes first, so that it is never that of a later truncation. */
@@ -594,12 +637,26 @@ static void on_store(void *arg, uint64_t id)
 
     if (id != 0) {
         t->before = t->stored;
-        t->orphans = false;
+        tail_trail_sync(t->trail);
         t->begun = t->at.offset > 0;
         unlist_open_file(t);
     }
     t->stored = id != 0 ? t->taken : t->before;
     tail_place_save(t->data, t->name, &t->before, id, &t->stored);
+}
+
+/* Counts the lines that a killed agent had read, if the log no longer has them.
+ */
+static void count_vanished_lines(struct tail *t)
+{
+    struct account_held held = {0};
+    uint64_t count = lines_left_behind(t->lines, &held);
+    const struct tail_place end = {
+        .inode = t->at.inode, .offset = held.offset, .check = held.check};
+
+    if (count > 0 && !tail_resume_has(t->path, &end)) {
+        account_enter(lines_account(t->lines), ENTRY_VANISHED, count);
+    }
 }
 
 struct tail *tail_new(const struct lines_options *o, struct lines *lines,
@@ -614,18 +671,19 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
     t->name = mem_strdup(name);
     t->path = mem_strdup(path);
     t->file.fd = -1;
-    tail_place_load(data, name, spool_coming_id(intake_spool(o->intake)),
-                    intake_ring(o->intake), &t->stored);
+    tail_place_load(data, name, o->intake, &t->stored);
+    t->trail = tail_trail_new(t->data, name);
     t->at = t->taken = t->stored;
     t->begun = t->at.offset > 0;
     tail_backlog_init(&t->backlog, t->data, name);
     if (t->backlog.inode == t->at.inode && t->backlog.size > t->at.offset) {
         t->unread = t->backlog.size - t->at.offset;
     }
-    if (!old_files_load(&t->old, data, name, path)) {
+    if (!old_files_load(&t->old, t->data, name, path)) {
         old_files_renew(&t->old, path,
                         t->at.offset > 0 ? t->at.changed_ns : UINT64_MAX);
     }
+    count_vanished_lines(t);
     lines_on_store(lines, on_store, t);
     loop_timer_init(&t->timer, on_timer);
     loop_timer_set(t->loop, &t->timer, 0);
@@ -638,14 +696,15 @@ void tail_free(struct tail *t)
         return;
     }
     lines_flush(t->lines);
-    if (t->orphans) {
-        intake_lost_log(t->intake, t->path, 0);
+    if (lines_has_orphans(t->lines)) {
+        lose_file(t, 0);
     }
-    lines_discard(t->lines); /* the next start reads them again */
+    lines_discard(t->lines); /* the next start reads the others again */
     loop_timer_clear(&t->timer);
     log_file_close(&t->file);
     tail_backlog_close(&t->backlog);
     old_files_free(&t->old);
+    tail_trail_free(t->trail);
     free(t->data);
     free(t->name);
     free(t->path);

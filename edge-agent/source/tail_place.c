@@ -8,11 +8,39 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/reserve.h"
-#include "edge-agent/ring/ring_write.h"
+#include "edge-agent/source/rotated.h"
 #include "edge-agent/state_file.h"
 
 #define FILE_MAX 1024
+
+size_t tail_place_check_len(uint64_t offset)
+{
+    return offset < TAIL_CHECK_BYTES ? (size_t)offset : TAIL_CHECK_BYTES;
+}
+
+bool tail_place_read_check(const struct log_file *f, uint64_t offset,
+                           uint64_t *check)
+{
+    char bytes[TAIL_CHECK_BYTES];
+    size_t len = tail_place_check_len(offset);
+
+    if (len == 0 ||
+        log_file_read(f, bytes, len, offset - len) != (ssize_t)len) {
+        return false;
+    }
+    *check = spool_hash(bytes, len);
+    return true;
+}
+
+bool tail_place_is_in(const struct tail_place *place, const struct log_file *f)
+{
+    uint64_t check = 0;
+
+    return tail_place_read_check(f, place->offset, &check) &&
+           check == place->check;
+}
 
 static void put_place(struct json_writer *w, const char *name,
                       const struct tail_place *p)
@@ -22,6 +50,10 @@ static void put_place(struct json_writer *w, const char *name,
     json_write_u64(w, "offset", p->offset);
     json_write_u64(w, "check", p->check);
     json_write_u64(w, "changed_ns", p->changed_ns);
+    json_write_u64(w, "marks", p->marks);
+    if (p->is_torn) {
+        json_write_bool(w, "torn", true);
+    }
     json_write_end(w);
 }
 
@@ -55,26 +87,26 @@ void tail_place_save(const char *data, const char *name,
     free(folder);
 }
 
-bool tail_place_load(const char *data, const char *name, uint64_t coming_id,
-                     struct ring *ring, struct tail_place *out)
+bool tail_place_load(const char *data, const char *name, struct intake *in,
+                     struct tail_place *out)
 {
     char *path = mem_printf("%s/tail/%s", data, name);
     struct json_tree *tree = state_file_read(path, FILE_MAX);
     uint64_t id = json_u64_or(json_tree_root(tree), "id", 0);
-    bool stored =
-        id >= RING_ID_MIN ? ring_was_stored(ring, id) : id < coming_id;
+    bool stored = intake_was_stored(in, id);
     const struct json_node *place =
         json_at(json_tree_root(tree), id != 0 && stored ? "after" : "before");
 
     *out = (struct tail_place){
         json_u64_or(place, "inode", 0), json_u64_or(place, "offset", 0),
-        json_u64_or(place, "check", 0), json_u64_or(place, "changed_ns", 0)};
+        json_u64_or(place, "check", 0), json_u64_or(place, "changed_ns", 0),
+        json_u64_or(place, "marks", 0), json_is_true(place, "torn")};
     json_tree_free(tree);
     free(path);
     return !stored;
 }
 
-void tail_places_settle(const char *data, uint64_t coming_id, struct ring *ring)
+void tail_places_settle(const char *data, struct intake *in)
 {
     char *folder = mem_printf("%s/tail", data);
     DIR *dir = opendir(folder);
@@ -83,7 +115,7 @@ void tail_places_settle(const char *data, uint64_t coming_id, struct ring *ring)
         struct tail_place place;
         /* The names of sources have no dot; other files here do. */
         if (strchr(e->d_name, '.') == NULL &&
-            tail_place_load(data, e->d_name, coming_id, ring, &place)) {
+            tail_place_load(data, e->d_name, in, &place)) {
             tail_place_save(data, e->d_name, &place, 0, &place);
         }
     }

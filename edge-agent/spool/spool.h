@@ -101,6 +101,9 @@ struct spool_options {
     /* An object was given up, for room or because its deadline is past, as @why
      * says. Key borrowed. May be NULL. */
     void (*shed)(void *arg, const struct spool_object *object, const char *why);
+    /* The cursor is about to be saved, after which a start does not find the
+     * objects that are done. May not call back. May be NULL. */
+    void (*saving)(void *arg);
     void *arg;
 };
 

@@ -60,6 +60,9 @@ int spool_save(struct spool *s, struct err *err)
     if (!s->cursor_moved && !s->counted) {
         return 0;
     }
+    if (s->options.saving != NULL) {
+        s->options.saving(s->options.arg);
+    }
     code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
     c = s->cursor;
     c.generation++;

@@ -21,10 +21,11 @@
 #include "base/units.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake_keep.h"
-#include "edge-agent/source/file_times.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_internal.h"
 #include "edge-agent/watch/watch_inventory.h"
 #include "edge-agent/watch/watch_keep.h"
 #include "edge-agent/watch/watch_keys.h"
@@ -36,52 +37,28 @@
 #include "edge-agent/watch/watch_spare.h"
 #include "edge-agent/watch/watch_tree.h"
 
+#define WRITEBACK_MS (60 * 1000) /* The kernel has written older files. */
 #define READ_SIZE (64U * 1024)
 #define TURN (1024U * 1024) /* bytes read in one turn of the loop */
 #define TICK_MS 250
 #define TELL_MS (60 * 1000) /* between two lines of the log of one kind */
 
-/* What is to become of a file, if it is complete and unchanged. */
-enum aim { AIM_SPOOL, AIM_SPOOL_OR_DROP, AIM_STORE };
-
-struct watch {
-    struct loop *loop;
-    struct intake *intake;
-    struct sync *sync; /* or NULL */
-    char *place;       /* "BUCKET/PREFIX" */
-    const struct config_list *followed;
-    struct watch_tree *tree;
-    struct watch_reuse *reuse;
-    struct watch_inventory *inventory;
-    struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
-    bool drops;   /* files that wait may be given up */
-    int old_keys; /* see watch_keys_open */
-    struct loop_timer tick;
-    struct watch_queue queue;
-    struct watch_keep keep;
-    bool blocked; /* a file waits for the spool or the link */
-    size_t open;
-    /* Into the spool, and to the store: one file at a time, or NULL. */
-    struct watched *reading, *sending;
-    uint64_t flush_ms; /* the time of the newest file that a flush waits for */
-    uint64_t scan_ms;  /* when the latest scan began */
-    uint64_t tell_ms;  /* no line about files that wait until then ... */
-    uint64_t untold;   /* ... but a count of them */
-    uint8_t *run;
-    struct watch_status status;
-};
-
 /* ---- knowing files ---- */
 
-static void soon(struct watch *w)
+void watch_soon(struct watch *w)
 {
     loop_timer_set(w->loop, &w->tick, 0);
 }
 
-static int open_folder(const struct watched *f, const char **last)
+int watch_open_folder(const struct watched *f, const char **last)
 {
     return watch_file_folder(watch_tree_dir(f->watch->tree, f->root), f->name,
                              last);
+}
+
+static struct account *account_of(const struct watched *f)
+{
+    return f->watch->accounts.of[f->root];
 }
 
 static bool is_kept(const struct watched *f)
@@ -89,8 +66,7 @@ static bool is_kept(const struct watched *f)
     return watch_keep_covers(&f->watch->keep, f->root, f->name, &f->seen);
 }
 
-/* Closes what is open, and looks at the file again in @ms. */
-static void wait_as(struct watched *f, enum watched_state state, uint64_t ms)
+void watch_wait_as(struct watched *f, enum watched_state state, uint64_t ms)
 {
     struct watch *w = f->watch;
 
@@ -114,12 +90,12 @@ static void has_changed(struct watched *f, const struct stat *now,
 
     if (watch_loss_is_overwritten(&w->queue, f,
                                   watch_tree_dir(w->tree, f->root))) {
-        intake_overwritten_file(w->intake, f->name, (uint64_t)f->seen.st_size);
+        watch_accounts_overwritten(&w->accounts, f);
     }
     watch_queue_update(&w->queue, f, now);
     f->closed = f->rewritten = f->sampled = false;
     f->changed_ms = clock_mono_ms();
-    wait_as(f, state, WATCH_STABLE_MS);
+    watch_wait_as(f, state, WATCH_STABLE_MS);
 }
 
 /* Gives a file that waits its next turn as soon as it has proved unchanged. */
@@ -127,7 +103,12 @@ static void try_again(struct watched *f)
 {
     f->state = WATCHED_NEW;
     f->due_ms = f->changed_ms + WATCH_STABLE_MS;
-    soon(f->watch);
+    watch_soon(f->watch);
+}
+
+static void forget_listing(const struct watched *f)
+{
+    watch_inventory_remove(f->watch->inventory, f->root, f->name, &f->seen);
 }
 
 static void on_found(void *arg, unsigned root, const char *name,
@@ -142,7 +123,13 @@ static void on_found(void *arg, unsigned root, const char *name,
         watch_spare_log(w->followed, st)) {
         return;
     }
-    soon(w);
+    if (!stored && watch_recover(w, root, name, st, &stored)) {
+        return;
+    }
+    if (!stored) {
+        watch_accounts_see(&w->accounts, root, name, st);
+    }
+    watch_soon(w);
     w->queue.may_pass =
         w->blocked && watch_keep_covers(&w->keep, root, name, st);
     f = watch_queue_note(&w->queue, root, name, st, clock_mono_ms());
@@ -165,6 +152,10 @@ static void on_found(void *arg, unsigned root, const char *name,
         f->watch = w;
         f->late = event != WATCH_LISTED;
         has_changed(f, st, stored ? WATCHED_STORED : WATCHED_NEW);
+        if (!stored && (f->late || file_modified_ms(st) + WRITEBACK_MS >
+                                       clock_real_ms())) {
+            account_expose(w->accounts.of[root]);
+        }
     }
     f->closed |= event != WATCH_LISTED;
     if (event == WATCH_RENAMED && f->state != WATCHED_STORED) {
@@ -185,9 +176,10 @@ static void on_scan_ends(void *arg)
 {
     struct watch *w = arg;
 
-    watch_loss_count_deleted(&w->queue, w->tree, w->inventory, w->intake);
+    watch_loss_count_deleted(&w->queue, w->tree, w->inventory, &w->accounts);
     watch_inventory_end_scan(w->inventory);
     watch_queue_end_scan(&w->queue);
+    watch_accounts_count(&w->accounts, &w->queue);
     watch_queue_align(&w->queue, w->scan_ms, clock_mono_ms());
 }
 
@@ -227,15 +219,17 @@ static void refused(struct watched *f, int code, const char *why)
     count_refusal(f, code, why);
     if (is_kept(f)) { /* No delivery makes space for it. */
         f->stuck = code == ERR_BUSY ? NULL : WATCH_CANNOT_STORE;
-        wait_as(f, WATCHED_STUCK, backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS));
+        watch_wait_as(f, WATCHED_STUCK,
+                      backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS));
     } else if (err_is_no_room(code) || code == ERR_BUSY) {
         f->retry_ms =
             clock_mono_ms() + backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS);
         f->stuck = code == ERR_READ_ONLY ? WATCH_CANNOT_STORE : NULL;
-        wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
+        watch_wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
     } else {
         f->stuck = WATCH_CANNOT_STORE;
-        wait_as(f, WATCHED_STUCK, backoff_ms(costly, WATCH_RESCAN_MS, HOUR_MS));
+        watch_wait_as(f, WATCHED_STUCK,
+                      backoff_ms(costly, WATCH_RESCAN_MS, HOUR_MS));
     }
 }
 
@@ -266,7 +260,7 @@ static bool may_shed_for(const struct watched *f)
     return may_drop_for(f) || !(flushing || is_delivering(w));
 }
 
-static bool is_in_doubt(const struct watched *f)
+bool watch_is_in_doubt(const struct watched *f)
 {
     const struct sync *sync = f->watch->sync;
     const char *doubted = sync != NULL ? sync_file_in_doubt(sync) : NULL;
@@ -277,13 +271,13 @@ static bool is_in_doubt(const struct watched *f)
     return same;
 }
 
-static enum spool_fit fit_of(const struct watched *f)
+enum spool_fit watch_fit_of(const struct watched *f)
 {
     enum spool_fit fit = spool_fit(intake_spool(f->watch->intake),
                                    intake_sealed_max((uint64_t)f->seen.st_size),
                                    INTAKE_CLASS, may_shed_for(f));
 
-    if (is_in_doubt(f)) {
+    if (watch_is_in_doubt(f)) {
         return SPOOL_FITS_NEVER; /* it waits for the link */
     }
     if (is_kept(f)) {
@@ -305,9 +299,9 @@ static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)
         f->stuck = WATCH_CANNOT_STORE;
     }
     if (fit == SPOOL_FITS_NEVER) {
-        wait_as(f, WATCHED_NEEDS_LINK, WATCH_RESCAN_MS);
+        watch_wait_as(f, WATCHED_NEEDS_LINK, WATCH_RESCAN_MS);
     } else {
-        wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
+        watch_wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
     }
 }
 
@@ -321,28 +315,31 @@ static bool delete_step(struct watched *f, int dir, const char *last,
     bool same;
     bool aside = watch_file_was(last, &f->seen, &same) != NULL;
 
+    if (!aside) {
+        watch_sync_note(&f->watch->syncs,
+                        watch_tree_dir(f->watch->tree, f->root), f->name);
+    }
     if (!aside && watch_file_set_aside(dir, &f->name, &f->seen)) {
-        wait_as(f, WATCHED_STORED,
-                writer == WATCH_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
+        watch_wait_as(f, WATCHED_STORED,
+                      writer == WATCH_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
     } else if ((aside || errno == ENAMETOOLONG || errno == ENOSPC ||
                 errno == EDQUOT) &&
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
-        watch_reuse_note(f->watch->reuse, f);
+        watch_reuse_note(f->watch->reuse, f, account_of(f));
         return true;
     } else {
         f->stuck = WATCH_CANNOT_DELETE;
         tell(f, "cannot delete a watched file after storing it", "",
              strerror(errno));
-        wait_as(f, WATCHED_STORED, WATCH_RESCAN_MS);
+        watch_sync_file(&f->watch->syncs, f, 0); /* It outlasts its object. */
+        watch_wait_as(f, WATCHED_STORED, WATCH_RESCAN_MS);
     }
     return false;
 }
 
 /* ---- taking files ---- */
 
-static bool advance(struct watched *f, enum aim aim);
-
-static void on_done(void *arg, int code, const char *why)
+void watch_on_done(void *arg, int code, const char *why)
 {
     struct watched *f = arg;
     struct watch *w = f->watch;
@@ -351,14 +348,18 @@ static void on_done(void *arg, int code, const char *why)
         refused(f, code, why);
     } else {
         w->status.taken++;
-        watch_inventory_remove(w->inventory, f);
+        account_set_waiting(
+            account_of(f),
+            account_of(f)->now.waiting - (account_of(f)->now.waiting > 0));
+        account_enter(account_of(f), ENTRY_STORED, 1);
+        forget_listing(f);
         f->sampled = false;
         f->stuck = NULL;
-        wait_as(f, WATCHED_STORED, 0);
+        watch_wait_as(f, WATCHED_STORED, 0);
         /* At once, so that a flush sees a file that has taken its name. */
-        (void)advance(f, AIM_SPOOL);
+        (void)watch_advance(f, AIM_SPOOL);
     }
-    soon(w);
+    watch_soon(w);
 }
 
 /* With its own time, a file that has waited longer than a deadline would be
@@ -374,7 +375,8 @@ static uint64_t time_of(const struct watched *f)
     return smaller_u64(file_modified_ms(&f->seen), clock_real_ms());
 }
 
-static int open_object(struct watched *f, bool direct, struct err *err)
+static int open_object(struct watched *f, const struct intake_origin *origin,
+                       bool direct, struct err *err)
 {
     struct watch *w = f->watch;
     bool claimed;
@@ -385,6 +387,7 @@ static int open_object(struct watched *f, bool direct, struct err *err)
                                      .key_len = strlen(key),
                                      .class_id = INTAKE_CLASS,
                                      .size = (uint64_t)f->seen.st_size,
+                                     .origin = origin,
                                      .time_ms = time_of(f),
                                      .duration.ms = ms,
                                      .typed_by_key = true,
@@ -406,12 +409,18 @@ static int open_object(struct watched *f, bool direct, struct err *err)
 static void take(struct watched *f, bool direct)
 {
     struct watch *w = f->watch;
+    const struct intake_origin origin = watch_origin_of(
+        f->fd, watch_tree_dir(w->tree, f->root), f->name, &f->seen);
     struct err err;
-    int code = open_object(f, direct, &err);
+    int code = open_object(f, &origin, direct, &err);
 
     if (code != 0) {
         refused(f, code, err.text);
         return;
+    }
+    /* No start could recognize a remnant of these, so there must be none. */
+    if (direct || !watch_origin_is_certain(&origin)) {
+        watch_sync_file(&w->syncs, f, direct ? 0 : w->queue.count - 1);
     }
     f->state = WATCHED_OPEN;
     w->open++;
@@ -421,9 +430,7 @@ static void take(struct watched *f, bool direct)
     }
 }
 
-/* Passes the next *@len bytes to the put; 0 at the file's end. Returns
- * ERR_UNAVAILABLE if the file has changed. */
-static int read_run(struct watched *f, size_t *len, struct err *err)
+int watch_read_run(struct watched *f, size_t *len, struct err *err)
 {
     ssize_t n = read(f->fd, f->watch->run, READ_SIZE);
     struct stat st;
@@ -447,16 +454,16 @@ static void read_file(struct watch *w, size_t *budget)
 
     while (w->reading != NULL && *budget > 0 && code == 0) {
         size_t len = 0;
-        code = read_run(f, &len, &err);
+        code = watch_read_run(f, &len, &err);
         *budget -= (size_t)smaller_u64(*budget, len);
         if (code == 0 && len == 0 &&
-            (code = intake_put_finish(f->put, on_done, f, &err)) == 0) {
+            (code = intake_put_finish(f->put, watch_on_done, f, &err)) == 0) {
             f->put = NULL;
             w->reading = NULL;
         }
     }
     if (code == ERR_UNAVAILABLE) {
-        wait_as(f, WATCHED_NEW, 0);
+        watch_wait_as(f, WATCHED_NEW, 0);
     } else if (code != 0) {
         refused(f, code, err.text);
     }
@@ -471,15 +478,16 @@ static bool place(struct watched *f, enum aim aim, int dir, const char *last)
         refused(f, ERR_LIMIT, "an object may have at most 5 GiB");
         return false;
     }
-    if (aim == AIM_STORE || (fit = fit_of(f)) == SPOOL_FITS) {
+    if (aim == AIM_STORE || (fit = watch_fit_of(f)) == SPOOL_FITS) {
         take(f, aim == AIM_STORE);
         return false;
     }
     if (aim == AIM_SPOOL_OR_DROP && f->watch->drops && may_drop_for(f) &&
         watch_loss_crowds_disk(&f->watch->queue, f, dir) &&
         unlinkat(dir, last, 0) == 0) {
-        watch_inventory_remove(f->watch->inventory, f);
-        intake_shed_file(f->watch->intake, f->name, (uint64_t)f->seen.st_size);
+        forget_listing(f);
+        intake_shed_file(f->watch->intake, account_of(f), f->name,
+                         (uint64_t)f->seen.st_size);
         return true;
     }
     wait_for_room(f, fit, dir);
@@ -501,8 +509,13 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
     }
     writer = watch_lease_probe(f->fd, &f->seen);
     if (writer == WATCH_WRITER_OPEN) {
-        watch_inventory_remove(f->watch->inventory, f);
-        wait_as(f, stored ? WATCHED_STORED : WATCHED_WRITTEN, WATCH_STABLE_MS);
+        if (stored) {
+            watch_sync_file(&f->watch->syncs, f,
+                            0); /* It may outlast its object. */
+        }
+        forget_listing(f);
+        watch_wait_as(f, stored ? WATCHED_STORED : WATCHED_WRITTEN,
+                      WATCH_STABLE_MS);
         return false;
     }
     if (stored) {
@@ -510,7 +523,7 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
     }
     if (writer == WATCH_WRITER_UNKNOWN && !f->closed &&
         clock_mono_ms() - f->changed_ms < WATCH_QUIET_MS) {
-        wait_as(f, f->state, WATCH_STABLE_MS);
+        watch_wait_as(f, f->state, WATCH_STABLE_MS);
         return false;
     }
     return place(f, aim, dir, last);
@@ -518,16 +531,14 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
 
 static void let_go(struct watched *f)
 {
-    wait_as(f, WATCHED_NEW, 0); /* which closes what is open */
+    watch_wait_as(f, WATCHED_NEW, 0); /* which closes what is open */
     watch_queue_remove(&f->watch->queue, f);
 }
 
-/* Takes the file one step further. Returns false if it is gone, and @f freed.
- */
-static bool advance(struct watched *f, enum aim aim)
+bool watch_advance(struct watched *f, enum aim aim)
 {
     const char *last;
-    int dir = open_folder(f, &last);
+    int dir = watch_open_folder(f, &last);
     struct stat st;
     bool gone = dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
                 !S_ISREG(st.st_mode) ||
@@ -541,7 +552,7 @@ static bool advance(struct watched *f, enum aim aim)
     } else if (!gone) {
         gone = step(f, aim, dir, last);
     } else if (f->sampled) { /* A scan tells whether it was only renamed. */
-        wait_as(f, WATCHED_WRITTEN, WATCH_RETRY_MS);
+        watch_wait_as(f, WATCHED_WRITTEN, WATCH_RETRY_MS);
         watch_tree_scan_soon(f->watch->tree);
         gone = false;
     }
@@ -612,12 +623,13 @@ static void on_tick(struct loop_timer *t)
     LIST_EACH_SAFE (node, &w->queue.files) {
         struct watched *f = LIST_OF(node, struct watched, node);
         if (!has_turn(f, &walk) ||
-            advance(f, walk.blocked ? AIM_SPOOL : AIM_SPOOL_OR_DROP)) {
+            watch_advance(f, walk.blocked ? AIM_SPOOL : AIM_SPOOL_OR_DROP)) {
             read_file(w, &budget);
             pass(f, &walk);
         }
     }
     w->blocked = walk.blocked;
+    watch_accounts_count(&w->accounts, &w->queue);
     if (walk.blocked) {
         watch_inventory_checkpoint(w->inventory);
         walk.next_ms = smaller_u64(walk.next_ms, walk.now_ms + WATCH_RETRY_MS);
@@ -627,131 +639,14 @@ static void on_tick(struct loop_timer *t)
     }
     if (watch_queue_make_way(&w->queue)) {
         watch_tree_scan(w->tree);
-        soon(w);
+        watch_soon(w);
     } else if (w->reading != NULL) {
-        soon(w);
+        watch_soon(w);
     } else if (walk.next_ms < UINT64_MAX) {
         loop_timer_set(
             w->loop, &w->tick,
             larger_u64(walk.next_ms, walk.now_ms + TICK_MS) - walk.now_ms);
     }
-}
-
-/* ---- straight to the store: struct sync_files ---- */
-
-static void retry_blocked(struct watch *w)
-{
-    LIST_EACH (node, &w->queue.files) {
-        struct watched *f = LIST_OF(node, struct watched, node);
-        if (watched_is_blocked(f)) {
-            wait_as(f, WATCHED_NEW, 0);
-        }
-    }
-    soon(w);
-}
-
-static bool begin_sending(struct watched *f, struct spool_object *out)
-{
-    struct watch *w = f->watch;
-
-    if (!advance(f, AIM_STORE) || f->state != WATCHED_OPEN) {
-        return false;
-    }
-    *out = intake_put_object(f->put);
-    out->stored_size = intake_sealed_max((uint64_t)f->seen.st_size);
-    /* An earlier version of the key must arrive first. */
-    if (sync_is_pending(w->sync, out->key, out->key_len)) {
-        wait_as(f, WATCHED_NEEDS_LINK, WATCH_RETRY_MS);
-        return false;
-    }
-    w->sending = f;
-    soon(w); /* younger files may pass it now */
-    return true;
-}
-
-static bool on_send_open(void *arg, uint64_t rival_ms, struct spool_object *out,
-                         char **identity)
-{
-    struct watch *w = arg;
-
-    CHECK(w->sending == NULL);
-    LIST_EACH_SAFE (node, &w->queue.files) {
-        struct watched *f = LIST_OF(node, struct watched, node);
-        if (!watched_is_blocked(f)) {
-            continue;
-        }
-        if (fit_of(f) == SPOOL_FITS) {
-            retry_blocked(w);
-            return false;
-        }
-        /* The spool is the safer way, so a file waits while deliveries can make
-         * room for it. */
-        if (file_modified_ms(&f->seen) >= rival_ms ||
-            (f->state == WATCHED_NEEDS_ROOM &&
-             (rival_ms != SYNC_NO_RIVAL || w->open > 0))) {
-            return false;
-        }
-        if (begin_sending(f, out)) {
-            *identity = watch_file_identity(f->root, f->name, &f->seen);
-            return true;
-        }
-    }
-    return false;
-}
-
-static int on_send_read(void *arg, struct buf *out, bool *more, struct err *err)
-{
-    struct watch *w = arg;
-    size_t len = 0;
-    int code = read_run(w->sending, &len, err);
-
-    if (code != 0) {
-        return code;
-    }
-    *more = len > 0;
-    return intake_put_drain(w->sending->put, !*more, out, err);
-}
-
-/* The sync forgets the file next, so its removal must survive a power cut. */
-static void end_sending(struct watched *f, int code, const char *why)
-{
-    const char *last;
-    int dir = open_folder(f, &last);
-
-    on_done(f, code, why);
-    if (dir >= 0) {
-        (void)fsync(dir);
-        close(dir);
-    }
-}
-
-static void on_send_close(void *arg, int code, const char *why)
-{
-    struct watch *w = arg;
-    struct watched *f = w->sending;
-
-    CHECK(f != NULL);
-    w->sending = NULL;
-    if (code == ERR_UNAVAILABLE || code == ERR_BUSY) {
-        wait_as(f, WATCHED_NEW, code == ERR_BUSY ? WATCH_RETRY_MS : 0);
-        soon(w);
-    } else {
-        end_sending(f, code, why);
-    }
-}
-
-static void on_settle(void *arg, bool arrived)
-{
-    struct watch *w = arg;
-
-    LIST_EACH (node, &w->queue.files) {
-        struct watched *f = LIST_OF(node, struct watched, node);
-        if (arrived && is_in_doubt(f)) {
-            end_sending(f, 0, "");
-            break;
-        }
-    }
-    retry_blocked(w);
 }
 
 /* ---- life ---- */
@@ -774,6 +669,7 @@ static int add_folder(struct watch *w, const char *data, const char *text,
         return code;
     }
     w->names[count] = name;
+    watch_accounts_add(&w->accounts, dir);
     return 0;
 }
 
@@ -792,7 +688,10 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
         loop, c->watch_subfolders,
         &(struct watch_tree_calls){on_found, on_scan_begins, on_scan_ends, w});
     w->followed = &c->sources.tail;
-    w->inventory = watch_inventory_new(c, w->tree, in);
+    w->accounts =
+        (struct watch_accounts){.intake = in, .latest = &c->watch_latest};
+    w->inventory = watch_inventory_new(c, w->tree, &w->accounts);
+    intake_on_settling(in, watch_sync_folders, &w->syncs);
     w->reuse = watch_reuse_new(c, in);
     w->keep =
         (struct watch_keep){in, w->place, w->names, w->tree, &w->queue, 0};
@@ -814,10 +713,9 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->old_keys =
         watch_keys_open(c->data, w->place, w->names, watch_tree_count(w->tree));
     if (sync != NULL) {
-        sync_set_files(sync, &(struct sync_files){on_send_open, on_send_read,
-                                                  on_send_close, on_settle, w});
+        watch_send_start(w);
     }
-    watch_tree_scan(w->tree);
+    watch_recover_start(w, c->data);
     *out = w;
     return 0;
 }
@@ -872,7 +770,13 @@ void watch_free(struct watch *w)
     if (w == NULL) {
         return;
     }
-    watch_loss_count_deleted(&w->queue, w->tree, w->inventory, w->intake);
+    watch_loss_count_deleted(&w->queue, w->tree, w->inventory, &w->accounts);
+    if (w->has_scanned) {
+        watch_accounts_count(&w->accounts, &w->queue);
+    }
+    watch_sync_folders(&w->syncs);
+    intake_on_settling(w->intake, NULL, NULL);
+    watch_origins_free(&w->origins);
     watch_inventory_free(w->inventory);
     w->sending = NULL;
     while (!list_empty(&w->queue.files)) {

@@ -7,7 +7,8 @@
  * or nothing has changed for WATCH_QUIET_MS.
  *
  * A file is deleted only after its object is durable, and only if it is still
- * as it was delivered; otherwise it is delivered again.
+ * as it was delivered; otherwise it is delivered again. What a power cut leaves
+ * of a stored file is not (watch_origin.h).
  *
  * Files are taken in order of age, and only if the spool has room for them.
  * Until then they wait where they are, as backlog. If deliveries cannot make
@@ -35,7 +36,7 @@ struct outages;
 struct sync;
 struct watch;
 
-#define WATCH_OPEN_MAX 32 /* being read, or waiting to be durable */
+#define WATCH_OPEN_MAX 64 /* being read, or sharing a sync of the spool */
 #define WATCH_STABLE_MS 2000
 #define WATCH_QUIET_MS (60 * 1000)
 #define WATCH_RETRY_MS 5000 /* between two looks for room */

@@ -12,7 +12,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
-#include "edge-agent/source/file_times.h"
+#include "edge-agent/link/file_times.h"
 
 #define ASIDE ".godwit-delivered."
 /* A longer time since a file's birth comes from a clock that was set since. */
@@ -38,17 +38,35 @@ int watch_file_folder(const char *root, const char *name, const char **last)
     return fd;
 }
 
+int watch_file_open(const char *root, const char *name)
+{
+    const char *last;
+    int dir = watch_file_folder(root, name, &last), fd = -1;
+
+    if (dir >= 0) {
+        fd = openat(dir, last, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        close(dir);
+    }
+    return fd;
+}
+
+bool watch_file_is_remnant(uint64_t size, uint64_t changed_ns,
+                           const struct stat *st, uint64_t born_ns)
+{
+    uint64_t now_ns = file_modified_ns(st);
+
+    if ((uint64_t)st->st_size > size) {
+        return false;
+    }
+    return now_ns == changed_ns || (st->st_size == 0 && size > 0) ||
+           (now_ns < changed_ns && now_ns >= born_ns);
+}
+
 bool watch_file_same(const struct stat *a, const struct stat *b)
 {
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino &&
            a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec &&
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
-}
-
-static uint64_t time_of(const struct stat *st)
-{
-    return (uint64_t)st->st_mtim.tv_sec * 1000000000u +
-           (uint64_t)st->st_mtim.tv_nsec;
 }
 
 uint64_t watch_file_writing_ms(int dir, const char *last, const struct stat *st)
@@ -67,13 +85,13 @@ char *watch_file_identity(unsigned root, const char *name,
                           const struct stat *st)
 {
     return mem_printf("%u.%" PRIx64 ".%" PRIx64 ".%s", root,
-                      (uint64_t)st->st_size, time_of(st), name);
+                      (uint64_t)st->st_size, file_modified_ns(st), name);
 }
 
 char *watch_file_aside(const char *last, const struct stat *st)
 {
     return mem_printf(ASIDE "%" PRIx64 ".%" PRIx64 ".%s", (uint64_t)st->st_size,
-                      time_of(st), last);
+                      file_modified_ns(st), last);
 }
 
 const char *watch_file_was(const char *last, const struct stat *st, bool *same)
@@ -87,7 +105,7 @@ const char *watch_file_was(const char *last, const struct stat *st, bool *same)
         n == 0 || last[strlen(ASIDE) + (size_t)n] == '\0') {
         return NULL;
     }
-    *same = size == (uint64_t)st->st_size && time == time_of(st);
+    *same = watch_file_is_remnant(size, time, st, 0);
     return last + strlen(ASIDE) + n;
 }
 

@@ -18,9 +18,9 @@
 #include "crypto/digest.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
-#include "edge-agent/source/file_times.h"
-#include "edge-agent/watch/watch_queue.h"
+#include "edge-agent/watch/watch_account.h"
 #include "edge-agent/watch/watch_tree.h"
 
 #define HEAD_BYTES 8
@@ -52,7 +52,7 @@ struct item {
 struct watch_inventory {
     const struct agent_config *config;
     const struct watch_tree *tree;
-    struct intake *intake;
+    struct watch_accounts *accounts;
     char *path;
     struct item *items; /* sorted by path */
     size_t count;
@@ -125,7 +125,7 @@ static uint64_t count_delivered(const struct watch_inventory *v)
 {
     struct spool_status st;
 
-    spool_status(intake_spool(v->intake), &st);
+    spool_status(intake_spool(v->accounts->intake), &st);
     return st.counters.delivered_objects;
 }
 
@@ -192,13 +192,13 @@ static void save(struct watch_inventory *v)
 
 struct watch_inventory *watch_inventory_new(const struct agent_config *c,
                                             const struct watch_tree *tree,
-                                            struct intake *in)
+                                            struct watch_accounts *accounts)
 {
     struct watch_inventory *v = mem_alloc(sizeof *v);
 
     v->config = c;
     v->tree = tree;
-    v->intake = in;
+    v->accounts = accounts;
     v->path = mem_printf("%s/watch-waiting", c->data);
     load(v);
     return v;
@@ -221,17 +221,19 @@ void watch_inventory_add(struct watch_inventory *v, unsigned root,
 
     /* A disk that is mounted further down could be taken out unnoticed. */
     if (item.volume != 0 && st->st_dev == v->devices[root] &&
-        v->count < WATCH_INVENTORY_MAX && !find(v, item.path, &i)) {
+        v->count < WATCH_INVENTORY_MAX && !find(v, item.path, &i) &&
+        !watch_accounts_want_latest(v->accounts, name)) {
         insert(v, i, item);
         v->dirty = true;
     }
 }
 
 /* The file may be listed under an earlier name too. */
-void watch_inventory_remove(struct watch_inventory *v, const struct watched *f)
+void watch_inventory_remove(struct watch_inventory *v, unsigned root,
+                            const char *name, const struct stat *st)
 {
-    uint32_t path = hash_path(v, f->root, f->name);
-    uint32_t stamp = hash_stamp(&f->seen);
+    uint32_t path = hash_path(v, root, name);
+    uint32_t stamp = hash_stamp(st);
     size_t kept = 0;
 
     for (size_t i = 0; i < v->count; i++) {
@@ -276,6 +278,7 @@ void watch_inventory_begin_scan(struct watch_inventory *v)
     for (unsigned i = 0; i < watch_tree_count(v->tree); i++) {
         struct stat st;
         v->volumes[i] = hash_volume(v, i);
+        account_set_volume(v->accounts->of[i], v->volumes[i]);
         v->devices[i] =
             stat(watch_tree_dir(v->tree, i), &st) == 0 ? st.st_dev : 0;
     }
@@ -288,6 +291,16 @@ void watch_inventory_begin_scan(struct watch_inventory *v)
     qsort(v->stamps, v->count, sizeof *v->stamps, compare_stamps);
 }
 
+/* Some file systems get another number whenever they are mounted. */
+static void adopt(struct watch_inventory *v, struct item *item, unsigned root)
+{
+    if (item->volume != v->volumes[root] && v->volumes[root] != 0) {
+        account_found_file(v->accounts->of[root], item->volume);
+        item->volume = v->volumes[root];
+        v->dirty = true;
+    }
+}
+
 void watch_inventory_found(struct watch_inventory *v, unsigned root,
                            const char *name, const struct stat *st)
 {
@@ -295,7 +308,11 @@ void watch_inventory_found(struct watch_inventory *v, unsigned root,
     size_t i = 0;
 
     if (find(v, hash_path(v, root, name), &i)) {
-        v->dirty |= (v->items[i].stamp & ~FOUND) != stamp;
+        if ((v->items[i].stamp & ~FOUND) == stamp) {
+            adopt(v, &v->items[i], root);
+        } else {
+            v->dirty = true;
+        }
         v->items[i].stamp = stamp | FOUND;
     }
     if (listed != NULL) {
@@ -303,18 +320,19 @@ void watch_inventory_found(struct watch_inventory *v, unsigned root,
     }
 }
 
-/* Returns the watched folder of @item, if the scan has read all of it. */
-static const char *scanned_folder(const struct watch_inventory *v,
-                                  const struct item *item)
+/* Finds the watched folder of @item, if the scan has read all of it. */
+static bool find_scanned_folder(const struct watch_inventory *v,
+                                const struct item *item, unsigned *root)
 {
     for (unsigned i = 0; i < watch_tree_count(v->tree); i++) {
         if (v->volumes[i] == item->volume &&
             watch_tree_trouble(v->tree, i) == NULL &&
             hash_volume(v, i) == item->volume) {
-            return watch_tree_dir(v->tree, i);
+            *root = i;
+            return true;
         }
     }
-    return NULL;
+    return false;
 }
 
 /* Counts the file if it is lost. Returns true if it stays in the list. Files of
@@ -322,7 +340,7 @@ static const char *scanned_folder(const struct watch_inventory *v,
 static bool reconcile(struct watch_inventory *v, const struct item *item)
 {
     const uint32_t *stamp;
-    const char *dir;
+    unsigned root = 0;
 
     if ((item->stamp & FOUND) != 0) {
         return true;
@@ -332,11 +350,11 @@ static bool reconcile(struct watch_inventory *v, const struct item *item)
     if ((*stamp & FOUND) != 0) {
         return false;
     }
-    dir = scanned_folder(v, item);
-    if (dir == NULL) {
+    if (!find_scanned_folder(v, item, &root)) {
         return v->count < WATCH_INVENTORY_MAX;
     }
-    intake_deleted_file(v->intake, dir, 0);
+    intake_deleted_file(v->accounts->intake, v->accounts->of[root],
+                        watch_tree_dir(v->tree, root), 0);
     return false;
 }
 

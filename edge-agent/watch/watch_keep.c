@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "edge-agent/intake/intake_keep.h"
-#include "edge-agent/source/file_times.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_queue.h"

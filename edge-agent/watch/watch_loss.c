@@ -9,28 +9,17 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "edge-agent/intake/intake.h"
-#include "edge-agent/source/file_times.h"
+#include "edge-agent/link/file_times.h"
+#include "edge-agent/spool/spool_disk.h"
 #include "edge-agent/spool/spool_format.h"
 #include "edge-agent/watch/watch.h"
+#include "edge-agent/watch/watch_account.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_inventory.h"
 #include "edge-agent/watch/watch_lease.h"
 #include "edge-agent/watch/watch_tree.h"
 
 #define SAMPLE_BYTES 4096
-
-static int open_file(const struct watched *f, const char *root)
-{
-    const char *last;
-    int dir = watch_file_folder(root, f->name, &last), fd = -1;
-
-    if (dir >= 0) {
-        fd = openat(dir, last, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-        close(dir);
-    }
-    return fd;
-}
 
 /* Hashes what @fd has in the middle of its first @size bytes. */
 static bool read_sample(int fd, off_t size, uint32_t *out)
@@ -59,7 +48,9 @@ static bool is_complete(const struct watched *f, int fd)
 void watch_loss_sample(struct watched *f, const struct watch_tree *tree,
                        struct watch_inventory *inventory)
 {
-    int fd = f->sampled ? -1 : open_file(f, watch_tree_dir(tree, f->root));
+    int fd = f->sampled
+                 ? -1
+                 : watch_file_open(watch_tree_dir(tree, f->root), f->name);
     struct stat st;
 
     if (fd >= 0) {
@@ -118,7 +109,7 @@ static bool has_left_folder(const struct watched *f, const char *root)
 bool watch_loss_is_overwritten(const struct watch_queue *q,
                                const struct watched *f, const char *root)
 {
-    int fd = f->sampled ? open_file(f, root) : -1;
+    int fd = f->sampled ? watch_file_open(root, f->name) : -1;
     uint32_t sample = 0;
     struct stat st;
     bool differs;
@@ -167,7 +158,7 @@ static bool is_deleted(const struct watched *f, const char *root)
 void watch_loss_count_deleted(struct watch_queue *q,
                               const struct watch_tree *tree,
                               struct watch_inventory *inventory,
-                              struct intake *in)
+                              struct watch_accounts *accounts)
 {
     LIST_EACH (node, &q->files) {
         struct watched *f = LIST_OF(node, struct watched, node);
@@ -175,8 +166,8 @@ void watch_loss_count_deleted(struct watch_queue *q,
             f->state != WATCHED_OPEN &&
             is_deleted(f, watch_tree_dir(tree, f->root))) {
             f->sampled = false;
-            watch_inventory_remove(inventory, f);
-            intake_deleted_file(in, f->name, (uint64_t)f->seen.st_size);
+            watch_inventory_remove(inventory, f->root, f->name, &f->seen);
+            watch_accounts_deleted(accounts, f);
         }
     }
 }

@@ -10,7 +10,7 @@
 
 #include "edge-agent/watch/watch_queue.h"
 
-struct intake;
+struct watch_accounts;
 struct watch_inventory;
 struct watch_tree;
 
@@ -34,7 +34,7 @@ void watch_loss_note_name(struct watch_queue *q, unsigned root,
 void watch_loss_count_deleted(struct watch_queue *q,
                               const struct watch_tree *tree,
                               struct watch_inventory *inventory,
-                              struct intake *in);
+                              struct watch_accounts *accounts);
 /* Returns true if the recorder has gone on, and the disk of the folder @dir
  * lacks the space for a file like its latest and for that file's sealed copy.
  */

@@ -1,9 +1,11 @@
 #include "edge-agent/watch/watch_name.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/settings/config.h"
 #include "base/text.h"
 
 /* Returns the last part of @path, without the slashes that may follow it. */
@@ -58,4 +60,14 @@ bool watch_name_owns(const struct watch_name *names, size_t count, size_t own,
         }
     }
     return true;
+}
+
+bool watch_name_matches(const struct config_list *patterns, const char *last)
+{
+    for (size_t i = 0; i < patterns->count; i++) {
+        if (fnmatch(patterns->items[i], last, 0) == 0) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct config_list;
 struct err;
 
 struct watch_name {
@@ -30,5 +31,8 @@ int watch_name_parse(const char *text, bool first, struct watch_name *out,
  * among those to the first. */
 bool watch_name_owns(const struct watch_name *names, size_t count, size_t own,
                      const char *key);
+
+/* Returns true if the file name @last matches one of the shell's @patterns. */
+bool watch_name_matches(const struct config_list *patterns, const char *last);
 
 #endif

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "base/number.h"
-#include "edge-agent/source/file_times.h"
+#include "edge-agent/link/file_times.h"
 
 /* With so many entries in use, only the regular scans fill the others. */
 #define BUSY_MIN (WATCH_FILES_MAX / 2)
@@ -21,6 +21,14 @@ static struct watched *entry(struct list_node *node)
 static struct unspooled backlog_of(const struct stat *st)
 {
     return (struct unspooled){1, (uint64_t)st->st_size, file_modified_ms(st)};
+}
+
+/* Counts a file that has no entry, in @sum and for its folder. */
+static void add_unlisted(struct watch_queue *q, struct unspooled *sum,
+                         unsigned root, const struct stat *st)
+{
+    unspooled_add(sum, backlog_of(st));
+    q->unlisted[root]++;
 }
 
 /* Times of files are coarse, and recorders number their files. */
@@ -90,7 +98,7 @@ static bool make_room(struct watch_queue *q, const char *name,
          n != &q->files && compare(entry(n), name, st) > 0; n = n->prev) {
         if (!is_pinned(entry(n))) {
             if (entry(n)->listed) { /* or else the scan is yet to count it */
-                unspooled_add(&q->beyond, backlog_of(&entry(n)->seen));
+                add_unlisted(q, &q->beyond, entry(n)->root, &entry(n)->seen);
             }
             watch_queue_remove(q, entry(n));
             return true;
@@ -108,7 +116,7 @@ static struct watched *admit(struct watch_queue *q, unsigned root,
     struct watched *f = too_young ? NULL : find(q, root, name);
 
     if (f == NULL && !make_room(q, name, st)) {
-        unspooled_add(&q->beyond, backlog_of(st));
+        add_unlisted(q, &q->beyond, root, st);
         return NULL;
     }
     if (f == NULL) {
@@ -138,7 +146,7 @@ struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
     }
     rests = now_ms < p->due_ms;
     if (rests && !p->listed && !p->stored) {
-        unspooled_add(&q->resting, backlog_of(st));
+        add_unlisted(q, &q->resting, root, st);
     }
     p->listed = true;
     f = rests ? NULL : admit(q, root, name, st);
@@ -167,7 +175,7 @@ static void park(struct watch_queue *q, struct watched *f)
     p->failures = f->failures;
     p->stored = f->state == WATCHED_STORED;
     if (!p->stored) {
-        unspooled_add(&q->resting, backlog_of(&f->seen));
+        add_unlisted(q, &q->resting, f->root, &f->seen);
     }
     watch_queue_remove(q, f);
 }
@@ -201,6 +209,7 @@ void watch_queue_begin_scan(struct watch_queue *q)
     q->scanning = true;
     watch_parked_begin_scan(&q->parked);
     q->beyond = q->resting = (struct unspooled){0};
+    memset(q->unlisted, 0, sizeof q->unlisted);
     q->newest_ms = 0;
     LIST_EACH (node, &q->files) {
         entry(node)->listed = false;
@@ -270,6 +279,18 @@ struct unspooled watch_queue_backlog(const struct watch_queue *q)
         }
     }
     return sum;
+}
+
+void watch_queue_count_waiting(const struct watch_queue *q,
+                               uint64_t out[WATCH_DIRS_MAX])
+{
+    memcpy(out, q->unlisted, sizeof q->unlisted);
+    LIST_EACH (node, &q->files) {
+        const struct watched *f = entry(node);
+        /* A sampled file that seems gone waits for a scan to decide. */
+        out[f->root] += f->sampled || (f->state != WATCHED_WRITTEN &&
+                                       f->state != WATCHED_STORED);
+    }
 }
 
 struct unspooled_debt watch_queue_debt(const struct watch_queue *q,

@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/watch/watch_parked.h"
+#include "edge-agent/watch/watch_tree.h"
 
 #define WATCH_FILES_MAX 1024  /* about 300 KiB of memory */
 #define WATCH_PASSING_MAX 256 /* more entries, for files that may pass */
@@ -62,7 +63,8 @@ struct watch_queue {
         may_pass; /* the file that is noted next need not wait for older ones */
     struct watch_parked parked;
     struct unspooled resting; /* the parked files that are not stored or due */
-    uint64_t newest_ms;       /* of all files since the latest scan began */
+    uint64_t unlisted[WATCH_DIRS_MAX]; /* beyond and resting, by folder */
+    uint64_t newest_ms; /* of all files since the latest scan began */
 };
 
 /* Returns the entry of a file, or NULL if the file is only counted. The member
@@ -94,6 +96,9 @@ const struct watched *watch_queue_successor(const struct watch_queue *q,
 /* Returns why a file makes folder number @root count as down, or NULL. */
 const char *watch_queue_trouble(const struct watch_queue *q, unsigned root);
 struct unspooled watch_queue_backlog(const struct watch_queue *q);
+/* Counts the complete files of each folder that are not stored. */
+void watch_queue_count_waiting(const struct watch_queue *q,
+                               uint64_t out[WATCH_DIRS_MAX]);
 /* Tells of the files that were written up to @through_ms. */
 struct unspooled_debt watch_queue_debt(const struct watch_queue *q,
                                        uint64_t through_ms);

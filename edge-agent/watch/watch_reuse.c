@@ -1,6 +1,5 @@
 #include "edge-agent/watch/watch_reuse.h"
 
-#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +12,7 @@
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_queue.h"
 
 #define HASH_BYTES 8
@@ -38,14 +38,9 @@ struct watch_reuse {
 /* A recorder rewrites its HLS or DASH playlist after each segment. */
 static bool is_meant_to_replace(const struct watch_reuse *r, const char *name)
 {
-    const struct config_list *patterns = &r->config->watch_replace;
-
-    for (size_t i = 0; i < patterns->count; i++) {
-        if (fnmatch(patterns->items[i], name, 0) == 0) {
-            return true;
-        }
-    }
-    return text_ends(name, ".m3u8") || text_ends(name, ".mpd");
+    return watch_name_matches(&r->config->watch_replace, name) ||
+           watch_name_matches(&r->config->watch_latest, name) ||
+           text_ends(name, ".m3u8") || text_ends(name, ".mpd");
 }
 
 static bool contains(const struct buf *list, const uint8_t *hash)
@@ -100,7 +95,8 @@ void watch_reuse_free(struct watch_reuse *r)
     free(r);
 }
 
-void watch_reuse_note(struct watch_reuse *r, const struct watched *f)
+void watch_reuse_note(struct watch_reuse *r, const struct watched *f,
+                      struct account *account)
 {
     const struct agent_config *c = r->config;
     char *path = watch_file_own_name(f->name, &f->seen);
@@ -113,7 +109,7 @@ void watch_reuse_note(struct watch_reuse *r, const struct watched *f)
         prim_sha256(text, strlen(text), hash);
         free(text);
         if (contains(&r->first, hash) || contains(&r->latest, hash)) {
-            intake_replaced_file(r->intake, path);
+            intake_replaced_file(r->intake, account, path);
         } else {
             remember(r, hash);
         }

@@ -9,6 +9,7 @@
 #ifndef GODWIT_EDGE_WATCH_REUSE_H
 #define GODWIT_EDGE_WATCH_REUSE_H
 
+struct account;
 struct agent_config;
 struct intake;
 struct watch_reuse;
@@ -20,6 +21,7 @@ struct watch_reuse *watch_reuse_new(const struct agent_config *c,
 void watch_reuse_free(struct watch_reuse *r);
 /* Call when the stored file @f has been deleted. That happens once, however
  * often the file was extended and delivered. */
-void watch_reuse_note(struct watch_reuse *r, const struct watched *f);
+void watch_reuse_note(struct watch_reuse *r, const struct watched *f,
+                      struct account *account);
 
 #endif

@@ -20,7 +20,7 @@
 #include "base/number.h"
 #include "base/threads/loop.h"
 #include "edge-agent/intake/unspooled.h"
-#include "edge-agent/source/file_times.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/source/known_sources.h"
 #include "edge-agent/watch/watch_file.h"
 
@@ -427,12 +427,18 @@ int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
     if (t->events.fd < 0) {
         t->events.fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
         if (t->events.fd < 0) {
-            return err_errno(err, "inotify");
+            return err_errno(
+                err, errno == EMFILE
+                         ? "inotify, which fs.inotify.max_user_instances limits"
+                         : "inotify");
         }
         loop_add_fd(t->loop, &t->events, EPOLLIN);
     }
     if (inotify_add_watch(t->events.fd, dir, EVENTS) < 0) {
-        code = err_errno(err, "watch %s", dir);
+        /* The kernel calls its limit a lack of space. */
+        code = err_errno(
+            err, "watch %s%s", dir,
+            errno == ENOSPC ? ": fs.inotify.max_user_watches is reached" : "");
     }
     if (!known_sources_admit(data, dir, code == 0)) {
         return code;

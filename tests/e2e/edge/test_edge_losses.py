@@ -13,6 +13,7 @@ import zlib
 import pytest
 
 from rig.edge import edge_agent, edge_at_store
+from rig.edge.accounts import append, fill_spool, finding, flush, lines_of, record
 from rig.util import distant_hours, eventually, run
 
 store = edge_at_store.store
@@ -24,38 +25,6 @@ def held_back(make_device, *flags):
     d = make_device("--report=1s", "--max-objects=100", "--hours", distant_hours(), *flags, seal="cluster")
     fill_spool(d)
     return d
-
-
-def fill_spool(d):
-    for i in range(100):
-        d.give(str(i), b"fills the spool")
-
-
-def flush(d):
-    result = d.command("flush")
-    assert result.returncode == 0, result.stderr + d.text()
-    return result.stderr
-
-
-def lines_of(d):
-    keys = sorted(d.versions("app/"), key=lambda key: key.split("-")[-1])
-    text = b"".join(d.store.boto.get_object(Bucket="sensors", Key=d.key(key))["Body"].read() for key in keys)
-    return [json.loads(line)["line"] for line in text.splitlines()]
-
-
-def finding(store, name):
-    rows = json.loads(store.cli("status", "--ca", store.tls_ca, "--json", check=False).stdout)["findings"]
-    return str([row for row in rows if row["name"] == name])
-
-
-def append(log, *lines):
-    with open(log, "a") as file:
-        file.write("".join(line + "\n" for line in lines))
-
-
-def record(path):
-    path.with_name(".new").write_bytes(os.urandom(100))
-    path.with_name(".new").rename(path)
 
 
 @pytest.mark.parametrize("rotate, keeps_time, stopped", [

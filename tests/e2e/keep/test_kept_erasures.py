@@ -18,6 +18,7 @@ import pytest
 
 from rig import util
 from rig.edge import edge_at_store, edge_device
+from rig.edge.accounts import finding
 from rig.edge.edge_agent import Device, enroll, versioned_bucket
 from rig.edge.edge_device import STORED, Item
 from rig.edge.fetching import fetch, keep, record, trigger
@@ -269,8 +270,7 @@ def test_a_hold_postpones_an_erasure_and_the_maximum(store, make_device, set_rul
 
 def test_damaged_erasures_are_reported_until_their_file_is_removed(store, make_device):
     def advice():
-        rows = json.loads(store.cli("status", "--ca", store.tls_ca, "--json", check=False).stdout)["findings"]
-        return [row for row in rows if row["name"] == "device-erasures-damaged" and d.name in str(row)]
+        return finding(store, "device-erasures-damaged")
 
     d = keep(make_device())
     record(d, "cam/clip", 10)
@@ -281,11 +281,12 @@ def test_damaged_erasures_are_reported_until_their_file_is_removed(store, make_d
         d.flush()
         assert d.status()["erasures_damaged"] == 1
         d.stop()
-    assert eventually(advice)[0]["severity"] == "advice"
+    eventually(lambda: d.name in advice())
+    assert "'severity': 'advice'" in advice()
     pathlib.Path(d.data, "erasures.damaged").unlink()
     d.start()
     d.flush()
-    eventually(lambda: not advice())
+    eventually(lambda: d.name not in advice())
 
 
 @pytest.mark.slow

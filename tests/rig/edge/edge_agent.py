@@ -77,6 +77,13 @@ class Agent:
         with open(self.log.name, encoding="utf-8", errors="replace") as f:
             return f.read()
 
+    def freeze(self):
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WNOWAIT)
+
+    def thaw(self):
+        self.process.send_signal(signal.SIGCONT)
+
     def kill(self):
         counts.kill(self.process)
         self.process.wait()

@@ -1,4 +1,4 @@
-/* file_times.h: when a file was created, and when it was last written.
+/* file_times.h: when a file was created, last written, and mounted.
  *
  * Threads: any.
  */
@@ -10,8 +10,13 @@
 
 /* Returns at least 1. */
 uint64_t file_modified_ms(const struct stat *st);
+uint64_t file_modified_ns(const struct stat *st);
 /* Returns when the file @last in @dir was created, or 0 if that is not known.
  * With "", @dir is the file itself. */
 uint64_t file_birth_ms(int dir, const char *last);
+uint64_t file_birth_ns(int dir, const char *last);
+/* Returns the number of the mount that has @path, or 0. Since Linux 6.8, no
+ * other mount gets that number before the next boot. */
+uint64_t file_mount_id(const char *path);
 
 #endif

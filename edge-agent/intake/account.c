@@ -1,0 +1,400 @@
+#include "edge-agent/intake/account.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/json/json_write.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "base/units.h"
+#include "edge-agent/intake/account_file.h"
+#include "edge-agent/intake/losses.h"
+
+/* By then, the kernel has written what a program gave it. */
+#define WRITEBACK_MS MINUTE_MS
+#define OLDER_VOLUMES UINT32_MAX
+
+static const char *const kind_names[] = {[SOURCE_WATCH] = "watch",
+                                         [SOURCE_TAIL] = "tail",
+                                         [SOURCE_COMMAND] = "command",
+                                         [SOURCE_SYSLOG] = "syslog",
+                                         [SOURCE_MQTT] = "mqtt"};
+
+enum term { TERM_NONE, TERM_STORED, TERM_DROPPED, TERM_LOST };
+
+/* Where each entry counts: in the equation, and in the totals. */
+static const struct {
+    enum term term;
+    enum loss_kind total; /* LOSS_KINDS: in none */
+    bool is_quiet;        /* a flush does not mention it */
+} entries[ENTRY_KINDS] = {
+    [ENTRY_STORED] = {TERM_STORED, LOSS_KINDS, true},
+    [ENTRY_SUPERSEDED] = {TERM_DROPPED, LOSS_DROPPED, true},
+    [ENTRY_SHED] = {TERM_DROPPED, LOSS_DROPPED, false},
+    [ENTRY_REMOVED] = {TERM_LOST, LOSS_FILE, false},
+    [ENTRY_DISCARDED] = {TERM_LOST, LOSS_MESSAGE, false},
+    [ENTRY_VANISHED] = {TERM_LOST, LOSS_VANISHED, false},
+    [ENTRY_LOG_LOST] = {TERM_NONE, LOSS_LOG, false},
+    [ENTRY_REPLACED] = {TERM_NONE, LOSS_REPLACED, false},
+    [ENTRY_REPEATED] = {TERM_NONE, LOSS_REPEATED, false},
+    [ENTRY_DOUBT] = {TERM_NONE, LOSS_POSSIBLE, false},
+};
+
+/* ---- saving ---- */
+
+static void save(struct account *a, bool durably)
+{
+    struct err err = {{0}};
+    bool failed;
+
+    a->now.written_ms = clock_real_ms();
+    failed = account_file_save(a->totals->data, a->path, &a->now, durably,
+                               &err) != 0;
+    if (failed && !a->failed) {
+        log_line(LOG_WARN, "could not save the account of a source", "err",
+                 err.text, NULL);
+    }
+    a->failed = failed;
+    a->uncached = false;
+    a->unsynced = failed || !durably;
+    a->has_loss &= a->unsynced;
+}
+
+/* Gathered messages may cost the flash far less than a block each half minute,
+ * which is how often the kernel would write the account. */
+static void note_change(struct account *a)
+{
+    a->uncached |= a->kind != SOURCE_MQTT && !a->failed;
+    a->unsynced = true;
+}
+
+/* What a power cut must not take is synced, but only once in a while. */
+static void note_loss(struct account *a)
+{
+    a->uncached |= !a->failed;
+    a->unsynced = a->has_loss = true;
+}
+
+static bool may_lose_items(const struct account *a)
+{
+    return a->now.waiting > 0 && a->kind != SOURCE_WATCH;
+}
+
+uint64_t account_tick(struct account *a)
+{
+    uint64_t now = clock_mono_ms(), due = UINT64_MAX;
+
+    if (a->now.exposed && now >= a->cover_ms && !may_lose_items(a)) {
+        a->now.exposed = false;
+        a->uncached = true;
+    }
+    if (a->has_loss && now >= a->sync_ms) {
+        a->sync_ms = now + LOSSES_SAVE_MS;
+        save(a, true);
+    } else if (a->uncached) {
+        save(a, false);
+    }
+    if (a->now.exposed && now < a->cover_ms) {
+        due = a->cover_ms - now;
+    }
+    return a->has_loss ? smaller_u64(due, a->sync_ms - now) : due;
+}
+
+/* ---- entries ---- */
+
+void account_enter(struct account *a, enum entry_kind kind, uint64_t count)
+{
+    CHECK(kind < ENTRY_KINDS);
+    if (count == 0) {
+        return;
+    }
+    a->now.count[kind] += count;
+    a->now.untold_repeats += kind == ENTRY_REPEATED ? count : 0;
+    if (kind == ENTRY_STORED) {
+        note_change(a);
+    } else {
+        losses_add(a->totals, entries[kind].total, count,
+                   entries[kind].is_quiet);
+        note_loss(a);
+    }
+    /* Lines are counted after a kill by their object, but files are not. */
+    if (a->kind == SOURCE_WATCH && a->uncached) {
+        save(a, false);
+    }
+}
+
+void account_set_waiting(struct account *a, uint64_t count)
+{
+    if (count != a->now.waiting) {
+        a->now.waiting = count;
+        note_change(a);
+    }
+}
+
+void account_set_held(struct account *a, struct account_held held)
+{
+    if (memcmp(&held, &a->now.held, sizeof held) == 0) {
+        return;
+    }
+    a->now.held = held;
+    note_change(a);
+    if (held.object_id != 0 && a->uncached) {
+        save(a, false);
+    }
+}
+
+void account_expose(struct account *a)
+{
+    uint64_t now = clock_mono_ms();
+
+    a->cover_ms = larger_u64(a->cover_ms, now + WRITEBACK_MS);
+    if (!a->now.exposed) {
+        a->now.exposed = true;
+        a->cover_ms = now + LOSSES_SAVE_MS; /* which bounds these syncs */
+        save(a, true);
+    }
+}
+
+void account_doubt(struct account *a)
+{
+    char after[TEXT_TIME_MAX];
+
+    if (a->doubted) {
+        return;
+    }
+    a->doubted = true;
+    a->now.doubt_after_ms = a->previous_ms;
+    a->now.doubt_before_ms = clock_real_ms();
+    a->now.untold_doubts++;
+    account_enter(a, ENTRY_DOUBT, 1);
+    log_line(LOG_WARN, "a source may have lost data in a sudden stop", "kind",
+             kind_names[a->kind], "source", a->name, "stopped_after",
+             text_iso8601(a->previous_ms, after), NULL);
+}
+
+/* ---- volumes ---- */
+
+static struct account_volume *find_absent(struct account *a, uint32_t volume)
+{
+    for (size_t i = 0; volume != 0 && i < ACCOUNT_VOLUMES_MAX; i++) {
+        if (a->now.absent[i].id == volume) {
+            return &a->now.absent[i];
+        }
+    }
+    return NULL;
+}
+
+static void remove_absent(struct account *a, struct account_volume *v)
+{
+    struct account_volume *last = &a->now.absent[ACCOUNT_VOLUMES_MAX - 1];
+
+    memmove(v, v + 1, (size_t)(last - v) * sizeof *v);
+    *last = (struct account_volume){0};
+}
+
+static void add_absent(struct account *a, struct account_volume v)
+{
+    struct account_volume *all = a->now.absent;
+    struct account_volume *last = &all[ACCOUNT_VOLUMES_MAX - 1];
+    uint64_t oldest_files = last->files;
+
+    memmove(all + 1, all, (ACCOUNT_VOLUMES_MAX - 1) * sizeof *all);
+    all[0] = v;
+    if (oldest_files > 0) {
+        *last =
+            (struct account_volume){OLDER_VOLUMES, last->files + oldest_files};
+    }
+    a->now.untold_absent += v.files;
+}
+
+void account_set_volume(struct account *a, uint32_t volume)
+{
+    struct account_volume *back = find_absent(a, volume);
+    const struct account_volume left = {a->now.volume, a->now.waiting};
+
+    if (volume == a->now.volume) {
+        return;
+    }
+    a->now.volume = volume;
+    a->now.waiting = back != NULL ? back->files : 0;
+    if (back != NULL) {
+        remove_absent(a, back);
+    }
+    if (left.id != 0 && left.files > 0) {
+        add_absent(a, left);
+    }
+    save(a, true);
+}
+
+void account_found_file(struct account *a, uint32_t volume)
+{
+    struct account_volume *v = find_absent(a, volume);
+
+    if (v == NULL) {
+        return;
+    }
+    if (--v->files == 0) {
+        remove_absent(a, v);
+    }
+    note_loss(a);
+}
+
+uint64_t account_absent(const struct account *a)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < ACCOUNT_VOLUMES_MAX; i++) {
+        sum += a->now.absent[i].files;
+    }
+    return sum;
+}
+
+/* ---- telling ---- */
+
+static uint64_t sum_of(const struct account *a, enum term term)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < ENTRY_KINDS; i++) {
+        sum += entries[i].term == term ? a->now.count[i] : 0;
+    }
+    return sum;
+}
+
+void account_put(const struct account *a, struct json_writer *w)
+{
+    const struct account_state *s = &a->now;
+    uint64_t stored = sum_of(a, TERM_STORED), lost = sum_of(a, TERM_LOST);
+    uint64_t dropped = sum_of(a, TERM_DROPPED), absent = account_absent(a);
+
+    json_write_object(w, NULL);
+    json_write_text(w, "kind", kind_names[a->kind]);
+    json_write_text(w, "name", a->name);
+    json_write_u64(w, "seen", stored + s->waiting + absent + dropped + lost);
+    json_write_u64(w, "stored", stored);
+    json_write_u64(w, "waiting", s->waiting);
+    json_write_u64(w, "absent", absent);
+    json_write_u64(w, "dropped", dropped);
+    json_write_u64(w, "lost", lost);
+    if (s->count[ENTRY_DOUBT] > 0) {
+        json_write_u64(w, "possible_losses", s->count[ENTRY_DOUBT]);
+        json_write_u64(w, "stopped_after_ms", s->doubt_after_ms);
+        json_write_u64(w, "stopped_before_ms", s->doubt_before_ms);
+    }
+    json_write_end(w);
+}
+
+/* A folder's name may have any bytes, and a field only some. */
+static void begin_notice(const struct account *a, struct buf *fields)
+{
+    buf_printf(fields, FLUSH_NOTICE ": The source %s ", kind_names[a->kind]);
+    for (const char *c = a->name; *c != '\0'; c++) {
+        buf_char(fields, *c >= ' ' && *c <= '~' ? *c : '?');
+    }
+}
+
+static void tell(const struct account *a, struct buf *fields)
+{
+    const struct account_state *s = &a->now;
+    char after[TEXT_TIME_MAX], before[TEXT_TIME_MAX];
+
+    if (s->untold_doubts > 0) {
+        begin_notice(a, fields);
+        buf_printf(fields,
+                   " may have lost its last data in a sudden stop between %s "
+                   "and %s.\r\n",
+                   text_iso8601(s->doubt_after_ms, after),
+                   text_iso8601(s->doubt_before_ms, before));
+    }
+    if (s->untold_absent > 0 && account_absent(a) > 0) {
+        begin_notice(a, fields);
+        buf_printf(fields,
+                   " has waiting files on an absent volume (%" PRIu64
+                   "). They arrive if it returns.\r\n",
+                   account_absent(a));
+    }
+    if (s->untold_repeats > 0) {
+        begin_notice(a, fields);
+        buf_printf(fields,
+                   " has files that may arrive twice after a sudden stop "
+                   "(%" PRIu64 ").\r\n",
+                   s->untold_repeats);
+    }
+}
+
+void account_end_flush(struct account *a, struct buf *fields)
+{
+    struct account_state *s = &a->now;
+    bool matters = a->has_loss || s->exposed ||
+                   s->untold_doubts + s->untold_absent + s->untold_repeats > 0;
+
+    tell(a, fields);
+    s->untold_doubts = s->untold_absent = s->untold_repeats = 0;
+    s->exposed &= s->waiting > 0;
+    if (matters || a->unsynced) {
+        save(a, true); /* The device may be switched off after a flush. */
+    }
+}
+
+/* ---- life ---- */
+
+static enum account_start start_after(const struct account_state *s,
+                                      uint64_t mount)
+{
+    if (s->running) {
+        return s->mount == mount ? ACCOUNT_KILLED : ACCOUNT_CUT;
+    }
+    return s->mount == mount ? ACCOUNT_RESTARTED : ACCOUNT_REBOOTED;
+}
+
+struct account *account_open(struct losses *totals, enum source_kind kind,
+                             const char *name, uint64_t mount)
+{
+    struct account *a = mem_alloc(sizeof *a);
+    struct account_state *s = &a->now;
+    bool damaged, may_have_lost;
+
+    CHECK(totals->data != NULL);
+    a->totals = totals;
+    a->kind = kind;
+    a->name = mem_strdup(name);
+    a->path = account_file_path(totals->data, kind_names[kind], name);
+    damaged = account_file_load(a->path, s) == ERR_CORRUPT;
+    a->start = damaged ? ACCOUNT_CUT : start_after(s, mount);
+    a->previous_ms = s->written_ms;
+    /* The page cache does not have the number of waiting messages. */
+    may_have_lost =
+        damaged ||
+        (s->exposed && (a->start != ACCOUNT_KILLED || kind == SOURCE_MQTT));
+    if (kind != SOURCE_WATCH &&
+        (a->start != ACCOUNT_KILLED || kind == SOURCE_MQTT)) {
+        s->waiting = 0;
+        s->held = (struct account_held){0};
+    }
+    s->mount = mount;
+    s->running = true;
+    s->exposed &= !may_have_lost;
+    a->cover_ms = clock_mono_ms() + WRITEBACK_MS;
+    if (may_have_lost) {
+        account_doubt(a);
+    }
+    save(a, may_have_lost);
+    a->unsynced = a->failed;
+    return a;
+}
+
+void account_close(struct account *a)
+{
+    a->now.running = a->now.exposed = false;
+    save(a, a->unsynced || a->cover_ms > clock_mono_ms());
+    free(a->path);
+    free(a->name);
+    free(a);
+}

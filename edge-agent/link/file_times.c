@@ -1,0 +1,64 @@
+#include "edge-agent/link/file_times.h"
+
+#include <fcntl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define WANT_BIRTH 0x800U  /* STATX_BTIME */
+#define WANT_MOUNT 0x5000U /* STATX_MNT_ID and STATX_MNT_ID_UNIQUE */
+
+/* The kernel's struct statx, which musl does not declare in all versions. */
+struct facts {
+    uint32_t mask;
+    uint8_t before[76];
+    uint64_t birth_s;
+    uint32_t birth_ns;
+    uint8_t between[52];
+    uint64_t mount_id;
+    uint8_t after[104];
+};
+
+_Static_assert(sizeof(struct facts) == 256, "it has the size of struct statx");
+
+uint64_t file_modified_ms(const struct stat *st)
+{
+    if (st->st_mtim.tv_sec <= 0) {
+        return 1;
+    }
+    return (uint64_t)st->st_mtim.tv_sec * 1000 +
+           (uint64_t)st->st_mtim.tv_nsec / 1000000;
+}
+
+uint64_t file_modified_ns(const struct stat *st)
+{
+    return (uint64_t)st->st_mtim.tv_sec * 1000000000 +
+           (uint64_t)st->st_mtim.tv_nsec;
+}
+
+uint64_t file_birth_ms(int dir, const char *last)
+{
+    return file_birth_ns(dir, last) / 1000000;
+}
+
+uint64_t file_birth_ns(int dir, const char *last)
+{
+    struct facts facts = {0};
+
+    if (syscall(SYS_statx, dir, last, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW,
+                WANT_BIRTH, &facts) != 0 ||
+        (facts.mask & WANT_BIRTH) == 0) {
+        return 0;
+    }
+    return facts.birth_s * 1000000000 + facts.birth_ns;
+}
+
+uint64_t file_mount_id(const char *path)
+{
+    struct facts facts = {0};
+
+    if (syscall(SYS_statx, AT_FDCWD, path, 0, WANT_MOUNT, &facts) != 0 ||
+        (facts.mask & WANT_MOUNT) == 0) {
+        return 0;
+    }
+    return facts.mount_id;
+}

@@ -1,0 +1,212 @@
+#include "edge-agent/watch/watch_origin.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/number.h"
+#include "crypto/digest.h"
+#include "edge-agent/intake/intake_keep.h"
+#include "edge-agent/link/file_times.h"
+#include "edge-agent/link/small_file.h"
+#include "edge-agent/watch/watch_file.h"
+
+#define PATH "%s/watch-origins"
+#define ORIGIN_BYTES sizeof(struct intake_origin)
+#define GET_GENERATION \
+    _IOR('v', 1, long) /* FS_IOC_GETVERSION, which musl lacks */
+#define FAT_BIRTH_NS                                         \
+    10000000 /* A device without a clock repeats such times. \
+              */
+
+static const struct small_format format = {
+    .damage =
+        "the list of stored files is damaged; one that is back may be "
+        "stored again",
+    .bytes_max = 12 + WATCH_ORIGINS_MAX * ORIGIN_BYTES,
+    .magic = 0x4f575747u, /* "GWWO" */
+    .sum = SMALL_FILE_SUM_LAST,
+    .entry_bytes = ORIGIN_BYTES};
+
+_Static_assert(ORIGIN_BYTES == 24, "the file has the struct's bytes");
+
+/* The upper half of an identity is the inode's number, by which a scan looks it
+ * up, or a hash of the path. The lower half is 0 unless it is certain. */
+static uint64_t identity_by_name(const char *root, const char *name,
+                                 const struct stat *st)
+{
+    char *own = watch_file_own_name(name, st);
+    uint32_t hash = crc32c(crc32c(0, root, strlen(root) + 1), own, strlen(own));
+
+    free(own);
+    return (uint64_t)hash << 32;
+}
+
+struct intake_origin watch_origin_of(int fd, const char *root, const char *name,
+                                     const struct stat *st)
+{
+    struct intake_origin o = {identity_by_name(root, name, st),
+                              (uint64_t)st->st_size, file_modified_ns(st)};
+    /* Another link to the file is another object, so the path counts too. */
+    uint64_t facts[] = {file_birth_ns(fd, ""), 0, o.identity};
+    long generation = 0;
+
+    if (syscall(SYS_ioctl, fd, GET_GENERATION, &generation) == 0) {
+        facts[1] = (uint32_t)generation;
+    }
+    if (facts[0] % FAT_BIRTH_NS != 0 || facts[1] != 0) {
+        o.identity =
+            (uint64_t)st->st_ino << 32 | crc32c(0, facts, sizeof facts) | 1;
+    }
+    return o;
+}
+
+bool watch_origin_is_certain(const struct intake_origin *o)
+{
+    return (uint32_t)o->identity != 0;
+}
+
+/* ---- the list ---- */
+
+static int compare(const void *a, const void *b)
+{
+    const struct intake_origin *x = a, *y = b;
+
+    return order_u64(&x->identity, &y->identity);
+}
+
+static void add(void *arg, const struct spool_object *o)
+{
+    struct intake_origin origin;
+
+    if (intake_origin_read(o, &origin)) {
+        buf_append(arg, &origin, ORIGIN_BYTES);
+    }
+}
+
+void watch_origins_load(struct watch_origins *all, const char *data,
+                        struct intake *in, bool recent)
+{
+    char *path = mem_printf(PATH, data);
+    struct buf list = {0};
+    size_t saved, len;
+
+    (void)small_file_load(&format, path, &list, NULL);
+    saved = list.len;
+    if (recent) {
+        intake_visit_latest(in, INTAKE_UNSETTLED_MAX, add, &list);
+    }
+    len = (size_t)smaller_u64(list.len, WATCH_ORIGINS_MAX * ORIGIN_BYTES);
+    if (len > 0) {
+        all->items = mem_dup(list.data + list.len - len, len);
+        all->count = len / ORIGIN_BYTES;
+        all->recent = (size_t)smaller_u64(len, list.len - saved) / ORIGIN_BYTES;
+        qsort(all->items, all->count, ORIGIN_BYTES, compare);
+    }
+    buf_free(&list);
+    free(path);
+}
+
+void watch_origins_settle(struct watch_origins *all, const char *data,
+                          bool is_missing)
+{
+    const struct buf list = {.data = (uint8_t *)all->items,
+                             .len = all->count * ORIGIN_BYTES};
+    char *path = mem_printf(PATH, data);
+    struct err err = {{0}};
+
+    if (is_missing && all->recent > 0 &&
+        small_file_save(&format, data, path, &list, &err) != 0) {
+        log_line(LOG_WARN, "could not save which watched files are stored",
+                 "err", err.text, NULL);
+    }
+    if (!is_missing && all->recent == all->count) {
+        watch_origins_free(all);
+    }
+    free(path);
+}
+
+void watch_origins_free(struct watch_origins *all)
+{
+    free(all->items);
+    *all = (struct watch_origins){0};
+}
+
+/* ---- judging ---- */
+
+/* Returns the first index whose identity is at least @identity. */
+static size_t find(const struct watch_origins *all, uint64_t identity)
+{
+    size_t low = 0, high = all->count;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (all->items[middle].identity < identity) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static bool has_upper_half(const struct watch_origins *all, uint64_t identity)
+{
+    size_t i = find(all, identity);
+
+    return i < all->count && all->items[i].identity >> 32 == identity >> 32;
+}
+
+static enum watch_return judge(const struct watch_origins *all, int fd,
+                               const char *root, const char *name,
+                               const struct stat *st)
+{
+    const struct intake_origin now = watch_origin_of(fd, root, name, st);
+
+    for (size_t i = find(all, now.identity);
+         i < all->count && all->items[i].identity == now.identity; i++) {
+        const struct intake_origin *o = &all->items[i];
+
+        if (!watch_origin_is_certain(o)) {
+            if (o->size == now.size && o->changed_ns == now.changed_ns) {
+                return WATCH_MAYBE_STORED;
+            }
+        } else if (watch_file_is_remnant(o->size, o->changed_ns, st,
+                                         file_birth_ns(fd, ""))) {
+            return WATCH_STORED;
+        }
+    }
+    return WATCH_UNKNOWN;
+}
+
+enum watch_return watch_origins_judge(const struct watch_origins *all,
+                                      const char *root, const char *name,
+                                      const struct stat *st)
+{
+    enum watch_return found = WATCH_UNKNOWN;
+    struct stat now;
+    int fd;
+
+    if (all->count == 0 ||
+        (!has_upper_half(all, (uint64_t)st->st_ino << 32) &&
+         !has_upper_half(all, identity_by_name(root, name, st)))) {
+        return WATCH_UNKNOWN;
+    }
+    fd = watch_file_open(root, name);
+    if (fd < 0) {
+        return WATCH_UNKNOWN;
+    }
+    if (fstat(fd, &now) == 0 && watch_file_same(&now, st)) {
+        found = judge(all, fd, root, name, st);
+    }
+    close(fd);
+    return found;
+}

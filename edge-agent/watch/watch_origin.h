@@ -1,0 +1,55 @@
+/* watch_origin.h: recognizes a file that is back although it was stored.
+ *
+ * A kill or a power cut can come before a stored file's removal is durable. The
+ * file may then be back, and be empty, shorter, or end in zeros. So each object
+ * carries the origin of its file, and is not forgotten before that removal is
+ * synced (watch_sync.h). A start reads the origins of the latest objects.
+ *
+ * An origin is certain if the file system tells this file from any later one of
+ * the same name: by the inode's generation, or by an exact time of birth. Other
+ * files are synced before they are stored, so they come back whole.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_WATCH_ORIGIN_H
+#define GODWIT_EDGE_WATCH_ORIGIN_H
+
+#include "edge-agent/intake/intake.h"
+
+struct stat;
+
+#define WATCH_ORIGINS_MAX 2048 /* 48 KiB of memory */
+
+enum watch_return {
+    WATCH_UNKNOWN,
+    WATCH_STORED,       /* it has nothing that its object lacks */
+    WATCH_MAYBE_STORED, /* it looks like a file of uncertain origin */
+};
+
+/* Starts zeroed. */
+struct watch_origins {
+    struct intake_origin *items; /* sorted */
+    size_t count;
+    size_t recent; /* so many of them were not in DATA/watch-origins */
+};
+
+/* Returns the origin of the open file @fd, which is @st, and is @name below the
+ * folder @root. */
+struct intake_origin watch_origin_of(int fd, const char *root, const char *name,
+                                     const struct stat *st);
+bool watch_origin_is_certain(const struct intake_origin *o);
+
+/* Reads the origins that were saved, and with @recent those of the objects. */
+void watch_origins_load(struct watch_origins *all, const char *data,
+                        struct intake *in, bool recent);
+/* Call after the first scan. The recent origins are saved if a volume
+ * @is_missing, because their objects may be gone when it returns. */
+void watch_origins_settle(struct watch_origins *all, const char *data,
+                          bool is_missing);
+/* Judges the file @name below the folder @root. */
+enum watch_return watch_origins_judge(const struct watch_origins *all,
+                                      const char *root, const char *name,
+                                      const struct stat *st);
+void watch_origins_free(struct watch_origins *all);
+
+#endif

@@ -1,0 +1,273 @@
+"""Goal: each source accounts for all that it has seen, and a log that has lost its end repeats nothing.
+
+Method: real agents at one store. Files are changed by hand while the agent is off."""
+import os
+import shutil
+import socket
+
+import pytest
+
+from rig.edge import card as cards
+from rig.edge import edge_at_store
+from rig.edge.accounts import account, append, body_of, fill_spool, finding, flush, lines_of, record, terms
+from rig.edge.edge_mqtt import Broker
+from rig.edge.edge_policy import give
+from rig.util import distant_hours, eventually
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+make_card = cards.make_card
+
+
+def held_back(make_device, *flags):
+    d = make_device("--max-objects=100", "--hours", distant_hours(), *flags, seal="cluster")
+    fill_spool(d)
+    return d
+
+
+def numbered(word, count):
+    return [f"{word} line {n}" for n in range(count)]
+
+
+def text_of(lines):
+    return "".join(line + "\n" for line in lines).encode()
+
+
+def replace(log, content):
+    log.with_name("copy").write_bytes(content)
+    log.with_name("copy").rename(log)
+
+
+@pytest.mark.parametrize("rest", (b"", b"\0" * 500, b"\0" * 9, b"old li" + b"\0" * 500),
+                         ids=("nothing", "zeros", "few zeros", "torn line"))
+@pytest.mark.parametrize("grown", (0, 5, 300))
+def test_a_log_that_is_copied_back_goes_on_at_its_first_new_line(make_device, tmp_path, rest, grown):
+    log, old, new = tmp_path / "app.log", numbered("old", 100), numbered("new", grown)
+    append(log, *old)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    d.stop()
+    replace(log, text_of(old[:40]) + rest + text_of(new))
+    d.start()
+    assert "may have lost its last data" in flush(d)
+    d.stop()
+    append(log, "last")
+    d.start()
+    assert flush(d) == "" and lines_of(d) == old + new + ["last"]
+    assert terms(d, "tail") == {"stored": 101 + grown}
+
+
+@pytest.mark.parametrize("is_undone", (True, False))
+def test_a_lost_end_and_a_rotation_repeat_nothing(make_device, tmp_path, is_undone):
+    log, rotated = tmp_path / "app.log", tmp_path / "app.log.1"
+    wanted = numbered("first", 50)
+    append(log, *wanted)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    if is_undone:  # The copy is from before last night's rotation.
+        log.rename(rotated)
+        wanted += numbered("second", 50)
+        append(log, *wanted[50:])
+        flush(d)
+    d.kill()
+    replace(log, text_of(wanted[:20]))
+    if is_undone:
+        rotated.unlink()
+    else:  # The log is rotated during the boot.
+        wanted.append("early")
+        append(log, "early")
+        log.rename(rotated)
+    append(log, "last")
+    d.start()
+    flush(d)
+    assert sorted(lines_of(d)) == sorted(wanted + ["last"])
+
+
+@pytest.mark.parametrize("how, kept", [("stop", 10), ("kill", 2), ("run", 10)])
+def test_a_truncated_log_is_read_anew_with_its_heading(make_device, tmp_path, how, kept):
+    log, old = tmp_path / "app.log", numbered("old", 30)
+    append(log, *old)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    if how != "run":
+        getattr(d, how)()
+    log.write_bytes(text_of(old[:kept] + ["new"]))
+    if how != "run":
+        d.start()
+    assert flush(d) == "" and lines_of(d) == old + old[:kept] + ["new"]
+
+
+def test_a_log_of_equal_lines_is_not_taken_for_a_copy(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    append(log, *["door opened"] * 50)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    d.kill()
+    replace(log, b"door opened\n" * 30)
+    d.start()
+    flush(d)
+    assert len(lines_of(d)) == 80
+
+
+def test_the_place_of_an_older_agent_outlasts_a_lost_end(make_device, tmp_path):
+    log, place, old = tmp_path / "app.log", tmp_path / "data/tail/app", numbered("old", 100)
+    append(log, *old)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    d.stop()
+    place.write_text(place.read_text().replace('"marks"', '"unknown"'))
+    place.with_suffix(".trail").unlink()
+    append(log, "lost")
+    d.start()
+    flush(d)
+    d.kill()
+    replace(log, text_of(old + ["new"]))
+    d.start()
+    flush(d)
+    assert sorted(lines_of(d)) == sorted(old + ["lost", "new"])
+
+
+@pytest.mark.parametrize("name", ["app.log.2026-12-25_10:30:0{}", "app.log-20261225T10300{}Z", "app.log.2026-12-25 10h3{}m",
+                                  "app-2026-12-25T10:30:0{}+01:00.log"])
+def test_rotated_names_with_a_time_of_day_are_read(make_device, tmp_path, name):
+    log = tmp_path / "app.log"
+    append(log, "read")
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    d.stop()
+    changed = log.stat().st_mtime
+    for n in range(3):
+        append(log, f"unread {n}")
+        os.utime(log, (0, changed + 1 + n))
+        log.rename(tmp_path / name.format(n))
+    append(log, "last")
+    os.utime(log, (0, changed + 9))
+    d.start()
+    assert flush(d) == "" and lines_of(d) == ["read", "unread 0", "unread 1", "unread 2", "last"]
+
+
+@pytest.mark.parametrize("wiped", ("never", "while it runs", "while it is off"))
+def test_lines_in_memory_are_lost_with_their_log(make_device, store, tmp_path, wiped):
+    log = tmp_path / "app.log"
+    append(log, *numbered("old", 7))
+    d = make_device(f"--tail=app={log}", "--lines-wait=1h", seal="cluster")
+    eventually(lambda: terms(d, "tail") == {"waiting": 7})
+    if wiped == "while it runs":
+        log.write_text("new\n")
+        eventually(lambda: terms(d, "tail") == {"waiting": 8})
+    d.status()  # By the answer, the loop has written the account.
+    d.kill()
+    if wiped == "while it is off":
+        replace(log, b"new\n")
+    d.start()
+    said = flush(d)
+    if wiped == "never":
+        assert said == "" and terms(d, "tail") == {"stored": 7}
+        return
+    assert "lines that were only in memory (7)" in said and terms(d, "tail") == {"stored": 1, "lost": 7}
+    assert d.status()["vanished_lines"] == 7 and "lost_messages" not in d.status()
+    eventually(lambda: d.name in finding(store, "device-stopped-suddenly") or "more" in finding(store, "device-stopped-suddenly"))
+
+
+def test_a_kill_counts_the_syslog_messages_in_memory(make_device, tmp_path):
+    def send(count):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+            for n in range(count):
+                sender.sendto(b"<13>message %d" % n, f"{tmp_path}/s")
+
+    d = make_device(f"--syslog={tmp_path}/s", "--lines-wait=1h", "--lines-count=4")
+    send(6)
+    eventually(lambda: terms(d, "syslog") == {"stored": 4, "waiting": 2})
+    d.status()
+    for _ in range(2):
+        d.kill()
+        d.start()
+        assert terms(d, "syslog") == {"stored": 4, "lost": 2}
+    assert "source                 syslog syslog: 6 seen, 4 stored, 0 waiting, 0 absent, 0 dropped, 2 lost\n" in d.command("status").stdout
+
+
+def test_gathered_messages_that_find_no_space_are_lost_messages(make_device, tmp_path):
+    broker = Broker(tmp_path)
+    (tmp_path / "login").write_text("edge\nsecret\n")
+    try:
+        d = make_device(f"--mqtt=mqtt://127.0.0.1:{broker.port}", "--mqtt-topic=sensors/#", f"--mqtt-login-file={tmp_path}/login",
+                        "--max-objects=100", "--hours", distant_hours())
+        give(d, {"gather": [{"prefix": "sensors/", "wait": "1h"}]})
+        fill_spool(d)
+        eventually(lambda: d.status()["mqtt"] == "up")
+        broker.publish("sensors/a", ["21.5"], "-q", "0")
+        eventually(lambda: d.status().get("lost_messages") == 1)
+        assert terms(d, "mqtt") == {"lost": 1} and "discarded lines or messages (1)" in flush(d)
+    finally:
+        broker.stop()
+
+
+@pytest.mark.parametrize("stopped", (False, True))
+def test_files_of_an_absent_card_are_told_and_arrive_when_it_returns(make_device, make_card, store, stopped):
+    card = make_card()
+    d = held_back(make_device, f"--watch={card.path}")
+    clips = {f"{n}.mp4": record(card.path / f"{n}.mp4") for n in range(3)}
+    eventually(lambda: terms(d, "watch") == {"waiting": 3} and d.status()["watch_refused"])
+    if stopped:
+        d.stop()
+    card.take_out()
+    if stopped:
+        d.start()
+    eventually(lambda: terms(d, "watch") == {"absent": 3})
+    assert "has waiting files on an absent volume (3)" in flush(d)
+    assert flush(d) == "" and d.status()["backlog_objects"] == 0 and "lost_files" not in d.status()
+    eventually(lambda: "'severity': 'advice'" in finding(store, "device-files-absent"))
+    d.kill()
+    d.start()
+    assert d.status()["absent_files"] == 3
+    card.put_in()
+    assert flush(d) == "" and terms(d, "watch") == {"stored": 3} and "absent_files" not in d.status()
+    assert all(body_of(d, name) == body for name, body in clips.items())
+    eventually(lambda: finding(store, "device-files-absent") == "[]")
+
+
+def test_earlier_files_of_watch_latest_are_dropped_without_an_alarm(make_device, store, tmp_path):
+    def wait_as_sampled(path):
+        refused = d.status()["watch_refused"]
+        body = record(path)
+        eventually(lambda: d.status()["watch_refused"] > refused)
+        return body
+
+    cam = tmp_path / "cam"
+    cam.mkdir()
+    d = held_back(make_device, f"--watch={cam}", "--watch-latest=latest*.jpg")
+    for _ in range(3):
+        wait_as_sampled(cam / "latest-1.jpg")
+    newest = record(cam / "latest-2.jpg")
+    (cam / "latest-1.jpg").unlink()
+    assert flush(d) == "" and body_of(d, "latest-2.jpg") == newest
+    assert terms(d, "watch") == {"stored": 1, "dropped": 3}
+    status = d.status()
+    assert (status["dropped_files"], status["shed_objects"]) == (3, 0) and "lost_files" not in status
+    assert "lost_ms" not in store.cli("edge", "show", d.name, "--json", "--ca", store.tls_ca).stdout.decode()
+
+
+def test_the_newest_file_of_watch_latest_is_lost_if_it_is_deleted(make_device, tmp_path):
+    cam = tmp_path / "cam"
+    cam.mkdir()
+    d = held_back(make_device, f"--watch={cam}", "--watch-latest=latest.jpg")
+    record(cam / "latest.jpg")
+    eventually(lambda: d.status()["watch_refused"])
+    (cam / "latest.jpg").unlink()
+    assert "overwritten or deleted files (1)" in flush(d) and terms(d, "watch") == {"lost": 1}
+
+
+def test_the_totals_outlast_their_source_and_a_damaged_account(make_device, tmp_path):
+    cam = tmp_path / "cam"
+    cam.mkdir()
+    d = held_back(make_device, f"--watch={cam}")
+    record(cam / "a")
+    eventually(lambda: d.status()["watch_refused"])
+    shutil.move(cam / "a", tmp_path / "a")
+    flush(d)
+    d.stop()
+    next((tmp_path / "data/accounts").iterdir()).write_bytes(b"damaged")
+    d.start()
+    assert account(d, "watch")["possible_losses"] == 1 and "account of a source is damaged" in d.text()
+    edge_at_store.offline(d)
+    assert "sources" not in d.status() and d.status()["lost_files"] == 1
