@@ -134,8 +134,11 @@ int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
 
 /* Deliver all that is held now or that the sources owe, even what was refused,
  * at any hour and without waiting longer. @done comes once, with 0 or why not,
- * after this has returned.
+ * after this has returned. After a success it has waited up to
+ * SYNC_FLUSH_REPORT_MS to report and to get its policy; @why is "" unless that
+ * failed.
  */
+#define SYNC_FLUSH_REPORT_MS 5000
 typedef void (*sync_done)(void *arg, int code, const char *why);
 void sync_flush(struct sync *s, sync_done done, void *arg);
 void sync_forget(struct sync *s, const void *arg); /* @done will not come */

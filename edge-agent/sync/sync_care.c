@@ -116,13 +116,22 @@ static void look_for_policy(struct sync *s, const struct http_head *head)
     }
 }
 
+static void note_failure(const struct flight *f)
+{
+    if (!f->sync->other_gateway) {
+        f->sync->care_failed_by = f->number;
+    }
+}
+
 static void on_report(void *arg, int code, const struct uplink_answer *a,
                       const char *why)
 {
     struct flight *f = arg;
     struct sync *s = f->sync;
 
+    s->telling = false;
     if (sync_landed_as(f, code, a, why, 204)) {
+        s->reported_by = f->number;
         sync_succeeded(s);
         sync_remember(s, false);
         look_for_policy(s, a->head);
@@ -131,6 +140,7 @@ static void on_report(void *arg, int code, const struct uplink_answer *a,
         sync_parcel_reported(s, a->head);
     } else {
         report_plan_failed(&s->reports);
+        note_failure(f);
     }
     sync_pump(s);
 }
@@ -146,12 +156,14 @@ static void report(struct flight *f)
     put_report(f->sync, &f->body);
     r.body = f->body.data;
     r.body_len = f->body.len;
+    f->sync->telling = true;
     sync_send(f, FLIGHT_CARE, &r, on_report);
 }
 
 /* ---- settings ---- */
 
-static void take_settings(struct sync *s, const struct uplink_answer *a)
+/* Returns false if the answer has none. */
+static bool take_settings(struct sync *s, const struct uplink_answer *a)
 {
     struct device_id_settings parsed;
     struct err err = {{0}};
@@ -163,7 +175,7 @@ static void take_settings(struct sync *s, const struct uplink_answer *a)
     if (code != 0) {
         sync_failed(s, "the gateway sent no settings: %s", err.text);
         buf_free(&json);
-        return;
+        return false;
     }
     device_id_settings_free(&parsed);
     sync_succeeded(s);
@@ -173,13 +185,14 @@ static void take_settings(struct sync *s, const struct uplink_answer *a)
     if (json.len == s->id.settings.len &&
         memcmp(json.data, s->id.settings.data, json.len) == 0) {
         buf_free(&json);
-        return;
+        return true;
     }
     /* This copy only shows what is new. It is never saved, because the server
      * must not choose the recipients of the next start. */
     buf_free(&s->id.settings);
     s->id.settings = json;
     s->reports.sent = false; /* the owner is to see which policy counts */
+    return true;
 }
 
 static void on_settings(void *arg, int code, const struct uplink_answer *a,
@@ -188,8 +201,9 @@ static void on_settings(void *arg, int code, const struct uplink_answer *a,
     struct flight *f = arg;
     struct sync *s = f->sync;
 
-    if (sync_landed_as(f, code, a, why, 200)) {
-        take_settings(s, a);
+    s->telling = false;
+    if (!sync_landed_as(f, code, a, why, 200) || !take_settings(s, a)) {
+        note_failure(f);
     }
     sync_pump(s);
 }
@@ -201,6 +215,7 @@ static void ask_settings(struct flight *f)
 
     f->sync->settings_due = false;
     f->sync->settings_ms = clock_elapsed_ms();
+    f->sync->telling = true;
     sync_send(f, FLIGHT_CARE, &r, on_settings);
 }
 

@@ -1,7 +1,9 @@
-/* sync_flush.c: a flush waits for the sources, and then for the spool. */
+/* sync_flush.c: a flush waits for the sources, for the spool, and for its
+ * report. */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "edge-agent/spool/spool_reference.h"
@@ -14,7 +16,7 @@ static void settle(struct flush_waiter *w, int code, const char *why)
     if (!w->settled) {
         w->settled = true;
         w->code = code;
-        snprintf(w->why, sizeof w->why, "%s", why);
+        snprintf(w->why, sizeof w->why, "%s", code != 0 ? why : "");
     }
 }
 
@@ -126,6 +128,44 @@ static void judge_waiter(struct sync *s, struct flush_waiter *w)
            "delivered");
 }
 
+/* The device may be switched off next, so the cluster must learn now that the
+ * backlog is gone. Returns true if the settled flush @w is to wait for that, or
+ * for the policy that the answer names. Otherwise w->why says what is missing.
+ */
+static bool awaits_report(struct sync *s, struct flush_waiter *w)
+{
+    uint64_t now = clock_mono_ms();
+
+    if (w->code != 0 || s->store != NULL) {
+        s->reports.sent = false;
+        return false;
+    }
+    if (w->report_until_ms == 0) {
+        w->report_until_ms = now + SYNC_FLUSH_REPORT_MS;
+        w->settled_after = s->exchanges;
+        s->reports.sent = false;
+        s->pause_until_ms = 0;
+        if (sync_is_idle(s) && s->next == NULL) {
+            (void)sync_care_start(&s->flights[0], false);
+        }
+        return true;
+    }
+    if (s->care_failed_by > w->settled_after) {
+        snprintf(w->why, sizeof w->why, "%s", s->error);
+        return false;
+    }
+    if (s->reported_by > w->settled_after && s->reports.sent &&
+        !s->settings_due && !s->telling) {
+        return false;
+    }
+    if (now >= w->report_until_ms) {
+        snprintf(w->why, sizeof w->why,
+                 "the store has not answered within %d seconds",
+                 SYNC_FLUSH_REPORT_MS / 1000);
+    }
+    return now < w->report_until_ms;
+}
+
 void sync_flush_tell(struct sync *s)
 {
     struct list_node told;
@@ -136,15 +176,16 @@ void sync_flush_tell(struct sync *s)
     list_init(&told);
     LIST_EACH_SAFE (node, &s->waiters) {
         struct flush_waiter *w = LIST_OF(node, struct flush_waiter, node);
-        judge_waiter(s, w);
-        if (w->settled) {
+        if (w->report_until_ms == 0) {
+            judge_waiter(s, w);
+        }
+        if (w->settled && !awaits_report(s, w)) {
             list_remove(node);
             list_push(&told, node);
         }
     }
     for (struct list_node *n; (n = list_pop(&told)) != NULL;) {
         struct flush_waiter *w = LIST_OF(n, struct flush_waiter, node);
-        s->reports.sent = false; /* the cluster is to know */
         w->done(w->arg, w->code, w->why);
         free(w);
     }

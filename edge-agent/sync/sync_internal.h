@@ -60,6 +60,9 @@ struct flush_waiter {
     bool collected;   /* the sources owe it nothing more */
     const char *left; /* why they keep something, or NULL */
     bool settled;
+    /* After a success: the last exchange by then, and the end of the wait for
+     * the report. */
+    uint64_t settled_after, report_until_ms;
     int code;
     char why[SYNC_ERROR_MAX];
 };
@@ -173,6 +176,10 @@ struct sync {
     char error[SYNC_ERROR_MAX]; /* of the last exchange; "" */
     struct report_plan reports;
     struct sync_events reported; /* as of the last report */
+    /* Exchanges: the last report that arrived, and the last report or question
+     * for settings that failed. */
+    uint64_t reported_by, care_failed_by;
+    bool telling; /* one of those two is under way */
     bool settings_due;
     uint64_t settings_ms,
         renew_ms;     /* last asked; next look. clock_elapsed_ms */
