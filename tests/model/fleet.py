@@ -16,6 +16,7 @@ PLACE = f"{BUCKET}/{PREFIX}"
 KEYRING = "owner.key"
 # The troubles that leave the stores and the lines between them alone.
 DEVICE_TROUBLES = {"agent", "uplink", "card", "recipient"}
+ITEM_KINDS = {"watch": "file", "tail": "line", "command": "line", "mqtt": "reading"}  # by the kind of source
 
 
 @dataclasses.dataclass(eq=False)
@@ -92,6 +93,8 @@ class Device(Endpoint, Daemon):
         self.site = None  # the second site, once the device has failed over to it
         self.broker = self.code = self.traffic = None
         self.items, self.retired_keys = [], ()
+        # By the kind of item: how many the sources were given, and the kinds whose accounts cannot know that.
+        self.fed, self.uncounted = collections.Counter(), set()
         self.confirmed = 0  # the number of items at the last flush
         self.may_have_lost = self.has_met_locks = self.has_met_restore = False
         self.policies = collections.defaultdict(dict)  # the operator's file for each target
@@ -118,7 +121,20 @@ class Device(Endpoint, Daemon):
     def status(self):
         return json.loads(self.get("-/status").body)
 
+    def stop(self, signal="TERM"):
+        """The account of a broker is not written for each message."""
+        self.uncounted |= {"reading"} if signal == "KILL" else set()
+        super().stop(signal)
+
+    def seen(self):
+        """Returns what the accounts have seen, by the kind of item."""
+        seen = collections.Counter()
+        for account in self.status()["sources"]:
+            seen[ITEM_KINDS[account["kind"]]] += account["seen"]
+        return seen
+
     def add(self, kind, name, size, **more):
+        self.fed[kind] += 1
         self.items.append(Item(kind, name, size, self.retired_keys, **more))
 
     def arrived(self, *kinds):

@@ -82,6 +82,9 @@ def set_up_device(w):
     device = w.devices = Device(w, " ".join(["--watch card/camera", *drawn]))
     if w.setting["card"] == "small":
         w.shell.mount(f"-t tmpfs -o size={CARD_BYTES} card", "card")
+    if "power" in w.subjects:
+        w.shell.must("sh -c 'truncate -s 256M card.img && mkfs.ext4 -q -b 4096 card.img'")
+        w.shell.mount("-o loop card.img", "card")
     w.shell.must("mkdir -p card/camera")
     define_group(w)
     enrol(w)
@@ -395,7 +398,21 @@ def note_arrivals(w, got):
 
 
 def reports_loss(w):
-    return re.search("device-(data-lost|objects-rejected)", home(w).ask("status").out)
+    return re.search("device-(data-lost|objects-rejected|stopped-suddenly)", home(w).ask("status").out)
+
+
+def check_accounts(w):
+    """After a flush, the sources have seen all that they were given, and nothing waits. Where the number cannot be
+    known, the count begins anew."""
+    device = w.devices
+    for account in device.status()["sources"]:
+        if account["waiting"] or account["seen"] != sum(account[term] for term in ("stored", "absent", "dropped", "lost")):
+            raise Fault(Rule.TRUE, "a source's account does not balance after a flush", account)
+    for kind, seen in device.seen().items():
+        fed, device.fed[kind] = device.fed[kind], seen
+        if seen != fed and kind not in device.uncounted:
+            raise Fault(Rule.TRUE, f"the accounts of a device miscount each {kind}", f"{seen} of {fed}: {device.status()['sources']}")
+    device.uncounted.clear()
 
 
 @step(weight=3)
@@ -420,6 +437,7 @@ def flush(w):
         raise Fault(Rule.KEPT, f"a flush succeeds, but the owner cannot open a {lost[0].kind}", f"{lost} {got.errors}")
     if missing and not wait_for(lambda: reports_loss(w)):
         raise Fault(Rule.KEPT, f"a device loses a {missing[0].kind} without a report", missing)
+    check_accounts(w)
 
 
 def faults_at(w, role, store):

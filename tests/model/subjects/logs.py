@@ -14,7 +14,7 @@ LINE_BYTES = {3: 50, 600: 8000}  # by the number of lines; the second fills a sm
 
 @begin
 def follow_log(w):
-    w.shell.must("mkdir log")
+    w.shell.must("sh -c 'mkdir card/log && ln -s card/log log'" if "power" in w.subjects else "mkdir log")
     w.logs = [[]]  # the lines of the log, and of each rotated file
     write_log(w, 3)
     w.devices.restart_with(f"--tail app={os.path.abspath(LOG)} --lines-wait 200ms")
@@ -79,3 +79,4 @@ def clear_log(w, how):
     for item in w.logs[0]:
         item.may_be_lost = True
     w.logs, device.may_have_lost = [[]], True
+    device.uncounted.add("line")  # The agent has read only some of them.
