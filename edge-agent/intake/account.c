@@ -19,6 +19,7 @@
 
 /* By then, the kernel has written what a program gave it. */
 #define WRITEBACK_MS MINUTE_MS
+#define NAME_SHOWN_MAX 200
 #define OLDER_VOLUMES UINT32_MAX
 
 static const char *const kind_names[] = {[SOURCE_WATCH] = "watch",
@@ -295,7 +296,8 @@ void account_put(const struct account *a, struct json_writer *w)
 static void begin_notice(const struct account *a, struct buf *fields)
 {
     buf_printf(fields, FLUSH_NOTICE ": The source %s ", kind_names[a->kind]);
-    for (const char *c = a->name; *c != '\0'; c++) {
+    for (const char *c = a->name; *c != '\0' && c < a->name + NAME_SHOWN_MAX;
+         c++) {
         buf_char(fields, *c >= ' ' && *c <= '~' ? *c : '?');
     }
 }
@@ -392,7 +394,13 @@ struct account *account_open(struct losses *totals, enum source_kind kind,
 
 void account_close(struct account *a)
 {
-    a->now.running = a->now.exposed = false;
+    bool was_sudden = a->start == ACCOUNT_KILLED || a->start == ACCOUNT_CUT;
+    bool was_remounted =
+        a->start == ACCOUNT_REBOOTED || a->start == ACCOUNT_CUT;
+
+    a->now.running = a->is_recovering && was_sudden;
+    a->now.mount += a->is_recovering && was_remounted;
+    a->now.exposed = false;
     save(a, a->unsynced || a->cover_ms > clock_mono_ms());
     free(a->path);
     free(a->name);

@@ -95,7 +95,10 @@ struct account {
     struct account_state now;
     enum account_start start;
     uint64_t previous_ms; /* when the previous run last wrote the file */
-    bool doubted;         /* this start has noted a possible loss */
+    /* While a source sets this, it has yet to look at what that run has left. A
+     * stop then passes @start on to the next run. */
+    bool is_recovering;
+    bool doubted; /* this start has noted a possible loss */
     bool uncached, unsynced, has_loss, failed;
     uint64_t sync_ms;  /* losses are not synced before this; monotonic */
     uint64_t cover_ms; /* nor does the exposure end before this */

@@ -2,9 +2,12 @@
 
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/json/json_write.h"
 #include "base/number.h"
 #include "edge-agent/intake/account_file.h"
+
+#define NOTICES_BYTES_MAX 2048 /* Clients limit the head of an answer. */
 
 static struct account *account_at(struct list_node *node)
 {
@@ -116,8 +119,17 @@ uint64_t accounts_news(const struct accounts *all)
 
 void accounts_end_flush(struct accounts *all, struct buf *fields)
 {
+    struct buf surplus = {0};
+
     losses_end_flush(&all->totals, fields);
     LIST_EACH (node, &all->all) {
-        account_end_flush(account_at(node), fields);
+        account_end_flush(account_at(node),
+                          fields->len < NOTICES_BYTES_MAX ? fields : &surplus);
     }
+    if (surplus.len > 0) {
+        buf_str(fields, FLUSH_NOTICE
+                ": More sources have such news; see godwit-edge status "
+                "--json.\r\n");
+    }
+    buf_free(&surplus);
 }

@@ -37,7 +37,6 @@ struct tail {
     struct tail_backlog backlog;
     struct old_files old;
     struct tail_trail *trail;
-    bool located;   /* a file has been opened since the start */
     size_t skipped; /* files counted as lost that the backlog may have too */
     char style;     /* of the name that the file was seen to get when rotated */
     bool leaving;   /* the next file has begun */
@@ -234,7 +233,7 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
     log_file_close(&live);
     t->file = *f;
     t->leaving = false;
-    t->located = true;
+    lines_account(t->lines)->is_recovering = false;
     tail_trail_change_file(t->trail);
     if (from_start) {
         t->at = (struct tail_place){.changed_ns = f->changed_ns,
@@ -298,7 +297,7 @@ static void locate(struct tail *t)
         f = find_rotated(t, &live, holds_place);
         holds = holds || f.fd >= 0;
     }
-    if (!holds && !t->located && resume(t)) {
+    if (!holds && lines_account(t->lines)->is_recovering && resume(t)) {
         log_file_close(&live);
         return;
     }
@@ -683,6 +682,7 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
         old_files_renew(&t->old, path,
                         t->at.offset > 0 ? t->at.changed_ns : UINT64_MAX);
     }
+    lines_account(lines)->is_recovering = true;
     count_vanished_lines(t);
     lines_on_store(lines, on_store, t);
     loop_timer_init(&t->timer, on_timer);

@@ -44,16 +44,13 @@ static void consider_rotated(void *arg, struct log_file *f, char style)
     }
 }
 
-/* Returns how many bytes at @offset are what is left of lost lines: a beginning
- * that zeros follow, or that ends a file which has not been written since.
- * Zeros that are too few for a hole count as well. */
-static size_t count_torn_bytes(const struct log_file *f, uint64_t offset,
-                               uint64_t read_ns)
+/* Returns how many of the first @bytes are what is left of lost lines: a
+ * beginning that zeros follow, or that ends a file which has not been written
+ * since. Zeros that are too few for a hole count as well. */
+static size_t count_torn_bytes(const char *bytes, size_t len, bool has_grown)
 {
     static const char zero_run[ZEROS_MIN] = {0};
-    char *bytes = mem_alloc(LINES_TEXT_MAX);
-    ssize_t n = log_file_read(f, bytes, LINES_TEXT_MAX, offset);
-    size_t len = n > 0 ? (size_t)n : 0, torn = 0;
+    size_t torn = 0;
     const char *zeros = memmem(bytes, len, zero_run, sizeof zero_run);
 
     if (zeros != NULL) {
@@ -63,15 +60,30 @@ static size_t count_torn_bytes(const struct log_file *f, uint64_t offset,
             end++;
         }
         torn = end - start < TAIL_HOLE_MIN ? end : start;
-    } else if (len < LINES_TEXT_MAX && f->changed_ns <= read_ns) {
+    } else if (len < LINES_TEXT_MAX && !has_grown) {
         torn = len;
     }
-    if (memchr(bytes, '\n', torn) != NULL) {
-        torn = 0;
+    return memchr(bytes, '\n', torn) == NULL ? torn : 0;
+}
+
+/* Those bytes get a mark like a line, or the next search would end at them. */
+static void pass_torn_bytes(const struct tail_resume *r,
+                            const struct log_file *f, struct tail_place *place)
+{
+    char *bytes = mem_alloc(LINES_TEXT_MAX);
+    ssize_t n = log_file_read(f, bytes, LINES_TEXT_MAX, place->offset);
+    size_t len = n > 0 ? (size_t)n : 0;
+    size_t torn =
+        count_torn_bytes(bytes, len, f->changed_ns > r->saved.changed_ns);
+
+    if (torn > 0) {
+        tail_trail_add(r->trail, place->marks++, f, place->offset, bytes, torn);
+        tail_trail_sync(r->trail);
+        place->offset += torn;
+        place->is_torn = true;
     }
     mem_wipe(bytes, len);
     free(bytes);
-    return torn;
 }
 
 struct log_file tail_resume_find(const struct tail_resume *r, const char *path,
@@ -79,7 +91,6 @@ struct log_file tail_resume_find(const struct tail_resume *r, const char *path,
 {
     struct search s = {.resume = r, .best = {.fd = -1}};
     struct log_file live = log_file_open(path);
-    size_t torn;
 
     if (live.fd >= 0) {
         consider(&s, &live, false);
@@ -89,12 +100,11 @@ struct log_file tail_resume_find(const struct tail_resume *r, const char *path,
     if (s.best.fd < 0) {
         return s.best;
     }
-    torn = count_torn_bytes(&s.best, s.match.offset, r->saved.changed_ns);
     *place = (struct tail_place){.inode = s.best.inode,
-                                 .offset = s.match.offset + torn,
+                                 .offset = s.match.offset,
                                  .changed_ns = s.best.changed_ns,
-                                 .marks = r->saved.marks,
-                                 .is_torn = torn > 0};
+                                 .marks = r->saved.marks};
+    pass_torn_bytes(r, &s.best, place);
     if (!tail_place_read_check(&s.best, place->offset, &place->check)) {
         log_file_close(&s.best);
     }

@@ -151,7 +151,8 @@ static bool awaits_report(struct sync *s, struct flush_waiter *w)
         return true;
     }
     if (s->care_failed_by > w->settled_after) {
-        snprintf(w->why, sizeof w->why, "%s", s->error);
+        snprintf(w->why, sizeof w->why, "%s",
+                 *s->error != '\0' ? s->error : "the store has refused it");
         return false;
     }
     if (s->reported_by > w->settled_after && s->reports.sent &&

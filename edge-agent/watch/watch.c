@@ -331,7 +331,8 @@ static bool delete_step(struct watched *f, int dir, const char *last,
         f->stuck = WATCH_CANNOT_DELETE;
         tell(f, "cannot delete a watched file after storing it", "",
              strerror(errno));
-        watch_sync_file(&f->watch->syncs, f, 0); /* It outlasts its object. */
+        /* It will outlast its object. */
+        watch_sync_file(&f->watch->syncs, f, f->watch->queue.count - 1);
         watch_wait_as(f, WATCHED_STORED, WATCH_RESCAN_MS);
     }
     return false;

@@ -19,8 +19,9 @@ static uint32_t hash_name(const char *name)
 void watch_accounts_add(struct watch_accounts *a, const char *dir)
 {
     CHECK(a->count < WATCH_DIRS_MAX);
-    a->of[a->count++] =
+    a->of[a->count] =
         accounts_open(intake_accounts(a->intake), SOURCE_WATCH, dir);
+    a->of[a->count++]->is_recovering = true;
 }
 
 bool watch_accounts_were_interrupted(const struct watch_accounts *a)

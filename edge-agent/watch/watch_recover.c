@@ -20,6 +20,7 @@ void watch_recover_start(struct watch *w, const char *data)
     watch_tree_scan(w->tree);
     w->has_scanned = true;
     for (unsigned i = 0; i < w->accounts.count; i++) {
+        w->accounts.of[i]->is_recovering = false;
         is_missing |= volumes[i] != w->accounts.of[i]->now.volume ||
                       watch_tree_trouble(w->tree, i) != NULL;
     }

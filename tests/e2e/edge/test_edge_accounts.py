@@ -57,6 +57,28 @@ def test_a_log_that_is_copied_back_goes_on_at_its_first_new_line(make_device, tm
     assert terms(d, "tail") == {"stored": 101 + grown}
 
 
+def test_a_torn_last_line_is_passed_also_after_the_next_stop(make_device, tmp_path):
+    log, old, new = tmp_path / "app.log", numbered("old", 10), numbered("new", 10)
+    append(log, *old)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    d.kill()
+    before = log.stat()
+    os.truncate(log, len(text_of(old[:5])) + 4)
+    os.utime(log, ns=(0, before.st_mtime_ns))
+    assert d.command("run", f"--tail=app={log}", "--listen=nowhere").returncode != 0, "a failed start must not use up the evidence"
+    d.start()
+    flush(d)
+    append(log, *new)
+    flush(d)
+    d.kill()
+    os.truncate(log, log.stat().st_size - len(text_of(new[5:])))
+    append(log, "last")
+    d.start()
+    flush(d)
+    assert lines_of(d) == old + new + ["last"]
+
+
 @pytest.mark.parametrize("is_undone", (True, False))
 def test_a_lost_end_and_a_rotation_repeat_nothing(make_device, tmp_path, is_undone):
     log, rotated = tmp_path / "app.log", tmp_path / "app.log.1"
