@@ -63,6 +63,10 @@ static int spare(const struct watch_tree *tree, bool below, const char *path,
     return code;
 }
 
+/* Other folders in DATA are the user's. */
+static const char *const own_folders[] = {
+    "accounts", "cache", "identity", "ring", "spool", "tail", "update"};
+
 int watch_spare_own_files(const struct watch_tree *tree,
                           const struct agent_config *c, struct err *err)
 {
@@ -83,6 +87,13 @@ int watch_spare_own_files(const struct watch_tree *tree,
 
     for (size_t i = 0; code == 0 && i < sizeof own / sizeof own[0]; i++) {
         code = spare(tree, c->watch_subfolders, own[i], err);
+    }
+    for (size_t i = 0;
+         code == 0 && i < sizeof own_folders / sizeof own_folders[0]; i++) {
+        char *path = agent_path(c->data, own_folders[i]);
+
+        code = spare(tree, c->watch_subfolders, path, err);
+        free(path);
     }
     free(lock);
     free(parcel);
