@@ -659,7 +659,7 @@ static void on_report(void *arg, struct json_writer *w)
     spool_status(intake_spool(a->intake), &st);
     json_write_u64(w, "expired", st.expired);
     watch_status(a->watch, &watched);
-    json_write_u64(w, "watch_waiting", watched.waiting);
+    json_write_u64(w, "watch_waiting", watched.unstored);
     outages_put(&outages, w);
     outages_tell(&a->outages_told, &outages, clock_elapsed_ms());
     a->accounts_told = accounts_news(intake_accounts(a->intake));

@@ -309,10 +309,20 @@ static void tell(const struct account *a, struct buf *fields)
 
     if (s->untold_doubts > 0) {
         begin_notice(a, fields);
-        buf_printf(fields,
-                   " may have lost its last data in a sudden stop between %s "
-                   "and %s.\r\n",
-                   text_iso8601(s->doubt_after_ms, after),
+        buf_str(fields, " may have lost its last data in ");
+        if (s->untold_doubts > 1) {
+            buf_printf(fields, "%" PRIu64 " sudden stops, the last of them",
+                       s->untold_doubts);
+        } else {
+            buf_str(fields, "a sudden stop");
+        }
+        if (s->doubt_after_ms != 0) {
+            buf_printf(fields, " between %s and",
+                       text_iso8601(s->doubt_after_ms, after));
+        } else {
+            buf_str(fields, " before");
+        }
+        buf_printf(fields, " %s.\r\n",
                    text_iso8601(s->doubt_before_ms, before));
     }
     if (s->untold_absent > 0 && account_absent(a) > 0) {

@@ -726,6 +726,11 @@ void watch_status(const struct watch *w, struct watch_status *out)
     *out = w->status;
     out->waiting =
         w->queue.count + w->queue.beyond.objects + w->queue.resting.objects;
+    out->unstored = out->waiting;
+    LIST_EACH (node, &w->queue.files) {
+        out->unstored -=
+            LIST_OF(node, struct watched, node)->state == WATCHED_STORED;
+    }
 }
 
 struct unspooled watch_backlog(const struct watch *w)

@@ -45,6 +45,7 @@ struct watch;
 
 struct watch_status {
     uint64_t taken, refused, waiting;
+    uint64_t unstored; /* of those that wait; the others are being deleted */
 };
 
 /* Watches the folders of --watch in @c, which it keeps, but leaves the files of

@@ -87,8 +87,8 @@ static bool has_stopped_suddenly(const struct reported *r, struct buf *why)
     char after[TEXT_TIME_MAX];
 
     buf_printf(why,
-               "in all %" PRIu64 " possible losses, %" PRIu64
-               " lines lost, %" PRIu64 " files perhaps repeated",
+               "possible losses: %" PRIu64 ", lost lines: %" PRIu64
+               ", files perhaps repeated: %" PRIu64,
                figure(r, "possible_losses"), figure(r, "vanished_lines"),
                figure(r, "repeated_files"));
     if (figure(r, "stopped_after_ms") > 0) {

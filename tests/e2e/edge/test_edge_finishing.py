@@ -8,7 +8,7 @@ import threading
 import pytest
 
 from rig.edge import edge_at_gateway, edge_at_store, edge_device
-from rig.edge.accounts import body_of, flush
+from rig.edge.accounts import body_of, flush, record
 from rig.edge.edge_agent import EDGE, FakeDevice, enroll
 from rig.edge.edge_policy import edge
 from rig.util import distant_hours, need, run
@@ -18,14 +18,15 @@ make_device = edge_at_store.make_device
 gateway = edge_at_gateway.gateway
 
 
-def test_a_flush_has_reported_and_applied_its_policy(make_device, store):
-    d = make_device("--hours", distant_hours())
-    d.give("a", b"1")
+def test_a_flush_has_reported_and_applied_its_policy(make_device, store, tmp_path):
+    (tmp_path / "cam").mkdir()
+    d = make_device("--hours", distant_hours(), f"--watch={tmp_path}/cam")
+    record(tmp_path / "cam/a")
     version = int(edge(store, d.name, given={"zstd": True}).stdout.split()[-1])
     assert flush(d) == ""
     d.kill()
     report = json.loads(store.raw().request("GET", path="/-/devices", query={"name": d.name}).body)["devices"][0]["report"]
-    assert (report["backlog_objects"], report["delivered"], report["policy_version"]) == (0, 1, version)
+    assert (report["backlog_objects"], report["watch_waiting"], report["delivered"], report["policy_version"]) == (0, 0, 1, version)
     store.stop()
     try:
         d.start()
@@ -87,6 +88,11 @@ def test_a_ca_that_cannot_be_read_is_refused_by_its_cause(tmp_path, options, cau
     run(need("openssl"), "req", "-x509", "-nodes", "-subj", "/CN=ca", "-keyout", f"{tmp_path}/key", "-out", f"{tmp_path}/ca", *options.split())
     assert cause in refusal(tmp_path, "--data=data", "--s3-endpoint=https://127.0.0.1:1", "--access-key-file=keys",
                             "--s3-ca=key" if "-noout" in options else "--s3-ca=ca")
+
+
+def test_the_agents_own_folders_cannot_be_watched(tmp_path):
+    (tmp_path / "data/spool").mkdir(parents=True)
+    assert "would upload and delete its own file" in refusal(tmp_path, "--data=data", "--watch=data/spool")
 
 
 def test_a_socket_that_cannot_be_made_points_to_its_option(tmp_path):
