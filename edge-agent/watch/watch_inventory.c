@@ -45,7 +45,7 @@ static const struct small_format format = {
 /* Each member is a hash. A collision can only hide a loss. */
 struct item {
     uint32_t path;
-    uint32_t stamp;  /* of size and time */
+    uint32_t stamp;  /* of size, time and perhaps inode */
     uint32_t volume; /* of the watched folder and its file system */
 };
 
@@ -60,6 +60,7 @@ struct watch_inventory {
     size_t stamp_count;
     uint32_t volumes[WATCH_DIRS_MAX]; /* at the latest scan; 0 if absent */
     dev_t devices[WATCH_DIRS_MAX];
+    bool keeps_inodes[WATCH_DIRS_MAX];
     bool on_disk, dirty;
     uint64_t delivered; /* the spool's count at the latest save */
     uint64_t rested_ms; /* when a whole burst is allowed again */
@@ -73,11 +74,40 @@ static uint32_t hash_path(const struct watch_inventory *v, unsigned root,
     return crc32c(crc32c(0, dir, strlen(dir) + 1), name, strlen(name));
 }
 
-static uint32_t hash_stamp(const struct stat *st)
+/* Frames of one size may also have one time. Only their inodes tell them from a
+ * file that was renamed. */
+static uint32_t hash_stamp(const struct watch_inventory *v, unsigned root,
+                           const struct stat *st)
 {
-    const uint64_t facts[] = {(uint64_t)st->st_size, file_modified_ms(st)};
+    const uint64_t facts[] = {(uint64_t)st->st_size, file_modified_ms(st),
+                              st->st_ino};
 
-    return crc32c(0, facts, sizeof facts) & ~FOUND;
+    return crc32c(
+               0, facts,
+               sizeof facts - (v->keeps_inodes[root] ? 0 : sizeof facts[0])) &
+           ~FOUND;
+}
+
+/* Returns true if a file there has the same inode number after each mount. */
+static bool keeps_inodes(const char *dir)
+{
+    struct statfs fs;
+
+    if (statfs(dir, &fs) != 0) {
+        return false;
+    }
+    switch ((uint32_t)fs.f_type) {
+        case 0x9123683e: /* Btrfs */
+        case 0x0000ef53: /* ext2, ext3 and ext4 */
+        case 0xf2f52010: /* F2FS */
+        case 0x01021994: /* tmpfs */
+        case 0x24051905: /* UBIFS */
+        case 0x58465342: /* XFS */
+        case 0x2fc12fc1: /* ZFS */
+            return true;
+        default:
+            return false;
+    }
 }
 
 /* Files that a change of options puts out of sight are not lost. */
@@ -215,7 +245,8 @@ void watch_inventory_free(struct watch_inventory *v)
 void watch_inventory_add(struct watch_inventory *v, unsigned root,
                          const char *name, const struct stat *st)
 {
-    const struct item item = {hash_path(v, root, name), hash_stamp(st) | FOUND,
+    const struct item item = {hash_path(v, root, name),
+                              hash_stamp(v, root, st) | FOUND,
                               v->volumes[root]};
     size_t i = 0;
 
@@ -233,7 +264,7 @@ void watch_inventory_remove(struct watch_inventory *v, unsigned root,
                             const char *name, const struct stat *st)
 {
     uint32_t path = hash_path(v, root, name);
-    uint32_t stamp = hash_stamp(st);
+    uint32_t stamp = hash_stamp(v, root, st);
     size_t kept = 0;
 
     for (size_t i = 0; i < v->count; i++) {
@@ -278,6 +309,7 @@ void watch_inventory_begin_scan(struct watch_inventory *v)
     for (unsigned i = 0; i < watch_tree_count(v->tree); i++) {
         struct stat st;
         v->volumes[i] = hash_volume(v, i);
+        v->keeps_inodes[i] = keeps_inodes(watch_tree_dir(v->tree, i));
         account_set_volume(v->accounts->of[i], v->volumes[i]);
         v->devices[i] =
             stat(watch_tree_dir(v->tree, i), &st) == 0 ? st.st_dev : 0;
@@ -304,7 +336,7 @@ static void adopt(struct watch_inventory *v, struct item *item, unsigned root)
 void watch_inventory_found(struct watch_inventory *v, unsigned root,
                            const char *name, const struct stat *st)
 {
-    uint32_t stamp = hash_stamp(st), *listed = find_stamp(v, stamp);
+    uint32_t stamp = hash_stamp(v, root, st), *listed = find_stamp(v, stamp);
     size_t i = 0;
 
     if (find(v, hash_path(v, root, name), &i)) {

@@ -1,9 +1,9 @@
 /* watch_inventory.h: lists the waiting files, to count those that vanish while
  * they have no entry in the queue, or while the agent is off.
  *
- * A file is still there if a scan finds its name, or its size and time under a
- * new name. Nothing is counted as lost on a disk that is absent or cannot be
- * read. Files of which only the newest matters are not listed.
+ * A file is still there if a scan finds its name, or its inode, size and time
+ * under a new name. Nothing is counted as lost on a disk that is absent or
+ * cannot be read. Files of which only the newest matters are not listed.
  *
  * DATA/watch-waiting may lack files, but never has one that is accounted for.
  * It is removed when a file leaves the list, and written again later.
