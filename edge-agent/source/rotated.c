@@ -56,6 +56,7 @@ bool log_file_stat(struct log_file *f)
     if (fstat(f->fd, &st) != 0 || !S_ISREG(st.st_mode)) {
         return false;
     }
+    f->device = st.st_dev;
     f->inode = st.st_ino;
     f->size = (uint64_t)st.st_size;
     f->changed_ns = file_modified_ns(&st);

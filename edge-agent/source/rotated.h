@@ -20,7 +20,7 @@
 /* An open regular file. */
 struct log_file {
     int fd; /* -1 if there is none */
-    uint64_t inode, size, changed_ns;
+    uint64_t device, inode, size, changed_ns;
     struct gunzip *gzip; /* or NULL; with it, @size counts modulo 4 GiB */
 };
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/threads/loop.h"
 #include "edge-agent/intake/intake_keep.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/source/gunzip.h"
 #include "edge-agent/source/rotated.h"
 #include "edge-agent/source/tail_backlog.h"
@@ -45,7 +46,7 @@ struct tail {
     uint64_t unread;        /* bytes of lines that the latest read has left */
     int error;              /* the errno that was logged last */
     bool flushing, stepped; /* a flush has begun; the file was read since */
-    struct tail_place goal; /* the end of the log when that flush began */
+    struct log_file goal;   /* the log when that flush began; closed */
 };
 
 const char *tail_outage(const struct tail *t)
@@ -108,13 +109,19 @@ static void holds_place(void *arg, struct log_file *f, char style)
     }
 }
 
+/* The first file of each card has the same number. */
+static bool has_open_inode(const struct tail *t, const struct log_file *f)
+{
+    return f->inode == t->at.inode && f->device == t->file.device;
+}
+
 /* Returns true if @f is the open file, or what gzip or `cp -p` made of it. */
 static bool is_open_file(const struct tail *t, const struct log_file *f)
 {
     if (t->file.fd < 0) {
         return false;
     }
-    return f->inode == t->at.inode ||
+    return has_open_inode(t, f) ||
            ((f->gzip != NULL || f->changed_ns == t->file.changed_ns) &&
             log_file_is_copy(f, &t->file));
 }
@@ -242,33 +249,40 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
         tail_backlog_set_current(&t->backlog, 0, 0);
     }
     t->at.inode = f->inode;
+    t->at.born_ns = file_birth_ns(f->fd, "");
 }
 
 /* Call if no file has the saved place. Goes on after the last line that was
- * stored and is still there, and returns true, if the log has lost its end. */
+ * stored and is still there, and returns true, if the log has lost its end, or
+ * is an earlier one. */
 static bool resume(struct tail *t)
 {
     struct account *account = lines_account(t->lines);
     const struct tail_resume search = {t->trail, &t->old, t->at,
                                        account->start == ACCOUNT_RESTARTED};
     struct tail_place place = {0};
-    struct log_file f = tail_resume_find(&search, t->path, &place);
+    bool is_short = false;
+    struct log_file f = tail_resume_find(&search, t->path, &place, &is_short);
 
     if (f.fd < 0) {
         return false;
     }
-    log_line(LOG_WARN,
-             "a followed file has lost its end; going on after the last stored "
-             "line that it still has",
-             "path", t->path, NULL);
-    account_doubt(account);
+    if (is_short) {
+        log_line(
+            LOG_WARN,
+            "a followed file has lost its end; going on after the last stored "
+            "line that it still has",
+            "path", t->path, NULL);
+        account_doubt(account);
+    }
     if (t->unread > 0) {
         lose_file(t, t->unread);
         t->unread = 0;
     }
+    go_to(t, &f, false);
+    place.born_ns = t->at.born_ns;
     t->at = t->taken = t->stored = place;
     tail_place_save(t->data, t->name, &place, 0, &place);
-    go_to(t, &f, false);
     return true;
 }
 
@@ -334,7 +348,7 @@ static struct log_file find_next(struct tail *t)
     struct log_file live = log_file_open(t->path), next;
 
     note_error(t, live.fd < 0 ? errno : 0);
-    if (live.fd >= 0 && live.inode == t->at.inode) {
+    if (live.fd >= 0 && has_open_inode(t, &live)) {
         log_file_close(&live);
         return live;
     }
@@ -539,7 +553,7 @@ static void note_backlog(struct tail *t)
         t->listed = tail_backlog_add(&t->backlog, &t->file);
     }
     live = log_file_open(t->path);
-    if (live.fd >= 0 && live.inode != t->at.inode) {
+    if (live.fd >= 0 && !has_open_inode(t, &live)) {
         tail_backlog_add(&t->backlog, &live);
     }
     log_file_close(&live);
@@ -577,7 +591,11 @@ static bool step(struct tail *t)
         lines_flush(t->lines);
     }
     if (next.fd >= 0 && t->leaving && lines_waiting(t->lines) == 0) {
-        go_to(t, &next, true);
+        if (next.device != t->file.device && resume(t)) {
+            log_file_close(&next);
+        } else {
+            go_to(t, &next, true);
+        }
         return true;
     }
     t->leaving = next.fd >= 0;
@@ -609,8 +627,8 @@ void tail_flush(struct tail *t)
 
     t->flushing = true;
     t->stepped = false;
-    t->goal = (struct tail_place){.inode = live.inode, .offset = live.size};
     log_file_close(&live);
+    t->goal = live;
     if (!t->leaving) { /* that pause is for late writes */
         loop_timer_set(t->loop, &t->timer, 0);
     }
@@ -619,8 +637,8 @@ void tail_flush(struct tail *t)
 /* The goal ends a flush of a log that grows as fast as it is read. */
 bool tail_is_behind(const struct tail *t)
 {
-    return t->flushing && (t->at.inode != t->goal.inode ||
-                           t->at.offset < t->goal.offset || !t->stepped);
+    return t->flushing && (!has_open_inode(t, &t->goal) ||
+                           t->at.offset < t->goal.size || !t->stepped);
 }
 
 bool tail_hides_lines(const struct tail *t)

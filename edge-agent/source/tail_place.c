@@ -50,6 +50,7 @@ static void put_place(struct json_writer *w, const char *name,
     json_write_u64(w, "offset", p->offset);
     json_write_u64(w, "check", p->check);
     json_write_u64(w, "changed_ns", p->changed_ns);
+    json_write_u64(w, "born_ns", p->born_ns);
     json_write_u64(w, "marks", p->marks);
     if (p->is_torn) {
         json_write_bool(w, "torn", true);
@@ -98,9 +99,10 @@ bool tail_place_load(const char *data, const char *name, struct intake *in,
         json_at(json_tree_root(tree), id != 0 && stored ? "after" : "before");
 
     *out = (struct tail_place){
-        json_u64_or(place, "inode", 0), json_u64_or(place, "offset", 0),
-        json_u64_or(place, "check", 0), json_u64_or(place, "changed_ns", 0),
-        json_u64_or(place, "marks", 0), json_is_true(place, "torn")};
+        json_u64_or(place, "inode", 0),   json_u64_or(place, "offset", 0),
+        json_u64_or(place, "check", 0),   json_u64_or(place, "changed_ns", 0),
+        json_u64_or(place, "born_ns", 0), json_u64_or(place, "marks", 0),
+        json_is_true(place, "torn")};
     json_tree_free(tree);
     free(path);
     return !stored;

@@ -5,7 +5,8 @@
  * place, and the id that the object is about to get:
  *
  *     {"before":PLACE,"id":N,"after":PLACE}
- *     PLACE: {"inode":N,"offset":N,"check":N,"changed_ns":N,"marks":N}
+ *     PLACE: {"inode":N,"offset":N,"check":N,"changed_ns":N,"born_ns":N,
+ *             "marks":N}
  *
  * After a restart "after" counts if the spool has used that id, and "before"
  * otherwise. That is decided before any other object can take the id. So no
@@ -34,7 +35,8 @@ struct tail_place {
     uint64_t inode, offset;
     uint64_t check;      /* hash of the bytes just before the offset */
     uint64_t changed_ns; /* the file's modification time when it was read */
-    uint64_t marks;      /* of lines so far (tail_trail.h) */
+    uint64_t born_ns; /* tells it from a file of another card; 0 if not known */
+    uint64_t marks;   /* of lines so far (tail_trail.h) */
     bool is_torn; /* it ends the rest of a lost line; saved as "torn":true */
 };
 

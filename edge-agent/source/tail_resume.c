@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "edge-agent/link/file_times.h"
 #include "edge-agent/source/lines.h"
 #include "edge-agent/source/tail_trail.h"
 
@@ -20,7 +21,9 @@ static void consider(struct search *s, struct log_file *f, bool is_rotated)
     const struct tail_resume *r = s->resume;
     struct trail_match m;
 
-    if (r->is_intact && f->inode == r->saved.inode) {
+    if (r->is_intact && f->inode == r->saved.inode &&
+        (r->saved.born_ns == 0 ||
+         r->saved.born_ns == file_birth_ns(f->fd, ""))) {
         return;
     }
     m = tail_trail_match(r->trail, r->saved.marks, f);
@@ -87,7 +90,7 @@ static void pass_torn_bytes(const struct tail_resume *r,
 }
 
 struct log_file tail_resume_find(const struct tail_resume *r, const char *path,
-                                 struct tail_place *place)
+                                 struct tail_place *place, bool *is_short)
 {
     struct search s = {.resume = r, .best = {.fd = -1}};
     struct log_file live = log_file_open(path);
@@ -104,7 +107,10 @@ struct log_file tail_resume_find(const struct tail_resume *r, const char *path,
                                  .offset = s.match.offset,
                                  .changed_ns = s.best.changed_ns,
                                  .marks = r->saved.marks};
-    pass_torn_bytes(r, &s.best, place);
+    *is_short = s.match.is_short;
+    if (s.match.is_short) {
+        pass_torn_bytes(r, &s.best, place);
+    }
     if (!tail_place_read_check(&s.best, place->offset, &place->check)) {
         log_file_close(&s.best);
     }

@@ -26,9 +26,10 @@ struct tail_resume {
 };
 
 /* Returns the file of the log @path with the latest lines that were read, and
- * sets *@place to their end. Its fd is -1 if there is none. */
+ * sets *@place to their end. Its fd is -1 if there is none. *@is_short says
+ * whether it once had more, unlike the log of a card that has returned. */
 struct log_file tail_resume_find(const struct tail_resume *r, const char *path,
-                                 struct tail_place *place);
+                                 struct tail_place *place, bool *is_short);
 /* Returns true if a file of the log @path has what was read before @place. */
 bool tail_resume_has(const char *path, const struct tail_place *place);
 

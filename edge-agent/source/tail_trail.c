@@ -163,6 +163,8 @@ static void compare(struct comparison *c, uint64_t number, struct mark m,
     bool skips = m.offset > c->match.offset;
     uint32_t crc;
 
+    c->match.is_short |=
+        number == c->match.marks && m.offset > 0 && m.offset == c->match.offset;
     if (m.len == 0 || m.offset < c->match.offset ||
         (skips && !is_oldest && !follows_hole(c->file, m.offset)) ||
         log_file_read(c->file, c->line, m.len, m.offset) != (ssize_t)m.len ||
@@ -177,6 +179,7 @@ static void compare(struct comparison *c, uint64_t number, struct mark m,
     }
     c->match.offset = m.offset + m.len;
     c->match.marks = number + 1;
+    c->match.is_short = false;
     c->last_crc = crc;
 }
 

@@ -12,6 +12,7 @@
 #ifndef GODWIT_EDGE_TAIL_TRAIL_H
 #define GODWIT_EDGE_TAIL_TRAIL_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,6 +27,7 @@ struct trail_match {
     uint64_t offset;    /* of its end; 0 if there is none */
     uint64_t marks;     /* the number of the mark after its last line's */
     uint64_t different; /* lines that differ from the one before them */
+    bool is_short;      /* the next mark is of a line that once followed */
 };
 
 struct tail_trail *tail_trail_new(const char *data, const char *name);

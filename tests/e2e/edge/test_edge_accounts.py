@@ -248,6 +248,42 @@ def test_files_of_an_absent_card_are_told_and_arrive_when_it_returns(make_device
     eventually(lambda: finding(store, "device-files-absent") == "[]")
 
 
+@pytest.mark.parametrize("stopped", (False, True))
+def test_the_logs_of_two_cards_that_take_turns_arrive_once(make_device, make_card, tmp_path, stopped):
+    slot, wanted = tmp_path / "slot", []
+    both = make_card("a"), make_card("b")
+    slot.symlink_to(both[0].path)
+    d = make_device(f"--tail=app={slot}/app.log", seal="cluster")
+    for turn, count in enumerate((50, 20, 10, 5)):
+        if stopped:
+            d.stop()
+        card = both[turn % 2]
+        wanted += numbered(f"turn {turn}", count)
+        append(card.path / "app.log", *wanted[-count:])
+        (tmp_path / "next").symlink_to(card.path)
+        (tmp_path / "next").rename(slot)
+        if stopped:
+            d.start()
+        assert flush(d) == "" and lines_of(d) == wanted
+    assert len({(card.path / "app.log").stat().st_ino for card in both}) == 1
+
+
+def test_deleted_frames_count_although_others_have_their_size_and_time(make_device, tmp_path):
+    cam = tmp_path / "cam"
+    cam.mkdir()
+    d = held_back(make_device, f"--watch={cam}")
+    d.stop()
+    for name in "abcd":
+        record(cam / name)
+        os.utime(cam / name, (1e9, 1e9))
+    d.start()
+    d.stop()
+    (cam / "b").unlink()
+    (cam / "c").rename(cam / "renamed")
+    d.start()
+    assert "overwritten or deleted files (1)" in flush(d) and terms(d, "watch") == {"stored": 3, "lost": 1}
+
+
 def test_earlier_files_of_watch_latest_are_dropped_without_an_alarm(make_device, store, tmp_path):
     def wait_as_sampled(path):
         refused = d.status()["watch_refused"]
