@@ -18,7 +18,7 @@ sources() {
 
 scripts() {
     sources | while read -r file; do
-        head -n 1 "$file" | grep -qaE '^#!/bin/(ba|da)?sh' && echo "$file"
+        head -n 1 "$file" | grep -qaE '^#(!/bin/| shellcheck shell=)(ba|da)?sh' && echo "$file"
     done
 }
 
