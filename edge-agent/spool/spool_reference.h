@@ -47,7 +47,8 @@ struct spool_references {
     /* @bytes of @r go into a request. With @completes, that may store it. */
     void (*charge)(void *arg, struct spool_reference *r, uint64_t bytes,
                    bool completes);
-    /* Is called before such a request leaves the device. */
+    /* Is called before such a request leaves the device, and before a drop by
+     * the owner is acknowledged. */
     void (*commit)(void *arg);
     /* For spool_drop: takes @r off the list. Returns false if its fate cannot
      * be recorded. It is then set aside, and keeps its id. */

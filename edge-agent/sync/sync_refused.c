@@ -18,6 +18,7 @@
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
+#include "edge-agent/sync/sync_reference.h"
 #include "edge-agent/sync/sync_upload.h"
 
 #define PROBE_FIRST_MS 4000
@@ -196,6 +197,7 @@ int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
     wake(s, false);
     sync_remember(s, false);
     loop_timer_set(s->loop, &s->wake, 0);
+    sync_reference_commit(s); /* A dropped recording must not come back. */
     return spool_save(s->spool, err);
 }
 
