@@ -270,20 +270,23 @@ static bool follows_large(struct spool_index *x, const struct index_entry *e,
     return false;
 }
 
-/* Returns the oldest reference of the highest *@priority that may go. */
+/* Returns the oldest reference of the highest *@priority that may go. Those of
+ * triggers come first. */
 static const struct index_entry *next_reference(const struct sync_plan *p,
                                                 struct spool_index *x,
                                                 uint8_t *priority,
                                                 uint32_t size_max)
 {
     const struct index_entry *best = NULL;
+    bool is_triggered = false;
 
     for (size_t i = 0; p->references != NULL && i < p->references->count; i++) {
         const struct spool_reference *r = &p->references->items[i];
         const struct index_entry *e;
 
         if (!sync_plan_admits(p, r, *priority) ||
-            (best != NULL && priority_of(p, r) == *priority)) {
+            (best != NULL && priority_of(p, r) == *priority &&
+             (r->limited || is_triggered))) {
             continue;
         }
         /* What exceeds the allowance goes in parts, like a large object. */
@@ -296,6 +299,7 @@ static const struct index_entry *next_reference(const struct sync_plan *p,
             !hash_busy(p, e->hash) && !follows_large(x, e, size_max)) {
             best = e;
             *priority = priority_of(p, r);
+            is_triggered = !r->limited;
         }
     }
     return best;

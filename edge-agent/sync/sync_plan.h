@@ -10,7 +10,8 @@
  *   3. none is so far ahead of the oldest held that the cluster would have to
  *      remember more than SYNC_WINDOW deliveries: then the oldest goes first;
  *   4. references and other objects begin a batch in turn, so that neither
- *      starves. A reference passes no object of a higher priority.
+ *      starves. A reference passes no object of a higher priority, and that of
+ *      a trigger passes those of requests.
  * Withheld and resting objects are passed over until sync_plan_anew. An object
  * that follows a resting one of its key is made to rest, too.
  * Keys are told apart by their 32-bit hash: two that share one wait for each

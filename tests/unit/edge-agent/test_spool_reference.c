@@ -144,6 +144,23 @@ static void it_takes_turns_with_other_objects(void **state)
     world_close(&world);
 }
 
+static void a_trigger_goes_before_the_requests_of_its_priority(void **state)
+{
+    uint64_t order[4];
+
+    (void)state;
+    begin(SPOOL_REFUSE, 100);
+    list.allowance_bytes = UINT32_MAX;
+    order[3] = refer((struct spool_reference){.class_id = 5, .limited = true});
+    order[1] = refer((struct spool_reference){.class_id = 5});
+    order[2] = refer((struct spool_reference){.class_id = 5});
+    order[0] = refer((struct spool_reference){.class_id = 6, .limited = true});
+    for (size_t i = 0; i < 4; i++) {
+        assert_int_equal(first_of_batch(0), order[i]);
+    }
+    world_close(&world);
+}
+
 static void urgency_lifts_all_but_the_allowance_and_a_pause(void **state)
 {
     uint64_t limited, urgent;
@@ -168,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_holds_the_floor_through_power_cuts),
         cmocka_unit_test(it_needs_no_room),
+        cmocka_unit_test(a_trigger_goes_before_the_requests_of_its_priority),
         cmocka_unit_test(it_is_never_shed),
         cmocka_unit_test(it_takes_turns_with_other_objects),
         cmocka_unit_test(urgency_lifts_all_but_the_allowance_and_a_pause),
