@@ -1941,7 +1941,7 @@ paths:
                 until_ms: {type: integer, minimum: 1}
                 prefix: {type: string, description: "It follows the device's own. With sealed names, it must be that of a keep rule"}
                 urgent: {type: boolean, description: "Ignore budgets, hours and metered links"}
-                uncertain: {type: boolean, description: "Also take objects without a date that may belong to the period"}
+                uncertain: {type: boolean, description: "Also take objects with an unknown or unconfirmed date that may belong to the period"}
                 again: {type: boolean, description: "Also send objects that were delivered before"}
       responses:
         "200": {description: "The request", content: {application/json: {schema: {$ref: "#/components/schemas/Fetch"}}}}

@@ -417,7 +417,7 @@ static void take_trigger_options(int *argc, char **argv, struct buf *query)
         const char *value = argv[i] + strlen(name);
 
         if (names_have(STRINGS("--before", "--after", "--prefix", "--reason",
-                               "--urgent"),
+                               "--urgent", "--time", "--since", "--until"),
                        name)) {
             if (*value == '=') {
                 value++;
@@ -451,17 +451,18 @@ static int cmd_trigger(const struct agent_config *c, char **args,
         return code;
     }
     w = json_write_start(&a.start);
-    json_write_textf(&w, "before", "%llums", (unsigned long long)t.before_ms);
-    json_write_textf(&w, "after", "%llums", (unsigned long long)t.after_ms);
-    json_write_text(&w, "prefix", t.prefix);
-    json_write_text(&w, "reason", t.reason);
-    json_write_bool(&w, "urgent", t.urgent);
+    trigger_write(&w, &t);
     json_write_finish(&w);
     code = ask_path(c, &a, "/-/trigger", &body, err);
     if (code == 0) {
         struct json_tree *answer = json_tree_of((char *)body.data);
+        const char *warning =
+            json_text_or(json_tree_root(answer), "warning", NULL);
 
         puts(json_text_or(json_tree_root(answer), "id", ""));
+        if (warning != NULL) {
+            fprintf(stderr, "Warning: %s.\n", warning);
+        }
         json_tree_free(answer);
     }
     buf_free(&a.start);
@@ -674,8 +675,8 @@ static const struct command commands[] = {
      cmd_status},
     {"flush", "", "deliver now", 0, 0, cmd_flush},
     {"trigger", "[--before 1m --after 30s]",
-     "deliver the kept recordings around now (--prefix P, --urgent, --reason "
-     "TEXT)",
+     "deliver the kept recordings around now or --time T (--since T, --until "
+     "T, --prefix P, --urgent, --reason TEXT)",
      0, 0, cmd_trigger},
     {"refused", "ACTION",
      "handle refused objects: ls, retry, export DIR, drop ID|all|backlog", 1, 2,

@@ -104,7 +104,7 @@ static const struct config_row table[] = {
     ROW("urgent", BOOL, urgent, NULL, 0, 0, NULL,
         "fetch: ignore the device's budgets, hours and metered links."),
     ROW("uncertain", BOOL, uncertain, NULL, 0, 0, NULL,
-        "fetch: also take objects of unknown date that may be of the period."),
+        "fetch: also take objects whose date is unknown or unconfirmed."),
     ROW("again", BOOL, again, NULL, 0, 0, NULL,
         "fetch: also send what was delivered before, such as objects that you "
         "have deleted."),

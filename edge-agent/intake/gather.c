@@ -265,7 +265,7 @@ static int store(struct gather *g, struct group *group,
     if (group->keep_rule >= 0) {
         what.time_ms = group->last_ms;
         what.duration = (struct intake_duration){
-            DURATION_OF_LINES, group->last_ms - from->time_ms};
+            .kind = DURATION_OF_LINES, .ms = group->last_ms - from->time_ms};
     }
     put_marks(g, group, from->marks, &marks);
     code = intake_put_gathered(g->in, &what, group->text.data + from->at, route,

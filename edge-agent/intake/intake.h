@@ -26,6 +26,7 @@
 #include "crypto/seal/seal.h"
 #include "edge-agent/intake/redact_stream.h"
 #include "edge-agent/intake/series.h"
+#include "edge-agent/ring/timebase.h"
 #include "edge-agent/spool/spool.h"
 
 struct account;
@@ -103,6 +104,7 @@ void intake_status(struct intake *in, struct json_writer *w);
 struct intake_duration {
     enum duration_kind kind;
     uint64_t ms;
+    struct stamp observed; /* Unless its epoch is 0, this is the period. */
 };
 
 /* Says from which file an object was made (edge-agent/watch/watch_origin.h). */

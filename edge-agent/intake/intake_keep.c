@@ -187,6 +187,20 @@ static struct ring_put ring_put_of(const struct keeping_put *put)
         .payload_len = put->sealed->len};
 }
 
+static struct stamp end_of(struct timebase *times,
+                           const struct keeping_put *put)
+{
+    const struct stamp *observed = &put->duration.observed;
+
+    if (observed->epoch != 0) {
+        return (struct stamp){observed->epoch, observed->end_ms,
+                              observed->end_ms};
+    }
+    return put->object.time_ms != 0
+               ? timebase_locate(times, put->object.time_ms)
+               : timebase_now(times);
+}
+
 int keeping_put(struct intake *in, const struct keeping_put *put,
                 struct err *err)
 {
@@ -195,9 +209,7 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     struct timebase *times = ring_timebase(k->ring);
     struct ring_put entering = ring_put_of(put);
     struct ring_object *o = &entering.object;
-    struct stamp stamp = put->object.time_ms != 0
-                             ? timebase_locate(times, put->object.time_ms)
-                             : timebase_now(times);
+    struct stamp stamp = end_of(times, put);
     size_t at = keeping_name_at(k, o->key, o->key_len);
     const struct series_clue clue = {
         .name = o->key + at,

@@ -85,6 +85,26 @@ static void restart_walk(struct keep_request *r)
     r->walk_due_ms = 0;
 }
 
+bool keep_give_way(struct keep *k)
+{
+    bool any = false;
+
+    for (size_t i = 0; i < k->count; i++) {
+        struct keep_request *r = k->requests[i];
+
+        if (!keep_is_extra_time(r) || r->finished) {
+            continue;
+        }
+        any = true;
+        if (!r->order.cancelled) {
+            r->order.cancelled = k->must_save = true;
+            restart_walk(r);
+            keep_survey_invalidate(k);
+        }
+    }
+    return any;
+}
+
 /* ---- restores of the cluster ---- */
 
 /* Returns true if it is a new one. */
@@ -263,10 +283,25 @@ static void on_timer(struct loop_timer *timer)
     sync_listen_wake(k->sync);
 }
 
+static bool has_extra_time(const struct keep *k)
+{
+    for (size_t i = 0; i < k->count; i++) {
+        if (keep_is_extra_time(k->requests[i]) && !k->requests[i]->finished) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Marks the objects of new requests, and makes all of it durable. */
 static int protect(struct keep *k, struct err *err)
 {
+    bool had_extra_time = has_extra_time(k);
+
     (void)keep_refresh(k, PROTECT_MS);
+    if (had_extra_time && !has_extra_time(k)) { /* It has given way. */
+        (void)keep_refresh(k, PROTECT_MS);
+    }
     k->fill_due_ms = 0;
     keep_schedule(k, 0);
     return keep_file_save(k, err);
@@ -349,14 +384,17 @@ void keep_pause(struct keep *k, bool paused)
 
 /* ---- triggers ---- */
 
+static bool shares_names(const char *prefix, const char *other)
+{
+    return text_starts(prefix, other) || text_starts(other, prefix);
+}
+
 static bool keeps(const struct keep *k, const char *prefix)
 {
     struct ring_usage u = {0};
 
     for (unsigned i = 0; k != NULL && i < RING_RULES_MAX; i++) {
-        if (ring_usage(k->ring, i, &u) &&
-            (text_starts(prefix, u.rule.prefix) ||
-             text_starts(u.rule.prefix, prefix))) {
+        if (ring_usage(k->ring, i, &u) && shares_names(prefix, u.rule.prefix)) {
             return true;
         }
     }
@@ -370,20 +408,35 @@ static struct keep_request *find_overlapping(struct keep *k,
     for (size_t i = k->count; i-- > 0;) {
         struct keep_request *r = k->requests[i];
 
-        if (r->trigger && !r->end_sent && r->order.urgent == t->urgent &&
+        if (r->trigger && !r->end_sent && !keep_is_extra_time(r) &&
+            r->order.urgent == t->urgent &&
             strcmp(r->order.prefix, t->prefix) == 0 &&
             timebase_same_boot(ring_timebase(k->ring), r->period.epoch,
                                period->epoch) &&
-            period->begin_ms <= r->period.end_ms + KEEP_SEAM_MS) {
+            period->begin_ms <= r->period.end_ms + KEEP_SEAM_MS &&
+            r->period.begin_ms <= period->end_ms + KEEP_SEAM_MS) {
             return r;
         }
     }
     return NULL;
 }
 
-static int extend(struct keep_request *r, const struct trigger *t,
-                  const struct stamp *period, struct err *err)
+/* Returns how much of the period lies ahead, and may fall into the next boot.
+ * It is rounded up to seconds, so that a repeated trigger changes nothing. */
+static int64_t rest_of(struct timebase *times, const struct stamp *period)
 {
+    const struct stamp now = timebase_now(times);
+
+    return timebase_same_boot(times, now.epoch, period->epoch) &&
+                   period->end_ms > now.end_ms
+               ? (period->end_ms - now.end_ms + 999) / 1000 * 1000
+               : 0;
+}
+
+static int extend(struct keep_request *r, const struct stamp *period,
+                  struct err *err)
+{
+    int64_t rest_ms = rest_of(ring_timebase(r->keep->ring), period);
     bool must_save = r->closed || r->keep->save_failed;
 
     r->fired_ms = clock_elapsed_ms();
@@ -399,8 +452,8 @@ static int extend(struct keep_request *r, const struct trigger *t,
     if (period->end_ms > r->period.end_ms) {
         r->period.end_ms = period->end_ms;
     }
-    if ((int64_t)t->after_ms > r->sequel.end_ms) {
-        r->sequel.end_ms = (int64_t)t->after_ms;
+    if (rest_ms > r->sequel.end_ms) {
+        r->sequel.end_ms = rest_ms;
         must_save = true;
     }
     if (r->period.end_ms > r->lease_ms) {
@@ -426,43 +479,127 @@ static bool forget_a_trigger(struct keep *k)
     return false;
 }
 
-int keep_trigger(struct keep *k, const struct trigger *t, uint64_t *id,
-                 struct err *err)
+/* An event in the past is found by the clock that the device had then. */
+static struct stamp period_of(struct timebase *times, const struct trigger *t)
+{
+    uint64_t now_ms = clock_real_ms();
+    uint64_t until_ms = t->until_ms != 0 ? t->until_ms : now_ms;
+    struct stamp period = until_ms < now_ms ? timebase_locate(times, until_ms)
+                                            : timebase_now(times);
+
+    timebase_note_used(times, &period);
+    period.end_ms += (int64_t)(until_ms - smaller_u64(until_ms, now_ms));
+    period.begin_ms =
+        period.end_ms -
+        (int64_t)(t->before_ms +
+                  (t->since_ms != 0 ? until_ms - t->since_ms : 0));
+    period.end_ms += (int64_t)t->after_ms;
+    return period;
+}
+
+/* Returns true if the share of a rule of @r has no space for one more clip of
+ * its usual size. */
+static bool fills_share(const struct keep_request *r)
+{
+    struct ring_usage u = {0};
+
+    for (unsigned i = 0; i < RING_RULES_MAX; i++) {
+        if (ring_usage(r->keep->ring, i, &u) && !u.ended && u.objects > 0 &&
+            shares_names(r->order.prefix, u.rule.prefix) &&
+            u.triggered_bytes + u.bytes / u.objects >
+                u.capacity / 100 * RING_TRIGGERED_PERCENT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *warning_of(const struct keep_request *r)
+{
+    if (r->tally.refused_objects > 0 ||
+        (r->walking && r->partial.refused_objects > 0)) {
+        return "some recordings of the period are not safe, because "
+               "undelivered triggers fill their half of the keep rule's size";
+    }
+    if (!r->closed && fills_share(r)) {
+        return "what is still being recorded of the period may not be safe, "
+               "because undelivered triggers fill their half of the keep "
+               "rule's size";
+    }
+    return NULL;
+}
+
+/* Returns NULL if there is no place for another trigger. */
+static struct keep_request *add_trigger(struct keep *k, const struct trigger *t,
+                                        const struct stamp *period)
 {
     struct keep_request *r;
-    struct stamp period;
 
-    if (!keeps(k, t->prefix)) {
+    if (!has_room(k, true) && !forget_a_trigger(k)) {
+        return NULL;
+    }
+    r = keep_add_request(k);
+    r->trigger = true;
+    r->order.id = rng_u64() | 1;
+    r->order.urgent = t->urgent;
+    memcpy(r->order.prefix, t->prefix, sizeof t->prefix);
+    memcpy(r->reason, t->reason, sizeof t->reason);
+    r->period = *period;
+    r->lease_ms = period->end_ms;
+    r->sequel.end_ms = rest_of(ring_timebase(k->ring), period);
+    keep_survey_recall(r);
+    return r;
+}
+
+/* It comes after the trigger's own period is marked, and so takes only the
+ * space that is left. A failure to save it is logged. */
+static void add_extra_time(struct keep *k, const struct trigger *t,
+                           struct stamp period)
+{
+    struct keep_request *r;
+
+    period.end_ms = period.begin_ms;
+    period.begin_ms -= (int64_t)t->waited_ms;
+    r = has_room(k, true) ? add_trigger(k, t, &period) : NULL;
+    if (r != NULL) {
+        r->order.uncertain = true;
+        (void)protect(k, NULL);
+    }
+}
+
+int keep_trigger(struct keep *k, const struct trigger *given,
+                 struct trigger_answer *out, struct err *err)
+{
+    struct trigger t = *given;
+    struct keep_request *r;
+    struct stamp period;
+    int code = trigger_finish(&t, clock_real_ms(), err);
+
+    if (code != 0) {
+        return code;
+    }
+    if (!keeps(k, t.prefix)) {
         return err_set(err, ERR_BAD_INPUT, "%s",
                        keeps(k, "") ? "prefix: this device keeps nothing there"
                                     : "this device keeps no recordings, "
                                       "because its policy has no keep rule");
     }
-    period = timebase_now(ring_timebase(k->ring));
-    timebase_note_used(ring_timebase(k->ring), &period);
-    period.begin_ms -= (int64_t)t->before_ms;
-    period.end_ms += (int64_t)t->after_ms;
+    period = period_of(ring_timebase(k->ring), &t);
     k->triggers++;
-    r = find_overlapping(k, t, &period);
+    r = find_overlapping(k, &t, &period);
     if (r != NULL) {
-        *id = r->order.id;
-        return extend(r, t, &period, err);
-    }
-    if (!has_room(k, true) && !forget_a_trigger(k)) {
+        code = extend(r, &period, err);
+    } else if ((r = add_trigger(k, &t, &period)) != NULL) {
+        code = protect(k, err);
+    } else {
         k->triggers_refused++;
         return err_set(err, ERR_BUSY, "too many different triggers are open");
     }
-    r = keep_add_request(k);
-    r->trigger = true;
-    r->order.id = *id = rng_u64() | 1;
-    r->order.urgent = t->urgent;
-    memcpy(r->order.prefix, t->prefix, sizeof t->prefix);
-    memcpy(r->reason, t->reason, sizeof t->reason);
-    r->period = period;
-    r->lease_ms = period.end_ms;
-    r->sequel.end_ms = (int64_t)t->after_ms;
-    keep_survey_recall(r);
-    return protect(k, err);
+    *out = (struct trigger_answer){r->order.id, warning_of(r)};
+    if (code == 0 && t.since_ms == 0 && t.waited_ms > 0) {
+        add_extra_time(k, &t, period);
+    }
+    return code;
 }
 
 /* ---- life ---- */

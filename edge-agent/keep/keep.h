@@ -37,11 +37,16 @@ void keep_free(struct keep *k);
 
 /* ---- on the device; @k may be NULL ---- */
 
-/* Asks for a period around now, durably. *@id is that of the trigger, or of the
- * one that it has extended. ERR_BAD_INPUT: nothing is kept under its prefix.
- * ERR_BUSY: too many different triggers are open. */
-int keep_trigger(struct keep *k, const struct trigger *t, uint64_t *id,
-                 struct err *err);
+struct trigger_answer {
+    uint64_t id; /* of the trigger, or of the one that it has extended */
+    const char *warning; /* why its period is not safe, or NULL; a constant */
+};
+
+/* Asks for the trigger's period, durably. ERR_BAD_INPUT: as for trigger_finish,
+ * or nothing is kept under its prefix. ERR_BUSY: too many different triggers
+ * are open. */
+int keep_trigger(struct keep *k, const struct trigger *given,
+                 struct trigger_answer *out, struct err *err);
 /* Adds what is asked for, and not yet in the delivery queue. */
 void keep_backlog(const struct keep *k, struct unspooled *sum);
 /* A flush begins. keep_collect then adds what it still has to wait for. */

@@ -48,6 +48,7 @@ struct keep_tally {
     uint64_t pending_objects, pending_bytes;
     uint64_t delivered_objects, delivered_bytes;
     uint64_t unprotected_objects, unprotected_bytes;
+    uint64_t refused_objects; /* by the share of triggers */
     uint64_t uncertain_objects, unconfirmed_objects;
     uint64_t latest_ms; /* the date at which its last object ends */
     bool incomplete;    /* a part of the ring could not be read */
@@ -90,6 +91,13 @@ struct keep_request {
     bool in_report, end_sent;
     uint64_t reported_ms; /* 0: never */
 };
+
+/* A trigger that has waited somewhere gets a second one for the time in which
+ * it may have been sent. That one is cancelled when another needs its space. */
+static inline bool keep_is_extra_time(const struct keep_request *r)
+{
+    return r->trigger && r->order.uncertain;
+}
 
 /* The latest periods that were delivered under a prefix. */
 struct keep_history {
@@ -161,6 +169,9 @@ struct keep {
 void keep_schedule(struct keep *k, uint64_t ms);
 struct keep_request *keep_add_request(struct keep *k);
 void keep_remove_request(struct keep *k, size_t index);
+/* Cancels all extra time of triggers. Returns false if there is none left that
+ * holds space. */
+bool keep_give_way(struct keep *k);
 struct dated keep_now(const struct keep *k);
 /* Brings the requests up to date, for about @budget_ms. Returns true if a walk
  * is left unfinished. */

@@ -33,6 +33,9 @@ struct ring_entry keep_plan_state(struct ring_entry e, struct keep_demand d)
         e.state = RING_TRIGGERED;
     } else if (e.state == RING_KEPT && d.requested && d.may_request) {
         e.state = RING_REQUESTED;
+    } else if (e.state == RING_TRIGGERED && d.gave_way && !d.triggered &&
+               !d.in_doubt) {
+        e.state = RING_KEPT;
     } else if (e.state == RING_REQUESTED && d.cancelled) {
         e.urgent = false;
         /* One in doubt must keep its number, or it could be stored twice. */

@@ -16,7 +16,8 @@ enum keep_match keep_plan_match(struct dated wanted, struct dated object);
 /* What all requests together want of one object. */
 struct keep_demand {
     bool requested, triggered, urgent;
-    bool cancelled;                /* a cancelled request wanted it */
+    bool cancelled; /* a cancelled request wanted it */
+    bool gave_way; /* so did the extra time of a trigger, which has given way */
     bool may_request, may_trigger; /* the ring's shares have room for it */
     bool in_doubt;                 /* the cluster may have stored it */
 };

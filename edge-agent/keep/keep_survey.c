@@ -58,9 +58,16 @@ static enum keep_match match_time(const struct keep_request *r,
     enum keep_match by_date =
         keep_plan_match(keep_survey_dates(r), timebase_date(t, s));
 
+    if (!r->trigger && r->order.uncertain) {
+        bool may_be =
+            by_date != KEEP_OUTSIDE ||
+            keep_plan_match(keep_survey_dates(r), timebase_proven_date(t, s)) !=
+                KEEP_OUTSIDE;
+
+        return may_be ? KEEP_INSIDE : KEEP_OUTSIDE;
+    }
     if (!r->trigger) {
-        return by_date == KEEP_PERHAPS && r->order.uncertain ? KEEP_INSIDE
-                                                             : by_date;
+        return by_date;
     }
     if (timebase_same_boot(t, r->period.epoch, s->epoch)) {
         return match_in_boot(&r->period, s);
@@ -125,6 +132,7 @@ static struct keep_demand find_demand(struct keep *k,
         }
         if (r->order.cancelled) {
             d.cancelled = true;
+            d.gave_way |= keep_is_extra_time(r);
             continue;
         }
         d.triggered |= r->trigger;
@@ -376,7 +384,15 @@ static void count(struct keep_request *r, const struct ring_entry *e)
         return;
     }
     if (e->state == RING_KEPT && r->trigger) {
+        if (keep_is_extra_time(r)) {
+            return;
+        }
+        if (keep_give_way(r->keep)) {
+            r->stale = true;
+            return;
+        }
         note_overflow(r);
+        t->refused_objects++;
         return;
     }
     keep_plan_cover(&t->pending, p, PERIODS_OUTWARD);

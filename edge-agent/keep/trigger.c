@@ -6,12 +6,16 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "base/units.h"
 
 #define SPAN_MAX_MS DAY_MS /* Nobody can cancel a trigger. */
+#define BEFORE_MS MINUTE_MS
+#define AFTER_MS 30000
+#define SECONDS_DIGITS_MAX 10 /* Milliseconds would have 13. */
 
 static int set_span(uint64_t *out, const char *name, const char *value,
                     struct err *err)
@@ -21,6 +25,39 @@ static int set_span(uint64_t *out, const char *name, const char *value,
     if (!text_duration_ms(value, &ms) || ms > SPAN_MAX_MS) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s: must be a duration of at most a day, such as 30s",
+                       name);
+    }
+    *out = ms;
+    return 0;
+}
+
+/* Takes seconds since 1970, to which Frigate adds a fraction. */
+static bool read_seconds(const char *value, uint64_t *ms)
+{
+    size_t digits = strspn(value, "0123456789");
+    const char *fraction = value + digits + (value[digits] == '.');
+
+    if (digits == 0 || digits > SECONDS_DIGITS_MAX ||
+        fraction[strspn(fraction, "0123456789")] != '\0') {
+        return false;
+    }
+    *ms = strtoull(value, NULL, 10) * 1000;
+    for (unsigned unit = 100; unit > 0 && *fraction != '\0'; unit /= 10) {
+        *ms += unit * (unsigned)(*fraction++ - '0');
+    }
+    return true;
+}
+
+static int set_time(uint64_t *out, const char *name, const char *value,
+                    struct err *err)
+{
+    uint64_t ms = 0;
+
+    if ((!read_seconds(value, &ms) && !text_parse_rfc3339(value, &ms)) ||
+        ms == 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: must be a time with its zone, such as "
+                       "2026-11-23T14:02:00Z, or seconds since 1970",
                        name);
     }
     *out = ms;
@@ -50,6 +87,18 @@ int trigger_set(struct trigger *t, const char *name, const char *value,
     if (strcmp(name, "after") == 0) {
         return set_span(&t->after_ms, name, value, err);
     }
+    if (strcmp(name, "since") == 0) {
+        return set_time(&t->since_ms, name, value, err);
+    }
+    if (strcmp(name, "until") == 0) {
+        return set_time(&t->until_ms, name, value, err);
+    }
+    if (strcmp(name, "time") == 0) {
+        int code = set_time(&t->since_ms, name, value, err);
+
+        t->until_ms = t->since_ms;
+        return code;
+    }
     if (strcmp(name, "prefix") == 0) {
         return set_text(t->prefix, sizeof t->prefix, name, value, err);
     }
@@ -59,7 +108,7 @@ int trigger_set(struct trigger *t, const char *name, const char *value,
     if (strcmp(name, "urgent") != 0) {
         return err_set(err, ERR_BAD_INPUT,
                        "%.40s: a trigger has only before, after, prefix, "
-                       "urgent and reason",
+                       "urgent and reason, and time or since and until",
                        name);
     }
     if (!names_have(STRINGS("true", "1", "", "false", "0"), value)) {
@@ -140,4 +189,54 @@ int trigger_read_query(struct trigger *t, const char *query, struct err *err)
         query += len;
     }
     return code;
+}
+
+void trigger_write(struct json_writer *w, const struct trigger *t)
+{
+    char time[TEXT_TIME_MAX];
+
+    if (t->since_ms != 0) {
+        json_write_text(w, "since", text_iso8601(t->since_ms, time));
+    }
+    if (t->until_ms != 0) {
+        json_write_text(w, "until", text_iso8601(t->until_ms, time));
+    }
+    if (t->before_ms != TRIGGER_UNSET) {
+        json_write_textf(w, "before", "%llums",
+                         (unsigned long long)t->before_ms);
+    }
+    if (t->after_ms != TRIGGER_UNSET) {
+        json_write_textf(w, "after", "%llums", (unsigned long long)t->after_ms);
+    }
+    json_write_text(w, "prefix", t->prefix);
+    json_write_text(w, "reason", t->reason);
+    json_write_bool(w, "urgent", t->urgent);
+}
+
+int trigger_finish(struct trigger *t, uint64_t now_ms, struct err *err)
+{
+    uint64_t until_ms = t->until_ms != 0 ? t->until_ms : now_ms;
+    bool is_moment = t->since_ms == t->until_ms;
+
+    if (t->since_ms == 0 && t->until_ms != 0) {
+        return err_set(err, ERR_BAD_INPUT, "until: needs since");
+    }
+    if (t->since_ms != 0 &&
+        (t->since_ms > until_ms || until_ms - t->since_ms > SPAN_MAX_MS)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "since: must be at most a day before until, which is "
+                       "now by default");
+    }
+    if (until_ms > now_ms + SPAN_MAX_MS) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is more than a day ahead of the device's clock",
+                       is_moment ? "time" : "until");
+    }
+    if (t->before_ms == TRIGGER_UNSET) {
+        t->before_ms = is_moment ? BEFORE_MS : 0;
+    }
+    if (t->after_ms == TRIGGER_UNSET) {
+        t->after_ms = is_moment ? AFTER_MS : 0;
+    }
+    return 0;
 }

@@ -8,16 +8,21 @@
 
 #include "fleet/keep_state.h"
 
+#define TRIGGER_UNSET UINT64_MAX
 #define TRIGGER_JSON_MAX 4096 /* Both texts fit, however they are escaped. */
 
 struct trigger {
+    /* The event's own period, by the device's clock. 0 stands for now. */
+    uint64_t since_ms, until_ms;
+    /* The time around it, or TRIGGER_UNSET until trigger_finish. */
     uint64_t before_ms, after_ms;
     char prefix[KEEP_PREFIX_MAX + 1], reason[KEEP_REASON_MAX + 1];
     bool urgent;
+    uint64_t waited_ms; /* It may have been sent so long ago. */
 };
 
 #define TRIGGER_DEFAULT \
-    ((struct trigger){.before_ms = 60000, .after_ms = 30000})
+    ((struct trigger){.before_ms = TRIGGER_UNSET, .after_ms = TRIGGER_UNSET})
 
 /* These change the fields that their input names, which may be empty. They
  * return ERR_BAD_INPUT with the field and the reason. */
@@ -26,5 +31,11 @@ int trigger_set(struct trigger *t, const char *name, const char *value,
 int trigger_read_json(struct trigger *t, const void *json, size_t len,
                       struct err *err);
 int trigger_read_query(struct trigger *t, const char *query, struct err *err);
+/* Writes the fields that are set into an open object. */
+void trigger_write(struct json_writer *w, const struct trigger *t);
+/* Checks the fields together, given the device's clock, and fills in the
+ * defaults: a minute before and 30 seconds after a moment, and nothing around a
+ * period. */
+int trigger_finish(struct trigger *t, uint64_t now_ms, struct err *err);
 
 #endif

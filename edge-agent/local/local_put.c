@@ -77,7 +77,8 @@ static int read_duration(struct request *r, struct intake_what *what,
                        "x-godwit-duration must be a time of at most 7d, such "
                        "as 10s or 1500ms");
     }
-    what->duration = (struct intake_duration){DURATION_DECLARED, ms};
+    what->duration =
+        (struct intake_duration){.kind = DURATION_DECLARED, .ms = ms};
     return 0;
 }
 

@@ -425,20 +425,27 @@ static void trigger(struct request *r, struct buf *out)
     struct trigger t = TRIGGER_DEFAULT;
     char text[KEEP_ID_TEXT];
     struct err err = {{0}};
-    uint64_t id = 0;
+    struct trigger_answer answer = {0};
+    struct json_writer w;
     int code = trigger_read_query(&t, r->x->head.query, &err);
 
     if (code == 0) {
         code = trigger_read_json(&t, r->body.data, r->body.len, &err);
     }
     if (code == 0) {
-        code = keep_trigger(r->s3->options.keep, &t, &id, &err);
+        code = keep_trigger(r->s3->options.keep, &t, &answer, &err);
     }
     if (code != 0) {
         local_fail(r, code, err.text);
         return;
     }
-    buf_printf(out, "{\"id\":\"%s\"}\n", keep_id_format(id, text));
+    w = json_write_start(out);
+    json_write_text(&w, "id", keep_id_format(answer.id, text));
+    if (answer.warning != NULL) {
+        json_write_text(&w, "warning", answer.warning);
+    }
+    json_write_finish(&w);
+    buf_char(out, '\n');
     http_answer(r->x, 200, "Content-Type: application/json\r\n", out->data,
                 out->len);
 }

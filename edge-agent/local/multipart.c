@@ -212,7 +212,7 @@ int multipart_complete(struct multipart *m, const char *xml,
     sum_up(m, etag);
     if (m->what.duration.kind != DURATION_DECLARED) {
         m->what.duration = (struct intake_duration){
-            DURATION_AT_LEAST, intake_arrival_ms(&m->arrival)};
+            .kind = DURATION_AT_LEAST, .ms = intake_arrival_ms(&m->arrival)};
     }
     m->at = m->run = 0;
     skip_unchosen(m);

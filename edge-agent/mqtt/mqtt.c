@@ -579,6 +579,9 @@ static bool take(struct mqtt *m)
             fail(m, err.text);
             return false;
         }
+        if (used > 0) {
+            mqtt_topics_hear(&m->topics, &p, clock_elapsed_ms());
+        }
         m->backlog.quiet &= used == 0 || p.type != MQTT_PUBLISH;
         if (used > 0 && p.type != MQTT_PUBLISH) {
             take_answer(m, &p);

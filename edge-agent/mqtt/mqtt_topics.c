@@ -3,10 +3,13 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/number.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/keep/keep.h"
 #include "edge-agent/keep/trigger.h"
 #include "edge-agent/mqtt/mqtt_wire.h"
+
+#define PAUSE_MS 5000 /* longer than a write to slow flash */
 
 static int validate_topics(const struct config_list *topics, struct err *err)
 {
@@ -57,15 +60,41 @@ bool mqtt_topics_is_trigger(const struct mqtt_topics *t,
            memcmp(t->trigger, p->topic, p->topic_len) == 0;
 }
 
+/* A session's queue comes first, and ends with the first pause. */
+void mqtt_topics_hear(struct mqtt_topics *t, const struct mqtt_packet *p,
+                      uint64_t now_ms)
+{
+    if (p->type == MQTT_CONNACK) {
+        t->silent_since_ms = t->heard_ms;
+        t->connected_ms = p->has_session ? now_ms : 0;
+    } else if (now_ms - t->heard_ms >= PAUSE_MS ||
+               now_ms - t->connected_ms >= MQTT_TRIGGER_WAIT_MAX_MS) {
+        t->connected_ms = 0;
+    }
+    t->heard_ms = now_ms;
+}
+
+static uint64_t longest_wait_ms(const struct mqtt_topics *t)
+{
+    if (t->connected_ms == 0) {
+        return 0;
+    }
+    return t->silent_since_ms == 0
+               ? MQTT_TRIGGER_WAIT_MAX_MS
+               : smaller_u64(t->heard_ms - t->silent_since_ms,
+                             MQTT_TRIGGER_WAIT_MAX_MS);
+}
+
 int mqtt_topics_fire(const struct mqtt_topics *t, const void *message,
                      size_t len, struct err *err)
 {
     struct trigger trigger = TRIGGER_DEFAULT;
-    uint64_t id = 0;
+    struct trigger_answer answer = {0};
     int code = trigger_read_json(&trigger, message, len, err);
 
     if (code != 0) {
         return code;
     }
-    return keep_trigger(t->keep, &trigger, &id, err);
+    trigger.waited_ms = longest_wait_ms(t);
+    return keep_trigger(t->keep, &trigger, &answer, err);
 }

@@ -16,13 +16,23 @@ struct mqtt_topics {
     char *items[MQTT_TOPICS_MAX + 1];
     const char *trigger; /* or NULL */
     struct keep *keep;
+    /* These tell which messages have waited at the broker. They are times of
+     * clock_elapsed_ms, or 0. */
+    uint64_t heard_ms, silent_since_ms, connected_ms;
 };
+
+/* MQTT 3.1.1 does not say when a message was sent. An earlier event is not
+ * worth the space. */
+#define MQTT_TRIGGER_WAIT_MAX_MS 60000
 
 /* Keeps the texts of @c, and @keep, which may be NULL. ERR_BAD_INPUT. */
 int mqtt_topics_init(struct mqtt_topics *t, const struct agent_config *c,
                      struct keep *keep, struct err *err);
 bool mqtt_topics_is_trigger(const struct mqtt_topics *t,
                             const struct mqtt_packet *p);
+/* Call with each packet from the broker, before it is used. */
+void mqtt_topics_hear(struct mqtt_topics *t, const struct mqtt_packet *p,
+                      uint64_t now_ms);
 /* Fires the trigger of a message. It fails as keep_trigger does. */
 int mqtt_topics_fire(const struct mqtt_topics *t, const void *message,
                      size_t len, struct err *err);

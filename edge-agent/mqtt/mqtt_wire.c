@@ -91,6 +91,7 @@ static int read_small(const uint8_t *p, uint32_t len, struct mqtt_packet *out,
                       struct err *err)
 {
     if (out->type == MQTT_CONNACK && len == 2 && p[0] < 2) {
+        out->has_session = p[0] == 1;
         out->code = p[1];
         return 0;
     }

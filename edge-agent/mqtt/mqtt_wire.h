@@ -38,6 +38,7 @@ struct mqtt_packet {
     uint32_t bytes_left; /* of the message, behind the head */
     /* CONNACK: why not, or 0. SUBACK: how many topics were refused. */
     uint8_t code;
+    bool has_session; /* CONNACK: the broker may have queued messages */
 };
 
 /* From the first @len bytes at hand. *@used is 0 when there must be more, at

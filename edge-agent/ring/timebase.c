@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/rng.h"
+#include "base/units.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
 #include "edge-agent/link/cert_time.h"
@@ -249,11 +250,32 @@ struct dated timebase_date(const struct timebase *t, const struct stamp *s)
                           e->offset_ms + s->end_ms};
 }
 
+struct dated timebase_proven_date(const struct timebase *t,
+                                  const struct stamp *s)
+{
+    const struct dated d = timebase_date(t, s);
+
+    return d.certainty == TIME_DEVICE && s->epoch != TIMEBASE_DATED
+               ? bounds_of(t, s)
+               : d;
+}
+
 bool timebase_same_boot(const struct timebase *t, uint32_t a, uint32_t b)
 {
     const struct epoch *x = find(t, a), *y = find(t, b);
 
     return a == b || (x != NULL && y != NULL && x->boot == y->boot);
+}
+
+/* A container gets a new boot id at each start, but goes on with its host's
+ * uptime. Then the date of the boot stays, which it does not after a reboot. */
+static bool continues_uptime(const struct timebase *t, size_t index)
+{
+    const struct epoch *e = &t->epochs[index], *next = e + 1;
+
+    return index + 1 < t->count && next->certainty != TIME_UNKNOWN &&
+           llabs(next->offset_ms - e->offset_ms) <= WRONG_MS &&
+           llabs(next->clock_ms - e->clock_ms) <= WRONG_MS;
 }
 
 /* Returns how long the device has been running since the period ended. */
@@ -267,7 +289,8 @@ static int64_t running_ms(const struct timebase *t, const struct stamp *s)
     }
     for (size_t i = (size_t)(own - t->epochs), n = earlier_count(t); i < n;
          i++) {
-        if (i + 1 == n || t->epochs[i + 1].boot != t->epochs[i].boot) {
+        if ((i + 1 == n || t->epochs[i + 1].boot != t->epochs[i].boot) &&
+            !continues_uptime(t, i)) {
             sum += t->epochs[i].last_ms;
         }
     }
@@ -308,6 +331,25 @@ struct stamp timebase_locate(struct timebase *t, uint64_t clock_ms)
         return now;
     }
     return (struct stamp){TIMEBASE_DATED, date_ms, date_ms};
+}
+
+bool timebase_extend(const struct timebase *t, struct stamp *s,
+                     uint64_t clock_ms)
+{
+    for (size_t i = t->count; i-- > 0;) {
+        const struct epoch *e = &t->epochs[i];
+        int64_t ms = bounded(clock_ms) - e->clock_ms;
+
+        /* FAT rounds a file's time down by up to two seconds. */
+        if (e->id >= s->epoch && timebase_same_boot(t, e->id, s->epoch) &&
+            ms + DRIFT_MS >= s->begin_ms && ms + DRIFT_MS >= e->first_ms &&
+            ms - s->begin_ms <= (int64_t)DAY_MS) {
+            *s = (struct stamp){e->id, s->begin_ms,
+                                ms > s->begin_ms ? ms : s->begin_ms};
+            return true;
+        }
+    }
+    return false;
 }
 
 uint64_t timebase_version(const struct timebase *t)

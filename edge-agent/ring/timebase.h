@@ -46,6 +46,10 @@ struct dated {
 };
 
 struct dated timebase_date(const struct timebase *t, const struct stamp *s);
+/* The same, but a date that only the device's clock has given counts as
+ * unknown. */
+struct dated timebase_proven_date(const struct timebase *t,
+                                  const struct stamp *s);
 /* Returns the present moment, after looking at the clocks. */
 struct stamp timebase_now(struct timebase *t);
 bool timebase_same_boot(const struct timebase *t, uint32_t a, uint32_t b);
@@ -54,6 +58,10 @@ bool timebase_same_boot(const struct timebase *t, uint32_t a, uint32_t b);
 uint64_t timebase_age_ms(const struct timebase *t, const struct stamp *s);
 /* Returns the moment at which the device's clock showed @clock_ms. */
 struct stamp timebase_locate(struct timebase *t, uint64_t clock_ms);
+/* Lets the period end when the device's clock showed @clock_ms in the same
+ * boot. Returns false if that was before its beginning, or over a day later. */
+bool timebase_extend(const struct timebase *t, struct stamp *s,
+                     uint64_t clock_ms);
 /* Returns a number that changes whenever the date of a stamp may have. */
 uint64_t timebase_version(const struct timebase *t);
 /* The cluster's time is @cluster_ms now, give or take @error_ms. */

@@ -131,7 +131,8 @@ static int put_object(struct lines *l, struct err *err)
         .class_id = l->o.class_id,
         .content_type = "application/x-ndjson",
         .size = l->text.len,
-        .duration = {DURATION_OF_LINES, intake_arrival_ms(&l->arrival)}};
+        .duration = {.kind = DURATION_OF_LINES,
+                     .ms = intake_arrival_ms(&l->arrival)}};
     int code =
         intake_put_whole(l->o.intake, &what, l->text.data, NULL, NULL, err);
 

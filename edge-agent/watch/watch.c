@@ -36,6 +36,7 @@
 #include "edge-agent/watch/watch_reuse.h"
 #include "edge-agent/watch/watch_spare.h"
 #include "edge-agent/watch/watch_tree.h"
+#include "edge-agent/watch/watch_writing.h"
 
 #define WRITEBACK_MS (60 * 1000) /* The kernel has written older files. */
 #define READ_SIZE (64U * 1024)
@@ -119,6 +120,8 @@ static void on_found(void *arg, unsigned root, const char *name,
     struct watched *f;
 
     watch_inventory_found(w->inventory, root, name, st);
+    watch_writing_note(w->keep.writing, watch_tree_dir(w->tree, root), name, st,
+                       event);
     if (watch_spare_name(name, st, &stored) ||
         watch_spare_log(w->followed, st)) {
         return;
@@ -161,6 +164,13 @@ static void on_found(void *arg, unsigned root, const char *name,
     if (event == WATCH_RENAMED && f->state != WATCHED_STORED) {
         f->due_ms = 0;
     }
+}
+
+static void on_created(void *arg, unsigned root, const char *name)
+{
+    struct watch *w = arg;
+
+    watch_writing_created(w->keep.writing, watch_tree_dir(w->tree, root), name);
 }
 
 static void on_scan_begins(void *arg)
@@ -353,6 +363,8 @@ void watch_on_done(void *arg, int code, const char *why)
             account_of(f),
             account_of(f)->now.waiting - (account_of(f)->now.waiting > 0));
         account_enter(account_of(f), ENTRY_STORED, 1);
+        watch_writing_forget(w->keep.writing, watch_tree_dir(w->tree, f->root),
+                             f->name, &f->seen);
         forget_listing(f);
         f->sampled = false;
         f->stuck = NULL;
@@ -383,16 +395,17 @@ static int open_object(struct watched *f, const struct intake_origin *origin,
     bool claimed;
     char *below = watch_keys_choose(w->old_keys, w->names, f, &claimed);
     char *key = mem_printf("%s%s", w->place, below);
-    uint64_t ms = is_kept(f) ? watch_file_writing_ms(f->fd, "", &f->seen) : 0;
-    const struct intake_what what = {.key = key,
-                                     .key_len = strlen(key),
-                                     .class_id = INTAKE_CLASS,
-                                     .size = (uint64_t)f->seen.st_size,
-                                     .origin = origin,
-                                     .time_ms = time_of(f),
-                                     .duration.ms = ms,
-                                     .typed_by_key = true,
-                                     .direct = direct};
+    const struct intake_what what = {
+        .key = key,
+        .key_len = strlen(key),
+        .class_id = INTAKE_CLASS,
+        .size = (uint64_t)f->seen.st_size,
+        .origin = origin,
+        .time_ms = time_of(f),
+        .duration = is_kept(f) ? watch_keep_duration(&w->keep, f)
+                               : (struct intake_duration){0},
+        .typed_by_key = true,
+        .direct = direct};
     int code =
         watch_name_owns(w->names, watch_tree_count(w->tree),
                         claimed ? 0 : f->root, below)
@@ -687,15 +700,18 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->sync = sync;
     w->tree = watch_tree_new(
         loop, c->watch_subfolders,
-        &(struct watch_tree_calls){on_found, on_scan_begins, on_scan_ends, w});
+        &(struct watch_tree_calls){on_found, on_created, on_scan_begins,
+                                   on_scan_ends, w});
     w->followed = &c->sources.tail;
     w->accounts =
         (struct watch_accounts){.intake = in, .latest = &c->watch_latest};
     w->inventory = watch_inventory_new(c, w->tree, &w->accounts);
     intake_on_settling(in, watch_sync_folders, &w->syncs);
     w->reuse = watch_reuse_new(c, in);
-    w->keep =
-        (struct watch_keep){in, w->place, w->names, w->tree, &w->queue, 0};
+    w->keep = (struct watch_keep){
+        in,      w->place,  w->names,
+        w->tree, &w->queue, watch_writing_new(loop, in, c->data),
+        0};
     intake_set_watcher(in, watch_keep_may_bring, &w->keep);
     w->old_keys = -1;
     w->run = mem_alloc(READ_SIZE);
@@ -798,6 +814,7 @@ void watch_free(struct watch *w)
         close(w->old_keys);
     }
     intake_set_watcher(w->intake, NULL, NULL);
+    watch_writing_free(w->keep.writing);
     watch_reuse_free(w->reuse);
     watch_tree_free(w->tree);
     loop_timer_clear(&w->tick);

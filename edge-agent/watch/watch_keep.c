@@ -13,6 +13,7 @@
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_queue.h"
 #include "edge-agent/watch/watch_tree.h"
+#include "edge-agent/watch/watch_writing.h"
 
 static char *key_of(const struct watch_keep *k, unsigned root, const char *name,
                     const struct stat *st)
@@ -39,14 +40,44 @@ bool watch_keep_covers(const struct watch_keep *k, unsigned root,
     return covers;
 }
 
+static bool was_observed(const struct watch_keep *k, const struct watched *f,
+                         struct stamp *period)
+{
+    return watch_writing_period(k->writing, watch_tree_dir(k->tree, f->root),
+                                f->name, &f->seen, period);
+}
+
+struct intake_duration watch_keep_duration(const struct watch_keep *k,
+                                           const struct watched *f)
+{
+    struct intake_duration d = {.kind = DURATION_OF_WRITING};
+
+    if (was_observed(k, f, &d.observed)) {
+        d.ms = (uint64_t)(d.observed.end_ms - d.observed.begin_ms);
+    } else {
+        d = (struct intake_duration){
+            .kind = DURATION_OF_WRITING,
+            .ms = watch_file_writing_ms(f->fd, "", &f->seen)};
+    }
+    return d;
+}
+
 /* Returns when the file was begun, in milliseconds since the boot. */
 static int64_t begun_ms(const struct watch_keep *k, const struct watched *f)
 {
     uint64_t date_ms = file_modified_ms(&f->seen), now_ms = clock_real_ms();
+    struct timebase *times = ring_timebase(intake_ring(k->intake));
     const char *last = NULL;
-    int dir =
-        watch_file_folder(watch_tree_dir(k->tree, f->root), f->name, &last);
+    struct stamp period;
+    int dir;
 
+    if (was_observed(k, f, &period)) {
+        return timebase_same_boot(times, period.epoch,
+                                  timebase_now(times).epoch)
+                   ? period.begin_ms
+                   : -TIMEBASE_MS_MAX;
+    }
+    dir = watch_file_folder(watch_tree_dir(k->tree, f->root), f->name, &last);
     if (dir >= 0) {
         date_ms -= watch_file_writing_ms(dir, last, &f->seen);
         close(dir);

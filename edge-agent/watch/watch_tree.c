@@ -379,6 +379,11 @@ static void on_event(struct watch_tree *t, const struct inotify_event *e)
     } else if (e->len > 0 &&
                (e->mask & (IN_ISDIR | IN_CLOSE_WRITE | IN_MOVED_TO)) != 0) {
         visit(t, b, e);
+    } else if (e->len > 0 && (e->mask & IN_CREATE) != 0) {
+        char *name = mem_printf("%s%s", b->path, e->name);
+
+        t->calls.created(t->calls.arg, b->root, name);
+        free(name);
     }
 }
 

@@ -39,6 +39,8 @@ struct watch_tree_calls {
     /* There is a plain file @name below the folder number @root. */
     void (*found)(void *arg, unsigned root, const char *name,
                   const struct stat *st, enum watch_event event);
+    /* Something other than a folder has just been created as @name. */
+    void (*created)(void *arg, unsigned root, const char *name);
     /* Every file is listed between these two calls. */
     void (*scan_begins)(void *arg);
     void (*scan_ends)(void *arg);

@@ -3,49 +3,21 @@
 Method: real agents at a real store, with clocks and boots that the tests choose.
 """
 import json
-import socket
-import subprocess
 import time
 
 import pytest
 
 from rig import util
-from rig.edge import edge_at_store
-from rig.edge.edge_agent import Device, Unix, enroll
+from rig.edge import boots, edge_at_store
+from rig.edge.boots import new_boot, restart
+from rig.edge.edge_agent import Unix, enroll
 from rig.edge.edge_at_store import offline
 from rig.edge.fetching import fetch, keep, now_ms, record, trigger
 from rig.edge.skip_clock import SkipClock
-from rig.wall_clock import WallClock
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
-
-
-@pytest.fixture
-def no_link():
-    """Gives the flags with which an agent reaches no store."""
-    with socket.socket() as deaf:
-        deaf.bind(("127.0.0.1", 0))
-        yield ["--gateway", f"https://127.0.0.1:{deaf.getsockname()[1]}"]
-
-
-def restart(d, flags=(), wrapper=()):
-    d.stop()
-    d.flags = list(flags)
-    d.arguments = lambda: [*wrapper, *Device.arguments(d)]
-    d.start()
-
-
-def new_boot(folder, name, clock_ahead_s):
-    """Returns the command that runs a program in another boot."""
-    (folder / name).write_text(name)
-    clock = WallClock(folder)
-    clock.set(clock_ahead_s)
-    wrapper = ["unshare", "-m", "sh", "-c", 'mount --bind "$0" /proc/sys/kernel/random/boot_id && exec "$@"',
-               str(folder / name), "env", *(f"{key}={value}" for key, value in clock.env().items())]
-    if subprocess.run([*wrapper, "true"]).returncode:
-        pytest.skip("needs the right to mount")
-    return wrapper
+no_link = boots.no_link
 
 
 @pytest.mark.parametrize("clock", ["1970", "a day behind", "a day ahead"])

@@ -37,11 +37,11 @@ static void an_undated_object_only_perhaps_matches(void **state)
 static void only_a_cancel_releases_and_only_a_share_admits(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 512; i++) {
-        const struct keep_demand d = {i & 1,  i & 2,  i & 4, i & 8,
-                                      i & 16, i & 32, i & 64};
+    for (unsigned i = 0; i < 1024; i++) {
+        const struct keep_demand d = {i & 1,  i & 2,  i & 4,  i & 8,
+                                      i & 16, i & 32, i & 64, i & 128};
         const struct ring_entry e = {
-            .state = (enum ring_state)(RING_KEPT + i / 128)};
+            .state = (enum ring_state)(RING_KEPT + i / 256)};
         enum ring_state next = keep_plan_state(e, d).state;
 
         if (e.state == RING_KEPT) {
@@ -52,6 +52,8 @@ static void only_a_cancel_releases_and_only_a_share_admits(void **state)
             assert_int_equal(next == RING_KEPT, d.cancelled && !d.requested &&
                                                     !d.triggered &&
                                                     !d.in_doubt);
+        } else if (e.state == RING_TRIGGERED && d.gave_way) {
+            assert_int_equal(next == RING_KEPT, !d.triggered && !d.in_doubt);
         } else {
             assert_int_equal(next, e.state);
         }
@@ -132,6 +134,48 @@ static void a_trigger_is_read_strictly(void **state)
     }
 }
 
+static void a_trigger_may_name_its_time(void **state)
+{
+    const uint64_t now = 1800000000000;
+    const struct {
+        const char *query, *refused; /* the field that the error names */
+        uint64_t since_ms, until_ms, before_ms, after_ms;
+    } rows[] = {
+        {"", NULL, 0, 0, 60000, 30000},
+        {"time=1799999990.25", NULL, now - 9750, now - 9750, 60000, 30000},
+        {"time=2027-01-15T09:00:00%2B01:00&after=1s", NULL, now, now, 60000,
+         1000},
+        {"since=1799999000", NULL, now - 1000000, 0, 0, 0},
+        {"since=1799999000&until=1799999001&before=2s", NULL, now - 1000000,
+         now - 999000, 2000, 0},
+        {"time=1800000000000", "time", 0, 0, 0, 0},
+        {"time=14:02", "time", 0, 0, 0, 0},
+        {"time=1900000000", "time", 0, 0, 0, 0},
+        {"until=1799999000", "until", 0, 0, 0, 0},
+        {"since=1700000000", "since", 0, 0, 0, 0},
+        {"since=1799999002&until=1799999001", "since", 0, 0, 0, 0},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct trigger t = TRIGGER_DEFAULT;
+        struct err err = {{0}};
+        int code = trigger_read_query(&t, rows[i].query, &err);
+
+        code = code != 0 ? code : trigger_finish(&t, now, &err);
+        if (rows[i].refused != NULL) {
+            assert_int_equal(code, ERR_BAD_INPUT);
+            assert_ptr_equal(strstr(err.text, rows[i].refused), err.text);
+            continue;
+        }
+        assert_int_equal(code, 0);
+        assert_true(t.since_ms == rows[i].since_ms &&
+                    t.until_ms == rows[i].until_ms);
+        assert_true(t.before_ms == rows[i].before_ms &&
+                    t.after_ms == rows[i].after_ms);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +185,7 @@ int main(void)
         cmocka_unit_test(a_day_of_triggers_costs_few_writes_and_reports),
         cmocka_unit_test(a_clock_that_jumps_about_gives_no_new_day),
         cmocka_unit_test(a_trigger_is_read_strictly),
+        cmocka_unit_test(a_trigger_may_name_its_time),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

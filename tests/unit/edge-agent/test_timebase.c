@@ -196,6 +196,66 @@ static void a_restless_clock_pushes_out_no_epoch_that_is_in_use(void **state)
     assert_true(is_dated(s, TIME_CONFIRMED, DATE + HOUR));
 }
 
+static void a_restarted_container_ages_nothing(void **state)
+{
+    struct stamp s;
+
+    (void)state;
+    first_boot(DATE);
+    uptime_ms = 720 * HOUR;
+    s = timebase_now(times);
+    for (int restarts = 1; restarts <= 3; restarts++) {
+        reboot(DATE);
+        uptime_ms = (720 + restarts) * HOUR;
+        (void)timebase_now(times);
+        assert_int_equal(timebase_age_ms(times, &s), restarts * HOUR);
+    }
+    reboot(0); /* The host follows, and has no clock. */
+    (void)after_an_hour();
+    assert_int_equal(timebase_age_ms(times, &s), 4 * HOUR);
+}
+
+static void an_unconfirmed_boot_may_lie_anywhere_between_its_neighbours(
+    void **state)
+{
+    struct stamp drive;
+    struct dated d;
+
+    (void)state;
+    first_boot(DATE);
+    hear(DATE);
+    (void)after_an_hour();
+    reboot(DATE + HOUR); /* In truth, it has been parked for five hours. */
+    drive = after_an_hour();
+    reboot(DATE + 9 * HOUR);
+    hear(DATE + 9 * HOUR);
+    d = timebase_proven_date(times, &drive);
+    assert_true(is_dated(drive, TIME_DEVICE, DATE + 2 * HOUR));
+    assert_true(d.certainty == TIME_UNKNOWN && d.begin_ms == DATE + HOUR &&
+                d.end_ms == DATE + 9 * HOUR);
+}
+
+static void an_open_clip_ends_in_its_own_boot(void **state)
+{
+    struct stamp begun, s;
+
+    (void)state;
+    first_boot(DATE);
+    begun = after_an_hour();
+    boot_date_ms += 2 * HOUR; /* The clock is set while it is written. */
+    uptime_ms += 4000;
+    (void)timebase_now(times);
+    reboot(DATE + 3 * HOUR);
+    (void)timebase_now(times);
+    s = begun;
+    assert_true(timebase_extend(times, &s, DATE + 3 * HOUR + 9000));
+    assert_true(timebase_same_boot(times, s.epoch, begun.epoch));
+    assert_true(s.begin_ms == HOUR && s.end_ms == HOUR + 9000);
+    s = begun;
+    assert_false(timebase_extend(times, &s, DATE));
+    assert_false(timebase_extend(times, &s, DATE + YEAR));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +268,10 @@ int main(void)
         cmocka_unit_test(a_clock_that_went_back_or_ran_ahead_is_doubted),
         cmocka_unit_test(a_file_is_dated_by_the_clock_that_stamped_it),
         cmocka_unit_test(a_restless_clock_pushes_out_no_epoch_that_is_in_use),
+        cmocka_unit_test(a_restarted_container_ages_nothing),
+        cmocka_unit_test(
+            an_unconfirmed_boot_may_lie_anywhere_between_its_neighbours),
+        cmocka_unit_test(an_open_clip_ends_in_its_own_boot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

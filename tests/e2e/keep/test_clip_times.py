@@ -1,0 +1,150 @@
+"""Goal: a request or a trigger for a moment brings the clip that was being recorded then.
+
+Method: real agents at a real store, with clocks on which minutes pass at once.
+"""
+import datetime
+import json
+import os
+import pathlib
+import time
+
+import pytest
+
+from rig import util
+from rig.edge import boots, card, edge_at_store
+from rig.edge.boots import new_boot, restart
+from rig.edge.edge_at_store import offline
+from rig.edge.edge_mqtt import Broker
+from rig.edge.fetching import fetch, keep, now_ms, record, trigger
+from rig.edge.skip_clock import SkipClock
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+make_card = card.make_card
+no_link = boots.no_link
+DAY_S = 86400
+
+
+def recorded_s(d, name):
+    begin, end = map(datetime.datetime.fromisoformat, d.read(name)[1]["Metadata"]["godwit-recorded"].split("/"))
+    return (end - begin).total_seconds()
+
+
+def begin_clip(d, path):
+    """Returns the open file once the agent has saved that it is being recorded."""
+    file = open(path, "wb", 0)
+    file.write(b"clip")
+    util.eventually(pathlib.Path(d.data, "watch-writing").exists)
+    return file
+
+
+def watcher(make_device, folder):
+    (folder / "cam").mkdir(parents=True)
+    flags = ["--watch", str(folder), "--watch-subfolders"]
+    return keep(make_device(*flags)), flags
+
+
+@pytest.mark.parametrize("plain", [False, True], ids=["with a time of birth", "without one"])
+def test_a_clip_lasts_as_long_as_it_was_written_whatever_its_file_says(make_device, make_card, tmp_path, plain):
+    folder, clock = make_card(plain=plain).path / "in", SkipClock(tmp_path)
+    d, flags = watcher(make_device, folder)
+    restart(d, flags, clock.command([]))
+    with begin_clip(d, folder / "cam/a") as file:
+        clock.skip(3600)
+        os.utime(file.fileno(), (time.time() + DAY_S,) * 2)  # as if the clock had been set forward
+    util.eventually(lambda: not (folder / "cam/a").exists())
+    trigger(d, "before=1m&after=0s")
+    d.flush()
+    d.proper({"cam/a": b"clip"})
+    assert 3600 <= recorded_s(d, "cam/a") < 7200
+    d.stop()
+
+
+def test_the_clip_that_a_power_cut_ended_keeps_its_date_when_the_clock_falls_back(make_device, tmp_path):
+    d, flags = watcher(make_device, tmp_path / "in")
+    since_ms = now_ms()
+    with begin_clip(d, tmp_path / "in/cam/a") as file:
+        file.write(b" of the crash")
+        d.kill()
+    period = {"since_ms": since_ms, "until_ms": now_ms()}
+    restart(d, flags, new_boot(tmp_path, "second", -DAY_S))
+    util.eventually(lambda: not (tmp_path / "in/cam/a").exists())
+    fetch(d, **period).done()
+    d.proper({"cam/a": b"clip of the crash"})
+
+
+def test_uncertain_finds_a_boot_whose_clock_looked_right_and_was_not(make_device, tmp_path, no_link):
+    d = keep(make_device())
+    since_ms = now_ms()
+    restart(d, no_link, new_boot(tmp_path, "first", 30))
+    clips = record(d, "cam/", 10)
+    period = {"since_ms": since_ms, "until_ms": now_ms()}
+    restart(d, wrapper=new_boot(tmp_path, "second", 60))
+    fetch(d, uncertain=True, **period).done()
+    d.proper(clips)
+
+
+def test_a_late_trigger_names_the_time_of_its_event(make_device, tmp_path, no_link):
+    d, clock = keep(make_device()), SkipClock(tmp_path)
+    restart(d, no_link, clock.command([]))
+    events = {}
+    for name in "abcd":
+        events[name] = time.time() + clock.passed, record(d, f"cam/{name}", 10)
+        clock.skip(7200)
+    at_a = datetime.datetime.fromtimestamp(events["a"][0], datetime.timezone.utc).isoformat()
+    assert d.command("trigger", "--time", at_a, "--after", "1h").returncode == 0
+    trigger(d, f"since={events['c'][0] - 60:.3f}&until={events['c'][0] + 3600:.0f}")
+    assert "time: must be a time with its zone" in d.command("trigger", "--time", "yesterday").stderr
+    assert b"until: needs since" in d.ask("POST", "/-/trigger?until=1700000000")[1]
+    restart(d, wrapper=clock.command([]))
+    d.flush()
+    d.proper(events["a"][1] | events["c"][1])
+
+
+def test_a_trigger_that_finds_no_space_says_so(make_device):
+    d = keep(make_device(), "8MiB")
+    offline(d)
+    record(d, "cam/a", 900000)
+    assert "warning" not in json.loads(d.ask("POST", "/-/trigger?before=1h&after=0s&prefix=cam/a")[1])
+    record(d, "cam/b", *[900000] * 5)
+    assert "not safe" in json.loads(d.ask("POST", "/-/trigger?before=1h&after=0s&prefix=cam/b")[1])["warning"]
+    out = d.command("trigger", "--before", "1h", "--after", "0s")
+    assert out.returncode == 0 and "Warning: some recordings of the period are not safe" in out.stderr
+
+
+@pytest.fixture
+def broker(tmp_path):
+    started = Broker(tmp_path)
+    (tmp_path / "login").write_text("edge\nsecret\n")
+    yield started
+    started.stop()
+
+
+def queue_trigger(make_device, broker, tmp_path, no_link, sizes):
+    """Returns a device that has received a trigger which waited at the broker, and its clips of the time before."""
+    flags = ["--mqtt", f"mqtt://127.0.0.1:{broker.port}", "--trigger-topic", "crash", "--mqtt-login-file", str(tmp_path / "login")]
+    d = keep(make_device(*flags), "8MiB")
+    util.eventually(lambda: d.status()["mqtt"] == "up")
+    restart(d, no_link)
+    clips = record(d, "cam/early/", *sizes)
+    broker.publish("crash", ['{"before": "0s", "after": "0s", "prefix": "cam/early/"}'])
+    restart(d, [*flags, *no_link])
+    util.eventually(lambda: d.status()["asked_objects"] == len(clips))
+    return d, clips
+
+
+def test_a_trigger_that_waited_at_the_broker_brings_the_time_before(make_device, broker, tmp_path, no_link):
+    d, clips = queue_trigger(make_device, broker, tmp_path, no_link, [10, 10])
+    restart(d)
+    d.flush()
+    d.proper(clips)
+
+
+def test_that_extra_time_gives_way_to_another_trigger(make_device, broker, tmp_path, no_link):
+    d, _ = queue_trigger(make_device, broker, tmp_path, no_link, [900000] * 4)
+    clips = record(d, "cam/late/", 900000, 900000)
+    assert "warning" not in json.loads(d.ask("POST", "/-/trigger?before=1h&after=0s&prefix=cam/late/")[1])
+    assert d.status()["triggers_refused"] == 0
+    restart(d)
+    d.flush()
+    assert d.versions().keys() >= clips.keys()
