@@ -34,6 +34,7 @@ function progressOf(p) {
   [p.devices && `${count(p.done)} of ${some(p.devices, "device")} done`,
     p.skipped && `${count(p.skipped)} not asked: no keep rule, or not enrolled`,
     p.error, isOpen(p) && p.waiting_reason, p.gaps_under && `A part is not there below ${p.gaps_under}`,
+    p.estimated && "A part of the delivered time is an estimate",
     p.uncertain_objects && `${some(p.uncertain_objects, "undated object")} may belong to it`,
   ].filter(Boolean).map((words) => h("div", {}, h("small", {}, words)))];
 }
@@ -47,6 +48,7 @@ const outcome = (p) => facts([
   ["Device", [h("a", { href: pageOf("recordings", p.name) }, p.name), " ", stateOf(p)]],
   listed("Delivered", p.delivered), listed(isOpen(p) ? "On its way" : "Not delivered", p.pending),
   listed("No longer there, never recorded, or sent without a keep rule", p.missing), p.error && ["Error", p.error],
+  listed("Delivered by an estimate, because the clips do not declare their times", p.estimated ?? []),
   p.gaps_under && ["Rules that lack a part", p.gaps_under],
   isOpen(p) && p.unprotected_bytes && ["May still be overwritten", size(p.unprotected_bytes)],
   p.unconfirmed_objects && ["Dated only by the device's clock", some(p.unconfirmed_objects, "object")],

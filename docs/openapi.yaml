@@ -3138,6 +3138,7 @@ components:
           properties:
             skipped: {type: integer, description: "Further devices of the group, which keep nothing or are not enrolled"}
             incomplete: {type: integer, description: "Devices that lack a part of the period"}
+            estimated: {type: integer, description: "Devices whose delivered time rests partly on an estimate. A list of requests omits it"}
         devices: {type: array, items: {$ref: "#/components/schemas/FetchProgress"}}
         next: {type: string, description: "Only if more devices follow"}
     FetchProgress:
@@ -3152,6 +3153,7 @@ components:
         delivered: {$ref: "#/components/schemas/Periods"}
         pending: {$ref: "#/components/schemas/Periods"}
         missing: {$ref: "#/components/schemas/Periods"}
+        estimated: {$ref: "#/components/schemas/Periods", description: "Delivered time within these may have gaps. It is absent if there is none"}
         gaps_under: {type: string, description: "The prefixes of the rules that lack a part of what counts as delivered"}
         unprotected_bytes: {type: integer, description: "They are pending, but new recordings may displace them"}
         uncertain_objects: {type: integer, description: "They have no date, but may belong to the period"}

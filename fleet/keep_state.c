@@ -8,8 +8,9 @@
 #include "base/json/json_write.h"
 #include "base/text.h"
 
-#define PENDING_MAX 8 /* leaves most of a set to what was delivered */
-#define UTF8_MAX 4    /* bytes of a character */
+#define ESTIMATED_MAX 16 /* keeps a report within KEEP_PROGRESS_BYTES_MAX */
+#define PENDING_MAX 8    /* leaves most of a set to what was delivered */
+#define UTF8_MAX 4       /* bytes of a character */
 
 static const char *const clocks[] = {[KEEP_CLOCK_UNKNOWN] = "unknown",
                                      [KEEP_CLOCK_DEVICE] = "device",
@@ -23,7 +24,8 @@ static void subtract(struct periods *s, const struct periods *other)
     }
 }
 
-void keep_progress_partition(struct keep_progress *p)
+void keep_progress_partition(struct keep_progress *p,
+                             const struct periods *exact)
 {
     const struct periods outside = {
         2, {{0, p->since_ms, 0}, {p->until_ms, UINT64_MAX, 0}}};
@@ -31,10 +33,17 @@ void keep_progress_partition(struct keep_progress *p)
     subtract(&p->pending, &outside);
     periods_reduce(&p->pending, PENDING_MAX, PERIODS_OUTWARD);
     subtract(&p->delivered, &outside);
+    /* Each pending period may divide a delivered one. N periods leave up to
+     * N + 1 gaps, and those must fit exactly. */
+    periods_reduce(&p->delivered, PERIODS_MAX - 1 - 2 * p->pending.count,
+                   PERIODS_OUTWARD);
     subtract(&p->delivered, &p->pending);
-    /* N periods leave up to N + 1 gaps, and those must fit exactly. */
-    periods_reduce(&p->delivered, PERIODS_MAX - 1 - p->pending.count,
-                   PERIODS_INWARD);
+    p->estimated = p->delivered;
+    for (size_t i = 0; i < exact->count; i++) {
+        periods_remove(&p->estimated, exact->at[i].from_ms, exact->at[i].to_ms,
+                       PERIODS_OUTWARD);
+    }
+    periods_reduce(&p->estimated, ESTIMATED_MAX, PERIODS_OUTWARD);
     p->missing.count = 0;
     periods_add(&p->missing, (struct period){p->since_ms, p->until_ms, 0},
                 PERIODS_OUTWARD);
@@ -204,6 +213,9 @@ void keep_progress_write_outcome(struct json_writer *w,
     json_write_u64(w, "uncertain_objects", p->uncertain_objects);
     json_write_u64(w, "unconfirmed_objects", p->unconfirmed_objects);
     json_write_text(w, "waiting_reason", p->waiting_reason);
+    if (p->estimated.count > 0) {
+        periods_write(w, "estimated", &p->estimated, false);
+    }
     if (p->gaps_under[0] != '\0') {
         json_write_text(w, "gaps_under", p->gaps_under);
     }
@@ -237,8 +249,10 @@ int keep_progress_read(const struct json_node *item, struct keep_progress *out,
     read_text(item, "waiting_reason", out->waiting_reason,
               sizeof out->waiting_reason);
     if (read_periods(item, "delivered", &out->delivered, err) != 0 ||
+        read_periods(item, "estimated", &out->estimated, err) != 0 ||
         read_periods(item, "pending", &out->pending, err) != 0) {
         return ERR_BAD_INPUT;
     }
+    periods_reduce(&out->estimated, ESTIMATED_MAX, PERIODS_OUTWARD);
     return read_periods(item, "missing", &out->missing, err);
 }

@@ -63,6 +63,7 @@ struct keep_progress {
 
     bool finished;
     struct periods delivered, pending, missing;
+    struct periods estimated; /* where @delivered may have gaps */
     uint64_t delivered_objects, delivered_bytes;
     uint64_t pending_objects, pending_bytes;
     uint64_t unprotected_bytes; /* pending, but the ring may evict them */
@@ -74,10 +75,11 @@ struct keep_progress {
 };
 
 /* Makes the three sets a partition of the period from @p->since_ms to
- * @p->until_ms. The caller has filled @p->delivered, rounding inward, and
- * @p->pending, rounding outward. What is in both counts as pending, and what is
- * in neither as missing. */
-void keep_progress_partition(struct keep_progress *p);
+ * @p->until_ms. The caller has filled @p->delivered and @p->pending, rounding
+ * outward. What is in both counts as pending, and what is in neither as
+ * missing. Delivered time is estimated unless it is in @exact. */
+void keep_progress_partition(struct keep_progress *p,
+                             const struct periods *exact);
 
 /* Writes "rules", "clock" and the other members into the open object of @w. */
 void keep_holdings_write(struct json_writer *w, const struct keep_holdings *h);

@@ -123,6 +123,14 @@ static void print_device(const struct json_node *request,
     cli_print_line("state         ", (const char *)state.data);
     buf_free(&state);
     print_periods("delivered", d, "delivered");
+    if (json_at(d, "estimated") != NULL) {
+        print_periods("estimated", d, "estimated");
+        puts(
+            "              (the delivered time may have gaps there; an upload "
+            "can\n"
+            "              declare its length in the header "
+            "x-godwit-duration)");
+    }
     print_periods(has_stopped(d) ? "not delivered" : "on its way", d,
                   "pending");
     print_periods("not there", d, "missing");
@@ -193,6 +201,9 @@ void kept_print_outcome(const struct json_node *request)
     answer_print_set(
         request,
         "with gaps     {totals.incomplete:n} device{totals.incomplete:s}\n");
+    answer_print_if(
+        request, "totals.estimated?",
+        "estimated     {totals.estimated:n} device{totals.estimated:s}\n");
     answer_print_set(
         request, "failed        {totals.failed:n} device{totals.failed:s}\n");
     answer_print_set(

@@ -226,6 +226,9 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     stamp.begin_ms -= clue.end_ms - series_begin(series, &clue);
     o->entry.stamp = stamp;
     o->begin_inferred = stamp.end_ms - stamp.begin_ms != clue.duration_ms;
+    o->entry.is_exact = put->duration.observed.epoch != 0 ||
+                        clue.kind == DURATION_DECLARED ||
+                        clue.kind == DURATION_OF_LINES;
     o->name_at = (uint16_t)at;
     code = ring_put(k->ring, &entering, &o->entry.id, err);
     if (code != 0) {

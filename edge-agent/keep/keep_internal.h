@@ -44,7 +44,7 @@
 
 /* What a walk through the ring has found of a request. */
 struct keep_tally {
-    struct periods pending;
+    struct periods pending, delivered; /* both are rounded outward */
     uint64_t pending_objects, pending_bytes;
     uint64_t delivered_objects, delivered_bytes;
     uint64_t unprotected_objects, unprotected_bytes;
@@ -76,6 +76,7 @@ struct keep_request {
     bool overflowed; /* the share of triggers had no room for an object */
 
     /* The rest is not saved. */
+    struct periods exact; /* of delivered objects whose periods are exact */
     uint64_t created_ms, fired_ms;
     bool flushed; /* the gathered readings, at the end of its period */
     bool stale;   /* something has changed since the last walk began */
@@ -103,6 +104,7 @@ static inline bool keep_is_extra_time(const struct keep_request *r)
 struct keep_history {
     char prefix[KEEP_PREFIX_MAX + 1];
     struct periods periods;
+    struct periods exact; /* as in a request, and not saved either */
 };
 
 struct keep_queue {

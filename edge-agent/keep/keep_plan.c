@@ -91,6 +91,16 @@ void keep_plan_cover(struct periods *s, struct period p,
     }
 }
 
+void keep_plan_vouch(struct periods *exact, struct period p)
+{
+    if (p.from_ms >= p.to_ms) {
+        return;
+    }
+    p.from_ms -= smaller_u64(p.from_ms, KEEP_SEAM_MS / 2);
+    p.to_ms += KEEP_SEAM_MS / 2;
+    periods_add(exact, p, PERIODS_INWARD);
+}
+
 bool keep_plan_lacks(const struct periods *whole, const struct periods *part,
                      struct period within)
 {

@@ -35,6 +35,10 @@ void keep_plan_other_key(const struct ring_object *o, struct buf *out);
 #define KEEP_SEAM_MS 500
 /* Returns @p, stretched over the seams to its neighbours in @s. */
 struct period keep_plan_bridge(const struct periods *s, struct period p);
+/* Adds the period of an exactly dated clip to @exact, with half a seam at each
+ * end, so that neither seams nor small corrections of dates count as estimates.
+ */
+void keep_plan_vouch(struct periods *exact, struct period p);
 /* Adds @p to @s, and closes the seams. */
 void keep_plan_cover(struct periods *s, struct period p,
                      enum periods_rounding how);

@@ -117,9 +117,14 @@ static uint32_t render(const struct keep_request *r, struct buf *out)
     memcpy(p.reason, r->reason, sizeof p.reason);
     snprintf(p.waiting_reason, sizeof p.waiting_reason, "%s",
              waiting_reason(r));
+    /* With many separate clips, only the walk has them all. */
+    for (size_t i = 0; i < r->tally.delivered.count; i++) {
+        keep_plan_cover(&p.delivered, r->tally.delivered.at[i],
+                        PERIODS_OUTWARD);
+    }
     find_pending(r, &p);
     name_gaps(r, &p);
-    keep_progress_partition(&p);
+    keep_progress_partition(&p, &r->exact);
     buf_clear(out);
     keep_progress_write(&w, &p);
     return crc32c(0, out->data, out->len);

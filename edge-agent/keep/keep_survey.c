@@ -188,7 +188,8 @@ void keep_survey_invalidate(struct keep *k)
 
 /* ---- what was delivered ---- */
 
-static void remember(struct keep *k, const char *prefix, struct period p)
+static void remember(struct keep *k, const char *prefix, struct period p,
+                     bool is_exact)
 {
     struct keep_history h = {0};
     size_t i = 0;
@@ -209,6 +210,10 @@ static void remember(struct keep *k, const char *prefix, struct period p)
         periods_remove(&h.periods, 0, h.periods.at[0].to_ms, PERIODS_INWARD);
     }
     keep_plan_cover(&h.periods, p, PERIODS_INWARD);
+    periods_remove(&h.exact, 0, h.periods.at[0].from_ms, PERIODS_INWARD);
+    if (is_exact) {
+        keep_plan_vouch(&h.exact, p);
+    }
     memmove(k->histories + 1, k->histories, i * sizeof h);
     k->histories[0] = h;
 }
@@ -235,7 +240,21 @@ void keep_survey_recall(struct keep_request *r)
 
         if (text_starts(h->prefix, r->order.prefix)) {
             add_history(&r->delivered, h, wanted);
+            for (size_t n = 0; n < h->exact.count; n++) {
+                periods_add(&r->exact, h->exact.at[n], PERIODS_INWARD);
+            }
+            periods_remove(&r->exact, 0, wanted.from_ms, PERIODS_INWARD);
+            periods_remove(&r->exact, wanted.to_ms, UINT64_MAX, PERIODS_INWARD);
         }
+    }
+}
+
+static void note_delivered(struct keep_request *r, struct period p,
+                           bool is_exact)
+{
+    keep_plan_cover(&r->delivered, p, PERIODS_INWARD);
+    if (is_exact) {
+        keep_plan_vouch(&r->exact, p);
     }
 }
 
@@ -253,6 +272,8 @@ void keep_survey_forget(struct keep *k, struct period p, bool in_requests)
 
         if (!r->finished) {
             periods_remove(&r->delivered, p.from_ms, p.to_ms, PERIODS_INWARD);
+            periods_remove(&r->exact, p.from_ms, p.to_ms, PERIODS_INWARD);
+            r->tally.delivered.count = r->partial.delivered.count = 0;
             r->stale = true;
         }
     }
@@ -272,7 +293,7 @@ void keep_survey_credit(struct keep *k, const struct ring_entry *e)
         if (match(r, e) != KEEP_INSIDE) {
             continue;
         }
-        keep_plan_cover(&r->delivered, p, PERIODS_INWARD);
+        note_delivered(r, p, e->is_exact);
         r->delivered_objects++;
         r->delivered_bytes += e->stored_size;
         /* A report before the next walk must not count the object twice. */
@@ -284,7 +305,7 @@ void keep_survey_credit(struct keep *k, const struct ring_entry *e)
             prefix = r->order.prefix;
         }
     }
-    remember(k, prefix, p);
+    remember(k, prefix, p, e->is_exact);
 }
 
 /* ---- gaps that another camera hides ---- */
@@ -378,7 +399,8 @@ static void count(struct keep_request *r, const struct ring_entry *e)
         return;
     }
     if (e->state == RING_DELIVERED) {
-        keep_plan_cover(&r->delivered, p, PERIODS_INWARD);
+        note_delivered(r, p, e->is_exact);
+        keep_plan_cover(&t->delivered, p, PERIODS_OUTWARD);
         t->delivered_objects++;
         t->delivered_bytes += e->stored_size;
         return;

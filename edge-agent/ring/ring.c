@@ -155,6 +155,7 @@ static struct ring_entry entry_of(const struct ring_chunk *c, unsigned slot)
         .plain_size = s->plain_size,
         .state = (enum ring_state)slot_state(c->table, slot),
         .urgent = (c->table->states[slot] & SLOT_URGENT) != 0,
+        .is_exact = s->is_exact,
         .rule = c->head.rule,
         .class_id = s->class_id};
 }

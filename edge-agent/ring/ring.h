@@ -52,7 +52,8 @@ struct ring_entry {
     uint64_t stored_size, plain_size;
     enum ring_state state;
     bool urgent;
-    uint8_t rule; /* below RING_RULES_MAX */
+    bool is_exact; /* its period was declared or observed, and not estimated */
+    uint8_t rule;  /* below RING_RULES_MAX */
     uint8_t class_id;
 };
 

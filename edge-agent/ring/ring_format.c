@@ -165,7 +165,8 @@ void ring_record_write(const struct ring_record *r, struct buf *out)
     put_u8(out, o->entry.rule);
     put_u8(out, o->entry.class_id);
     put_u8(out,
-           (uint8_t)(r->flags | (o->begin_inferred ? RING_FLAG_INFERRED : 0)));
+           (uint8_t)(r->flags | (o->begin_inferred ? RING_FLAG_INFERRED : 0) |
+                     (o->entry.is_exact ? RING_FLAG_EXACT : 0)));
     put_u16(out, r->durable_count);
     put_u16(out, o->name_at);
     put_u16(out, o->key_len);
@@ -214,6 +215,7 @@ size_t ring_record_read(const uint8_t *p, size_t len, struct ring_record *out)
     o->entry.class_id = get_u8(&in);
     r.flags = get_u8(&in);
     o->begin_inferred = (r.flags & RING_FLAG_INFERRED) != 0;
+    o->entry.is_exact = (r.flags & RING_FLAG_EXACT) != 0;
     r.flags &= RING_FLAG_FILE | RING_FLAG_PIECE;
     r.durable_count = get_u16(&in);
     o->name_at = get_u16(&in);

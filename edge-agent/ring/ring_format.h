@@ -61,6 +61,7 @@ enum {
 #define RING_FLAG_FILE 1U
 #define RING_FLAG_PIECE 2U
 #define RING_FLAG_INFERRED 4U /* stands for the object's begin_inferred */
+#define RING_FLAG_EXACT 8U    /* stands for the entry's is_exact */
 
 struct ring_span {
     int64_t begin_ms, end_ms;

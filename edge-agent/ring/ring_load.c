@@ -86,6 +86,7 @@ void ring_table_note(struct ring_table *t, const struct ring_record *record,
                            .len = (uint32_t)len,
                            .class_id = e->class_id,
                            .flags = record->flags,
+                           .is_exact = e->is_exact,
                            .found = true};
 }
 

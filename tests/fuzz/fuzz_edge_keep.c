@@ -31,7 +31,7 @@ static void rewrite_state(const struct json_node *state, struct buf *out)
 
         keep_progress_write(&w, &progress);
         CHECK(out->len - before <= KEEP_PROGRESS_BYTES_MAX);
-        keep_progress_partition(&progress);
+        keep_progress_partition(&progress, &(struct periods){0});
     }
     json_write_finish(&w);
 }

@@ -25,9 +25,8 @@ no_link = boots.no_link
 DAY_S = 86400
 
 
-def recorded_s(d, name):
-    begin, end = map(datetime.datetime.fromisoformat, d.read(name)[1]["Metadata"]["godwit-recorded"].split("/"))
-    return (end - begin).total_seconds()
+def recorded(d, name):
+    return map(datetime.datetime.fromisoformat, d.read(name)[1]["Metadata"]["godwit-recorded"].split("/"))
 
 
 def begin_clip(d, path):
@@ -56,7 +55,8 @@ def test_a_clip_lasts_as_long_as_it_was_written_whatever_its_file_says(make_devi
     trigger(d, "before=1m&after=0s")
     d.flush()
     d.proper({"cam/a": b"clip"})
-    assert 3600 <= recorded_s(d, "cam/a") < 7200
+    begin, end = recorded(d, "cam/a")
+    assert 3600 <= (end - begin).total_seconds() < 7200
     d.stop()
 
 
@@ -148,3 +148,32 @@ def test_that_extra_time_gives_way_to_another_trigger(make_device, broker, tmp_p
     restart(d)
     d.flush()
     assert d.versions().keys() >= clips.keys()
+
+
+def test_time_between_clips_without_a_length_is_called_an_estimate(store, make_device, tmp_path):
+    d, clock, since_ms = keep(make_device()), SkipClock(tmp_path), now_ms()
+    restart(d, wrapper=clock.command([]))
+    d.give("cam/declared/1", b"x", x_godwit_duration="10s")
+    for name in "cam/still/1", "cam/still/2":
+        d.give(name, b"x")
+        clock.skip(5)
+    declared = fetch(d, prefix="cam/declared/")
+    assert "estimated" not in declared.done() and declared.request["totals"]["estimated"] == 0
+    stills = fetch(d, prefix="cam/still/", since_ms=since_ms)
+    answer = stills.done()
+    assert answer["estimated"] == answer["delivered"] != [] and stills.request["totals"]["estimated"] == 1
+    assert b"\nestimated " in store.cli("edge", "fetch", "--id", stills.id, "--ca", store.tls_ca).stdout
+
+
+def test_none_of_many_separate_clips_is_called_missing(make_device, tmp_path, no_link):
+    d, clock = keep(make_device()), SkipClock(tmp_path)
+    restart(d, no_link, clock.command([]))
+    for n in range(42):
+        d.give(f"cam/{n}", b"x", x_godwit_duration="1s")
+        clock.skip(60)
+    restart(d, wrapper=clock.command([]))
+    answer = trigger(d, "before=1d&after=0s").done()
+    assert answer["delivered_objects"] == 42 and answer["missing"] and answer["estimated"]
+    for name in d.versions():
+        begin, end = (moment.timestamp() * 1000 for moment in recorded(d, name))
+        assert not any(begin < until and since < end for since, until in answer["missing"])

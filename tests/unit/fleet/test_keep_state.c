@@ -55,7 +55,7 @@ static void fill(struct periods *s, bool *truth, unsigned count,
     }
 }
 
-static void a_partition_errs_only_away_from_delivered(void **state)
+static void a_partition_denies_no_clip_and_marks_what_it_adds(void **state)
 {
     uint64_t seed = 1;
 
@@ -63,10 +63,13 @@ static void a_partition_errs_only_away_from_delivered(void **state)
     for (unsigned count = 0; count < 150; count++) {
         struct keep_progress p = {.since_ms = 50, .until_ms = 950};
         bool delivered[MOMENTS] = {0}, pending[MOMENTS] = {0};
+        struct periods exact = {0};
+        uint64_t same_seed = seed;
 
-        fill(&p.delivered, delivered, count, PERIODS_INWARD, &seed);
+        fill(&exact, delivered, count, PERIODS_INWARD, &same_seed);
+        fill(&p.delivered, delivered, count, PERIODS_OUTWARD, &seed);
         fill(&p.pending, pending, count % 50, PERIODS_OUTWARD, &seed);
-        keep_progress_partition(&p);
+        keep_progress_partition(&p, &exact);
         for (uint64_t t = 0; t < MOMENTS; t++) {
             bool asked = t >= p.since_ms && t < p.until_ms;
             bool arrived = asked && delivered[t] && !pending[t];
@@ -74,7 +77,10 @@ static void a_partition_errs_only_away_from_delivered(void **state)
             assert_int_equal(
                 has(&p.delivered, t) + has(&p.pending, t) + has(&p.missing, t),
                 asked);
-            assert_true(has(&p.delivered, t) <= arrived);
+            assert_false(delivered[t] && has(&p.missing, t));
+            assert_true(has(&p.delivered, t) <=
+                        (arrived || has(&p.estimated, t)));
+            assert_true(count > 8 || !has(&p.estimated, t));
             assert_true(has(&p.pending, t) >= (asked && pending[t]));
             assert_true(count > 8 || has(&p.delivered, t) == arrived);
         }
@@ -146,7 +152,7 @@ static void only_earlier_releases_are_too_old(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_partition_errs_only_away_from_delivered),
+        cmocka_unit_test(a_partition_denies_no_clip_and_marks_what_it_adds),
         cmocka_unit_test(rounding_outward_loses_no_bytes),
         cmocka_unit_test(orders_are_read_only_by_their_device),
         cmocka_unit_test(a_device_s_text_becomes_printable),
