@@ -173,6 +173,7 @@ static int ask(struct enrolment *e, struct err *err)
             erase_handover_ask(e->handover, &w);
         }
         json_write_u64(&w, KEEP_ABLE, 1);
+        json_write_u64(&w, KEEP_TIMES_ABLE, 1);
         json_write_text(&w, "request", (char *)request.data);
         json_write_finish(&w);
         r.body = body.data;

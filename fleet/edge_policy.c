@@ -387,6 +387,41 @@ static int read_gather(const struct member *m, void *field,
 
 /* ---- keeping ---- */
 
+static int read_start(const struct member *m, void *field,
+                      const struct json_node *n, struct err *err)
+{
+    const char *why =
+        n->kind == JSON_STRING ? name_time_check(n->text) : "must be a string";
+
+    if (why != NULL) {
+        return bad(err, m->name, why);
+    }
+    strcpy(field, n->text);
+    return 0;
+}
+
+static int read_zone(const struct member *m, void *field,
+                     const struct json_node *n, struct err *err)
+{
+    return n->kind == JSON_STRING && name_zone_parse(n->text, field)
+               ? 0
+               : bad(err, m->name,
+                     "must be \"UTC\", an offset such as \"+02:00\", or "
+                     "\"local\" "
+                     "for the zone of the agent, which TZ sets");
+}
+
+static int read_clock(const struct member *m, void *field,
+                      const struct json_node *n, struct err *err)
+{
+    if (n->kind != JSON_STRING ||
+        !names_have(STRINGS("device", "recorder"), n->text)) {
+        return bad(err, m->name, "must be \"device\" or \"recorder\"");
+    }
+    *(bool *)field = strcmp(n->text, "recorder") == 0;
+    return 0;
+}
+
 static int read_keep_rule(struct edge_policy *p, const struct json_node *n,
                           struct err *err)
 {
@@ -396,6 +431,11 @@ static int read_keep_rule(struct edge_policy *p, const struct json_node *n,
          "must be a size from 4MiB to 16TiB"},
         {"age", read_time, KEEP(age_ms), 1000, (uint64_t)3650 * DAY_MS,
          "must be a time from 1s to 3650d"},
+        {"start", read_start, KEEP(start)},
+        {"zone", read_zone, KEEP(zone)},
+        {"clock", read_clock, KEEP(has_other_clock)},
+        {"length", read_time, KEEP(length_ms), 1, DAY_MS,
+         "must be a time from 1ms to 1d"},
         {.name = NULL}};
     struct edge_keep *rule = &p->keep[p->keep_count];
     char name[32];

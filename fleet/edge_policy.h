@@ -27,6 +27,7 @@
 #include <stdint.h>
 
 #include "base/settings/config.h"
+#include "fleet/name_time.h"
 
 struct buf;
 struct err;
@@ -140,6 +141,11 @@ struct edge_keep {
     char prefix[EDGE_GATHER_PREFIX_MAX + 1];
     uint64_t size;
     uint64_t age_ms; /* 0: no limit */
+    /* These declare the times of its clips. */
+    char start[NAME_TIME_PATTERN_MAX + 1]; /* "": their names have none */
+    struct name_zone zone;
+    bool has_other_clock; /* that is not the device's, so it is not corrected */
+    uint64_t length_ms;   /* 0: it varies */
 };
 
 /* A parsed policy. A field that the policy omits is zero or NULL, except that

@@ -22,6 +22,7 @@ struct json_writer;
 /* An agent that can keep has this member, with the value 1, in its reports and
  * in its request to enrol. */
 #define KEEP_ABLE "keeps"
+#define KEEP_TIMES_ABLE "keeps_times" /* it takes rules that declare times */
 
 /* The device tracks each unfinished request in memory. The orders list up to as
  * many cancelled ones again. */

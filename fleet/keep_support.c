@@ -39,6 +39,47 @@ enum keep_field keep_field_of(const char *policy)
     return field;
 }
 
+static bool declares_times(const struct json_node *policy)
+{
+    JSON_EACH (rule, policy, "keep") {
+        if (json_at(rule, "start") != NULL || json_at(rule, "zone") != NULL ||
+            json_at(rule, "clock") != NULL || json_at(rule, "length") != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool keep_declares_times(const char *policy)
+{
+    struct json_tree *tree = json_tree_of(policy);
+    bool declares = declares_times(json_tree_root(tree));
+
+    json_tree_free(tree);
+    return declares;
+}
+
+bool keep_times_are_wanted(const char *settings)
+{
+    struct json_tree *tree = json_tree_of(settings);
+    struct json_tree *document =
+        json_tree_of(json_text_or(json_tree_root(tree), "policy.document", ""));
+    bool wanted = declares_times(json_at(json_tree_root(document), "policy"));
+
+    json_tree_free(document);
+    json_tree_free(tree);
+    return wanted;
+}
+
+bool keep_times_are_supported(const char *report)
+{
+    struct json_tree *tree = json_tree_of(report);
+    bool able = json_u64_or(json_tree_root(tree), KEEP_TIMES_ABLE, 0) > 0;
+
+    json_tree_free(tree);
+    return able;
+}
+
 bool keep_is_wanted(const char *settings)
 {
     struct json_tree *tree = json_tree_of(settings);

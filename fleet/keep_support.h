@@ -37,6 +37,11 @@ enum keep_field {
 };
 
 enum keep_field keep_field_of(const char *policy);
+/* Returns true if a keep rule declares the times of its clips. Agents without
+ * KEEP_TIMES_ABLE refuse such a policy. */
+bool keep_declares_times(const char *policy);
+bool keep_times_are_wanted(const char *settings);
+bool keep_times_are_supported(const char *report);
 /* Returns true if the policy in a device's @settings has keep rules. */
 bool keep_is_wanted(const char *settings);
 

@@ -36,17 +36,20 @@ struct search {
     struct buf found; /* of struct recording */
 };
 
-/* The server has compared the end already. */
+/* The server has compared only the time of arrival, which may be much later. */
 static bool is_of_period(const struct json_node *request, const char *recorded)
 {
     uint64_t until_ms = answer_u64(request, "until_ms");
-    char until[TEXT_TIME_MAX];
+    const char *slash = strchr(recorded, '/');
+    char since[TEXT_TIME_MAX], until[TEXT_TIME_MAX];
 
     if (strcmp(recorded, "unknown") == 0) {
         return until_ms == 0 || answer_bool(request, "uncertain");
     }
     text_iso8601(until_ms, until);
-    return strncmp(recorded, until, strlen(until)) <= 0;
+    text_iso8601(answer_u64(request, "since_ms"), since);
+    return strncmp(recorded, until, strlen(until)) <= 0 &&
+           (slash == NULL || strcmp(slash + 1, since) >= 0);
 }
 
 /* The caller frees *@out. */

@@ -126,10 +126,9 @@ static void print_device(const struct json_node *request,
     if (json_at(d, "estimated") != NULL) {
         print_periods("estimated", d, "estimated");
         puts(
-            "              (the delivered time may have gaps there; an upload "
-            "can\n"
-            "              declare its length in the header "
-            "x-godwit-duration)");
+            "              (the delivered time may have gaps there; a keep "
+            "rule's start\n"
+            "              and length can declare the times of clips)");
     }
     print_periods(has_stopped(d) ? "not delivered" : "on its way", d,
                   "pending");

@@ -105,6 +105,7 @@ struct intake_duration {
     enum duration_kind kind;
     uint64_t ms;
     struct stamp observed; /* Unless its epoch is 0, this is the period. */
+    uint64_t start_ms;     /* the date that the source declares, or 0 */
 };
 
 /* Says from which file an object was made (edge-agent/watch/watch_origin.h). */

@@ -78,6 +78,7 @@ void keeping_free(struct intake *in)
         mem_wipe(k->memory, sizeof *k->memory);
     }
     free(k->memory);
+    free(k->rules);
     free(k->ring_path);
     free(k->spool_path);
     free(k->below);
@@ -102,6 +103,10 @@ void intake_set_keep(struct intake *in, const struct edge_policy *policy,
         const struct edge_keep *rule = &policy->keep[i];
         rules[i] = (struct ring_rule){rule->prefix, rule->size, rule->age_ms};
     }
+    free(in->keeping.rules);
+    in->keeping.rule_count = policy->keep_count;
+    in->keeping.rules =
+        mem_dup(policy->keep, policy->keep_count * sizeof policy->keep[0]);
     origin.rules = rules;
     origin.count = policy->keep_count;
     ring_set_rules(in->keeping.ring, &origin);
@@ -201,6 +206,26 @@ static struct stamp end_of(struct timebase *times,
                : timebase_now(times);
 }
 
+static void decide_time(struct keeping *k, const struct keeping_put *put,
+                        struct ring_object *o)
+{
+    const struct intake_duration *d = &put->duration;
+    struct ring_entry *e = &o->entry;
+    struct clip_time t = {e->stamp.begin_ms, e->stamp.end_ms,
+                          d->observed.epoch != 0 ||
+                              d->kind == DURATION_DECLARED ||
+                              d->kind == DURATION_OF_LINES};
+
+    if (d->kind != DURATION_OF_LINES) {
+        t = clip_time_decide(t, keeping_claim(k, put, o));
+    }
+    e->is_exact = t.is_exact;
+    e->is_declared =
+        t.begin_ms != e->stamp.begin_ms || t.end_ms != e->stamp.end_ms;
+    e->declared_begin_ms = t.begin_ms;
+    e->declared_end_ms = t.end_ms;
+}
+
 int keeping_put(struct intake *in, const struct keeping_put *put,
                 struct err *err)
 {
@@ -226,10 +251,8 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     stamp.begin_ms -= clue.end_ms - series_begin(series, &clue);
     o->entry.stamp = stamp;
     o->begin_inferred = stamp.end_ms - stamp.begin_ms != clue.duration_ms;
-    o->entry.is_exact = put->duration.observed.epoch != 0 ||
-                        clue.kind == DURATION_DECLARED ||
-                        clue.kind == DURATION_OF_LINES;
     o->name_at = (uint16_t)at;
+    decide_time(k, put, o);
     code = ring_put(k->ring, &entering, &o->entry.id, err);
     if (code != 0) {
         return code;

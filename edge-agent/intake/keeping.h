@@ -3,6 +3,7 @@
 #define GODWIT_EDGE_KEEPING_H
 
 #include "base/err.h"
+#include "edge-agent/intake/clip_time.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/series.h"
 #include "edge-agent/ring/ring_write.h"
@@ -29,6 +30,8 @@ struct keeping {
     struct ring *ring; /* NULL: it is not open */
     char *ring_path, *spool_path, *below;
     struct keeping_memory *memory;
+    struct edge_keep *rules; /* those of the policy */
+    size_t rule_count;
     bool fenced;
     uint64_t headroom_ms;      /* when the spool is next measured */
     struct list_node waiting;  /* waiters, each with the id of its object */
@@ -63,6 +66,10 @@ struct keeping_put {
 /* Makes it the intake's last object. Fails as ring_put does. */
 int keeping_put(struct intake *in, const struct keeping_put *put,
                 struct err *err);
+/* Returns what is declared of the time of @o, which has its stamp and name. */
+struct clip_claim keeping_claim(struct keeping *k,
+                                const struct keeping_put *put,
+                                const struct ring_object *o);
 /* Checks an object of @size before older ones give way to it. One whose end is
  * not @known may take only half of the space. ERR_LIMIT, ERR_FULL. */
 int keeping_check_size(struct intake *in, int rule, uint64_t size, bool known,

@@ -133,9 +133,11 @@ static int remove_if_due(struct keep_eraser *e, const struct ring_object *o,
         e->withdrawn_ms = clock_mono_ms();
     }
     if (o->entry.state == RING_DELIVERED) {
+        const struct stamp recorded = ring_recorded(&o->entry);
+
         keep_survey_forget(
-            e->keep,
-            keep_survey_period(timebase_date(e->times, &o->entry.stamp)), true);
+            e->keep, keep_survey_period(timebase_date(e->times, &recorded)),
+            true);
         e->keep->must_save = true;
     }
     e->erased += action == ERASE_AS_ORDERED;

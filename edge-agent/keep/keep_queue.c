@@ -30,9 +30,13 @@ static int as_damage(int code)
 static void append_meta(const struct ring_object *o,
                         const struct spool_reference *r, struct buf *out)
 {
+    /* The reference ends at the agent's own time, which the store needs. */
+    uint64_t delay_ms =
+        (uint64_t)(o->entry.stamp.end_ms - ring_recorded(&o->entry).end_ms);
     char begin[TEXT_TIME_MAX], end[TEXT_TIME_MAX];
-    char *period = mem_printf("%s/%s", text_iso8601(r->begin_ms, begin),
-                              text_iso8601(r->end_ms, end));
+    char *period = mem_printf(
+        "%s/%s", text_iso8601(r->begin_ms, begin),
+        text_iso8601(r->end_ms - smaller_u64(delay_ms, r->end_ms), end));
     struct wire_reader in;
     char *content_type;
 
@@ -383,7 +387,9 @@ static uint64_t substitute_date(struct keep *k)
 static int list_object(struct keep *k, const struct ring_entry *e)
 {
     const struct timebase *t = ring_timebase(k->ring);
-    const struct period p = keep_survey_period(timebase_date(t, &e->stamp));
+    const struct stamp stamp = {e->stamp.epoch, ring_recorded(e).begin_ms,
+                                e->stamp.end_ms};
+    const struct period p = keep_survey_period(timebase_date(t, &stamp));
     struct spool_references *list = &k->references;
     struct ring_object o = {0};
     struct buf text = {0};

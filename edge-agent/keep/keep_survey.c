@@ -112,7 +112,8 @@ static bool match_name(struct keep_request *r, const struct ring_entry *e)
 
 static enum keep_match match(struct keep_request *r, const struct ring_entry *e)
 {
-    enum keep_match m = r->finished ? KEEP_OUTSIDE : match_time(r, &e->stamp);
+    const struct stamp recorded = ring_recorded(e);
+    enum keep_match m = r->finished ? KEEP_OUTSIDE : match_time(r, &recorded);
 
     return m != KEEP_OUTSIDE && match_name(r, e) ? m : KEEP_OUTSIDE;
 }
@@ -169,11 +170,12 @@ static bool mark(struct keep *k, struct ring_entry *e, bool beyond_share)
 void keep_survey_arrived(void *keep, const struct ring_entry *e)
 {
     struct keep *k = keep;
+    const struct stamp recorded = ring_recorded(e);
     struct ring_entry copy = *e;
 
     for (size_t i = 0; i < k->count; i++) {
         k->requests[i]->stale |=
-            match_time(k->requests[i], &e->stamp) != KEEP_OUTSIDE;
+            match_time(k->requests[i], &recorded) != KEEP_OUTSIDE;
     }
     (void)mark(k, &copy, false); /* The next walk tries again. */
     keep_schedule(k, KEEP_TICK_MS);
@@ -281,8 +283,9 @@ void keep_survey_forget(struct keep *k, struct period p, bool in_requests)
 
 void keep_survey_credit(struct keep *k, const struct ring_entry *e)
 {
+    const struct stamp recorded = ring_recorded(e);
     const struct period p =
-        keep_survey_period(timebase_date(ring_timebase(k->ring), &e->stamp));
+        keep_survey_period(timebase_date(ring_timebase(k->ring), &recorded));
     const char *prefix = rule_prefix(k, e);
 
     for (size_t i = 0; i < k->count; i++) {
@@ -374,8 +377,9 @@ static void note_overflow(struct keep_request *r)
 
 static void count(struct keep_request *r, const struct ring_entry *e)
 {
+    const struct stamp recorded = ring_recorded(e);
     const struct dated d =
-        timebase_date(ring_timebase(r->keep->ring), &e->stamp);
+        timebase_date(ring_timebase(r->keep->ring), &recorded);
     const struct period p = keep_survey_period(d);
     struct keep_tally *t = &r->partial;
 

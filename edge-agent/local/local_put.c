@@ -61,15 +61,24 @@ static int read_class(const struct http_head *h, uint8_t *out, struct err *err)
     return 0;
 }
 
-/* Only a kept object has a duration, so others ignore the header. */
+/* Only a kept object has a period, so others ignore these headers. */
 static int read_duration(struct request *r, struct intake_what *what,
                          struct err *err)
 {
     const char *text = http_field(&r->x->head, "x-godwit-duration");
+    const char *start = http_field(&r->x->head, "x-godwit-start");
     uint64_t ms = 0;
 
-    if (text == NULL ||
+    if ((text == NULL && start == NULL) ||
         intake_keep_rule(r->s3->intake, what->key, what->key_len) < 0) {
+        return 0;
+    }
+    if (start != NULL && !text_parse_rfc3339(start, &what->duration.start_ms)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "x-godwit-start must be a time with its zone, such as "
+                       "2026-11-23T14:02:00Z");
+    }
+    if (text == NULL) {
         return 0;
     }
     if (!text_duration_ms(text, &ms) || ms > INTAKE_DURATION_MAX_MS) {
@@ -77,8 +86,8 @@ static int read_duration(struct request *r, struct intake_what *what,
                        "x-godwit-duration must be a time of at most 7d, such "
                        "as 10s or 1500ms");
     }
-    what->duration =
-        (struct intake_duration){.kind = DURATION_DECLARED, .ms = ms};
+    what->duration.kind = DURATION_DECLARED;
+    what->duration.ms = ms;
     return 0;
 }
 

@@ -211,8 +211,8 @@ int multipart_complete(struct multipart *m, const char *xml,
     }
     sum_up(m, etag);
     if (m->what.duration.kind != DURATION_DECLARED) {
-        m->what.duration = (struct intake_duration){
-            .kind = DURATION_AT_LEAST, .ms = intake_arrival_ms(&m->arrival)};
+        m->what.duration.kind = DURATION_AT_LEAST;
+        m->what.duration.ms = intake_arrival_ms(&m->arrival);
     }
     m->at = m->run = 0;
     skip_unchosen(m);

@@ -156,6 +156,10 @@ static struct ring_entry entry_of(const struct ring_chunk *c, unsigned slot)
         .state = (enum ring_state)slot_state(c->table, slot),
         .urgent = (c->table->states[slot] & SLOT_URGENT) != 0,
         .is_exact = s->is_exact,
+        .is_declared = s->recorded_begin_ms != s->begin_ms ||
+                       s->recorded_end_ms != s->end_ms,
+        .declared_begin_ms = s->recorded_begin_ms,
+        .declared_end_ms = s->recorded_end_ms,
         .rule = c->head.rule,
         .class_id = s->class_id};
 }
@@ -191,11 +195,15 @@ static bool next_in_chunk(const struct ring_chunk *c, struct ring_walk *w,
     for (uint64_t id = larger_u64(first, w->after + 1);
          id < first + c->head.count; id++) {
         struct ring_entry e = entry_of(c, (unsigned)(id - first));
+        const struct stamp span = {
+            e.stamp.epoch, slot_earliest_ms(&c->table->slots[id - first]),
+            e.stamp.end_ms};
+
         w->after = id;
         if (state_is_visible(e.state) &&
             (!w->only_asked || state_is_asked(e.state)) &&
             (!w->only_urgent || e.urgent) &&
-            (w->wants == NULL || w->wants(w->arg, &e.stamp))) {
+            (w->wants == NULL || w->wants(w->arg, &span))) {
             *out = e;
             return true;
         }

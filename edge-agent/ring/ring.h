@@ -52,10 +52,22 @@ struct ring_entry {
     uint64_t stored_size, plain_size;
     enum ring_state state;
     bool urgent;
-    bool is_exact; /* its period was declared or observed, and not estimated */
-    uint8_t rule;  /* below RING_RULES_MAX */
+    bool is_exact; /* ring_recorded gives no estimate */
+    /* The recorded time differs from the stamp, and ends no later. */
+    bool is_declared;
+    int64_t declared_begin_ms, declared_end_ms;
+    uint8_t rule; /* below RING_RULES_MAX */
     uint8_t class_id;
 };
+
+/* Returns the time that the object has recorded. It answers requests, while the
+ * stamp has the agent's own times, by which objects age and are erased. */
+static inline struct stamp ring_recorded(const struct ring_entry *e)
+{
+    return e->is_declared ? (struct stamp){e->stamp.epoch, e->declared_begin_ms,
+                                           e->declared_end_ms}
+                          : e->stamp;
+}
 
 struct ring_object {
     struct ring_entry entry;

@@ -103,9 +103,9 @@ void ring_chunk_cover(struct ring_chunk *c, unsigned slot)
     const struct ring_slot *s = &c->table->slots[slot];
 
     if (state_is_visible(slot_state(c->table, slot))) {
-        ring_summary_cover(
-            &c->head.summary,
-            (struct ring_span){s->begin_ms, s->end_ms, s->stored_size, 1});
+        ring_summary_cover(&c->head.summary,
+                           (struct ring_span){slot_earliest_ms(s), s->end_ms,
+                                              s->stored_size, 1});
     }
 }
 

@@ -150,6 +150,39 @@ int ring_head_read(const uint8_t *block, struct ring_head *out,
 
 /* ---- records ---- */
 
+static void put_declared(const struct ring_entry *e, struct buf *out)
+{
+    size_t at = ring_frame_begin(out, "GWRP");
+
+    put_u64(out, e->id);
+    put_u64(out, (uint64_t)e->declared_begin_ms);
+    put_u64(out, (uint64_t)e->declared_end_ms);
+    put_u8(out, e->is_exact);
+    ring_frame_end(out, at);
+}
+
+/* Returns the bytes of the declared times of @e at @p, or 0 if none are there.
+ */
+static size_t get_declared(const uint8_t *p, size_t len, struct ring_entry *e)
+{
+    struct ring_entry read = *e;
+    struct wire_reader in = {0};
+
+    if (ring_frame_open(p, len, "GWRP", &in) != 0 || get_u64(&in) != e->id) {
+        return 0;
+    }
+    read.is_declared = true;
+    read.declared_begin_ms = timebase_get_ms(&in);
+    read.declared_end_ms = timebase_get_ms(&in);
+    read.is_exact = get_u8(&in) != 0;
+    if (!wire_ok(&in) || read.declared_begin_ms > read.declared_end_ms ||
+        read.declared_end_ms > e->stamp.end_ms) {
+        return 0;
+    }
+    *e = read;
+    return (size_t)(in.p - p) + in.left;
+}
+
 void ring_record_write(const struct ring_record *r, struct buf *out)
 {
     const struct ring_object *o = &r->object;
@@ -164,9 +197,11 @@ void ring_record_write(const struct ring_record *r, struct buf *out)
     put_u64(out, r->group);
     put_u8(out, o->entry.rule);
     put_u8(out, o->entry.class_id);
-    put_u8(out,
-           (uint8_t)(r->flags | (o->begin_inferred ? RING_FLAG_INFERRED : 0) |
-                     (o->entry.is_exact ? RING_FLAG_EXACT : 0)));
+    put_u8(
+        out,
+        (uint8_t)(r->flags | (o->begin_inferred ? RING_FLAG_INFERRED : 0) |
+                  (o->entry.is_exact && !o->entry.is_declared ? RING_FLAG_EXACT
+                                                              : 0)));
     put_u16(out, r->durable_count);
     put_u16(out, o->name_at);
     put_u16(out, o->key_len);
@@ -177,6 +212,9 @@ void ring_record_write(const struct ring_record *r, struct buf *out)
         put_bytes(out, r->payload, (size_t)o->entry.stored_size);
     }
     ring_frame_end(out, at);
+    if (o->entry.is_declared) {
+        put_declared(&o->entry, out);
+    }
     CHECK(out->len - at <= RING_RECORD_MAX);
 }
 
@@ -200,6 +238,7 @@ size_t ring_record_read(const uint8_t *p, size_t len, struct ring_record *out)
     struct ring_record r = {0};
     struct ring_object *o = &r.object;
     struct wire_reader in = {0};
+    size_t used;
 
     if (ring_frame_open(p, len, "GWRR", &in) != 0) {
         return 0;
@@ -227,8 +266,10 @@ size_t ring_record_read(const uint8_t *p, size_t len, struct ring_record *out)
         return 0;
     }
     r.payload = in.p;
+    used = (size_t)(in.p - p) + in.left;
+    used += get_declared(p + used, len - used, &o->entry);
     *out = r;
-    return (size_t)(in.p - p) + in.left;
+    return used;
 }
 
 size_t ring_record_at(const struct buf *index, size_t *at, uint64_t chunk,

@@ -23,6 +23,8 @@
  *                  2 slots that were durable before, 2 bytes of the device's
  *                  prefix, 2 of the key, 2 of the metadata, key,
  *                  metadata, and the payload unless it has a file
+ *     declared     "GWRP", right behind a record that has declared times: 8 id,
+ *                  8 begin, 8 end, 1 exact. Older agents pass over it.
  *     manifest     "GWRM": 8 limit of chunk numbers, 8 damaged objects, 8 bytes
  *                  written, 8 issuer and 8 version of the policy; for each of
  *                  RING_RULES_MAX its prefix as by put_text, 8 size, 8 age,
@@ -61,7 +63,7 @@ enum {
 #define RING_FLAG_FILE 1U
 #define RING_FLAG_PIECE 2U
 #define RING_FLAG_INFERRED 4U /* stands for the object's begin_inferred */
-#define RING_FLAG_EXACT 8U    /* stands for the entry's is_exact */
+#define RING_FLAG_EXACT 8U    /* the record's own times are exact */
 
 struct ring_span {
     int64_t begin_ms, end_ms;

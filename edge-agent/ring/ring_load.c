@@ -79,6 +79,8 @@ void ring_table_note(struct ring_table *t, const struct ring_record *record,
     t->slots[e->id % RING_SLOTS] =
         (struct ring_slot){.begin_ms = e->stamp.begin_ms,
                            .end_ms = e->stamp.end_ms,
+                           .recorded_begin_ms = ring_recorded(e).begin_ms,
+                           .recorded_end_ms = ring_recorded(e).end_ms,
                            .stored_size = e->stored_size,
                            .plain_size = e->plain_size,
                            .group = record->group,

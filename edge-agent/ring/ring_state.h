@@ -17,12 +17,20 @@
 
 struct ring_slot {
     int64_t begin_ms, end_ms;
+    int64_t recorded_begin_ms, recorded_end_ms;
     uint64_t stored_size, plain_size, group;
     uint32_t at, len; /* of its record in the index, unless it has a file */
     uint8_t class_id, flags;
     bool is_exact;
     bool found; /* otherwise it has no record, and the rest is zero */
 };
+
+/* Returns the beginning of a period that includes both of the slot's. */
+static inline int64_t slot_earliest_ms(const struct ring_slot *s)
+{
+    return s->recorded_begin_ms < s->begin_ms ? s->recorded_begin_ms
+                                              : s->begin_ms;
+}
 
 /* What memory holds of a chunk while it is loaded. */
 struct ring_table {

@@ -86,6 +86,7 @@ static void put_report(struct sync *s, struct buf *b)
     sync_traffic_put(s, &w);
     sync_update_put(s, &w);
     json_write_u64(&w, KEEP_ABLE, sync_update_may_keep(s));
+    json_write_u64(&w, KEEP_TIMES_ABLE, !sync_update_is_on_trial(s));
     sync_parcel_put(s, &w);
     s->on_report(s->arg, &w);
     json_write_finish(&w);

@@ -53,10 +53,14 @@ const char *sync_update_version(const struct sync *s)
     return s->update != NULL ? s->update->version : GODWIT_VERSION;
 }
 
+bool sync_update_is_on_trial(const struct sync *s)
+{
+    return s->update != NULL && s->update->state.phase == UPDATE_TRIAL;
+}
+
 bool sync_update_may_keep(const struct sync *s)
 {
-    return s->update == NULL || s->update->state.phase != UPDATE_TRIAL ||
-           ring_in_use(intake_ring(s->intake));
+    return !sync_update_is_on_trial(s) || ring_in_use(intake_ring(s->intake));
 }
 
 void sync_update_put(const struct sync *s, struct json_writer *w)

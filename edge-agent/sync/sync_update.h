@@ -31,6 +31,7 @@ const char *sync_update_version(const struct sync *s);
 /* Returns false during a trial, unless the device keeps recordings already. The
  * previous agent may refuse to start on the data of a device that does. */
 bool sync_update_may_keep(const struct sync *s);
+bool sync_update_is_on_trial(const struct sync *s);
 /* Writes members of the status. */
 void sync_update_put(const struct sync *s, struct json_writer *w);
 /* Call it with the answer to each report that the cluster has accepted. */

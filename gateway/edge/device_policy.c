@@ -222,6 +222,7 @@ static int compose(struct round *w, const struct json_node *present,
 struct too_old {
     size_t count;
     struct buf names;
+    bool cannot_keep; /* otherwise they only lack declared times */
 };
 
 /* A device that has keep rules already is being held back (edge_auth.c), and
@@ -234,11 +235,14 @@ static void note_if_too_old(struct round *w, const struct meta_device *d,
     const struct json_node *settings;
     struct composed c = {.policy = NULL};
     const char *group = w->change.group;
+    enum keep_support support = keep_support_of(d->report);
+    bool cannot_keep = support == KEEP_SUPPORT_MISSING;
     char *old;
 
-    if (d->state != META_DEVICE_ENROLLED ||
-        keep_support_of(d->report) != KEEP_SUPPORT_MISSING ||
-        keep_is_wanted(d->settings)) {
+    if (d->state != META_DEVICE_ENROLLED || support == KEEP_SUPPORT_UNKNOWN ||
+        (cannot_keep ? keep_is_wanted(d->settings)
+                     : keep_times_are_supported(d->report) ||
+                           keep_times_are_wanted(d->settings))) {
         return;
     }
     tree = json_tree_of(d->settings);
@@ -249,8 +253,10 @@ static void note_if_too_old(struct round *w, const struct meta_device *d,
         group = json_text_or(settings, "group", "");
     }
     if (compose(w, json_at(settings, "policy"), old, group, &c, NULL) == 0 &&
-        keep_field_of(c.policy) != KEEP_FIELD_ABSENT &&
+        (cannot_keep ? keep_field_of(c.policy) != KEEP_FIELD_ABSENT
+                     : keep_declares_times(c.policy)) &&
         ++found->count <= NAMED_MAX) {
+        found->cannot_keep |= cannot_keep;
         buf_printf(&found->names, "%s%s", found->count > 1 ? ", " : "",
                    d->name);
     }
@@ -285,10 +291,12 @@ static int check_agents(struct round *w, const struct meta_device *one,
         buf_printf(&found.names, " and %zu more", found.count - NAMED_MAX);
     }
     if (found.count > 0) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "policy: keep: the agent is too old to keep recordings; "
-                     "first update it on %s",
-                     (const char *)found.names.data);
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "policy: keep: the agent is too old %s; first update it on %s",
+            found.cannot_keep ? "to keep recordings"
+                              : "for start, zone, clock and length",
+            (const char *)found.names.data);
     }
     buf_free(&found.names);
     round_free(w);

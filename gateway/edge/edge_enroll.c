@@ -47,7 +47,7 @@ struct asked {
     const char *name;                  /* for the code of a group; may be "" */
     const char *sealed_prefix;         /* likewise, if the group seals names */
     const struct json_node *sealed_to; /* the keys of its backlog, or NULL */
-    bool can_keep;
+    bool can_keep, can_keep_times;
     uint8_t code_hash[DIGEST_MAX];
     uint8_t key[PKI_FINGERPRINT]; /* of the request */
 };
@@ -91,6 +91,8 @@ static bool read_asked(struct request *r, bool enrols, struct asked *a)
     a->sealed_prefix =
         json_text_or(json_tree_root(a->tree), "sealed_prefix", "");
     a->can_keep = json_u64_or(json_tree_root(a->tree), KEEP_ABLE, 0) > 0;
+    a->can_keep_times =
+        json_u64_or(json_tree_root(a->tree), KEEP_TIMES_ABLE, 0) > 0;
     a->sealed_to = json_at(json_tree_root(a->tree), "sealed_to");
     if (a->sealed_to != NULL && (a->sealed_to->kind != JSON_ARRAY ||
                                  a->sealed_to->count > KEY_IDS_MAX)) {
@@ -283,11 +285,12 @@ static int check_agent(struct meta *m, const struct asked *a, struct err *err)
     struct meta_device d = {.policy = NULL};
     int rc;
 
-    if (a->can_keep) {
+    if (a->can_keep && a->can_keep_times) {
         return 0;
     }
     rc = meta_device_by_code(m, a->code_hash, &d, err);
-    if (rc == 0 && keep_is_wanted(d.settings)) {
+    if (rc == 0 && (a->can_keep ? keep_times_are_wanted(d.settings)
+                                : keep_is_wanted(d.settings))) {
         rc = err_set(err, ERR_DENIED, "%s: " KEEP_AGENT_TOO_OLD, d.name);
     }
     meta_device_free(&d);
@@ -397,8 +400,9 @@ static void join(struct request *r, const struct asked *a,
         answer_again(r, a, EXPIRED);
         return;
     }
-    if (rc == 0 && !a->can_keep &&
-        keep_field_of(g->policy) != KEEP_FIELD_ABSENT) {
+    if (rc == 0 &&
+        (a->can_keep ? !a->can_keep_times && keep_declares_times(g->policy)
+                     : keep_field_of(g->policy) != KEEP_FIELD_ABSENT)) {
         rc = err_set(&err, ERR_DENIED, "%s: " KEEP_AGENT_TOO_OLD, name);
     }
     if (rc == 0 && *a->sealed_prefix == '\0' && device_group_seals_names(g)) {

@@ -1,0 +1,74 @@
+/* keeping_claim.c: finds what a header or a keep rule declares of a clip's
+ * time. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "edge-agent/intake/intake_internal.h"
+#include "fleet/edge_policy.h"
+
+static const struct edge_keep *rule_of(const struct keeping *k, unsigned number)
+{
+    static const struct edge_keep plain;
+    struct ring_usage u = {0};
+
+    for (size_t i = 0; i < k->rule_count && ring_usage(k->ring, number, &u);
+         i++) {
+        if (strcmp(k->rules[i].prefix, u.rule.prefix) == 0) {
+            return &k->rules[i];
+        }
+    }
+    return &plain;
+}
+
+/* The device's clock showed @end_clock_ms at @end, and may have been set since
+ * it showed @clock_ms. */
+static int64_t locate_by_own_clock(struct timebase *times,
+                                   const struct stamp *end,
+                                   uint64_t end_clock_ms, uint64_t clock_ms)
+{
+    const struct stamp s = timebase_locate(times, clock_ms);
+
+    if (clock_ms <= end_clock_ms &&
+        timebase_same_boot(times, s.epoch, end->epoch)) {
+        return s.end_ms;
+    }
+    return end->end_ms - ((int64_t)end_clock_ms - (int64_t)clock_ms);
+}
+
+struct clip_claim keeping_claim(struct keeping *k,
+                                const struct keeping_put *put,
+                                const struct ring_object *o)
+{
+    struct timebase *times = ring_timebase(k->ring);
+    const struct edge_keep *rule = rule_of(k, o->entry.rule);
+    const struct dated own = timebase_date(times, &o->entry.stamp);
+    uint64_t clock_ms =
+        put->object.time_ms != 0 ? put->object.time_ms : clock_real_ms();
+    uint64_t start_ms = put->duration.start_ms;
+    struct clip_claim c = {.length_ms =
+                               (int64_t)(put->duration.kind == DURATION_DECLARED
+                                             ? put->duration.ms
+                                             : rule->length_ms)};
+
+    if (start_ms == 0 && rule->start[0] != '\0') {
+        char *name = mem_strndup(o->key + o->name_at, o->key_len - o->name_at);
+
+        start_ms = name_time_read(
+            rule->start, rule->zone, name,
+            rule->has_other_clock ? (uint64_t)own.end_ms : clock_ms);
+        mem_wipe(name, strlen(name));
+        free(name);
+    }
+    if (start_ms != 0 && !rule->has_other_clock) {
+        c.start = CLIP_START_SURE;
+        c.start_ms =
+            locate_by_own_clock(times, &o->entry.stamp, clock_ms, start_ms);
+    } else if (start_ms != 0 && own.certainty != TIME_UNKNOWN) {
+        c.start = own.certainty == TIME_CONFIRMED ? CLIP_START_SURE
+                                                  : CLIP_START_UNSURE;
+        c.start_ms = o->entry.stamp.end_ms - (own.end_ms - (int64_t)start_ms);
+    }
+    return c;
+}

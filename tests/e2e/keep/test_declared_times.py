@@ -1,0 +1,105 @@
+"""Goal: a clip is found by the time that its name or a header declares, and that time deletes nothing.
+
+Method: real agents at a real store, with clips that arrive an hour after they were recorded.
+"""
+import datetime
+import json
+import time
+
+import pytest
+
+from rig import util
+from rig.edge import edge_agent, edge_at_store
+from rig.edge.boots import new_boot, restart
+from rig.edge.edge_policy import give
+from rig.edge.fetching import fetch, keep
+from rig.releases.release import V0_6
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+PATTERN = "%Y%m%dT%H%M%SZ"
+
+
+def declare(d, **members):
+    give(d, {"keep": [{"prefix": "", "size": "64MiB", "start": PATTERN, "zone": "UTC", "length": "10s", **members}]})
+    return d
+
+
+def name_at(seconds):
+    return time.strftime(f"yard-{PATTERN}.ts", time.gmtime(seconds))
+
+
+def fetch_seconds(d, since_s, until_s):
+    return fetch(d, since_ms=since_s * 1000, until_ms=until_s * 1000).done()
+
+
+def is_about(periods, expected_s):
+    """The device's clock is corrected by the store's, which is known only to within a round trip."""
+    return [[round(ms / 10000) for ms in period] for period in periods] == [[s // 10 for s in period] for period in expected_s]
+
+
+@pytest.fixture
+def begin_s():
+    return int(time.time()) // 10 * 10 - 3600
+
+
+@pytest.mark.parametrize("size", [10, 200000])
+def test_late_clips_are_found_by_their_names_after_a_kill(store, make_device, tmp_path, begin_s, size):
+    (tmp_path / "in").mkdir()
+    d = declare(make_device("--watch", str(tmp_path / "in")), age="30m")
+    clips = {name_at(begin_s + n * 100): util.blob(size, str(n)) for n in range(3)}
+    for name, body in clips.items():
+        (tmp_path / name).write_bytes(body)
+        (tmp_path / name).rename(tmp_path / "in" / name)
+    util.eventually(lambda: not any((tmp_path / "in").iterdir()))
+    d.kill()
+    d.start()
+    answer = fetch_seconds(d, begin_s + 50, begin_s + 150)
+    assert is_about(answer["delivered"], [[begin_s + 100, begin_s + 110]]) and "estimated" not in answer
+    name = name_at(begin_s + 100)
+    d.proper({name: clips[name]})
+    meta = d.read(name)[1]["Metadata"]
+    begin, end, arrival = (datetime.datetime.fromisoformat(text).timestamp()
+                           for text in (*meta["godwit-recorded"].split("/"), meta["godwit-device-time"]))
+    assert round(end - begin) == 10 and arrival - end > 3000
+    later = fetch(d, since_ms=(begin_s + 150) * 1000)
+    later.done()
+    listed = store.cli("edge", "fetch", "--id", later.id, "--objects", "--ca", store.tls_ca).stdout.decode().split()
+    assert listed == ["s3://sensors/" + d.key(name_at(begin_s + 200))]
+
+
+def test_headers_override_the_rule_and_a_bad_one_is_named(make_device, begin_s):
+    d = declare(make_device())
+    start = datetime.datetime.fromtimestamp(begin_s, datetime.timezone.utc).isoformat()
+    d.give(name_at(begin_s + 500), b"x", x_godwit_start=start, x_godwit_duration="30s")
+    status, body, _ = d.ask("PUT", "/sensors/" + d.key("a"), b"x", {"x-godwit-start": "14:02"})
+    assert status == 400 and b"x-godwit-start must be a time with its zone" in body
+    assert is_about(fetch_seconds(d, begin_s - 100, begin_s + 900)["delivered"], [[begin_s, begin_s + 30]])
+
+
+@pytest.mark.parametrize("clock, named_s", [("device", 600), ("recorder", 0)])
+def test_only_the_times_of_the_devices_own_clock_are_corrected(make_device, tmp_path, begin_s, clock, named_s):
+    d = declare(make_device(), clock=clock)
+    restart(d, wrapper=new_boot(tmp_path, "ahead", 600))
+    d.flush()
+    d.give(name_at(begin_s + named_s), b"x")
+    assert is_about(fetch_seconds(d, begin_s - 900, begin_s + 900)["delivered"], [[begin_s, begin_s + 10]])
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(V0_6.why_not()), reason=V0_6.why_not() or "")
+def test_the_last_release_opens_a_ring_with_declared_times_and_gets_no_such_rule(store, make_device, monkeypatch, begin_s):
+    d = declare(make_device())
+    clips = {name_at(begin_s + 10 * n): util.blob(size, str(n)) for n, size in enumerate([10, 200000, 10])}
+    for name, body in clips.items():
+        d.give(name, body)
+    keep(d).stop()
+    monkeypatch.setattr(edge_agent, "EDGE", V0_6.program("godwit-edge"))
+    d.start()
+    d.flush()
+    fetch(d).done()
+    d.proper(clips)
+    rule = json.dumps({"keep": [{"size": "64MiB", "length": "1s"}]}).encode()
+    reply = store.raw().request("POST", path="/-/devices/policy", query={"name": d.name}, body=rule)
+    assert reply.status == 400 and b"too old for start" in reply.body
+    assert d.status()["kept_damaged_objects"] == 0
