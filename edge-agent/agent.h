@@ -32,7 +32,7 @@ struct agent_config {
     struct config_list listen;
     char *socket;
     struct config_list watch, watch_replace, watch_latest;
-    bool watch_subfolders, watch_drop;
+    bool watch_subfolders, watch_drop, watch_leave;
     struct sources_config sources;
     struct config_list recipient, redact_metadata, reveal_subject;
     char *cipher;

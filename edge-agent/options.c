@@ -23,6 +23,9 @@ const struct config_row agent_table[] = {
     {"watch-subfolders", CONFIG_BOOL, AT(watch_subfolders), NULL, 0, 0, NULL,
      "Also store files in subfolders. The subfolder's path becomes part of the "
      "object key."},
+    {"watch-leave", CONFIG_BOOL, AT(watch_leave), NULL, 0, 0, NULL,
+     "Leave stored files in their watched folders, unencrypted, and take each "
+     "only once. The folders may be read-only."},
     {"watch-drop", CONFIG_BOOL, AT(watch_drop), NULL, 0, 0, NULL,
      "Let --when-full also delete the oldest waiting files when their disk is "
      "full, and let a deadline count from a file's own time."},

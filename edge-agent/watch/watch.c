@@ -35,6 +35,7 @@
 #include "edge-agent/watch/watch_queue.h"
 #include "edge-agent/watch/watch_reuse.h"
 #include "edge-agent/watch/watch_spare.h"
+#include "edge-agent/watch/watch_taken.h"
 #include "edge-agent/watch/watch_tree.h"
 #include "edge-agent/watch/watch_writing.h"
 
@@ -126,7 +127,8 @@ static void on_found(void *arg, unsigned root, const char *name,
         watch_spare_log(w->followed, st)) {
         return;
     }
-    if (!stored && watch_recover(w, root, name, st, &stored)) {
+    if (!stored && (watch_has_left(w, root, name, st) ||
+                    watch_recover(w, root, name, st, &stored))) {
         return;
     }
     if (!stored) {
@@ -180,6 +182,9 @@ static void on_scan_begins(void *arg)
     w->scan_ms = clock_mono_ms();
     watch_inventory_begin_scan(w->inventory);
     watch_queue_begin_scan(&w->queue);
+    if (w->taken != NULL) {
+        watch_taken_begin_scan(w->taken);
+    }
 }
 
 static void on_scan_ends(void *arg)
@@ -189,6 +194,7 @@ static void on_scan_ends(void *arg)
     watch_loss_count_deleted(&w->queue, w->tree, w->inventory, &w->accounts);
     watch_inventory_end_scan(w->inventory);
     watch_queue_end_scan(&w->queue);
+    watch_leave_end_scan(w);
     watch_accounts_count(&w->accounts, &w->queue);
     watch_queue_align(&w->queue, w->scan_ms, clock_mono_ms());
 }
@@ -366,6 +372,7 @@ void watch_on_done(void *arg, int code, const char *why)
         watch_writing_forget(w->keep.writing, watch_tree_dir(w->tree, f->root),
                              f->name, &f->seen);
         forget_listing(f);
+        (void)watch_leave(w, f->root, f->name, &f->seen);
         f->sampled = false;
         f->stuck = NULL;
         watch_wait_as(f, WATCHED_STORED, 0);
@@ -433,7 +440,7 @@ static void take(struct watched *f, bool direct)
         return;
     }
     /* No start could recognize a remnant of these, so there must be none. */
-    if (direct || !watch_origin_is_certain(&origin)) {
+    if (direct || w->taken != NULL || !watch_origin_is_certain(&origin)) {
         watch_sync_file(&w->syncs, f, direct ? 0 : w->queue.count - 1);
     }
     f->state = WATCHED_OPEN;
@@ -515,6 +522,10 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
     bool stored = f->state == WATCHED_STORED;
     enum watch_writer writer;
 
+    /* A hidden file is one that an earlier run was about to delete. */
+    if (stored && f->watch->taken != NULL && last[0] != '.') {
+        return true;
+    }
     f->fd = openat(dir, last, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (f->fd < 0) {
         refused(f, ERR_IO, strerror(errno));
@@ -690,9 +701,15 @@ static int add_folder(struct watch *w, const char *data, const char *text,
 int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
               const struct agent_config *c, struct watch **out, struct err *err)
 {
-    struct watch *w = mem_alloc(sizeof *w);
+    struct watch *w;
     int code = 0;
 
+    if (c->watch_leave && c->watch_drop) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--watch-drop deletes files, so it cannot be combined "
+                       "with --watch-leave");
+    }
+    w = mem_alloc(sizeof *w);
     w->loop = loop;
     w->intake = in;
     w->place = mem_printf("%s/%s", c->bucket, c->prefix);
@@ -706,7 +723,8 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->accounts =
         (struct watch_accounts){.intake = in, .latest = &c->watch_latest};
     w->inventory = watch_inventory_new(c, w->tree, &w->accounts);
-    intake_on_settling(in, watch_sync_folders, &w->syncs);
+    w->taken = c->watch_leave ? watch_taken_new(c->data) : NULL;
+    intake_on_settling(in, watch_settle, w);
     w->reuse = watch_reuse_new(c, in);
     w->keep = (struct watch_keep){
         in,      w->place,  w->names,
@@ -798,6 +816,7 @@ void watch_free(struct watch *w)
     }
     watch_sync_folders(&w->syncs);
     intake_on_settling(w->intake, NULL, NULL);
+    watch_taken_free(w->taken);
     watch_origins_free(&w->origins);
     watch_inventory_free(w->inventory);
     w->sending = NULL;

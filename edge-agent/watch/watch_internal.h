@@ -1,4 +1,4 @@
-/* watch_internal.h: the inside of a watch, for watch.c and its two helpers. */
+/* watch_internal.h: the inside of a watch, for watch.c and its helpers. */
 #ifndef GODWIT_EDGE_WATCH_INTERNAL_H
 #define GODWIT_EDGE_WATCH_INTERNAL_H
 
@@ -26,7 +26,8 @@ struct watch {
     struct watch_accounts accounts;
     struct watch_origins origins;
     struct watch_sync syncs;
-    bool has_scanned;                        /* the first scan is over */
+    struct watch_taken *taken; /* NULL unless stored files are left in place */
+    bool has_scanned;          /* the first scan is over */
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
     bool drops;   /* files that wait may be given up */
     int old_keys; /* see watch_keys_open */
@@ -66,10 +67,21 @@ void watch_on_done(void *arg, int code, const char *why);
 /* watch_send.c: offers the sync the files that the spool cannot take. */
 void watch_send_start(struct watch *w);
 
+/* watch_leave.c: both return false unless stored files are left in place. */
+bool watch_has_left(struct watch *w, unsigned root, const char *name,
+                    const struct stat *st);
+bool watch_leave(struct watch *w, unsigned root, const char *name,
+                 const struct stat *st);
+void watch_leave_end_scan(struct watch *w);
+/* Makes it durable that the files stored so far are done with. @arg is a watch.
+ */
+void watch_settle(void *arg);
+
 /* watch_recover.c: makes the first scan. */
 void watch_recover_start(struct watch *w, const char *data);
 /* Sets *@stored if a file that was found has nothing to deliver after a sudden
- * stop. Returns true if it has also got its hidden name. */
+ * stop. Returns true if it has also got its hidden name, or is left in place.
+ */
 bool watch_recover(struct watch *w, unsigned root, const char *name,
                    const struct stat *st, bool *stored);
 

@@ -24,6 +24,7 @@ void watch_recover_start(struct watch *w, const char *data)
         is_missing |= volumes[i] != w->accounts.of[i]->now.volume ||
                       watch_tree_trouble(w->tree, i) != NULL;
     }
+    watch_settle(w);
     watch_origins_settle(&w->origins, data, is_missing);
 }
 
@@ -60,6 +61,10 @@ bool watch_recover(struct watch *w, unsigned root, const char *name,
     bool is_emptied = found != WATCH_STORED && st->st_size == 0 &&
                       !w->has_scanned && account->start == ACCOUNT_CUT;
 
+    /* The list of originals knows a file by no more than that. */
+    if (found == WATCH_MAYBE_STORED && w->taken != NULL) {
+        found = WATCH_STORED;
+    }
     if (found == WATCH_MAYBE_STORED && !w->has_scanned) {
         account_enter(account, ENTRY_REPEATED, 1);
     }
@@ -72,7 +77,7 @@ bool watch_recover(struct watch *w, unsigned root, const char *name,
         return false;
     }
     watch_inventory_remove(w->inventory, root, name, st);
-    if (!hide(w, dir, name, st)) {
+    if (!watch_leave(w, root, name, st) && !hide(w, dir, name, st)) {
         return false;
     }
     account_enter(account, is_emptied ? ENTRY_SUPERSEDED : ENTRY_STORED, 1);

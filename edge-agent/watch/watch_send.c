@@ -8,6 +8,7 @@
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_internal.h"
+#include "edge-agent/watch/watch_taken.h"
 
 static void retry_blocked(struct watch *w)
 {
@@ -85,10 +86,12 @@ static int on_send_read(void *arg, struct buf *out, bool *more, struct err *err)
 /* The sync forgets the file next, so its removal must survive a power cut. */
 static void end_sending(struct watched *f, int code, const char *why)
 {
+    struct watch_taken *taken = f->watch->taken;
     const char *last;
     int dir = watch_open_folder(f, &last);
 
     watch_on_done(f, code, why);
+    watch_taken_sync(taken);
     if (dir >= 0) {
         (void)fsync(dir);
         close(dir);

@@ -1,0 +1,90 @@
+"""Goal: with --watch-leave, each file of an archive is taken once and stays where it is.
+
+Method: a real agent at a real store, on file systems that lose power, leave, or take no writes."""
+import os
+import pathlib
+import subprocess
+
+import pytest
+
+from rig.edge import card as cards
+from rig.edge import edge_at_store
+from rig.edge.accounts import body_of, flush, record
+from rig.edge.edge_agent import EDGE
+from rig.util import distant_hours, eventually
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+make_card = cards.make_card
+
+
+def archive_of(make_device, folder, *flags):
+    folder.mkdir(exist_ok=True)
+    return make_device(f"--watch={folder}", "--watch-leave", *flags, seal="cluster")
+
+
+def test_a_read_only_archive_is_taken_once(make_device, make_card):
+    card = make_card()
+    (card.path / "cam").mkdir()
+    files = {name: record(card.path / "cam" / name) for name in "abc"}
+    cards.system("mount", "-o", "remount,ro", card.path)
+    d = archive_of(make_device, card.path / "cam")
+    for stop in d.stop, d.kill, d.stop:
+        flush(d)
+        assert (d.status()["watch_waiting"], d.versions()) == (0, dict.fromkeys(files, 1))
+        stop()
+        d.start()
+    assert sorted(os.listdir(card.path / "cam")) == list(files)
+
+
+@pytest.mark.parametrize("plain", (False, True))
+def test_power_cuts_repeat_nothing_and_empty_no_original(make_device, make_card, tmp_path, plain):
+    card = make_card(commit_s=600, plain=plain)
+    card.hold_agent(tmp_path)
+    cam, files = card.path / "cam", {}
+    d = archive_of(make_device, cam, "--hours", distant_hours())
+    for n in range(4):
+        files[f"{n}.jpg"] = record(cam / f"{n}.jpg", 100_000)
+        eventually(lambda: d.status()["watch_taken"] == 1)
+        if n % 2:
+            flush(d)
+        card.cut_power(d)
+        d.start()
+    flush(d)
+    assert d.versions() == dict.fromkeys(files, 1)
+    assert {path.name: path.read_bytes() for path in cam.iterdir()} == files
+
+
+def test_a_changed_file_is_taken_again_and_a_returning_card_is_not(make_device, make_card):
+    card = make_card()
+    d = archive_of(make_device, card.path)
+    record(card.path / "a")
+    record(card.path / "b")
+    flush(d)
+    changed = record(card.path / "b", 200)
+    flush(d)
+    card.take_out()
+    d.command("flush")
+    card.put_in()
+    flush(d)
+    assert d.versions() == {"a": 1, "b": 2} and body_of(d, "b") == changed
+
+
+def test_the_list_forgets_what_the_recorder_has_removed(make_device, tmp_path):
+    cam = tmp_path / "cam"
+    cam.mkdir()
+    for n in range(1100):
+        (cam / str(n)).write_bytes(b"x")
+    d = archive_of(make_device, cam)
+    flush(d)
+    d.stop()
+    taken = pathlib.Path(d.data, "watch-taken")
+    assert taken.stat().st_size == 1100 * 12
+    for n in range(10, 1100):
+        (cam / str(n)).unlink()
+    d.start()
+    flush(d)
+    assert (taken.stat().st_size, d.status()["watch_taken"]) == (10 * 12, 0)
+    d.stop()
+    refused = subprocess.run([EDGE, "run", "--data", d.data, *d.flags, "--watch-drop"], capture_output=True, text=True, timeout=60)
+    assert refused.returncode != 0 and "cannot be combined with --watch-leave" in refused.stderr
