@@ -33,6 +33,7 @@ struct clip_claim {
     int64_t length_ms; /* 0: none */
 };
 
+bool clip_start_is_usable(struct clip_time own, struct clip_claim c);
 /* @own is what the agent has observed or estimated. The result never ends after
  * it, because nothing is recorded after it has arrived. */
 struct clip_time clip_time_decide(struct clip_time own, struct clip_claim c);

@@ -217,7 +217,10 @@ static void decide_time(struct keeping *k, const struct keeping_put *put,
                               d->kind == DURATION_OF_LINES};
 
     if (d->kind != DURATION_OF_LINES) {
-        t = clip_time_decide(t, keeping_claim(k, put, o));
+        const struct clip_claim claim = keeping_claim(k, put, o);
+
+        keeping_check_claim(k, o, clip_start_is_usable(t, claim));
+        t = clip_time_decide(t, claim);
     }
     e->is_exact = t.is_exact;
     e->is_declared =
@@ -236,13 +239,12 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     struct ring_object *o = &entering.object;
     struct stamp stamp = end_of(times, put);
     size_t at = keeping_name_at(k, o->key, o->key_len);
-    const struct series_clue clue = {
-        .name = o->key + at,
-        .name_len = o->key_len - at,
-        .end_ms = stamp.end_ms + shift_of(times, &stamp),
-        .duration_ms =
-            (int64_t)smaller_u64(put->duration.ms, INTAKE_DURATION_MAX_MS),
-        .kind = put->duration.kind};
+    struct series_clue clue = {.name = o->key + at,
+                               .name_len = o->key_len - at,
+                               .end_ms = stamp.end_ms + shift_of(times, &stamp),
+                               .duration_ms = (int64_t)smaller_u64(
+                                   put->duration.ms, INTAKE_DURATION_MAX_MS),
+                               .kind = put->duration.kind};
     int code = update_fence(k, err);
 
     if (code != 0) {
@@ -253,6 +255,7 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     o->begin_inferred = stamp.end_ms - stamp.begin_ms != clue.duration_ms;
     o->name_at = (uint16_t)at;
     decide_time(k, put, o);
+    clue.lateness_ms = stamp.end_ms - ring_recorded(&o->entry).end_ms;
     code = ring_put(k->ring, &entering, &o->entry.id, err);
     if (code != 0) {
         return code;
@@ -480,7 +483,7 @@ static bool is_expected(const struct intake_query *q)
 
     for (size_t i = 0; k->memory != NULL && i < k->memory->series.count; i++) {
         const struct series *s = &k->memory->series.all[i];
-        if (s->end_ms <= q->until_ms && now_ms < s->overdue_ms &&
+        if (s->recorded_ms <= q->until_ms && now_ms < s->overdue_ms &&
             is_asked_about(q, s->name, strlen(s->name))) {
             return true;
         }

@@ -32,6 +32,7 @@ struct keeping {
     struct keeping_memory *memory;
     struct edge_keep *rules; /* those of the policy */
     size_t rule_count;
+    uint64_t warn_ms; /* no warning about a rule's start until then */
     bool fenced;
     uint64_t headroom_ms;      /* when the spool is next measured */
     struct list_node waiting;  /* waiters, each with the id of its object */
@@ -66,6 +67,9 @@ struct keeping_put {
 /* Makes it the intake's last object. Fails as ring_put does. */
 int keeping_put(struct intake *in, const struct keeping_put *put,
                 struct err *err);
+/* Warns now and then if the rule of @o has a start, and that was of no use. */
+void keeping_check_claim(struct keeping *k, const struct ring_object *o,
+                         bool has_start);
 /* Returns what is declared of the time of @o, which has its stamp and name. */
 struct clip_claim keeping_claim(struct keeping *k,
                                 const struct keeping_put *put,

@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "base/units.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "fleet/edge_policy.h"
 
@@ -71,4 +73,20 @@ struct clip_claim keeping_claim(struct keeping *k,
         c.start_ms = o->entry.stamp.end_ms - (own.end_ms - (int64_t)start_ms);
     }
     return c;
+}
+
+void keeping_check_claim(struct keeping *k, const struct ring_object *o,
+                         bool has_start)
+{
+    const struct edge_keep *rule = rule_of(k, o->entry.rule);
+
+    if (has_start || rule->start[0] == '\0' || clock_mono_ms() < k->warn_ms) {
+        return;
+    }
+    k->warn_ms = clock_mono_ms() + HOUR_MS;
+    log_line(
+        LOG_WARN,
+        "a clip's name gives no time in the past year, so the agent dates it "
+        "itself; check the keep rule's start and zone, and the clocks",
+        "prefix", rule->prefix, "start", rule->start, NULL);
 }

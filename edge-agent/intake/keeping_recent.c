@@ -177,8 +177,12 @@ void keeping_recall(struct intake *in)
         keeping_remember(k, &o, NULL);
         if (timebase_same_boot(times, epoch, s->epoch)) {
             const struct series_clue clue = {
-                o.key + o.name_at, (size_t)(o.key_len - o.name_at), s->end_ms,
-                s->end_ms - s->begin_ms, DURATION_DECLARED};
+                o.key + o.name_at,
+                (size_t)(o.key_len - o.name_at),
+                s->end_ms,
+                s->end_ms - s->begin_ms,
+                DURATION_DECLARED,
+                s->end_ms - ring_recorded(&entries[i]).end_ms};
             series_note(&k->memory->series, &clue, s->end_ms);
         }
     }

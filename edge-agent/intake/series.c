@@ -128,6 +128,7 @@ void series_note(struct series_table *t, const struct series_clue *c,
         s->interval_ms = length_ms;
     }
     s->end_ms = c->end_ms;
+    s->recorded_ms = c->end_ms - c->lateness_ms;
     s->overdue_ms = c->end_ms + s->interval_ms + LATE_MS;
     s->overdue_ms +=
         s->interval_ms < SERIES_GAP_MAX_MS ? s->interval_ms : SERIES_GAP_MAX_MS;

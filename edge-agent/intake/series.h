@@ -23,6 +23,7 @@ struct series {
     uint32_t hashes[SERIES_LIKENESSES]; /* the closest likeness is first */
     char name[SERIES_NAME_MAX + 1];     /* of its latest object, cut short */
     int64_t end_ms;                     /* of that object */
+    int64_t recorded_ms;                /* where its recording ends */
     int64_t interval_ms;
     int64_t overdue_ms; /* from then on, no next object is expected */
     bool repeats;
@@ -48,6 +49,7 @@ struct series_clue {
     int64_t end_ms;
     int64_t duration_ms; /* 0: nothing */
     enum duration_kind kind;
+    int64_t lateness_ms; /* Its recording ended so long before @end_ms. */
 };
 
 /* Returns when the object began. */

@@ -223,9 +223,9 @@ int trigger_finish(struct trigger *t, uint64_t now_ms, struct err *err)
     }
     if (t->since_ms != 0 &&
         (t->since_ms > until_ms || until_ms - t->since_ms > SPAN_MAX_MS)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "since: must be at most a day before until, which is "
-                       "now by default");
+        return err_set(
+            err, ERR_BAD_INPUT, "since: is %s until, which is now by default",
+            t->since_ms > until_ms ? "after" : "more than a day before");
     }
     if (until_ms > now_ms + SPAN_MAX_MS) {
         return err_set(err, ERR_BAD_INPUT,

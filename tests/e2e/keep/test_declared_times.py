@@ -12,7 +12,7 @@ from rig import util
 from rig.edge import edge_agent, edge_at_store
 from rig.edge.boots import new_boot, restart
 from rig.edge.edge_policy import give
-from rig.edge.fetching import fetch, keep
+from rig.edge.fetching import fetch, keep, trigger
 from rig.releases.release import V0_6
 
 store = edge_at_store.store
@@ -66,6 +66,26 @@ def test_late_clips_are_found_by_their_names_after_a_kill(store, make_device, tm
     later.done()
     listed = store.cli("edge", "fetch", "--id", later.id, "--objects", "--ca", store.tls_ca).stdout.decode().split()
     assert listed == ["s3://sensors/" + d.key(name_at(begin_s + 200))]
+
+
+def test_a_trigger_waits_for_the_late_clip_that_ends_its_period(make_device, begin_s):
+    d, clips = declare(make_device()), {name_at(begin_s): b"first", name_at(begin_s + 10): b"second"}
+    d.give(name_at(begin_s - 3000), b"long before", x_godwit_duration="10m")  # so that no next clip is overdue soon
+    asked = trigger(d, f"since={begin_s + 5}&until={begin_s + 15}")
+    for count, (name, body) in enumerate(clips.items(), 1):
+        d.give(name, body)
+        asked.until(lambda progress: progress["delivered_objects"] == count)
+    assert asked.done()["missing"] == []
+    d.proper(clips)
+
+
+def test_a_name_without_a_time_is_kept_with_a_warning(make_device):
+    d = declare(make_device())
+    d.give("yard.ts", b"x")
+    assert "check the keep rule's start" in d.text()
+    trigger(d)
+    d.flush()
+    d.proper({"yard.ts": b"x"})
 
 
 def test_headers_override_the_rule_and_a_bad_one_is_named(make_device, begin_s):

@@ -15,8 +15,8 @@
 static int64_t arrive(struct series_table *t, const char *name, int64_t end,
                       int64_t writing)
 {
-    const struct series_clue clue = {name, strlen(name), end * 1000,
-                                     writing * 1000, DURATION_OF_WRITING};
+    const struct series_clue clue = {
+        name, strlen(name), end * 1000, writing * 1000, DURATION_OF_WRITING, 0};
     int64_t begin_ms = series_begin(t, &clue);
 
     series_note(t, &clue, clue.end_ms);
