@@ -17,9 +17,11 @@
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "edge-agent/intake/intake.h"
 #include "edge-agent/source/lines.h"
 #include "edge-agent/source/syslog_message.h"
 #include "edge-agent/source/tail_place.h"
+#include "edge-agent/spool/spool_reference.h"
 #include "tests/lib/temp_dir.h"
 
 static void lines_are_cut_between_characters(void **state)
@@ -133,26 +135,46 @@ static void syslog_messages_are_parsed_or_kept_whole(void **state)
     assert_parsed("><>x", "-1|||||||><>x");
 }
 
-static uint64_t offset_after_start(const char *data, uint64_t coming_id)
+static uint64_t offset_after_start(const char *data, struct intake *in)
 {
     struct tail_place place;
 
-    tail_places_settle(data, coming_id, NULL);
-    tail_place_load(data, "log", coming_id, NULL, &place);
+    tail_places_settle(data, in);
+    tail_place_load(data, "log", in, &place);
     return place.offset;
 }
 
 static void a_place_counts_once_its_object_is_durable(void **state)
 {
     const struct tail_place before = {.offset = 10}, after = {.offset = 20};
+    struct seal_recipient recipient;
+    const struct intake_options options = {.recipients = &recipient,
+                                           .recipient_count = 1,
+                                           .algorithm = PRIM_CHACHA20_POLY1305,
+                                           .max_bytes = 64ull << 20,
+                                           .max_objects = 100};
     char *data = temp_dir_new();
+    struct seal_identity owner;
+    struct spool_disk disk;
+    struct intake *in;
+    uint64_t id;
 
     (void)state;
-    assert_int_equal(offset_after_start(data, 1), 0);
-    tail_place_save(data, "log", &before, 7, &after);
-    assert_int_equal(offset_after_start(data, 8), 20);
-    assert_int_equal(offset_after_start(data, 7), 10);
-    assert_int_equal(offset_after_start(data, 8), 10); /* another object's id */
+    seal_identity_new(&owner);
+    seal_identity_recipient(&owner, &recipient);
+    assert_int_equal(spool_disk_open(data, &disk, NULL), 0);
+    assert_int_equal(intake_new(&disk, &options, &in, NULL), 0);
+    assert_int_equal(offset_after_start(data, in), 0);
+    tail_place_save(data, "log", &before, spool_coming_id(intake_spool(in)),
+                    &after);
+    assert_int_equal(offset_after_start(data, in), 10);
+    assert_int_equal(spool_take_ids(intake_spool(in), 1, &id, NULL), 0);
+    assert_int_equal(offset_after_start(data, in),
+                     10); /* another object's id */
+    tail_place_save(data, "log", &before, id, &after);
+    assert_int_equal(offset_after_start(data, in), 20);
+    intake_free(in);
+    spool_disk_close(&disk);
     temp_dir_free(data);
 }
 
