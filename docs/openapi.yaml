@@ -3138,7 +3138,7 @@ components:
           properties:
             skipped: {type: integer, description: "Further devices of the group, which keep nothing or are not enrolled"}
             incomplete: {type: integer, description: "Devices that lack a part of the period"}
-            estimated: {type: integer, description: "Devices whose delivered time rests partly on an estimate. A list of requests omits it"}
+            estimated: {type: integer, description: "Devices whose delivered time rests partly on an estimate"}
         devices: {type: array, items: {$ref: "#/components/schemas/FetchProgress"}}
         next: {type: string, description: "Only if more devices follow"}
     FetchProgress:

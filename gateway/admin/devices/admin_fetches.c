@@ -111,9 +111,7 @@ static void write_totals(struct json_writer *w, const struct meta_fetch *f)
     json_write_u64(w, "failed", f->failed);
     json_write_u64(w, "skipped", f->skipped);
     json_write_u64(w, "incomplete", f->incomplete);
-    if (f->is_counted) {
-        json_write_u64(w, "estimated", f->estimated);
-    }
+    json_write_u64(w, "estimated", f->estimated);
     json_write_u64(w, "delivered_objects", f->delivered_objects);
     json_write_u64(w, "delivered_bytes", f->delivered_bytes);
     json_write_u64(w, "pending_objects", f->pending_objects);

@@ -192,7 +192,6 @@ static struct query open_members(struct meta_db *db,
 static int count_estimated(struct meta_db *db, struct meta_fetch *f,
                            struct err *err)
 {
-    f->is_counted = true;
     return sql_number(db, err, &f->estimated,
                       SQL("SELECT count(*) FROM fetch_member WHERE fetch = ?1"
                           " AND instr(progress, '\"estimated\":[') > 0",
@@ -215,9 +214,9 @@ int meta_fetches(struct meta *m, const struct meta_fetch_query *q,
     for (size_t i = 0; i < found && rc == 0; i++) {
         rc = QUERY_ROWS(open_members(db, q, &list[i], err), member_row,
                         member_drop, &list[i].members, &list[i].member_count);
-    }
-    if (rc == 0 && found > 0 && q->id != 0) {
-        rc = count_estimated(db, list, err);
+        if (rc == 0) {
+            rc = count_estimated(db, &list[i], err);
+        }
     }
     meta_read_end(m, db);
     if (rc != 0) {

@@ -69,9 +69,7 @@ struct meta_fetch {
     uint64_t waiting, delivering, done, cancelled, failed, skipped, incomplete;
     uint64_t delivered_objects, delivered_bytes, pending_objects, pending_bytes;
     uint64_t uncertain_objects;
-    /* A query by id counts the devices whose answer has an estimate. */
-    bool is_counted;
-    uint64_t estimated;
+    uint64_t estimated; /* devices whose answer has an estimate */
     struct meta_fetch_member *members; /* some of them, by name */
     size_t member_count;
 };

@@ -94,6 +94,7 @@ def test_headers_override_the_rule_and_a_bad_one_is_named(make_device, begin_s):
     d.give(name_at(begin_s + 500), b"x", x_godwit_start=start, x_godwit_duration="30s")
     status, body, _ = d.ask("PUT", "/sensors/" + d.key("a"), b"x", {"x-godwit-start": "14:02"})
     assert status == 400 and b"x-godwit-start must be a time with its zone" in body
+    d.give(name_at(begin_s + 1000), b"no earlier clip is expected after this one")
     assert is_about(fetch_seconds(d, begin_s - 100, begin_s + 900)["delivered"], [[begin_s, begin_s + 30]])
 
 
@@ -102,7 +103,8 @@ def test_only_the_times_of_the_devices_own_clock_are_corrected(make_device, tmp_
     d = declare(make_device(), clock=clock)
     restart(d, wrapper=new_boot(tmp_path, "ahead", 600))
     d.flush()
-    d.give(name_at(begin_s + named_s), b"x")
+    for later_s in 0, 1000:
+        d.give(name_at(begin_s + named_s + later_s), b"x")
     assert is_about(fetch_seconds(d, begin_s - 900, begin_s + 900)["delivered"], [[begin_s, begin_s + 10]])
 
 
