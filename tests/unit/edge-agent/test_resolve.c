@@ -25,6 +25,7 @@
 #include "base/text.h"
 #include "base/threads/loop.h"
 #include "edge-agent/agent.h"
+#include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/link/uplink.h"
 #include "edge-agent/mqtt/mqtt.h"
@@ -223,6 +224,7 @@ static void a_broker_is_found_at_its_other_address(void **state)
     seal_identity_recipient(&owner, &recipient);
     assert_int_equal(spool_disk_open(dir, &disk, NULL), 0);
     assert_int_equal(intake_new(&disk, &io, &in, NULL), 0);
+    accounts_load(intake_accounts(in), dir);
     assert_int_equal(mqtt_new(b.loop, in, NULL, &c, &m, NULL), 0);
     loop_run(b.loop, look_for_a_client, &b);
     assert_true(b.connection >= 0);
