@@ -225,6 +225,8 @@ $(B)/commit: FORCE
 # The folder is a prerequisite, so that a file that was removed leaves the pack.
 CONSOLE := $(sort $(wildcard $(addprefix console/*.,html css svg js)))
 $(B)/gateway/admin/console.o: $(B)/console.pack
+# ccache in depend mode does not see the pack, and would give an older console.
+$(B)/gateway/admin/console.o: export CCACHE_DISABLE := 1
 $(B)/console.pack: console $(CONSOLE:%=$(B)/%.gz)
 	$(Q)for f in $(notdir $(CONSOLE)); do gz=$(B)/console/$$f.gz; \
 	    echo $$f $$(wc -c < $$gz) && cat $$gz || exit; done > $@.new && mv $@.new $@

@@ -17,8 +17,7 @@
 
 #define ETAG_BYTES 8
 
-/* For each file, a line "NAME SIZE" and then its SIZE bytes of gzip. A
- * compiler cache in depend mode misses changes of the pack. */
+/* For each file, a line "NAME SIZE" and then its SIZE bytes of gzip. */
 __asm__(
     ".pushsection .rodata\npack:\n.incbin \"console.pack\"\n"
     ".byte 0\n.popsection");
