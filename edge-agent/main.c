@@ -26,6 +26,7 @@
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/local/ask.h"
 #include "edge-agent/local/save.h"
+#include "edge-agent/own_options.h"
 #include "edge-agent/ring/ring.h"
 #include "edge-agent/spool/spool.h"
 #include "edge-agent/update/launcher.h"
@@ -226,9 +227,10 @@ static int cmd_enroll(const struct agent_config *c, char **args,
     return code;
 }
 
+/* @args[2] has its options as lines of a request's head. */
 static int cmd_put(const struct agent_config *c, char **args, struct err *err)
 {
-    struct ask a = {.method = "PUT"};
+    struct ask a = {.method = "PUT", .fields = args[2]};
     struct stat st;
     char *path;
     int code;
@@ -406,38 +408,7 @@ static int cmd_flush(const struct agent_config *c, char **args, struct err *err)
 
 /* ---- a trigger ---- */
 
-/* Moves the options of a trigger from @argv into @query. They are no settings,
- * and --prefix means something else here. */
-static void take_trigger_options(int *argc, char **argv, struct buf *query)
-{
-    int left = 0;
-
-    for (int i = 0; i < *argc; i++) {
-        char *name = mem_strndup(argv[i], strcspn(argv[i], "="));
-        const char *value = argv[i] + strlen(name);
-
-        if (names_have(STRINGS("--before", "--after", "--prefix", "--reason",
-                               "--urgent", "--time", "--since", "--until"),
-                       name)) {
-            if (*value == '=') {
-                value++;
-            } else if (strcmp(name, "--urgent") != 0 && i + 1 < *argc) {
-                value = argv[++i];
-            }
-            buf_printf(query, "%s=", name + 2);
-            text_uri_encode(query, value, strlen(value), false);
-            buf_char(query, '&');
-        } else {
-            argv[left++] = argv[i];
-        }
-        free(name);
-    }
-    buf_char(query, '\0');
-    argv[left] = NULL;
-    *argc = left;
-}
-
-/* @args[0] is that query. Prints the trigger's id. */
+/* @args[0] has its options as a query. Prints the trigger's id. */
 static int cmd_trigger(const struct agent_config *c, char **args,
                        struct err *err)
 {
@@ -666,7 +637,9 @@ static const struct command commands[] = {
     {"enroll", "", "enrol with a cluster (--gateway, --code)", 0, 0,
      cmd_enroll},
     {"put", "FILE [NAME | BUCKET/KEY]",
-     "store a file, and wait until it is durable", 1, 2, cmd_put},
+     "store a file, and wait until it is durable (a kept clip may have --start "
+     "T and --duration 10s)",
+     1, 2, cmd_put},
     {"get", "NAME | BUCKET/KEY [FILE]",
      "read back a buffered object (--local-read)", 1, 2, cmd_get},
     {"ls", "[BUCKET[/PREFIX]]", "list the buffered objects", 0, 1, cmd_ls},
@@ -785,14 +758,17 @@ static int run_command(const struct command *cmd, int argc, char **argv)
     struct agent_config c = {0};
     struct err err = {{0}};
     enum log_level level = LOG_INFO;
-    char *own[2] = {NULL, NULL}; /* what its own options give to a command */
+    char *own[3] = {NULL}; /* its arguments, and what its own options give */
     struct buf query = {0};
     int rest = 0;
-    int code;
+    int code = 0;
 
     if (cmd->run == cmd_trigger) {
-        take_trigger_options(&argc, argv, &query);
+        own_options_of_trigger(&argc, argv, &query);
         own[0] = (char *)query.data;
+    } else if (cmd->run == cmd_put) {
+        code = own_options_of_put(&argc, argv, &query, &err);
+        own[2] = (char *)query.data;
     }
     for (int i = 0; i < argc && strcmp(cmd->name, "status") == 0; i++) {
         if (strcmp(argv[i], "--json") == 0) {
@@ -803,7 +779,7 @@ static int run_command(const struct command *cmd, int argc, char **argv)
             break;
         }
     }
-    code = read_config(&c, argc, argv, &rest, &err);
+    code = code == 0 ? read_config(&c, argc, argv, &rest, &err) : code;
     warn_of_names("redact-metadata", &c.redact_metadata);
     warn_of_names("reveal-subject", &c.reveal_subject);
     if (code == 0 && !log_level_parse(c.log_level, &level)) {
@@ -825,8 +801,10 @@ static int run_command(const struct command *cmd, int argc, char **argv)
     }
     if (code == 0) {
         log_set_level(level);
-        argv[rest] = NULL;
-        code = cmd->run(&c, own[0] != NULL ? own : argv, &err);
+        for (int i = 0; i < rest; i++) {
+            own[i] = argv[i];
+        }
+        code = cmd->run(&c, own, &err);
     }
     config_free(agent_table, &c);
     buf_free(&query);

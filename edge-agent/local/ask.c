@@ -162,8 +162,8 @@ int ask(const struct ask *a, int *status, struct buf *body, struct err *err)
     }
     buf_printf(&b,
                "%s %s HTTP/1.1\r\nHost: agent\r\nConnection: close\r\n"
-               "Content-Length: %llu\r\n\r\n",
-               a->method, a->path,
+               "%sContent-Length: %llu\r\n\r\n",
+               a->method, a->path, a->fields != NULL ? a->fields : "",
                (unsigned long long)a->body_len + a->start.len);
     buf_append(&b, a->start.data, a->start.len);
     code = send_all(fd, b.data, b.len, err);

@@ -26,9 +26,10 @@ struct ask_sink {
 struct ask {
     const char *socket;
     const char *method;
-    const char *path; /* escaped */
-    struct buf start; /* of the body */
-    int body_fd;      /* gives the body's further body_len bytes */
+    const char *path;   /* escaped */
+    const char *fields; /* further lines of the head, or NULL */
+    struct buf start;   /* of the body */
+    int body_fd;        /* gives the body's further body_len bytes */
     uint64_t body_len;
     /* Takes the body of an answer with a status of 2xx, if not NULL. */
     const struct ask_sink *to;
