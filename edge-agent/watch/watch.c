@@ -716,7 +716,7 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->drops = c->watch_drop;
     w->sync = sync;
     w->tree = watch_tree_new(
-        loop, c->watch_subfolders,
+        loop, c->watch_subfolders, c->watch_leave,
         &(struct watch_tree_calls){on_found, on_created, on_scan_begins,
                                    on_scan_ends, w});
     w->followed = &c->sources.tail;

@@ -72,6 +72,17 @@ static int try_lease(int fd)
     return 0;
 }
 
+bool watch_lease_is_local(int fd)
+{
+    struct statfs fs;
+    struct stat st;
+
+    return fstatfs(fd, &fs) == 0 && fstat(fd, &st) == 0 &&
+           sees_all_writers(
+               &(struct watch_lease){.fs_type = (uint32_t)fs.f_type,
+                                     .on_block_device = major(st.st_dev) != 0});
+}
+
 enum watch_writer watch_lease_probe(int fd, const struct stat *seen)
 {
     struct watch_lease l = {.error = try_lease(fd),

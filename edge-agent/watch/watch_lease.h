@@ -36,6 +36,8 @@ struct watch_lease {
 };
 
 enum watch_writer watch_lease_classify(const struct watch_lease *l);
+/* Returns true if this kernel sees every writer of the file system of @fd. */
+bool watch_lease_is_local(int fd);
 /* Probes the file @fd, which was just opened for reading. A file that differs
  * from @seen has a writer, whatever the lease says. */
 enum watch_writer watch_lease_probe(int fd, const struct stat *seen);

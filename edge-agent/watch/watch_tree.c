@@ -23,6 +23,7 @@
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/source/known_sources.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_lease.h"
 
 #define SOON_MS 250
 #define RETRY_MS 2000 /* between scans while a whole folder cannot be read */
@@ -55,7 +56,8 @@ struct root {
 struct watch_tree {
     struct loop *loop;
     struct watch_tree_calls calls;
-    bool below;
+    bool below, is_archive;
+    bool may_miss; /* this scan has met a folder whose events are not enough */
     struct root roots[WATCH_DIRS_MAX];
     unsigned root_count;
     struct loop_fd events;
@@ -97,6 +99,7 @@ static bool add_watch(struct watch_tree *t, struct branch *b)
 
     b->descriptor = inotify_add_watch(t->events.fd, path, EVENTS);
     free(path);
+    t->may_miss |= b->descriptor == NO_WATCH;
     return b->descriptor != NO_WATCH;
 }
 
@@ -261,6 +264,7 @@ static void scan_folder(struct watch_tree *t, unsigned root, int fd)
         close(fd);
         return;
     }
+    t->may_miss |= t->is_archive && !watch_lease_is_local(fd);
     listen_to(t, root, fd); /* first, so that nothing comes unseen */
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         scan_entry(t, root, fd, e->d_name, e->d_type, WATCH_LISTED);
@@ -293,29 +297,39 @@ static void scan_root(struct watch_tree *t, unsigned i)
     }
 }
 
+static uint64_t pause_after_scan(const struct watch_tree *t)
+{
+    bool relies_on_events = t->is_archive && !t->may_miss;
+    uint64_t least_ms = WATCH_RESCAN_MS;
+
+    if (t->repeats) {
+        return SOON_MS;
+    }
+    for (unsigned i = 0; i < t->root_count; i++) {
+        least_ms = t->roots[i].error != 0 ? RETRY_MS : least_ms;
+        relies_on_events &= t->roots[i].error == 0 && !t->roots[i].hides;
+    }
+    return larger_u64(least_ms,
+                      t->entries * (relies_on_events ? WATCH_ARCHIVE_ENTRY_MS
+                                                     : WATCH_ENTRY_MS));
+}
+
 void watch_tree_scan(struct watch_tree *t)
 {
-    uint64_t pause_ms = WATCH_RESCAN_MS;
-
     t->scans++;
+    t->may_miss = false;
     t->entries = 0;
     t->rank_min = 0;
     t->scanning = true;
     t->calls.scan_begins(t->calls.arg);
     for (unsigned i = 0; i < t->root_count; i++) {
         scan_root(t, i);
-        if (t->roots[i].error != 0) {
-            pause_ms = RETRY_MS;
-        }
     }
     t->calls.scan_ends(t->calls.arg);
     t->scanning = false;
     t->repeats = settle_branches(t) && !t->repeats;
     if (t->root_count > 0) {
-        loop_timer_set(t->loop, &t->rescan,
-                       t->repeats
-                           ? SOON_MS
-                           : larger_u64(pause_ms, t->entries * WATCH_ENTRY_MS));
+        loop_timer_set(t->loop, &t->rescan, pause_after_scan(t));
     }
 }
 
@@ -407,12 +421,14 @@ static void on_events(struct loop_fd *fd, uint32_t events)
 /* ---- life ---- */
 
 struct watch_tree *watch_tree_new(struct loop *loop, bool below,
+                                  bool is_archive,
                                   const struct watch_tree_calls *calls)
 {
     struct watch_tree *t = mem_alloc(sizeof *t);
 
     t->loop = loop;
     t->below = below;
+    t->is_archive = is_archive;
     t->calls = *calls;
     t->events = (struct loop_fd){-1, on_events};
     loop_timer_init(&t->rescan, on_rescan);

@@ -28,6 +28,9 @@ struct watch_tree;
 #define WATCH_RESCAN_MS (60 * 1000)
 /* A huge tree is read less often: each entry earns this much of a pause. */
 #define WATCH_ENTRY_MS 3
+/* An archive keeps its files, and the kernel tells of the new ones. Reading it
+ * serves only to forget those that are gone, and for hard links. */
+#define WATCH_ARCHIVE_ENTRY_MS 1000
 
 enum watch_event {
     WATCH_LISTED,
@@ -49,6 +52,7 @@ struct watch_tree_calls {
 
 /* Copies @calls. Add the folders, and then call watch_tree_scan. */
 struct watch_tree *watch_tree_new(struct loop *loop, bool below,
+                                  bool is_archive,
                                   const struct watch_tree_calls *calls);
 void watch_tree_free(struct watch_tree *t);
 /* ERR_NOT_FOUND, ERR_IO: the folder cannot be watched, and the agent with

@@ -10,7 +10,9 @@ import pytest
 from rig.edge import card as cards
 from rig.edge import edge_at_store
 from rig.edge.accounts import body_of, flush, record
+from rig.edge.boots import restart
 from rig.edge.edge_agent import EDGE
+from rig.edge.skip_clock import SkipClock
 from rig.util import distant_hours, eventually
 
 store = edge_at_store.store
@@ -88,3 +90,23 @@ def test_the_list_forgets_what_the_recorder_has_removed(make_device, tmp_path):
     d.stop()
     refused = subprocess.run([EDGE, "run", "--data", d.data, *d.flags, "--watch-drop"], capture_output=True, text=True, timeout=60)
     assert refused.returncode != 0 and "cannot be combined with --watch-leave" in refused.stderr
+
+
+def test_an_archive_is_read_again_only_after_a_second_for_each_file(make_device, tmp_path):
+    """A hard link is closed by no writer, so only a reading of the folder finds it."""
+    cam, clock = tmp_path / "cam", SkipClock(tmp_path)
+    d = archive_of(make_device, cam)
+    d.stop()
+    for n in range(900):
+        (cam / str(n)).write_bytes(b"x")
+    restart(d, [*d.flags, "--hours", distant_hours()], clock.command([]))
+    eventually(lambda: d.status()["watch_taken"] == 900)
+    record(tmp_path / "elsewhere")
+    os.link(tmp_path / "elsewhere", cam / "linked")
+    for n in range(3):
+        clock.skip(100)
+        record(cam / f"new{n}")
+        eventually(lambda: d.status()["watch_taken"] > 900 + n and d.status()["watch_waiting"] == 0)
+    assert d.status()["watch_taken"] == 903
+    clock.skip(900)
+    eventually(lambda: d.status()["watch_taken"] == 904)
