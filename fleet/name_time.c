@@ -112,7 +112,9 @@ static const char *take(const char *text, const char *pattern,
     for (const char *p = pattern; *p != '\0' && text != NULL; p++) {
         const struct conversion *c;
 
-        if (*p != '%' || *++p == '%') {
+        if (*p == '*') {
+            text += strcspn(text, "/");
+        } else if (*p != '%' || *++p == '%') {
             text = *text == *p ? text + 1 : NULL;
         } else if ((c = conversion_of(*p)) != NULL) {
             text = take_digits(text, c->digits, &r->fields[c->field]);

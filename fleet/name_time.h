@@ -2,8 +2,9 @@
  *
  * A pattern has the conversions of strftime that recorders put into names: %Y,
  * %y, %m, %d, %H, %M, %S, %F, %T, %s and %%, and %f for the digits of a
- * fraction of a second. It may match anywhere in the name. The C libraries'
- * strptime lacks some of these, and takes numbers of any width.
+ * fraction of a second. A star stands for the rest of a folder's name. It may
+ * match anywhere in the name. The C libraries' strptime lacks some of these,
+ * and takes numbers of any width.
  *
  * Threads: any.
  */
