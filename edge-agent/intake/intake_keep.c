@@ -9,12 +9,16 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "edge-agent/ring/ring_disk.h"
 #include "fleet/edge_policy.h"
+#include "fleet/init_segment.h"
 
 #define STRAYS_PER_STEP 32 /* each takes a sync */
 #define HEADROOM_MS 5000
+#define UPLOAD_MS \
+    60000 /* A camera has sent a finished clip within this time. */
 
 /* ---- life ---- */
 
@@ -172,6 +176,13 @@ static int64_t shift_of(struct timebase *times, const struct stamp *s)
     return -2 * TIMEBASE_MS_MAX;
 }
 
+static bool is_init_segment(const struct keeping_put *put)
+{
+    return put->upload == NULL && put->route.lane == 0 &&
+           init_segment_is_named(put->object.key, put->object.key_len) &&
+           init_segment_is_content(put->text->data, put->text->len);
+}
+
 static struct ring_put ring_put_of(const struct keeping_put *put)
 {
     const struct spool_object *o = &put->object;
@@ -180,7 +191,8 @@ static struct ring_put ring_put_of(const struct keeping_put *put)
     return (struct ring_put){
         .object = {.entry = {.plain_size = o->plain_size,
                              .rule = (uint8_t)put->route.keep_rule,
-                             .class_id = o->class_id},
+                             .class_id = o->class_id,
+                             .is_init = is_init_segment(put)},
                    .key = o->key,
                    .key_len = o->key_len,
                    .meta = o->meta,
@@ -216,11 +228,8 @@ static void decide_time(struct keeping *k, const struct keeping_put *put,
                               d->kind == DURATION_DECLARED ||
                               d->kind == DURATION_OF_LINES};
 
-    if (d->kind != DURATION_OF_LINES) {
-        const struct clip_claim claim = keeping_claim(k, put, o);
-
-        keeping_check_claim(k, o, clip_start_is_usable(t, claim));
-        t = clip_time_decide(t, claim);
+    if (d->kind != DURATION_OF_LINES && !e->is_init) {
+        t = clip_time_decide(t, keeping_claim(k, put, o));
     }
     e->is_exact = t.is_exact;
     e->is_declared =
@@ -239,12 +248,13 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     struct ring_object *o = &entering.object;
     struct stamp stamp = end_of(times, put);
     size_t at = keeping_name_at(k, o->key, o->key_len);
-    struct series_clue clue = {.name = o->key + at,
-                               .name_len = o->key_len - at,
-                               .end_ms = stamp.end_ms + shift_of(times, &stamp),
-                               .duration_ms = (int64_t)smaller_u64(
-                                   put->duration.ms, INTAKE_DURATION_MAX_MS),
-                               .kind = put->duration.kind};
+    struct series_clue clue = {
+        .name = o->key + at,
+        .name_len = o->key_len - at,
+        .end_ms = stamp.end_ms + shift_of(times, &stamp),
+        .duration_ms =
+            (int64_t)smaller_u64(put->duration.ms, INTAKE_DURATION_MAX_MS),
+        .kind = o->entry.is_init ? DURATION_DECLARED : put->duration.kind};
     int code = update_fence(k, err);
 
     if (code != 0) {
@@ -264,6 +274,11 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     k->taken++;
     k->round_objects++;
     k->round_bytes += o->entry.plain_size;
+    if (o->entry
+            .is_init) { /* The first segment reaches back to its creation. */
+        clue.end_ms -= clue.duration_ms;
+        clue.duration_ms = 0;
+    }
     if (put->duration.kind != DURATION_OF_LINES) {
         series_note(series, &clue, (int64_t)clock_elapsed_ms());
     }
@@ -501,6 +516,21 @@ bool intake_may_arrive(struct intake *in, const char *prefix, int64_t until_ms)
 {
     return ring_awaits(in->keeping.ring, until_ms) ||
            is_expected(&(struct intake_query){in, prefix, -1, until_ms});
+}
+
+uint64_t intake_upload_delay_ms(const struct intake *in, const char *prefix)
+{
+    uint64_t delay_ms = 0;
+
+    for (size_t i = 0; i < in->keeping.rule_count; i++) {
+        const struct edge_keep *rule = &in->keeping.rules[i];
+
+        if (rule->has_other_clock && (text_starts(prefix, rule->prefix) ||
+                                      text_starts(rule->prefix, prefix))) {
+            delay_ms = larger_u64(delay_ms, rule->length_ms + UPLOAD_MS);
+        }
+    }
+    return delay_ms;
 }
 
 bool intake_is_recording(struct intake *in, unsigned rule)

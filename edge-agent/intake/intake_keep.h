@@ -93,6 +93,9 @@ bool intake_query_covers(const struct intake_query *q,
  * own. It may be an upload, a watched file, readings or lines under way, or the
  * next one of a series that is not overdue. Ask again every second or so. */
 bool intake_may_arrive(struct intake *in, const char *prefix, int64_t until_ms);
+/* Returns how long after a moment its clip may come under @prefix without any
+ * sign before. That happens if another machine records it. */
+uint64_t intake_upload_delay_ms(const struct intake *in, const char *prefix);
 /* Returns true if an object of the rule is under way or expected. */
 bool intake_is_recording(struct intake *in, unsigned rule);
 

@@ -662,6 +662,7 @@ static int finish_kept(struct intake_put *p, struct err *err)
                               .route = p->route,
                               .upload = p->kept,
                               .sealed = &p->sealed,
+                              .text = &p->text,
                               .duration = p->duration,
                               .md5 = p->digest};
     int code = p->large ? seal_rest(p, err) : seal_whole(p, err);

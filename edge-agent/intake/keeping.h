@@ -58,8 +58,8 @@ struct intake_route {
 struct keeping_put {
     struct spool_object object; /* its time is 0 for now */
     struct intake_route route;
-    struct ring_upload *upload; /* of a large one */
-    const struct buf *sealed;   /* of a small one */
+    struct ring_upload *upload;      /* of a large one */
+    const struct buf *sealed, *text; /* of a small one */
     struct intake_duration duration;
     const uint8_t *md5;
 };
@@ -67,10 +67,8 @@ struct keeping_put {
 /* Makes it the intake's last object. Fails as ring_put does. */
 int keeping_put(struct intake *in, const struct keeping_put *put,
                 struct err *err);
-/* Warns now and then if the rule of @o has a start, and that was of no use. */
-void keeping_check_claim(struct keeping *k, const struct ring_object *o,
-                         bool has_start);
-/* Returns what is declared of the time of @o, which has its stamp and name. */
+/* Returns what is declared of the time of @o, which has its stamp and name. It
+ * warns now and then if the rule has a start, and that was of no use. */
 struct clip_claim keeping_claim(struct keeping *k,
                                 const struct keeping_put *put,
                                 const struct ring_object *o);

@@ -39,6 +39,27 @@ static int64_t locate_by_own_clock(struct timebase *times,
     return end->end_ms - ((int64_t)end_clock_ms - (int64_t)clock_ms);
 }
 
+static void warn_of_start(struct keeping *k, const struct edge_keep *rule)
+{
+    if (clock_mono_ms() < k->warn_ms) {
+        return;
+    }
+    k->warn_ms = clock_mono_ms() + HOUR_MS;
+    log_line(
+        LOG_WARN,
+        "a clip's name gives no time in the past year, so the agent dates it "
+        "itself; check the keep rule's start and zone, and the clocks",
+        "prefix", rule->prefix, "start", rule->start, NULL);
+}
+
+static bool is_playlist(const struct ring_object *o)
+{
+    size_t len = strlen(".m3u8");
+
+    return o->key_len >= len &&
+           memcmp(o->key + o->key_len - len, ".m3u8", len) == 0;
+}
+
 struct clip_claim keeping_claim(struct keeping *k,
                                 const struct keeping_put *put,
                                 const struct ring_object *o)
@@ -72,21 +93,10 @@ struct clip_claim keeping_claim(struct keeping *k,
                                                   : CLIP_START_UNSURE;
         c.start_ms = o->entry.stamp.end_ms - (own.end_ms - (int64_t)start_ms);
     }
-    return c;
-}
-
-void keeping_check_claim(struct keeping *k, const struct ring_object *o,
-                         bool has_start)
-{
-    const struct edge_keep *rule = rule_of(k, o->entry.rule);
-
-    if (has_start || rule->start[0] == '\0' || clock_mono_ms() < k->warn_ms) {
-        return;
+    if (rule->start[0] != '\0' && !is_playlist(o) &&
+        !clip_start_is_usable(
+            (struct clip_time){.end_ms = o->entry.stamp.end_ms}, c)) {
+        warn_of_start(k, rule);
     }
-    k->warn_ms = clock_mono_ms() + HOUR_MS;
-    log_line(
-        LOG_WARN,
-        "a clip's name gives no time in the past year, so the agent dates it "
-        "itself; check the keep rule's start and zone, and the clocks",
-        "prefix", rule->prefix, "start", rule->start, NULL);
+    return c;
 }

@@ -80,7 +80,8 @@ static bool has_room(const struct keep *k, bool trigger)
 
 static void restart_walk(struct keep_request *r)
 {
-    r->finished = r->walking = false;
+    keep_advance(r, KEEP_RESUME);
+    keep_advance_walk(r, KEEP_WALK_ABORTS);
     r->stale = true;
     r->walk_due_ms = 0;
 }
@@ -92,7 +93,7 @@ bool keep_give_way(struct keep *k)
     for (size_t i = 0; i < k->count; i++) {
         struct keep_request *r = k->requests[i];
 
-        if (!keep_is_extra_time(r) || r->finished) {
+        if (!keep_is_extra_time(r) || keep_is_finished(r)) {
             continue;
         }
         any = true;
@@ -187,17 +188,32 @@ static bool find_end(struct keep_request *r, int64_t *end_ms)
     return true;
 }
 
+/* A request can be repeated, but a clip that misses its trigger is unprotected.
+ * So only a trigger waits for a camera that has shown no sign. */
+static bool awaits_clips(const struct keep_request *r, int64_t end_ms,
+                         uint64_t now_ms)
+{
+    struct intake *in = r->keep->intake;
+    uint64_t delay_ms =
+        r->trigger ? intake_upload_delay_ms(in, r->order.prefix) : 0;
+
+    return end_ms + (int64_t)delay_ms >= (int64_t)now_ms ||
+           intake_may_arrive(in, r->order.prefix, end_ms);
+}
+
 static void close_if_over(struct keep_request *r, uint64_t now_ms)
 {
     struct keep *k = r->keep;
     int64_t end_ms = 0;
 
-    if (r->closed || !find_end(r, &end_ms) || end_ms >= (int64_t)now_ms ||
+    if (keep_is_closed(r) || !find_end(r, &end_ms) ||
+        end_ms >= (int64_t)now_ms ||
         (now_ms < k->started_ms + STARTUP_MS && !k->flush_counted)) {
         return;
     }
-    if (!intake_may_arrive(k->intake, r->order.prefix, end_ms)) {
-        r->closed = r->stale = k->dirty = true;
+    if (!awaits_clips(r, end_ms, now_ms)) {
+        keep_advance(r, KEEP_CLOSE);
+        r->stale = k->dirty = true;
         r->lease_ms = r->period.end_ms;
     } else if (!r->flushed) {
         r->flushed = true;
@@ -217,13 +233,13 @@ bool keep_refresh(struct keep *k, uint64_t budget_ms)
     for (size_t i = k->count; i-- > 0;) {
         struct keep_request *r = k->requests[i];
 
-        if (r->finished) {
+        if (keep_is_finished(r)) {
             continue;
         }
         close_if_over(r, now_ms);
-        if (r->walking || (r->stale && now_ms >= r->walk_due_ms)) {
+        if (keep_is_walking(r) || (r->stale && now_ms >= r->walk_due_ms)) {
             keep_survey_step(r, now_ms + budget_ms);
-            more |= r->walking;
+            more |= keep_is_walking(r);
         }
     }
     return more;
@@ -286,7 +302,8 @@ static void on_timer(struct loop_timer *timer)
 static bool has_extra_time(const struct keep *k)
 {
     for (size_t i = 0; i < k->count; i++) {
-        if (keep_is_extra_time(k->requests[i]) && !k->requests[i]->finished) {
+        if (keep_is_extra_time(k->requests[i]) &&
+            !keep_is_finished(k->requests[i])) {
             return true;
         }
     }
@@ -334,7 +351,7 @@ static bool take_order(struct keep *k, const struct keep_order *order,
             continue;
         }
         if (!order->cancelled || r->order.cancelled || r->trigger ||
-            r->finished) {
+            keep_is_finished(r)) {
             return false;
         }
         r->order.cancelled = true;
@@ -437,13 +454,14 @@ static int extend(struct keep_request *r, const struct stamp *period,
                   struct err *err)
 {
     int64_t rest_ms = rest_of(ring_timebase(r->keep->ring), period);
-    bool must_save = r->closed || r->keep->save_failed;
+    bool must_save = keep_is_closed(r) || r->keep->save_failed;
 
     r->fired_ms = clock_elapsed_ms();
-    if (r->closed || period->begin_ms < r->period.begin_ms) {
+    if (keep_is_closed(r) || period->begin_ms < r->period.begin_ms) {
         restart_walk(r);
     }
-    r->closed = r->flushed = false;
+    keep_advance(r, KEEP_EXTEND);
+    r->flushed = false;
     r->stale = true;
     if (period->begin_ms < r->period.begin_ms) {
         r->period.begin_ms = period->begin_ms;
@@ -471,7 +489,8 @@ static bool forget_a_trigger(struct keep *k)
     for (size_t i = k->count; i-- > 0;) {
         const struct keep_request *r = k->requests[i];
 
-        if (r->trigger && r->closed && r->surveyed && !r->announced) {
+        if (r->trigger && keep_is_closed(r) && keep_is_surveyed(r) &&
+            !r->announced) {
             keep_remove_request(k, i);
             return true;
         }
@@ -517,11 +536,11 @@ static bool fills_share(const struct keep_request *r)
 static const char *warning_of(const struct keep_request *r)
 {
     if (r->tally.refused_objects > 0 ||
-        (r->walking && r->partial.refused_objects > 0)) {
+        (keep_is_walking(r) && r->partial.refused_objects > 0)) {
         return "some recordings of the period are not safe, because "
                "undelivered triggers fill their half of the keep rule's size";
     }
-    if (!r->closed && fills_share(r)) {
+    if (!keep_is_closed(r) && fills_share(r)) {
         return "what is still being recorded of the period may not be safe, "
                "because undelivered triggers fill their half of the keep "
                "rule's size";
@@ -652,7 +671,7 @@ void keep_start(struct keep *k, struct sync *sync)
         struct keep_request *r = k->requests[i];
 
         /* The cluster may have heard of its end, so it is not extended. */
-        r->end_sent = r->closed && r->announced;
+        r->end_sent = keep_is_closed(r) && r->announced;
     }
     keep_schedule(k, 0);
     keep_listen(k);

@@ -55,7 +55,7 @@ static bool count_for_flush(struct keep *k, uint64_t waiting)
         return true;
     }
     for (size_t i = 0; i < k->count; i++) {
-        if (!k->requests[i]->surveyed || k->era.reverting) {
+        if (!keep_is_surveyed(k->requests[i]) || k->era.reverting) {
             return false;
         }
         waiting += k->requests[i]->tally.unprotected_objects;
@@ -131,7 +131,7 @@ void keep_figures(const struct keep *k, struct buf *out, struct json_writer *w)
     }
     keep_backlog(k, &waiting);
     for (size_t i = 0; i < k->count; i++) {
-        open[k->requests[i]->trigger] += !k->requests[i]->finished;
+        open[k->requests[i]->trigger] += !keep_is_finished(k->requests[i]);
     }
     put_figure(out, w, "asked_objects", waiting.objects + k->references.count);
     put_figure(out, w, "requests_open", open[false]);

@@ -86,13 +86,17 @@ static void code_periods(struct codec *c, struct periods *s)
 
 static void code_request(struct codec *c, struct keep_request *r)
 {
+    bool closed = keep_is_closed(r);
     bool *flags[] = {&r->trigger,         &r->order.urgent, &r->order.uncertain,
-                     &r->order.cancelled, &r->closed,       &r->announced,
+                     &r->order.cancelled, &closed,          &r->announced,
                      &r->overflowed,      &r->order.again};
 
     code_u64(c, &r->order.id);
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
         code_flag(c, flags[i]);
+    }
+    if (c->out == NULL && closed) {
+        keep_advance(r, KEEP_CLOSE);
     }
     code_text(c, r->order.prefix, sizeof r->order.prefix);
     code_u64(c, &r->delivered_objects);

@@ -51,6 +51,7 @@ struct keep_tally {
     uint64_t refused_objects; /* by the share of triggers */
     uint64_t uncertain_objects, unconfirmed_objects;
     uint64_t latest_ms; /* the date at which its last object ends */
+    bool awaits_init;   /* an object needs one that is not delivered */
     bool incomplete;    /* a part of the ring could not be read */
 };
 
@@ -60,9 +61,8 @@ struct keep_request {
     /* A trigger has no dates here. order.again lasts for one walk, during which
      * no reference is made. So its end is saved before anything is sent. */
     struct keep_order order;
-    bool closed; /* no more of its objects can arrive */
-    bool finished;
-    bool announced; /* the cluster may have heard of it */
+    enum keep_stage stage; /* the file says only whether it is closed */
+    bool announced;        /* the cluster may have heard of it */
     struct periods delivered;
     uint64_t delivered_objects, delivered_bytes;
 
@@ -80,7 +80,7 @@ struct keep_request {
     uint64_t created_ms, fired_ms;
     bool flushed; /* the gathered readings, at the end of its period */
     bool stale;   /* something has changed since the last walk began */
-    bool walking, surveyed;
+    enum keep_walk_state walk_state;
     struct ring_walk walk;
     struct keep_tally partial, tally;
     /* During a walk: what each rule has delivered or will deliver, or NULL. */
@@ -92,6 +92,37 @@ struct keep_request {
     bool in_report, end_sent;
     uint64_t reported_ms; /* 0: never */
 };
+
+static inline bool keep_is_closed(const struct keep_request *r)
+{
+    return r->stage == KEEP_CLOSED || r->stage == KEEP_DONE;
+}
+
+static inline bool keep_is_finished(const struct keep_request *r)
+{
+    return r->stage == KEEP_DONE || r->stage == KEEP_CUT_SHORT;
+}
+
+static inline bool keep_is_walking(const struct keep_request *r)
+{
+    return r->walk_state == KEEP_FIRST_WALK || r->walk_state == KEEP_WALKING;
+}
+
+static inline bool keep_is_surveyed(const struct keep_request *r)
+{
+    return r->walk_state >= KEEP_RESTING;
+}
+
+static inline void keep_advance(struct keep_request *r, enum keep_event event)
+{
+    r->stage = keep_plan_stage(r->stage, event);
+}
+
+static inline void keep_advance_walk(struct keep_request *r,
+                                     enum keep_walk_event event)
+{
+    r->walk_state = keep_plan_walk(r->walk_state, event);
+}
 
 /* A trigger that has waited somewhere gets a second one for the time in which
  * it may have been sent. That one is cancelled when another needs its space. */

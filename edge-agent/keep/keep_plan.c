@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/number.h"
 #include "base/units.h"
 #include "base/wire.h"
@@ -12,6 +13,42 @@
 #define LEASE_MAX_MS 60000 /* A crash adds at most this to a trigger. */
 #define REPORT_GAP_MIN_MS 1000
 #define REPORT_GAP_MAX_MS (10 * 60 * 1000)
+
+enum keep_stage keep_plan_stage(enum keep_stage from, enum keep_event event)
+{
+    switch (event) {
+        case KEEP_CLOSE:
+            CHECK(from == KEEP_OPEN);
+            return KEEP_CLOSED;
+        case KEEP_FINISH:
+            CHECK(from == KEEP_OPEN || from == KEEP_CLOSED);
+            return from == KEEP_OPEN ? KEEP_CUT_SHORT : KEEP_DONE;
+        case KEEP_RESUME:
+            return from == KEEP_OPEN || from == KEEP_CUT_SHORT ? KEEP_OPEN
+                                                               : KEEP_CLOSED;
+        case KEEP_EXTEND:
+            break;
+    }
+    return KEEP_OPEN;
+}
+
+enum keep_walk_state keep_plan_walk(enum keep_walk_state from,
+                                    enum keep_walk_event event)
+{
+    bool has_tally = from >= KEEP_RESTING;
+
+    switch (event) {
+        case KEEP_WALK_BEGINS:
+            CHECK(from == KEEP_UNSURVEYED || from == KEEP_RESTING);
+            return has_tally ? KEEP_WALKING : KEEP_FIRST_WALK;
+        case KEEP_WALK_ENDS:
+            CHECK(from == KEEP_FIRST_WALK || from == KEEP_WALKING);
+            return KEEP_RESTING;
+        case KEEP_WALK_ABORTS:
+            break;
+    }
+    return has_tally ? KEEP_RESTING : KEEP_UNSURVEYED;
+}
 
 enum keep_match keep_plan_match(struct dated wanted, struct dated object)
 {
@@ -62,6 +99,16 @@ void keep_plan_other_key(const struct ring_object *o, struct buf *out)
     buf_append(out, o->key, (size_t)(dot - o->key));
     buf_printf(out, "~%08x", (unsigned)crc32c(0, identity, sizeof identity));
     buf_append(out, dot, (size_t)(end - dot));
+}
+
+struct stamp keep_plan_credit(const struct ring_entry *e)
+{
+    struct stamp s = ring_recorded(e);
+
+    if (!e->is_exact && s.begin_ms < 0 && s.end_ms >= 0) {
+        s.begin_ms = 0;
+    }
+    return s;
 }
 
 struct period keep_plan_bridge(const struct periods *s, struct period p)

@@ -8,6 +8,37 @@
 #include "edge-agent/ring/ring.h"
 #include "fleet/periods.h"
 
+/* ---- the life of a request ---- */
+
+enum keep_stage {
+    KEEP_OPEN,      /* more of its objects may arrive */
+    KEEP_CLOSED,    /* no more can, but some may be undelivered */
+    KEEP_DONE,      /* only its last report is left */
+    KEEP_CUT_SHORT, /* likewise, but it was cancelled while it was open */
+};
+
+enum keep_event {
+    KEEP_CLOSE,
+    KEEP_FINISH,
+    KEEP_RESUME, /* its objects must be looked at again */
+    KEEP_EXTEND, /* a trigger has fired again */
+};
+
+/* A request counts its objects by walks through the ring. */
+enum keep_walk_state {
+    KEEP_UNSURVEYED,
+    KEEP_FIRST_WALK,
+    KEEP_RESTING, /* from here on, it has the tally of a whole walk */
+    KEEP_WALKING,
+};
+
+enum keep_walk_event { KEEP_WALK_BEGINS, KEEP_WALK_ENDS, KEEP_WALK_ABORTS };
+
+/* Both assert that the event is possible. */
+enum keep_stage keep_plan_stage(enum keep_stage from, enum keep_event event);
+enum keep_walk_state keep_plan_walk(enum keep_walk_state from,
+                                    enum keep_walk_event event);
+
 /* ---- which objects ---- */
 
 enum keep_match { KEEP_OUTSIDE, KEEP_PERHAPS, KEEP_INSIDE };
@@ -30,6 +61,10 @@ struct ring_entry keep_plan_state(struct ring_entry e, struct keep_demand d);
 void keep_plan_other_key(const struct ring_object *o, struct buf *out);
 
 /* ---- the answer ---- */
+
+/* Returns the time that @e counts for. An estimate selects generously, but
+ * claims no time before the boot, when the device was off. */
+struct stamp keep_plan_credit(const struct ring_entry *e);
 
 /* A shorter gap is the time between two clips, and not a missing clip. */
 #define KEEP_SEAM_MS 500

@@ -363,7 +363,7 @@ bool keep_queue_can_fill(const struct keep *k)
     for (size_t i = 0; i < k->count; i++) {
         const struct keep_request *r = k->requests[i];
 
-        if (r->order.again || (r->order.cancelled && r->walking)) {
+        if (r->order.again || (r->order.cancelled && keep_is_walking(r))) {
             return false;
         }
     }

@@ -31,14 +31,14 @@ static const char *waiting_reason(const struct keep_request *r)
 {
     const struct keep *k = r->keep;
 
-    if (r->finished) {
+    if (keep_is_finished(r)) {
         return "";
     }
     if (r->tally.incomplete || k->feed_failed) {
         return "the device's disk has failed";
     }
     if (r->tally.pending_objects == 0) {
-        return r->closed ? "" : "the period is still being recorded";
+        return keep_is_closed(r) ? "" : "the period is still being recorded";
     }
     if (k->references.paused) {
         return "the device must first carry out an erasure";
@@ -62,7 +62,7 @@ static void find_pending(const struct keep_request *r, struct keep_progress *p)
                     keep_plan_bridge(&r->delivered, t->pending.at[i]),
                     PERIODS_OUTWARD);
     }
-    if (t->incomplete || !r->closed) {
+    if (t->incomplete || !keep_is_closed(r)) {
         const struct period rest = {t->incomplete ? 0 : t->latest_ms,
                                     p->until_ms, 0};
 
@@ -98,7 +98,7 @@ static uint32_t render(const struct keep_request *r, struct buf *out)
         .since_ms = period.from_ms,
         .until_ms = period.to_ms,
         .urgent = r->order.urgent,
-        .finished = r->finished,
+        .finished = keep_is_finished(r),
         .delivered = r->delivered,
         .delivered_objects = r->delivered_objects,
         .delivered_bytes = r->delivered_bytes,
@@ -146,7 +146,7 @@ static bool is_due(const struct keep_request *r, uint64_t now_ms)
     struct buf text = {0};
     bool changed;
 
-    if (!r->surveyed) {
+    if (!keep_is_surveyed(r)) {
         return false;
     }
     if (r->trigger &&
@@ -154,7 +154,7 @@ static bool is_due(const struct keep_request *r, uint64_t now_ms)
          keep_now(k).certainty != TIME_CONFIRMED)) {
         return false;
     }
-    if (r->finished) {
+    if (keep_is_finished(r)) {
         return true;
     }
     if (r->reported_ms == 0) {
@@ -195,9 +195,9 @@ static void write_requests(struct keep *k, struct json_writer *w,
         /* After a crash, a trigger must not go on under an id that has ended.
          */
         k->must_save |=
-            r->trigger && (!r->announced || r->finished != r->end_sent);
+            r->trigger && (!r->announced || keep_is_finished(r) != r->end_sent);
         r->announced = r->trigger;
-        r->end_sent = r->finished;
+        r->end_sent = keep_is_finished(r);
     }
     json_write_end(w);
     buf_free(&text);
@@ -210,7 +210,7 @@ static bool has_endless_trigger(const struct keep *k)
     for (size_t i = 0; i < k->count; i++) {
         const struct keep_request *r = k->requests[i];
 
-        if (!r->closed && r->fired_ms - r->created_ms >= ENDLESS_MS) {
+        if (!keep_is_closed(r) && r->fired_ms - r->created_ms >= ENDLESS_MS) {
             return true;
         }
     }

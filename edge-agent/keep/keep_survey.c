@@ -44,6 +44,22 @@ struct period keep_survey_period(struct dated d)
                            (uint64_t)d.end_ms + 1, 0};
 }
 
+/* Returns the dates that @e counts for in an answer. */
+static struct dated credited_dates(const struct keep *k,
+                                   const struct ring_entry *e)
+{
+    const struct stamp credited = keep_plan_credit(e);
+
+    return timebase_date(ring_timebase(k->ring), &credited);
+}
+
+static struct period credited_period(const struct keep *k,
+                                     const struct ring_entry *e)
+{
+    return e->is_init ? (struct period){0}
+                      : keep_survey_period(credited_dates(k, e));
+}
+
 static enum keep_match match_in_boot(const struct stamp *a,
                                      const struct stamp *b)
 {
@@ -113,7 +129,8 @@ static bool match_name(struct keep_request *r, const struct ring_entry *e)
 static enum keep_match match(struct keep_request *r, const struct ring_entry *e)
 {
     const struct stamp recorded = ring_recorded(e);
-    enum keep_match m = r->finished ? KEEP_OUTSIDE : match_time(r, &recorded);
+    enum keep_match m =
+        keep_is_finished(r) ? KEEP_OUTSIDE : match_time(r, &recorded);
 
     return m != KEEP_OUTSIDE && match_name(r, e) ? m : KEEP_OUTSIDE;
 }
@@ -149,13 +166,11 @@ static struct keep_demand find_demand(struct keep *k,
 }
 
 /* Returns false if the ring could not change the object. */
-static bool mark(struct keep *k, struct ring_entry *e, bool beyond_share)
+static bool meet_demand(struct keep *k, struct ring_entry *e,
+                        struct keep_demand d)
 {
-    struct keep_demand d = find_demand(k, e);
-    struct ring_entry next;
+    const struct ring_entry next = keep_plan_state(*e, d);
 
-    d.may_request |= beyond_share;
-    next = keep_plan_state(*e, d);
     if (next.state == e->state && next.urgent == e->urgent) {
         return true;
     }
@@ -164,7 +179,50 @@ static bool mark(struct keep *k, struct ring_entry *e, bool beyond_share)
     }
     *e = next;
     keep_queue_update(k, e);
+    if (e->is_init && e->state == RING_KEPT) {
+        keep_survey_invalidate(k); /* Another request may still need it. */
+    }
     return true;
+}
+
+static bool mark(struct keep *k, struct ring_entry *e, bool beyond_share)
+{
+    struct keep_demand d = find_demand(k, e);
+
+    d.may_request |= beyond_share;
+    return meet_demand(k, e, d);
+}
+
+static void undo_delivery(struct keep_request *r, struct ring_entry *e)
+{
+    struct keep *k = r->keep;
+
+    k->era.reverted_max = larger_u64(k->era.reverted_max, e->id);
+    if (ring_set_state(k->ring, e->id, RING_KEPT, false, NULL) != 0) {
+        r->partial.incomplete = true;
+        return;
+    }
+    e->state = RING_KEPT;
+}
+
+/* Asks for the initialization segments that @e needs. They stay in the ring
+ * anyway, so no share limits them. */
+static void ask_for_inits(struct keep_request *r, const struct ring_entry *e)
+{
+    const struct keep_demand d = {.requested = !r->trigger,
+                                  .triggered = r->trigger,
+                                  .urgent = r->order.urgent,
+                                  .may_request = true,
+                                  .may_trigger = true};
+    struct ring_entry init = {0};
+
+    while (!r->order.cancelled && ring_next_init(r->keep->ring, e, &init)) {
+        if (r->order.again && init.state == RING_DELIVERED) {
+            undo_delivery(r, &init);
+        }
+        r->partial.incomplete |= !meet_demand(r->keep, &init, d);
+        r->partial.awaits_init |= init.state != RING_DELIVERED;
+    }
 }
 
 void keep_survey_arrived(void *keep, const struct ring_entry *e)
@@ -174,8 +232,12 @@ void keep_survey_arrived(void *keep, const struct ring_entry *e)
     struct ring_entry copy = *e;
 
     for (size_t i = 0; i < k->count; i++) {
-        k->requests[i]->stale |=
-            match_time(k->requests[i], &recorded) != KEEP_OUTSIDE;
+        struct keep_request *r = k->requests[i];
+
+        r->stale |= match_time(r, &recorded) != KEEP_OUTSIDE;
+        if (match(r, e) == KEEP_INSIDE) {
+            ask_for_inits(r, e);
+        }
     }
     (void)mark(k, &copy, false); /* The next walk tries again. */
     keep_schedule(k, KEEP_TICK_MS);
@@ -272,7 +334,7 @@ void keep_survey_forget(struct keep *k, struct period p, bool in_requests)
     for (size_t i = 0; in_requests && i < k->count; i++) {
         struct keep_request *r = k->requests[i];
 
-        if (!r->finished) {
+        if (!keep_is_finished(r)) {
             periods_remove(&r->delivered, p.from_ms, p.to_ms, PERIODS_INWARD);
             periods_remove(&r->exact, p.from_ms, p.to_ms, PERIODS_INWARD);
             r->tally.delivered.count = r->partial.delivered.count = 0;
@@ -283,16 +345,14 @@ void keep_survey_forget(struct keep *k, struct period p, bool in_requests)
 
 void keep_survey_credit(struct keep *k, const struct ring_entry *e)
 {
-    const struct stamp recorded = ring_recorded(e);
-    const struct period p =
-        keep_survey_period(timebase_date(ring_timebase(k->ring), &recorded));
+    const struct period p = credited_period(k, e);
     const char *prefix = rule_prefix(k, e);
 
     for (size_t i = 0; i < k->count; i++) {
         struct keep_request *r = k->requests[i];
 
-        /* The share has room again. */
-        r->stale |= r->tally.unprotected_objects > 0;
+        /* The share has room again, or the request may have waited for it. */
+        r->stale |= r->tally.unprotected_objects > 0 || e->is_init;
         if (match(r, e) != KEEP_INSIDE) {
             continue;
         }
@@ -351,7 +411,7 @@ static void find_gaps(struct keep_request *r)
     }
     for (unsigned rule = 0; rule < RING_RULES_MAX; rule++) {
         r->has_gaps[rule] =
-            r->covered != NULL && r->closed && asks_rule(r, rule) &&
+            r->covered != NULL && keep_is_closed(r) && asks_rule(r, rule) &&
             keep_plan_lacks(&r->delivered, &r->covered[rule], wanted);
     }
     free(r->covered);
@@ -377,10 +437,8 @@ static void note_overflow(struct keep_request *r)
 
 static void count(struct keep_request *r, const struct ring_entry *e)
 {
-    const struct stamp recorded = ring_recorded(e);
-    const struct dated d =
-        timebase_date(ring_timebase(r->keep->ring), &recorded);
-    const struct period p = keep_survey_period(d);
+    const struct dated d = credited_dates(r->keep, e);
+    const struct period p = credited_period(r->keep, e);
     struct keep_tally *t = &r->partial;
 
     t->latest_ms = larger_u64(t->latest_ms, p.to_ms);
@@ -430,18 +488,6 @@ static void count(struct keep_request *r, const struct ring_entry *e)
     }
 }
 
-static void undo_delivery(struct keep_request *r, struct ring_entry *e)
-{
-    struct keep *k = r->keep;
-
-    k->era.reverted_max = larger_u64(k->era.reverted_max, e->id);
-    if (ring_set_state(k->ring, e->id, RING_KEPT, false, NULL) != 0) {
-        r->partial.incomplete = true;
-        return;
-    }
-    e->state = RING_KEPT;
-}
-
 static void visit(struct keep_request *r, struct ring_entry *e)
 {
     enum keep_match m = match(r, e);
@@ -461,6 +507,7 @@ static void visit(struct keep_request *r, struct ring_entry *e)
     if (e->state != RING_DELIVERED && !mark(r->keep, e, beyond_share)) {
         r->partial.incomplete = true;
     }
+    ask_for_inits(r, e);
     count(r, e);
 }
 
@@ -476,7 +523,7 @@ static void begin_walk(struct keep_request *r)
     if (r->order.again) {
         (void)keep_file_save(r->keep, NULL);
     }
-    r->walking = true;
+    keep_advance_walk(r, KEEP_WALK_BEGINS);
     r->stale = false;
     r->walk = (struct ring_walk){.wants = wants, .arg = r};
     r->partial = (struct keep_tally){0};
@@ -494,14 +541,14 @@ static void end_walk(struct keep_request *r)
 {
     const struct keep_tally *t = &r->partial;
 
-    r->walking = false;
     r->keep->must_save |= r->order.again;
     r->order.again = false;
     /* The first walk also marks, so it says little of what the next will cost.
      */
-    r->walk_due_ms =
-        r->surveyed ? clock_elapsed_ms() + REST_FACTOR * r->walk_cost_ms : 0;
-    r->surveyed = true;
+    r->walk_due_ms = r->walk_state == KEEP_WALKING
+                         ? clock_elapsed_ms() + REST_FACTOR * r->walk_cost_ms
+                         : 0;
+    keep_advance_walk(r, KEEP_WALK_ENDS);
     r->tally = *t;
     find_gaps(r);
     r->delivered_objects =
@@ -509,12 +556,12 @@ static void end_walk(struct keep_request *r)
     r->delivered_bytes = larger_u64(r->delivered_bytes, t->delivered_bytes);
     /* The ring evicts unprotected objects without a word. */
     r->stale |= t->incomplete || t->unprotected_objects > 0;
-    if (r->order.cancelled) {
-        r->finished = !t->incomplete;
-    } else {
-        r->finished = r->closed && !r->stale && t->pending_objects == 0;
+    if (r->order.cancelled ? !t->incomplete
+                           : !r->stale && t->pending_objects == 0 &&
+                                 !t->awaits_init && r->stage == KEEP_CLOSED) {
+        keep_advance(r, KEEP_FINISH);
+        r->keep->dirty = true;
     }
-    r->keep->dirty |= r->finished;
 }
 
 void keep_survey_step(struct keep_request *r, uint64_t deadline_ms)
@@ -522,8 +569,8 @@ void keep_survey_step(struct keep_request *r, uint64_t deadline_ms)
     uint64_t worked_us = clock_worked_us();
     enum ring_step step;
 
-    CHECK(!r->finished);
-    if (!r->walking) {
+    CHECK(!keep_is_finished(r));
+    if (!keep_is_walking(r)) {
         begin_walk(r);
     }
     do {

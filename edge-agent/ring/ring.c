@@ -63,6 +63,7 @@ static void ring_free(struct ring *r)
     }
     timebase_free(r->timebase);
     buf_free(&r->arrived);
+    free(r->inits);
     free(r->chunks);
     free(r);
 }
@@ -89,6 +90,7 @@ int ring_open(const struct ring_disk *disk, const struct ring_options *options,
     }
     ring_recover_pieces(r);
     ring_periods(r, note_period, r);
+    ring_init_find_all(r);
     (void)timebase_now(r->timebase);
     if (!options->look_only) {
         (void)ring_file_clear(r, RING_INCOMING, NULL);
@@ -156,6 +158,7 @@ static struct ring_entry entry_of(const struct ring_chunk *c, unsigned slot)
         .state = (enum ring_state)slot_state(c->table, slot),
         .urgent = (c->table->states[slot] & SLOT_URGENT) != 0,
         .is_exact = s->is_exact,
+        .is_init = s->is_init,
         .is_declared = s->recorded_begin_ms != s->begin_ms ||
                        s->recorded_end_ms != s->end_ms,
         .declared_begin_ms = s->recorded_begin_ms,

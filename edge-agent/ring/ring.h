@@ -8,7 +8,10 @@
  *   2. only durable objects can be seen;
  *   3. an object that is asked for leaves only by ring_remove or by damage;
  *   4. a removal is durable before a byte of the object is touched, and a start
- *      completes it.
+ *      completes it;
+ *   5. an initialization segment (fleet/init_segment.h) does not give way while
+ *      objects that came after it, and before its successor, are held or may
+ *      still come.
  *
  * A ring that has never had a rule has no files. The payload is opaque.
  *
@@ -58,6 +61,7 @@ struct ring_entry {
     int64_t declared_begin_ms, declared_end_ms;
     uint8_t rule; /* below RING_RULES_MAX */
     uint8_t class_id;
+    bool is_init; /* an initialization segment */
 };
 
 /* Returns the time that the object has recorded. It answers requests, while the
@@ -177,6 +181,10 @@ enum ring_step ring_next(struct ring *r, struct ring_walk *walk,
  * UINT64_MAX and is lowered. It never pauses. */
 enum ring_step ring_previous(struct ring *r, unsigned rule, uint64_t *before,
                              struct ring_entry *out);
+
+/* Finds the next initialization segment that @e needs. *@init begins zeroed. */
+bool ring_next_init(struct ring *r, const struct ring_entry *e,
+                    struct ring_entry *init);
 
 /* Calls @fn with periods that together cover all objects, in no order. They may
  * overlap, and may bridge gaps. It reads nothing from the disk. */

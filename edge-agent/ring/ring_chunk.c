@@ -330,6 +330,7 @@ int ring_chunk_destroy(struct ring *r, struct ring_chunk *c, struct err *err)
     if (space->pieces == c) {
         space->pieces = NULL;
     }
+    ring_init_forget(r, c->head.number);
     ring_chunk_account(r, c, -1);
     ring_table_free(c);
     memmove(r->chunks + at, r->chunks + at + 1,

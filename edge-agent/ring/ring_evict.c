@@ -89,7 +89,8 @@ static struct ring_chunk *oldest_chunk(const struct ring *r, unsigned rule)
     for (size_t i = 0; r->spaces[rule].chunks > 0 && i < r->chunk_count; i++) {
         const struct ring_head *h = &r->chunks[i]->head;
         if (h->rule == rule && h->summary.objects > h->summary.asked &&
-            h->summary.bytes > h->summary.asked_bytes) {
+            h->summary.bytes > h->summary.asked_bytes &&
+            !ring_init_is_needed(r, r->chunks[i])) {
             return r->chunks[i];
         }
     }
@@ -249,7 +250,7 @@ static bool mark_expired(struct ring *r, struct ring_chunk *c)
     uint64_t count = 0, files = 0;
 
     if (h->summary.objects == h->summary.asked ||
-        !has_expired(r, h, h->summary.oldest_ms) ||
+        !has_expired(r, h, h->summary.oldest_ms) || ring_init_is_needed(r, c) ||
         ring_load(r, c, NULL) != 0) {
         return false;
     }

@@ -197,11 +197,11 @@ void ring_record_write(const struct ring_record *r, struct buf *out)
     put_u64(out, r->group);
     put_u8(out, o->entry.rule);
     put_u8(out, o->entry.class_id);
-    put_u8(
-        out,
-        (uint8_t)(r->flags | (o->begin_inferred ? RING_FLAG_INFERRED : 0) |
-                  (o->entry.is_exact && !o->entry.is_declared ? RING_FLAG_EXACT
-                                                              : 0)));
+    put_u8(out, (uint8_t)(r->flags | (o->entry.is_init ? RING_FLAG_INIT : 0) |
+                          (o->begin_inferred ? RING_FLAG_INFERRED : 0) |
+                          (o->entry.is_exact && !o->entry.is_declared
+                               ? RING_FLAG_EXACT
+                               : 0)));
     put_u16(out, r->durable_count);
     put_u16(out, o->name_at);
     put_u16(out, o->key_len);
@@ -255,6 +255,7 @@ size_t ring_record_read(const uint8_t *p, size_t len, struct ring_record *out)
     r.flags = get_u8(&in);
     o->begin_inferred = (r.flags & RING_FLAG_INFERRED) != 0;
     o->entry.is_exact = (r.flags & RING_FLAG_EXACT) != 0;
+    o->entry.is_init = (r.flags & RING_FLAG_INIT) != 0;
     r.flags &= RING_FLAG_FILE | RING_FLAG_PIECE;
     r.durable_count = get_u16(&in);
     o->name_at = get_u16(&in);

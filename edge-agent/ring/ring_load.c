@@ -89,6 +89,7 @@ void ring_table_note(struct ring_table *t, const struct ring_record *record,
                            .class_id = e->class_id,
                            .flags = record->flags,
                            .is_exact = e->is_exact,
+                           .is_init = e->is_init,
                            .found = true};
 }
 

@@ -21,7 +21,7 @@ struct ring_slot {
     uint64_t stored_size, plain_size, group;
     uint32_t at, len; /* of its record in the index, unless it has a file */
     uint8_t class_id, flags;
-    bool is_exact;
+    bool is_exact, is_init;
     bool found; /* otherwise it has no record, and the rest is zero */
 };
 
@@ -62,6 +62,13 @@ struct ring_space {
     struct ring_chunk *objects, *pieces;
 };
 
+struct ring_init {
+    uint64_t id, until;      /* the objects between these ids may need it */
+    uint32_t stream, folder; /* hashes */
+    uint16_t folder_len;
+    uint8_t rule;
+};
+
 struct ring {
     struct ring_disk disk;
     void *data; /* of the disk */
@@ -71,6 +78,8 @@ struct ring {
     uint64_t issuer, version;   /* of the policy */
     struct ring_chunk **chunks; /* in the order of their numbers */
     size_t chunk_count;
+    struct ring_init *inits; /* in the order of their ids */
+    size_t init_count;
     struct list_node tables; /* the least recently used one is first */
     uint64_t next_chunk, next_upload;
     uint64_t chunk_limit; /* the manifest allows the numbers below this */
@@ -180,6 +189,13 @@ int ring_manifest_save(struct ring *r, struct err *err);
 /* Evicts for @bytes more of a rule. ERR_FULL: the disk has no space anyway. */
 int ring_make_space(struct ring *r, unsigned rule, uint64_t bytes,
                     struct err *err);
+
+/* ring_init.c */
+void ring_init_add(struct ring *r, const struct ring_object *o);
+void ring_init_find_all(struct ring *r);               /* for a start */
+void ring_init_forget(struct ring *r, uint64_t chunk); /* accepts any chunk */
+/* Returns true if @c is an initialization segment that must not give way. */
+bool ring_init_is_needed(const struct ring *r, const struct ring_chunk *c);
 
 /* ring_write.c */
 /* Commits and closes the open chunks of a rule. */

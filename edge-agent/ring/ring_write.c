@@ -381,6 +381,7 @@ static bool is_full(const struct ring_chunk *c)
                    t->bytes_max * CHUNK_PARTS * 2 / RING_CHUNKS_MAX);
 
     return c->head.count + t->pending == RING_OBJECTS_MAX ||
+           t->slots[0].is_init ||
            t->index_bytes + t->round.len >=
                smaller_u64(index_max, RING_INDEX_MAX - 2 * RING_RECORD_MAX) ||
            c->head.summary.bytes >= larger_u64(t->bytes_max, CHUNK_FILES_MIN);
@@ -397,8 +398,8 @@ static int find_chunk(struct ring *r, const struct ring_put *put,
     if (code != 0) {
         return code;
     }
-    if (*open != NULL &&
-        (is_full(*open) || (*open)->head.epoch != e->stamp.epoch)) {
+    if (*open != NULL && (is_full(*open) || e->is_init ||
+                          (*open)->head.epoch != e->stamp.epoch)) {
         commit_space(r, space);
         commit_chunk(r, open, true);
     } else if (*open != NULL && (*open)->table->round.len >= ROUND_MAX) {
@@ -426,6 +427,7 @@ int ring_put(struct ring *r, const struct ring_put *put, uint64_t *id,
 
     CHECK(e->rule < RING_RULES_MAX && put->payload_len <= RING_INLINE_MAX);
     CHECK(e->stamp.begin_ms <= e->stamp.end_ms);
+    CHECK(!e->is_init || (put->upload == NULL && !put->piece));
     timebase_note_used(r->timebase, &e->stamp);
     code = find_chunk(r, put, &c, err);
     if (code != 0) {
@@ -452,6 +454,9 @@ int ring_put(struct ring *r, const struct ring_put *put, uint64_t *id,
     ring_record_write(&record, &t->round);
     ring_table_note(t, &record, t->index_bytes + at, t->round.len - at);
     t->pending++;
+    if (e->is_init) {
+        ring_init_add(r, &record.object);
+    }
     r->spaces[e->rule].incoming_bytes += put->payload_len;
     *id = e->id;
     return 0;

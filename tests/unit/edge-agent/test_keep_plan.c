@@ -176,9 +176,46 @@ static void a_trigger_may_name_its_time(void **state)
     }
 }
 
+static void a_resumed_request_is_as_open_as_it_was(void **state)
+{
+    (void)state;
+    for (enum keep_stage s = KEEP_OPEN; s <= KEEP_CLOSED; s++) {
+        enum keep_stage finished = keep_plan_stage(s, KEEP_FINISH);
+
+        assert_true(finished > KEEP_CLOSED);
+        assert_int_equal(keep_plan_stage(finished, KEEP_RESUME), s);
+        assert_int_equal(keep_plan_stage(finished, KEEP_EXTEND), KEEP_OPEN);
+    }
+}
+
+static void only_a_whole_walk_gives_a_tally(void **state)
+{
+    enum keep_walk_state s = keep_plan_walk(KEEP_UNSURVEYED, KEEP_WALK_BEGINS);
+
+    (void)state;
+    assert_int_equal(keep_plan_walk(s, KEEP_WALK_ABORTS), KEEP_UNSURVEYED);
+    s = keep_plan_walk(keep_plan_walk(s, KEEP_WALK_ENDS), KEEP_WALK_BEGINS);
+    assert_int_equal(keep_plan_walk(s, KEEP_WALK_ABORTS), KEEP_RESTING);
+}
+
+static void an_estimate_claims_no_time_before_the_boot(void **state)
+{
+    struct ring_entry e = {.stamp = {2, -60000, 5000}};
+
+    (void)state;
+    assert_int_equal(keep_plan_credit(&e).begin_ms, 0);
+    e.stamp.end_ms = -1000; /* a file of an earlier boot */
+    assert_true(keep_plan_credit(&e).begin_ms == -60000);
+    e = (struct ring_entry){.stamp = {2, -60000, 5000}, .is_exact = true};
+    assert_true(keep_plan_credit(&e).begin_ms == -60000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_resumed_request_is_as_open_as_it_was),
+        cmocka_unit_test(only_a_whole_walk_gives_a_tally),
+        cmocka_unit_test(an_estimate_claims_no_time_before_the_boot),
         cmocka_unit_test(an_undated_object_only_perhaps_matches),
         cmocka_unit_test(only_a_cancel_releases_and_only_a_share_admits),
         cmocka_unit_test(seams_close_but_a_lost_clip_shows),

@@ -422,6 +422,91 @@ static void objects_age_by_time_that_has_passed(void **state)
     assert_true(usage().objects == 1 && !has_trace(0));
 }
 
+/* Returns its id. Its key has no folder, so all objects are below it. */
+static uint64_t store_init(const char *key)
+{
+    struct ring_put p = {.object = {.entry.is_init = true,
+                                    .key = key,
+                                    .key_len = (uint16_t)strlen(key)},
+                         .payload = "moov",
+                         .payload_len = 4};
+
+    p.object.entry.stamp = timebase_now(ring_timebase(ring));
+    assert_int_equal(ring_put(ring, &p, &objects[count++].id, NULL), 0);
+    ring_commit(ring);
+    return objects[count - 1].id;
+}
+
+static bool is_held(uint64_t id)
+{
+    return ring_entry(ring, id, &(struct ring_entry){0}, NULL) == 0;
+}
+
+/* Returns the only one that object @n needs, or 0. */
+static uint64_t init_of(size_t n)
+{
+    struct ring_entry e = {0}, init = {0};
+
+    assert_int_equal(ring_entry(ring, objects[n].id, &e, NULL), 0);
+    if (ring_next_init(ring, &e, &init)) {
+        assert_false(ring_next_init(ring, &e, &init));
+    }
+    return init.id;
+}
+
+static void an_init_segment_stays_as_long_as_its_segments(void **state)
+{
+    uint64_t first, second;
+
+    (void)state;
+    begin(MIB);
+    store(1, 100);
+    first = store_init("init-1700.mp4");
+    assert_int_equal(init_of(0), 0);
+    store(40, LARGE);
+    cut_power(1);
+    store(20, LARGE);
+    assert_int_equal(state_of(2), ABSENT);
+    assert_int_equal(init_of(count - 1), first);
+    second = store_init("init-1800.mp4");
+    store(2, LARGE);
+    assert_int_equal(init_of(count - 4), first);
+    assert_int_equal(init_of(count - 1), second);
+    store(40, LARGE);
+    assert_true(!is_held(first) && is_held(second));
+}
+
+static void an_init_segment_outlasts_a_pause_but_not_its_rule(void **state)
+{
+    uint64_t init;
+
+    (void)state;
+    begin(MIB);
+    set_rules(MIB, 60000);
+    init = store_init("init.mp4");
+    store(2, LARGE);
+    uptime_ms += 120000;
+    settle_down();
+    assert_true(usage().objects == 1 && is_held(init));
+    ring_set_rules(ring, &(struct ring_policy){NULL, 0, true, 1, 2});
+    settle_down();
+    assert_false(ring_in_use(ring));
+}
+
+static void init_segments_cannot_crowd_out_the_recording(void **state)
+{
+    (void)state;
+    begin(MIB);
+    for (int i = 0; i < 99; i++) {
+        char key[32];
+
+        snprintf(key, sizeof key, "init_%d.mp4", i);
+        store_init(key);
+    }
+    store(40, LARGE);
+    assert_int_equal(state_of(count - 10), RING_KEPT);
+}
+
 static void uploads_run_side_by_side(void **state)
 {
     static uint8_t run[RING_RUN];
@@ -603,6 +688,9 @@ int main(void)
         cmocka_unit_test(a_small_disk_keeps_space_for_others),
         cmocka_unit_test(a_read_only_disk_is_read_and_loses_nothing),
         cmocka_unit_test(objects_age_by_time_that_has_passed),
+        cmocka_unit_test(an_init_segment_stays_as_long_as_its_segments),
+        cmocka_unit_test(an_init_segment_outlasts_a_pause_but_not_its_rule),
+        cmocka_unit_test(init_segments_cannot_crowd_out_the_recording),
         cmocka_unit_test(uploads_run_side_by_side),
         cmocka_unit_test(rounds_share_a_sync_and_walks_read_only_their_period),
         cmocka_unit_test(
