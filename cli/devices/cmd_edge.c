@@ -15,6 +15,7 @@
 #include "cli/devices/edge_update.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/link.h"
 #include "cli/frame/pager.h"
 #include "cli/frame/summary.h"
 #include "cli/frame/table.h"
@@ -48,7 +49,8 @@ static const struct config_row table[] = {
         "in plain text, you need the identity (private key) in FILE; see "
         "godwit ls --names. If a group has this option, each enroll --group "
         "needs it too.\n"
-        "fetch: with --objects, the identity that seals the device's names."),
+        "fetch: with --objects or --playlist, the identity that seals the "
+        "device's names."),
     ROW("gather", LIST, gather, NULL, 0, 0, "PREFIX",
         "enroll: gather the readings below PREFIX, which follows the device's "
         "own prefix, into one object an hour. With --uses, this applies to the "
@@ -114,6 +116,12 @@ static const struct config_row table[] = {
     ROW("objects", BOOL, objects, NULL, 0, 0, NULL,
         "fetch: print the period's delivered objects, oldest first. All else "
         "goes to standard error."),
+    ROW("playlist", STRING, playlist, NULL, 0, 0, "FILE",
+        "fetch: print a playlist of the period's videos instead. Its links "
+        "lead "
+        "to the proxy whose --credentials are FILE, and last for a day."),
+    ROW("proxy", STRING, proxy, NULL, 0, 0, "URL",
+        "fetch: that proxy's address. Default: http://" CLI_PROXY_ADDRESS "."),
     ROW("id", STRING, id, NULL, 0, 0, "ID",
         "fetch: show this request or trigger instead of making a request."),
     ROW("cancel", BOOL, cancel, NULL, 0, 0, NULL,

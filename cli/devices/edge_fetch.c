@@ -19,6 +19,11 @@
 #define POLL_FIRST_MS 200
 #define POLL_LAST_MS 3000
 
+static bool lists_objects(const struct edge_options *o)
+{
+    return o->objects || o->playlist != NULL;
+}
+
 static int check_options(const struct edge_options *o, const char *device,
                          struct err *err)
 {
@@ -32,14 +37,23 @@ static int check_options(const struct edge_options *o, const char *device,
                        "--cancel needs --id, and cannot be combined with "
                        "--wait; godwit edge fetches lists the ids");
     }
+    if (o->playlist != NULL &&
+        (o->objects || o->common.json || o->group != NULL)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--playlist cannot be combined with --objects, --json "
+                       "or --group");
+    }
+    if (o->proxy != NULL && o->playlist == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--proxy needs --playlist");
+    }
     if (o->id == NULL && o->since == NULL) {
         return err_set(err, ERR_BAD_INPUT,
                        "--since is required, such as --since 14:02 or --since "
                        "\"10m ago\"");
     }
     if (o->id != NULL && (o->since != NULL || o->until != NULL ||
-                          (o->prefix != NULL && !o->objects) || o->urgent ||
-                          o->uncertain || o->again)) {
+                          (o->prefix != NULL && !lists_objects(o)) ||
+                          o->urgent || o->uncertain || o->again)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--id: a request cannot be changed; make another one");
     }
@@ -221,7 +235,7 @@ static int show(const struct edge_options *o, struct answer *request,
     if (rc != 0) {
         return rc;
     }
-    if (o->objects) {
+    if (lists_objects(o)) {
         kept_print_outcome(request->root);
         rc = edge_fetch_objects(o, request->root, err);
     } else if (answer_show(common, request, kept_print_outcome)) {
@@ -243,7 +257,7 @@ int edge_fetch(const struct edge_options *o, const char *device,
     if (rc != 0) {
         return rc;
     }
-    result_only(o->common.json || o->objects);
+    result_only(o->common.json || lists_objects(o));
     if (o->id == NULL) {
         rc = create(o, device, &request, err);
     } else {

@@ -24,7 +24,8 @@ int edge_fetch_show_device(const struct cli_options *o, const char *device,
                            answer_printer *print, struct err *err);
 
 /* Prints the keys that the devices of @request have delivered for its period,
- * device by device, in the order of their recording (fetch_objects.c). */
+ * device by device, in the order of their recording, or else their playlist
+ * (fetch_objects.c). */
 int edge_fetch_objects(const struct edge_options *o,
                        const struct json_node *request, struct err *err);
 

@@ -30,7 +30,7 @@ struct edge_options {
     char *set, *merge, *group, *limit;
     char *key, *version, *output, *release, *share;
     char *folder, *store;
-    char *since, *until, *id;
+    char *since, *until, *id, *playlist, *proxy;
     bool urgent, uncertain, again, wait, cancel, objects;
 };
 

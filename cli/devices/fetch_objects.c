@@ -3,22 +3,31 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "cli/devices/edge_fetch.h"
 #include "cli/devices/edge_groups.h"
+#include "cli/devices/playlist.h"
 #include "cli/frame/answer.h"
+#include "cli/frame/link.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/unseal.h"
+#include "client/credentials.h"
+#include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "crypto/seal/seal_name.h"
+#include "fleet/init_segment.h"
 #include "fleet/keep_support.h"
 
 #define RECORDED "meta." KEEP_RECORDED
+#define DEVICE_TIME "meta.godwit-device-time"
 
 struct recording {
     char *key;
+    uint64_t taken_ms;
     char period[KEEP_RECORDED_MAX + 1]; /* sorts by its beginning */
 };
 
@@ -27,13 +36,15 @@ struct search {
     const struct seal_names *names; /* NULL without --names */
     struct s3_client *client;
     const char *filter; /* --prefix, or "" */
-    bool json;
+    bool json, wants_playlist;
+    struct http_endpoint proxy;
+    struct credentials proxy_keys;
     /* The rest is about the current device. */
-    const char *device, *bucket;
+    const char *device, *bucket, *prefix;
     uint64_t delivered, present; /* objects, whatever the filter says */
-    bool sealed;
+    bool sealed, needs_inits;
     char *plain_prefix;
-    struct buf found; /* of struct recording */
+    struct buf found, inits; /* of struct recording */
 };
 
 /* The server has compared only the time of arrival, which may be much later. */
@@ -81,61 +92,106 @@ static bool is_under(const struct search *s, const char *key,
            text_starts(key + strlen(s->plain_prefix), prefix);
 }
 
-static int collect_page(struct search *s, const struct json_node *page,
-                        struct err *err)
+static struct recording recording_of(const struct json_node *object)
 {
-    ANSWER_EACH (object, page, "objects") {
-        struct recording r = {.key = NULL};
-        bool asked;
-        int rc;
+    struct recording r = {.key = NULL};
 
-        snprintf(r.period, sizeof r.period, "%s",
-                 answer_text(object, RECORDED));
-        if (!is_of_period(s->request, r.period)) {
-            continue;
-        }
-        rc = plain_name(s, answer_text(object, "key"), &r.key, err);
-        if (rc != 0) {
-            return rc;
-        }
-        asked = is_under(s, r.key, answer_text(s->request, "prefix"));
-        s->present += asked;
-        if (asked && is_under(s, r.key, s->filter)) {
-            buf_append(&s->found, &r, sizeof r);
-        } else {
-            free(r.key);
-        }
+    snprintf(r.period, sizeof r.period, "%s",
+             answer_text(object, RECORDED "?"));
+    (void)text_parse_iso8601(answer_text(object, DEVICE_TIME "?"), &r.taken_ms);
+    return r;
+}
+
+/* An agent may have sent it at once, if no keep rule covers its name. */
+static int take_init(struct search *s, const struct json_node *object,
+                     struct err *err)
+{
+    struct recording r = recording_of(object);
+    int rc = plain_name(s, answer_text(object, "key"), &r.key, err);
+
+    if (rc != 0 || !init_segment_is_named(r.key, strlen(r.key))) {
+        free(r.key);
+        return rc;
     }
+    buf_append(&s->inits, &r, sizeof r);
     return 0;
 }
 
-static int collect(struct search *s, const char *prefix, struct err *err)
+static int take_clip(struct search *s, const struct json_node *object,
+                     struct err *err)
 {
-    char since[TEXT_TIME_MAX];
+    struct recording r = recording_of(object);
+    bool asked;
+    int rc;
+
+    if (!is_of_period(s->request, r.period)) {
+        return 0;
+    }
+    rc = plain_name(s, answer_text(object, "key"), &r.key, err);
+    if (rc != 0) {
+        return rc;
+    }
+    asked = is_under(s, r.key, answer_text(s->request, "prefix"));
+    s->present += asked;
+    if (!asked || !is_under(s, r.key, s->filter)) {
+        free(r.key);
+        return 0;
+    }
+    s->needs_inits |= playlist_needs_init(r.key);
+    buf_append(&s->found, &r, sizeof r);
+    return 0;
+}
+
+/* Passes the device's objects that meet @condition to @take. */
+static int collect(struct search *s, const char *condition,
+                   int (*take)(struct search *, const struct json_node *,
+                               struct err *),
+                   struct err *err)
+{
     char *path = mem_printf("/%s", s->bucket);
-    char *query = mem_printf(
-        "meta.godwit-device like \"%s\" and " RECORDED
-        " and (meta.godwit-device-time >= %s or " RECORDED " = unknown)",
-        s->device, text_iso8601(answer_u64(s->request, "since_ms"), since));
+    char *query = mem_printf("meta.godwit-device like \"%s\" and %s", s->device,
+                             condition);
     struct answer page = {0};
     const char *next = NULL;
     int rc;
 
     do {
         rc = answer_ask(s->client, "GET", path,
-                        STRINGS("query", query, "prefix", prefix,
+                        STRINGS("query", query, "prefix", s->prefix,
                                 "continuation-token", next),
                         &page, err);
         if (rc != 0) {
             break;
         }
-        rc = collect_page(s, page.root, err);
+        ANSWER_EACH (object, page.root, "objects") {
+            rc = rc == 0 ? take(s, object, err) : rc;
+        }
         next = answer_text(page.root, "next?");
     } while (rc == 0 && *next != '\0');
     answer_free(&page);
     free(query);
     free(path);
     return rc;
+}
+
+static int collect_all(struct search *s, struct err *err)
+{
+    char since[TEXT_TIME_MAX], condition[256];
+    int rc;
+
+    snprintf(condition, sizeof condition,
+             RECORDED " and (" DEVICE_TIME " >= %s or " RECORDED " = unknown)",
+             text_iso8601(answer_u64(s->request, "since_ms"), since));
+    s->needs_inits = false;
+    rc = collect(s, condition, take_clip, err);
+    if (rc != 0 || !s->needs_inits) {
+        return rc;
+    }
+    /* A query returns only the metadata that it names. A seal adds bytes. */
+    snprintf(condition, sizeof condition,
+             "(" RECORDED " or " DEVICE_TIME ") and size < %u",
+             2 * INIT_SEGMENT_MAX);
+    return collect(s, condition, take_init, err);
 }
 
 static int by_period(const void *left, const void *right)
@@ -146,39 +202,125 @@ static int by_period(const void *left, const void *right)
     return order != 0 ? order : strcmp(a->key, b->key);
 }
 
-/* Prints what was found, and forgets it. */
-static void print_found(struct search *s)
+static size_t count_of(const struct buf *list)
 {
-    struct recording *all = (void *)s->found.data;
-    size_t count = s->found.len / sizeof *all;
+    return list->len / sizeof(struct recording);
+}
 
-    if (count > 0) {
-        qsort(all, count, sizeof *all, by_period);
+static struct recording *recording_at(const struct buf *list, size_t i)
+{
+    return (struct recording *)(void *)list->data + i;
+}
+
+static void forget(struct buf *list)
+{
+    for (size_t i = 0; i < count_of(list); i++) {
+        free(recording_at(list, i)->key);
     }
-    for (size_t i = 0; i < count; i++) {
-        if (result_texts(s->json, STRINGS("device", s->device, "bucket",
-                                          s->bucket, "key", all[i].key,
-                                          "recorded", all[i].period))) {
-            char *url = mem_printf("s3://%s/%s", s->bucket, all[i].key);
+    buf_free(list);
+}
 
-            /* A device chooses its keys, and must not add lines to the list. */
-            for (char *c = url; (c = strpbrk(c, "\r\n")) != NULL; c++) {
-                *c = '?';
-            }
-            result_line(url);
-            free(url);
+/* Sorts @list, and returns a clip for each recording. The caller frees them. */
+static struct playlist_clip *clips_of(struct buf *list)
+{
+    struct playlist_clip *clips = mem_calloc(count_of(list) + 1, sizeof *clips);
+
+    if (list->len > 0) {
+        qsort(list->data, count_of(list), sizeof(struct recording), by_period);
+    }
+    for (size_t i = 0; i < count_of(list); i++) {
+        const struct recording *r = recording_at(list, i);
+        size_t len = strcspn(r->period, "/");
+        char *begin = mem_strndup(r->period, len);
+
+        clips[i].key = r->key;
+        clips[i].taken_ms = r->taken_ms;
+        (void)text_parse_iso8601(begin, &clips[i].begin_ms);
+        (void)text_parse_iso8601(
+            r->period[len] == '/' ? r->period + len + 1 : begin,
+            &clips[i].end_ms);
+        free(begin);
+    }
+    return clips;
+}
+
+static void print_object(const struct search *s, const struct recording *r)
+{
+    char *url;
+
+    if (!result_texts(s->json, STRINGS("device", s->device, "bucket", s->bucket,
+                                       "key", r->key, "recorded", r->period))) {
+        return;
+    }
+    url = mem_printf("s3://%s/%s", s->bucket, r->key);
+    /* A device chooses its keys, and must not add lines to the list. */
+    for (char *c = url; (c = strpbrk(c, "\r\n")) != NULL; c++) {
+        *c = '?';
+    }
+    result_line(url);
+    free(url);
+}
+
+/* Each initialization segment stands once, before the first that needs it. */
+static void print_objects(const struct search *s, const struct playlist *p)
+{
+    bool *is_listed = mem_calloc(p->init_count + 1, sizeof *is_listed);
+
+    for (size_t i = 0; i < p->count; i++) {
+        const struct playlist_clip *init =
+            playlist_find_init(p, p->clips[i].key);
+        bool is_init = init != NULL;
+
+        init = is_init ? init : playlist_init_of(p, &p->clips[i]);
+        if (init != NULL && !is_listed[init - p->inits]) {
+            is_listed[init - p->inits] = true;
+            print_object(s, recording_at(&s->inits, (size_t)(init - p->inits)));
         }
-        free(all[i].key);
+        if (!is_init) {
+            print_object(s, recording_at(&s->found, i));
+        }
     }
-    buf_free(&s->found);
+    free(is_listed);
+}
+
+static char *link_to(void *arg, const char *key)
+{
+    const struct search *s = arg;
+
+    return link_sign(&(struct link){.method = "GET",
+                                    .bucket = s->bucket,
+                                    .key = key,
+                                    .now_ms = clock_real_ms() / 1000 * 1000,
+                                    .expires_ms = DAY_MS},
+                     &s->proxy, &s->proxy_keys);
+}
+
+static int print_found(struct search *s, struct err *err)
+{
+    struct playlist_clip *clips = clips_of(&s->found);
+    struct playlist_clip *inits = clips_of(&s->inits);
+    const struct playlist p = {
+        clips, count_of(&s->found), inits, count_of(&s->inits), link_to, s};
+    struct buf text = {0};
+    int rc = 0;
+
+    if (!s->wants_playlist) {
+        print_objects(s, &p);
+    } else if ((rc = playlist_write(&p, &text, err)) == 0) {
+        result_line((const char *)text.data);
+    }
+    buf_wipe(&text);
+    free(inits);
+    free(clips);
+    return rc;
 }
 
 static int search_device(struct search *s, const struct json_node *device,
                          struct err *err)
 {
-    const char *prefix = answer_text(device, "settings.prefix");
     int rc;
 
+    s->prefix = answer_text(device, "settings.prefix");
     s->bucket = answer_text(device, "settings.bucket");
     s->sealed = answer_bool(device, "settings.names?");
     if (s->sealed && s->names == NULL) {
@@ -186,12 +328,14 @@ static int search_device(struct search *s, const struct json_node *device,
             err, ERR_BAD_INPUT,
             "the device seals its names, so --names FILE is required");
     }
-    rc = plain_name(s, prefix, &s->plain_prefix, err);
+    rc = plain_name(s, s->prefix, &s->plain_prefix, err);
     if (rc != 0) {
         return rc;
     }
-    rc = collect(s, prefix, err);
-    print_found(s);
+    rc = collect_all(s, err);
+    rc = rc == 0 ? print_found(s, err) : rc;
+    forget(&s->found);
+    forget(&s->inits);
     if (rc == 0 && s->present < s->delivered) {
         fprintf(stderr,
                 "warning: %s: found %llu of %llu delivered objects. If the "
@@ -223,10 +367,35 @@ static int search_devices(struct search *s, struct err *err)
         }
         answer_free(&a);
         if (rc != 0) {
-            return err_wrap(err, rc, "--objects: %s", s->device);
+            return err_wrap(err, rc, "%s: %s",
+                            s->wants_playlist ? "--playlist" : "--objects",
+                            s->device);
         }
     }
     return 0;
+}
+
+static int find_proxy(const struct edge_options *o, struct search *s,
+                      struct err *err)
+{
+    int rc;
+
+    if (json_first(s->request, "devices") != NULL &&
+        json_first(s->request, "devices")->next != NULL) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--playlist needs a request to a single device");
+    }
+    rc = credentials_of_file(o->playlist, &s->proxy_keys, err);
+    if (rc != 0) {
+        return err_wrap(err, rc, "--playlist");
+    }
+    if (s->proxy_keys.region == NULL) {
+        s->proxy_keys.region = mem_strdup("us-east-1"); /* It takes any. */
+    }
+    rc = http_endpoint_parse(
+        o->proxy != NULL ? o->proxy : "http://" CLI_PROXY_ADDRESS, &s->proxy,
+        err);
+    return rc != 0 ? err_wrap(err, rc, "--proxy") : 0;
 }
 
 int edge_fetch_objects(const struct edge_options *o,
@@ -234,7 +403,8 @@ int edge_fetch_objects(const struct edge_options *o,
 {
     struct search s = {.request = request,
                        .filter = o->prefix != NULL ? o->prefix : "",
-                       .json = o->common.json};
+                       .json = o->common.json,
+                       .wants_playlist = o->playlist != NULL};
     struct seal_names names = {0};
     int rc = cli_open_root(&o->common, &s.client, err);
 
@@ -245,9 +415,14 @@ int edge_fetch_objects(const struct edge_options *o,
         s.names = &names;
         rc = unseal_read_names(o->names, &names, err);
     }
+    if (rc == 0 && s.wants_playlist) {
+        rc = find_proxy(o, &s, err);
+    }
     if (rc == 0) {
         rc = search_devices(&s, err);
     }
+    http_endpoint_free(&s.proxy);
+    credentials_free(&s.proxy_keys);
     mem_wipe(&names, sizeof names);
     s3_client_free(s.client);
     return rc;

@@ -1,15 +1,14 @@
 /* godwit share: prints a presigned URL for one object. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/link.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/unseal.h"
 #include "client/credentials.h"
@@ -37,57 +36,24 @@ static const struct config_row table[] = {
     CLI_ROWS_END,
 };
 
-static void add_parameter(struct buf *query, const char *name,
-                          const char *value)
-{
-    if (value != NULL) {
-        buf_printf(query, "%s%s=", query->len > 0 ? "&" : "", name);
-        text_uri_encode(query, value, strlen(value), false);
-    }
-}
-
 static void print_link(const struct options *o, const struct cli_target *t,
                        const struct http_endpoint *e,
                        const struct credentials *keys)
 {
-    struct buf path = {0}, query = {0}, signed_query = {0};
-    struct sigv4_header host = {"host", e->authority};
-    struct sigv4_request r = {
-        .method = o->upload ? "PUT" : "GET",
-        .headers = &host,
-        .header_count = 1,
-    };
-    uint64_t now_ms = clock_real_ms() / 1000 * 1000;
-    char *url, expires[TEXT_TIME_MAX];
+    const struct link l = {.method = o->upload ? "PUT" : "GET",
+                           .bucket = t->bucket,
+                           .key = t->key,
+                           .version = o->version,
+                           .now_ms = clock_real_ms() / 1000 * 1000,
+                           .expires_ms = o->expires_ms / 1000 * 1000};
+    char *url = link_sign(&l, e, keys), expires[TEXT_TIME_MAX];
 
-    buf_char(&path, '/');
-    text_uri_encode(&path, t->bucket, strlen(t->bucket), false);
-    buf_char(&path, '/');
-    text_uri_encode(&path, t->key, strlen(t->key), true);
-    add_parameter(&query, "versionId", o->version);
-    add_parameter(&query, "X-Amz-Security-Token", keys->session_token);
-    r.path = (const char *)path.data;
-    r.query = query.len > 0 ? (const char *)query.data : "";
-    sigv4_presign(&r, keys->access_key, keys->secret_key, keys->region, now_ms,
-                  o->expires_ms / 1000, &signed_query);
-    /* Browsers and curl would resolve "." and "..". The signature is the same
-     * with encoded slashes. */
-    if (strstr(r.path, "/./") != NULL || strstr(r.path, "/../") != NULL ||
-        text_ends(r.path, "/.") || text_ends(r.path, "/..")) {
-        path.len = strcspn(r.path + 1, "/") + 2; /* after "/BUCKET/" */
-        text_uri_encode(&path, t->key, strlen(t->key), false);
-    }
-    url = mem_printf("%s://%s%s?%s", e->tls ? "https" : "http", e->authority,
-                     (const char *)path.data, (const char *)signed_query.data);
-    text_iso8601(now_ms + o->expires_ms / 1000 * 1000, expires);
-    if (result_texts(o->common.json, STRINGS("url", url, "method", r.method,
+    text_iso8601(l.now_ms + l.expires_ms, expires);
+    if (result_texts(o->common.json, STRINGS("url", url, "method", l.method,
                                              "expires", expires))) {
         puts(url);
     }
     free(url);
-    buf_free(&signed_query);
-    buf_free(&query);
-    buf_free(&path);
 }
 
 /* An empty or archived object has no bytes to show, and gets no warning. */

@@ -12,6 +12,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/link.h"
 #include "cli/frame/result.h"
 #include "cli/proxy/plain_view.h"
 #include "cli/transfer/unseal.h"
@@ -42,7 +43,7 @@ static const struct config_row table[] = {
     CLI_TEXT("names", names, "FILE",
              "Serve only the objects whose names are sealed with the first "
              "identity in FILE, under their plain names."),
-    CLI_ROW(struct options, "listen", STRING, listen, "127.0.0.1:9070", 0, 0,
+    CLI_ROW(struct options, "listen", STRING, listen, CLI_PROXY_ADDRESS, 0, 0,
             "ADDR:PORT",
             "Address to serve. Any but the loopback needs --tls-cert."),
     CLI_TEXT("tls-cert", tls_cert, "FILE",

@@ -1,0 +1,192 @@
+#include "cli/devices/playlist.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/number.h"
+#include "base/text.h"
+#include "fleet/init_segment.h"
+
+#define GAP_MS 2000 /* after a longer pause, a player starts its clock anew */
+#define LENGTH_MIN_MS 100 /* stands for the length of a clip that has none */
+
+enum kind { NO_VIDEO, TRANSPORT_STREAM, FRAGMENT, COMPLETE };
+
+static enum kind kind_of(const char *key)
+{
+    static const struct {
+        const char *extension;
+        enum kind kind;
+    } kinds[] = {{".ts", TRANSPORT_STREAM}, {".m4s", FRAGMENT},
+                 {".mp4", COMPLETE},        {".mkv", COMPLETE},
+                 {".mov", COMPLETE},        {".avi", COMPLETE},
+                 {".webm", COMPLETE},       {".flv", COMPLETE}};
+    const char *extension = strrchr(key, '.');
+
+    for (size_t i = 0; extension != NULL && i < sizeof kinds / sizeof *kinds;
+         i++) {
+        if (text_ieq(extension, kinds[i].extension)) {
+            return kinds[i].kind;
+        }
+    }
+    return NO_VIDEO;
+}
+
+bool playlist_needs_init(const char *key)
+{
+    return kind_of(key) == FRAGMENT;
+}
+
+const struct playlist_clip *playlist_find_init(const struct playlist *p,
+                                               const char *key)
+{
+    for (size_t i = 0; i < p->init_count; i++) {
+        if (strcmp(p->inits[i].key, key) == 0) {
+            return &p->inits[i];
+        }
+    }
+    return NULL;
+}
+
+static enum kind kind_in(const struct playlist *p, size_t clip)
+{
+    const char *key = p->clips[clip].key;
+
+    return playlist_find_init(p, key) != NULL ? NO_VIDEO : kind_of(key);
+}
+
+/* Returns how alike the names begin, or 0 unless @key is below the folder. */
+static size_t likeness(const char *init, const char *key)
+{
+    size_t len = init_segment_folder_len(init, strlen(init));
+
+    if (strncmp(init, key, len) != 0) {
+        return 0;
+    }
+    while (init[len] != '\0' && init[len] == key[len]) {
+        len++;
+    }
+    return len + 1;
+}
+
+/* Of two with the same likeness, it is the last one before the clip. One that
+ * was written together with its first segment may have been taken after it. */
+static bool is_closer(const struct playlist_clip *init,
+                      const struct playlist_clip *other, uint64_t clip_ms)
+{
+    if (init->taken_ms > clip_ms || other->taken_ms > clip_ms) {
+        return init->taken_ms < other->taken_ms;
+    }
+    return init->taken_ms > other->taken_ms;
+}
+
+const struct playlist_clip *playlist_init_of(const struct playlist *p,
+                                             const struct playlist_clip *clip)
+{
+    const struct playlist_clip *best = NULL;
+    size_t most = 0;
+
+    for (size_t i = 0; playlist_needs_init(clip->key) && i < p->init_count;
+         i++) {
+        const struct playlist_clip *init = &p->inits[i];
+        size_t like = likeness(init->key, clip->key);
+
+        if (like > most || (like == most && best != NULL &&
+                            is_closer(init, best, clip->taken_ms))) {
+            best = init;
+            most = like;
+        }
+    }
+    return best;
+}
+
+static uint64_t length_ms(const struct playlist_clip *c)
+{
+    return larger_u64(c->end_ms, c->begin_ms + LENGTH_MIN_MS) - c->begin_ms;
+}
+
+static void put_link(const struct playlist *p, const char *before,
+                     const char *key, const char *after, struct buf *out)
+{
+    char *url = p->link(p->arg, key);
+
+    buf_printf(out, "%s%s%s\n", before, url, after);
+    free(url);
+}
+
+static int write_segments(const struct playlist *p, struct buf *out,
+                          struct err *err)
+{
+    const struct playlist_clip *last = NULL, *last_init = NULL;
+    uint64_t longest_ms = 0;
+
+    for (size_t i = 0; i < p->count; i++) {
+        longest_ms = larger_u64(longest_ms, length_ms(&p->clips[i]));
+    }
+    buf_printf(out,
+               "#EXTM3U\n#EXT-X-VERSION:6\n#EXT-X-PLAYLIST-TYPE:VOD\n"
+               "#EXT-X-TARGETDURATION:%llu\n",
+               (unsigned long long)(longest_ms + 999) / 1000);
+    for (const struct playlist_clip *c = p->clips; c < p->clips + p->count;
+         c++) {
+        const struct playlist_clip *init = playlist_init_of(p, c);
+
+        if (kind_in(p, (size_t)(c - p->clips)) == NO_VIDEO) {
+            continue;
+        }
+        if (init == NULL && playlist_needs_init(c->key)) {
+            return err_set(err, ERR_NOT_FOUND,
+                           "the segments do not play without their init.mp4, "
+                           "which is not in the bucket; if it was deleted "
+                           "there, fetch with --again");
+        }
+        if (last != NULL &&
+            (init != last_init || c->begin_ms > last->end_ms + GAP_MS)) {
+            buf_str(out, "#EXT-X-DISCONTINUITY\n");
+        }
+        if (init != NULL && init != last_init) {
+            put_link(p, "#EXT-X-MAP:URI=\"", init->key, "\"", out);
+        }
+        buf_printf(out, "#EXTINF:%llu.%03u,\n",
+                   (unsigned long long)length_ms(c) / 1000,
+                   (unsigned)(length_ms(c) % 1000));
+        put_link(p, "", c->key, "", out);
+        last = c;
+        last_init = init;
+    }
+    buf_str(out, "#EXT-X-ENDLIST\n");
+    return 0;
+}
+
+int playlist_write(const struct playlist *p, struct buf *out, struct err *err)
+{
+    enum kind kind = NO_VIDEO;
+
+    for (size_t i = 0; i < p->count; i++) {
+        enum kind own = kind_in(p, i);
+
+        if (own != NO_VIDEO && kind != NO_VIDEO && own != kind) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "the clips have different formats; choose one "
+                           "camera with --prefix");
+        }
+        kind = own != NO_VIDEO ? own : kind;
+    }
+    if (kind == NO_VIDEO) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "no video of the period is delivered; --objects lists "
+                       "what is");
+    }
+    if (kind != COMPLETE) {
+        return write_segments(p, out, err);
+    }
+    buf_str(out, "ffconcat version 1.0\n");
+    for (size_t i = 0; i < p->count; i++) {
+        if (kind_in(p, i) == COMPLETE) {
+            put_link(p, "file '", p->clips[i].key, "'", out);
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,112 @@
+"""Goal: a fetched period plays, with the initialization segment that its clips need, from a playlist that fetch prints.
+
+Method: ffmpeg makes the clips, a real agent takes them with declared times, and ffmpeg decodes them through the proxy.
+"""
+import time
+
+import pytest
+
+from rig import util
+from rig.edge import edge_at_store
+from rig.edge.fetching import fetch, keep, record, trigger
+from rig.edge.proxy import Proxy
+from rig.server import run_godwit
+
+store = edge_at_store.store
+make_device = edge_at_store.make_device
+FORMATS = {"m4s": "-f hls -hls_time 2 -hls_segment_type fmp4 -hls_segment_filename {0}/%d.m4s {0}/list.m3u8",
+           "ts": "-f segment -segment_time 2 {0}/%d.ts",
+           "mp4": "-f segment -segment_time 2 -reset_timestamps 1 {0}/%d.mp4"}
+
+
+def ffmpeg(*words):
+    return util.run(util.need("ffmpeg"), "-nostdin", "-v", "error", *words).stdout
+
+
+def film(d, folder, kind, begin_s, size="64x48", name="cam/"):
+    """Gives the device four clips of 20 frames each. They count for ten seconds each, which absorbs its clock's error."""
+    folder.mkdir()
+    ffmpeg("-f", "lavfi", "-i", f"testsrc=size={size}:rate=10", "-t", "8", "-g", "10", "-c:v", "libx264", "-preset", "ultrafast",
+           *FORMATS[kind].format(folder).split())
+    put(d, folder / "init.mp4", name, begin_s - 10)
+    for n in range(4):
+        put(d, folder / f"{n}.{kind}", name, begin_s + 10 * n)
+
+
+def put(d, path, name, start_s):
+    if path.exists():
+        start = time.strftime("%FT%TZ", time.gmtime(start_s))
+        done = d.command("put", str(path), f"sensors/{d.key(name)}", "--start", start, "--duration=10s")
+        assert done.returncode == 0, done.stderr
+
+
+def fetch_seconds(d, since_s, until_s, **more):
+    request = fetch(d, since_ms=since_s * 1000, until_ms=until_s * 1000, **more)
+    request.done()
+    return request
+
+
+def listed(store, request, *words):
+    return run_godwit("edge", "fetch", "--id", request.id, *words, "--data", store.data)
+
+
+def names(store, request):
+    return [line.partition("/cam/")[2] for line in listed(store, request, "--objects").stdout.split()]
+
+
+@pytest.fixture
+def begin_s():
+    return int(time.time()) - 3600
+
+
+@pytest.mark.parametrize("kind", FORMATS)
+def test_the_playlist_has_every_frame_of_the_period(store, make_device, tmp_path, begin_s, kind):
+    d = keep(make_device())
+    film(d, tmp_path / "film", kind, begin_s)
+    request = fetch_seconds(d, begin_s + 15, begin_s + 25)
+    with Proxy(store, tmp_path, d.owner) as proxy:
+        playlist = tmp_path / "period.m3u8"
+        playlist.write_text(listed(store, request, "--playlist", proxy.credentials, "--proxy", proxy.endpoint).stdout)
+        frames = ffmpeg("-protocol_whitelist", "file,http,tcp", *["-safe", "0"] * (kind == "mp4"), "-i", playlist,
+                        "-vsync", "passthrough", "-f", "framecrc", "-")
+    assert sum(line.startswith("0,") for line in frames.splitlines()) == 40
+
+
+def test_each_run_of_a_recorder_comes_with_its_own_init_and_no_other_camera_does(store, make_device, tmp_path, begin_s):
+    d = keep(make_device())
+    film(d, tmp_path / "rear", "m4s", begin_s, name="cam/rear/")
+    film(d, tmp_path / "first", "m4s", begin_s, name="cam/front/")
+    first = fetch_seconds(d, begin_s + 32, begin_s + 38, prefix="cam/front/")
+    assert names(store, first) == ["front/init.mp4", "front/3.m4s"] == sorted(name[4:] for name in d.versions())[::-1]
+    d.kill()
+    d.start()
+    film(d, tmp_path / "second", "m4s", begin_s + 100, size="32x32", name="cam/front/")
+    second = names(store, fetch_seconds(d, begin_s + 122, begin_s + 128, prefix="cam/front/"))
+    assert [d.read("cam/" + name)[0] for name in second] == [(tmp_path / "second" / name).read_bytes() for name in ("init.mp4", "2.m4s")]
+    assert names(store, first) == ["front/init.mp4", "front/3.m4s"]
+
+
+def test_an_init_outlives_the_clips_around_it_and_comes_with_a_trigger(make_device, tmp_path, begin_s):
+    d = keep(make_device(), "4MiB")
+    film(d, tmp_path / "film", "m4s", begin_s)
+    record(d, "cam/later", *[400000] * 20)
+    d.give("cam/last/9.m4s", b"segment")
+    trigger(d, "before=1m&after=0s&prefix=cam/last/").done()
+    d.proper({"cam/init.mp4": (tmp_path / "film/init.mp4").read_bytes(), "cam/last/9.m4s": b"segment"})
+
+
+def test_a_playlist_that_could_not_play_is_refused_by_its_cause(store, make_device, tmp_path):
+    d = keep(make_device())
+    (tmp_path / "keys").write_text("[default]\naws_access_key_id = a\naws_secret_access_key = b\n")
+    for name, cause in ("a.jpg", "no video of the period"), ("a.m4s", "without their init.mp4"), ("a.ts", "choose one camera"):
+        d.give("cam/" + name, b"x", x_godwit_duration="1ms")
+        request = fetch(d)
+        request.done()
+        refused = listed(store, request, "--playlist", tmp_path / "keys")
+        assert refused.returncode and cause in refused.stderr and not refused.stdout
+
+
+@pytest.mark.parametrize("option, value", [("--start", "14:02"), ("--duration", "10\r\nHost: x")])
+def test_put_names_the_option_that_it_cannot_read(make_device, option, value):
+    refused = make_device().command("put", __file__, option, value)
+    assert refused.returncode == 2 and option + ": must be" in refused.stderr
