@@ -91,6 +91,7 @@ class Device(Endpoint, Daemon):
         self.options = f"--listen 127.0.0.1:{self.port} --report 1s --idle-report 2s {options}"
         self.owner, self.line = Owner(w), w.relay_to_store()
         self.site = None  # the second site, once the device has failed over to it
+        self.env = {}
         self.broker = self.code = self.traffic = None
         self.items, self.retired_keys = [], ()
         # By the kind of item: how many the sources were given, and the kinds whose accounts cannot know that.
@@ -106,7 +107,7 @@ class Device(Endpoint, Daemon):
 
     def launch(self):
         """Returns whether the agent has started."""
-        self.spawn(f"godwit-edge run --data card/agent {self.options}")
+        self.spawn(f"godwit-edge run --data card/agent {self.options}", **self.env)
         return wait_for(lambda: not self.runs or succeeded(self.get("-/status"))) and self.runs
 
     def start(self):

@@ -1,7 +1,8 @@
 """The device keeps what two dashcams record, and delivers only what a request or a trigger asks for.
 
 The model has no ring. It knows which clips a ring of that size must still hold, and dates each clip by its own
-clock. A clip that has arrived becomes one of the device's items, which `devices` follows to every copy.
+clock. Clips are uploaded, written into the watched folder while they are recorded, or moved there late with their time in the name.
+A clip that has arrived becomes one of the device's items, which `devices` follows to every copy.
 """
 import collections
 import contextlib
@@ -17,15 +18,17 @@ from model.fleet import PLACE, Item, holders, home, stores_are_sound
 from model.ledger import BUCKET, Fate
 from model.machines import succeeded
 from model.rules import Fault, Rule, Scope, at_end, begin, check, need, observe, restored, settings, step, wait_for
-from model.subjects.devices import VISITOR, flush, need_space_for
+from model.subjects.devices import VISITOR, flush, need_space_for, waiting_files
 from rig.edge.fetching import now_ms
 from rig.util import MIB
+from rig.wall_clock import WallClock
 
 SCOPE = Scope(requires="devices", settings={"keep": ("together", "apart")})
 PREFIXES = {"both": "", "front": "dash/front/", "rear": "dash/rear/"}
 RULES = {"together": ["dash/"], "apart": [PREFIXES["front"], PREFIXES["rear"]]}
 DRIVES = {"short": [2000, 200_000], "large": [2_500_000], "long": [950_000] * 10}  # the sizes of the clips
 CLIP_MS = 100
+WRITING_S = 2.5  # for which a recorder writes a clip that the agent is to observe
 SLACK_MS = 300  # by which the device's dates may differ from the model's
 # Parts of a rule's size, each somewhat below the promise, because the ring also stores names and seals.
 HELD_SHARE, REQUESTED_SHARE, TRIGGERED_SHARE = 0.75, 0.55, 0.45
@@ -117,14 +120,17 @@ def add_request(w, request):
 @begin
 def fit_dashcams(w):
     w.recordings = types.SimpleNamespace(drives=[], requests=[], size=0, keeps=False, may_have_refused=False,
-                                         may_repeat=False)
+                                         may_repeat=False, clock=WallClock(os.getcwd()))
+    w.devices.env = w.recordings.clock.env()
+    w.devices.restart_with("")
     set_keep_rules(w, 8)
 
 
 @step("edge policy", changes=["device keep"], mebibytes=(8, 32))
 def set_keep_rules(w, mebibytes):
     need(not w.troubles)
-    rules = [{"prefix": prefix, "size": f"{mebibytes}MiB", "age": "7d"} for prefix in RULES[w.setting["keep"]]]
+    rules = [{"prefix": prefix, "size": f"{mebibytes}MiB", "age": "7d", "start": "at%s.%f"}
+             for prefix in RULES[w.setting["keep"]]]
     home(w).order("edge policy dev --merge " + w.shell.write("keep.json", {"keep": rules}))
     w.recordings.size = mebibytes * MIB
     note_evictions(w)
@@ -172,6 +178,68 @@ def record_drive(w, length, camera, person):
         for request in open_requests(w):
             claim(w, request, drive[-1:])
         note_evictions(w)
+
+
+def watched_name(w, camera, last):
+    need(w.devices.runs and w.recordings.keeps and w.setting["watch"] == "subfolders" and w.setting["card"] == "large")
+    need("card" not in w.troubles and not waiting_files())
+    start_slowly(w)
+    folder = PREFIXES[camera] + w.ledger.name("trip")
+    w.shell.must(f"mkdir -p card/camera/{folder}")
+    w.devices.status()  # The agent now watches the new folder.
+    return f"{folder}/{last}"
+
+
+def await_watched(w, name, content, began_ms, ended_ms, is_awaited):
+    """Unless the clip @is_awaited, a request may have ended before it came."""
+    w.devices.fed["file"] += 1
+    if not wait_for(lambda: not waiting_files()):
+        raise Fault(Rule.CALM, "the agent does not take a recorder's file", w.devices.log(), ends_history=True)
+    clip = Clip("file", name, len(bytes(content)), w.devices.retired_keys, content=content,
+                earliest_ms=began_ms - SLACK_MS, latest_ms=ended_ms + SLACK_MS)
+    w.recordings.drives.append([clip])
+    for request in open_requests(w):
+        claim(w, request, [clip] * (is_awaited or request.until_ms > now_ms()))
+    note_evictions(w)
+
+
+@step(weight=14, camera=("front", "rear"), event=("nothing", "clock_forward", "clock_back", "power_cut"))
+def record_into_folder(w, camera, event):
+    """The recorder writes for some seconds. The kernel's clock cannot be set here, so the file gets the device's time by hand."""
+    name, content = watched_name(w, camera, "0.ts"), w.ledger.content(200_000)
+    step_s = {"clock_forward": 7200, "clock_back": -7200}.get(event, 0)
+    w.shell.note(f"# Write card/camera/{name} for {WRITING_S} s. Meanwhile: {event}.")
+    began_ms = now_ms()
+    with open(f"card/camera/{name}", "wb", 0) as file:
+        file.write(bytes(content)[:1000])
+        w.shell.must(f"sleep {WRITING_S}")
+        if event == "power_cut":
+            wait_for(lambda: os.path.exists("card/agent/watch-writing") and os.path.getmtime("card/agent/watch-writing") * 1000 > began_ms)
+        w.recordings.clock.set(step_s)
+        file.write(bytes(content)[1000:])
+        os.utime(file.fileno(), (now_ms() / 1000 + step_s,) * 2)
+        os.fsync(file.fileno())
+        if event == "power_cut":
+            w.devices.stop("KILL")
+            w.devices.uncounted.add("file")
+    if event == "power_cut":
+        w.devices.start()
+    w.devices.status()  # The agent has seen the close.
+    await_watched(w, name, content, began_ms, now_ms(), is_awaited=True)
+    w.recordings.clock.set(0)
+
+
+@step(weight=10, camera=("front", "rear"))
+def bring_late_file(w, camera):
+    """Its name says when it began. Without a length, it lasts until it was written."""
+    folder, content = watched_name(w, camera, ""), w.ledger.content(2000)
+    began_ms = now_ms()
+    w.shell.must("sleep 0.5")
+    w.shell.write("card/recording", content)
+    name, ended_ms = f"{folder}at{began_ms / 1000:.3f}.ts", now_ms()
+    w.shell.must("sleep 1.5")
+    w.shell.must(f"mv card/recording card/camera/{name}")
+    await_watched(w, name, content, began_ms, ended_ms, is_awaited=False)
 
 
 def period_of(w, drives):
