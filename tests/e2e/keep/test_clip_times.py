@@ -177,3 +177,21 @@ def test_none_of_many_separate_clips_is_called_missing(make_device, tmp_path, no
     for name in d.versions():
         begin, end = (moment.timestamp() * 1000 for moment in recorded(d, name))
         assert not any(begin < until and since < end for since, until in answer["missing"])
+
+
+def test_split_files_of_a_robot_need_no_declared_time(make_device, tmp_path):
+    """The files imitate those of `ros2 bag record --max-bag-duration`, whose names have only a counter."""
+    folder, clock = tmp_path / "in", SkipClock(tmp_path)
+    d, flags = watcher(make_device, folder)
+    restart(d, flags, clock.command([]))
+    for n in range(3):
+        with begin_clip(d, folder / f"cam/drive_{n}.mcap") as file:
+            assert d.status() and d.status()  # The loop has turned once in between, and has seen the new file.
+            clock.skip(3600)
+            file.write(b" and its summary")
+            os.utime(file.fileno(), (time.time() + clock.passed,) * 2)  # The kernel's clock has not skipped.
+        util.eventually(lambda: not any((folder / "cam").iterdir()))
+    asked = trigger(d, "before=90m&after=0s")
+    clock.skip(2 * 3600)  # No further file comes.
+    assert "estimated" not in asked.done()
+    assert d.versions().keys() == {"cam/drive_1.mcap", "cam/drive_2.mcap"}

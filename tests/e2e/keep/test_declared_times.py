@@ -4,6 +4,8 @@ Method: real agents at a real store, with clips that arrive an hour after they w
 """
 import datetime
 import json
+import pathlib
+import re
 import time
 
 import pytest
@@ -11,12 +13,15 @@ import pytest
 from rig import util
 from rig.edge import edge_agent, edge_at_store
 from rig.edge.boots import new_boot, restart
+from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_policy import give
 from rig.edge.fetching import fetch, keep, trigger
+from rig.edge.skip_clock import SkipClock
 from rig.releases.release import V0_6
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
+DOCS = pathlib.Path(__file__).parents[3] / "docs"
 PATTERN = "%Y%m%dT%H%M%SZ"
 
 
@@ -125,3 +130,37 @@ def test_the_last_release_opens_a_ring_with_declared_times_and_gets_no_such_rule
     reply = store.raw().request("POST", path="/-/devices/policy", query={"name": d.name}, body=rule)
     assert reply.status == 400 and b"too old for start" in reply.body
     assert d.status()["kept_damaged_objects"] == 0
+
+
+def test_a_trigger_waits_for_the_upload_of_a_camera_that_was_quiet(make_device, tmp_path):
+    d, clock = declare(make_device(), clock="recorder"), SkipClock(tmp_path)
+    restart(d, wrapper=clock.command([]))
+    name, asked = name_at(time.time() - 45), trigger(d, "before=1m&after=0s")
+    clock.skip(30)
+    asked.until(lambda progress: progress["state"] != "waiting")
+    d.give(name, b"late")
+    clock.skip(600)
+    asked.done()
+    d.proper({name: b"late"})
+
+
+def test_frigates_alert_brings_the_segments_of_all_cameras(make_device, tmp_path, begin_s):
+    """The folders and the message imitate those of Frigate's documentation."""
+    broker, recipe = Broker(tmp_path), (DOCS / "operate/RECORDERS.md").read_text().partition("## Frigate")[2]
+    (tmp_path / "login").write_text("edge\nsecret\n")
+    (tmp_path / "in").mkdir()
+    try:
+        d = make_device("--watch", str(tmp_path / "in"), "--watch-subfolders", "--watch-leave", "--trigger-topic", "godwit/trigger",
+                        "--mqtt", f"mqtt://127.0.0.1:{broker.port}", "--mqtt-login-file", str(tmp_path / "login"))
+        declare(d, **json.loads("{" + re.search('"start".*', recipe)[0] + "}"))
+        names = [time.strftime(f"%F/%H/{camera}/%M.%S.mp4", time.gmtime(begin_s + 10 * n)) for n in range(5) for camera in ("door", "yard")]
+        for name in names:
+            (tmp_path / "in" / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / "in" / name).write_text(name)
+        util.eventually(lambda: d.status()["kept_objects"] == len(names) and d.status()["mqtt"] == "up")
+        review = {"type": "end", "after": {"camera": "door", "severity": "alert", "start_time": begin_s + 15.308396, "end_time": begin_s + 25.5}}
+        message = util.run(util.need("jq"), "-nc", json.dumps(review) + "|" + re.search("jq .*?'(.*?)'", recipe, re.S)[1]).stdout
+        broker.publish("godwit/trigger", [message.strip()])
+        util.eventually(lambda: d.versions() == dict.fromkeys(names[2:6], 1))
+    finally:
+        broker.stop()
