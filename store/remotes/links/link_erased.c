@@ -40,6 +40,11 @@ static int delete_there(struct sweep *s, const struct s3_version *v,
     if (rc != 0 || *stays) {
         return rc;
     }
+    /* The deletion follows in any case, and says whether the version stays. */
+    rc = is_godwit ? link_tell_erased(t, v, err) : 0;
+    if (rc != 0 && rc != ERR_DENIED && rc != ERR_BAD_INPUT) {
+        return rc;
+    }
     return s3_client_delete_version(t->client, t->rules->bucket, v->key,
                                     v->version, err);
 }

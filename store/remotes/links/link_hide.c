@@ -15,18 +15,14 @@
 
 #define NEWEST_MAX 4 /* versions that are listed before a whole page is */
 
-/* A marker with its own time hides no write that is still on its way. That
- * time is also its number, by which it is known again. */
-static int tell_marker(const struct link_transfer *t, const char *change,
-                       const char *key, uint64_t time_ms, struct err *err)
+static int tell(const struct link_transfer *t, const char *change,
+                const char *key, const struct command_replica *name,
+                const char *id, struct err *err)
 {
-    const struct command_replica name = {
-        .site = t->shared->own_site, .origin = time_ms, .modified_ms = time_ms};
-    char text[REPLICA_NAME_MAX], id[META_VERSION_ID_MAX + 1];
+    char text[REPLICA_NAME_MAX];
     const struct http_header headers[] = {
-        {REPLICA_HEADER, replica_name_text(&name, text)},
-        {REPLICA_ID_HEADER,
-         version_name_text(version_name_shared(name.site, time_ms), id)},
+        {REPLICA_HEADER, replica_name_text(name, text)},
+        {REPLICA_ID_HEADER, id},
         {REPLICA_LINK_HEADER, t->shared->header}};
     const struct s3_put p = {.bucket = t->rules->bucket,
                              .key = key,
@@ -39,6 +35,30 @@ static int tell_marker(const struct link_transfer *t, const char *change,
 
     buf_free(&answer);
     return rc;
+}
+
+/* A marker with its own time hides no write that is still on its way. That
+ * time is also its number, by which it is known again. */
+static int tell_marker(const struct link_transfer *t, const char *change,
+                       const char *key, uint64_t time_ms, struct err *err)
+{
+    const struct command_replica name = {
+        .site = t->shared->own_site, .origin = time_ms, .modified_ms = time_ms};
+    char id[META_VERSION_ID_MAX + 1];
+
+    version_name_text(version_name_shared(name.site, time_ms), id);
+    return tell(t, change, key, &name, id, err);
+}
+
+/* The remote finds the version by its id and the second of its time. */
+int link_tell_erased(const struct link_transfer *t, const struct s3_version *v,
+                     struct err *err)
+{
+    const struct command_replica name = {.site = t->shared->own_site,
+                                         .origin = v->time_ms,
+                                         .modified_ms = v->time_ms};
+
+    return tell(t, "erase", v->key, &name, v->version, err);
 }
 
 int link_hide_below(const struct link_transfer *t, bool is_godwit,

@@ -22,6 +22,11 @@ int link_hide_below(const struct link_transfer *t, bool is_godwit,
                     const struct s3_version *v, uint64_t made_ms, bool *stays,
                     struct err *err);
 
+/* Tells a Godwit that its listed version @v is erased, so that it passes that
+ * on to its own replicas. It keeps a locked one without a refusal. */
+int link_tell_erased(const struct link_transfer *t, const struct s3_version *v,
+                     struct err *err);
+
 struct link_hiding {
     bool stays;
     bool has_others; /* the remote has more versions of the key */
