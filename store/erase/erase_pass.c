@@ -275,6 +275,20 @@ static int end_pass(struct pass *p, struct err *err)
     return lacks ? make_interim(p->store, p->erase->id, err) : rc;
 }
 
+/* Rules erase all the time, so they are spared this command. */
+static int note_if_unlinked(const struct pass *p, struct err *err)
+{
+    struct meta_erase now = {.id = 0};
+    int rc = meta_erase_get(p->store->meta, p->erase->id, &now, err);
+
+    if (rc == 0 && now.state == META_ERASE_DONE &&
+        now.selector != META_ERASE_POLICY) {
+        rc = meta_ledger_note_unlinked(p->store->meta, &now, err);
+    }
+    meta_erase_free(&now);
+    return rc;
+}
+
 static int pass_with_ledger(struct pass *p, struct err *err)
 {
     const struct meta_erase *e = p->erase;
@@ -299,7 +313,8 @@ static int pass_with_ledger(struct pass *p, struct err *err)
     if (rc != 0 || (resolved && !lacks && p->proposed == 0)) {
         return rc;
     }
-    return end_pass(p, err);
+    rc = end_pass(p, err);
+    return rc == 0 ? note_if_unlinked(p, err) : rc;
 }
 
 /* While a server of format 10 is left, each pass resolves the selector again.

@@ -7,7 +7,9 @@
 #include "base/err.h"
 #include "meta/propose.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/buckets/command_record.h"
 #include "meta/tables/erasures/apply_ledger.h"
+#include "meta/tables/erasures/meta_erase.h"
 
 bool meta_keeps_ledger(struct meta *m)
 {
@@ -47,6 +49,48 @@ int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
 
     return PROPOSE(m, err, LEDGER_ERASE, .bucket = bytes_of(v->bucket),
                    .time_ms = clock_real_ms(), .items = COMMAND_LIST(&item, 1));
+}
+
+/* No version has an empty key. */
+static struct meta_identity unlinked_fact(const struct meta_erase *e)
+{
+    return (struct meta_identity){.bucket = e->bucket,
+                                  .key = "",
+                                  .version = META_VERSION_NULL,
+                                  .modified_ms = e->created_ms};
+}
+
+int meta_ledger_note_unlinked(struct meta *m, const struct meta_erase *e,
+                              struct err *err)
+{
+    const struct meta_identity v = unlinked_fact(e);
+    const struct ledger_id id = meta_identity_id(&v);
+    const struct command_fact fact = {id.bytes, e->id, false};
+    struct query q = meta_query(
+        meta_first(m), err,
+        SQL("SELECT 1 FROM bucket b WHERE name = ?1 AND created <= ?2"
+            " AND NOT EXISTS (SELECT 1 FROM link WHERE bucket = b.id)"
+            " AND NOT EXISTS (SELECT 1 FROM bucket_config"
+            " WHERE bucket = b.id AND kind IN (?3, ?4))",
+            STRING(e->bucket), U64(e->created_ms), U64(META_CONFIG_REPLICATION),
+            U64(META_RECORD_DESTINATIONS)));
+    bool is_unlinked = query_next(&q);
+    int rc = query_close(&q);
+
+    CHECK(e->state == META_ERASE_DONE);
+    if (rc != 0 || !is_unlinked) {
+        return rc;
+    }
+    return PROPOSE(meta_at_key(m, v.bucket, v.key), err, LEDGER_ADD,
+                   .items = COMMAND_LIST(&fact, 1));
+}
+
+bool meta_ledger_is_unlinked(struct meta *m, const struct meta_erase *e)
+{
+    const struct meta_identity v = unlinked_fact(e);
+    uint64_t request = 0;
+
+    return meta_ledger_find(m, &v, &request, NULL) == 0;
 }
 
 int meta_body_refs(struct meta *m, uint64_t body, uint64_t *out,

@@ -10,6 +10,7 @@
 
 struct err;
 struct meta;
+struct meta_erase;
 
 /* Returns true if all servers keep the ledger. */
 bool meta_keeps_ledger(struct meta *m);
@@ -29,6 +30,12 @@ int meta_ledger_find(struct meta *m, const struct meta_identity *v,
 /* Erases @v unless it is locked, as LEDGER_ERASE does. */
 int meta_ledger_erase(struct meta *m, const struct meta_identity *v,
                       uint64_t request, bool reveals, struct err *err);
+
+/* A bucket's record of its links goes with the bucket. So the ledger gets a
+ * fact if the bucket of the finished erasure @e has never had a link. */
+int meta_ledger_note_unlinked(struct meta *m, const struct meta_erase *e,
+                              struct err *err);
+bool meta_ledger_is_unlinked(struct meta *m, const struct meta_erase *e);
 
 /* Counts the versions that use @body. */
 int meta_body_refs(struct meta *m, uint64_t body, uint64_t *out,

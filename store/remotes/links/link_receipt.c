@@ -447,6 +447,8 @@ int link_receipt_of(struct store *store, const struct meta_erase *e,
         q.own_site = replica_site(store->cluster_id, &bucket);
         rc = judge_link(&q, err);
         rc = rc == 0 ? judge_earlier(&q, out, &verdict, err) : rc;
+    } else if (meta_ledger_is_unlinked(store->meta, e)) {
+        verdict = NONE;
     }
     for (size_t i = 0; i < q.count; i++) {
         struct site *s = &q.sites[i];
@@ -461,6 +463,7 @@ int link_receipt_of(struct store *store, const struct meta_erase *e,
         free(s->name);
     }
     out->reachable = q.count > 0 && q.answers == q.count;
+    rc = rc == ERR_NO_BUCKET && verdict == NONE ? 0 : rc;
     out->replicas = words[rc == 0 ? verdict : UNKNOWN];
     s3_replication_free(&q.rules);
     meta_bucket_free(&bucket);

@@ -148,6 +148,39 @@ def test_a_receipt_allows_for_a_lead_that_the_date_does_not_show(ends, monkeypat
     assert receipt() == "incomplete"
 
 
+@pytest.mark.parametrize("linked", [False, True])
+def test_a_removed_bucket_is_doubted_only_if_it_had_a_link(ends, linked):
+    here, _ = ends.new_bucket()
+    name = here.bucket["Bucket"]
+    if linked:
+        here.link("godwit")
+    here.put("ann")
+    receipt = here.erase(f"s3://{name}", "--recursive")
+    if linked:
+        here.drain()
+    here.cli("rb", f"s3://{name}")
+    assert receipt() == ("unknown" if linked else "none")
+
+
+def test_what_a_check_erases_is_passed_along_a_chain(ends):
+    here, there = ends.new_bucket()
+    here.s3.create_bucket(Bucket="archive", ObjectLockEnabledForBucket=True)
+    here.link("godwit")
+    there.link("godwit/archive")
+    deleted, _ = here.put("ann"), here.put("bob")
+    here.drain()
+    there.drain()
+    with here.backlog():
+        here.cli("link", "rm", here.bucket["Bucket"])
+        here.s3.delete_object(**deleted)
+    here.link("godwit")
+    assert there.keys() == ["ann", "bob"]
+    here.erase(f"s3://{here.bucket['Bucket']}/ann", "--recursive")
+    here.cli("link", "check", here.bucket["Bucket"])
+    there.drain()
+    assert there.keys() == [row["Key"] for row in here.s3.list_object_versions(Bucket="archive")["Versions"]] == ["bob"]
+
+
 def test_a_receipt_names_the_destination_of_a_link_that_a_restore_has_lost(ends, tmp_path):
     here, there = ends.new_bucket()
     name = here.bucket["Bucket"]
