@@ -1442,6 +1442,7 @@ paths:
         - {name: selection, in: query, description: "Its digest, as in a device's orders; absent for an export", schema: {type: string}}
         - {name: ca, in: query, description: "The fingerprint of a CA's key. It asks instead for the unfinished erasures of that CA's device, whose prefix is in key.", schema: {type: string}}
         - {name: number, in: query, description: "Of that device", schema: {type: integer, minimum: 0}}
+        - {name: enrolled, in: query, description: "It asks instead for the bucket's devices that have reported since their enrolment", schema: {type: string}}
       responses:
         "200":
           description: "As in the member left of an erasure"
@@ -1449,8 +1450,9 @@ paths:
             application/json:
               schema:
                 type: object
-                anyOf: [{required: [devices, revoked_devices, device_names]}, {required: [former]}]
+                anyOf: [{required: [devices, revoked_devices, device_names]}, {required: [former]}, {required: [enrolled]}]
                 properties:
+                  enrolled: {type: array, items: {type: object, required: [place, age_ms]}, description: "The name and prefix of each, and the age of its enrolment"}
                   former: {type: object, description: "As in a device's orders"}
                   devices: {type: integer}
                   revoked_devices: {type: integer}
@@ -1685,7 +1687,7 @@ paths:
                       devices: {type: integer, description: "Devices of the bucket that have not reported the delivery of all that they held at the request, or have not confirmed the erasure. It is 0 for an erasure of keys, which has left only with kept."}
                       revoked_devices: {type: integer, description: "The same for revoked devices"}
                       device_names: {type: array, maxItems: 10, items: {type: string}}
-                      devices_not_counted_at: {type: array, items: {type: string}, description: "The URLs of sites and two-way links whose devices are missing from these counts"}
+                      devices_not_counted_at: {type: array, items: {type: string}, description: "The URLs of sites, two-way links and a migration's old store, whose devices are missing from these counts"}
                       unreachable_sites: {type: integer, description: "How many of those may yet answer"}
                       in_transit: {type: boolean, description: "Another site has such devices, and has yet to send versions of the bucket"}
                       kept: {$ref: "#/components/schemas/KeptLeft"}
@@ -1694,6 +1696,8 @@ paths:
                       unsorted_key: {type: string, description: "The first of them"}
                       joint_versions: {type: integer, description: "Versions whose field has the value among others, between commas"}
                       joint_key: {type: string, description: "The first of them"}
+                      unmarked_versions: {type: integer, description: "Versions below the prefix of an erased device that no device has marked"}
+                      unmarked_key: {type: string, description: "The first of them"}
                       scan_cut_short: {type: boolean, description: "The scan ended after 20 seconds, so the counts may be too low"}
     post:
       operationId: AdminErase

@@ -87,6 +87,10 @@ void erase_report_left(const struct json_node *left, const char *lead,
                     json_text_or(left, "unsorted_key", ""), lines);
     report_versions(lead, count(left, "joint_versions"), JOINT,
                     json_text_or(left, "joint_key", ""), lines);
+    report_versions(lead, count(left, "unmarked_versions"),
+                    "versions below the device's prefix that lack its mark, as "
+                    "those from before its enrolment do",
+                    json_text_or(left, "unmarked_key", ""), lines);
     if (json_is_true(left, "scan_cut_short")) {
         buf_str(lines,
                 "The bucket is too large to count all that is not erased\n");

@@ -16,6 +16,7 @@
 #include "fleet/edge_policy.h"
 #include "fleet/readings_name.h"
 #include "gateway/admin/privacy/kept_census.h"
+#include "gateway/admin/privacy/successors.h"
 #include "gateway/edge/device_terms.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
@@ -27,6 +28,7 @@
 #include "store/documents/s3_replication.h"
 #include "store/erase/erase_walk.h"
 #include "store/keys/remote.h"
+#include "store/remotes/moves/move.h"
 #include "store/remotes/sites/site_state.h"
 #include "store/store.h"
 
@@ -74,8 +76,9 @@ bool subject_is_unsorted(const struct meta_list_entry *e, const char *field)
 
 struct scan {
     const struct meta_erase *erase;
-    uint64_t until_ms, later, unsorted, joint;
-    char *example, *joint_example;
+    uint64_t until_ms, later, unsorted, joint, unmarked;
+    char *example, *joint_example, *unmarked_example;
+    char *prefix; /* of the device that is erased, or NULL */
 };
 
 static bool scan_stops(void *arg)
@@ -88,6 +91,10 @@ static void see_other(void *arg, const struct meta_list_entry *e, bool selected)
     struct scan *s = arg;
 
     s->later += selected;
+    if (s->prefix != NULL && !e->is_marker && text_starts(e->name, s->prefix) &&
+        !has(e, METADATA_OWN "device") && s->unmarked++ == 0) {
+        s->unmarked_example = mem_strdup(e->name);
+    }
     if (selected || s->erase->selector != META_ERASE_SUBJECT) {
         return;
     }
@@ -101,10 +108,27 @@ static void see_other(void *arg, const struct meta_list_entry *e, bool selected)
     }
 }
 
+/* Returns NULL unless @e erases a device that still delivers to its bucket. */
+static char *prefix_of_device(struct store *store, const struct meta_erase *e)
+{
+    struct meta_device d = {.number = 0};
+    char *prefix = NULL;
+
+    if (e->selector == META_ERASE_DEVICE &&
+        meta_device_get(store->meta, e->value, &d, NULL) == 0 &&
+        device_setting_is(&d, "bucket", e->bucket)) {
+        prefix = device_setting(&d, "prefix");
+    }
+    meta_device_free(&d);
+    return prefix;
+}
+
 int subject_put_versions(struct store *store, const struct meta_erase *e,
                          bool named, struct json_writer *w, struct err *err)
 {
-    struct scan s = {.erase = e, .until_ms = clock_mono_ms() + SCAN_MS};
+    struct scan s = {.erase = e,
+                     .until_ms = clock_mono_ms() + SCAN_MS,
+                     .prefix = prefix_of_device(store, e)};
     int rc = erase_walk(&(struct erase_walk){.store = store,
                                              .erase = e,
                                              .stopping = scan_stops,
@@ -123,7 +147,15 @@ int subject_put_versions(struct store *store, const struct meta_erase *e,
     if (named && s.joint_example != NULL) {
         json_write_text(w, "joint_key", s.joint_example);
     }
+    if (s.unmarked > 0) {
+        json_write_u64(w, "unmarked_versions", s.unmarked);
+    }
+    if (named && s.unmarked_example != NULL) {
+        json_write_text(w, "unmarked_key", s.unmarked_example);
+    }
     json_write_bool(w, "scan_cut_short", rc == ERR_BUSY);
+    free(s.prefix);
+    free(s.unmarked_example);
     free(s.joint_example);
     free(s.example);
     return rc == ERR_BUSY ? 0 : rc;
@@ -190,6 +222,7 @@ struct census {
     struct store *store;
     const struct meta_erase *erase;
     struct kept_census kept;
+    struct successors successors;
     struct json_writer *names; /* an open array, or NULL */
     uint64_t enrolled, pending, revoked, named;
     char *uncounted[2 * SITES_MAX]; /* URLs; two joins at once exceed a group */
@@ -237,7 +270,7 @@ static int count_own(struct census *c, struct err *err)
         }
         if (d->state == META_DEVICE_REVOKED) {
             c->revoked++;
-        } else {
+        } else if (!successors_have(&c->successors, c->store, d)) {
             c->pending++;
             add_name(c, d->name);
         }
@@ -330,11 +363,30 @@ static int count_other_sites(struct census *c, struct err *err)
     return rc;
 }
 
+/* What devices deliver to the old store of a migration arrives here later. */
+static int note_old_store(struct census *c, struct err *err)
+{
+    struct move_state *move = mem_alloc(sizeof *move);
+    struct meta_remote old = {.name = NULL};
+    int rc = move_get(c->store, c->erase->bucket, move, err);
+
+    if (rc == 0) {
+        rc = meta_remote_get(c->store->meta, move->remote, &old, err);
+    }
+    if (rc == 0) {
+        add_uncounted(c, &old);
+    }
+    meta_remote_free(&old);
+    free(move);
+    return rc == ERR_NOT_FOUND || rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
 static void census_free(struct census *c)
 {
     for (size_t i = 0; i < c->uncounted_count; i++) {
         free(c->uncounted[i]);
     }
+    successors_free(&c->successors);
     kept_census_free(&c->kept);
 }
 
@@ -375,6 +427,9 @@ int subject_put_devices(struct store *store, const struct meta_erase *e,
     }
     if (rc == 0) {
         rc = count_other_sites(&c, err);
+    }
+    if (rc == 0) {
+        rc = note_old_store(&c, err);
     }
     end_census(&c, w);
     census_free(&c);

@@ -7,6 +7,7 @@
 #include "cluster/ca_cert.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/subject_gaps.h"
+#include "gateway/admin/privacy/successors.h"
 #include "gateway/edge/former_erasures.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/notices.h"
@@ -219,6 +220,9 @@ int admin_site_devices(struct request *r, struct err *err)
 
     if (e.bucket == NULL) {
         return err_set(err, ERR_BAD_INPUT, "bucket: is required");
+    }
+    if (request_param(r, "enrolled") != NULL) {
+        return successors_answer(r->store, e.bucket, r->json, err);
     }
     if (request_param(r, "ca") != NULL) {
         return answer_former_device(r, err);
