@@ -18,6 +18,7 @@
 
 #define HOUR_LEN 11 /* 20261226T09 */
 #define YEAR_LEN 4
+#define HASH_LEN_MAX 64 /* SHA-256 in hexadecimal */
 /* A page after a skip usually runs on into the next folder's old objects. */
 #define KEYS_AFTER_SKIP 200
 #define SIGHTINGS_MAX 2000000 /* about 200 MiB */
@@ -177,6 +178,36 @@ static void take_single(struct listing *l, const struct readings_source *s,
     }
 }
 
+/* A device's prefix and a name of gathered readings give at least two parts, of
+ * which the last is longer than the usual hashes. */
+static bool is_formed_path(const char *path)
+{
+    const char *last = strrchr(path, '/');
+
+    return last != NULL && strlen(last + 1) > HASH_LEN_MAX &&
+           seal_name_formed(path, strlen(path));
+}
+
+/* A sealed name that was moved below a plain folder opens only from that folder
+ * on. Without the key, only its form tells. */
+static bool is_sealed(const struct readings_source *s, const char *key)
+{
+    bool sealed = seal_name_formed(key, strlen(key));
+
+    for (const char *rest = strchr(key, '/'); rest != NULL && !sealed;
+         rest = strchr(rest, '/')) {
+        struct buf plain = {0};
+
+        rest++;
+        sealed = s->names != NULL ? seal_name_open(s->names, rest, strlen(rest),
+                                                   &plain, NULL) == 0 &&
+                                        plain.len > 0
+                                  : is_formed_path(rest);
+        buf_wipe(&plain);
+    }
+    return sealed;
+}
+
 static void take(struct listing *l, const struct readings_source *s,
                  const struct s3_object *listed)
 {
@@ -202,7 +233,7 @@ static void take(struct listing *l, const struct readings_source *s,
     } else {
         take_single(l, s, listed, name);
         p->others++;
-        p->other_sealed += name == listed->key && seal_name_formed(name, len);
+        p->other_sealed += name == listed->key && is_sealed(s, name);
         if (listed->size > 0 && listed->time_ms >= s->since_ms &&
             listed->time_ms < s->until_ms) {
             see(l,

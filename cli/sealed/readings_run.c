@@ -570,8 +570,9 @@ static void report(const struct run *run)
     if (p->other_sealed > 0) {
         say("left out %" PRIu64 " object%s whose name looks sealed: %s",
             p->other_sealed, plural(p->other_sealed),
-            job->source.names != NULL ? "--names has another key"
-                                      : "--names opens such names");
+            job->source.names != NULL
+                ? "--names has another key, or it was moved to another folder"
+                : "--names opens such names");
     }
     if (p->strays > 0) {
         say("left out %" PRIu64
