@@ -194,7 +194,8 @@ enum command_route {
     X(FOLLOW_SET, 235, 9, follow_set, follow_set, AUDITED, FITS, ONE) \
     X(FOLLOW_STOP, 236, 9, follow_stop, follow_stop, AUDITED, FITS, ONE) \
     X(FOLLOW_DONE, 237, 9, follow_done, follow_done, UPKEEP, FITS, ONE) \
-    X(SHARES_RENEW, 240, 9, shares_renew, shares_renew, UPKEEP, FITS, ONE)
+    X(SHARES_RENEW, 240, 9, shares_renew, shares_renew, UPKEEP, FITS, ONE) \
+    X(UNDONE_ADD, 241, 13, undone_add, undone_add, UPKEEP, FITS, ONE)
 /* clang-format on */
 
 #endif

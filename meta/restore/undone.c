@@ -8,6 +8,7 @@
 #include "base/units.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/devices/undone_estimate.h"
 
 /* Each `godwit readings` looks up the named objects of its period. Beyond this
  * many rows, a folder gets one for each day. */
@@ -100,25 +101,6 @@ int undone_add(struct undone *u, struct meta_db *old, struct meta_db *made,
     return rc;
 }
 
-/* A device may have delivered all that it held at its last report, and all that
- * it took since. A reading waits up to an hour for the spool, and a clock from
- * before 2001 may have begun again. The last row stands for devices that were
- * enrolled later, or whose clock was set. */
-#define IN(json, field)                                                      \
-    "iif(json_valid(" json " || ''), json_extract(" json " || '', '$." field \
-    "'), NULL)"
-#define SAID(field) "CAST(" IN("report", field) " AS INT)"
-/* clang-format off */
-#define ESTIMATE                                                              \
-    "SELECT place,"                                                           \
-    " iif(oldest < 1e12, 0, oldest - 3600000), CAST(max(now, oldest) AS INT)" \
-    " FROM (SELECT (" IN("settings", "bucket") ") || '/' ||"                  \
-    IN("settings", "prefix") " AS place, ?2 - ifnull(" SAID("skew_ms") ", 0)" \
-    " AS now, coalesce(iif(" SAID("backlog_objects") "," SAID("oldest_ms")    \
-    ", NULL)," SAID("time_ms") ", enrolled) AS oldest FROM device LEFT JOIN"  \
-    " device_report USING (number) WHERE state = 1) UNION SELECT '', ?1, ?2"
-/* clang-format on */
-
 /* The time of the last delivery or report that a catalogue has. */
 #define LAST_ACTIVITY                                                     \
     "SELECT max((SELECT ifnull(max(modified), 0) FROM version), (SELECT " \
@@ -135,9 +117,10 @@ void undone_narrow(struct undone *u, struct meta_db *old)
         return;
     }
     rest.made_ms = clock_real_ms();
-    q = sql_open(old, NULL,
-                 SQL("SELECT * FROM (" ESTIMATE ") WHERE place NOT NULL",
-                     U64(rest.as_of_ms), U64(rest.made_ms)));
+    q = sql_open(
+        old, NULL,
+        SQL("SELECT * FROM (" SQL_UNDONE_ESTIMATE ") WHERE place NOT NULL",
+            U64(rest.as_of_ms), U64(rest.made_ms)));
     while (query_next(&q)) {
         add(&rest,
             (struct undone_row){meta_column_text(q.row, 0),
@@ -181,10 +164,10 @@ int undone_record(const struct undone *u, struct meta_db *db, uint64_t now_ms,
     if (u->rest != NULL && now_ms >= u->rest->made_ms) {
         return record_rows(u->rest, db, now_ms - u->rest->made_ms, err);
     }
-    return sql_run(
-        db, err,
-        SQL("INSERT OR IGNORE INTO undone (place, low, high) " ESTIMATE,
-            U64(u->as_of_ms), U64(now_ms)));
+    return sql_run(db, err,
+                   SQL("INSERT OR IGNORE INTO undone (place, low, "
+                       "high) " SQL_UNDONE_ESTIMATE,
+                       U64(u->as_of_ms), U64(now_ms)));
 }
 
 void undone_free(struct undone *u)

@@ -155,6 +155,21 @@ bool marks_show_rollback(const struct marks *m, const struct meta_point *now,
     return false;
 }
 
+uint64_t marks_undone_era(const struct marks *m, const struct meta_point *now,
+                          size_t count)
+{
+    uint64_t first = 0;
+
+    for (size_t i = 0; i < m->count; i++) {
+        const struct meta_point *p = &m->items[i].point;
+        if (m->items[i].lacking && p->partition < count &&
+            p->era > now[p->partition].era && (first == 0 || p->era < first)) {
+            first = p->era;
+        }
+    }
+    return first;
+}
+
 bool marks_explain(const struct marks *m, const struct object_orphans *found,
                    uint64_t forgotten)
 {

@@ -74,6 +74,11 @@ void marks_witness(const struct marks *m, struct meta_witness *out);
 bool marks_show_rollback(const struct marks *m, const struct meta_point *now,
                          size_t count);
 
+/* Returns the first era that the drive has seen after that of the catalogue, or
+ * 0. Its restore was undone. */
+uint64_t marks_undone_era(const struct marks *m, const struct meta_point *now,
+                          size_t count);
+
 /* Returns true if the marks and the deletions that the drive may have missed
  * explain the orphans that were @found. @forgotten is meta_runs_forgotten. */
 bool marks_explain(const struct marks *m, const struct object_orphans *found,

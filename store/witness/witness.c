@@ -191,6 +191,20 @@ static int raise_doubt(struct witness *w, uint16_t drive, enum doubt_kind kind,
                    .time_ms = clock_real_ms());
 }
 
+/* Devices do not deliver again what they gave to a restored catalogue. This
+ * runs at the start, before their reports replace those that tell the times. */
+static int note_undone_restore(struct witness *w, const struct marks *marks,
+                               struct err *err)
+{
+    struct meta *m = w->store->meta;
+    uint64_t era = marks_undone_era(marks, w->now, meta_partitions(m));
+
+    if (era == 0 || meta_format(m) < META_FORMAT_UNDONE) {
+        return 0;
+    }
+    return PROPOSE(m, err, UNDONE_ADD, .era = era, .time_ms = clock_real_ms());
+}
+
 /* Records the doubt that drive @i raises, or ends it if it was resolved. */
 static int settle(struct witness *w, size_t i, const struct meta_doubts *doubts,
                   struct err *err)
@@ -209,7 +223,9 @@ static int settle(struct witness *w, size_t i, const struct meta_doubts *doubts,
     }
     if (own == NULL || own->kind != DOUBT_HISTORY ||
         own->evidence != evidence) {
-        return raise_doubt(w, id, DOUBT_HISTORY, evidence, err);
+        int rc = note_undone_restore(w, &d->marks, err);
+
+        return rc != 0 ? rc : raise_doubt(w, id, DOUBT_HISTORY, evidence, err);
     }
     if (own->resolved && !blind) {
         marks_accept(&d->marks);

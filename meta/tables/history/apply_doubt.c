@@ -1,5 +1,6 @@
 /* Doubts (meta/tables/history/command_doubt.h). */
 #include "meta/apply/apply_step.h"
+#include "meta/tables/devices/undone_estimate.h"
 #include "meta/tables/history/command_doubt.h"
 
 int apply_doubt_raise(struct step *s, const struct command_doubt_raise *c)
@@ -12,6 +13,24 @@ int apply_doubt_raise(struct step *s, const struct command_doubt_raise *c)
                " WHERE (kind <> ?2 OR evidence <> ?3) AND (resolved <> 0"
                " OR kind <= ?2)",
                U64(c->drive), U64(c->kind), U64(c->evidence), U64(c->time_ms)));
+}
+
+int apply_undone_add(struct step *s, const struct command_undone_add *c)
+{
+    bool is_known = false;
+    int rc = meta_db_require_format(s->db, DB_FORMAT_UNDONE, s->err);
+
+    if (rc == 0) {
+        rc = step_has(s, &is_known,
+                      SQL("SELECT 1 FROM undone WHERE place = '' AND low = ?1",
+                          U64(c->era)));
+    }
+    if (rc != 0 || is_known) {
+        return rc;
+    }
+    return step_run(s, SQL("INSERT OR IGNORE INTO undone (place, low, "
+                           "high) " SQL_UNDONE_ESTIMATE,
+                           U64(c->era), U64(c->time_ms)));
 }
 
 int apply_deletion_resume(struct step *s,

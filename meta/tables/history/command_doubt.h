@@ -51,6 +51,16 @@ FIELD_LIST(doubt_raise, FIELD_U16(drive, 0, UINT16_MAX),
            FIELD_WHOLE("kind", .valid = command_doubt_is_valid),
            FIELD_TIME(time_ms))
 
+#define META_FORMAT_UNDONE 13
+
+/* The restore that began @era was undone, and with it what devices delivered
+ * since. Records the periods from which readings may be missing, once for each
+ * era. An era is the time of its restore. */
+struct command_undone_add {
+    uint64_t era, time_ms;
+};
+FIELD_LIST(undone_add, FIELD_U64(era, FIELD_SIGNED), FIELD_TIME(time_ms))
+
 /* Resolves all open doubts. */
 struct command_deletion_resume {
     uint64_t time_ms;

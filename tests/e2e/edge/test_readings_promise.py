@@ -93,6 +93,26 @@ def test_what_a_restore_has_undone_stays_known_for_its_own_time_and_prefix(world
     assert readings(world, "--since", now(6 * DAY)) == (0, [])
 
 
+@pytest.mark.parametrize("delivers", [True, False])
+def test_an_undone_restore_leaves_a_gap_if_it_has_taken_deliveries(world, delivers):
+    device, store, backup = world.devices[0], world.store, str(world.folder / "backup")
+    world.catalogue("backup", "--output", backup)
+    device.put("sensors/fleet/t/now", b"1")
+    device.flush()
+    store.stop()
+    world.catalogue("restore", "--from", backup, "--force")
+    if delivers:
+        device.put("sensors/fleet/t/now", b"2")
+        store.start()
+        device.flush()
+        store.stop()
+    shutil.rmtree(f"{store.data}/meta")
+    shutil.move(*glob.glob(f"{store.data}/meta.aside-*"), f"{store.data}/meta")
+    store.start()
+    assert readings(world) == (int(delivers), [1])
+    assert readings(world, "--until", now(-DAY)) == readings(world, "--since", now(DAY)) == (0, [])
+
+
 def test_a_restore_names_lost_log_lines_and_new_devices(world):
     store, backup = world.store, str(world.folder / "backup")
     world.catalogue("backup", "--output", backup)

@@ -646,6 +646,8 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     group_policies();
     remote_bases();
     fetches();
+    COMMAND(out, UNDONE_ADD, .era = TIME, .time_ms = TIME + 1);
+    sample();
     assert_samples(GOLDEN);
 }
 
