@@ -279,7 +279,7 @@ static void add_span(void *arg, unsigned rule, const struct stamp *span,
     struct keep_holding *h = c->by_rule[rule];
     struct period p = keep_survey_period(timebase_date(c->timebase, span));
 
-    if (h == NULL) {
+    if (h == NULL || objects == 0) {
         return;
     }
     p.bytes = bytes;

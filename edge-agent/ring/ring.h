@@ -187,7 +187,8 @@ bool ring_next_init(struct ring *r, const struct ring_entry *e,
                     struct ring_entry *init);
 
 /* Calls @fn with periods that together cover all objects, in no order. They may
- * overlap, and may bridge gaps. It reads nothing from the disk. */
+ * overlap, and may bridge gaps. One without objects has no recording. It reads
+ * nothing from the disk. */
 void ring_periods(const struct ring *r,
                   void (*fn)(void *arg, unsigned rule, const struct stamp *span,
                              uint64_t objects, uint64_t bytes),

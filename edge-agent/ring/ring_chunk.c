@@ -98,14 +98,22 @@ void ring_chunk_count(struct ring *r, struct ring_chunk *c)
     ring_chunk_account(r, c, 1);
 }
 
+/* Walks must find an object by both of its periods. But only the recorded one
+ * counts the object, because the device holds no recording of the other. */
 void ring_chunk_cover(struct ring_chunk *c, unsigned slot)
 {
     const struct ring_slot *s = &c->table->slots[slot];
+    struct ring_summary *summary = &c->head.summary;
 
-    if (state_is_visible(slot_state(c->table, slot))) {
-        ring_summary_cover(&c->head.summary,
-                           (struct ring_span){slot_earliest_ms(s), s->end_ms,
-                                              s->stored_size, 1});
+    if (!state_is_visible(slot_state(c->table, slot))) {
+        return;
+    }
+    ring_summary_cover(
+        summary, (struct ring_span){s->recorded_begin_ms, s->recorded_end_ms,
+                                    s->stored_size, !s->is_init});
+    if (s->begin_ms < s->recorded_begin_ms || s->end_ms > s->recorded_end_ms) {
+        ring_summary_cover(summary,
+                           (struct ring_span){s->begin_ms, s->end_ms, 0, 0});
     }
 }
 
