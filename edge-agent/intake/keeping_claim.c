@@ -47,8 +47,8 @@ static void warn_of_start(struct keeping *k, const struct edge_keep *rule)
     k->warn_ms = clock_mono_ms() + HOUR_MS;
     log_line(
         LOG_WARN,
-        "a clip's name gives no time in the past year, so the agent dates it "
-        "itself; check the keep rule's start and zone, and the clocks",
+        "a clip's name or header gives no time in the past year, so the agent "
+        "dates it itself; check the keep rule's start and zone, and the clocks",
         "prefix", rule->prefix, "start", rule->start, NULL);
 }
 
@@ -93,7 +93,7 @@ struct clip_claim keeping_claim(struct keeping *k,
                                                   : CLIP_START_UNSURE;
         c.start_ms = o->entry.stamp.end_ms - (own.end_ms - (int64_t)start_ms);
     }
-    if (rule->start[0] != '\0' && !is_playlist(o) &&
+    if ((start_ms != 0 || rule->start[0] != '\0') && !is_playlist(o) &&
         !clip_start_is_usable(
             (struct clip_time){.end_ms = o->entry.stamp.end_ms}, c)) {
         warn_of_start(k, rule);
