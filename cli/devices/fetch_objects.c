@@ -92,6 +92,24 @@ static bool is_under(const struct search *s, const char *key,
            text_starts(key + strlen(s->plain_prefix), prefix);
 }
 
+/* Each star before a slash at the filter's beginning skips one folder. */
+static bool is_chosen(const struct search *s, const char *key)
+{
+    const char *filter = s->filter;
+
+    if (!text_starts(key, s->plain_prefix)) {
+        return false;
+    }
+    for (key += strlen(s->plain_prefix); text_starts(filter, "*/");
+         filter += strlen("*/")) {
+        key = strchr(key, '/');
+        if (key++ == NULL) {
+            return false;
+        }
+    }
+    return text_starts(key, filter);
+}
+
 static struct recording recording_of(const struct json_node *object)
 {
     struct recording r = {.key = NULL};
@@ -133,7 +151,7 @@ static int take_clip(struct search *s, const struct json_node *object,
     }
     asked = is_under(s, r.key, answer_text(s->request, "prefix"));
     s->present += asked;
-    if (!asked || !is_under(s, r.key, s->filter)) {
+    if (!asked || !is_chosen(s, r.key)) {
         free(r.key);
         return 0;
     }
@@ -308,6 +326,9 @@ static int print_found(struct search *s, struct err *err)
         print_objects(s, &p);
     } else if ((rc = playlist_write(&p, &text, err)) == 0) {
         result_line((const char *)text.data);
+        if (playlist_warning(&p) != NULL) {
+            fprintf(stderr, "warning: %s\n", playlist_warning(&p));
+        }
     }
     buf_wipe(&text);
     free(inits);

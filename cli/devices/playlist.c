@@ -10,6 +10,8 @@
 #include "fleet/init_segment.h"
 
 #define GAP_MS 2000 /* after a longer pause, a player starts its clock anew */
+#define NAME_ERROR_MS \
+    1500                  /* Names have whole seconds, so neighbours overlap. */
 #define LENGTH_MIN_MS 100 /* stands for the length of a clip that has none */
 
 enum kind { NO_VIDEO, TRANSPORT_STREAM, FRAGMENT, COMPLETE };
@@ -105,6 +107,33 @@ const struct playlist_clip *playlist_init_of(const struct playlist *p,
 static uint64_t length_ms(const struct playlist_clip *c)
 {
     return larger_u64(c->end_ms, c->begin_ms + LENGTH_MIN_MS) - c->begin_ms;
+}
+
+const char *playlist_warning(const struct playlist *p)
+{
+    const struct playlist_clip *last = NULL;
+
+    for (size_t i = 0; i < p->count; i++) {
+        const struct playlist_clip *c = &p->clips[i];
+
+        if (kind_in(p, i) == NO_VIDEO) {
+            continue;
+        }
+        if (last != NULL &&
+            c->begin_ms + larger_u64(length_ms(c) / 2, NAME_ERROR_MS) <
+                last->end_ms) {
+            return "some clips cover the same time; if they are of several "
+                   "cameras, choose one with --prefix";
+        }
+        if (last != NULL &&
+            playlist_init_of(p, c) != playlist_init_of(p, last)) {
+            return "the recorder was restarted in this period. If its settings "
+                   "changed, ffmpeg garbles the rest, so fetch each run by "
+                   "itself";
+        }
+        last = c;
+    }
+    return NULL;
 }
 
 static void put_link(const struct playlist *p, const char *before,

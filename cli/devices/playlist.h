@@ -38,6 +38,8 @@ const struct playlist_clip *playlist_find_init(const struct playlist *p,
 /* Returns the initialization segment that @clip needs, or NULL. */
 const struct playlist_clip *playlist_init_of(const struct playlist *p,
                                              const struct playlist_clip *clip);
+/* Returns why the film may not be what its user expects, or NULL. */
+const char *playlist_warning(const struct playlist *p);
 /* It leaves out what is no video. ERR_NOT_FOUND: nothing is left, or a segment
  * lacks its initialization. ERR_BAD_INPUT: the clips are of several kinds. */
 int playlist_write(const struct playlist *p, struct buf *out, struct err *err);

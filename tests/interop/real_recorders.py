@@ -166,7 +166,7 @@ def test_ten_random_periods(store, session, name):
             playlist = pathlib.Path(device.folder, "period.m3u8")
             playlist.write_text(run_godwit("edge", "fetch", "--id", request.id, "--playlist", proxy.credentials,
                                            "--proxy", proxy.endpoint, "--data", store.data).stdout)
-            played = numbers_in("-protocol_whitelist", "file,http,tcp", *["-safe", "0"] * (name != "hls"), "-i", playlist)
+            played = numbers_in("-protocol_whitelist", "file,http,tcp", *["-safe", "0"] * (name in ("mediamtx", "motion")), "-i", playlist)
             for begin, end in inner([period]):
                 assert {number for number, at in times.items() if begin <= at <= end} <= played, answer
             for begin, end in inner(answer["missing"]):

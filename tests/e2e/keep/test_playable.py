@@ -2,6 +2,7 @@
 
 Method: ffmpeg makes the clips, a real agent takes them with declared times, and ffmpeg decodes them through the proxy.
 """
+import json
 import time
 
 import pytest
@@ -14,6 +15,7 @@ from rig.server import run_godwit
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
+KEYS = "[default]\naws_access_key_id = a\naws_secret_access_key = b\n"
 FORMATS = {"m4s": "-f hls -hls_time 2 -hls_segment_type fmp4 -hls_segment_filename {0}/%d.m4s {0}/list.m3u8",
            "ts": "-f segment -segment_time 2 {0}/%d.ts",
            "mp4": "-f segment -segment_time 2 -reset_timestamps 1 {0}/%d.mp4"}
@@ -84,6 +86,9 @@ def test_each_run_of_a_recorder_comes_with_its_own_init_and_no_other_camera_does
     second = names(store, fetch_seconds(d, begin_s + 122, begin_s + 128, prefix="cam/front/"))
     assert [d.read("cam/" + name)[0] for name in second] == [(tmp_path / "second" / name).read_bytes() for name in ("init.mp4", "2.m4s")]
     assert names(store, first) == ["front/init.mp4", "front/3.m4s"]
+    (tmp_path / "keys").write_text(KEYS)
+    both = listed(store, fetch_seconds(d, begin_s, begin_s + 200, prefix="cam/front/"), "--playlist", tmp_path / "keys")
+    assert both.stdout.count("#EXT-X-MAP") == 2 and "was restarted" in both.stderr
 
 
 def test_an_init_outlives_the_clips_around_it_and_comes_with_a_trigger(make_device, tmp_path, begin_s):
@@ -95,9 +100,26 @@ def test_an_init_outlives_the_clips_around_it_and_comes_with_a_trigger(make_devi
     d.proper({"cam/init.mp4": (tmp_path / "film/init.mp4").read_bytes(), "cam/last/9.m4s": b"segment"})
 
 
+def test_cameras_below_dated_folders_are_told_apart(store, make_device, tmp_path, begin_s):
+    d = keep(make_device())
+    (tmp_path / "keys").write_text(KEYS)
+    for n, camera in (0, "door"), (0, "yard"), (1, "door"):
+        (tmp_path / "0.ts").write_text("clip")
+        put(d, tmp_path / "0.ts", f"cam/hour{n}/{camera}/", begin_s + 10 * n)
+    request = fetch_seconds(d, begin_s, begin_s + 20)
+    assert "cover the same time" in listed(store, request, "--playlist", tmp_path / "keys").stderr
+    one = listed(store, request, "--playlist", tmp_path / "keys", "--prefix", "*/*/door/")
+    assert one.stdout.count("/door/0.ts?") == one.stdout.count("#EXTINF") == 2 and "warning" not in one.stderr
+
+    def held():
+        shown = json.loads(run_godwit("edge", "show", d.name, "--json", "--data", store.data).stdout)
+        return [rule["periods"] for rule in shown.get("kept", {}).get("rules", []) if rule["objects"] == 3]
+    assert max(period[1] for period in util.eventually(held)[0]) < (begin_s + 600) * 1000, "it has recorded nothing at their arrival"
+
+
 def test_a_playlist_that_could_not_play_is_refused_by_its_cause(store, make_device, tmp_path):
     d = keep(make_device())
-    (tmp_path / "keys").write_text("[default]\naws_access_key_id = a\naws_secret_access_key = b\n")
+    (tmp_path / "keys").write_text(KEYS)
     for name, cause in ("a.jpg", "no video of the period"), ("a.m4s", "without their init.mp4"), ("a.ts", "choose one camera"):
         d.give("cam/" + name, b"x", x_godwit_duration="1ms")
         request = fetch(d)
