@@ -453,9 +453,11 @@ paths:
         With import, it creates or updates one item of MinIO's export in root's account. The body then
         has the strings name, source, policy and secret_key; for a user also groups, an array of names;
         and for a key also user and expires. That needs AdminGroupPut or AdminKeyPut too, AdminGroupJoin
-        for groups, and AdminKeyRemove to revoke a key.
+        for groups, and AdminKeyRemove to revoke a key. Only root may import a root-key, which needs a
+        policy, and whose user must be an access key of root.
       parameters:
-        - {name: import, in: query, schema: {type: string, enum: [group, user, key]}}
+        - {name: import, in: query, schema: {type: string, enum: [group, user, key, root-key]}}
+        - {name: parts, in: query, description: "import: which of MinIO's policies the policy consists of (store/identity/minio_parts.h)", schema: {type: string}}
         - {name: revoke, in: query, allowEmptyValue: true, description: "import: disable the user or group, or remove the key", schema: {type: string}}
         - {name: check, in: query, allowEmptyValue: true, description: "import: change nothing", schema: {type: string}}
         - {name: update, in: query, allowEmptyValue: true, schema: {type: string}}
@@ -2377,7 +2379,7 @@ components:
           properties:
             count: {type: integer}
             names: {type: string, description: "The first 20, separated by commas"}
-        access_advice: {type: array, items: {type: string}, description: "About public buckets that hide the uploads of other accounts"}
+        access_advice: {type: array, items: {type: string}, description: "About public buckets that hide the uploads of other accounts, and imported policies that mc cannot detach"}
         idle_denials: {type: array, description: "Stored Denies with an action, key or ARN that never occurs. The last line may count those left out", items: {type: string}}
         deny_gaps:
           type: object

@@ -32,7 +32,7 @@
 struct options {
     struct cli_options common;
     char *users, *source, *key, *proofs, *rate, *remote_ca;
-    bool force, bytes, check, keep_key, frozen, rules;
+    bool force, bytes, check, keep_key, frozen, rules, root_keys;
 };
 
 static const struct config_row table[] = {
@@ -71,10 +71,16 @@ static const struct config_row table[] = {
              "verify: require a signature by this public key. `godwit audit "
              "level` shows the store's key."),
     CLI_ROW_JSON(struct options),
-    CLI_TEXT("users", users, "DIR",
-             "Create MinIO's users, groups and access keys here. DIR is the "
-             "unzipped output of `mc admin cluster iam export`. A later import "
-             "carries over what MinIO has changed or revoked since."),
+    CLI_TEXT(
+        "users", users, "DIR",
+        "Create MinIO's users, groups and access keys here. DIR is the "
+        "unzipped output of `mc admin cluster iam export`. A later import "
+        "carries over what MinIO has changed or revoked since. Add --root-keys "
+        "if applications use keys that MinIO's root has made."),
+    CLI_FLAG("root-keys", root_keys,
+             "With --users: also import the access keys that MinIO's root has "
+             "made, with their policies and with rights to S3 only. The name "
+             "of MinIO's root must be an access key of root here."),
     CLI_TEXT("source", source, "NAME",
              "With --users: a name for this MinIO, if you import from several. "
              "An import revokes only what came under the same name. By "
@@ -707,8 +713,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
     if (o->check && o->users == NULL) {
         return err_set(err, ERR_BAD_INPUT, "--check requires --users");
     }
-    if (o->source != NULL && o->users == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--source requires --users");
+    if ((o->source != NULL || o->root_keys) && o->users == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "%s requires --users",
+                       o->root_keys ? "--root-keys" : "--source");
     }
     if (o->frozen && !cuts_over) {
         return err_set(err, ERR_BAD_INPUT, "--frozen requires cutover");
@@ -732,6 +739,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
                                                .source = o->source,
                                                .check = o->check,
                                                .force = o->force,
+                                               .root_keys = o->root_keys,
                                                .json = o->common.json};
         rc = move_users(&how, r.client, &r.whole, err);
     } else if (rc == 0) {

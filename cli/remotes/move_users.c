@@ -17,11 +17,16 @@
 #include "cli/remotes/minio_export.h"
 #include "cli/remotes/name_index.h"
 #include "gateway/admin/admin.h"
+#include "meta/tables/users/command_user.h"
 #include "store/identity/iam_record.h"
+#include "store/identity/minio_parts.h"
 #include "store/identity/minio_policy.h"
 
 #define UNNAMED "unnamed-" /* with a number, a further MinIO */
 #define NUMBER_SIZE 10
+#define ALL_OF_S3                                                       \
+    "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Allow\"," \
+    "\"Action\":\"s3:*\",\"Resource\":\"*\"}]}"
 
 struct mover {
     const struct move_users_options *o;
@@ -48,6 +53,13 @@ struct item {
     const char *name;
     const struct json_node *node; /* in the export; NULL to revoke it */
     const char *user;             /* of a key */
+    bool of_root;                 /* the key is root's here */
+};
+
+/* What an item may do. */
+struct rights {
+    struct buf policy;
+    struct buf parts; /* minio_parts.h; empty for a key */
 };
 
 static const char *const kinds[MINIO_FILES] = {
@@ -96,16 +108,19 @@ static void index_export(struct mover *m)
 }
 
 static int policy_of(const struct mover *m, enum minio_file mappings,
-                     const char *name, struct buf *out, struct outcome *o)
+                     const char *name, struct rights *out, struct outcome *o)
 {
     const struct json_node *mapping =
         name_index_node(&m->named[mappings], name);
-    int rc = minio_policy_join(minio_export_file(&m->from, MINIO_POLICIES),
-                               minio_export_text(mapping, "policy"), out,
-                               &o->dropped, &o->err);
+    const struct json_node *all = minio_export_file(&m->from, MINIO_POLICIES);
+    const char *names = minio_export_text(mapping, "policy");
+    int rc = minio_policy_join(all, names, &out->policy, &o->dropped, &o->err);
 
-    misspelt_policy(admin_is_user_name(name) ? name : "MinIO", out->data,
-                    out->len);
+    misspelt_policy(admin_is_user_name(name) ? name : "MinIO", out->policy.data,
+                    out->policy.len);
+    if (rc == 0) {
+        minio_parts_describe(all, names, (char *)out->policy.data, &out->parts);
+    }
     return rc;
 }
 
@@ -145,7 +160,13 @@ static int judge_parent(const struct mover *m, const char *parent,
     const struct name_entry *u =
         name_index_find(&m->named[MINIO_USERS], parent);
 
-    return u != NULL && m->user_good[u->position]
+    if (u == NULL) {
+        return err_set(err, ERR_PRECONDITION,
+                       "its user %s was not moved; if that is MinIO's root, "
+                       "add --root-keys",
+                       parent);
+    }
+    return m->user_good[u->position]
                ? 0
                : err_set(err, ERR_PRECONDITION, "its user %s was not moved",
                          parent);
@@ -168,21 +189,36 @@ static bool inherits_all(const struct json_node *policy)
     return policy->kind == JSON_OBJECT;
 }
 
-/* Appends the policy of an enabled @item, or says why it cannot be moved. */
-static int translate(const struct mover *m, const struct item *item,
-                     struct buf *policy, struct outcome *o)
+/* Root may do everything, so only the key's policy keeps it to S3. */
+static int policy_of_root_key(const struct json_node *key, struct buf *out,
+                              struct outcome *o)
 {
+    if (inherits_all(json_tree_member(key, "sessionPolicy"))) {
+        o->dropped = true;
+        buf_str(out, ALL_OF_S3);
+        return 0;
+    }
+    return minio_policy_join(key, "sessionPolicy", out, &o->dropped, &o->err);
+}
+
+/* Gets the rights of an enabled @item, or says why it cannot be moved. */
+static int translate(const struct mover *m, const struct item *item,
+                     struct rights *out, struct outcome *o)
+{
+    struct buf *policy = &out->policy;
     const struct json_node *own = json_tree_member(item->node, "sessionPolicy");
     int rc;
 
     if (item->file == MINIO_GROUPS) {
-        return policy_of(m, MINIO_GROUP_POLICIES, item->name, policy, o);
+        return policy_of(m, MINIO_GROUP_POLICIES, item->name, out, o);
     }
     if (item->file == MINIO_USERS) {
         rc = judge_groups(m, item->name, &o->err);
-        return rc == 0
-                   ? policy_of(m, MINIO_USER_POLICIES, item->name, policy, o)
-                   : rc;
+        return rc == 0 ? policy_of(m, MINIO_USER_POLICIES, item->name, out, o)
+                       : rc;
+    }
+    if (item->of_root) {
+        return policy_of_root_key(item->node, policy, o);
     }
     rc = judge_parent(m, item->user, &o->err);
     if (rc == 0 && !inherits_all(own)) {
@@ -357,8 +393,9 @@ static void compare_name(const struct mover *m, const struct item *item,
     const struct json_node *key = name_index_node(&m->keys_here, item->name);
     const char *row = json_text_or(key, "user", "");
     const char *user = item->file == MINIO_KEYS ? item->user : item->name;
-    bool has_key = item->file != MINIO_GROUPS && key != NULL &&
-                   strcmp(row + (row[0] == '/'), user) == 0;
+    bool has_key =
+        item->file != MINIO_GROUPS && key != NULL &&
+        strcmp(row + (row[0] == '/'), item->of_root ? "" : user) == 0;
 
     if (item->node == NULL) {
         o->changed = has_key && answer_is(key, "state", "active");
@@ -369,8 +406,9 @@ static void compare_name(const struct mover *m, const struct item *item,
     o->changed = o->created = !o->by_name;
 }
 
+/* The parts go in the query, which a server of an earlier release ignores. */
 static int send_item(const struct mover *m, const struct item *item,
-                     const char *policy, struct outcome *o)
+                     const struct rights *rights, struct outcome *o)
 {
     bool revokes = item->node == NULL;
     bool is_new_key = item->file == MINIO_KEYS &&
@@ -379,15 +417,17 @@ static int send_item(const struct mover *m, const struct item *item,
     struct buf body = {0};
     int rc;
 
-    if (is_new_key && (revokes || m->o->check)) { /* there may be very many */
+    /* There may be very many. But only the store knows root's names. */
+    if (is_new_key && (revokes || (m->o->check && !item->of_root))) {
         o->changed = o->created = !revokes;
         return 0;
     }
-    write_item(m, item, policy, &body);
+    write_item(m, item, (char *)rights->policy.data, &body);
     rc = answer_post(
         m->to, "/-/users",
-        STRINGS("import", kinds[item->file], "revoke", revokes ? "" : NULL,
-                "check", m->o->check ? "" : NULL),
+        STRINGS("import", item->of_root ? "root-key" : kinds[item->file],
+                "revoke", revokes ? "" : NULL, "check", m->o->check ? "" : NULL,
+                "parts", (char *)rights->parts.data),
         &body, &a, &o->err);
     if (rc == 0) {
         o->changed = !answer_is(a.root, "change", "none");
@@ -422,7 +462,7 @@ static int send_revocation(const struct mover *m, struct item item,
                            struct outcome *o)
 {
     item.node = NULL;
-    return send_item(m, &item, NULL, o);
+    return send_item(m, &item, &(struct rights){.policy = {0}}, o);
 }
 
 static void revoke_item(struct mover *m, const struct item *item,
@@ -496,7 +536,7 @@ static bool shows_outcome(const struct mover *m, const struct outcome *o)
 static bool move_item(struct mover *m, const struct item *item)
 {
     struct outcome o = {.changed = false};
-    struct buf policy = {0};
+    struct rights rights = {.policy = {0}};
     int rc;
 
     if (has_expired(item->node) || !is_enabled(item->node)) {
@@ -505,12 +545,13 @@ static bool move_item(struct mover *m, const struct item *item)
                                             : "because it is disabled");
         return false;
     }
-    rc = translate(m, item, &policy, &o);
+    rc = translate(m, item, &rights, &o);
     if (rc == 0) {
-        rc = send_item(m, item, (char *)policy.data, &o);
+        rc = send_item(m, item, &rights, &o);
         m->interrupted |= rc != 0 && !is_verdict(rc);
     }
-    buf_free(&policy);
+    buf_free(&rights.policy);
+    buf_free(&rights.parts);
     if (rc != 0) {
         refuse_item(m, item, &o.err);
         return false;
@@ -526,6 +567,22 @@ static bool move_item(struct mover *m, const struct item *item)
 
 #define WHY_GONE "because MinIO no longer has it"
 
+static bool is_imported_for_root(const struct json_node *key_here)
+{
+    return json_is_text(key_here, "user", META_ROOT_USER) &&
+           json_is_true(key_here, "imported");
+}
+
+/* A key that was once imported for root follows MinIO without --root-keys too,
+ * or it would outlast its revocation. */
+static bool may_be_roots(const struct mover *m, const struct json_node *key)
+{
+    return name_index_find(&m->named[MINIO_USERS],
+                           minio_export_text(key, "parent")) == NULL &&
+           (m->o->root_keys ||
+            is_imported_for_root(name_index_node(&m->keys_here, key->name)));
+}
+
 /* Returns for each item whether it is good; the caller frees that. */
 static bool *move_each(struct mover *m, enum minio_file file)
 {
@@ -534,7 +591,8 @@ static bool *move_each(struct mover *m, enum minio_file file)
 
     for (const struct json_node *n = all->first; n != NULL; n = n->next) {
         const struct item item = {file, n->name, n,
-                                  minio_export_text(n, "parent")};
+                                  minio_export_text(n, "parent"),
+                                  file == MINIO_KEYS && may_be_roots(m, n)};
         *at++ = move_item(m, &item);
     }
     fflush(stdout);
@@ -559,15 +617,20 @@ static void revoke_absent_keys(struct mover *m)
         const char *row = answer_text(key, "user");
         const struct item item = {.file = MINIO_KEYS,
                                   .name = answer_text(key, "access_key"),
-                                  .user = row + (row[0] == '/')};
+                                  .user = row + (row[0] == '/'),
+                                  .of_root = is_imported_for_root(key)};
         const struct json_node *there =
             name_index_node(&m->named[MINIO_KEYS], item.name);
         bool of_this_minio =
             name_index_find(&m->users_here, item.user) != NULL ||
             (row[0] != '/' &&
              name_index_find(&m->named[MINIO_USERS], row) != NULL);
-        if (answer_bool(key, "imported?") && of_this_minio &&
-            !json_is_text(there, "parent", item.user)) {
+        /* The store knows which MinIO a key of root came from. */
+        bool is_gone = item.of_root
+                           ? there == NULL || !may_be_roots(m, there)
+                           : answer_bool(key, "imported?") && of_this_minio &&
+                                 !json_is_text(there, "parent", item.user);
+        if (is_gone) {
             revoke_item(m, &item, WHY_GONE);
         }
     }

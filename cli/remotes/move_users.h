@@ -19,6 +19,7 @@ struct move_users_options {
     const char *source; /* tells several MinIOs apart; NULL: find out */
     bool check;         /* change nothing */
     bool force;         /* it is the same MinIO, even if all users are new */
+    bool root_keys;     /* also import the service accounts of root */
     bool json;
 };
 

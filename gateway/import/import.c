@@ -25,6 +25,7 @@ static const struct kind {
     {"group", "godwit:AdminGroupPut", false, import_group},
     {"user", "godwit:AdminKeyPut", true, import_user},
     {"key", "godwit:AdminKeyPut", true, import_key},
+    {"root-key", "godwit:AdminKeyPut", true, import_root_key},
 };
 
 static int take_member(struct import_item *item, const struct json_node *m,
@@ -109,6 +110,7 @@ static int import_as(struct request *r, const struct kind *kind,
     static const char *const changes[] = {"none", "created", "updated",
                                           "revoked"};
     struct import_item item = {.r = r,
+                               .parts = request_param(r, "parts"),
                                .revoked = request_param(r, "revoke") != NULL,
                                .check = request_param(r, "check") != NULL};
     int rc = read_item(&item, kind, err);
@@ -138,5 +140,6 @@ int import_request(struct request *r, struct err *err)
             return import_as(r, &kinds[i], err);
         }
     }
-    return err_set(err, ERR_BAD_INPUT, "import: must be group, user or key");
+    return err_set(err, ERR_BAD_INPUT,
+                   "import: must be group, user, key or root-key");
 }

@@ -7,6 +7,8 @@
  * stay. A secret always becomes MinIO's, because a digest would expose it to
  * guessing.
  *
+ * Only root imports the service accounts of MinIO's root, as keys of its own.
+ *
  * What has no mark is never changed, but only compared: a difference is an
  * error. That includes the accounts that releases up to 0.4.0 made of users.
  *

@@ -26,8 +26,10 @@ struct import_item {
     const char *name, *source, *policy, *secret_key;
     const char *user, *expires;     /* of a key */
     const struct json_node *groups; /* of a user: an array of names, or NULL */
-    bool revoked;                   /* it must not work here */
-    bool check;                     /* only find out what would change */
+    const char *parts;              /* of its policy (minio_parts.h), or NULL */
+    bool of_root; /* the key is to be root's, and @user is MinIO's root */
+    bool revoked; /* it must not work here */
+    bool check;   /* only find out what would change */
     char digest[2 * IMPORT_DIGEST_BYTES + 1]; /* of policy, groups and expiry */
     enum import_change change;                /* the result */
 };
@@ -38,6 +40,7 @@ int import_user(struct import_item *item, struct err *err);
 
 /* import_key.c */
 int import_key(struct import_item *item, struct err *err);
+int import_root_key(struct import_item *item, struct err *err);
 /* Sets *@same to whether @key has the item's secret. */
 int import_compare_secret(const struct import_item *item,
                           const struct user_key *key, bool *same,

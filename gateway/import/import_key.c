@@ -1,5 +1,6 @@
 /* Imports MinIO's service accounts as access keys (import.h). */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -9,12 +10,16 @@
 #include "gateway/access/users/user_keys.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import_item.h"
+#include "meta/tables/users/command_user.h"
+#include "store/identity/access.h"
 #include "store/identity/user_names.h"
 #include "store/keys/secret.h"
 
 /* The mark is in the key's description, because older servers refuse a key
  * whose terms have a member that they do not know. It stands between the access
- * key, because a rotation copies descriptions, and the digest. */
+ * key, because a rotation copies descriptions, and the digest. A key of root
+ * has no user that could say which MinIO it came from, so the source and a
+ * space precede its digest. */
 #define MARK " came from MinIO: "
 
 bool import_owns_key(const struct user_key *key)
@@ -43,7 +48,6 @@ int import_compare_secret(const struct import_item *item,
 static int set_terms(const struct import_item *item, struct key_terms *terms,
                      struct err *err)
 {
-    char mark[META_ACCESS_KEY_MAX + sizeof MARK + sizeof item->digest];
     bool is_rotated_out = terms->lifetime_ms != 0;
     uint64_t end_ms = 0;
 
@@ -55,9 +59,11 @@ static int set_terms(const struct import_item *item, struct key_terms *terms,
     if (!is_rotated_out || key_has_expired(end_ms, terms->expires_ms)) {
         terms->expires_ms = end_ms;
     }
-    snprintf(mark, sizeof mark, "%.*s" MARK "%s", META_ACCESS_KEY_MAX,
-             item->name, item->digest);
-    key_terms_set(&terms->description, mark);
+    free(terms->description);
+    terms->description =
+        item->of_root ? mem_printf("%s" MARK "%s %s", item->name, item->source,
+                                   item->digest)
+                      : mem_printf("%s" MARK "%s", item->name, item->digest);
     key_terms_set(&terms->policy, item->policy);
     key_terms_set(&terms->original, NULL);
     return 0;
@@ -69,8 +75,28 @@ static bool is_of_user(const struct import_item *item,
 {
     const char *row = key->row.user;
 
+    if (item->of_root) {
+        return strcmp(row, META_ROOT_USER) == 0;
+    }
     return item->user[0] != '\0' &&
            strcmp(row + (row[0] == '/'), item->user) == 0;
+}
+
+static int find_user(const struct import_item *item, struct user_name *out,
+                     struct err *err)
+{
+    int rc;
+
+    if (item->of_root) {
+        strcpy(out->row, META_ROOT_USER);
+        return 0;
+    }
+    rc = user_names_resolve(item->r->store, item->user, USER_NAMES_USER_FIRST,
+                            out, err);
+    return rc == 0 && strcmp(out->row, META_ROOT_USER) == 0
+               ? err_set(err, ERR_BAD_INPUT,
+                         "user: root's keys are not imported")
+               : rc;
 }
 
 static int create(struct import_item *item, struct err *err)
@@ -83,11 +109,7 @@ static int create(struct import_item *item, struct err *err)
     if (item->check) {
         return 0;
     }
-    rc = user_names_resolve(item->r->store, item->user, USER_NAMES_USER_FIRST,
-                            &user, err);
-    if (rc == 0 && strcmp(user.row, META_ROOT_USER) == 0) {
-        rc = err_set(err, ERR_BAD_INPUT, "user: root's keys are not imported");
-    }
+    rc = find_user(item, &user, err);
     if (rc == 0) {
         rc = set_terms(item, &key.terms, err);
     }
@@ -156,6 +178,35 @@ static int compare_unmarked(const struct import_item *item,
                    "imported; remove it, and import again");
 }
 
+/* @key is an imported key of root. */
+static bool is_of_source(const struct import_item *item,
+                         const struct user_key *key)
+{
+    char *mark = mem_printf("%s" MARK "%s ", item->name, item->source);
+    bool is = text_starts(key->terms.description, mark);
+
+    free(mark);
+    return is;
+}
+
+/* Two MinIOs may have given one name to different keys. */
+static int import_over_foreign(struct import_item *item, struct user_key *key,
+                               struct err *err)
+{
+    bool same_secret = false;
+    int rc;
+
+    if (item->revoked) {
+        return 0;
+    }
+    rc = import_compare_secret(item, key, &same_secret, err);
+    if (rc == 0 && !same_secret) {
+        return err_set(err, ERR_EXISTS,
+                       "the key came from another MinIO, with another secret");
+    }
+    return rc == 0 ? update(item, key, err) : rc;
+}
+
 static int import_over(struct import_item *item, struct user_key *key,
                        struct err *err)
 {
@@ -165,6 +216,9 @@ static int import_over(struct import_item *item, struct user_key *key,
     }
     if (!import_owns_key(key)) {
         return compare_unmarked(item, key, err);
+    }
+    if (item->of_root && !is_of_source(item, key)) {
+        return import_over_foreign(item, key, err);
     }
     return item->revoked ? revoke_key(item, key, err) : update(item, key, err);
 }
@@ -181,4 +235,46 @@ int import_key(struct import_item *item, struct err *err)
     }
     user_key_free(&key);
     return rc;
+}
+
+/* An export does not name MinIO's root, and its users from an identity provider
+ * are missing there too. Only a name that is root's here tells them apart. */
+static int check_root_name(const struct import_item *item, struct err *err)
+{
+    struct user_key key;
+    int rc;
+    bool is_root;
+
+    if (access_is_configured(item->r->store, item->user)) {
+        return 0;
+    }
+    rc = user_keys_get(item->r, item->user, &key, err);
+    is_root = rc == 0 && strcmp(key.row.user, META_ROOT_USER) == 0 &&
+              key.terms.policy == NULL;
+    user_key_free(&key);
+    if (is_root || (rc != 0 && rc != ERR_NOT_FOUND)) {
+        return rc;
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "its user %.128s is no access key of root here; if that is "
+                   "MinIO's root, run godwit move start --keep-key first",
+                   item->user);
+}
+
+int import_root_key(struct import_item *item, struct err *err)
+{
+    int rc = 0;
+
+    item->of_root = true;
+    if (!item->r->user->root) {
+        return err_set(err, ERR_DENIED, "only root may import root's keys");
+    }
+    if (!item->revoked && item->policy[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "policy: is missing, so the key could do everything");
+    }
+    if (!item->revoked) {
+        rc = check_root_name(item, err);
+    }
+    return rc == 0 ? import_key(item, err) : rc;
 }

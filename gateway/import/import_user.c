@@ -12,12 +12,10 @@
 #include "gateway/import/import_item.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
+#include "store/identity/minio_parts.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
-#define RIGHTS                                                            \
-    "imported-rights"         /* in a record, once its import is complete \
-                               */
 #define NAME_MARKS "+=,.@_-$" /* those of IAM, and one more */
 #define BY_IMPORT "import"    /* the text of IAM_DISABLED */
 
@@ -51,7 +49,7 @@ static bool is_of_source(const struct entity *e)
 
 static bool has_rights(const struct entity *e)
 {
-    return says(&e->record.about, RIGHTS, e->item->digest);
+    return says(&e->record.about, IAM_IMPORTED_RIGHTS, e->item->digest);
 }
 
 static bool is_current(const struct entity *e)
@@ -98,6 +96,23 @@ static int disable(struct iam_record *record, void *unused, struct err *err)
                : note(record, IAM_DISABLED, BY_IMPORT, err);
 }
 
+/* An earlier release has recorded no names, and MinIO may rename a policy. */
+static bool lacks_parts(const struct iam_record *record,
+                        const struct import_item *item)
+{
+    return item->parts != NULL && minio_parts_are_news(record, item->parts);
+}
+
+static int name_parts(struct iam_record *record, void *import_item,
+                      struct err *err)
+{
+    const struct import_item *item = import_item;
+
+    return lacks_parts(record, item)
+               ? minio_parts_record(record, item->policy, item->parts, err)
+               : 0;
+}
+
 static int complete(struct iam_record *record, void *import_item,
                     struct err *err)
 {
@@ -107,11 +122,15 @@ static int complete(struct iam_record *record, void *import_item,
     if (says(&record->about, IAM_DISABLED, BY_IMPORT)) {
         iam_list_remove(&record->about, IAM_DISABLED);
     }
-    if (says(&record->about, RIGHTS, item->digest)) {
-        return 0;
+    if (says(&record->about, IAM_IMPORTED_RIGHTS, item->digest)) {
+        return name_parts(record, import_item, err);
     }
+    iam_list_remove(&record->about, IAM_IMPORTED_PARTS);
     rc = user_policies_set_own(record, (void *)item->policy, err);
-    return rc == 0 ? note(record, RIGHTS, item->digest, err) : rc;
+    if (rc == 0) {
+        rc = note(record, IAM_IMPORTED_RIGHTS, item->digest, err);
+    }
+    return rc == 0 ? name_parts(record, import_item, err) : rc;
 }
 
 /* Edits the entity's record, and creates it first if need be. */
@@ -134,6 +153,14 @@ static int store_with(struct entity *e,
     e->exists = rc == 0;
     iam_record_free(&record);
     return rc;
+}
+
+/* For an entity whose rights are current. Names are no change of rights. */
+static int catch_up_on_parts(struct entity *e, struct err *err)
+{
+    return !e->item->check && lacks_parts(&e->record, e->item)
+               ? store_with(e, name_parts, err)
+               : 0;
 }
 
 /* It is kept, so that an import of the wrong export can be undone. */
@@ -169,7 +196,10 @@ static int put_group(struct entity *group, struct err *err)
                        "a group with this name already exists here, with a "
                        "different policy");
     }
-    if (is_current(group) || (group->exists && !is_of_source(group))) {
+    if (is_current(group)) {
+        return catch_up_on_parts(group, err);
+    }
+    if (group->exists && !is_of_source(group)) {
         return 0;
     }
     if (group->exists) {
@@ -296,13 +326,14 @@ static int put_user(struct entity *user, const struct main_key *own,
                     struct err *err)
 {
     struct import_item *item = user->item;
-    bool is_new = iam_list_find(&user->record.about, RIGHTS) == NULL;
+    bool is_new =
+        iam_list_find(&user->record.about, IAM_IMPORTED_RIGHTS) == NULL;
     bool needs_key = is_new && !own->exists;
     bool needs_secret = own->exists && !own->same_secret;
     int rc = 0;
 
     if (is_current(user) && !needs_secret) {
-        return 0;
+        return catch_up_on_parts(user, err);
     }
     item->change = is_new ? IMPORT_CREATED : IMPORT_UPDATED;
     if (needs_key) {

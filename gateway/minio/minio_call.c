@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
@@ -10,6 +11,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
+#include "store/identity/minio_parts.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
@@ -86,6 +88,7 @@ int minio_entities_read(struct minio_call *c, const struct iam_sort *kind,
             e->name = iam_call_name_of(kind, "/", &e->row);
             rc = iam_record_read(e->row.policy, e->row.policy_len, &e->record,
                                  err);
+            e->held = minio_held_by(&e->record);
             out->count++;
         }
     }
@@ -98,6 +101,7 @@ void minio_entities_free(struct minio_entities *e)
     for (size_t i = 0; i < e->count; i++) {
         meta_user_free(&e->items[i].row);
         iam_record_free(&e->items[i].record);
+        names_free(e->items[i].held.names, e->items[i].held.count);
     }
     free(e->items);
 }
@@ -107,4 +111,32 @@ const char *minio_attached(const struct iam_record *record, size_t i)
     const char *arn = record->attached.entries[i].name;
 
     return name_last(arn);
+}
+
+void minio_hold(struct minio_held *held, const char *name)
+{
+    if (!names_include(held->names, held->count, name)) {
+        held->names = array_grow(held->names, held->count, sizeof *held->names);
+        held->names[held->count++] = mem_strdup(name);
+    }
+}
+
+/* Scripts detach these names and copy them to others, so an inline policy that
+ * was written here, and may hold a Deny, must not be among them. */
+struct minio_held minio_held_by(const struct iam_record *record)
+{
+    struct minio_held held = {.count = 0};
+    struct iam_list parts = {.count = 0};
+
+    for (size_t i = 0; i < record->attached.count; i++) {
+        minio_hold(&held, minio_attached(record, i));
+    }
+    if (minio_parts_of(record, &parts) == MINIO_PARTS_UNNAMED) {
+        minio_hold(&held, MINIO_PARTS_LEFT);
+    }
+    for (size_t i = 0; i < parts.count; i++) {
+        minio_hold(&held, parts.entries[i].name);
+    }
+    iam_list_free(&parts);
+    return held;
 }

@@ -23,6 +23,12 @@ struct minio_call {
     const char *code; /* MinIO's name for the error; NULL: that of S3 */
 };
 
+/* The names of the policies that mc sees on a user or group. */
+struct minio_held {
+    size_t count;
+    char **names;
+};
+
 /* The users, groups or roles of root's account. */
 struct minio_entities {
     size_t count;
@@ -30,6 +36,7 @@ struct minio_entities {
         const char *name; /* within @row */
         struct meta_user row;
         struct iam_record record;
+        struct minio_held held;
     } * items;
 };
 
@@ -59,6 +66,11 @@ int minio_entities_read(struct minio_call *c, const struct iam_sort *kind,
 void minio_entities_free(struct minio_entities *e);
 /* Returns the name of the policy that is attached to @record at place @i. */
 const char *minio_attached(const struct iam_record *record, size_t i);
+/* Adds a copy of @name, unless it is there. */
+void minio_hold(struct minio_held *held, const char *name);
+/* Returns the attached policies, and then those that an import has joined into
+ * the inline policy (minio_parts.h). Free the result with names_free. */
+struct minio_held minio_held_by(const struct iam_record *record);
 
 /* ---- minio_users.c ---- */
 

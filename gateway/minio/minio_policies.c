@@ -13,12 +13,14 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
+#include "store/identity/minio_parts.h"
 #include "store/identity/minio_policy.h"
 #include "store/identity/ready_policies.h"
 #include "store/store.h"
@@ -121,19 +123,27 @@ static const char *built_in(const char *name)
     return ready_policies_find(name);
 }
 
+/* Free @found and @record even after a failure. */
+static int read_policy(struct minio_call *c, const char *name,
+                       struct meta_user *found, struct iam_record *record,
+                       struct err *err)
+{
+    char row[META_USER_MAX + 1];
+    int rc = identities_row(&iam_policies, "", name, row, err);
+
+    return rc == 0
+               ? identities_read(c->r, &iam_policies, row, found, record, err)
+               : rc;
+}
+
 int minio_policy_info(struct minio_call *c, struct err *err)
 {
     const char *name = request_param_text(c->r, "name"),
                *document = built_in(name);
-    char row[META_USER_MAX + 1];
-    struct meta_user found;
-    struct iam_record record;
-    int rc = identities_row(&iam_policies, "", name, row, err);
+    struct meta_user found = {.policy = NULL};
+    struct iam_record record = {.path = ""};
+    int rc = read_policy(c, name, &found, &record, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    rc = identities_read(c->r, &iam_policies, row, &found, &record, err);
     if (rc == 0) {
         document = document_of(&record);
     } else if (rc == ERR_NOT_FOUND && document != NULL) {
@@ -200,13 +210,21 @@ static const char *attached_as(const struct iam_record *record,
     return NULL;
 }
 
+static bool holds(const struct minio_entity *e, const char *policy)
+{
+    return names_include(e->held.names, e->held.count, policy);
+}
+
+/* Sets *@may_stay if rights of that name may be in an imported policy. */
 static int check_unused(struct minio_call *c, const struct iam_sort *kind,
-                        const char *name, struct err *err)
+                        const char *name, bool *may_stay, struct err *err)
 {
     struct minio_entities all;
     int rc = minio_entities_read(c, kind, &all, err);
 
     for (size_t i = 0; i < all.count && rc == 0; i++) {
+        *may_stay = *may_stay || holds(&all.items[i], name) ||
+                    holds(&all.items[i], MINIO_PARTS_LEFT);
         if (attached_as(&all.items[i].record, name) != NULL) {
             c->code = "XMinioIAMPolicyInUse";
             rc = err_set(err, ERR_BAD_INPUT,
@@ -223,14 +241,19 @@ int minio_remove_policy(struct minio_call *c, struct err *err)
     const struct iam_sort *kinds[] = {&iam_users, &iam_groups, &iam_roles};
     const char *name = request_param_text(c->r, "name");
     char row[META_USER_MAX + 1];
+    bool may_stay = false;
     int rc = identities_row(&iam_policies, "", name, row, err);
 
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && rc == 0; i++) {
-        rc = check_unused(c, kinds[i], name, err);
+        rc = check_unused(c, kinds[i], name, &may_stay, err);
     }
     if (rc == 0) {
         COMMAND(&c->r->command, USER_REMOVE, .name = bytes_of(row));
         rc = identities_propose(c->r, err);
+    }
+    if (rc == ERR_NOT_FOUND && dialect_is_minio(c->r) && !may_stay &&
+        built_in(name) == NULL) {
+        return 0; /* as MinIO, so that a script can run again */
     }
     if (rc == ERR_NOT_FOUND) {
         rc = built_in(name) != NULL
@@ -246,8 +269,24 @@ struct association {
     enum { ATTACH, DETACH, REPLACE } how;
     struct iam_list
         policies; /* by name, with the ARN unless they are detached */
-    struct iam_list changed; /* those that were attached or detached */
+    struct iam_list documents; /* of those that are attached, by name */
+    struct iam_list changed;   /* those that were attached or detached */
 };
+
+static int add_document(struct minio_call *c, struct association *a,
+                        const char *name, struct err *err)
+{
+    struct meta_user found = {.policy = NULL};
+    struct iam_record record = {.path = ""};
+    int rc = read_policy(c, name, &found, &record, err);
+
+    if (rc == 0 && iam_record_document(&record) != NULL) {
+        iam_list_put(&a->documents, name, iam_record_document(&record));
+    }
+    meta_user_free(&found);
+    iam_record_free(&record);
+    return rc == ERR_NOT_FOUND ? 0 : rc; /* AWS's policies have no row */
+}
 
 static int add_name(struct minio_call *c, struct association *a,
                     const char *name, struct err *err)
@@ -260,56 +299,100 @@ static int add_name(struct minio_call *c, struct association *a,
         rc = err_set(err, ERR_LIMIT, "policies: there are more than %d",
                      IAM_LIST_MAX);
     }
+    if (rc == 0 && a->how != DETACH) {
+        rc = add_document(c, a, name, err);
+    }
     return minio_found(c, &iam_policies, rc);
 }
 
-/* Can the rights of the policy @name be part of the entity's own? --policy
- * copies a ready-made one there, and an import all that MinIO had attached. */
+/* Can the rights of the policy @name be in the entity's own, under no name?
+ * --policy copies a ready-made one there, and an import all that MinIO had. */
 static bool may_have_as_own(const struct iam_record *record, const char *name)
 {
     const char *own = iam_list_find(&record->policies, IAM_DEFAULT);
 
-    if (own == NULL) {
+    if (own == NULL || minio_parts_of(record, NULL) == MINIO_PARTS_NAMED) {
         return false;
     }
     return iam_list_find(&record->about, IAM_IMPORTED) != NULL ||
            (built_in(name) != NULL && strcmp(own, built_in(name)) == 0);
 }
 
+static int detach_one(struct iam_record *record, struct association *a,
+                      const char *name, struct err *err)
+{
+    const char *there = attached_as(record, name);
+
+    if (minio_parts_detach(record, name) || there != NULL) {
+        iam_list_put(&a->changed, name, "");
+    } else if (may_have_as_own(record, name)) {
+        /* mc would report "none is attached" as a success. */
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: is not attached, but its rights can stay in "
+                       "force in an inline policy; "
+                       "godwit user policy NAME --clear removes that",
+                       name);
+    }
+    if (there != NULL) {
+        iam_list_remove(&record->attached, there);
+    }
+    return 0;
+}
+
+/* A part of the same name does not count, so a set-up's script can run again.
+ * The policy takes the part's place, or its next version could not narrow it.
+ */
+static int attach_one(struct iam_record *record, struct association *a,
+                      const struct iam_entry *policy, struct err *err)
+{
+    const char *document = iam_list_find(&a->documents, policy->name);
+
+    if (document != NULL) {
+        minio_parts_hand_over(record, policy->name, document);
+    }
+    if (attached_as(record, policy->name) != NULL) {
+        return 0;
+    }
+    if (!iam_list_put(&record->attached, policy->text, "")) {
+        return err_set(err, ERR_LIMIT,
+                       "policies: the user or group would have more than "
+                       "%d policies attached",
+                       IAM_LIST_MAX);
+    }
+    iam_list_put(&a->changed, policy->name, "");
+    return 0;
+}
+
+static void detach_others(struct iam_record *record,
+                          const struct iam_list *kept)
+{
+    struct iam_list parts = {.count = 0};
+
+    iam_list_free(&record->attached);
+    minio_parts_of(record, &parts);
+    for (size_t i = 0; i < parts.count; i++) {
+        if (iam_list_find(kept, parts.entries[i].name) == NULL) {
+            minio_parts_detach(record, parts.entries[i].name);
+        }
+    }
+    iam_list_free(&parts);
+}
+
 static int associate(struct iam_record *record, void *arg, struct err *err)
 {
     struct association *a = arg;
+    int rc = 0;
 
     iam_list_free(&a->changed);
     if (a->how == REPLACE) {
-        iam_list_free(&record->attached);
+        detach_others(record, &a->policies);
     }
-    for (size_t i = 0; i < a->policies.count; i++) {
+    for (size_t i = 0; i < a->policies.count && rc == 0; i++) {
         const struct iam_entry *p = &a->policies.entries[i];
-        const char *there = attached_as(record, p->name);
-        /* mc would report "none is attached" as a success. */
-        if (there == NULL && a->how == DETACH &&
-            may_have_as_own(record, p->name)) {
-            return err_set(err, ERR_BAD_INPUT,
-                           "%s: is not attached, but its rights can stay in "
-                           "force in an inline policy; "
-                           "godwit user policy NAME --clear removes that",
-                           p->name);
-        }
-        if ((there != NULL) != (a->how == DETACH)) {
-            continue;
-        }
-        if (there != NULL) {
-            iam_list_remove(&record->attached, there);
-        } else if (!iam_list_put(&record->attached, p->text, "")) {
-            return err_set(err, ERR_LIMIT,
-                           "policies: the user or group would have more than "
-                           "%d policies attached",
-                           IAM_LIST_MAX);
-        }
-        iam_list_put(&a->changed, p->name, "");
+        rc = a->how == DETACH ? detach_one(record, a, p->name, err)
+                              : attach_one(record, a, p, err);
     }
-    return 0;
+    return rc;
 }
 
 static int change(struct minio_call *c, bool is_group, const char *name,
@@ -363,6 +446,7 @@ static int attach_or_detach(struct minio_call *c, bool attach, struct err *err)
         json_write_end(&c->json);
     }
     iam_list_free(&a.policies);
+    iam_list_free(&a.documents);
     iam_list_free(&a.changed);
     return rc;
 }
@@ -392,6 +476,7 @@ int minio_set_policies(struct minio_call *c, struct err *err)
                     request_param_text(c->r, "userOrGroup"), &a, err);
     }
     iam_list_free(&a.policies);
+    iam_list_free(&a.documents);
     iam_list_free(&a.changed);
     free(names);
     return rc;
@@ -406,8 +491,8 @@ static void open_mapping(struct json_writer *w, const char *kind,
     json_write_object(w, NULL);
     json_write_text(w, kind, e->name);
     json_write_array(w, "policies");
-    for (size_t i = 0; i < e->record.attached.count; i++) {
-        json_write_text(w, NULL, minio_attached(&e->record, i));
+    for (size_t i = 0; i < e->held.count; i++) {
+        json_write_text(w, NULL, e->held.names[i]);
     }
     json_write_end(w);
 }
@@ -426,8 +511,7 @@ static int put_user_mapping(struct minio_call *c,
     json_write_array(&c->json, "memberOfMappings");
     for (size_t i = 0; i < count; i++) {
         const struct minio_entity *group = find(groups, rows[i].name + 1);
-        if (rows[i].name[0] == '/' && group != NULL &&
-            group->record.attached.count > 0) {
+        if (rows[i].name[0] == '/' && group != NULL && group->held.count > 0) {
             open_mapping(&c->json, "group", group);
             json_write_end(&c->json);
         }
@@ -443,7 +527,7 @@ static bool is_held(const struct minio_entities *all, const char *policy)
     bool held = false;
 
     for (size_t i = 0; i < all->count && !held; i++) {
-        held = attached_as(&all->items[i].record, policy) != NULL;
+        held = holds(&all->items[i], policy);
     }
     return held;
 }
@@ -453,7 +537,7 @@ static void put_holders(struct json_writer *w, const char *name,
 {
     json_write_array(w, name);
     for (size_t i = 0; i < all->count; i++) {
-        if (attached_as(&all->items[i].record, policy) != NULL) {
+        if (holds(&all->items[i], policy)) {
             json_write_text(w, NULL, all->items[i].name);
         }
     }
@@ -474,10 +558,25 @@ static void put_policy_mapping(struct json_writer *w, const char *policy,
     }
 }
 
+/* Adds the parts of imported policies, which have no rows, to @names. */
+static void add_parts(struct minio_held *names,
+                      const struct minio_entities *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const struct minio_entity *e = &all->items[i];
+        for (size_t k = 0; k < e->held.count; k++) {
+            if (attached_as(&e->record, e->held.names[k]) == NULL) {
+                minio_hold(names, e->held.names[k]);
+            }
+        }
+    }
+}
+
 /* A query that names nothing asks for all policies. */
 int minio_policy_entities(struct minio_call *c, struct err *err)
 {
     struct minio_entities users, groups = {0}, policies = {0};
+    struct minio_held known = {.count = 0};
     struct json_writer *w = &c->json;
     int rc = minio_entities_read(c, &iam_users, &users, err);
 
@@ -502,13 +601,19 @@ int minio_policy_entities(struct minio_call *c, struct err *err)
     json_write_end(w);
     json_write_array(w, "policyMappings");
     for (size_t i = 0; i < policies.count; i++) {
-        const char *name = policies.items[i].name;
+        minio_hold(&known, policies.items[i].name);
+    }
+    add_parts(&known, &users);
+    add_parts(&known, &groups);
+    for (size_t i = 0; i < known.count; i++) {
+        const char *name = known.names[i];
         if (c->r->param_count == 0 || request_param_has(c->r, "policy", name)) {
             put_policy_mapping(w, name, &users, &groups);
         }
     }
     json_write_end(w);
     json_write_end(w);
+    names_free(known.names, known.count);
     minio_entities_free(&users);
     minio_entities_free(&groups);
     minio_entities_free(&policies);

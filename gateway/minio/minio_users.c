@@ -85,17 +85,16 @@ static int describe(struct minio_call *c, const struct iam_sort *kind,
     struct meta *m = c->r->store->meta;
     bool is_user = kind == &iam_users;
     struct meta_user *related = NULL;
+    struct minio_held held = minio_held_by(record);
     struct buf policies = {0};
     size_t count = 0;
     int rc = is_user ? meta_groups_of(m, row->name, true, &related, &count, err)
                      : meta_group_members(m, row->name, &related, &count, err);
 
-    /* Scripts detach these names and copy them to others, so an inline policy,
-     * which may hold a Deny, must not be among them. */
-    for (size_t i = 0; i < record->attached.count; i++) {
-        buf_printf(&policies, "%s%s", i > 0 ? "," : "",
-                   minio_attached(record, i));
+    for (size_t i = 0; i < held.count; i++) {
+        buf_printf(&policies, "%s%s", i > 0 ? "," : "", held.names[i]);
     }
+    names_free(held.names, held.count);
     json_write_text(&c->json, is_user ? "policyName" : "policy",
                     policies.len > 0 ? (char *)policies.data : "");
     json_write_text(&c->json, "status",

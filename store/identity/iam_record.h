@@ -30,6 +30,8 @@
  *                         are disabled
  *     imported            the name, often "", of the MinIO that it came from
  *     imported-rights     a digest of the rights that its last import gave it
+ *     imported-parts      which of MinIO's policies its inline policy consists
+ *                         of (minio_parts.h)
  *
  * For a managed policy, the list also has these entries:
  *
@@ -65,6 +67,8 @@ struct iam_text;
 #define IAM_ORIGINAL "original:"
 #define IAM_DISABLED "disabled"
 #define IAM_IMPORTED "imported"
+#define IAM_IMPORTED_RIGHTS "imported-rights" /* once an import is complete */
+#define IAM_IMPORTED_PARTS "imported-parts"
 #define IAM_TAG "tag:"
 #define IAM_SECONDS "MaxSessionDuration"
 #define IAM_SECONDS_DEFAULT 3600

@@ -21,12 +21,6 @@
 #define ARN "arn:aws:s3:::"
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
-/* A policy needs a statement, and a user without a policy may create buckets.
- * No bucket can have this name. */
-#define NOTHING                                                           \
-    "{\"Sid\":\"AllowsNothing\",\"Effect\":\"Deny\",\"Action\":\"s3:*\"," \
-    "\"Resource\":\"" ARN "-\"}"
-
 /* ---- sets of texts ---- */
 
 struct set {
@@ -593,7 +587,7 @@ static void put_document(struct buf *out, struct rewriting *w)
 {
     buf_str(out, "{\"Version\":\"2012-10-17\",\"Statement\":[");
     if (w->count == 0) {
-        buf_str(out, NOTHING);
+        buf_str(out, MINIO_POLICY_NOTHING);
     } else {
         qsort(w->pieces, w->count, sizeof *w->pieces, by_beginning);
     }

@@ -21,6 +21,12 @@ struct buf;
 struct err;
 struct json_node;
 
+/* The statement of a translation that allows nothing. A policy needs one, and a
+ * user without a policy may create buckets. No bucket can have this name. */
+#define MINIO_POLICY_NOTHING                                              \
+    "{\"Sid\":\"AllowsNothing\",\"Effect\":\"Deny\",\"Action\":\"s3:*\"," \
+    "\"Resource\":\"arn:aws:s3:::-\"}"
+
 /* Translates the policies named in the comma-separated list @names into one
  * document. @policies maps names to policies. An empty list gives a document
  * that allows nothing. Actions of administration are only denied; if an allowed

@@ -4,6 +4,7 @@
  * and stay in DATA/new-denials until they were shown.
  */
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,6 +22,7 @@
 #include "store/documents/public_read.h"
 #include "store/identity/iam_record.h"
 #include "store/identity/key_terms.h"
+#include "store/identity/minio_parts.h"
 #include "store/identity/principals.h"
 #include "store/store.h"
 
@@ -44,6 +46,8 @@ struct findings {
     bool ignores_public_acls;
     struct buf half_public; /* names of buckets, each with its NUL */
     struct buf open_acls;   /* pairs of a bucket's name and a line, likewise */
+    size_t unnamed; /* imported users and groups with MINIO_PARTS_UNNAMED */
+    char first_unnamed[META_USER_MAX + 1];
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* guards: */
@@ -133,6 +137,15 @@ static void note_public(struct findings *f, const char *bucket,
     }
 }
 
+static void note_unnamed(struct findings *f, const struct iam_record *record)
+{
+    if (!iam_record_is_disabled(record) &&
+        minio_parts_of(record, NULL) == MINIO_PARTS_UNNAMED &&
+        f->unnamed++ == 0) {
+        snprintf(f->first_unnamed, sizeof f->first_unnamed, "%s", f->name);
+    }
+}
+
 static void read_policy(struct findings *f, const char *name, const char *text)
 {
     f->policy = name;
@@ -170,6 +183,7 @@ static void read_row(void *findings, const char *holder, const char *name,
             read_policy(f, r.policies.entries[i].name,
                         r.policies.entries[i].text);
         }
+        note_unnamed(f, &r);
     }
     key_terms_free(&terms);
     iam_record_free(&r);
@@ -235,6 +249,7 @@ static bool search_idle(struct store *store)
     report_begin(&gaps[DENY_GAP_GRANTS]);
     report_begin(&gaps[DENY_GAP_VERSIONS]);
     idle.everybody = &everybody;
+    idle.unnamed = 0;
     idle.ignores_public_acls = store->options->ignore_public_acls;
     done = principals_load(&everybody, NULL) == 0 && search(store, &idle);
     idle.everybody = NULL;
@@ -243,6 +258,14 @@ static bool search_idle(struct store *store)
     report_end(&gaps[DENY_GAP_GRANTS]);
     report_end(&gaps[DENY_GAP_VERSIONS]);
     buf_clear(&advice);
+    if (idle.unnamed > 0 && store->options->minio_admin) {
+        buf_printf(&advice,
+                   "mc cannot detach the imported policies of %s and %zu other "
+                   "users and groups; repeat godwit move --users, or attach "
+                   "new policies and clear the inline one with godwit user "
+                   "policy NAME --clear\n",
+                   idle.first_unnamed, idle.unnamed - 1);
+    }
     for (size_t at = 0; at < buckets->len;) {
         const char *name = (const char *)buckets->data + at;
         if (advice.len >= IDLE_BYTES) {

@@ -78,6 +78,8 @@ int meta_account_denials(struct meta *m, bool all,
             " UNION ALL SELECT 'bucket', name, value"
             " FROM bucket JOIN bucket_config ON bucket = id AND kind = ?1)"
             " WHERE instr(policy, 'Deny') OR instr(policy, '\\u00')"
+            " OR (instr(policy, '\"imported\":')"
+            " AND NOT instr(policy, '\"imported-parts\":'))"
             " OR ((?3 OR holder = 'bucket') AND length(policy) > 0)",
             U64(META_CONFIG_POLICY), STRING(META_HELD_BY_KEY), U64(all)));
 

@@ -186,7 +186,7 @@ def write_export(folder, users, policies=(), members=(), keys=()):
 def test_an_outage_during_a_second_move_revokes_nothing(make_server, tmp):
     class Failing(disguises.Plain):
         def answer(self, request):
-            return disguises.error(507, "StorageFull") if request.query == {"import": "group"} else None
+            return disguises.error(507, "StorageFull") if request.query.get("import") == "group" else None
 
     server = make_server()
     write_export(tmp, {"ann": {}}, members=["ann"], keys={"ANNSERVICE": {"parent": "ann"}})
@@ -348,13 +348,13 @@ def test_an_export_that_is_still_packed_is_refused(server, export):
     assert done.returncode == 2 and b"unzip the export" in done.stderr
 
 
-def test_mc_does_not_report_an_imported_policy_as_detached(make_server):
+def test_mc_shows_and_detaches_an_imported_policy(make_server):
     server = make_server("--minio-admin")
     move(server, EXPORT)
     minio = Admin(server, *server.credentials)
-    assert minio("GET", "user-info", accessKey="carol")["policyName"] == ""
-    reply = minio.send("POST", "idp/builtin/policy/detach", {"policies": ["readonly"], "user": "carol"})
-    assert reply.status == 400 and b"inline policy" in reply.body
+    assert minio("GET", "user-info", accessKey="carol")["policyName"] == "ops,readonly"
+    minio("POST", "idp/builtin/policy/detach", {"policies": ["readonly"], "user": "carol"})
+    assert minio("GET", "user-info", accessKey="carol")["policyName"] == "ops"
 
 
 def test_a_key_whose_policy_is_empty_in_all_fields_has_its_users_rights(make_server, tmp):
