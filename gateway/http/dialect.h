@@ -5,6 +5,10 @@
 #ifndef GODWIT_GATEWAY_DIALECT_H
 #define GODWIT_GATEWAY_DIALECT_H
 
+#include <stdio.h>
+#include <string.h>
+
+#include "base/names.h"
 #include "gateway/http/request.h"
 #include "store/store.h"
 
@@ -14,12 +18,37 @@ static inline bool dialect_is_minio(const struct request *r)
     return r->store != NULL && r->store->options->minio.volumes.count > 0;
 }
 
+/* Returns true if MinIO's client mc has sent the request, whatever the server's
+ * name. Its User-Agent ends with the name of its program file. */
+static inline bool dialect_is_mc(const struct request *r)
+{
+    const char *agent = request_header(r, "user-agent");
+    const char *library = agent != NULL ? strstr(agent, " minio-go/") : NULL;
+    const char *program = library != NULL ? strchr(library + 1, ' ') : NULL;
+    char name[sizeof "minio-client_"];
+
+    if (program == NULL) {
+        return false;
+    }
+    snprintf(name, sizeof name, "%.*s", (int)strcspn(program + 1, "/."),
+             program + 1);
+    return names_have(STRINGS("mc", "mcli", "minio-client", "minio-mc"), name);
+}
+
 /* Returns true if the version id @text stands for none. AWS refuses an empty
  * one. */
 static inline bool dialect_omits_version(const struct request *r,
                                          const char *text)
 {
     return text != NULL && text[0] == '\0' && dialect_is_minio(r);
+}
+
+/* MinIO repeats the ETag of a copy or a completed upload in a header. */
+static inline void dialect_reply_etag(struct request *r, const char *etag)
+{
+    if (dialect_is_minio(r)) {
+        reply_header(r, "ETag", "\"%s\"", etag);
+    }
 }
 
 #endif

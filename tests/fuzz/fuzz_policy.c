@@ -12,12 +12,25 @@
 #include "base/json/json_tree.h"
 #include "policy/iam.h"
 #include "store/identity/minio_policy.h"
+#include "store/identity/minio_view.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const char *const name[] = {"ann"};
 static const char *const ip[] = {"10.1.2.3"};
 static const char *const two[] = {"a", "b*"};
+
+static void show_to_mc(const struct buf *stored)
+{
+    struct buf shown = {0}, merged = {0};
+    struct err err = {{0}};
+
+    if (minio_view_show("b", stored->data, stored->len, &shown)) {
+        minio_view_merge("b", stored->data, stored->len, &shown, &merged, &err);
+    }
+    buf_free(&shown);
+    buf_free(&merged);
+}
 
 static void translate(enum iam_kind kind, const uint8_t *text, size_t len)
 {
@@ -34,6 +47,9 @@ static void translate(enum iam_kind kind, const uint8_t *text, size_t len)
              : minio_policy_rewrite(json_tree_root(tree), &out, &err);
     CHECK(rc == 0 ||
           (rc == ERR_BAD_INPUT && out.len == 0 && err.text[0] != '\0'));
+    if (kind == IAM_RESOURCE && out.len > 0) {
+        show_to_mc(&out);
+    }
     buf_free(&out);
     json_tree_free(tree);
 }

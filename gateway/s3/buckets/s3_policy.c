@@ -14,6 +14,7 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/identity/minio_view.h"
 #include "store/store.h"
 
 /* ---- judges of s3_config.c ---- */
@@ -117,6 +118,28 @@ static int read_policy(const struct request *r, const struct meta_config *there,
     return text->len > 0 ? compile(r, there, text, out, err) : 0;
 }
 
+/* mc edits what it was shown, and writes all of it back. */
+static int keep_translations(const struct request *r,
+                             const struct meta_config *there, struct buf *text,
+                             struct iam_policy **policy, struct err *err)
+{
+    struct buf merged = {0};
+    int rc = 0;
+
+    if (*policy != NULL && dialect_is_mc(r)) {
+        rc = minio_view_merge(r->bucket, there->value, there->len, text,
+                              &merged, err);
+    }
+    if (merged.len == 0) {
+        return rc;
+    }
+    buf_free(text);
+    *text = merged;
+    iam_free(*policy);
+    *policy = NULL;
+    return compile(r, there, text, policy, err);
+}
+
 void s3_put_bucket_policy(struct request *r)
 {
     struct meta_bucket bucket = {0};
@@ -129,7 +152,8 @@ void s3_put_bucket_policy(struct request *r)
     if (!request_bucket(r, &bucket)) {
         return;
     }
-    if (read_policy(r, there, &text, &policy, &err) != 0) {
+    if (read_policy(r, there, &text, &policy, &err) != 0 ||
+        keep_translations(r, there, &text, &policy, &err) != 0) {
         reply_error(r, S3_MalformedPolicy, "%s", err.text);
     } else if (policy == NULL) {
         set_policy(r, "", 0);
@@ -158,7 +182,9 @@ static void show_status(struct request *r, const struct meta_config *c)
     struct buf *b = reply_xml(r, 200, "PolicyStatus");
     struct iam_policy *policy = NULL;
 
-    iam_read(IAM_RESOURCE, r->bucket, c->value, c->len, &policy, NULL);
+    if (c->value != NULL) {
+        iam_read(IAM_RESOURCE, r->bucket, c->value, c->len, &policy, NULL);
+    }
     xml_bool(b, "IsPublic", policy != NULL && iam_is_public(policy));
     xml_close(b, "PolicyStatus");
     iam_free(policy);
@@ -172,13 +198,17 @@ void s3_get_bucket_policy(struct request *r)
 
     if (!request_bucket(r, &bucket)) {
         /* replied */
+    } else if (r->op == S3_OP_GetBucketPolicyStatus &&
+               (c->value != NULL || dialect_is_minio(r))) {
+        show_status(r, c);
     } else if (c->value == NULL) {
         reply_error(r, S3_NoSuchBucketPolicy, NULL);
-    } else if (r->op == S3_OP_GetBucketPolicyStatus) {
-        show_status(r, c);
     } else {
         reply_json(r);
-        buf_append(&r->reply_body, c->value, c->len);
+        if (!dialect_is_mc(r) ||
+            !minio_view_show(r->bucket, c->value, c->len, &r->reply_body)) {
+            buf_append(&r->reply_body, c->value, c->len);
+        }
     }
     meta_bucket_free(&bucket);
     request_done(r);

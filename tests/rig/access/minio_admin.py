@@ -19,7 +19,7 @@ class Admin:
             if call.endswith(SEALED_IN):
                 body = sealed_body.seal(self.secret, body, cipher=len(body) % 2)
         return self.raw.request(method, path=f"/minio/admin/v3/{call}", query=query,
-                                body=body or b"")
+                                headers={"Content-Type": "application/octet-stream"}, body=body or b"")
 
     def __call__(self, method, call, body=None, **query):
         reply = self.send(method, call, body, **query)
