@@ -18,6 +18,7 @@
 #include "gateway/tls_cert.h"
 #include "gateway/tls_files.h"
 #include "meta/tables/devices/meta_device.h"
+#include "store/events/minio_hooks.h"
 #include "store/garbage/pin_poll.h"
 #include "store/health/measured.h"
 #include "store/health/survival_facts.h"
@@ -142,6 +143,7 @@ int gateway_start(const struct server_options *options, struct gateway **out,
     g->domain = options->domain != NULL ? options->domain : "";
     rc = store_open(g->store, err);
     if (rc == 0 && (rc = folders_to_buckets(g->store, err)) == 0) {
+        minio_hooks_store(g->store);
         rc = open_http(g, err);
     }
     if (rc == 0) {

@@ -18,6 +18,8 @@ struct minio_habits {
     struct config_list volumes; /* their empty folders become buckets */
     const char *console;        /* a second address for the console */
     const char *key_password;   /* of --tls-key, or NULL */
+    struct minio_hook *hooks;   /* store/events/minio_hooks.h */
+    size_t hook_count;
 };
 
 struct server_options {

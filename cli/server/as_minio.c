@@ -18,6 +18,7 @@
 #include "cli/frame/cli.h"
 #include "meta/command/command.h"
 #include "meta/format.h"
+#include "store/events/minio_hooks.h"
 #include "store/options.h"
 
 #define KEY_FILE_MAX 4096
@@ -358,6 +359,7 @@ int cli_as_minio(int argc, char **argv)
     ADD(words, "--reserve=32MiB"); /* a volume is often small */
     drop_image_default("MINIO_KMS_SECRET_KEY_FILE", "kms_master_key");
     drop_image_default("MINIO_CONFIG_ENV_FILE", "config.env");
+    minio_hooks_take(&s.minio);
     if (take_arguments(argc, argv, &err) != 0 ||
         take_either("MINIO_ACCESS_KEY", "MINIO_ROOT_USER", id, &err) != 0 ||
         take_either("MINIO_SECRET_KEY", "MINIO_ROOT_PASSWORD", key, &err) !=

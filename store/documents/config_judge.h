@@ -37,6 +37,9 @@ s3_config_judge s3_cors_judge;         /* <CORSConfiguration> */
 s3_config_judge s3_lifecycle_judge;    /* <LifecycleConfiguration> */
 s3_config_judge s3_logging_judge;      /* <BucketLoggingStatus> */
 s3_config_judge s3_notification_judge; /* <NotificationConfiguration> */
+/* The same, but it also takes MinIO's events of reads, which match nothing. */
+s3_config_judge s3_notification_judge_minio;
+#define S3_EVENTS_OF_READS "s3:ObjectAccessed:"
 
 s3_config_judge s3_website_judge; /* <WebsiteConfiguration> */
 

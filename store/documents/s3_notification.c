@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "meta/tables/events/event.h"
 #include "store/documents/config_judge.h"
@@ -75,8 +76,17 @@ static bool find_target(const struct service *s, const char *arn,
 
 /* ---- one configuration: read, and written again ---- */
 
-static enum s3_error take_events(const struct s3_node *n, struct buf *doc,
-                                 struct event_rule *rule, struct err *err)
+static bool is_of_reads(const char *event)
+{
+    return text_starts(event, S3_EVENTS_OF_READS) &&
+           names_have(STRINGS("*", "Get", "Head", "Attributes", "GetRetention",
+                              "GetLegalHold"),
+                      event + strlen(S3_EVENTS_OF_READS));
+}
+
+static enum s3_error take_events(const struct s3_node *n, bool takes_reads,
+                                 struct buf *doc, struct event_rule *rule,
+                                 struct err *err)
 {
     const struct s3_node *e = s3_node_child(n, "Event");
 
@@ -87,7 +97,7 @@ static enum s3_error take_events(const struct s3_node *n, struct buf *doc,
             return s3_config_malformed(err);
         }
         set = event_set(name);
-        if (set == 0) {
+        if (set == 0 && !(takes_reads && is_of_reads(name))) {
             return refuse(
                 err, "The event '%.80s' is not supported for notifications",
                 name);
@@ -161,6 +171,7 @@ static enum s3_error take_filter(const struct s3_node *n, struct buf *doc,
 struct rules {
     struct buf bytes;
     size_t count;
+    bool takes_reads; /* see s3_notification_judge_minio */
 };
 
 /* Points @filter to its decoded form in @out. Returns false if it has none that
@@ -228,7 +239,7 @@ static enum s3_error take_one(const struct s3_node *node, size_t n,
         xml_open(doc, s->element);
         xml_text(doc, "Id", text);
         xml_text(doc, s->destination, arn);
-        e = take_events(node, doc, &rule, err);
+        e = take_events(node, rules->takes_reads, doc, &rule, err);
     }
     if (e == S3_OK) {
         e = take_filter(s3_node_child(node, "Filter"), doc, &rule, err);
@@ -241,13 +252,13 @@ static enum s3_error take_one(const struct s3_node *node, size_t n,
     return e;
 }
 
-enum s3_error s3_notification_judge(const void *p, size_t len, struct buf *out,
-                                    struct err *err)
+static enum s3_error judge(const void *p, size_t len, bool takes_reads,
+                           struct buf *out, struct err *err)
 {
     static const char *const names[] = {
         "*TopicConfiguration", "*QueueConfiguration",
         "*CloudFunctionConfiguration", "EventBridgeConfiguration", NULL};
-    struct rules rules = {.count = 0};
+    struct rules rules = {.takes_reads = takes_reads};
     struct buf doc = {0};
     struct s3_node *root;
     enum s3_error e = S3_OK;
@@ -286,4 +297,16 @@ enum s3_error s3_notification_judge(const void *p, size_t len, struct buf *out,
     buf_free(&doc);
     s3_tree_free(root);
     return e;
+}
+
+enum s3_error s3_notification_judge(const void *p, size_t len, struct buf *out,
+                                    struct err *err)
+{
+    return judge(p, len, false, out, err);
+}
+
+enum s3_error s3_notification_judge_minio(const void *p, size_t len,
+                                          struct buf *out, struct err *err)
+{
+    return judge(p, len, true, out, err);
 }

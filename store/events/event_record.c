@@ -46,8 +46,7 @@ static void put_time(struct json_writer *w, const char *name, uint64_t time_ms)
     json_write_text(w, name, text_iso8601(time_ms, text));
 }
 
-/* Removed objects have neither. */
-static bool has_bytes(enum event_type type)
+bool event_has_bytes(enum event_type type)
 {
     return type <= EVENT_UPLOAD || type >= EVENT_TAGGED;
 }
@@ -59,7 +58,7 @@ static void put_object(struct json_writer *w, const struct event *e,
 
     json_write_object(w, "object");
     put_key(w, &e->key);
-    if (has_bytes(e->type)) {
+    if (event_has_bytes(e->type)) {
         json_write_u64(w, "size", e->size_bytes);
         put_run(w, "eTag", &e->etag);
     }

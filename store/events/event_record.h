@@ -6,13 +6,18 @@
 #ifndef GODWIT_STORE_EVENT_RECORD_H
 #define GODWIT_STORE_EVENT_RECORD_H
 
+#include <stdbool.h>
 #include <stdint.h>
+
+#include "meta/tables/events/event.h"
 
 struct buf;
 struct json_writer;
-struct event;
 struct protocol_message;
 
+/* Returns true if such an event has a size and an ETag; a removal has neither.
+ */
+bool event_has_bytes(enum event_type type);
 /* One member of "Records". @owner: of the bucket. The sequencer is @number in
  * 16 hex digits: of two events of a key the later one has the greater. Only
  * a version that arrives behind a newer one has its own number instead.

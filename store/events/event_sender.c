@@ -28,6 +28,7 @@
 #include "store/events/event_holds.h"
 #include "store/events/event_process.h"
 #include "store/events/event_record.h"
+#include "store/events/minio_hooks.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/sender.h"
 #include "store/keys/secret.h"
@@ -134,16 +135,19 @@ static int open_client(struct lane *l, const char *endpoint, struct err *err)
     return rc;
 }
 
-/* Returns 0 if the target has accepted @body. Sets *@status if it answered. */
-static int post(struct lane *l, const struct buf *body, int *status,
-                struct err *err)
+/* Returns 0 if the target has accepted @body. Sets *@status if it answered.
+ * @hook is NULL unless MinIO's variables have made the target. */
+static int post(struct lane *l, const struct minio_hook *hook,
+                const struct buf *body, int *status, struct err *err)
 {
+    const char *authorization = hook != NULL ? hook->authorization : NULL;
     struct http_response response = {0};
     char signature[128];
     const struct http_header headers[] = {
         {"content-type", "application/json"},
         {"user-agent", "godwit/" GODWIT_VERSION},
         {"x-godwit-signature", signature},
+        {"authorization", authorization},
     };
     const char *path;
     char *endpoint, *target;
@@ -154,22 +158,23 @@ static int post(struct lane *l, const struct buf *body, int *status,
     if (rc != 0) {
         return rc;
     }
-    http_url_split(l->url, &endpoint, &path);
+    http_url_split(hook != NULL ? hook->url : l->url, &endpoint, &path);
     target = mem_printf("%s%s", path[0] == '/' ? "" : "/", path);
     sign(secret.text, body, signature);
     mem_wipe(&secret, sizeof secret);
     rc = open_client(l, endpoint, err);
     if (rc == 0) {
-        rc = http_client_request(l->client,
-                                 &(struct http_request){
-                                     .method = "POST",
-                                     .target = target,
-                                     .headers = headers,
-                                     .header_count = 3,
-                                     .body = body->data,
-                                     .body_len = body->len,
-                                 },
-                                 &response, err);
+        rc =
+            http_client_request(l->client,
+                                &(struct http_request){
+                                    .method = "POST",
+                                    .target = target,
+                                    .headers = headers,
+                                    .header_count = 3 + (authorization != NULL),
+                                    .body = body->data,
+                                    .body_len = body->len,
+                                },
+                                &response, err);
     }
     if (rc == 0 && (response.status < 200 || response.status > 299)) {
         rc = err_set(err, ERR_UNAVAILABLE, "it answered %d", response.status);
@@ -201,35 +206,67 @@ static bool takes_test(struct lane *l, const struct meta_event *refused)
     if (event_read(refused->content, refused->len, &e) &&
         e.type != EVENT_TEST) {
         event_test_message(&body, &e);
-        taken = post(l, &body, &status, NULL) == 0;
+        taken = post(l, NULL, &body, &status, NULL) == 0;
     }
     buf_free(&body);
     return taken;
+}
+
+static void judge_answer(int rc, int status, bool blames_400,
+                         struct delivery *out)
+{
+    out->invalid = status == 413 /* Content Too Large */ ||
+                   status == 422 /* Unprocessable Content */ ||
+                   (status == 400 && blames_400);
+    out->suspect = rc != 0 && !out->invalid && status != 0 &&
+                   status != 429 /* Too Many Requests */ &&
+                   status != 503 /* Service Unavailable */;
+}
+
+/* MinIO's receivers expect one event in a message, and no test event. */
+static int send_as_minio(struct lane *l, const struct meta_event *event,
+                         struct delivery *out, struct err *err)
+{
+    struct store *store = l->sender->base.store;
+    const struct minio_hook *hook = NULL;
+    struct buf body = {0};
+    int status = 0;
+    int rc = minio_hooks_find(store, l->name, &hook, err);
+
+    if (rc == 0 && minio_hooks_message(store, event, &body)) {
+        rc = post(l, hook, &body, &status, err);
+    }
+    out->taken = rc == 0;
+    judge_answer(rc, status, false, out);
+    buf_free(&body);
+    return rc;
+}
+
+static int send_as_s3(struct lane *l, const struct meta_event *list,
+                      size_t count, struct delivery *out, struct err *err)
+{
+    struct buf body = {0};
+    size_t composed =
+        event_batch_for_http(l->sender->base.store, list, count, &body);
+    int status = 0;
+    int rc = post(l, NULL, &body, &status, err);
+    bool works = status == 400 && count == 1 && takes_test(l, list);
+
+    if (works) {
+        rc = post(l, NULL, &body, &status, err);
+    }
+    out->taken = rc == 0 ? composed : 0;
+    judge_answer(rc, status, count > 1 || works, out);
+    buf_free(&body);
+    return rc;
 }
 
 /* Sends the first of @count events by HTTP. */
 static int send_by_http(struct lane *l, const struct meta_event *list,
                         size_t count, struct delivery *out, struct err *err)
 {
-    struct buf body = {0};
-    size_t composed =
-        event_batch_for_http(l->sender->base.store, list, count, &body);
-    int status = 0;
-    int rc = post(l, &body, &status, err);
-    bool works = status == 400 && count == 1 && takes_test(l, list);
-
-    if (works) {
-        rc = post(l, &body, &status, err);
-    }
-    out->taken = rc == 0 ? composed : 0;
-    out->invalid = status == 413 /* Content Too Large */ ||
-                   status == 422 /* Unprocessable Content */ ||
-                   (status == 400 && (count > 1 || works));
-    out->suspect = rc != 0 && !out->invalid && status != 0 &&
-                   status != 429 /* Too Many Requests */ &&
-                   status != 503 /* Service Unavailable */;
-    buf_free(&body);
-    return rc;
+    return minio_hooks_owns(l->url) ? send_as_minio(l, list, out, err)
+                                    : send_as_s3(l, list, count, out, err);
 }
 
 /* The target has refused the first of @count events again and again, with @rc.

@@ -29,6 +29,9 @@
 struct err;
 struct event_sender;
 
+#define EVENT_ROOM 100000 /* events that may wait, when nothing is said */
+#define EVENT_ROOM_MAX 10000000
+
 /* Gets the number of targets to which delivery is failing, and the number of
  * events that were dropped because a queue was full. Both are 0 except on the
  * leader. */

@@ -20,11 +20,10 @@
 #include "store/events/event_password.h"
 #include "store/events/event_process.h"
 #include "store/events/event_sender.h"
+#include "store/events/minio_hooks.h"
 #include "store/keys/secret.h"
 #include "store/store.h"
 
-#define ROOM 100000 /* events that may wait, when nothing is said */
-#define ROOM_MAX 10000000
 #define LISTED_MAX 1000 /* refused events in one reply */
 #define SECRET_BYTES 24 /* of one that is drawn */
 
@@ -160,9 +159,11 @@ static int read_asked(struct request *r, struct asked *a, struct err *err)
                      META_EVENT_SECRET_MIN, META_EVENT_SECRET_MAX);
     }
     if (rc == 0 && room[0] != '\0' &&
-        (!text_u64(room, &a->room) || a->room == 0 || a->room > ROOM_MAX)) {
+        (!text_u64(room, &a->room) || a->room == 0 ||
+         a->room > EVENT_ROOM_MAX)) {
         rc = err_set(err, ERR_BAD_INPUT,
-                     "room: the queue size must be 1 to %d events", ROOM_MAX);
+                     "room: the queue size must be 1 to %d events",
+                     EVENT_ROOM_MAX);
     }
     return rc;
 }
@@ -188,7 +189,9 @@ static int put_endpoint(struct request *r, const struct asked *a,
     struct secret stored;
     int rc;
 
-    if (secret == NULL && old != NULL && !broker_url_is_broker(old->url)) {
+    /* Nobody was told the secret of a target that MinIO's variables made. */
+    if (secret == NULL && old != NULL && !broker_url_is_broker(old->url) &&
+        !minio_hooks_owns(old->url)) {
         return propose(r, a, old->secret, err);
     }
     if (secret == NULL) {
@@ -272,7 +275,7 @@ static int store_target(struct request *r, const struct asked *a, char *drawn,
  * one, which is told once. */
 int admin_event_target(struct request *r, struct err *err)
 {
-    struct asked a = {.name = "", .url = "", .room = ROOM};
+    struct asked a = {.name = "", .url = "", .room = EVENT_ROOM};
     char drawn[2 * SECRET_BYTES + 1] = "";
     int rc = read_asked(r, &a, err);
 

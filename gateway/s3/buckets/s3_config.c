@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_task.h"
@@ -256,6 +257,20 @@ static bool fits(struct request *r, const struct config *c, struct buf *value)
     }
 }
 
+static void warn_of_read_events(const struct request *r,
+                                const struct buf *value)
+{
+    static const char event[] = "<Event>" S3_EVENTS_OF_READS;
+
+    if (value->len > 0 &&
+        memmem(value->data, value->len, event, strlen(event)) != NULL) {
+        log_line(LOG_WARN,
+                 "a rule names " S3_EVENTS_OF_READS
+                 " events, which Godwit does not send",
+                 "bucket", r->bucket, NULL);
+    }
+}
+
 static void set_config(struct request *r, const struct config *c,
                        const struct buf *value, int status)
 {
@@ -280,6 +295,9 @@ static void set_config(struct request *r, const struct config *c,
         lifecycle_learn(r->store->lifecycle, r->bucket, value->data,
                         value->len);
     }
+    if (rc == 0 && c->kind == META_CONFIG_NOTIFICATION) {
+        warn_of_read_events(r, value);
+    }
     if (rc == ERR_NOT_FOUND && c->kind == META_CONFIG_NOTIFICATION) {
         reply_error(r, S3_InvalidArgument,
                     "Unable to validate the following destination "
@@ -294,15 +312,24 @@ static void set_config(struct request *r, const struct config *c,
     }
 }
 
+static s3_config_judge *judge_of(const struct request *r,
+                                 const struct config *c)
+{
+    if (dialect_is_minio(r) && c->kind == META_CONFIG_LIFECYCLE) {
+        return minio_rule_form_judge;
+    }
+    if (dialect_is_minio(r) && c->kind == META_CONFIG_NOTIFICATION) {
+        return s3_notification_judge_minio;
+    }
+    return c->judge;
+}
+
 void s3_put_bucket_config(struct request *r)
 {
     const struct config *c = config_of(r->op);
     struct buf value = {0};
     struct err err = {{0}};
-    s3_config_judge *judge =
-        c->kind == META_CONFIG_LIFECYCLE && dialect_is_minio(r)
-            ? minio_rule_form_judge
-            : c->judge;
+    s3_config_judge *judge = judge_of(r, c);
     enum s3_error e = judge(r->document.data, r->document.len, &value, &err);
 
     if (e == S3_OK && value.len > META_CONFIG_MAX) {
