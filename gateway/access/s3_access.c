@@ -569,6 +569,23 @@ static bool judge_missing(struct request *r)
     return reply_refuse(r, S3_NoSuchBucket, NULL);
 }
 
+bool s3_drops_acl(struct request *r, const struct access_bucket *b,
+                  const struct s3_effect *e)
+{
+    const char *action = e->key != NULL ? "s3:PutObjectAcl" : "s3:PutBucketAcl";
+    enum audit_rule rule = r->rule; /* that of the operation itself */
+    bool drops;
+
+    if (!dialect_is_minio(r) || !r->store->options->ignore_public_acls ||
+        !s3_grants_public(r) ||
+        (b != NULL && (b->block & ACCESS_BLOCK_ACLS) != 0)) {
+        return false;
+    }
+    drops = !may_with_upload(r, b, action, *e);
+    r->rule = rule;
+    return drops;
+}
+
 /* What an upload carries along needs the action that it would need alone.
  * Returns the first action that is not allowed, or NULL. */
 static const char *refused_along(struct request *r,
@@ -590,7 +607,8 @@ static const char *refused_along(struct request *r,
             return rows[i].action;
         }
     }
-    if (with_acl && !may_with_upload(r, b, "s3:PutObjectAcl", e)) {
+    if (with_acl && !s3_drops_acl(r, b, &e) &&
+        !may_with_upload(r, b, "s3:PutObjectAcl", e)) {
         return "s3:PutObjectAcl";
     }
     return NULL;

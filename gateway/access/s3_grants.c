@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/names.h"
 #include "base/s3/blank_header.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_access.h"
@@ -27,6 +28,7 @@
 
 #define TRIES 5 /* when an object changes between read and commit */
 #define FULL_CONTROL_OF_OWNER "bucket-owner-full-control"
+#define PUBLIC_GROUPS "http://acs.amazonaws.com/groups/global/"
 #define PUBLIC_WARNING_MS (3600 * 1000) /* between two lines of the log */
 
 /* ---- who has a canonical id ---- */
@@ -109,6 +111,32 @@ static bool has_grants(const struct request *r)
 bool s3_grants_asked(const struct request *r)
 {
     return request_header(r, "x-amz-acl") != NULL || has_grants(r);
+}
+
+bool s3_grants_public(const struct request *r)
+{
+    const char *canned = request_header(r, "x-amz-acl");
+
+    if (canned != NULL) {
+        return !has_grants(r) &&
+               names_have(STRINGS("public-read", "public-read-write",
+                                  "authenticated-read"),
+                          canned);
+    }
+    for (size_t i = 0; i < r->header_count; i++) {
+        if (is_grant(&r->headers[i]) &&
+            strstr(r->headers[i].value, PUBLIC_GROUPS) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_dropped(struct request *r)
+{
+    const struct s3_effect e = {NULL, r->bucket, r->key, &r->values};
+
+    return s3_drops_acl(r, r->target, &e);
 }
 
 bool s3_grants_block(const struct request *r)
@@ -213,6 +241,9 @@ bool s3_grants_bucket(struct request *r, const char *owner, bool enforced,
     if (enforced) {
         return reply_refuse(r, S3_InvalidBucketAclWithObjectOwnership, NULL);
     }
+    if (is_dropped(r)) {
+        return true;
+    }
     return (private || s3_require_acl(r)) && take_headers(r, &p, out);
 }
 
@@ -265,13 +296,17 @@ bool s3_grants_put(struct request *r, struct buf *attrs)
     const struct access_bucket *b;
     struct acl acl = {.count = 0};
     struct place p;
-    bool good;
+    bool asked = s3_grants_asked(r), good;
 
     if (s3_is_replica(r) &&
         !s3_require(r, "s3:ReplicateObject", r->bucket, r->key)) {
         return false;
     }
-    if (s3_grants_asked(r) && (!s3_target_wait(r) || !s3_require_acl(r))) {
+    if (asked && !s3_target_wait(r)) {
+        return false;
+    }
+    asked = asked && !is_dropped(r);
+    if (asked && !s3_require_acl(r)) {
         return false;
     }
     b = r->target;
@@ -279,7 +314,7 @@ bool s3_grants_put(struct request *r, struct buf *attrs)
         return true;
     }
     p = place_of(b, owner_of_put(r, b), b->owner);
-    good = take_headers(r, &p, &acl);
+    good = !asked || take_headers(r, &p, &acl);
     if (good && acl.owner[0] == '\0') {
         make_private(&acl, p.owner);
     } else if (good) {
@@ -461,6 +496,9 @@ bool s3_grants_again(struct request *r)
 
     if (!s3_target_wait(r)) {
         return false;
+    }
+    if (is_dropped(r)) {
+        return true;
     }
     if (!s3_grants_asked(r) &&
         (!acl_grants_others(&r->target->acl, r->target->owner) ||

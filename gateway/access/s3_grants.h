@@ -23,6 +23,8 @@ struct request;
 
 /* Do the headers say anything of a list? */
 bool s3_grants_asked(const struct request *r);
+/* Do the headers ask for a list that is public? */
+bool s3_grants_public(const struct request *r);
 /* Would s3_grants_put ask the catalogue? On a worker, then. */
 bool s3_grants_block(const struct request *r);
 

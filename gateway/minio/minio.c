@@ -13,6 +13,7 @@
 #include "gateway/access/s3_auth.h"
 #include "gateway/access/users/own_keys.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "store/documents/s3_tree.h"
@@ -197,6 +198,14 @@ static bool is_user_itself(const struct request *r)
            strcmp(u->short_name, r->auth.access_key) == 0;
 }
 
+/* Does the key that has signed ask for its own entry? */
+static bool reads_itself(const struct request *r, const struct route *route)
+{
+    return dialect_is_minio(r) && route->answer == minio_key_info &&
+           r->session == NULL &&
+           strcmp(request_param_text(r, "accessKey"), r->auth.access_key) == 0;
+}
+
 /* Returns false if an error reply was sent. */
 static bool authorize(struct request *r, const struct route *route,
                       bool *only_own)
@@ -208,7 +217,8 @@ static bool authorize(struct request *r, const struct route *route,
     snprintf(ours, sizeof ours, "godwit:%s", s3_operation(route->op)->name);
     *only_own = !s3_may_administer(r, theirs) && !s3_may_administer(r, ours);
     good = !*only_own || ((route->flags & OWN) != 0 &&
-                          (is_user_itself(r) || own_keys_check(r, NULL) == 0));
+                          (is_user_itself(r) || reads_itself(r, route) ||
+                           own_keys_check(r, NULL) == 0));
     if (good && *only_own) {
         r->rule = AUDIT_BY_OWNER;
     }

@@ -7,6 +7,9 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/check.h"
+#include "base/mem.h"
+#include "gateway/access/s3_access.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/buckets/s3_cors.h"
@@ -22,8 +25,21 @@ static const char as_minio[] =
     "ExposeHeader>"
     "</CORSRule></CORSConfiguration>";
 
+/* A page may read all headers, which a bucket's own rules cannot say. */
+static void read_minios_rules(struct s3_cors *out)
+{
+    struct s3_cors_list *expose;
+
+    CHECK(s3_cors_read(as_minio, strlen(as_minio), out, NULL) == S3_OK);
+    expose = &out->rules[0].expose;
+    expose->items =
+        mem_realloc(expose->items, (expose->count + 1) * sizeof *expose->items);
+    expose->items[expose->count++] = mem_strdup("*");
+}
+
 /* The rules of the bucket. ERR_NOT_FOUND: it has none. */
-static int read_rules(struct request *r, struct s3_cors *out, struct err *err)
+static int read_buckets_rules(struct request *r, struct s3_cors *out,
+                              struct err *err)
 {
     struct meta_bucket bucket = {0};
     const struct meta_config *kept = &bucket.config[META_CONFIG_CORS];
@@ -33,7 +49,7 @@ static int read_rules(struct request *r, struct s3_cors *out, struct err *err)
         return rc;
     }
     if (kept->value == NULL && dialect_is_minio(r)) {
-        s3_cors_read(as_minio, strlen(as_minio), out, err);
+        read_minios_rules(out);
     } else if (kept->value == NULL) {
         rc = err_set(err, ERR_NOT_FOUND, "no rules");
     } else if (s3_cors_read(kept->value, kept->len, out, err) != S3_OK) {
@@ -41,6 +57,24 @@ static int read_rules(struct request *r, struct s3_cors *out, struct err *err)
     }
     meta_bucket_free(&bucket);
     return rc;
+}
+
+/* Under the name minio, a page may also list and create buckets. Other paths
+ * without a bucket, such as the admin API's, stay closed to it. */
+static int read_rules(struct request *r, struct s3_cors *out, struct err *err)
+{
+    bool has_name = r->bucket[0] != '\0';
+    int rc = has_name ? read_buckets_rules(r, out, err) : ERR_NO_BUCKET;
+
+    if (rc != ERR_NO_BUCKET || !dialect_is_minio(r)) {
+        return rc;
+    }
+    if (has_name ? strcmp(r->bucket, S3_MINIO_BUCKET) == 0
+                 : r->path == NULL || strcmp(r->path, "/") != 0) {
+        return rc;
+    }
+    read_minios_rules(out);
+    return 0;
 }
 
 static void join(const struct s3_cors_list *l, struct buf *out)
@@ -94,7 +128,7 @@ void s3_cors_answer(struct request *r)
     const char *origin = request_header(r, "origin");
     struct s3_cors rules = {0};
 
-    if (r->op == S3_OP_Preflight || origin == NULL || r->bucket[0] == '\0') {
+    if (r->op == S3_OP_Preflight || origin == NULL) {
         return;
     }
     if (read_rules(r, &rules, NULL) != 0) {
@@ -156,7 +190,7 @@ static void judge(struct request *r)
 {
     struct s3_cors rules = {0};
     struct err err = {{0}};
-    int rc = r->bucket[0] != '\0' ? read_rules(r, &rules, &err) : ERR_NO_BUCKET;
+    int rc = read_rules(r, &rules, &err);
 
     if (rc == ERR_NO_BUCKET) {
         reply_error(r, S3_AccessForbidden, "CORSResponse: Bucket not found");

@@ -21,6 +21,7 @@
 #include "crypto/digest.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_grants.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_extension.h"
 #include "gateway/s3/s3_token.h"
@@ -258,7 +259,7 @@ void s3_list_from(struct request *r, s3_list_source *source)
     xml_text(b, "Name", r->bucket);
     name_text(&l, b, "Prefix", l.query.prefix);
     name_text(&l, b, "Marker", l.query.after);
-    if (last != NULL && l.query.delimiter[0] != '\0') {
+    if (last != NULL && (l.query.delimiter[0] != '\0' || dialect_is_minio(r))) {
         name_text(&l, b, "NextMarker", last->name);
     }
     show_limits(&l, b, last != NULL);

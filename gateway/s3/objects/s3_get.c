@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/check.h"
 #include "base/mem.h"
@@ -19,6 +20,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/replicas/s3_link.h"
@@ -68,13 +70,30 @@ static const char *const overrides[][2] = {
     {"response-content-encoding", "Content-Encoding"},
 };
 #define OVERRIDES (sizeof overrides / sizeof overrides[0])
+#define ATTACHMENT "attachment"
+
+/* Returns true if the parameter @name only makes a browser save the object. */
+static bool only_downloads(const char *name, const char *value)
+{
+    size_t type_len = strcspn(value, "; ");
+
+    if (strcmp(name, "response-content-type") == 0) {
+        return text_ieq(value, "application/octet-stream");
+    }
+    return strcmp(name, "response-content-disposition") == 0 &&
+           type_len == strlen(ATTACHMENT) &&
+           strncasecmp(value, ATTACHMENT, type_len) == 0 &&
+           !text_has_control(value, strlen(value));
+}
 
 /* Else a link could make somebody's public object into a page of its own.
  * False: a reply was made. */
 static bool may_override(struct request *r)
 {
     for (size_t i = 0; i < OVERRIDES && r->user == NULL; i++) {
-        if (request_param(r, overrides[i][0]) != NULL) {
+        const char *value = request_param(r, overrides[i][0]);
+        if (value != NULL &&
+            !(dialect_is_minio(r) && only_downloads(overrides[i][0], value))) {
             return reply_refuse(
                 r, S3_InvalidRequest,
                 "Request specific response headers cannot be used for "

@@ -507,6 +507,7 @@ static void reply_copied(struct object_copy *c, const char *etag,
     }
     xml_time(b, "LastModified", r->date_ms);
     xml_etag(b, "ETag", etag);
+    dialect_reply_etag(r, etag);
     s3_attrs_show_checksum(attrs->data, attrs->len, b);
     xml_close(b, "CopyObjectResult");
 }

@@ -29,6 +29,7 @@
 #include "gateway/access/s3_grants.h"
 #include "gateway/access/s3_version.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/recordings/device_erasures.h"
@@ -408,6 +409,7 @@ static void reply_completed(struct request *r, uint64_t version,
     struct buf *b = reply_xml(r, 200, "CompleteMultipartUploadResult");
 
     s3_version_reply_made(r, version);
+    dialect_reply_etag(r, etag);
     buf_printf(&location, "%s://%s%s", tls ? "https" : "http",
                host != NULL ? host : "", r->path);
     xml_text(b, "Location", (const char *)location.data);
@@ -817,13 +819,24 @@ void s3_complete_upload(struct request *r)
 
 /* ---- AbortMultipartUpload ---- */
 
+/* MinIO's clients also abort uploads that have ended, and expect a success. */
 void s3_abort_upload(struct request *r)
 {
+    const char *text = request_param_text(r, "uploadId");
     struct err err = {{0}};
     uint8_t id[META_UPLOAD_ID];
+    int rc;
 
-    if (request_upload_id(r, id) &&
-        request_ok(r, request_abort_upload(r, r->key, id, &err), &err)) {
+    if (dialect_is_minio(r) &&
+        !text_unhex(text, strlen(text), id, META_UPLOAD_ID)) {
+        rc = ERR_NO_UPLOAD;
+    } else if (request_upload_id(r, id)) {
+        rc = request_abort_upload(r, r->key, id, &err);
+    } else {
+        return;
+    }
+    if ((rc == ERR_NO_UPLOAD && dialect_is_minio(r)) ||
+        request_ok(r, rc, &err)) {
         reply(r, 204);
     }
 }
