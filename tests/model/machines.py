@@ -106,7 +106,7 @@ class Daemon:
         return self.process is not None and self.process.poll() is None
 
     def spawn(self, line, **env):
-        words = [f"{k}={v}" for k, v in env.items()]
+        words = [f"{k}={shlex.quote(v)}" for k, v in env.items()]
         self.shell.note(" ".join([*words, line, f"& {self.name}=$!"]))
         with open(self.name + ".log", "ab") as log:
             self.process = subprocess.Popen(shlex.split(line), env=environment(PATH=PATH, **env),
