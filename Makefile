@@ -301,6 +301,12 @@ test-histories: deps ## replay the model's recorded histories, also the slow one
 	$(Q)$(PYTHON) -B tests/model/search.py --prepare
 	$(Q)$(RUN_TESTS) tests/model/test_model.py
 
+.PHONY: beside-minio
+beside-minio: deps ## send the same requests to a real MinIO and to Godwit under that name, and compare
+	$(Q)$(MAKE) --no-print-directory $(JOBS) all
+	$(Q)GODWIT=$(CURDIR)/$(B)/godwit $(PYTHON) -B tests/interop/beside_minio.py
+	$(Q)$(RUN_TESTS) tests/e2e/remotes/test_move_for_mc.py
+
 .PHONY: soak journey soak-brokers
 SOAK_MINUTES ?= 60
 soak: deps ## three servers and some devices under load for SOAK_MINUTES (60): does anything grow?

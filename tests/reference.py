@@ -22,6 +22,7 @@ from collections.abc import Iterator
 import reference_catalogue
 import reference_limits
 from rig.access import key_table
+from rig.beside_minio import listed
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 MADE = "<!-- Made by tests/reference.py. -->"
@@ -237,11 +238,17 @@ def capacity_page() -> str:
     return f"{before}{MADE}\n\n| what | at most | beyond that |\n|---|---|---|\n{reference_limits.table()}"
 
 
+def minio_page() -> str:
+    """Only the table of differences is made, which ends the page."""
+    return f"{read('docs/reference/MINIO.md').partition(MADE)[0]}{MADE}\n\n{listed.table()}"
+
+
 def main() -> None:
     build = os.path.abspath(sys.argv[1] if sys.argv[1:] else ROOT / "build")
     pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit"),
                                  **catalogue_files(),
                                  "docs/reference/CAPACITY.md": capacity_page(),
+                                 "docs/reference/MINIO.md": minio_page(),
                                  "docs/reference/ACCESS.md": access_page()}
     for path, text in pages.items():
         (ROOT / path).write_text(text, encoding="utf-8")

@@ -55,6 +55,7 @@ PARTS = [
     *divided(3, "released", "test-released", pattern=".*", listing="list-released"),
     *divided(6, "address", "sanitize-address", pattern=PYTHON),
     Part("python", "python-test-all"),
+    Part("minio", "beside-minio"),
     Part("journey", "journey"),
     # The parts take turns at consecutive seeds, so together they meet the same pairs of subjects as one hour.
     *divided(3, "model", "model MODEL_MINUTES=20 MODEL_SEED={seed}00{number} MODEL_STRIDE={count}"),

@@ -42,6 +42,10 @@ def test_the_table_of_limits_is_current():
     assert reference.capacity_page() == read("docs/reference/CAPACITY.md"), "run tests/reference.py"
 
 
+def test_the_table_of_differences_from_minio_is_current():
+    assert reference.minio_page() == read("docs/reference/MINIO.md"), "run tests/reference.py"
+
+
 def test_the_readme_lists_every_page_in_the_group_of_its_folder():
     listed = []
     for group, rows in re.findall(r"^\| (\w+) \| \|\n((?:\|.*\n)+)", read("README.md"), re.M):

@@ -1,0 +1,165 @@
+"""Goal: under the name `minio`, what applications are used to works and opens nothing else, and the webhooks of
+MinIO's variables get MinIO's messages. Under its own name, Godwit keeps AWS's answers.
+
+Method: tests/interop/beside_minio.py compares these answers with a real MinIO's.
+"""
+import json
+
+import pytest
+
+from rig.access.minio_admin import Admin
+from rig.as_minio import KEYS, Minio
+from rig.beside_minio import answers, scenes
+from rig.events.receiver import Receiver
+from rig.server import Server
+from rig.util import eventually
+
+PUBLIC = {"x-amz-acl": "public-read"}
+ASKS = scenes.ORIGIN | {"Access-Control-Request-Method": "GET"}
+
+
+@pytest.fixture(scope="module", params=["minio", "godwit"])
+def store(request, tmp_path_factory):
+    top = tmp_path_factory.mktemp("habits")
+    server = (Minio(top, top / "data", env=KEYS | {"GODWIT_OPTIONS": "--ignore-public-acls"}) if request.param == "minio"
+              else Server(flags=["--minio-admin", "--ignore-public-acls"]))
+    s = answers.Store(server.port, server.credentials, None)
+    s.server, s.as_minio = server, request.param == "minio"
+    for bucket in "app", "web", "blocked":
+        s.root(None, "PUT", bucket)
+        s.root(None, "PUT", f"{bucket}/a", "x", {"Content-Type": "image/png"})
+    s.root(None, "PUT", "web?policy", json.dumps(scenes.policy(("s3:GetObject", "web/*"), Principal="*")))
+    s.user, s.service = scenes.add_user(s, "app", scenes.policy(
+        ("s3:GetObject s3:PutObject", "app/* blocked/*"), ("s3:CreateBucket", "made")))
+    yield s
+    server.close()
+
+
+def test_a_public_acl_that_the_user_may_not_set_is_dropped(store):
+    everybody = {"x-amz-grant-read": 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'}
+    replies = [store.user("puts", "PUT", "app/put", "x", PUBLIC), store.user("grants", "PUT", "app/granted", "x", everybody),
+               store.user("copies", "PUT", "app/copy", headers=PUBLIC | {"x-amz-copy-source": "app/a"}),
+               store.user("begins", "POST", "app/parts?uploads", headers=PUBLIC),
+               store.user.form("posts", "app", {"key": "form", "acl": "public-read"}),
+               store.user("makes", "PUT", "made", headers=PUBLIC)]
+    assert [reply.status < 300 for reply in replies] == [store.as_minio] * len(replies)
+    for target in ("app/put", "app/granted", "app/copy", "app/form", "made") * store.as_minio:
+        assert b"AllUsers" not in store.root(None, "GET", f"{target}?acl").body
+    store.root(None, "PUT", "app/kept", "x", PUBLIC)
+    assert b"AllUsers" in store.root(None, "GET", "app/kept?acl").body
+
+    store.root(None, "PUT", "blocked?publicAccessBlock",
+               "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls></PublicAccessBlockConfiguration>")
+    for target, headers in (("blocked/b", PUBLIC), ("web/b", PUBLIC), ("app/a?acl", PUBLIC),
+                            ("app/b", {"x-amz-grant-read": "id=" + "0" * 64})):
+        assert store.user(target, "PUT", target, headers=headers).status == 403
+
+
+def test_a_public_link_may_ask_only_for_a_download(store):
+    for name, value, downloads in (
+            ("content-disposition", "attachment", True), ("content-disposition", 'Attachment; filename="b.png"', True),
+            ("content-type", "application/octet-stream", True), ("content-disposition", "inline", False),
+            ("content-disposition", "attachments", False), ("content-type", "text/html", False),
+            ("content-type", "application/octet-stream, text/html", False), ("content-encoding", "attachment", False)):
+        reply = store.root.s3.get("web", "a", query={f"response-{name}": value}, sign=False)
+        assert (reply.status, reply.headers.get(name) == value) == ((200, True) if downloads and store.as_minio else (400, False))
+    private = store.root.s3.get("app", "a", query={"response-content-disposition": "attachment"}, sign=False)
+    assert private.status == (403 if store.as_minio else 400)
+
+
+def test_a_service_account_reads_only_its_own_entry(store):
+    store.root.admin(None, "PUT", "add-service-account", {"targetUser": "app", "accessKey": "sibling", "secretKey": "sibling-secret"})
+    service = Admin(store, *store.service.keys)
+    assert service.send("GET", "info-service-account", accessKey="app-key").status == (200 if store.as_minio else 403)
+    for method, call, key in ("GET", "info-service-account", "sibling"), ("DELETE", "delete-service-account", "app-key"):
+        assert service.refusal(method, call, accessKey=key) == (403, "AccessDenied")
+
+
+def test_repeats_and_missing_things_succeed_as_at_minio(store):
+    root, anonymous = store.root, store.anonymous
+    replies = [root("aborts", "DELETE", "app/a?uploadId=unknown"), root("aborts again", "DELETE", "app/a?uploadId=" + "0" * 32),
+               root("asks", "GET", "app?policyStatus"), root.admin("removes", "DELETE", "remove-canned-policy", name="gone"),
+               anonymous("asks for all", "OPTIONS", "", headers=ASKS), anonymous("asks", "OPTIONS", "absent/a", headers=ASKS)]
+    assert [reply.status < 300 for reply in replies] == [store.as_minio] * len(replies)
+    root(None, "PUT", "web/b", "x")
+    assert [b"<NextMarker>" in root(None, "GET", "web?max-keys=1").body,
+            "etag" in root(None, "PUT", "web/c", headers={"x-amz-copy-source": "web/a"}).headers] == [store.as_minio] * 2
+    for path in "-/metrics", "minio/health/live":
+        for method in "GET", "OPTIONS":
+            assert "access-control-allow-origin" not in root.s3.request(method, path=f"/{path}", headers=ASKS, sign=False).headers
+
+
+@pytest.fixture
+def hooked(tmp_path):
+    """Yields a receiver, and a function that starts the server anew with these variables of webhooks."""
+    receiver, servers = Receiver(), []
+
+    def start(**variables):
+        for server in servers[-1:]:
+            server.stop()
+        named = {f"MINIO_NOTIFY_WEBHOOK_{name}": value.replace("URL", f"http://127.0.0.1:{receiver.port}")
+                 for name, value in variables.items()}
+        servers.append(Minio(tmp_path, tmp_path / "data", env=KEYS | named))
+        return servers[-1]
+
+    yield receiver, start
+    receiver.stop()
+    for server in servers:
+        server.close()
+
+
+def subscribe(server, target, *kinds):
+    server.raw().request("PUT", "app")
+    body = scenes.NOTIFY % ("".join(f"<Event>s3:{kind}:*</Event>" for kind in kinds or ["ObjectCreated"]), target)
+    return server.raw().request("PUT", "app", query={"notification": ""}, body=body.encode()).status
+
+
+def targets(server):
+    return {row["name"]: row for row in json.loads(server.raw().request("GET", path="/-/events").body)["targets"]}
+
+
+def heard(receiver, count):
+    receiver.wait(lambda: len(receiver.messages) >= count)
+    return [(path, headers["Authorization"], json.loads(body)) for _, path, headers, body in receiver.messages]
+
+
+def test_a_webhook_follows_its_variables_and_gets_minios_messages(hooked):
+    receiver, start = hooked
+    server = start(ENABLE="on", ENDPOINT="URL/first?a=1", AUTH_TOKEN="hidden")
+    assert subscribe(server, "_", "ObjectCreated", "ObjectRemoved", "ObjectAccessed") == 200
+    assert "s3:ObjectAccessed: events, which Godwit does not send" in server.log(1000)
+    server.raw().put("app", "in/a b", b"123", {"Content-Type": "text/csv", "x-amz-meta-sent-by": "ann"})
+    [(path, token, message)] = heard(receiver, 1)
+    about = message["Records"][0]["s3"]["object"]
+    assert (path, token, message["Key"], message["EventName"]) == ("/first?a=1", "Bearer hidden", "app/in/a b", "s3:ObjectCreated:Put")
+    assert (about["key"], about["contentType"], about["userMetadata"]["X-Amz-Meta-Sent-By"]) == ("in%2Fa+b", "text/csv", "ann")
+    eventually(lambda: targets(server)["_"]["waiting"] == 0)
+    assert "hidden" not in server.log(1000) + json.dumps(targets(server))
+
+    server = start()
+    for key in "bcd":
+        server.raw().put("app", key)
+    eventually(lambda: "variables MINIO_NOTIFY_WEBHOOK_* are gone" in targets(server)["_"]["trouble"])
+    start(ENABLE="on", ENDPOINT="URL/second", AUTH_TOKEN="Basic abc")
+    assert [(path, token, message["Key"], len(message["Records"])) for path, token, message in heard(receiver, 4)[1:]] == [
+        ("/second", "Basic abc", f"app/{key}", 1) for key in "bcd"]
+
+
+def test_a_stored_target_wins_and_unusable_variables_stop_nothing(hooked):
+    receiver, start = hooked
+    server = start(ENABLE_A="on", ENDPOINT_A="URL/variable")
+    added = server.cli("event", "target", "add", "A", "--url", f"http://127.0.0.1:{receiver.port}/stored", "--json")
+    assert json.loads(added.stdout)["secret"]
+    server = start(ENABLE_A="on", ENDPOINT_A="URL/variable", AUTH_TOKEN_A="token", ENABLE_B="on", ENABLE_C="off", ENDPOINT_C="URL",
+                   ENABLE_D="on", ENDPOINT_D="ftp://hidden", ENABLE_E="on", ENDPOINT_E="URL", AUTH_TOKEN_E="hidden\nline")
+    log = server.log(1000)
+    assert all(text in log for text in ("a stored one has its name", "ENDPOINT_B", "ENABLE_C", "ENDPOINT_D", "AUTH_TOKEN_E"))
+    assert "hidden" not in log and list(targets(server)) == ["A"]
+    assert subscribe(server, "A") == 200
+    server.raw().put("app", "a")
+    assert [(path, token, "Key" in message) for path, token, message in heard(receiver, 2)] == [("/stored", None, False)] * 2
+
+
+def test_events_of_reads_are_accepted_only_under_the_name_minio(store):
+    store.server.cli("event", "target", "add", "reads", "--url", store.server.endpoint)
+    assert subscribe(store.server, "reads", "ObjectAccessed") == (200 if store.as_minio else 400)
