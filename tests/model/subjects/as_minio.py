@@ -7,7 +7,7 @@ from model.rules import Scope, prepare
 from rig.server import GODWIT
 
 SCOPE = Scope(excused={
-    "as_minio with servers servers=1 servers=2 servers=3 drives=1 drives=unequal zones=shared":
+    "as_minio with servers clocks network servers=1 servers=2 servers=3 drives=1 drives=unequal zones=shared":
         "Under this name a server is single.",
     "as_minio with drives": "The volumes are fixed at the first start.",
     "as_minio with root_key_from=command": "No value in GODWIT_OPTIONS can have a space."})
@@ -28,4 +28,5 @@ def take_minios_place(w, server):
     volumes = [f"{server.name}-volume{n}" for n in range(server.options.pop("drives"))]
     w.shell.must("mkdir " + " ".join(volumes))
     server.drives = [f"{volume}/.godwit-drive" for volume in volumes]
+    server.options["segment-bytes"] = "9MiB"  # on two volumes, one shard is a whole chunk
     server.launch = functools.partial(launch, server)
