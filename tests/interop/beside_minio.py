@@ -26,8 +26,8 @@ def variables(receiver):
     return {f"MINIO_NOTIFY_WEBHOOK_{name}_{scenes.HOOK}": value for name, value in settings.items()}
 
 
-def play(port, receiver):
-    store = answers.Store(port, other_stores.KEYS, receiver)
+def play(port, receiver, is_real=False):
+    store = answers.Store(port, other_stores.KEYS, receiver, is_real)
     for scene in scenes.SCENES:
         scene(store)
     receiver.stop()
@@ -39,7 +39,7 @@ def ask_minio():
     with other_stores.minio(peers.find("minio"), **variables(receiver)) as minio:
         minio.s3.delete_object(Bucket="ready", Key="ready")
         minio.s3.delete_bucket(Bucket="ready")
-        return play(int(minio.url.rpartition(":")[2]), receiver)
+        return play(int(minio.url.rpartition(":")[2]), receiver, is_real=True)
 
 
 def ask_godwit():

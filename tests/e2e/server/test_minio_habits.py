@@ -23,7 +23,7 @@ def store(request, tmp_path_factory):
     top = tmp_path_factory.mktemp("habits")
     server = (Minio(top, top / "data", env=KEYS | {"GODWIT_OPTIONS": "--ignore-public-acls"}) if request.param == "minio"
               else Server(flags=["--minio-admin", "--ignore-public-acls"]))
-    s = answers.Store(server.port, server.credentials, None)
+    s = answers.Store(server.port, server.credentials)
     s.server, s.as_minio = server, request.param == "minio"
     for bucket in "app", "web", "blocked":
         s.root(None, "PUT", bucket)

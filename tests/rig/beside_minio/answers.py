@@ -145,8 +145,8 @@ def is_json(data):
 
 
 class Store:
-    def __init__(self, port, root_keys, receiver):
-        self.port, self.receiver, self.notes = port, receiver, {}
+    def __init__(self, port, root_keys, receiver=None, is_real=False):
+        self.port, self.receiver, self.is_real, self.notes = port, receiver, is_real, {}
         self.root, self.anonymous = self.caller("root", *root_keys), self.caller("anonymous", None, None)
 
     def caller(self, name, *keys):

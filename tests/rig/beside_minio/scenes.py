@@ -380,7 +380,7 @@ def webhooks(s):
         """Notes the messages up to that of a last upload."""
         before, last = len(s.receiver.messages), f"hooked/after {what}"
         root(None, *request)
-        if request[0] == "PUT" and "?" not in request[1]:  # its metadata is read when its event is sent
+        if s.is_real:  # MinIO has a message for each, and keeps no order
             s.receiver.wait(lambda: len(s.receiver.messages) > before)
         root(None, "PUT", last, "x")
         s.receiver.wait(lambda: any(json.loads(body).get("Key") == last for *_, body in s.receiver.messages))
