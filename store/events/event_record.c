@@ -51,22 +51,27 @@ bool event_has_bytes(enum event_type type)
     return type <= EVENT_UPLOAD || type >= EVENT_TAGGED;
 }
 
-static void put_object(struct json_writer *w, const struct event *e,
-                       uint64_t number)
+void event_put_version(struct json_writer *w, const struct event *e)
 {
     char version[VERSION_ID_TEXT];
 
+    if (e->id.len > 0) {
+        put_run(w, "versionId", &e->id);
+    } else if (e->version != 0) {
+        json_write_text(w, "versionId", version_id_text(e->version, version));
+    }
+}
+
+static void put_object(struct json_writer *w, const struct event *e,
+                       uint64_t number)
+{
     json_write_object(w, "object");
     put_key(w, &e->key);
     if (event_has_bytes(e->type)) {
         json_write_u64(w, "size", e->size_bytes);
         put_run(w, "eTag", &e->etag);
     }
-    if (e->id.len > 0) {
-        put_run(w, "versionId", &e->id);
-    } else if (e->version != 0) {
-        json_write_text(w, "versionId", version_id_text(e->version, version));
-    }
+    event_put_version(w, e);
     json_write_textf(w, "sequencer", "%016llX", (unsigned long long)number);
     json_write_end(w);
 }

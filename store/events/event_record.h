@@ -18,6 +18,8 @@ struct protocol_message;
 /* Returns true if such an event has a size and an ETag; a removal has neither.
  */
 bool event_has_bytes(enum event_type type);
+/* Writes the member "versionId", if the event has a version. */
+void event_put_version(struct json_writer *w, const struct event *e);
 /* One member of "Records". @owner: of the bucket. The sequencer is @number in
  * 16 hex digits: of two events of a key the later one has the greater. Only
  * a version that arrives behind a newer one has its own number instead.

@@ -20,7 +20,6 @@
 #include "meta/tables/events/command_task.h"
 #include "meta/tables/events/meta_event.h"
 #include "store/documents/s3_attrs.h"
-#include "store/documents/version_id.h"
 #include "store/events/event_record.h"
 #include "store/events/event_sender.h"
 #include "store/keys/secret.h"
@@ -325,8 +324,6 @@ static void put_metadata(struct json_writer *w, struct store *store,
 static void put_object(struct json_writer *w, struct store *store,
                        const struct event *e, uint64_t number)
 {
-    char version[VERSION_ID_TEXT];
-
     json_write_object(w, "object");
     put_key(w, &e->key);
     if (event_has_bytes(e->type)) {
@@ -334,11 +331,7 @@ static void put_object(struct json_writer *w, struct store *store,
         put_run(w, "eTag", &e->etag);
         put_metadata(w, store, e);
     }
-    if (e->id.len > 0) {
-        put_run(w, "versionId", &e->id);
-    } else if (e->version != 0) {
-        json_write_text(w, "versionId", version_id_text(e->version, version));
-    }
+    event_put_version(w, e);
     json_write_textf(w, "sequencer", "%016llX",
                      (unsigned long long)(e->late != 0 ? e->late : number));
     json_write_end(w);
