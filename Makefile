@@ -326,7 +326,7 @@ soak-brokers: deps all events ## events to the real Kafka and RabbitMQ, which ar
 # test of an upgrade puts it in the place of this one.
 $(B)/tests/format-next.o: meta/format.c Makefile
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=13 \
+	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=14 \
 	    $(ALL_CFLAGS) -c -o $@ $<
 $(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(INSTRUMENTS) $(call link_archives,cli)
 	@echo "  LD    $@"

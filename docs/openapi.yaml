@@ -1363,7 +1363,7 @@ paths:
       tags: [buckets]
       summary: Join the site group of another cluster, or change this site's address; only root may
       parameters:
-        - {name: share-rules, in: query, description: "The sites also share their buckets' rules", schema: {type: boolean}}
+        - {name: share-rules, in: query, description: "Experimental: the sites also share their buckets' rules", schema: {type: boolean}}
         - {name: report, in: query, description: "Without it, the answer has no members", schema: {type: boolean}}
         - {name: erasures_timeout_ms, in: query, description: "How long a site that returns may look for what the group has erased", schema: {type: integer, default: 15000}}
       requestBody:
@@ -1426,7 +1426,7 @@ paths:
     post:
       operationId: AdminSiteShareRules
       tags: [buckets]
-      summary: Have all sites share their buckets' rules; only root may
+      summary: "Experimental: have all sites share their buckets' rules; only root may"
       responses:
         "200": {$ref: "#/components/responses/Done"}
         "412": {$ref: "#/components/responses/Error"}
@@ -2297,6 +2297,7 @@ components:
         kept: {enum: ["", hold, retention]}
         mode: {enum: [none, governance, compliance]}
         at_end: {enum: [delete, erase]}
+        own_lock: {type: object, required: [hold, compliance_ms, governance_ms], description: Its locks without those of rules}
     Nothing: {type: object}
     NameWarning: {type: string, description: "Any answer about a named user or group has this member if that name has two meanings"}
     Ended: {type: string, description: "The settings of devices that the change has ended, if any"}
@@ -3005,6 +3006,8 @@ components:
         conflicts_accepted: {type: boolean, description: "The proof was asked for with force"}
         conflicts_open: {type: boolean, description: "The last pass found conflicts that no proof has accepted"}
         all_buckets: {type: boolean, description: "It was started with all"}
+        rules: {type: integer, description: A digest of the rules that were copied}
+        keeps_setters: {type: boolean, description: The locks of copied rules end with those rules}
         copies_rules: {type: boolean, description: "godwit move copies an old Godwit's rules, waiting erasures and device policies"}
         unordered: {type: boolean, description: "The old store does not list its keys in order, so passes sort them"}
         settings: {type: array, items: {type: integer}, description: "Digests of the old store's settings when they were copied"}

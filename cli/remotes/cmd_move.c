@@ -46,8 +46,8 @@ static const struct config_row table[] = {
              "this store. Use this option if clients sign with MinIO's root "
              "key, which MinIO's export of users does not include."),
     CLI_FLAG("rules", rules,
-             "start: from another Godwit, also copy each bucket's rules and "
-             "its devices' policies, and at the switch its waiting erasures."),
+             "start: experimental. From another Godwit, also copy the buckets' "
+             "rules, the devices' policies, and the waiting erasures."),
     CLI_TEXT("remote-ca", remote_ca, "FILE",
              "start: first replace the CA certificates (PEM) that the servers "
              "trust for the old store, as godwit remote trust does."),
@@ -184,6 +184,27 @@ static int bring_rules(const struct run *r, const struct move_bucket *b,
     return move_godwit_bring(r->old, b, how, err);
 }
 
+/* Until the switch, copied rules follow those of the old store. */
+static int renew_rules(const struct run *r, const char *bucket, struct err *err)
+{
+    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
+    const struct json_node *move = find_move(&r->before, bucket);
+
+    if (!json_is_true(move, "copies_rules") ||
+        json_u64_or(move, "switched_ms", 0) != 0) {
+        return 0;
+    }
+    return move_godwit_renew_rules(&b, json_u64_or(move, "rules", 0), err);
+}
+
+/* After the switch, rules delete without asking the old store. */
+static int begin_last_pass(struct run *r, const char *bucket, struct err *err)
+{
+    int rc = renew_rules(r, bucket, err);
+
+    return rc == 0 || r->o->force ? request(r, bucket, err) : rc;
+}
+
 /* Only --force copies the settings again, so that later changes here stay. */
 static int begin_start(struct run *r, const char *bucket, struct err *err)
 {
@@ -198,6 +219,9 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
                         "skipped; move it through a remote for its region");
     }
     /* No object may arrive before the rules that restrict it. */
+    if (rc == 0) {
+        rc = renew_rules(r, bucket, err);
+    }
     if (rc == 0) {
         rc = bring_rules(r, &b, false, r->o->force, err);
     }
@@ -452,9 +476,12 @@ static const struct action {
     int (*finish)(const struct run *r, const char *bucket,
                   const struct json_node *move, struct err *err);
 } actions[] = {
-    {"start", begin_start, NULL},       {"status", show_status, NULL},
-    {"switch", request, finish_switch}, {"prove", request, finish_prove},
-    {"end", begin_end, finish_end},     {"cutover", begin_cutover, NULL},
+    {"start", begin_start, NULL},
+    {"status", show_status, NULL},
+    {"switch", begin_last_pass, finish_switch},
+    {"prove", request, finish_prove},
+    {"end", begin_end, finish_end},
+    {"cutover", begin_cutover, NULL},
 };
 
 static int finish(const struct run *r, const struct action *a,
@@ -530,7 +557,7 @@ static int cut_over(struct run *r, const struct action *cutover,
                     const struct buf *names, struct err *err)
 {
     static const struct action preview = {"status", preview_cutover, NULL};
-    static const struct action catch_up = {"catch-up", request,
+    static const struct action catch_up = {"catch-up", begin_last_pass,
                                            finish_catch_up};
 
     move_report_head();

@@ -171,6 +171,53 @@ static int bring_rules(const struct move_bucket *b,
     return 0;
 }
 
+static uint64_t digest_of_rules(const struct json_node *rules)
+{
+    return rules != NULL ? move_digest_compact(rules->raw, rules->raw_len)
+                         : MOVE_SETTING_ABSENT;
+}
+
+static int replace_rules(const struct move_bucket *b,
+                         const struct json_node *rules, struct err *err)
+{
+    struct answer a = {0};
+    int rc;
+
+    if (rules != NULL) {
+        return put_rules(b, rules, err);
+    }
+    rc = answer_ask(b->client, "DELETE", "/-/policy",
+                    STRINGS("bucket", b->name), &a, err);
+    if (rc == 0) {
+        printf("%s: its rules were removed, as in the old store\n", b->name);
+    }
+    answer_free(&a);
+    return rc;
+}
+
+int move_godwit_renew_rules(const struct move_bucket *b, uint64_t copied,
+                            struct err *err)
+{
+    struct json_tree *there = NULL;
+    struct answer here = {0};
+    char *document = NULL;
+    int rc = answer_ask(b->client, "GET", "/-/policy",
+                        STRINGS("bucket", b->name), &here, err);
+
+    if (rc == 0 && digest_of_rules(rules_in(here.root)) == copied) {
+        rc = move_read_setting(b, "rules", &document, NULL, err);
+        there = json_tree_of(document);
+    }
+    if (there != NULL &&
+        digest_of_rules(rules_in(json_tree_root(there))) != copied) {
+        rc = replace_rules(b, rules_in(json_tree_root(there)), err);
+    }
+    json_tree_free(there);
+    answer_free(&here);
+    free(document);
+    return err_wrap(err, rc, "its rules were not copied");
+}
+
 static void name_unread(struct old_godwit *old, const struct move_bucket *b,
                         bool copies, const char *what, const struct err *why)
 {

@@ -43,7 +43,12 @@ struct move_godwit_how {
  * were to be copied, and were not. */
 int move_godwit_bring(struct old_godwit *old, const struct move_bucket *b,
                       struct move_godwit_how how, struct err *err);
-/* After that call, returns an old Godwit's answer to /-/usage, or NULL. */
+/* If the bucket still has the rules that were copied, whose digest is @copied,
+ * this gives it those that the old store has now. */
+int move_godwit_renew_rules(const struct move_bucket *b, uint64_t copied,
+                            struct err *err);
+/* After move_godwit_bring, returns an old Godwit's answer to /-/usage, or NULL.
+ */
 const struct json_node *move_godwit_usage(struct old_godwit *old,
                                           const struct move_bucket *b);
 

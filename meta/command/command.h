@@ -243,6 +243,9 @@ struct command_more {
     const uint8_t *basis;
     /* A new version is dated after the newest of its key (version_order.h). */
     bool monotonic;
+    /* A migrated version comes with the rules of its old store, and stands
+     * under them as it did there (meta/tables/moves/command_move.h). */
+    bool with_rules;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command

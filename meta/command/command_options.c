@@ -3,6 +3,7 @@
 #include "meta/command/command_decode.h"
 #include "meta/command/partition.h"
 #include "meta/tables/audit/audit_stamp.h"
+#include "meta/tables/moves/command_move.h"
 #include "meta/tables/objects/version_order.h"
 #include "meta/tables/replication/lock_setter.h"
 #include "meta/tables/users/revocation.h"
@@ -90,6 +91,7 @@ static const struct option options[] = {
     OPTION(72, "lock_setter", lock_setter, META_FORMAT_LOCK_SETTERS,
            {FIELD_U8(lock_setter, LOCK_BY_CLIENT, LOCK_BY_STORE)}),
     OPTION(79, "monotonic", monotonic, META_FORMAT_MONOTONIC),
+    OPTION(80, "with_rules", with_rules, META_FORMAT_WITH_RULES),
     OPTION(254, "session", session.len, META_FORMAT_LOCKS,
            {FIELD_REST(session, 1, META_SESSION_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),

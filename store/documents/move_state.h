@@ -179,6 +179,11 @@ struct move_state {
     bool all_buckets; /* the operator has asked for all of the old store's */
     /* The operator has asked for the rules and erasures of an old Godwit. */
     bool copies_rules;
+    /* The digest of the rules that were copied (move_rules.h). */
+    uint64_t rules;
+    /* The locks of those rules do not become the versions' own. This is false
+     * if release 0.6.0 has begun the move, whose locks are to stay. */
+    bool keeps_setters;
     bool unordered; /* the old store does not list its keys in their order */
 };
 

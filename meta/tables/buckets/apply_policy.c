@@ -72,7 +72,7 @@ int policy_retention(struct step *s, uint64_t bucket, uint64_t now_ms,
     uint64_t until_ms;
     int rc = policy_of(s, bucket, &p);
 
-    if (rc != 0 || p == NULL) {
+    if (rc != 0 || p == NULL || s->c->more.with_rules) {
         return rc;
     }
     store_policy_care(p, s->c->key.p, s->c->key.len, &care);
@@ -114,7 +114,7 @@ int policy_judge_purpose(struct step *s, const struct command_bytes *attrs,
     struct object_facts facts;
     int rc = policy_of(s, bucket, &p);
 
-    if (rc != 0 || p == NULL || s->status != 0) {
+    if (rc != 0 || p == NULL || s->status != 0 || s->c->more.with_rules) {
         return rc;
     }
     object_facts_read(attrs->p, attrs->len, &facts);
@@ -130,7 +130,7 @@ int policy_judge_name(struct step *s, uint64_t bucket,
     const struct store_policy *p;
     int rc = policy_of(s, bucket, &p);
 
-    if (rc == 0 && s->status == 0 &&
+    if (rc == 0 && s->status == 0 && !s->c->more.with_rules &&
         store_policy_readable(p, key->p, key->len) != NULL) {
         step_refuse(s, ERR_POLICY, COMMAND_REFUSED_READABLE);
     }

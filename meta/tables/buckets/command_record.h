@@ -17,12 +17,14 @@ enum meta_record_kind {
     META_RECORD_POLICY = META_CONFIG_POLICY,
     META_RECORD_INVENTORY = 100, /* store/documents/s3_inventory.h */
     META_RECORD_MOVE,            /* store/documents/move_state.h */
-    META_RECORD_MOVED, /* the byte 1 if the bucket was ever moved in */
+    META_RECORD_MOVED, /* a byte of enum meta_moved, if it was ever moved in */
     META_RECORD_CHECK, /* store/remotes/links/link_check.h; needs format 9 */
     META_RECORD_DESTINATIONS, /* store/remotes/links/link_destinations.h;
                                  likewise */
     META_RECORD_END
 };
+
+enum meta_moved { META_MOVED = 1, META_MOVED_WITH_RULES };
 
 #define META_RECORD_DIGEST 32 /* SHA-256 */
 

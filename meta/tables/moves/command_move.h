@@ -19,6 +19,10 @@
  * A removed version also keeps its row in the table "replica" for a week. That
  * row keeps a later migration from bringing the version back.
  *
+ * A version may be older than the rules that were copied with it. So with the
+ * option "with_rules", neither a rule's purpose nor its sealed names refuse it,
+ * and a minimum gives it no retention of its own. Sealing and residency apply.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_META_COMMAND_MOVE_H
@@ -27,6 +31,7 @@
 #include "meta/tables/classes/command_away.h"
 
 #define META_FORMAT_MOVE_REPAIR 9 /* the program's format (format.h) */
+#define META_FORMAT_WITH_RULES 13
 
 /* This value marks a version that the migration removed from this store because
  * the version had been deleted in the old store. A version with this mark may

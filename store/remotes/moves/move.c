@@ -17,8 +17,10 @@
 #include "store/jobs/jobs.h"
 #include "store/objects/tiering/away_remote.h"
 #include "store/remotes/links/link_remote.h"
+#include "store/remotes/moves/move_digest.h"
 #include "store/remotes/moves/move_erased.h"
 #include "store/remotes/moves/move_page.h"
+#include "store/remotes/moves/move_rules.h"
 #include "store/store.h"
 
 #define ANSWER_MS 20000 /* that a request waits for a busy old store */
@@ -309,6 +311,7 @@ struct asked {
     uint64_t first_erasure;
     char url[META_REMOTE_URL_MAX + 1]; /* of the remote */
     uint64_t settings[MOVE_SETTINGS];
+    uint64_t rules; /* their digest, if they have just been copied; or 0 */
 };
 
 static int apply_request(const struct asked *a, struct move_state *s,
@@ -378,7 +381,12 @@ static int change(void *arg, const struct buf *old, struct buf *out,
         memcpy(s.start_url, a->url, sizeof s.start_url);
         s.first_erasure = a->first_erasure;
         memcpy(s.settings, a->settings, sizeof s.settings);
+        s.rules = MOVE_SETTING_ABSENT;
+        s.keeps_setters = true;
         move_walk_restart(&s.pass);
+    }
+    if (a->rules != MOVE_SETTING_UNKNOWN) {
+        s.rules = a->rules;
     }
     rc = strcmp(s.remote, r->remote) != 0
              ? err_set(err, ERR_PRECONDITION,
@@ -393,18 +401,60 @@ static int change(void *arg, const struct buf *old, struct buf *out,
 static int set_moved(void *arg, const struct buf *old, struct buf *out,
                      struct err *err)
 {
-    (void)arg;
-    (void)old;
+    const struct asked *a = arg;
+    bool with_rules = a->request->copies_rules ||
+                      (old->len > 0 && old->data[0] == META_MOVED_WITH_RULES);
+
     (void)err;
-    buf_char(out, 1);
+    buf_char(out, with_rules ? META_MOVED_WITH_RULES : META_MOVED);
     return 0;
+}
+
+/* The command line copies the rules right before these requests. */
+static bool follows_copy_of_rules(struct store *store,
+                                  const struct move_request *r)
+{
+    struct move_state s;
+
+    if (r->verb == MOVE_DO_START && r->copies_rules) {
+        return true;
+    }
+    return (r->verb == MOVE_DO_START || r->verb == MOVE_DO_CATCH_UP ||
+            r->verb == MOVE_DO_SWITCH) &&
+           move_get(store, r->bucket, &s, &(struct err){{0}}) == 0 &&
+           s.copies_rules && s.switched_ms == 0;
+}
+
+/* Sets a->rules if both stores are seen to have the same. */
+static void compare_rules(struct store *store, struct asked *a)
+{
+    const struct move_request *r = a->request;
+    struct meta_bucket bucket = {0};
+    struct s3_client *client = NULL;
+    struct err unread = {{0}};
+    uint64_t there = MOVE_SETTING_ABSENT;
+
+    if (meta_bucket_get(store->meta, r->bucket, &bucket, &unread) != 0) {
+        return;
+    }
+    if (move_rules_digest(&bucket) != MOVE_SETTING_ABSENT &&
+        borrow_client(store, r->remote, &client, &unread) == 0) {
+        (void)move_rules_ask(client, r->bucket, &there, NULL, &unread);
+    }
+    if (there == move_rules_digest(&bucket)) {
+        a->rules = there;
+    }
+    away_client_put(store, client);
+    meta_bucket_free(&bucket);
 }
 
 static int prepare_start(struct store *store, struct asked *a, struct err *err)
 {
     const struct move_request *r = a->request;
-    const struct meta_record_change moved = {
-        .bucket = r->bucket, .kind = META_RECORD_MOVED, .change = set_moved};
+    const struct meta_record_change moved = {.bucket = r->bucket,
+                                             .kind = META_RECORD_MOVED,
+                                             .change = set_moved,
+                                             .arg = a};
     struct meta_remote remote = {0};
     struct s3_client *client = NULL;
     struct buf unused = {0};
@@ -453,6 +503,9 @@ int move_request(struct store *store, const struct move_request *r,
     }
     if (rc == 0 && r->verb == MOVE_DO_START) {
         rc = prepare_start(store, &a, err);
+    }
+    if (rc == 0 && follows_copy_of_rules(store, r)) {
+        compare_rules(store, &a);
     }
     if (rc == 0) {
         rc = move_away(store, r->bucket, &away, err);

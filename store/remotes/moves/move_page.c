@@ -11,6 +11,7 @@
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/meta_link.h"
+#include "policy/store_policy.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
@@ -18,7 +19,9 @@
 #include "store/remotes/links/link_remote.h"
 #include "store/remotes/moves/move.h"
 #include "store/remotes/moves/move_count.h"
+#include "store/remotes/moves/move_digest.h"
 #include "store/remotes/moves/move_history.h"
+#include "store/remotes/moves/move_rules.h"
 #include "store/remotes/moves/move_small.h"
 #include "store/remotes/moves/move_sorted.h"
 #include "store/remotes/moves/move_witness.h"
@@ -595,6 +598,26 @@ const char *move_why_keep(const struct move_page *p)
     return same ? NULL : "the remote has another address or store";
 }
 
+/* Rules that have changed in the old store do not lock anything here. */
+static int read_rules(struct move_page *p, struct err *err)
+{
+    const struct move_state *s = p->state;
+    uint64_t digest = MOVE_SETTING_UNKNOWN;
+    int rc;
+
+    if (!s->keeps_setters || s->rules == MOVE_SETTING_ABSENT ||
+        !p->source.locked) {
+        return 0;
+    }
+    rc = move_rules_ask(p->source.client, p->bucket, &digest, &p->source.rules,
+                        err);
+    if (digest != s->rules) {
+        store_policy_free(p->source.rules);
+        p->source.rules = NULL;
+    }
+    return move_source_refuses(rc) ? 0 : rc;
+}
+
 static int open_source(struct move_page *p, struct err *err)
 {
     struct meta_bucket bucket = {0};
@@ -605,6 +628,7 @@ static int open_source(struct move_page *p, struct err *err)
     }
     if (rc == 0) {
         p->is_linked = bucket.config[META_CONFIG_REPLICATION].len > 0;
+        p->has_copied_rules = move_rules_are_copied(p->state, &bucket);
         p->site = replica_site(p->store->cluster_id, &bucket);
         rc = move_job_connect(p->job, p->state->remote, err);
     }
@@ -614,6 +638,7 @@ static int open_source(struct move_page *p, struct err *err)
         .lacks_tags = &p->lacks_tags,
         .locked = bucket.config[META_CONFIG_OBJECT_LOCK].len > 0};
     if (rc == 0 && ((rc = ask_kind(&p->source, err)) != 0 ||
+                    (rc = read_rules(p, err)) != 0 ||
                     ((p->is_proof || p->state->switched_ms == 0) &&
                      (rc = move_find_changes(p, &p->changes, err)) != 0))) {
         err_wrap(err, rc, "%s", p->state->remote);
@@ -727,6 +752,8 @@ bool move_page_run(struct move_page *p)
         move_job_disconnect(p->job);
     }
     move_sorted_free(&listing.sorted);
+    store_policy_free(p->source.rules);
+    p->source.rules = NULL;
     p->probes = NULL;
     return rc == 0 || rc == ERR_NOT_FOUND;
 }

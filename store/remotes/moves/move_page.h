@@ -66,6 +66,7 @@ struct move_page {
     struct move_erasures erasures;
     uint64_t site;                     /* of the bucket here: replica_name.h */
     bool is_linked;                    /* the bucket here is replicated */
+    bool has_copied_rules;             /* move_rules.h */
     struct move_tally changes;         /* of move_find_changes */
     atomic_uint silence;               /* how often a store has not answered */
     atomic_bool lacks_tags;            /* for the source */

@@ -12,6 +12,7 @@
 #include "client/s3_about.h"
 #include "client/s3_head.h"
 #include "store/objects/tiering/away_remote.h"
+#include "store/remotes/moves/move_rules.h"
 
 /* All versions of a key are held in memory, at about 200 bytes each. */
 #define KEY_VERSIONS_MAX 1000000
@@ -759,6 +760,9 @@ int move_source_describe(const struct move_source *s,
         return err_set(err, ERR_BAD_INPUT,
                        "the old store lists this version, but reports it as "
                        "missing when it is read");
+    }
+    if (rc == 0 && s->rules != NULL) {
+        rc = move_rules_hide_locks(s, v, &out->facts, err);
     }
     return rc == 0 ? move_facts_finish(&out->facts, err) : rc;
 }

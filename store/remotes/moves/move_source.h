@@ -12,6 +12,8 @@
 #include "store/remotes/links/link_remote.h"
 #include "store/remotes/moves/move_facts.h"
 
+struct store_policy;
+
 struct move_source {
     struct s3_client *client;
     const char *bucket;
@@ -23,6 +25,8 @@ struct move_source {
     bool may_skip;
     /* It is set once the store has shown that it keeps no tags. */
     atomic_bool *lacks_tags;
+    /* Its rules, if they were copied with their locks; otherwise NULL. */
+    struct store_policy *rules;
 };
 
 /* Returns true if the error @rc of a request says that the old store will not

@@ -203,7 +203,8 @@ static int put_parts(struct taking *t, const uint64_t *sizes, unsigned count,
     struct command_part *parts = mem_calloc(count, sizeof *parts);
     struct command_more begin = t->more;
     const struct command_more end = {.replica = t->more.replica,
-                                     .ordered = t->more.ordered};
+                                     .ordered = t->more.ordered,
+                                     .with_rules = t->more.with_rules};
     uint8_t upload[META_UPLOAD_ID];
     struct buf command = {0};
     int rc;
@@ -306,6 +307,8 @@ int move_take(const struct move_key *k, const struct move_pair *pair,
     CHECK(pair->standing != MOVE_IS_DELETED);
     t.more.replica.stamp = k->page->erasures.next;
     t.more.ordered = meta_format(t.store->meta) >= META_FORMAT_ORDER;
+    t.more.with_rules = k->page->has_copied_rules &&
+                        meta_format(t.store->meta) >= META_FORMAT_WITH_RULES;
     if (rc == 0 && v != NULL) {
         rc = take_object(&t, pair->there, err);
     } else if (rc == 0) {

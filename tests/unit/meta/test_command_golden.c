@@ -625,6 +625,8 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     sample();
     locks();
     ledger();
+    put_with(&(struct command_more){.replica = {REPLICA}, .with_rules = true});
+    sample();
     assert_samples(GOLDEN);
 }
 

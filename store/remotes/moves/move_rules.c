@@ -1,0 +1,119 @@
+#include "store/remotes/moves/move_rules.h"
+
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/json/json_tree.h"
+#include "base/names.h"
+#include "policy/store_policy.h"
+#include "store/documents/move_state.h"
+#include "store/remotes/moves/move_digest.h"
+#include "store/remotes/moves/move_source.h"
+
+#define POLICY_PATH "/-/policy"
+
+uint64_t move_rules_digest(const struct meta_bucket *bucket)
+{
+    const struct meta_config *c = &bucket->config[META_CONFIG_STORE_POLICY];
+
+    return c->len > 0 ? move_digest_compact((const char *)c->value, c->len)
+                      : MOVE_SETTING_ABSENT;
+}
+
+bool move_rules_are_copied(const struct move_state *s,
+                           const struct meta_bucket *bucket)
+{
+    return s->copies_rules && (s->rules == MOVE_SETTING_UNKNOWN ||
+                               s->rules == move_rules_digest(bucket));
+}
+
+int move_rules_ask(struct s3_client *client, const char *bucket,
+                   uint64_t *digest, struct store_policy **policy,
+                   struct err *err)
+{
+    struct buf json = {0};
+    struct json_tree *answer;
+    const struct json_node *rules;
+    int rc = s3_client_ask(client, "GET", POLICY_PATH,
+                           STRINGS("bucket", bucket), &json, err);
+
+    answer = json_tree_of((const char *)json.data);
+    rules = json_at(json_tree_root(answer), "policy");
+    if (rc == 0 && rules == NULL) {
+        rc = err_set(err, ERR_UNSUPPORTED, "the answer has no rules");
+    } else if (rc == 0 && rules->kind != JSON_OBJECT) {
+        *digest = MOVE_SETTING_ABSENT;
+    } else if (rc == 0) {
+        *digest = move_digest_compact(rules->raw, rules->raw_len);
+        if (policy != NULL) {
+            (void)store_policy_read(rules->raw, rules->raw_len, policy, NULL);
+        }
+    }
+    json_tree_free(answer);
+    buf_free(&json);
+    return rc;
+}
+
+/* ---- who has set a lock ---- */
+
+/* As in S3's headers, compliance mode is shown while it lasts. */
+static void take_own_lock(const struct json_node *own, struct move_facts *f)
+{
+    uint64_t compliance_ms = json_u64_or(own, "compliance_ms", 0);
+    uint64_t governance_ms = json_u64_or(own, "governance_ms", 0);
+
+    f->hold = json_is_true(own, "hold");
+    if (governance_ms > compliance_ms && compliance_ms <= clock_real_ms()) {
+        f->lock = META_LOCK_GOVERNANCE;
+        f->retain_ms = governance_ms;
+    } else {
+        f->lock = compliance_ms != 0 ? META_LOCK_COMPLIANCE : META_LOCK_NONE;
+        f->retain_ms = compliance_ms;
+    }
+}
+
+/* Release 0.6.0 names only the strongest lock. That is enough for a hold, but a
+ * rule's minimum may hide a shorter retention of the version. */
+static void take_explained(const struct json_node *version,
+                           struct move_facts *f)
+{
+    const struct json_node *own = json_at(version, "own_lock");
+
+    if (own != NULL) {
+        take_own_lock(own, f);
+    } else if (json_is_text(version, "kept", "hold") &&
+               *json_text_or(version, "kept_by", "") != '\0') {
+        f->hold = false;
+    }
+}
+
+int move_rules_hide_locks(const struct move_source *s,
+                          const struct s3_version *v, struct move_facts *facts,
+                          struct err *err)
+{
+    static const struct version_lock none;
+    struct json_tree *answer = NULL;
+    struct buf json = {0};
+    int rc;
+
+    if (!version_lock_exceeds(
+            store_policy_lock(s->rules, v->key, strlen(v->key), v->time_ms),
+            none, 0)) {
+        return 0;
+    }
+    rc = s3_client_ask(s->client, "GET", POLICY_PATH,
+                       STRINGS("bucket", s->bucket, "key", v->key), &json, err);
+    if (rc == 0) {
+        (void)json_tree_read_large(json.data, json.len, JSON_TREE_LAX_NODES_MAX,
+                                   &answer, NULL);
+    }
+    JSON_EACH (version, json_tree_root(answer), "listed") {
+        if (json_is_text(version, "version",
+                         move_source_has_id(v) ? v->version : "null")) {
+            take_explained(version, facts);
+        }
+    }
+    json_tree_free(answer);
+    buf_free(&json);
+    return rc == ERR_LIMIT ? 0 : rc; /* The key has too many versions. */
+}
