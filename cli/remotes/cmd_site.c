@@ -52,8 +52,8 @@ static const struct config_row table[] = {
              "--own-url. Default: the CA of --tls auto if it fits, or else the "
              "system's."),
     CLI_FLAG("share-rules", share_rules,
-             "join: form a group whose sites also share the rules of their "
-             "buckets (godwit policy)."),
+             "join: experimental. Form a group whose sites also share their "
+             "buckets' rules."),
     CLI_FLAG("force", force,
              "leave: proceed even if a site is behind or unreachable."),
     CLI_ROW_JSON(struct options),
@@ -210,8 +210,8 @@ static const struct cli_verb verbs[] = {
      "clusters, join fails and changes nothing. Repeat it with another "
      "--own-url to change this site's address."},
     {"share-rules",
-     "Make an existing group share its buckets' rules, for good. It fails if a "
-     "bucket has different policies at two sites."},
+     "Experimental: make a group share its buckets' rules, for good. It fails "
+     "if a bucket has two different policies."},
     {"rotate", "Replace the secret keys that the sites use with each other."},
     {"leave [SITE]",
      "Remove this cluster, or the one with the id SITE, from the group. Every "

@@ -26,6 +26,7 @@
 #include "store/identity/session.h"
 #include "store/jobs/policy_walk.h"
 #include "store/logs/audit.h"
+#include "store/remotes/sites/site_group.h"
 #include "store/store.h"
 
 #define HEADERS_USUAL 255 /* bytes of an answer's headers, made room for */
@@ -546,10 +547,16 @@ int request_configure(struct request *r, const char *bucket,
                       enum meta_config_kind kind, struct command_bytes value,
                       struct err *err)
 {
+    int rc;
+
     buf_clear(&r->command);
     COMMAND(&r->command, BUCKET_CONFIG, .bucket = bytes_of(bucket),
             .kind = kind, .value = value);
-    return request_propose_wait(r, NULL, err);
+    rc = request_propose_wait(r, NULL, err);
+    if (rc == 0) {
+        site_record_setting(r->store, bucket, kind);
+    }
+    return rc;
 }
 
 int request_abort_upload(struct request *r, const char *key,

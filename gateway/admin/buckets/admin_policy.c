@@ -34,6 +34,7 @@
 #include "store/objects/bucket_rules.h"
 #include "store/open/layout.h"
 #include "store/open/open.h"
+#include "store/remotes/sites/site_group.h"
 #include "store/rewrite/recode.h"
 #include "store/store.h"
 #include "store/tasks/residency.h"
@@ -99,6 +100,11 @@ static void version_json(struct json_writer *w, const struct policy_seen *seen,
     json_write_u64(w, "recode_ms", v->recode_ms);
     json_write_text(w, "recoded_by", name_of(v->recoded_by));
     json_write_text(w, "unsealed_by", name_of(seen->unsealed_by));
+    json_write_object(w, "own_lock");
+    json_write_bool(w, "hold", seen->version->own.hold);
+    json_write_u64(w, "compliance_ms", seen->version->own.compliance_ms);
+    json_write_u64(w, "governance_ms", seen->version->own.governance_ms);
+    json_write_end(w);
     json_write_end(w);
 }
 
@@ -465,6 +471,9 @@ static int propose(struct request *r, const char *bucket, const void *value,
     }
     rc = request_propose_wait(r, &p, err);
     bucket_rules_forget(r->store, bucket);
+    if (rc == 0) {
+        site_record_setting(r->store, bucket, META_CONFIG_STORE_POLICY);
+    }
     if (rc == 0 && device_policy_renew_all(r, bucket, err) != 0) {
         return err_wrap(err, ERR_UNAVAILABLE,
                         "the policy is in effect, but its redact settings were "

@@ -196,8 +196,8 @@ static void check_sites(struct request *r)
 
     if (site_rules_unbound(r->store, &urls, NULL) == 0 && urls.len > 0) {
         notices_add(r,
-                    "these rules bind only this site, and not %s; run godwit "
-                    "site share-rules to change that",
+                    "these rules bind only this site, and not %s; apply the "
+                    "same file there",
                     (const char *)urls.data);
     }
     buf_free(&urls);

@@ -49,7 +49,7 @@ int admin_site(struct request *r, struct err *err)
 /* Replaces the CAs in @j by their checked bundles, and joins. */
 static int join(struct request *r, struct site_join j, struct err *err)
 {
-    struct buf ca = {0}, own_ca = {0}, unasked = {0};
+    struct buf ca = {0}, own_ca = {0}, unasked = {0}, warnings = {0};
     struct err missed = {{0}};
     /* Release 0.3.0 has promised an answer without members. */
     struct json_writer nowhere = json_write_start(&unasked);
@@ -67,6 +67,7 @@ static int join(struct request *r, struct site_join j, struct err *err)
         j.own_ca_guessed = true;
     }
     j.erasures_missed = &missed;
+    j.warnings = &warnings;
     j.ca = (const char *)ca.data;
     j.own_ca = (const char *)own_ca.data;
     if (rc == 0) {
@@ -78,6 +79,7 @@ static int join(struct request *r, struct site_join j, struct err *err)
                     "so repeat those erasures once it is synced (%s)",
                     missed.text);
     }
+    notices_take_lines(r, &warnings);
     buf_free(&unasked);
     buf_free(&ca);
     buf_free(&own_ca);
@@ -123,9 +125,11 @@ int admin_site_join(struct request *r, struct err *err)
 
 int admin_site_leave(struct request *r, struct err *err)
 {
+    struct buf lines = {0};
     int rc = site_leave(r->store, request_param(r, "id"),
-                        admin_param_is_true(r, "force"), err);
+                        admin_param_is_true(r, "force"), &lines, err);
 
+    notices_take_lines(r, &lines);
     return after_change(r, rc, err);
 }
 
@@ -181,7 +185,11 @@ int admin_site_invite(struct request *r, struct err *err)
 
 int admin_site_share_rules(struct request *r, struct err *err)
 {
-    return after_change(r, site_rules_share(r->store, err), err);
+    struct buf lines = {0};
+    int rc = site_rules_share(r->store, &lines, err);
+
+    notices_take_lines(r, &lines);
+    return after_change(r, rc, err);
 }
 
 int admin_site_rules(struct request *r, struct err *err)

@@ -483,7 +483,7 @@ static int apply_rules(struct change *c)
         rc = read_bucket(c, &bucket);
     }
     if (rc == 0) {
-        rc = site_rules_apply(c->store, c->state, bucket.name, c->item, c->err);
+        rc = site_rules_apply(c->store, bucket.name, c->item, c->err);
     }
     meta_bucket_free(&bucket);
     return rc;

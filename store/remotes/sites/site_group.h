@@ -26,6 +26,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/command/command.h"
+
 struct buf;
 struct err;
 struct json_writer;
@@ -56,6 +58,7 @@ struct site_join {
      */
     uint64_t erasures_timeout_ms;
     struct err *erasures_missed; /* Output: why it may have missed some. */
+    struct buf *warnings;        /* Output: the lines of site_rules_share. */
 };
 /* Joins the group of another cluster, or forms a new group with that cluster.
  * If both are in one group already, all sites get @j->own_url as this site's
@@ -82,6 +85,12 @@ int site_invite(struct store *store, const void *p, size_t len,
  * @p, and stores them in the catalogue. */
 int site_take(struct store *store, const void *p, size_t len, struct err *err);
 
+/* Call this after a request has changed the setting @kind of @bucket, and
+ * before it is answered. It gives the change its time, however late the job
+ * "sites" runs. If it fails, that job dates the change. */
+void site_record_setting(struct store *store, const char *bucket,
+                         enum meta_config_kind kind);
+
 /* Makes all sites trust the bundle @ca, or the system's CAs if that is "", when
  * they connect to the site @id. */
 int site_trust(struct store *store, const char *id, const char *ca,
@@ -100,9 +109,10 @@ int site_guard_key(struct store *store, const char *access_key,
 
 /* Removes the site @id from the group. If @id is NULL, this cluster itself
  * leaves the group. Unless @force is set, the call fails while any site is not
- * yet in sync or cannot be reached. */
+ * yet in sync or cannot be reached. It appends to @lines the erasures that
+ * wait at a site, and will no longer reach the others. */
 int site_leave(struct store *store, const char *id, bool force,
-               struct err *err);
+               struct buf *lines, struct err *err);
 
 /* Writes the members of the answer to GET /-/site. If @alone is set, it does
  * not contact the other sites. */

@@ -843,7 +843,7 @@ int site_join(struct store *store, const struct site_join *asked,
     }
     if (rc == 0 && j.here.own != NULL && asked->shares_rules &&
         !site_rules_are_shared(&j.here.stored)) {
-        rc = site_rules_share(store, err);
+        rc = site_rules_share(store, asked->warnings, err);
     }
     s3_client_free(j.client);
     free(j.cluster);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/json/json_merge.h"
 #include "base/json/json_tree.h"
@@ -21,6 +22,7 @@
 #include "store/open/layout.h"
 #include "store/open/open.h"
 #include "store/remotes/sites/site_group.h"
+#include "store/remotes/sites/site_preview.h"
 #include "store/rewrite/recode.h"
 #include "store/store.h"
 
@@ -28,8 +30,10 @@
 
 static const struct alarm_kind unshared_alarm = {
     "site-rules-unshared",
-    "Buckets have rules that do not bind the other sites.",
-    "Run godwit site share-rules, unless the sites are meant to differ."};
+    "The sites do not have the same rules for their buckets.",
+    "Keep each policy in a file, and apply it at every site, unless the sites "
+    "are meant to differ. The alternative, godwit site share-rules, is "
+    "experimental."};
 
 static const struct alarm_kind refused_alarm = {
     "site-rules-refused",
@@ -71,13 +75,39 @@ static void note_replaced(const struct site_state *s, uint64_t digest,
     }
 }
 
-void site_rules_note_change(const struct site_state *s,
-                            const struct site_item *stored,
-                            const struct site_item *present, uint64_t now_ms,
+void site_rules_note_change(const struct site_state *s, uint64_t replaced,
+                            const struct site_item *next, uint64_t now_ms,
                             struct site_items *out)
 {
-    note_replaced(s, stored->seen >> 32, true, now_ms, out);
-    note_replaced(s, site_digest(present), false, now_ms, out);
+    if ((uint32_t)replaced != (uint32_t)site_digest(next)) {
+        note_replaced(s, replaced, true, now_ms, out);
+    }
+    note_replaced(s, site_digest(next), false, now_ms, out);
+}
+
+bool site_rules_merge_locks(const struct site_state *s,
+                            const struct site_item *item, struct buf *value)
+{
+    const struct site_item *present = site_find(&s->present, item->name);
+    struct buf text = {0}, kept = {0};
+    struct json_tree *next;
+    char id[DIGEST_TEXT];
+
+    if (present == NULL ||
+        site_exists(find_replaced(s, site_digest(present), id))) {
+        return false;
+    }
+    next = json_tree_of(site_text(item));
+    kept_locks_add(site_text(present),
+                   site_exists(item) ? json_tree_root(next) : NULL, &text,
+                   &kept);
+    if (kept.len > 0) {
+        buf_printf(value, "+%s", (const char *)text.data);
+    }
+    buf_free(&text);
+    buf_free(&kept);
+    json_tree_free(next);
+    return value->len > 0;
 }
 
 /* ---- beginning to share ---- */
@@ -155,27 +185,32 @@ int site_rules_offer(struct store *store, struct buf *out, struct err *err)
     return rc;
 }
 
+static int read_offer(struct s3_client *client, struct site_items *out,
+                      struct err *err)
+{
+    struct buf body = {0};
+    int rc = s3_client_ask(client, "GET", SITE_RULES_PATH, NULL, &body, err);
+
+    if (rc == 0) {
+        rc = site_decode(body.data, body.len, out, err);
+        site_sort(out);
+    }
+    buf_free(&body);
+    return rc;
+}
+
 static int fetch(struct s3_client *client, struct site_items *out,
                  struct err *err)
 {
     struct json_tree *status = NULL;
-    struct buf body = {0};
     int rc = site_ask_status(client, &status, err);
 
     if (rc == 0 && json_at(json_tree_root(status), "shares_rules") == NULL) {
         rc = err_set(err, ERR_PRECONDITION,
                      "it must be upgraded before it can share rules");
     }
-    if (rc == 0) {
-        rc = s3_client_ask(client, "GET", SITE_RULES_PATH, NULL, &body, err);
-    }
-    if (rc == 0) {
-        rc = site_decode(body.data, body.len, out, err);
-        site_sort(out);
-    }
     json_tree_free(status);
-    buf_free(&body);
-    return rc;
+    return rc == 0 ? read_offer(client, out, err) : rc;
 }
 
 static int fetch_from(struct store *store, const struct site *site,
@@ -191,8 +226,35 @@ static int fetch_from(struct store *store, const struct site *site,
     return rc == 0 ? 0 : err_wrap(err, ERR_PRECONDITION, "%s", site->url);
 }
 
+/* Says what each site will delete by the rules that only others have. */
+static void foresee(struct store *store, const struct site_state *s,
+                    const struct site_items *const ring[SITES_MAX],
+                    struct buf *lines)
+{
+    const struct site *sites[SITES_MAX] = {s->own, s->next, s->previous};
+    struct site_preview p = {.store = store,
+                             .own = s->own,
+                             .began_ms = clock_mono_ms(),
+                             .lines = lines};
+
+    for (size_t i = 0; i < SITES_MAX; i++) {
+        const struct site_items *first = ring[(i + 1) % SITES_MAX];
+        for (size_t n = 1; n < SITES_MAX && sites[i] != NULL; n++) {
+            const struct site_items *from = ring[(i + n) % SITES_MAX];
+            for (size_t k = 0; k < from->count; k++) {
+                const struct site_item *rules = &from->list[k];
+                if (site_kind_of(rules->name) == SITE_RULES &&
+                    site_find(ring[i], rules->name) == NULL &&
+                    (from == first || site_find(first, rules->name) == NULL)) {
+                    site_preview_rules(&p, sites[i], site_text(rules));
+                }
+            }
+        }
+    }
+}
+
 static int check_group(struct store *store, const struct site_state *s,
-                       struct err *err)
+                       struct buf *lines, struct err *err)
 {
     struct site_items next = {.count = 0}, previous = {.count = 0};
     const struct site_items *ring[SITES_MAX] = {&s->present, &next, &previous};
@@ -208,12 +270,15 @@ static int check_group(struct store *store, const struct site_state *s,
     for (size_t i = 0; i < SITES_MAX && rc == 0; i++) {
         rc = check_alike(ring[i], ring[(i + 1) % SITES_MAX], false, err);
     }
+    if (rc == 0) {
+        foresee(store, s, ring, lines);
+    }
     site_items_free(&next);
     site_items_free(&previous);
     return rc;
 }
 
-int site_rules_share(struct store *store, struct err *err)
+int site_rules_share(struct store *store, struct buf *lines, struct err *err)
 {
     struct site_state s = {.own = NULL};
     int rc = check_upgraded(store, err);
@@ -222,7 +287,7 @@ int site_rules_share(struct store *store, struct err *err)
         rc = site_state_read(store, false, &s, err);
     }
     if (rc == 0 && !site_rules_are_shared(&s.stored)) {
-        rc = check_group(store, &s, err);
+        rc = check_group(store, &s, lines, err);
     }
     site_state_free(&s);
     if (rc != 0) {
@@ -291,38 +356,13 @@ static int prepare(struct store *store, const struct buf *text, struct err *err)
     return rc;
 }
 
-/* If this adds a lock, the next comparison finds a local change, which goes to
- * the other sites. */
-static void merge_locks(const struct site_state *s,
-                        const struct site_item *item, struct buf *out)
-{
-    const struct site_item *present = site_find(&s->present, item->name);
-    struct json_tree *next = json_tree_of(site_text(item));
-    struct buf kept = {0};
-    char id[DIGEST_TEXT];
-
-    if (present != NULL &&
-        !site_exists(find_replaced(s, site_digest(present), id))) {
-        kept_locks_add(site_text(present),
-                       site_exists(item) ? json_tree_root(next) : NULL, out,
-                       &kept);
-    }
-    if (kept.len == 0) {
-        buf_clear(out);
-        buf_str(out, site_text(item));
-    }
-    buf_free(&kept);
-    json_tree_free(next);
-}
-
-int site_rules_apply(struct store *store, const struct site_state *s,
-                     const char *bucket, const struct site_item *item,
-                     struct err *err)
+int site_rules_apply(struct store *store, const char *bucket,
+                     const struct site_item *item, struct err *err)
 {
     struct buf text = {0}, command = {0};
     int rc = recode_keep_wanted(store, bucket, err);
 
-    merge_locks(s, item, &text);
+    buf_str(&text, site_text(item));
     if (rc == 0 && text.len > 0) {
         rc = prepare(store, &text, err);
     }
@@ -361,39 +401,77 @@ int site_rules_unbound(struct store *store, struct buf *urls, struct err *err)
     return rc;
 }
 
-static const struct site_item *find_rules(const struct site_items *items,
-                                          bool refused)
+uint64_t site_rules_digest(const struct site_items *items)
 {
+    uint64_t sum = 0;
+
     for (size_t i = 0; i < items->count; i++) {
-        const struct site_item *item = &items->list[i];
-        if (site_kind_of(item->name) == SITE_RULES && site_exists(item) &&
-            (item->trouble != NULL) == refused) {
-            return item;
+        if (site_kind_of(items->list[i].name) == SITE_RULES) {
+            sum += site_digest(&items->list[i]);
+        }
+    }
+    return sum;
+}
+
+/* Returns the first rules in @a that @b does not have, or NULL. */
+static const struct site_item *find_unmatched(const struct site_items *a,
+                                              const struct site_items *b)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        const struct site_item *rules = &a->list[i];
+        if (site_kind_of(rules->name) == SITE_RULES &&
+            !is_same_policy(rules, site_find(b, rules->name))) {
+            return rules;
         }
     }
     return NULL;
 }
 
-void site_rules_report(const struct site_state *s)
+void site_rules_compare(const struct site_state *s, const struct site *site,
+                        struct s3_client *client, struct buf *differences)
 {
-    const struct site_item *unshared = NULL, *refused = NULL;
+    struct site_items theirs = {.count = 0};
+    bool is_read =
+        client != NULL && read_offer(client, &theirs, &(struct err){{0}}) == 0;
+    const struct site_item *rules = find_unmatched(&s->present, &theirs);
 
-    if (s != NULL && site_rules_are_shared(&s->stored)) {
-        refused = find_rules(&s->stored, true);
-    } else if (s != NULL) {
-        unshared = find_rules(&s->present, false);
+    if (rules == NULL) {
+        rules = find_unmatched(&theirs, &s->present);
     }
-    if (unshared != NULL) {
-        alarm_raise(&unshared_alarm, 0, "The first such bucket is %.*s.",
-                    bucket_length(unshared), site_subject(unshared));
+    if (rules != NULL) {
+        buf_printf(differences, "%s%s %s, first for bucket %.*s.",
+                   differences->len > 0 ? " " : "", site->url,
+                   is_read ? "has other rules"
+                           : "cannot be asked, and may have other rules",
+                   bucket_length(rules), site_subject(rules));
+    }
+    site_items_free(&theirs);
+}
+
+void site_rules_advise(const struct buf *differences)
+{
+    if (differences->len > 0) {
+        alarm_raise(&unshared_alarm, 0, "%s", (const char *)differences->data);
     } else {
         alarm_clear(&unshared_alarm, 0);
     }
-    if (refused != NULL) {
-        alarm_raise(&refused_alarm, 0, "Bucket %.*s: %s.",
-                    bucket_length(refused), site_subject(refused),
-                    refused->trouble);
-    } else {
-        alarm_clear(&refused_alarm, 0);
+}
+
+void site_rules_report(const struct site_state *s)
+{
+    bool shared = s != NULL && site_rules_are_shared(&s->stored);
+
+    if (s == NULL || shared) {
+        alarm_clear(&unshared_alarm, 0);
     }
+    for (size_t i = 0; shared && i < s->stored.count; i++) {
+        const struct site_item *item = &s->stored.list[i];
+        if (site_kind_of(item->name) == SITE_RULES && site_exists(item) &&
+            item->trouble != NULL) {
+            alarm_raise(&refused_alarm, 0, "Bucket %.*s: %s.",
+                        bucket_length(item), site_subject(item), item->trouble);
+            return;
+        }
+    }
+    alarm_clear(&refused_alarm, 0);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
@@ -306,7 +307,17 @@ static void record_revocation(const char *name, const struct site_item *present,
     record->list[record->count - 1].seen = site_seen(site_digest(present), 0);
 }
 
-static bool is_local_change(const struct site_item *stored,
+/* Requests give these their time themselves (site_record_setting). */
+static bool has_lost_its_time(const struct site_state *s, const char *name)
+{
+    enum site_kind kind = site_kind_of(name);
+
+    return kind == SITE_RULES ? s->is_first_for_rules
+                              : kind == SITE_SETTING && s->is_first;
+}
+
+static bool is_local_change(const struct site_state *s,
+                            const struct site_item *stored,
                             const struct site_item *present,
                             enum site_verdict verdict)
 {
@@ -317,11 +328,57 @@ static bool is_local_change(const struct site_item *stored,
         return verdict == SITE_PRESENT_WINS;
     }
     /* A site may be restored to a time before the group shared its rules. */
-    if (site_kind_of(stored->name) == SITE_RULES && site_exists(stored) &&
-        stored->seen == 0) {
+    if (site_kind_of(stored->name) == SITE_RULES && stored->seen == 0 &&
+        (site_exists(stored) || s->is_first_for_rules)) {
+        return false;
+    }
+    /* A value has arrived since the last comparison, and it has a time. */
+    if (has_lost_its_time(s, stored->name) &&
+        (uint32_t)stored->seen != (uint32_t)site_digest(stored)) {
         return false;
     }
     return !was_seen(stored->seen, site_digest(present));
+}
+
+/* @stored or @present may be NULL. */
+static void record_local(const struct site_state *s,
+                         const struct site_item *stored,
+                         const struct site_item *present, uint64_t now_ms,
+                         struct site_items *record)
+{
+    const char *name = stored != NULL ? stored->name : present->name;
+
+    if (has_lost_its_time(s, name)) {
+        record_change(name, present, stored != NULL ? stored->stamp + 1 : 1,
+                      record);
+        return;
+    }
+    if (stored != NULL && site_kind_of(name) == SITE_RULES) {
+        site_rules_note_change(s, stored->seen >> 32, present, now_ms, record);
+    }
+    record_change(name, present, site_stamp_after(stored, now_ms), record);
+}
+
+/* Returns true if the arriving @rules need locks of this site. Nobody has made
+ * the merged rules, so they must not beat a later change. */
+static bool merge_rules(const struct site_state *s,
+                        const struct site_item *rules, uint64_t now_ms,
+                        struct site_items *record, struct site_items *wanted)
+{
+    struct site_item merged = {.name = rules->name, .stamp = rules->stamp + 1};
+    uint64_t seen;
+
+    if (!site_rules_merge_locks(s, rules, &merged.value)) {
+        return false;
+    }
+    seen = site_seen(site_digest(site_find(&s->present, rules->name)),
+                     site_digest(&merged));
+    site_rules_note_change(s, site_digest(rules), &merged, now_ms, record);
+    record_change(rules->name, &merged, merged.stamp, record);
+    record->list[record->count - 1].seen = seen;
+    site_copy(&merged, wanted)->seen = seen;
+    buf_free(&merged.value);
+    return true;
 }
 
 static void compare_stored(const struct site_state *s,
@@ -341,13 +398,10 @@ static void compare_stored(const struct site_state *s,
         if (seen != item->seen) {
             record_change(item->name, present, item->stamp, record);
         }
-    } else if (is_local_change(item, present, verdict)) {
-        if (site_kind_of(item->name) == SITE_RULES) {
-            site_rules_note_change(s, item, present, now_ms, record);
-        }
-        record_change(item->name, present, site_stamp_after(item, now_ms),
-                      record);
-    } else {
+    } else if (is_local_change(s, item, present, verdict)) {
+        record_local(s, item, present, now_ms, record);
+    } else if (site_kind_of(item->name) != SITE_RULES ||
+               !merge_rules(s, item, now_ms, record, wanted)) {
         /* A key is absent while it passes to a renamed user. */
         if (verdict == SITE_STORED_WINS &&
             site_kind_of(item->name) == SITE_KEY &&
@@ -371,7 +425,7 @@ static void compare_new(const struct site_state *s,
     if (site_ledger_judge(s, NULL, present, &revoked_ms) == SITE_REVOKED) {
         record_revocation(present->name, present, revoked_ms, record);
     } else if (!site_secret_is_locked(present)) {
-        record_change(present->name, present, now_ms, record);
+        record_local(s, NULL, present, now_ms, record);
     }
 }
 
@@ -400,4 +454,47 @@ void site_compare(const struct site_state *s, uint64_t now_ms,
             compare_new(s, present, now_ms, record);
         }
     }
+}
+
+/* Returns the name of the item for a setting of @bucket, or NULL. Free it. */
+static char *name_setting(const struct site_state *s, const char *bucket,
+                          enum meta_config_kind kind)
+{
+    char *start = mem_printf("%s%s\n", prefixes[SITE_BUCKET], bucket);
+    const char *id = NULL; /* the bucket and its owner */
+
+    for (size_t i = 0; i < s->present.count && id == NULL; i++) {
+        if (text_starts(s->present.list[i].name, start)) {
+            id = site_subject(&s->present.list[i]);
+        }
+    }
+    free(start);
+    if (id == NULL) {
+        return NULL;
+    }
+    if (kind != META_CONFIG_STORE_POLICY) {
+        return mem_printf("%s%s\n%d", prefixes[SITE_SETTING], id, (int)kind);
+    }
+    return site_rules_are_shared(&s->stored)
+               ? mem_printf("%s%s", prefixes[SITE_RULES], id)
+               : NULL;
+}
+
+void site_compare_setting(const struct site_state *s, const char *bucket,
+                          enum meta_config_kind kind, uint64_t time_ms,
+                          struct site_items *record)
+{
+    char *name = name_setting(s, bucket, kind);
+    const struct site_item *stored, *present;
+
+    CHECK(!s->is_first && !s->is_first_for_rules);
+    if (name == NULL) {
+        return;
+    }
+    stored = site_find(&s->stored, name);
+    present = site_find(&s->present, name);
+    if (site_digest(stored) != site_digest(present)) {
+        record_local(s, stored, present, time_ms, record);
+    }
+    free(name);
 }

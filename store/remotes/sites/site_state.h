@@ -151,6 +151,12 @@ struct site_state {
      * compare, apply or send any. */
     bool locked;
     bool has_ledger; /* all servers here keep it (site_ledger.h) */
+    /* The job sets this for its first comparison. A change that it finds then
+     * is no new one, and may be the work of a restore. */
+    bool is_first;
+    /* The same for rules, which are not compared until the group shares them.
+     */
+    bool is_first_for_rules;
 };
 /* Reads into @out what this cluster knows about its site group. Zero @out
  * before the call, and free it afterwards, even after a failure. If this
@@ -182,7 +188,8 @@ uint64_t site_seen(uint64_t present, uint64_t applying);
  * written to the catalogue. An item must be written in two cases:
  *
  * - The item was changed in this cluster. It then gets a timestamp of @now_ms
- *   or later.
+ *   or later. But a first comparison dates a bucket's rules and settings just
+ *   after their stored value, and so does a merge of rules.
  * - The item's field @seen, which is used to detect local changes, is out of
  *   date.
  *
@@ -190,6 +197,12 @@ uint64_t site_seen(uint64_t present, uint64_t applying);
  * value, if there is one. The ledger overrules all this (site_ledger.h). */
 void site_compare(const struct site_state *s, uint64_t now_ms,
                   struct site_items *record, struct site_items *wanted);
+
+/* Appends to @record the setting @kind of @bucket, which somebody has changed
+ * at @time_ms. It appends nothing unless the sites share that setting. */
+void site_compare_setting(const struct site_state *s, const char *bucket,
+                          enum meta_config_kind kind, uint64_t time_ms,
+                          struct site_items *record);
 
 /* ---- site_root.c ---- */
 

@@ -10,6 +10,7 @@
 #include "base/wire.h"
 #include "client/s3_client.h"
 #include "crypto/digest.h"
+#include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/replication/command_link.h"
 #include "store/keys/remote.h"
 #include "store/objects/sse.h"
@@ -22,6 +23,7 @@
 #include "store/store.h"
 
 #define ANSWER_MS 10000
+#define ERASURES_NAMED_MAX 100 /* more would not be read */
 
 /* What a site says of itself. */
 struct report {
@@ -265,6 +267,26 @@ int site_set_note(struct store *store, enum site_kind kind, const char *id,
     return rc;
 }
 
+void site_record_setting(struct store *store, const char *bucket,
+                         enum meta_config_kind kind)
+{
+    struct site_items record = {.count = 0};
+    struct site_state s = {.own = NULL};
+    struct err err = {{0}};
+    uint64_t now_ms = store_date_ms(store);
+
+    if (kind != META_CONFIG_STORE_POLICY && !site_shares_setting(kind)) {
+        return;
+    }
+    if (site_state_read(store, false, &s, &err) == 0 && s.next != NULL &&
+        !s.locked) {
+        site_compare_setting(&s, bucket, kind, now_ms, &record);
+        (void)site_store(store, &record, &err);
+    }
+    site_items_free(&record);
+    site_state_free(&s);
+}
+
 int site_trust(struct store *store, const char *id, const char *ca,
                struct err *err)
 {
@@ -344,7 +366,37 @@ static int judge_synced(struct store *store, const struct site_state *s,
     return rc;
 }
 
-int site_leave(struct store *store, const char *id, bool force, struct err *err)
+static void name_waiting(uint64_t id, const char *bucket, const char *url,
+                         struct buf *lines)
+{
+    buf_printf(lines,
+               "erasure %llu of bucket %.*s is unfinished at %s, and will not "
+               "reach the sites that it parts from; repeat it there\n",
+               (unsigned long long)id, (int)strcspn(bucket, "\n"), bucket, url);
+}
+
+static int name_own_erasures(struct store *store, const char *url,
+                             struct buf *lines, struct err *err)
+{
+    struct meta_erase *list = NULL;
+    size_t count = 0;
+    int rc = meta_erase_pending(store->meta, 0, ERASURES_NAMED_MAX, &list,
+                                &count, err);
+
+    for (size_t i = 0; i < count; i++) {
+        if (list[i].selector != META_ERASE_POLICY) {
+            name_waiting(list[i].id, list[i].bucket, url, lines);
+        }
+    }
+    if (count == ERASURES_NAMED_MAX) {
+        buf_str(lines, "godwit erase ls may list more unfinished erasures\n");
+    }
+    meta_erase_free_all(list, count);
+    return rc;
+}
+
+int site_leave(struct store *store, const char *id, bool force,
+               struct buf *lines, struct err *err)
 {
     struct site_items gone = {.count = 0};
     struct site_state s = {.own = NULL};
@@ -364,6 +416,15 @@ int site_leave(struct store *store, const char *id, bool force, struct err *err)
     }
     if (rc == 0 && !force) {
         rc = judge_synced(store, &s, err);
+    }
+    if (rc == 0) {
+        rc = name_own_erasures(store, s.own->url, lines, err);
+    }
+    if (rc == 0 && id != NULL && strcmp(id, s.own->id) != 0) {
+        buf_str(
+            lines,
+            "erasures that are unfinished at the removed site will not "
+            "reach this one; repeat any that godwit erase ls lists there\n");
     }
     if (rc == 0 && item != NULL) {
         /* No new secret of that site may undo this. */

@@ -84,7 +84,11 @@ struct sites {
     struct job *job;
     uint64_t revision; /* of the catalogue at the last round */
     bool member;
-    bool live;         /* store_may_send, at the last round */
+    bool live; /* store_may_send, at the last round */
+    bool has_compared, has_compared_rules; /* since this server started */
+    /* Unless the sites share rules: a digest of this site's when they were last
+     * compared with the others', and when to compare them again. */
+    uint64_t rules, rules_ms;
     bool caught_up;    /* all sites' items were fetched and applied */
     unsigned fails;    /* rounds in a row that left something undone */
     uint64_t again_ms; /* when to look again even if nothing changes */
@@ -287,6 +291,40 @@ static bool catch_up(struct sites *s, const struct site_state *state,
     return again;
 }
 
+/* ---- rules that are not shared ---- */
+
+static void compare_rules(struct sites *s, const struct site_state *state)
+{
+    uint64_t rules = site_rules_digest(&state->present);
+    struct buf differences = {0};
+    size_t n = 0;
+
+    if (site_rules_are_shared(&state->stored) ||
+        (rules == s->rules && !job_is_due(s->job, s->rules_ms))) {
+        return;
+    }
+    s->rules = rules;
+    s->rules_ms = job_clock_ms() + ASK_MS / 2;
+    for (size_t i = 0; i < state->site_count && job_goes_on(s->job); i++) {
+        const struct site *site = &state->sites[i];
+        struct s3_client *client = NULL;
+        if (!site->member || site == state->own) {
+            continue;
+        }
+        if (peer_of(s, n++, site)->fails == 0) {
+            (void)site_client(s->store, site, &client, &(struct err){{0}});
+        } else {
+            s->rules_ms = 0; /* It is asked as soon as it is back. */
+        }
+        job_use_client(s->job, client);
+        site_rules_compare(state, site, client, &differences);
+        job_use_client(s->job, NULL);
+        s3_client_free(client);
+    }
+    site_rules_advise(&differences);
+    buf_free(&differences);
+}
+
 /* ---- applying ---- */
 
 /* Returns true if it has failed. */
@@ -479,6 +517,8 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
         rc = site_store(s->store, &record, err);
     }
     if (rc == 0) {
+        s->has_compared = true;
+        s->has_compared_rules = site_rules_are_shared(&state->stored);
         rc = merge_ledger(s, state, err);
     }
     if (rc == 0) {
@@ -488,6 +528,7 @@ static int settle(struct sites *s, const struct site_state *state, size_t *left,
         if (!s->caught_up && catch_up(s, state, unapplied) && *left == 0) {
             *left = 1;
         }
+        compare_rules(s, state);
         rc = part(s, state, false, err);
     }
     site_items_free(&record);
@@ -503,6 +544,11 @@ static void look(struct sites *s)
     int rc = site_state_read(s->store, false, &state, &err);
 
     s->member = state.next != NULL;
+    if (rc == 0 && !s->member) {
+        s->has_compared = s->has_compared_rules = true;
+    }
+    state.is_first = !s->has_compared;
+    state.is_first_for_rules = !s->has_compared_rules;
     if (rc == 0 && s->member) {
         rc = state.locked ? err_set(&err, ERR_UNAVAILABLE, SITE_LOCKED)
                           : settle(s, &state, &left, &err);

@@ -106,6 +106,37 @@ static void a_crash_while_applying_undoes_no_later_deletion(void **state)
     site_state_free(&s);
 }
 
+static void a_change_from_before_the_start_is_no_new_one(void **state)
+{
+    static const char name[] = "setting\nphotos\nann\n3";
+    static const struct {
+        const char *stored, *recorded;
+        uint64_t stamp;
+    } cases[] = {{NULL, "+restored", 1},
+                 {"+seen", "+restored", STAMP + 1},
+                 {"+arrived", "+arrived", STAMP}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct site_items record = {.count = 0}, wanted = {.count = 0};
+        struct site_state s = {.is_first = true};
+        if (cases[i].stored != NULL) {
+            struct site_item *item = site_items_add(&s.stored, name);
+            buf_str(&item->value, cases[i].stored);
+            item->stamp = STAMP;
+            item->seen =
+                site_seen(digest_of_text("+seen"), digest_of_text("+seen"));
+        }
+        buf_str(&site_items_add(&s.present, name)->value, "+restored");
+        site_compare(&s, 9000, &record, &wanted);
+        assert_value(&record, cases[i].recorded);
+        assert_int_equal(record.list[0].stamp, cases[i].stamp);
+        site_items_free(&record);
+        site_items_free(&wanted);
+        site_state_free(&s);
+    }
+}
+
 static void items_in_any_order_end_equal(void **state)
 {
     struct site_items items = {.count = 0};
@@ -161,6 +192,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_state_of_an_item_has_its_consequence),
         cmocka_unit_test(a_crash_while_applying_undoes_no_later_deletion),
+        cmocka_unit_test(a_change_from_before_the_start_is_no_new_one),
         cmocka_unit_test(items_in_any_order_end_equal),
         cmocka_unit_test(an_item_that_is_cut_short_is_refused),
     };
