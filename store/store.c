@@ -34,6 +34,7 @@
 #include "store/open/folders.h"
 #include "store/open/open.h"
 #include "store/recovery/revoke_again.h"
+#include "store/remotes/guard/expiry_gate.h"
 #include "store/usage/rates_job.h"
 #include "store/witness/standing.h"
 #include "store/witness/witness.h"
@@ -54,6 +55,17 @@ bool store_leads(const struct store *store)
 bool store_may_delete(struct store *store, struct err *why)
 {
     return witness_permits(store->witness, why);
+}
+
+bool store_may_expire(struct store *store, struct job *job,
+                      const struct meta_bucket *bucket, uint64_t since_ms)
+{
+    return expiry_gate_permits(store->expiry_gate, job, bucket, since_ms);
+}
+
+bool store_report_expiry(struct store *store, uint64_t since_ms)
+{
+    return expiry_gate_report(store->expiry_gate, since_ms);
 }
 
 void store_keys_changed(struct store *store)
@@ -90,6 +102,7 @@ struct store *store_new(const struct server_options *options)
     store->server_logs = server_logs_new(store);
     store->master = master_keys_new();
     store->witness = witness_new(store);
+    store->expiry_gate = expiry_gate_new(store);
     store->start_ms = clock_mono_ms();
     CHECK(pthread_mutex_init(&store->opener_mutex, NULL) == 0);
     latch_cond_init(&store->opener_cond);
@@ -110,6 +123,7 @@ void store_free(struct store *store)
     server_logs_free(store->server_logs);
     master_keys_free(store->master);
     witness_free(store->witness);
+    expiry_gate_free(store->expiry_gate);
     pthread_cond_destroy(&store->opener_cond);
     pthread_mutex_destroy(&store->opener_mutex);
     free(store);

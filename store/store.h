@@ -32,11 +32,14 @@ struct drives;
 struct eraser;
 struct err;
 struct event_sender;
+struct expiry_gate;
 struct issuers;
+struct job;
 struct jobs;
 struct lifecycle;
 struct master_keys;
 struct meta;
+struct meta_bucket;
 struct mirror;
 struct object_store;
 struct pool;
@@ -94,6 +97,7 @@ struct store {
     struct server_logs *server_logs;
     struct master_keys *master;
     struct lifecycle *lifecycle;
+    struct expiry_gate *expiry_gate;
     struct witness *witness;
     /* The data folder is a copy, and the catalogue does not know that yet. */
     atomic_bool copied;
@@ -143,6 +147,15 @@ bool store_leads(const struct store *store);
  * the catalogue cannot be read. @why then gets the reason. The call may wait
  * for the catalogue's leader. */
 bool store_may_delete(struct store *store, struct err *why);
+/* Returns true if @job may delete by the rules of @bucket now. Another store
+ * may have newer rules or locks for it, so this can ask that store, unless it
+ * has answered since @since_ms of the monotonic clock
+ * (remotes/guard/expiry_gate.h). */
+bool store_may_expire(struct store *store, struct job *job,
+                      const struct meta_bucket *bucket, uint64_t since_ms);
+/* Shows which of the buckets that were asked about since @since_ms must wait.
+ * Returns true if any must. */
+bool store_report_expiry(struct store *store, uint64_t since_ms);
 /* The gate for every change outside this store: at a remote, or as an event.
  * Returns false, with the reason in @why, unless this is the live store
  * (witness/standing.h). The clients of remote.h ask before each request that is

@@ -71,6 +71,20 @@ static void go_over(struct eraser *e, struct meta_erase *erase)
     }
 }
 
+/* Such a request takes all that is due when it runs, perhaps after an outage.
+ */
+static bool may_expire(struct eraser *e, const char *name)
+{
+    struct meta_bucket bucket = {0};
+    int rc = meta_bucket_get(e->store->meta, name, &bucket, NULL);
+    bool may = rc == ERR_NO_BUCKET ||
+               (rc == 0 &&
+                store_may_expire(e->store, e->job, &bucket, clock_mono_ms()));
+
+    meta_bucket_free(&bucket);
+    return may;
+}
+
 /* Is it time for it? After a restore, a lock that blocked it may be lost, or a
  * policy be an old one. So only new requests of people run until deletion is
  * resumed. */
@@ -87,7 +101,9 @@ static bool is_due(struct eraser *e, const struct meta_erase *erase,
         return true;
     }
     return (running || ran_out || may_be_lifted) &&
-           store_may_delete(e->store, NULL);
+           store_may_delete(e->store, NULL) &&
+           (erase->selector != META_ERASE_POLICY ||
+            may_expire(e, erase->bucket));
 }
 
 static void see_request(struct eraser *e, struct meta_erase *erase, bool again)

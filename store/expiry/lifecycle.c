@@ -6,10 +6,12 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/monitor/metrics.h"
+#include "base/number.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
@@ -23,6 +25,10 @@
 #include "store/store.h"
 
 #define AGAIN_MS 60000 /* until the next round, when some of one failed */
+/* While a bucket waits for another store, the next round follows after this
+ * time, or after so many times as long as the last one took. */
+#define WAIT_MS 2000
+#define WAIT_TIMES 5
 
 /* What a bucket was last seen to have. */
 struct known {
@@ -38,6 +44,7 @@ struct lifecycle {
     struct known **known;  /* by name */
     size_t count;
     bool failed;            /* some of the round; the thread's */
+    uint64_t began_ms;      /* of the round; the thread's */
     struct classes classes; /* as the round began; the thread's */
     atomic_bool moves;
     atomic_bool any; /* count is not 0: most stores have no rules at all */
@@ -269,7 +276,21 @@ char *lifecycle_upload_end(struct lifecycle *l, const char *bucket,
 struct walking {
     struct lifecycle *lifecycle;
     const struct meta_bucket *bucket;
+    enum { WALK_UNASKED, WALK_EXPIRES, WALK_WAITS } gate;
 };
+
+static bool walk_may_expire(void *arg)
+{
+    struct walking *w = arg;
+    struct lifecycle *l = w->lifecycle;
+
+    if (w->gate == WALK_UNASKED) {
+        w->gate = store_may_expire(l->store, l->job, w->bucket, l->began_ms)
+                      ? WALK_EXPIRES
+                      : WALK_WAITS;
+    }
+    return w->gate == WALK_EXPIRES;
+}
 
 static bool walk_stops(void *arg)
 {
@@ -305,7 +326,7 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
     const struct meta_config *link = &bucket->config[META_CONFIG_REPLICATION];
     struct store_policy *policy = policy_of_bucket(bucket);
     struct s3_replication links;
-    struct walking walking = {l, bucket};
+    struct walking walking = {l, bucket, WALK_UNASKED};
     struct s3_lifecycle rules = {0};
     struct lifecycle_walk w = {.store = l->store,
                                .bucket = bucket,
@@ -317,6 +338,7 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
                                .expired = l->expired,
                                .aborted = l->aborted,
                                .stopping = walk_stops,
+                               .may_expire = walk_may_expire,
                                .begins = walk_begins,
                                .did = walk_did,
                                .arg = &walking};
@@ -390,11 +412,18 @@ static uint64_t lifecycle_round(void *state)
     struct lifecycle *l = state;
     uint64_t interval = l->store->options->lifecycle_interval_ms;
 
+    l->began_ms = clock_mono_ms();
     l->failed = classes_read(l->store, false, &l->classes, NULL) != 0;
     if (!l->failed) {
         walk_all(l);
     }
     classes_free(&l->classes);
+    if (store_report_expiry(l->store, l->began_ms)) {
+        uint64_t spent_ms = clock_mono_ms() - l->began_ms;
+        uint64_t rest_ms =
+            smaller_u64(WAIT_MS + WAIT_TIMES * spent_ms, AGAIN_MS);
+        return smaller_u64(interval, rest_ms);
+    }
     return l->failed && interval > AGAIN_MS ? AGAIN_MS : interval;
 }
 

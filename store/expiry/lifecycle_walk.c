@@ -204,6 +204,9 @@ static int let_go(struct round *r, const struct policy_seen *seen,
     bool needed = false;
     int rc = 0;
 
+    if (!r->w->may_expire(r->w->arg)) {
+        return 0;
+    }
     if (by_policy && seen->verdict.at_end == STORE_END_ERASE) {
         r->w->erases = true; /* it finds them by their times */
         return 0;
@@ -498,7 +501,8 @@ static int see_upload(struct lifecycle_walk *w, const struct meta_list_entry *e,
     int rc;
 
     if (s3_lifecycle_upload(w->rules, e->name, e->modified_ms, NULL) >
-        w->now_ms) {
+            w->now_ms ||
+        !w->may_expire(w->arg)) {
         return 0;
     }
     rc = PROPOSE(w->store->meta, err, UPLOAD_ABORT,

@@ -37,6 +37,8 @@ struct lifecycle_walk {
     uint64_t now_ms; /* the cluster's time, for uploads; versions go by that of
                         their partition */
     bool (*stopping)(void *arg); /* asked before each page and proposal */
+    /* Asked before anything is removed. If it refuses, the key stays due. */
+    bool (*may_expire)(void *arg);
     /* All versions of a partition, @total, are gone through by new rules. */
     void (*begins)(void *arg, uint64_t total);
     void (*did)(void *arg); /* one version was looked at */

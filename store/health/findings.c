@@ -37,15 +37,23 @@
 
 /* The alarms that are only advice. They are known by their names, because
  * servers of release 0.4.0 send no severity. */
-static const char *const advice_alarms[] = {
-    "device-gathers-nothing",  "device-objects-rejected",
-    "device-clock-wrong",      "device-budget-spent",
-    "device-data-lost",        "device-erasures-damaged",
-    "device-files-absent",     "device-files-replaced",
-    "device-stopped-suddenly", "device-recordings-undated",
-    "device-trigger-endless",  "link-replicas-unlocked",
-    "site-rules-unshared",     "log-entries-lost",
-    "devices-fill-catalogue",  NULL};
+static const char *const advice_alarms[] = {"device-gathers-nothing",
+                                            "device-objects-rejected",
+                                            "device-clock-wrong",
+                                            "device-budget-spent",
+                                            "device-data-lost",
+                                            "device-erasures-damaged",
+                                            "device-files-absent",
+                                            "device-files-replaced",
+                                            "device-stopped-suddenly",
+                                            "device-recordings-undated",
+                                            "device-trigger-endless",
+                                            "link-replicas-unlocked",
+                                            "site-rules-unshared",
+                                            "log-entries-lost",
+                                            "devices-fill-catalogue",
+                                            "expiry-waits",
+                                            NULL};
 
 /* While one of these is raised, the store refuses every change. */
 static const char *const critical_alarms[] = {"catalogue-rolled-back",

@@ -2,11 +2,18 @@
 
 Method: two real stores with their own CAs, which devices need.
 """
+import contextlib
 import json
 import re
 import tempfile
 
+import pytest
+
+from rig import server
 from rig.edge.edge_device import tls_server
+from rig.jobs import run_job
+from rig.releases.release import V0_6
+from rig.storage.mistakes import alarms
 from rig.util import eventually
 
 AT = {"Bucket": "clips"}
@@ -53,12 +60,20 @@ def furnish(old):
         run(old, f"edge policy {device} --merge FILE", {"redact": {"metadata": [device]}})
 
 
+def add_remote(new, old, folder):
+    (folder / "secret").write_text(old.credentials[1])
+    run(new, f"remote add old --url {old.endpoint} --remote-ca {old.tls_ca} "
+             f"--access-key {old.credentials[0]} --secret-file {folder}/secret")
+
+
+def await_pass(new):
+    eventually(lambda: admin(new, "moves")[0]["last"]["done_ms"], timeout=120, every=0.1)
+
+
 def test_rules_erasures_and_device_policies_are_named_and_then_copied(tmp_path):
     with tls_server() as old, tls_server() as new:
         furnish(old)
-        (tmp_path / "secret").write_text(old.credentials[1])
-        run(new, f"remote add old --url {old.endpoint} --remote-ca {old.tls_ca} "
-                 f"--access-key {old.credentials[0]} --secret-file {tmp_path}/secret")
+        add_remote(new, old, tmp_path)
         assert "godwit kms add vault" in run(new, "move start old clips --rules", ok=False)
         assert admin(new, "moves") == []
 
@@ -72,10 +87,82 @@ def test_rules_erasures_and_device_policies_are_named_and_then_copied(tmp_path):
         run(new, "edge enroll roof --merge FILE", {})
         assert device_policies(new) == device_policies(old)
 
-        eventually(lambda: admin(new, "moves")[0]["last"]["done_ms"], timeout=120, every=0.1)
+        await_pass(new)
         run(new, "move cutover old --frozen")
         assert "Godwit's" not in run(new, "move start old clips --rules")
         await_erasures(new, "blocked", "blocked")
         assert [(row["selector"], row["key"]) for row in admin(new, "erasures")] == [
             ("prefix", "ann/"), ("version", "bob/held")]
         assert new.client().get_object(**AT, Key="bob/later")["Body"].read() == b"1"
+
+
+def set_rules(store, *rules):
+    run(store, "policy apply FILE", {"version": 1, "bucket": "clips", "rules": rules})
+
+
+def locks(store):
+    """Returns each key's hold, and the second in which its retention ends."""
+    s3 = store.client()
+    heads = {row["Key"]: s3.head_object(**AT, Key=row["Key"]) for row in s3.list_objects_v2(**AT)["Contents"]}
+    return {key: (head.get("ObjectLockLegalHoldStatus") == "ON", str(head.get("ObjectLockRetainUntilDate"))[:19]) for key, head in heads.items()}
+
+
+@pytest.mark.parametrize("release", [None, V0_6], ids=["present", "0.6.0"])
+def test_older_objects_arrive_and_their_locks_end_with_the_copied_rules(release, monkeypatch, tmp_path):
+    with contextlib.ExitStack() as stack:
+        if release:
+            if why := release.why_not():
+                pytest.skip(why)
+            monkeypatch.setattr(server, "GODWIT", release.program())
+        old = stack.enter_context(tls_server())
+        monkeypatch.undo()
+        new, s3 = stack.enter_context(tls_server()), old.client()
+        s3.create_bucket(**AT, ObjectLockEnabledForBucket=True)
+        for key in "case/ruled", "books/older", "gone/a":
+            s3.put_object(**AT, Key=key, Body=b"1")
+        s3.delete_object(**AT, Key="gone/a")
+        s3.put_object(**AT, Key="case/own", Body=b"1", ObjectLockLegalHoldStatus="ON")
+        upload = {**AT, "Key": "parts/a", "UploadId": s3.create_multipart_upload(**AT, Key="parts/a")["UploadId"]}
+        part = {"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"1")["ETag"]}
+        s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": [part]})
+        set_rules(old, {"name": "case", "prefix": "case/", "retention": {"hold": True}},
+                  {"name": "books", "prefix": "books/", "retention": {"minimum": "1y", "mode": "governance"}},
+                  {"name": "why", "privacy": {"purpose": ["billing"]}},
+                  *({"name": key, "prefix": key + "/", "privacy": {"sealing": "at-rest", "names": "sealed"}} for key in ("gone", "parts")))
+        s3.put_object(**AT, Key="books/newer", Body=b"1", Metadata={"purpose": "billing"})
+        add_remote(new, old, tmp_path)
+        run(new, "move start old clips --rules")
+        await_pass(new)
+        run(new, "move cutover old --frozen")
+        before = locks(old)
+        assert locks(new) == before
+        assert new.raw().request("PUT", "clips", "aimless", body=b"1").status >= 400
+
+        for store in old, new:
+            run(store, "policy rm clips")
+        # Release 0.6.0 cannot tell whether a rule's minimum hides a retention of the version.
+        assert locks(new) == {**locks(old), **({"books/older": before["books/older"]} if release else {})}
+
+
+def test_nothing_expires_by_rules_that_the_old_store_has_changed(tmp_path):
+    def is_due():
+        run_job(new, "timekeeper")
+        return json.loads(run(new, "policy explain s3://clips/a --json"))["listed"][0]["due"]
+
+    with tls_server() as old, tls_server() as new:
+        for store in old, new:
+            run(store, "job pause lifecycle")
+        old.client().create_bucket(**AT)
+        old.client().put_object(**AT, Key="a", Body=b"1")
+        set_rules(old, {"name": "end", "retention": {"maximum": "1s"}})
+        add_remote(new, old, tmp_path)
+        run(new, "move start old clips --rules")
+        await_pass(new)
+        run(old, "policy rm clips")
+        eventually(is_due, timeout=60, every=0.3)
+        run(new, "job resume lifecycle")
+        run_job(new, "lifecycle")
+        assert "expiry-waits" in alarms(new)
+        assert "its rules were removed" in run(new, "move cutover old --frozen")
+        run_job(new, "lifecycle")
+        assert list(locks(new)) == ["a"]

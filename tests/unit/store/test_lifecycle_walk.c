@@ -294,6 +294,12 @@ static int erase_it(void *arg, const struct meta_list_entry *e,
     return 0;
 }
 
+static bool may_expire(void *arg)
+{
+    (void)arg;
+    return true;
+}
+
 static bool goes_on(void *arg)
 {
     (void)arg;
@@ -332,6 +338,7 @@ static int walk(struct world *w)
                                .expired = w->expired,
                                .aborted = w->aborted,
                                .stopping = stops,
+                               .may_expire = may_expire,
                                .begins = begins,
                                .did = did,
                                .arg = &walking};
