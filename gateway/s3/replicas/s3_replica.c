@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "crypto/requests/sigv4.h"
@@ -14,17 +15,21 @@
 #include "meta/propose_lock.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/replication/meta_link.h"
+#include "policy/store_policy.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/version_id.h"
+#include "store/erase/eraser.h"
+#include "store/identity/access.h"
 #include "store/objects/sse.h"
 #include "store/remotes/links/link_erasure.h"
 #include "store/remotes/links/link_transfer.h"
 #include "store/store.h"
 
+#define CLOCKS_APART_MS ((uint64_t)15 * 60 * 1000)
 #define BYPASS "s3:BypassGovernanceRetention"
 
 /* ---- the name ---- */
@@ -395,9 +400,45 @@ static void set_retention(struct request *r, struct command_more *more)
 }
 
 /* The request can name any version, so it needs what DeleteObject would. */
+/* Returns true if a rule of this store is about to erase the version @name. The
+ * sender's clock may be ahead, as far as a signature allows. */
+static bool is_due_for_erasure(struct request *r,
+                               const struct command_replica *name)
+{
+    struct meta_object o = {0};
+    struct store_care care;
+    bool is_here;
+
+    store_policy_care(r->target != NULL ? r->target->demands : NULL, r->key,
+                      strlen(r->key), &care);
+    if (care.maximum_by == NULL || care.at_end != STORE_END_ERASE ||
+        name->modified_ms + care.maximum_ms > r->date_ms + CLOCKS_APART_MS) {
+        return false;
+    }
+    is_here = name->name < META_VERSION_SHARED ||
+              meta_version_get(r->store->meta, r->bucket, r->key, name->name,
+                               false, &o, NULL) == 0;
+    meta_object_free(&o);
+    return is_here;
+}
+
+/* The other store's rule has come first, and left this one's nothing to find.
+ * But only an erasure wipes the bytes from the drives here. */
+static void erase_by_rule(struct request *r)
+{
+    struct err err = {{0}};
+
+    if (eraser_ask_ended(r->store, r->bucket, &err) != 0) {
+        log_errf(LOG_WARN, "erasure", "%s: %s", r->bucket, err.text);
+    }
+}
+
 static void delete_for_good(struct request *r, struct command_more *more)
 {
     if (s3_require(r, "s3:DeleteObjectVersion", r->bucket, r->key)) {
+        bool is_due = more->replica.how == REPLICA_ERASE &&
+                      is_due_for_erasure(r, &more->replica);
+
         more->bypass =
             request_param(r, "bypass") != NULL &&
             meta_format(r->store->meta) >= META_FORMAT_BACKLOG &&
@@ -405,6 +446,9 @@ static void delete_for_good(struct request *r, struct command_more *more)
                                                 s3_effect_of(r)});
         name_setter(r, more);
         delete_one(r, more);
+        if (is_due && r->status == 200) {
+            erase_by_rule(r);
+        }
     }
 }
 
