@@ -28,6 +28,7 @@
 #include "edge-agent/sync/answer_error.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
+#include "edge-agent/sync/policy_handover.h"
 #include "edge-agent/update/parcel_state.h"
 #include "fleet/enrolment.h"
 #include "fleet/keep_orders.h"
@@ -49,6 +50,7 @@ struct enrolment {
     const struct config_list *own_recipients;
     bool only_ask;
     struct erase_handover *handover; /* NULL without recordings */
+    struct policy_handover *policy;  /* NULL without an identity */
 
     /* The exchange under way. */
     struct loop *loop;
@@ -172,6 +174,7 @@ static int ask(struct enrolment *e, struct err *err)
         if (e->handover != NULL) {
             erase_handover_ask(e->handover, &w);
         }
+        policy_handover_ask(e->policy, &w);
         json_write_u64(&w, KEEP_ABLE, 1);
         json_write_u64(&w, KEEP_TIMES_ABLE, 1);
         json_write_text(&w, "request", (char *)request.data);
@@ -428,6 +431,7 @@ static int enroll_locked(struct enrolment *e, const char *data,
         code = backlog_keys_survey(data, e->own_recipients, &e->id.held, err);
     }
     if (code == 0 && !e->only_ask) {
+        e->policy = policy_handover_new(data);
         code = erase_handover_new(data, &e->handover, err);
     }
     if (code == 0) {
@@ -454,6 +458,7 @@ static int enroll_locked(struct enrolment *e, const char *data,
     }
     if (code == 0) {
         (void)sync_memory_save(data, &e->memory, NULL);
+        policy_handover_warn(e->policy, &e->id);
         buf_str(name, e->id.device);
     }
     return code;
@@ -529,6 +534,7 @@ int enroll(const struct agent_config *c, enum enroll_mode mode,
     }
     device_id_free(&e.id);
     erase_handover_free(e.handover);
+    policy_handover_free(e.policy);
     buf_free(&e.sealed_prefix);
     buf_wipe(&e.body);
     mem_wipe(e.secret, sizeof e.secret);

@@ -205,6 +205,25 @@ static void load(struct orders *o)
     json_tree_free(tree);
 }
 
+char *orders_stored_document(const char *data, const struct device_id *id)
+{
+    char *path = mem_printf("%s/policy.json", data), *document;
+    struct json_tree *file = state_file_read(path, DEVICE_ID_JSON_MAX);
+    struct json_tree *settings = device_id_parse((char *)id->settings.data);
+    const struct json_node *saved = json_tree_root(file);
+    const struct json_node *sheet = json_at(json_tree_root(settings), "policy");
+
+    if (json_u64_or(saved, "number", 0) == id->number &&
+        json_u64_or(saved, "version", 0) > json_u64_or(sheet, "version", 0)) {
+        sheet = saved;
+    }
+    document = mem_strdup(json_text_or(sheet, "document", ""));
+    json_tree_free(settings);
+    json_tree_free(file);
+    free(path);
+    return document;
+}
+
 struct orders *orders_new(const char *data, const struct device_id *id)
 {
     struct orders *o = mem_alloc(sizeof *o);

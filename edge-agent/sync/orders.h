@@ -37,6 +37,10 @@ struct orders;
 struct orders *orders_new(const char *data, const struct device_id *id);
 void orders_free(struct orders *o); /* NULL is nothing */
 
+/* Returns the newest document of those two, or "", without checking it. The
+ * caller frees it. */
+char *orders_stored_document(const char *data, const struct device_id *id);
+
 /* Settings came (JSON, with a NUL). True: another policy counts from now on. */
 bool orders_take(struct orders *o, const struct buf *settings);
 

@@ -25,6 +25,7 @@
 #include "meta/tables/devices/command_device.h"
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
+#include "meta/tables/devices/meta_kept.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/documents/bucket_policy.h"
@@ -355,6 +356,42 @@ static char *rules_in_force(const char *settings)
     return (char *)out.data;
 }
 
+/* Until its first policy here, a device goes on keeping by the rules of its
+ * last enrolment. Only its holdings tell of them. */
+static void note_former_keep(const struct round *w, const struct meta_device *d,
+                             const char *after)
+{
+    struct meta_kept kept;
+    struct json_tree *holdings;
+    struct buf before = {0};
+    struct json_writer out = json_write_start(&before);
+
+    (void)meta_kept_local(w->r->store->meta, d->number, &kept, NULL);
+    holdings = json_tree_of(kept.holdings);
+    json_write_array(&out, "keep");
+    JSON_EACH (rule, json_tree_root(holdings), "rules") {
+        if (!json_is_true(rule, "ended")) {
+            json_write_object(&out, NULL);
+            json_write_text(&out, "prefix", json_text_or(rule, "prefix", ""));
+            json_write_end(&out);
+        }
+    }
+    json_write_finish(&out);
+    ended_compare(w->change.ended, d->name, (const char *)before.data, after);
+    buf_free(&before);
+    json_tree_free(holdings);
+    meta_kept_free(&kept);
+}
+
+static bool has_policy(const char *settings)
+{
+    struct json_tree *tree = json_tree_of(settings);
+    bool has = json_at(json_tree_root(tree), "policy") != NULL;
+
+    json_tree_free(tree);
+    return has;
+}
+
 /* Call it once @settings have replaced those of @d. */
 static void note_ended(const struct round *w, const struct meta_device *d,
                        const struct buf *settings)
@@ -364,6 +401,10 @@ static void note_ended(const struct round *w, const struct meta_device *d,
         char *after = rules_in_force((const char *)settings->data);
 
         ended_compare(w->change.ended, d->name, before, after);
+        if (!has_policy(d->settings) &&
+            has_policy((const char *)settings->data)) {
+            note_former_keep(w, d, after);
+        }
         free(before);
         free(after);
     }

@@ -23,6 +23,7 @@
 #include "crypto/digest.h"
 #include "crypto/tls/pki.h"
 #include "fleet/enrolment.h"
+#include "fleet/former_policy.h"
 #include "fleet/keep_orders.h"
 #include "fleet/keep_support.h"
 #include "fleet/key_id.h"
@@ -31,6 +32,7 @@
 #include "gateway/edge/device_policy.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/edge/former_erasures.h"
+#include "gateway/edge/former_redaction.h"
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/sealed/edge_open.h"
@@ -177,14 +179,18 @@ static int find_parcel(struct store *store, const struct meta_device *d,
 }
 
 static void answer(struct request *r, const struct asked *a,
-                   const struct meta_device *d)
+                   struct meta_device *d)
 {
     struct json_writer w;
     struct buf cert = {0};
     struct err err = {{0}};
     struct parcel parcel = {.serial = 0};
-    int rc = find_parcel(r->store, d, &parcel, &err);
+    int rc = former_redaction_keep(
+        r, d, json_at(json_tree_root(a->tree), FORMER_POLICY), &err);
 
+    if (rc == 0) {
+        rc = find_parcel(r->store, d, &parcel, &err);
+    }
     if (rc == 0) {
         rc = certify(r, a, d->number, &cert, &err);
     }
