@@ -267,11 +267,15 @@ def fail_over_device(w):
     if device.runs:
         stop_agent(w, "TERM")
     first_line = device.line
+    row = w.store.admin("devices")["devices"][0]
+    redacts = "redact" in device.in_force and (row["report"] or {}).get("policy_version") == row["settings"]["policy"]["version"]
     device.site, device.line = w.copies["site"], w.relay_to(w.copies["site"].port)
     define_group(w)
     if (result := try_to_enrol(w)).ok:
         w.store.order("edge rm dev")
         w.troubles.pop("uplink", None)
+        if redacts and '"gps"' not in device.site.ask("edge policy dev show").out:
+            raise Fault(Rule.APART, "a fail-over ends a device's redaction", result.said)
         return
     device.site.order("edge rm dev")
     device.site, device.line = None, first_line

@@ -40,7 +40,8 @@ class Migration:
     imported: bool = False  # since the last change of a user
     frozen: bool = False
     takes_uploads: bool = False
-    has_rule: bool = False
+    maximum: str | None = None  # of the old store's rule
+    follows_rules: bool = False
     seeded: dict = dataclasses.field(default_factory=dict)  # the records that were copied before the move
 
 
@@ -125,13 +126,13 @@ def seed_bucket(w):
     w.store.order(f"sync --from-profile far s3://{APP} s3://{APP}")
 
 
-@step("policy apply", weight=1.5)
-def set_old_rule(w):
-    reach(w, Stage.BEFORE)
+@step("policy apply", weight=1.5, maximum=("1y", "7y"))
+def set_old_rule(w, maximum):
+    reach(w, Stage.BEFORE, Stage.COPYING)
     need(w.setting["peer"] == "godwit")
-    rule = {"name": "yearly", "retention": {"maximum": "1y", "at_end": "erase"}}
+    rule = {"name": "yearly", "retention": {"maximum": maximum, "at_end": "erase"}}
     w.remotes.peer.order("policy apply " + w.shell.write("old.json", {"version": 1, "bucket": APP, "rules": [rule]}))
-    w.migration.has_rule = True
+    w.migration.maximum = maximum
 
 
 def set_old_policy(w, effect):
@@ -236,14 +237,15 @@ def metered(w, name, transfers):
 def start_move(w, then, rules):
     reach(w, Stage.BEFORE)
     with metered(w, "a move", transfers=1):
-        said = advance(w, "start", "--rules" if rules == "copied" and w.setting["key"] == "root" else "").said
+        w.migration.follows_rules = rules == "copied" and w.setting["key"] == "root"
+        said = advance(w, "start", "--rules" * w.migration.follows_rules).said
         w.migration.stage = Stage.COPYING
         if then == "outage":
             cut_off_remote(w, "midway")
         elif then == "wait":
             await_listing(w)
             await_bytes(w)
-    if w.migration.has_rule and "yearly" not in w.store.ask(f"policy show {APP}").out and not re.search("Not copied: .*rules", said):
+    if w.migration.maximum and "yearly" not in w.store.ask(f"policy show {APP}").out and not re.search("Not copied: .*rules", said):
         raise Fault(Rule.KEPT, "a move neither copies nor names the rules of a bucket", said)
 
 
@@ -254,6 +256,8 @@ def switch_clients(w):
     await_listing(w)
     result = advance(w, "cutover", "--frozen")
     w.migration.stage, w.migration.new = Stage.SWITCHED, dict(w.migration.old)
+    if w.migration.follows_rules and w.migration.maximum and f'"{w.migration.maximum}"' not in w.store.ask(f"policy show {APP}").out:
+        raise Fault(Rule.KEPT, "a cut-over leaves a bucket with rules that the old store has changed", result.said)
     for key, record in w.migration.new.items():
         if not record.content and re.search(rf"(?<!\w){re.escape(key)}(?!\w)", result.said):
             w.store.send("DELETE", f"{APP}/{key}")

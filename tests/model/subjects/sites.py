@@ -103,6 +103,38 @@ def cut_off_site(w, how):
     w.cut("site", w.sites.here, w.sites.there, how=how)
 
 
+@step("policy apply", "policy rm", "job run", "job pause", "job resume", weight=1, how=CUTS)
+def hold_what_expires_at_absent_site(w, how):
+    """The other site has the rule, but hears of the hold only after its lifecycle job has run."""
+    def is_due():
+        return json.loads(other.get("-/policy", {"bucket": bucket, "key": key}).body)["listed"][0]["due"]
+
+    def hold(status):
+        w.store.send("PUT", path, {"legal-hold": ""}, body=f"<LegalHold><Status>{status}</Status></LegalHold>")
+
+    need(is_connected(w) and set(w.subjects) <= SHARED_SUBJECTS)
+    other, bucket, key = w.sites.other, w.ledger.name("brief"), "evidence"
+    path, rule = f"{bucket}/{key}", {"name": "brief", "retention": {"maximum": "1s"}}
+    need(wait_for(lambda: not any(sites_get_in_sync(w))))
+    for site in w.store, other:
+        site.order("job pause lifecycle")
+    w.store.make_bucket(bucket, "locked")
+    w.store.send("PUT", path, body="x")
+    w.store.order("policy apply " + w.shell.write("brief.json", {"version": 1, "bucket": bucket, "rules": [rule]}))
+    if not (wait_for(lambda: not any(sites_get_in_sync(w))) and wait_for(is_due)):
+        raise Fault(Rule.CALM, "a shared rule does not reach the other site", key, ends_history=True)
+    w.cut("site", w.sites.here, w.sites.there, how=how)
+    hold("ON")
+    for site in w.store, other:
+        site.order("job resume lifecycle")
+    other.order("job run lifecycle --wait")
+    if other.get(path).status != 200:
+        w.report(Fault(Rule.FINAL, "a site that is cut off expires a version that is on hold", key, ends_history=True))
+    w.store.order(f"policy rm {bucket}")
+    hold("OFF")
+    w.sites.backup = None  # it lacks the bucket
+
+
 @step(key=KEYS)
 def put_at_other_site(w, key):
     need(is_connected(w))
