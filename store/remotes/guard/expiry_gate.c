@@ -13,6 +13,8 @@
 #include "base/monitor/alarm.h"
 #include "client/s3_client.h"
 #include "meta/meta.h"
+#include "policy/store_policy.h"
+#include "store/documents/bucket_policy.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/keys/remote.h"
@@ -88,6 +90,7 @@ struct question {
     uint64_t since_ms;
     struct waiting *waiting;
     struct expiry_news news;
+    bool old_store_expires; /* instead of this one */
 };
 
 static bool is_recent(const struct question *q, uint64_t at_ms)
@@ -161,8 +164,9 @@ static int read_old_rules(struct question *q, const char *remote,
     return rc;
 }
 
-static void ask_old_store(struct question *q, const char *remote)
+static void ask_old_store(struct question *q, const struct move_state *move)
 {
+    const char *remote = move->remote;
     uint64_t digest = MOVE_SETTING_UNKNOWN;
 
     if (read_old_rules(q, remote, &digest) != 0) {
@@ -175,6 +179,12 @@ static void ask_old_store(struct question *q, const char *remote)
                 "its rules have changed in the old store; godwit move start %s "
                 "--rules copies them again",
                 remote);
+    } else {
+        /* Locks that are set on copied versions arrive only with the last pass.
+         */
+        q->old_store_expires =
+            q->bucket->config[META_CONFIG_OBJECT_LOCK].len > 0 &&
+            move_state_follows_deletions(move);
     }
 }
 
@@ -214,14 +224,16 @@ static bool decide(struct question *q)
     return w->verdict == EXPIRY_OVERDUE;
 }
 
-/* Sets *@follows if the rules of @bucket are still those of an old store. */
+/* Sets *@follows if @bucket deletes by rules that are still an old store's. */
 static int read_move(struct store *store, const struct meta_bucket *bucket,
                      struct move_state *move, bool *follows)
 {
-    int rc = move_rules_digest(bucket) != MOVE_SETTING_ABSENT
+    struct store_policy *policy = policy_of_bucket(bucket);
+    int rc = store_policy_ends(policy)
                  ? move_get(store, bucket->name, move, &(struct err){{0}})
                  : ERR_NOT_FOUND;
 
+    store_policy_free(policy);
     *follows = rc == 0 && move->switched_ms == 0 &&
                move_rules_are_copied(move, bucket);
     return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -246,9 +258,9 @@ bool expiry_gate_permits(struct expiry_gate *g, struct job *job,
         ask_sites(&q);
     }
     if (follows_move) {
-        ask_old_store(&q, move.remote);
+        ask_old_store(&q, &move);
     }
-    permits = decide(&q);
+    permits = decide(&q) && !q.old_store_expires;
     pthread_mutex_unlock(&g->mutex);
     return permits;
 }

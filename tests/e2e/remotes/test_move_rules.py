@@ -144,7 +144,8 @@ def test_older_objects_arrive_and_their_locks_end_with_the_copied_rules(release,
         assert locks(new) == {**locks(old), **({"books/older": before["books/older"]} if release else {})}
 
 
-def test_nothing_expires_by_rules_that_the_old_store_has_changed(tmp_path):
+@pytest.mark.parametrize("change", ["rules", "hold"])
+def test_nothing_expires_that_the_old_store_now_keeps(change, tmp_path):
     def is_due():
         run_job(new, "timekeeper")
         return json.loads(run(new, "policy explain s3://clips/a --json"))["listed"][0]["due"]
@@ -152,17 +153,20 @@ def test_nothing_expires_by_rules_that_the_old_store_has_changed(tmp_path):
     with tls_server() as old, tls_server() as new:
         for store in old, new:
             run(store, "job pause lifecycle")
-        old.client().create_bucket(**AT)
+        old.client().create_bucket(**AT, ObjectLockEnabledForBucket=change == "hold")
         old.client().put_object(**AT, Key="a", Body=b"1")
         set_rules(old, {"name": "end", "retention": {"maximum": "1s"}})
         add_remote(new, old, tmp_path)
         run(new, "move start old clips --rules")
         await_pass(new)
-        run(old, "policy rm clips")
+        if change == "rules":
+            run(old, "policy rm clips")
+        else:
+            old.client().put_object_legal_hold(**AT, Key="a", LegalHold={"Status": "ON"})
         eventually(is_due, timeout=60, every=0.3)
         run(new, "job resume lifecycle")
         run_job(new, "lifecycle")
-        assert "expiry-waits" in alarms(new)
-        assert "its rules were removed" in run(new, "move cutover old --frozen")
+        assert ("expiry-waits" in alarms(new)) == (change == "rules")
+        assert ("its rules were removed" in run(new, "move cutover old --frozen")) == (change == "rules")
         run_job(new, "lifecycle")
         assert list(locks(new)) == ["a"]
