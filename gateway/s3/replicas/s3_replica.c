@@ -399,7 +399,6 @@ static void set_retention(struct request *r, struct command_more *more)
     }
 }
 
-/* The request can name any version, so it needs what DeleteObject would. */
 /* Returns true if a rule of this store is about to erase the version @name. The
  * sender's clock may be ahead, as far as a signature allows. */
 static bool is_due_for_erasure(struct request *r,
@@ -433,6 +432,7 @@ static void erase_by_rule(struct request *r)
     }
 }
 
+/* The request can name any version, so it needs what DeleteObject would. */
 static void delete_for_good(struct request *r, struct command_more *more)
 {
     if (s3_require(r, "s3:DeleteObjectVersion", r->bucket, r->key)) {
