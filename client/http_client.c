@@ -1,9 +1,13 @@
 #include "client/http_client.h"
 
+#include <linux/sockios.h>
+#include <netinet/in.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include <curl/curl.h>
 #include <openssl/err.h>
@@ -16,13 +20,19 @@
 #include "base/err.h"
 #include "base/files/text_file.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "client/http_endpoint.h"
 
 #define CONNECT_TIMEOUT_MS 10000
 #define STALL_TIMEOUT_MS 60000
+#define SLOW_LINE_BYTES_PER_S 16000 /* half of 256 kbit/s */
+#define FORWARDING_MAX_MS \
+    600000          /* enough for 8 MiB, the size of a backup's piece */
+#define QUIET_MS 50 /* a quicker request costs no look at its socket */
 /* 128 KiB cost three times as much system time. */
 #define RECEIVE_SIZE (64L << 10)
 #define SEND_SIZE (256L << 10)
+#define CANDIDATES_MAX 4 /* libcurl tries two addresses at a time */
 #define CA_FILE_MAX ((size_t)16 << 20)
 #define NOT_ISSUED "it was not issued by the given CA"
 
@@ -103,7 +113,6 @@ static int trust_remote(struct http_client *c,
     struct buf text = {0};
     bool good;
 
-    c->to_remote = true;
     if (remote->ca[0] == '\0') {
         trust_system(c, remote->how);
         return 0;
@@ -205,6 +214,7 @@ int http_client_new(const struct http_client_options *options,
     c->stall_timeout_ms = options->stall_timeout_ms != 0
                               ? options->stall_timeout_ms
                               : STALL_TIMEOUT_MS;
+    c->to_remote = options->remote != NULL;
     c->whole_timeout_ms = options->whole_timeout_ms;
     *out = c;
     return 0;
@@ -281,6 +291,13 @@ struct exchange {
     bool headed;        /* a head has come to its end, and no other began */
     curl_off_t moved;   /* bytes both ways, when last one came or went */
     uint64_t moved_ms;
+    /* libcurl does not tell the socket of a running request. These are the last
+     * ones that it has opened or kept, and @socket is the one in use, or -1. */
+    int candidates[CANDIDATES_MAX];
+    unsigned candidate_count; /* ever added */
+    int socket;
+    int unsent;           /* bytes in its buffer when last looked at */
+    uint64_t patience_ms; /* the silence that ends the request */
     bool stalled;
     struct buf held; /* for the sink */
     int rc;          /* what ended it on our side, with a sentence in err */
@@ -290,6 +307,38 @@ struct exchange {
 
 #define SET(x, option, value) \
     CHECK(curl_easy_setopt((x)->easy, CURLOPT_##option, value) == CURLE_OK)
+
+static int add_candidate(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+    struct exchange *x = arg;
+
+    (void)purpose;
+    x->candidates[x->candidate_count++ % CANDIDATES_MAX] = fd;
+    return CURL_SOCKOPT_OK;
+}
+
+static int find_socket(const struct exchange *x, int own_port)
+{
+    for (unsigned i = 0; i < x->candidate_count && i < CANDIDATES_MAX; i++) {
+        struct sockaddr_in6 own = {0}; /* IPv4 has the port in the same place */
+        socklen_t len = sizeof own;
+        if (getsockname(x->candidates[i], (struct sockaddr *)&own, &len) == 0 &&
+            ntohs(own.sin6_port) == own_port) {
+            return x->candidates[i];
+        }
+    }
+    return -1;
+}
+
+/* The system takes megabytes at once. On a slow line, sending them takes longer
+ * than the stall timeout, and libcurl sees nothing of that. */
+static bool is_draining(struct exchange *x)
+{
+    int before = x->unsent;
+
+    return x->socket >= 0 && ioctl(x->socket, SIOCOUTQ, &x->unsent) == 0 &&
+           x->unsent != before;
+}
 
 /* A connection is there, and the request goes out. It does again when a kept
  * connection turned out dead, which a POST must not (RFC 9110 section 9.2.2);
@@ -303,7 +352,7 @@ static int before_request(void *arg, char *ip, char *own_ip, int port,
     (void)ip;
     (void)own_ip;
     (void)port;
-    (void)own_port;
+    x->socket = find_socket(x, own_port);
     x->sent = true;
     x->moved_ms = clock_mono_ms();
     return again && (x->q->unrepeated || strcmp(x->q->method, "POST") == 0)
@@ -323,6 +372,15 @@ static int hand_on(struct exchange *x)
     return x->rc;
 }
 
+/* A proxy or a tunnel may take a whole body at once, and pass it on over a slow
+ * line. A server would send that body for ever, so it allows time for this. */
+static uint64_t forwarding_ms(const struct http_client *c, uint64_t body_bytes)
+{
+    uint64_t ms = body_bytes / SLOW_LINE_BYTES_PER_S * 1000;
+
+    return c->to_remote ? smaller_u64(ms, FORWARDING_MAX_MS) : 0;
+}
+
 /* At least once a second, and whenever something was done. */
 static int on_progress(void *arg, curl_off_t down_total, curl_off_t down,
                        curl_off_t up_total, curl_off_t up)
@@ -330,13 +388,18 @@ static int on_progress(void *arg, curl_off_t down_total, curl_off_t down,
     struct exchange *x = arg;
 
     (void)down_total;
-    (void)up_total;
     if (down + up != x->moved) {
         x->moved = down + up;
         x->moved_ms = clock_mono_ms();
+    } else if (x->sent && clock_mono_ms() - x->moved_ms >= QUIET_MS &&
+               is_draining(x)) {
+        x->moved_ms = clock_mono_ms();
     } else if (x->sent) {
-        x->stalled =
-            clock_mono_ms() - x->moved_ms >= x->client->stall_timeout_ms;
+        x->patience_ms = x->client->stall_timeout_ms;
+        if (up == up_total && down == 0 && x->unsent == 0) {
+            x->patience_ms += forwarding_ms(x->client, (uint64_t)up);
+        }
+        x->stalled = clock_mono_ms() - x->moved_ms >= x->patience_ms;
     }
     return hand_on(x) != 0 || x->stalled || atomic_load(&x->client->broken);
 }
@@ -404,6 +467,9 @@ static int take_head(struct exchange *x)
         r->headers[r->header_count++] = (struct http_header){
             mem_strdup(h->name),
             mem_strndup(h->value, strcspn(h->value, "\r\n"))};
+    }
+    if (x->q->edit_head != NULL) {
+        x->q->edit_head(r);
     }
     return 0;
 }
@@ -499,7 +565,12 @@ static void set_body(struct exchange *x)
 static void set_connection(struct exchange *x)
 {
     const struct http_client *c = x->client;
+    curl_socket_t kept = CURL_SOCKET_BAD;
 
+    curl_easy_getinfo(x->easy, CURLINFO_ACTIVESOCKET, &kept);
+    add_candidate(x, kept, CURLSOCKTYPE_IPCXN);
+    SET(x, SOCKOPTFUNCTION, add_candidate);
+    SET(x, SOCKOPTDATA, x);
     SET(x, NOSIGNAL, 1L);
     SET(x, QUICK_EXIT, 1L); /* a look-up of names may outlive the request */
     SET(x, PROTOCOLS_STR, "http,https");
@@ -628,7 +699,7 @@ static int judge(struct exchange *x, CURLcode code)
     if (x->stalled) {
         return err_set(x->err, ERR_TIMEOUT,
                        "%s: no data was sent or received for %g s", c->url,
-                       (double)c->stall_timeout_ms / 1000);
+                       (double)x->patience_ms / 1000);
     }
     return x->sent && code != CURLE_COULDNT_CONNECT ? not_answered(x, code)
                                                     : not_connected(x, code);
@@ -637,8 +708,12 @@ static int judge(struct exchange *x, CURLcode code)
 int http_client_request(struct http_client *c, const struct http_request *q,
                         struct http_response *response, struct err *err)
 {
-    struct exchange x = {
-        .client = c, .q = q, .r = response, .easy = take_easy(c), .err = err};
+    struct exchange x = {.client = c,
+                         .q = q,
+                         .r = response,
+                         .easy = take_easy(c),
+                         .socket = -1,
+                         .err = err};
     char *url = mem_printf("%s://%s%s", c->endpoint.tls ? "https" : "http",
                            authority_of(&x), q->target);
     int rc;

@@ -70,7 +70,9 @@ struct http_client_options {
     /* The time limit for connecting, including the TLS handshake. If this is 0,
      * the limit is 10 s. */
     uint64_t connect_timeout_ms;
-    /* A request fails after this long without traffic. 0 means 60 s. */
+    /* A request fails after this long without traffic, which includes the bytes
+     * that leave the system's buffer. 0 means 60 s. With @remote, the wait for
+     * an answer also grows with the body that was sent. */
     uint64_t stall_timeout_ms;
     /* The time limit for a whole request. 0 means no limit. */
     uint64_t whole_timeout_ms;
@@ -115,6 +117,9 @@ struct http_request {
     int (*sink)(void *arg, const struct http_response *r, const void *p,
                 size_t len, struct err *err);
     void *sink_arg;
+    /* If set, it may edit the headers of the response before anyone sees them.
+     */
+    void (*edit_head)(struct http_response *r);
     bool large; /* collects up to HTTP_GATHER_LARGE_MAX */
 
     /* libcurl normally resends a request if a reused connection turns out to be

@@ -528,6 +528,30 @@ static void a_silent_server_times_out(void **state)
     canned_stop(s);
 }
 
+static void a_remote_gets_time_to_pass_a_body_on(void **state)
+{
+    static const char body[16000];
+    const struct canned_reply replies[] = {{.text = "HTTP/1.1 200"},
+                                           {.text = HELLO}};
+    const struct http_remote_trust trust = {.ca = "", .how = ""};
+    struct canned_server *s = canned_start(replies, COUNT(replies));
+    struct http_client_options o = {.endpoint = canned_endpoint(s),
+                                    .remote = &trust,
+                                    .stall_timeout_ms = 1000};
+    struct http_request q = {
+        .method = "PUT", .target = "/k", .body = body, .body_len = sizeof body};
+    struct http_response r = {0};
+    struct err err = {{0}};
+    struct http_client *c;
+
+    (void)state;
+    assert_int_equal(http_client_new(&o, &c, NULL), 0);
+    assert_int_equal(http_client_request(c, &q, &r, &err), ERR_TIMEOUT);
+    assert_non_null(strstr(err.text, "for 2 s"));
+    http_client_free(c);
+    canned_stop(s);
+}
+
 static int take_slowly(void *arg, const struct http_response *r, const void *p,
                        size_t len, struct err *err)
 {
@@ -673,6 +697,7 @@ int main(void)
         cmocka_unit_test(too_large_a_body_is_not_gathered),
         cmocka_unit_test(a_silent_server_times_out),
         cmocka_unit_test(a_slow_sink_is_no_silent_server),
+        cmocka_unit_test(a_remote_gets_time_to_pass_a_body_on),
         cmocka_unit_test(a_broken_client_waits_for_nothing),
         cmocka_unit_test(no_server_is_unavailable),
         cmocka_unit_test(a_name_is_not_waited_for_longer_than_a_connection),
