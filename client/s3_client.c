@@ -18,6 +18,7 @@
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
 #include "client/s3_address.h"
+#include "client/s3_head.h"
 #include "client/s3_internal.h"
 #include "client/xml_walk.h"
 #include "crypto/digest.h"
@@ -591,6 +592,9 @@ static int exchange(struct s3_client *c, struct s3_call *k,
     struct http_request q = {.method = k->method,
                              .sink = k->sink,
                              .sink_arg = k->sink_arg,
+                             .edit_head = k->expected.object || k->sink != NULL
+                                              ? s3_head_normalize
+                                              : NULL,
                              .large = k->path != NULL && !c->to_remote,
                              .once = k->conditional};
     int rc;

@@ -120,7 +120,9 @@ int s3_client_delete_bucket(struct s3_client *c, const char *bucket,
 
 /* ---- listing ----
  * Both listings pass over empty pages, so only the last page can be empty. They
- * return ERR_CORRUPT if such pages do not end. */
+ * return ERR_CORRUPT if such pages do not end, or if the store's markers do not
+ * advance (s3_paging.h). Here and in struct s3_info, every ETag has quotes,
+ * even if the store has sent none. */
 
 struct s3_object {
     char *key;

@@ -1,7 +1,9 @@
 #include "client/s3_head.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 #include "client/http_response.h"
 
@@ -72,4 +74,23 @@ bool s3_head_is_archived(const struct http_response *r)
 bool s3_head_echoes_upload(const struct http_response *r)
 {
     return http_response_header(r, "x-amz-content-sha256") != NULL;
+}
+
+char *s3_head_quote_etag(const char *etag)
+{
+    return etag[0] != '\0' && strchr(etag, '"') == NULL
+               ? mem_printf("\"%s\"", etag)
+               : mem_strdup(etag);
+}
+
+void s3_head_normalize(struct http_response *r)
+{
+    for (size_t i = 0; i < r->header_count; i++) {
+        struct http_header *h = &r->headers[i];
+        if (text_ieq(h->name, "etag")) {
+            char *quoted = s3_head_quote_etag(h->value);
+            free((char *)h->value);
+            h->value = quoted;
+        }
+    }
 }

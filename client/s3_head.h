@@ -32,4 +32,10 @@ bool s3_head_is_archived(const struct http_response *r);
  * it has acted on them. They then prove neither encryption nor a lock. */
 bool s3_head_echoes_upload(const struct http_response *r);
 
+/* Returns @etag in quotes, which some stores omit in listings or in headers.
+ * The caller frees it. */
+char *s3_head_quote_etag(const char *etag);
+/* Gives the header ETag of @r those quotes. */
+void s3_head_normalize(struct http_response *r);
+
 #endif

@@ -10,7 +10,9 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "client/s3_first_versions.h"
+#include "client/s3_head.h"
 #include "client/s3_internal.h"
+#include "client/s3_paging.h"
 #include "client/xml_walk.h"
 
 /* A store may answer with empty pages while it passes over deleted keys. This
@@ -186,7 +188,7 @@ static int take_contents(struct s3_object *o, const char *leaf,
     if (strcmp(leaf, "/Key") == 0) {
         replace(&o->key, mem_strdup(text));
     } else if (strcmp(leaf, "/ETag") == 0) {
-        replace(&o->etag, mem_strdup(text));
+        replace(&o->etag, s3_head_quote_etag(text));
     } else if (strcmp(leaf, "/LastModified") == 0) {
         text_parse_iso8601(text, &o->time_ms);
     }
@@ -320,6 +322,13 @@ static int get_page(struct s3_client *c, const struct s3_list *l,
     } else if (rc == 0 && listing.truncated && p.next == NULL) {
         p.next = after_last(&p);
     }
+    if (rc == 0 && l->token != NULL && p.next != NULL &&
+        strcmp(l->token, p.next) == 0) {
+        rc = err_set(err, ERR_CORRUPT, NO_PROGRESS);
+    }
+    if (rc == 0 && by_name) {
+        s3_paging_drop_name(l->token + 1, &p);
+    }
     if (rc != 0) {
         s3_page_free(&p);
         return rc;
@@ -381,7 +390,7 @@ static int take_version(struct s3_version *v, const char *leaf,
     } else if (strcmp(leaf, "/VersionId") == 0) {
         replace(&v->version, mem_strdup(text));
     } else if (strcmp(leaf, "/ETag") == 0) {
-        replace(&v->etag, mem_strdup(text));
+        replace(&v->etag, s3_head_quote_etag(text));
     } else if (strcmp(leaf, "/IsLatest") == 0) {
         v->is_latest = strcmp(text, "true") == 0;
     } else if (strcmp(leaf, "/LastModified") == 0) {
@@ -457,7 +466,7 @@ static int end_versions(struct s3_versions *v, const struct listing *l,
         rc = decode_key(&v->prefixes[i], err);
     }
     if (rc == 0 && l->encoded) {
-        rc = decode_key(&v->next_key, err);
+        s3_paging_decode_marker(v);
     }
     if (rc == 0 && l->truncated && v->next_key == NULL) {
         rc =
@@ -499,6 +508,9 @@ static int ask_versions(struct s3_client *c, const struct s3_list_versions *l,
     if (rc == 0) {
         rc = end_versions(&v, &listing, err);
     }
+    if (rc == 0 && !s3_paging_advances(l, &v)) {
+        rc = err_set(err, ERR_CORRUPT, NO_PROGRESS);
+    }
     if (rc != 0) {
         s3_versions_free(&v);
         return rc;
@@ -526,73 +538,26 @@ int s3_client_list_versions(struct s3_client *c,
                             struct s3_versions *out, struct err *err)
 {
     struct s3_list_versions from = *l;
+    struct s3_versions empty = {0}; /* owns the markers of @from */
     int rc = s3_first_versions(c, l, 0, out, err);
 
-    for (unsigned n = 0; rc == 0 && out->next_key != NULL &&
-                         out->count + out->prefix_count == 0;
-         n++) {
-        struct s3_versions empty = *out;
+    for (unsigned n = 0; rc == 0; n++) {
+        /* The repeats of one key can fill several pages. */
+        s3_paging_drop_repeats(l, out);
+        s3_paging_drop_repeats(&from, out);
+        if (out->next_key == NULL || out->count + out->prefix_count > 0) {
+            break;
+        }
+        s3_versions_free(&empty);
+        empty = *out;
         *out = (struct s3_versions){0};
         from.after_key = empty.next_key;
         from.after_version = empty.next_version;
         rc = n < EMPTY_PAGES_MAX ? s3_first_versions(c, &from, 0, out, err)
                                  : err_set(err, ERR_CORRUPT, NO_PROGRESS);
-        s3_versions_free(&empty);
     }
+    s3_versions_free(&empty);
     return rc;
-}
-
-/* A marker need not be a key: MinIO appends the name of its cache to it. */
-bool s3_versions_go_on(const struct s3_versions *v, const char *key)
-{
-    return v->next_key != NULL &&
-           (strcmp(v->next_key, key) == 0 ||
-            (v->count > 0 && v->prefix_count == 0 &&
-             strcmp(v->items[v->count - 1].key, key) == 0));
-}
-
-/* Returns true if @a certainly belongs before @b in a listing. */
-static bool precedes(const struct s3_version *a, const struct s3_version *b)
-{
-    int order = strcmp(a->key, b->key);
-
-    if (order != 0) {
-        return order < 0;
-    }
-    return a->is_latest != b->is_latest ? a->is_latest
-                                        : a->time_ms > b->time_ms;
-}
-
-static size_t next_of_kind(const struct s3_versions *v, size_t at, bool marker)
-{
-    while (at < v->count && v->items[at].is_marker != marker) {
-        at++;
-    }
-    return at;
-}
-
-void s3_versions_interleave(struct s3_versions *v)
-{
-    size_t version = next_of_kind(v, 0, false);
-    size_t marker = next_of_kind(v, 0, true);
-    struct s3_version *merged;
-
-    if (marker == v->count || next_of_kind(v, marker, false) < v->count) {
-        return; /* there are no markers, or the store has placed them */
-    }
-    merged = mem_calloc(v->count, sizeof *merged);
-    for (size_t i = 0; i < v->count; i++) {
-        if (version == v->count ||
-            (marker < v->count &&
-             precedes(&v->items[marker], &v->items[version]))) {
-            merged[i] = v->items[marker++];
-        } else {
-            merged[i] = v->items[version];
-            version = next_of_kind(v, version + 1, false);
-        }
-    }
-    free(v->items);
-    v->items = merged;
 }
 
 /* ---- multipart uploads ---- */

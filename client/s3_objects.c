@@ -634,6 +634,10 @@ int s3_client_get_document(struct s3_client *c, const char *bucket,
 
     s3_query(&k, sub, NULL);
     rc = s3_call(c, &k, &r, err);
+    /* Ceph answers so unless it is set up to serve websites. */
+    if (rc == ERR_BAD_INPUT && k.status == 405 && strcmp(sub, "website") == 0) {
+        rc = ERR_UNSUPPORTED;
+    }
     if (rc == 0) {
         *out = mem_strndup(r.body.len > 0 ? (const char *)r.body.data : "",
                            r.body.len);

@@ -21,7 +21,7 @@ void plain_list_etag(const char *bucket, const struct s3_object *stored,
     uint8_t sum[DIGEST_MAX];
     struct buf facts = {0};
 
-    etag += *etag == '"'; /* some stores list ETags without quotes */
+    etag += *etag == '"';
     buf_printf(&facts, "%llu %.*s\"%s/%s", (unsigned long long)stored->size,
                (int)strcspn(etag, "\""), etag, bucket, stored->key);
     digest_of(DIGEST_SHA256, facts.data, facts.len, sum);

@@ -91,7 +91,7 @@ def start(shell, make):
         return start_garage(shell)
     if make == "rclone":
         return start_rclone(shell)
-    running = other_stores.minio(find("minio")) if make == "minio" else other_stores.seaweedfs(find("weed"))
-    url = shell.enter_context(running).url
+    program = {"minio": "minio", "seaweedfs": "weed", "ceph": "radosgw"}[make]
+    url = shell.enter_context(getattr(other_stores, make)(find(program))).url
     shell.note(f"# Start {make} at {url}, with the keys {' and '.join(other_stores.KEYS)}.")
-    return (Endpoint if make == "minio" else Seaweed)(shell, urllib.parse.urlsplit(url).port, other_stores.KEYS)
+    return (Seaweed if make == "seaweedfs" else Endpoint)(shell, urllib.parse.urlsplit(url).port, other_stores.KEYS)

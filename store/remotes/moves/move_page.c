@@ -335,10 +335,6 @@ static int visit_objects(struct move_page *p, struct result *r)
                  ? s3_client_list_objects(p->source.client, &l, &objects,
                                           &r->err)
                  : err_set(&r->err, ERR_CLOSED, "the job was stopped");
-        if (rc == 0 && token != NULL && objects.next != NULL &&
-            strcmp(token, objects.next) == 0) {
-            rc = err_set(&r->err, ERR_CORRUPT, "it makes no progress");
-        }
         if (rc == 0) {
             rc = visit_lacking(p, &objects, r);
         }

@@ -470,11 +470,6 @@ int move_source_objects(const struct move_source *s, char **token,
     if (rc == 0) {
         rc = s3_client_list_objects(s->client, &l, &page, err);
     }
-    if (rc == 0 && *token != NULL && page.next != NULL &&
-        strcmp(*token, page.next) == 0) {
-        rc = err_set(err, ERR_CORRUPT,
-                     "the old store's listing makes no progress");
-    }
     append_objects(&page, all);
     free(*token);
     *token = rc == 0 && page.next != NULL ? mem_strdup(page.next) : NULL;

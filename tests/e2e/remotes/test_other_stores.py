@@ -25,7 +25,8 @@ from rig.util import MIB, eventually, same_clock
 
 PAGE = pathlib.Path(ROOT, "docs/reference/STORES.md")
 REAL = {"Godwit": ("godwit", "godwit"), "MinIO": ("minio", "minio"), "Garage": ("garage", "garage"),
-        "SeaweedFS": ("seaweedfs", "weed"), "`rclone serve s3`": ("rclone", "rclone")}
+        "SeaweedFS": ("seaweedfs", "weed"), "Ceph": ("ceph", "radosgw"),
+        "`rclone serve s3`": ("rclone", "rclone")}
 MOCKS = {"AWS S3": disguises.Aws, "Google Cloud Storage": disguises.Google, "Cloudflare R2": disguises.R2,
          "Backblaze B2": disguises.B2}
 Amount = collections.namedtuple("Amount", "keys large")

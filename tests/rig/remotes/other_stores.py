@@ -1,15 +1,17 @@
-"""Starts a real MinIO or SeaweedFS on loopback, in a temporary folder.
+"""Starts a real MinIO, SeaweedFS or Ceph on loopback, in a temporary folder.
 
-conda-forge has them in the packages minio-server and seaweedfs.
+conda-forge has the packages minio-server and seaweedfs, and Debian has radosgw, ceph-mon and ceph-osd.
 """
 from __future__ import annotations
 
 import base64
 import contextlib
+import glob
 import json
 import os
 import subprocess
 import tempfile
+import uuid
 from collections.abc import Iterator
 from typing import Any
 
@@ -103,4 +105,65 @@ def seaweedfs(program: str) -> Iterator[OtherStore]:
                       "-master.volumeSizeLimitMB=64", "-volume.max=200",
                       *(f"-{name}={port}" for name, port in ports.items())],
                      folder, ports["s3.port"]) as store:
+            yield store
+
+
+CEPH_CONF = """[global]
+fsid = {fsid}
+mon host = v2:127.0.0.1:{monitor}
+public addr = 127.0.0.1
+auth cluster required = none
+auth service required = none
+auth client required = none
+ms mon client mode = crc
+run dir = {folder}
+crash dir = {folder}
+log file = {folder}/$name.log
+mon cluster log file = {folder}/cluster.log
+mon data = {folder}/mon
+mon data avail crit = 0
+osd data = {folder}/osd
+osd objectstore = memstore
+memstore device bytes = 4294967296
+osd class dir = {classes}
+erasure code dir = {libraries}/ceph/erasure-code
+plugin dir = {libraries}/ceph
+osd pool default size = 1
+osd pool default pg num = 1
+osd pool default pgp num = 1
+osd crush chooseleaf type = 0
+rgw data = {folder}
+rgw frontends = beast endpoint=127.0.0.1:{port}
+"""
+
+
+@contextlib.contextmanager
+def ceph(gateway: str) -> Iterator[OtherStore]:
+    """One monitor, one OSD that keeps its data in memory, and a gateway with the default settings."""
+    programs, port, monitor, fsid = os.path.dirname(gateway), free_port(), free_port(), str(uuid.uuid4())
+    classes = glob.glob(f"{programs}/../lib/*/rados-classes")[0]
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as daemons:
+        env = {"CEPH_CONF": f"{folder}/ceph.conf", "LD_LIBRARY_PATH": f"{classes}/..:{classes}/../ceph",
+               "PYTHONPATH": f"{programs}/../lib/python3/dist-packages"}
+
+        def run(program: str, *words: str) -> None:
+            subprocess.run([f"{programs}/{program}", *words], cwd=folder, env=env, check=True, timeout=300)
+
+        def start(program: str, *words: str) -> None:
+            process = daemons.enter_context(subprocess.Popen([f"{programs}/{program}", "-f", *words], env=env))
+            daemons.callback(process.kill)
+
+        with open(env["CEPH_CONF"], "w") as file:
+            file.write(CEPH_CONF.format(fsid=fsid, monitor=monitor, port=port, folder=folder, classes=classes,
+                                        libraries=os.path.dirname(classes)))
+        run("monmaptool", "--create", "--fsid", fsid, "--addv", "a", f"[v2:127.0.0.1:{monitor}]", "monmap")
+        run("ceph-mon", "--mkfs", "-i", "a", "--monmap", "monmap")
+        start("ceph-mon", "-i", "a", "--public-addr", f"v2:127.0.0.1:{monitor}")
+        os.mkdir(f"{folder}/osd")
+        run("ceph", "osd", "new", fsid)
+        run("ceph-osd", "--mkfs", "-i", "0", "--osd-uuid", fsid)
+        start("ceph-osd", "-i", "0")
+        run("radosgw-admin", "user", "create", "--uid", "root", "--display-name", "root",
+            "--access-key", KEYS[0], "--secret", KEYS[1])
+        with running([gateway, "-f"], folder, port, **env) as store:
             yield store
