@@ -26,6 +26,7 @@
 #include "store/events/event_alarms.h"
 #include "store/events/event_batch.h"
 #include "store/events/event_holds.h"
+#include "store/events/event_pace.h"
 #include "store/events/event_process.h"
 #include "store/events/event_record.h"
 #include "store/events/minio_hooks.h"
@@ -37,7 +38,6 @@
 
 /* Threads of one target, which its partitions share. */
 #define SENDERS_MAX 4
-#define BATCH_MAX 100 /* events of a message */
 /* After this many failures in a row, a later event is tried. It is one of the
  * first WINDOW_MAX, which are read for each attempt. */
 #define SUSPECT_FAILS 4
@@ -51,7 +51,8 @@
  * broker or firewall drops it. */
 #define IDLE_MS 30000
 
-_Static_assert(BATCH_MAX <= PROTOCOL_BATCH_MAX, "a sender takes every batch");
+_Static_assert(EVENT_PACE_BATCH_MAX <= PROTOCOL_BATCH_MAX,
+               "a sender takes every batch");
 
 /* What one partition sends to one target. It belongs to its worker while that
  * runs, and otherwise to the job's thread. */
@@ -67,9 +68,9 @@ struct lane {
     struct workers *workers; /* shared by the target's lanes; NULL if idle */
     uint64_t used_ms;        /* when the lane last had work */
     bool removed; /* the job thread's: the last poll did not find the target */
-    /* The most events of the next message. It starts again at 1 when the target
-     * refuses a message, until the event that may be the cause goes alone. */
-    size_t batch_max;
+    /* Messages start again at one event when the target refuses one, until the
+     * event that may be the cause goes alone. */
+    struct event_pace pace;
     bool requeue; /* an operator has asked to retry refused events */
     /* The revision and the time for which the holds are settled. */
     uint64_t settled, settled_until_ms;
@@ -304,7 +305,7 @@ static int send_to_broker(struct lane *l, const struct meta_event *list,
 {
     struct event_sender *s = l->sender;
     struct protocol_batch batch = {.count = 0};
-    size_t places[BATCH_MAX] = {0}, confirmed = 0;
+    size_t places[EVENT_PACE_BATCH_MAX] = {0}, confirmed = 0;
     int rc = 0;
 
     if (l->process == NULL) {
@@ -425,7 +426,7 @@ static int settle(struct lane *l, struct err *err)
 
 static bool suspects_first(const struct lane *l)
 {
-    return l->batch_max == 1 && l->base.fails >= SUSPECT_FAILS;
+    return l->pace.batch_max == 1 && l->base.fails >= SUSPECT_FAILS;
 }
 
 /* Reads the first events that may be sent. If the rights keep changing, it
@@ -433,7 +434,7 @@ static bool suspects_first(const struct lane *l)
 static int read_events(struct lane *l, struct meta_event **list, size_t *count,
                        struct err *err)
 {
-    size_t max = suspects_first(l) ? WINDOW_MAX : l->batch_max;
+    size_t max = suspects_first(l) ? WINDOW_MAX : l->pace.batch_max;
 
     for (int tries = 1;; tries++) {
         int rc = is_settled(l) ? 0 : settle(l, err);
@@ -453,13 +454,15 @@ static int read_events(struct lane *l, struct meta_event **list, size_t *count,
 /* Sends one message, and tells the catalogue what became of its events. */
 static int deliver(struct lane *l, const struct meta_event *list, size_t read)
 {
-    size_t count = read < l->batch_max ? read : l->batch_max;
+    size_t count = read < l->pace.batch_max ? read : l->pace.batch_max;
     struct delivery d = {.taken = 0};
     struct err err = {{0}};
+    uint64_t began_ms = clock_mono_ms();
     int told = 0;
     int rc = broker_url_is_broker(l->url)
                  ? send_to_broker(l, list, count, &d, &err)
                  : send_by_http(l, list, count, &d, &err);
+    uint64_t took_ms = clock_mono_ms() - began_ms;
 
     if (d.suspect && suspects_first(l)) {
         rc = try_later_event(l, list, read, rc, &d, &err);
@@ -469,14 +472,16 @@ static int deliver(struct lane *l, const struct meta_event *list, size_t read)
         told = tell(l, list[d.taken - 1].number, "", NULL);
         metric_add(l->sender->sent, told == 0 ? d.taken : 0);
     }
+    if (rc != 0) {
+        event_pace_failed(&l->pace, count, took_ms);
+    }
     if (d.invalid) {
-        l->batch_max = 1;
+        l->pace.batch_max = 1;
         rc = count > 1 ? 0 : set_aside(l, list->number, &err);
     } else if (d.suspect) {
-        l->batch_max = 1;
+        l->pace.batch_max = 1;
     } else if (rc == 0) {
-        l->batch_max =
-            2 * l->batch_max < BATCH_MAX ? 2 * l->batch_max : BATCH_MAX;
+        event_pace_accepted(&l->pace, took_ms);
     }
     if (rc != 0) {
         note_trouble(l, &err);
@@ -627,7 +632,7 @@ static uint64_t start_lane(struct event_sender *s, struct lane *l,
         clear_lane(l); /* the target is new, or was changed */
         l->url = mem_strdup(t->url);
         l->secret = mem_strdup(t->secret);
-        l->batch_max = BATCH_MAX;
+        l->pace = EVENT_PACE_START;
     }
     l->requeue = t->retrying > 0;
     free(l->trouble); /* the target may have been removed and added again */

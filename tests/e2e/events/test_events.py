@@ -267,3 +267,24 @@ def test_a_busy_target_takes_a_new_url_with_its_next_message(server, s3, bucket,
         old.stop()
     s3.put_bucket_notification_configuration(Bucket=bucket, NotificationConfiguration={})
     server.cli("event", "target", "rm", "moving")
+
+
+def test_a_message_that_fails_slowly_is_followed_by_a_smaller_one(make_server, receiver):
+    """The endpoint works on a large message for a while, and then gives up."""
+    def take(path, headers, body):
+        if len(json.loads(body).get("Records", [])) <= 5:
+            return Receiver.take(receiver, path, headers, body)
+        time.sleep(0.6)
+        return 503
+
+    server, receiver.take = make_server(), take
+    s3 = server.client()
+    s3.create_bucket(Bucket="burst")
+    add_target(server, receiver, "slow")
+    tell(s3, "burst", "slow")
+    server.cli("job", "pause", "events")
+    for n in range(12):
+        s3.put_object(Bucket="burst", Key=f"{n:02}", Body=b"")
+    server.cli("job", "resume", "events")
+    receiver.wait(lambda: len(receiver.records()) == 12)
+    assert [key for _, key in receiver.names()] == [f"{n:02}" for n in range(12)]
