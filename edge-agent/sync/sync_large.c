@@ -31,10 +31,8 @@
 #include "fleet/sealed_to.h"
 
 #define UPLOAD_ID_MAX 1024
-#define ETAG_MAX 128 /* AWS's have 34 bytes */
-#define PARTS_PAGE 1000
+#define ETAG_MAX 128    /* AWS's have 34 bytes */
 #define SKIPS_AT_ONCE 4 /* parts read to be compared, between other work */
-#define PARTS_MAX 10000 /* of S3 */
 #define STRIKES_MAX 3   /* an abort is given up after so many refusals */
 
 #define NO_UPLOAD "00000000000000000000000000000000"
@@ -48,6 +46,7 @@ static void rewind_parts(struct large *l)
     buf_clear(&l->bytes);
     l->done = 0;
     l->done_bytes = 0;
+    l->unconfirmed = 0;
 }
 
 void sync_large_free(struct sync *s)
@@ -313,18 +312,7 @@ static char *upload_path(const struct large *l, const char *more)
 
 /* ---- what the cluster has ---- */
 
-/* Takes @etag. */
-static void set_part(struct large *l, size_t i, char *etag, uint64_t size)
-{
-    if (i < l->part_count) {
-        free(l->parts[i].etag);
-    } else if (l->part_count++ % PARTS_PAGE == 0) {
-        l->parts = mem_realloc(l->parts, (i + PARTS_PAGE) * sizeof l->parts[0]);
-    }
-    l->parts[i] = (struct part){etag, (uint32_t)size};
-}
-
-/* Takes the parts that are listed one after the other from the first. */
+/* Takes the parts that are listed. A gap is a number that was left out. */
 static void read_list(struct large *l, const struct uplink_answer *a)
 {
     const char *at = (const char *)a->body;
@@ -339,10 +327,12 @@ static void read_list(struct large *l, const struct uplink_answer *a)
         etag = s3_answer_element(part, at, "ETag", &etag_len);
         if (number_in(part, at, "PartNumber", &number) &&
             number_in(part, at, "Size", &size) && size > 0 &&
-            size <= l->part_max && number == l->listed + 1 &&
-            number <= PARTS_MAX && etag != NULL &&
-            (text = read_etag(etag, etag_len)) != NULL) {
-            set_part(l, l->listed++, text, size); /* others are sent again */
+            size <= l->part_max && number > l->listed && number <= PARTS_MAX &&
+            etag != NULL && (text = read_etag(etag, etag_len)) != NULL) {
+            while (l->listed + 1 < number) {
+                sync_upload_set_part(l, l->listed++, NULL, 0);
+            }
+            sync_upload_set_part(l, l->listed++, text, size);
         }
     }
 }
@@ -447,6 +437,7 @@ static void next_part(struct large *l)
     memmove(l->bytes.data, l->bytes.data + size, l->bytes.len - size);
     l->bytes.len -= size;
     l->done++;
+    l->unconfirmed = 0;
     l->done_bytes += size;
     if (l->done_bytes == l->size) {
         l->step = COMPLETE;
@@ -467,7 +458,8 @@ static void on_part(void *arg, int code, const struct uplink_answer *a,
             sync_failed(s, "the answer to a part has an invalid ETag");
         } else {
             sync_succeeded(s);
-            set_part(s->large, s->large->done, etag, s->large->want);
+            sync_upload_set_part(s->large, s->large->done, etag,
+                                 s->large->want);
             next_part(s->large);
         }
     }
@@ -489,6 +481,7 @@ static void send_part(struct flight *f)
                                .body = l->bytes.data,
                                .body_len = l->want};
 
+    l->unconfirmed = l->want;
     sync_reference_charge(f->sync, l->id, l->want, false);
     sync_send(f, FLIGHT_LARGE, &r, on_part);
     free(fields);
@@ -505,6 +498,7 @@ static bool go_on(struct flight *f, struct err *err, int *code)
 
     for (int i = 0; i < SKIPS_AT_ONCE; i++) {
         char hex[2 * PRIM_MD5 + 1];
+        sync_upload_pass_numbers(l, part_size(s));
         l->want = part_size(s);
         *code = l->id == FILE_ID ? fill_from_file(s, err) : fill(s, err);
         if (*code != 0) {
@@ -660,9 +654,12 @@ static void send_complete(struct flight *f)
     buf_clear(&f->body);
     buf_str(&f->body, "<CompleteMultipartUpload>");
     for (size_t i = 0; i < l->done; i++) {
-        buf_printf(&f->body,
-                   "<Part><PartNumber>%zu</PartNumber><ETag>%s</ETag></Part>",
-                   i + 1, l->parts[i].etag);
+        if (l->parts[i].size > 0) {
+            buf_printf(
+                &f->body,
+                "<Part><PartNumber>%zu</PartNumber><ETag>%s</ETag></Part>",
+                i + 1, l->parts[i].etag);
+        }
     }
     buf_str(&f->body, "</CompleteMultipartUpload>");
     r.body = f->body.data;

@@ -214,3 +214,33 @@ int sync_upload_recipients(struct sync *s, struct sealed_to *out,
     buf_free(&start);
     return code;
 }
+
+void sync_upload_set_part(struct large *l, size_t i, char *etag, uint64_t size)
+{
+    if (i < l->part_count) {
+        free(l->parts[i].etag);
+    } else if (l->part_count++ % PARTS_PAGE == 0) {
+        l->parts = mem_realloc(l->parts, (i + PARTS_PAGE) * sizeof l->parts[0]);
+    }
+    l->parts[i] = (struct part){etag, (uint32_t)size};
+}
+
+/* The numbers that are left must be enough for the rest, with room to spare. */
+static bool can_spare_number(const struct large *l)
+{
+    return l->done + 2 < PARTS_MAX &&
+           (l->size - l->done_bytes) / (PARTS_MAX - l->done - 1) <
+               l->part_max / 2;
+}
+
+void sync_upload_pass_numbers(struct large *l, size_t size)
+{
+    while (l->done < l->listed && l->parts[l->done].size == 0) {
+        l->done++;
+    }
+    if (l->done >= l->listed && l->unconfirmed != 0 && l->unconfirmed != size &&
+        can_spare_number(l)) {
+        sync_upload_set_part(l, l->done++, NULL, 0);
+        l->unconfirmed = 0;
+    }
+}

@@ -16,11 +16,14 @@ struct sealed_to;
 
 #define FILE_ID INT64_MAX /* stands for a file; no held object has it */
 
+#define PARTS_PAGE 1000
+#define PARTS_MAX 10000 /* of S3 */
+
 enum step { ASK, CREATE, LIST, PART, COMPLETE, ABORT };
 
 struct part {
-    char *etag; /* without its quotes */
-    uint32_t size;
+    char *etag;    /* without its quotes */
+    uint32_t size; /* 0: this number is left out, and has no ETag */
 };
 
 /* Slot 0 is upload.json. References have the others, so that they can wait for
@@ -52,6 +55,7 @@ struct large {
     uint64_t done_bytes;
     size_t listed;            /* it said so of these */
     size_t want;              /* bytes of the part at hand */
+    size_t unconfirmed;       /* bytes that were sent under its number, or 0 */
     struct spool_object file; /* with FILE_ID, until the file is closed */
     char *identity;           /* of that file */
     bool in_doubt; /* an earlier process may have delivered that file */
@@ -70,6 +74,13 @@ struct large *sync_upload_find(const struct sync *s, unsigned slot);
 /* Returns the slot that has the record of @id, or that is best replaced. */
 unsigned sync_upload_slot(const struct sync *s, uint64_t id);
 void sync_upload_free(struct large *l); /* NULL is nothing */
+/* Sets the part with the number @i + 1, which is at most one more than @l has.
+ * Takes @etag. */
+void sync_upload_set_part(struct large *l, size_t i, char *etag, uint64_t size);
+/* Passes the numbers that the next part, of @size bytes, must not get. A part
+ * that was given up may still arrive, and would replace a later one of its
+ * number. So a number is used again only for the same bytes. */
+void sync_upload_pass_numbers(struct large *l, size_t size);
 /* Gives the file of s->large a sequence, and records it. If the disk takes no
  * writes, the file goes without one: its delivery matters more. */
 void sync_upload_number(struct sync *s);

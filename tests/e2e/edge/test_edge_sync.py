@@ -13,6 +13,7 @@ import shutil
 import socket
 import threading
 import time
+import urllib.parse
 
 import pytest
 
@@ -333,6 +334,44 @@ def test_parts_that_the_cluster_lost_are_sent_again(make_device, gateway):
     d.put("inbox/large", sent["inbox/large"])
     d.wait(lambda: d.command("flush").returncode == 0)
     assert d.status()["refused_objects"] == 0 and len(set(ends)) == 2
+    d.proper(sent)
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_part_that_was_given_up_spoils_nothing(make_device, gateway, restarts):
+    """The first part is cut off until the device makes it smaller. It arrives just before the end."""
+    d = make_device()
+    late, sent_bytes, going = {}, [], threading.Event()
+
+    def take_part(handler, body):
+        number = int(re.search(r"partNumber=(\d+)", handler.path)[1])
+        if len(body) == MIB and not sent_bytes:
+            late[number] = body
+            return cut(handler, body)
+        if restarts and len(sent_bytes) == 2 and not going.is_set():
+            return handler.answer(503)
+        sent_bytes.append(len(body))
+        return gateway.multipart(handler, 1, urllib.parse.urlsplit(handler.path), body)
+
+    def fault(handler, path):
+        if handler.command == "POST" and "uploadId=" in handler.path and going.is_set():
+            for _, parts, _ in gateway.uploads.values():
+                parts.update(late)
+        return take_part if "partNumber=" in handler.path else None
+
+    gateway.fault = fault
+    if not restarts:
+        going.set()
+    sent = {"inbox/large": util.blob(3 * MIB)}
+    d.put("inbox/large", sent["inbox/large"])
+    if restarts:
+        d.wait(lambda: len(sent_bytes) == 2)
+        d.stop()
+        late.clear()
+        going.set()
+        d.start()
+    d.wait(lambda: d.command("flush").returncode == 0)
+    assert gateway.aborted == 0 and sent_bytes[0] < MIB and sum(sent_bytes) < 3 * MIB + 64 * KIB
     d.proper(sent)
 
 

@@ -327,10 +327,11 @@ class Gateway:
             key, parts, meta = self.uploads[upload]
             listed = re.findall(r"<PartNumber>(\d+)</PartNumber><ETag>(\w+)<",
                                 body.decode())
-            assert [int(n) for n, _ in listed] == sorted(parts)
+            numbers = [int(n) for n, _ in listed]
+            assert numbers == sorted(set(numbers))
             for n, tag in listed:
                 assert hashlib.md5(parts[int(n)]).hexdigest() == tag
-            whole = b"".join(parts[n] for n in sorted(parts))
+            whole = b"".join(parts[n] for n in numbers)
             stored = self.store(number, int(handler.headers["x-godwit-sequence"]),
                                 int(handler.headers["x-godwit-floor"]), key,
                                 whole, meta)
