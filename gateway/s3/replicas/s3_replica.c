@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/names.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "crypto/requests/sigv4.h"
 #include "gateway/access/s3_access.h"
@@ -383,6 +384,26 @@ static void set_hold(struct request *r, struct command_more *more)
     }
 }
 
+/* The catalogue ignores a retention whose sender has not heard of a bypass here
+ * (apply_retention.c). The source of a one-way link never will, so its
+ * retention gets the stamp of that bypass, under which it can only add to the
+ * lock. */
+static bool outlast_bypass(struct request *r, struct command_replica *name)
+{
+    struct err err = {{0}};
+    uint64_t bypass = 0;
+    int rc;
+
+    if (request_header(r, REPLICA_LINK_HEADER) != NULL ||
+        name->site == name->here) {
+        return true;
+    }
+    rc = meta_replica_bypassed_here(r->store->meta, r->bucket, r->key, name,
+                                    &bypass, &err);
+    name->stamp = larger_u64(name->stamp, bypass);
+    return request_ok(r, rc, &err);
+}
+
 static void set_retention(struct request *r, struct command_more *more)
 {
     const char *mode = request_param(r, "mode");
@@ -394,7 +415,8 @@ static void set_retention(struct request *r, struct command_more *more)
                                  &more->retain_ms) &&
                take_stamp(r, more) &&
                (more->replica.stamp <= REPLICA_NEVER_WEAKENED ||
-                s3_require(r, BYPASS, r->bucket, r->key))) {
+                s3_require(r, BYPASS, r->bucket, r->key)) &&
+               outlast_bypass(r, &more->replica)) {
         set_lock(r, COMMAND_OBJECT_RETAIN, "s3:PutObjectRetention", more);
     }
 }

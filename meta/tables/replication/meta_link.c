@@ -481,6 +481,32 @@ int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
     return rc;
 }
 
+int meta_replica_bypassed_here(struct meta *m, const char *bucket,
+                               const char *key, const struct command_replica *r,
+                               uint64_t *stamp, struct err *err)
+{
+    struct meta *one = meta_at_key(m, bucket, key);
+    struct meta_db *db;
+    uint64_t id;
+    int rc = meta_read_begin_in(one, false, bucket, &db, &id, err);
+
+    if (rc == 0) {
+        struct query q = sql_open(
+            db, err,
+            SQL("SELECT weakened FROM retention_stamp"
+                " WHERE bucket = ?1 AND key = ?2 AND changed >= weakened"
+                " AND version = (SELECT version FROM replica"
+                " WHERE bucket = ?1 AND key = ?2 AND modified = ?3"
+                " AND site = ?4 AND origin = ?5)",
+                U64(id), U64(command_replica_key(key, strlen(key))),
+                U64(r->modified_ms), U64(r->site), U64(r->origin)));
+        *stamp = query_next(&q) ? column_u64(q.row, 0) : REPLICA_NEVER_WEAKENED;
+        rc = query_close(&q);
+        meta_read_end(one, db);
+    }
+    return rc;
+}
+
 /* Reads the row of the replica @r or, if @version is not NULL, that of the
  * version with this number and the time of @r. */
 static int read_replica(struct meta *m, const char *bucket, const char *key,

@@ -148,6 +148,11 @@ int meta_erasures_since(struct meta *m, const char *bucket, const char *key,
  * with the number @version, or REPLICA_NEVER_WEAKENED. */
 int meta_retention_stamp(struct meta *m, const char *bucket, const char *key,
                          uint64_t version, uint64_t *out, struct err *err);
+/* The same for the version that another store calls @r, but only if its
+ * retention was changed here after any bypass that another store has sent. */
+int meta_replica_bypassed_here(struct meta *m, const char *bucket,
+                               const char *key, const struct command_replica *r,
+                               uint64_t *stamp, struct err *err);
 
 /* Identifies a version across all sites that replicate to each other (struct
  * command_replica). @site is the site that created the version, and @origin is

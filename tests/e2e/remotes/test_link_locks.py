@@ -169,6 +169,23 @@ def test_a_later_change_of_a_retention_outlasts_a_bypass(ends):
             ("GOVERNANCE", year(2099)), ("GOVERNANCE", year(2101)), ("COMPLIANCE", year(2100))]
 
 
+def test_a_one_way_replica_takes_retentions_after_a_bypass_there(ends):
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    lifted, stronger = (here.put(key, **governed(2100)) for key in ("lifted", "stronger"))
+    here.drain()
+    for version in lifted, stronger:
+        retain(there, version, None, **BYPASS)
+    retain(there, stronger, 2102)
+    for version in lifted, stronger:
+        retain(here, version, 2101)
+    here.drain()
+    assert [retention_of(there, key)[1] for key in ("lifted", "stronger")] == [year(2101), year(2102)]
+    retain(here, lifted, 2099, **BYPASS)
+    here.drain()
+    assert retention_of(there, "lifted")[1] == year(2099)
+
+
 def test_an_erasure_covers_the_backlog_of_the_other_site(ends):
     here, there = ends.new_bucket()
     here.link("godwit", "--both")
