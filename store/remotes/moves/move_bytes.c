@@ -17,6 +17,7 @@
 #include "store/jobs/jobs.h"
 #include "store/objects/tiering/away.h"
 #include "store/remotes/moves/move_job.h"
+#include "store/remotes/moves/move_outdated.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -82,6 +83,7 @@ struct bytes {
 struct fetching {
     struct bytes *b;
     const char *bucket;
+    const struct move_state *state;
     struct meta_list list;
     uint64_t end_ms; /* of the turn, by the monotonic clock */
     size_t begun;    /* entries; guarded by the job's mutex */
@@ -250,14 +252,20 @@ static int fetch_one(void *arg, size_t i, struct move_tally *t, struct err *err)
 {
     struct fetching *f = arg;
     const struct meta_list_entry *e = next_entry(f);
+    int rc = 0;
 
     (void)i; /* next_entry leaves no gaps where a turn ends */
     if (e == NULL) {
         return 0;
     }
     fetch_wanted(f->b);
-    if (e->is_replica && e->size_bytes > 0 &&
-        fetch(f->b, f->bucket, e->name, e->version, err) != 0) {
+    if (e->is_replica && e->size_bytes > 0) {
+        rc = fetch(f->b, f->bucket, e->name, e->version, err);
+    }
+    if (rc == ERR_CORRUPT &&
+        move_is_outdated(&f->b->job, f->bucket, f->state, e)) {
+        t->count[MOVE_REMOVED]++;
+    } else if (rc != 0) {
         move_tally_problem(t, MOVE_FAILED, e->name, err->text);
     }
     return 0;
@@ -278,7 +286,8 @@ static unsigned threads_for(const struct meta_list *page, const struct walk *w)
 }
 
 /* Sets *@more unless it has reached the end of the bucket. */
-static int fetch_page(struct bytes *b, struct walk *w, bool *more)
+static int fetch_page(struct bytes *b, struct walk *w,
+                      const struct move_state *s, bool *more)
 {
     const struct meta_list_query q = {.bucket = w->bucket,
                                       .prefix = "",
@@ -286,8 +295,10 @@ static int fetch_page(struct bytes *b, struct walk *w, bool *more)
                                       .after = w->after,
                                       .after_version = w->after_version,
                                       .max = PAGE};
-    struct fetching f = {
-        .b = b, .bucket = w->bucket, .end_ms = clock_mono_ms() + TURN_MS};
+    struct fetching f = {.b = b,
+                         .bucket = w->bucket,
+                         .state = s,
+                         .end_ms = clock_mono_ms() + TURN_MS};
     int rc = meta_list_versions(b->job.store->meta, &q, &f.list, NULL);
 
     if (rc == 0) {
@@ -365,8 +376,8 @@ static void end_walk(struct move_job *j, struct walk *w)
     uint64_t rest_ms = (now_ms - w->began_ms) * RETRY_FACTOR;
     struct meta_away_count away = {0};
 
-    /* Without failures, what is away now has come during the walk. */
-    if (w->tally.count[MOVE_FAILED] > 0) {
+    /* Unless it has left something, what is away has come during the walk. */
+    if (w->tally.count[MOVE_FAILED] + w->tally.count[MOVE_REMOVED] > 0) {
         move_away(j->store, w->bucket, &away, NULL);
     }
     w->left = away.runs;
@@ -408,7 +419,7 @@ static bool step(struct move_job *j, const char *bucket,
         w->began_ms = clock_mono_ms();
     }
     job_begin(j->job, away.bytes, "fetching %s", bucket);
-    if (fetch_page(b, w, &more) != 0 || !move_job_goes_on(j)) {
+    if (fetch_page(b, w, s, &more) != 0 || !move_job_goes_on(j)) {
         w->seen = false;
         return false;
     }

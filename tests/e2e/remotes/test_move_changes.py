@@ -160,6 +160,36 @@ def test_data_that_the_old_store_has_lost_is_reported(stores):
     eventually(lambda: "move-source-failing" not in alarms(move.new), timeout=120)
 
 
+@pytest.mark.parametrize("versioned", [False, True])
+def test_what_clients_change_before_it_is_fetched_is_no_failure(stores, versioned):
+    old, move = stores
+    old.versioned = versioned
+    old.versions.clear()
+    deleted, *_ = (old.put(key, b"never fetched") for key in ("deleted", "replaced", "lost", "stays"))
+    move.hold_bytes()
+    move.look()
+    move.new.cli("job", "pause", "move-names")
+    old.remove(deleted)
+    old.put("replaced", b"other bytes")
+    old.before = lambda method, key, query: 404 if key == "lost" else None
+    move.new.cli("job", "resume", "move-bytes")
+    fetched = move.wait(lambda s: s["fetched"]["failed"])["fetched"]
+    assert fetched["failed"] == 1 and "lost" in str(fetched["problems"])
+    eventually(lambda: "move-source-failing" in alarms(move.new), timeout=120)
+
+
+def test_a_deletion_that_is_not_copied_loses_unfetched_data(stores):
+    old, move = stores
+    gone = old.put("gone", b"never fetched")
+    move.s3.create_bucket(Bucket="photos")
+    move.s3.put_object(Bucket="photos", Key="from before", Body=b"")
+    move.hold_bytes()
+    move.look()
+    old.remove(gone)
+    move.new.cli("job", "resume", "move-bytes")
+    eventually(lambda: "move-source-failing" in alarms(move.new), timeout=120)
+
+
 def test_data_that_the_old_store_refuses_may_still_exist(stores):
     old, move = stores
     move.hold_bytes()
