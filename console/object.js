@@ -1,11 +1,12 @@
 // One object: its content, details, versions, and where it is stored.
 
-import { adminMaybe, all, deleteObjects, isReachable, linkTo, pathOf, s3, secondsLeft, send,
-  text, xml, xmlText } from "./api.js";
+import { adminMaybe, all, deleteObjects, isReachable, linkTo, may, pathOf, s3, secondsLeft,
+  send, text, xml, xmlText } from "./api.js";
 import { ask, badge, button, card, changed, choice, command, empty, facts, field, h, hint,
   pageOf, panel, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
 import { path } from "./objects.js";
+import { adminAll } from "./pages.js";
 import { preview } from "./preview.js";
 import { modeField } from "./retention.js";
 import { undoNote } from "./undo.js";
@@ -86,13 +87,25 @@ async function tags(bucket, key, query) {
     list.length > 0 ? facts(list) : hint("This object has no tags."));
 }
 
+// Only the server can tell which objects an erasure by subject or device selects.
+async function afterHold(bucket, key) {
+  const all = may("AdminErasures") && await adminAll("erasures", "erasures", "id").catch(() => null);
+  const ids = (all?.erasures ?? []).filter((e) => e.bucket === bucket &&
+    ["running", "blocked"].includes(e.state) && (["key", "version"].includes(e.selector)
+    ? e.key === key : e.selector !== "prefix" || key.startsWith(e.key))).map((e) => e.id);
+  return ids.length > 0
+    ? `Erasure ${ids.join(", ")} is waiting, and may then destroy this version for good.`
+    : "Any erasure or expiry that waits for this hold will then destroy this version for good.";
+}
+
 // Of versions only; whether the bucket has a lock, the server says when asked.
 function lock(bucket, key, query, { headers }) {
   const until = headers.get("x-amz-object-lock-retain-until-date") ?? "";
   const on = headers.get("x-amz-object-lock-legal-hold") === "ON";
   const hold = () => s3("PUT", bucket, key, { query: { "legal-hold": "", ...query },
-    body: xml("LegalHold", xmlText("Status", on ? "OFF" : "ON")) })
-    .then(changed, told);
+    body: xml("LegalHold", xmlText("Status", on ? "OFF" : "ON")) }).then(changed);
+  const release = async () => ask({ title: "Remove the legal hold?", verb: "Remove", danger: true,
+    body: h("p", {}, await afterHold(bucket, key)), act: hold });
   const retain = () => ask({
     title: "Retention", body: [
       field("Protected until", h("input", { type: "date", name: "day", required: true,
@@ -111,7 +124,8 @@ function lock(bucket, key, query, { headers }) {
       : "None"],
     ["Legal hold", on ? "On" : "Off"]]),
   h("div", { class: "actions" }, button("Set retention…", retain, "small"),
-    button(on ? "Remove legal hold" : "Set legal hold", hold, "small")));
+    button(on ? "Remove legal hold" : "Set legal hold",
+      () => (on ? release() : hold()).catch(told), "small")));
 }
 
 // Take the marker on top away, or put a copy of an older version there.

@@ -230,6 +230,25 @@ def test_a_calendar_says_when_what_may_go(page, store):
     page.press("Close")
 
 
+def test_lifting_a_hold_names_the_erasure_that_waits(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="court", ObjectLockEnabledForBucket=True)
+    for key in "wanted/a", "other":
+        s3.put_object(Bucket="court", Key=key, Body=b"", ObjectLockLegalHoldStatus="ON")
+    store.cli("erase", "s3://court/wanted/a")
+    page.go("#/object/court/wanted%2Fa")
+    page.press("Remove legal hold")
+    page.sees("is waiting", "dialog")
+    page.press("Cancel")
+    assert s3.head_object(Bucket="court", Key="wanted/a")["ObjectLockLegalHoldStatus"] == "ON"
+    page.go("#/object/court/other")
+    page.sees("other", "h1")
+    page.press("Remove legal hold")
+    page.sees("Any erasure", "dialog")
+    page.press("Remove", "dialog button")
+    page.sees("Set legal hold")
+
+
 def test_a_user_of_two_buckets_sees_these_two_and_opens_a_folder_by_name(page, store):
     s3 = store.client()
     for bucket in "ada-1", "ada-2", "not-ada":
