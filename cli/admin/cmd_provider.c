@@ -98,7 +98,7 @@ static const struct config_row table[] = {
     CLI_TEXT("user", user, "DN|NAME",
              "map, unmap: match the person with this DN.\n"
              "test: a login name.\n"
-             "sign-out: a login name or a token's sub."),
+             "sign-out: a login name, a token's sub, or the audit log's name."),
     CLI_TEXT(
         "attach", attach, "LIST",
         "map: the policies to grant. Name managed policies of root's account, "

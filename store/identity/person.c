@@ -133,6 +133,24 @@ static void write_name(const char *label, const char *login,
     free(name);
 }
 
+const char *person_login_in(const struct record_row *p, const char *name)
+{
+    char *start = mem_printf(NAME_PREFIX "%s:", provider_label(p));
+    const char *login = text_starts(name, start) ? name + strlen(start) : name;
+
+    free(start);
+    return login[0] != '\0' ? login : name;
+}
+
+bool person_name_is_cut(const char *name)
+{
+    const char *mark = strrchr(name, '~');
+
+    return text_starts(name, NAME_PREFIX) && mark != NULL &&
+           strlen(mark + 1) == NAME_HASH &&
+           strspn(mark + 1, "0123456789abcdef") == NAME_HASH;
+}
+
 int person_claims(const struct record_row *p, const char *subject,
                   const char *login, const char *grant,
                   struct session_claims *out, struct err *err)

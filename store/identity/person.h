@@ -104,4 +104,10 @@ int person_record(struct store *store, const struct record_row *p,
 bool person_revise(const struct record_row *p, struct record_row *person,
                    const char *grant);
 
+/* Returns the LOGIN in @name if that is /person:PROVIDER:LOGIN for the provider
+ * @p, and otherwise @name. */
+const char *person_login_in(const struct record_row *p, const char *name);
+/* Returns true if @name seems to have been shortened, and to lack its login. */
+bool person_name_is_cut(const char *name);
+
 #endif

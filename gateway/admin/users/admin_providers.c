@@ -180,13 +180,19 @@ static int sign_out_of(struct request *r, const struct record_row *p,
     char *name = NULL;
     int rc;
 
+    if (person_name_is_cut(user)) {
+        notices_add(r,
+                    "a name that was shortened ends no session; give the "
+                    "whole login name or claim sub");
+    }
+    user = person_login_in(p, user);
     if (provider_is_directory(p)) {
         name = name_in_directory(r, p, user);
     } else {
         notices_add(r,
                     "the store has no list of this provider's people, so check "
                     "the name: it ends no session unless it is exactly the "
-                    "person's claim sub, as the audit log shows it");
+                    "person's claim sub, or the name in the audit log");
     }
     notices_add(r,
                 "any access keys of the person, and sessions at other sites, "

@@ -332,6 +332,11 @@ def test_an_administrator_ends_the_sessions_of_one_person(store, raw, iam, corp)
     eventually(lambda: by_token(raw, corp.token(sub="Leaver", groups=["readers"])).status == 200)
     assert session(raw, corp, sub="Leaver", groups=["readers"]).may() == "get"
 
+    store.cli("provider", "sign-out", "corp", "--user", "/person:other:stayer")
+    assert sessions[2].may() == "get"
+    store.cli("provider", "sign-out", "corp", "--user", "/person:corp:stayer")
+    assert not any(s.request("GET", "/photos/x").status == 200 for s in sessions)
+
     assert b"claim sub" in store.cli("provider", "sign-out", "corp", "--user", "Laever").stderr
     for wrong in ["corp"], ["nobody", "--user", "Leaver"]:
         assert store.cli("provider", "sign-out", *wrong, check=False).returncode != 0
