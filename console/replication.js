@@ -15,7 +15,8 @@ import { moves } from "./moves.js";
  *   owed: number, owed_bytes: number, oldest_ms: number, failed: number, paused: boolean,
  *   forbidden?: string, disabled?: boolean, both: boolean, check?: Check}} Link
  * @typedef {{state: string, trouble: string, ended_ms: number, different: number,
- *   withheld: number, lost: number, pending: number, uncompared: number, hidden: number}} Check
+ *   withheld: number, lost: number, pending: number, uncompared: number, hidden: number,
+ *   superseded: number}} Check
  */
 
 /** @param {Remote} r */
@@ -72,6 +73,7 @@ function checked(c) {
   if (!c?.ended_ms) return "not yet";
   const left = c.different + c.withheld + c.lost;
   return [left > 0 ? badge("bad", some(left, "difference"))
+    : c.superseded > 0 ? badge("warn", `${count(c.superseded)} superseded`)
     : c.hidden > 0 ? badge("warn", `${count(c.hidden)} hidden`)
     : c.pending + c.uncompared > 0 ? badge("warn", "partial") : badge("good", "ok"),
   h("small", {}, ` ${time(c.ended_ms)}`)];

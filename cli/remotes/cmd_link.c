@@ -81,6 +81,10 @@ static char *check_text(const struct json_node *link)
     if (unmended(link) > 0) {
         return mem_printf("%llu differ", unmended(link));
     }
+    if (answer_u64(link, "check.superseded?") > 0) {
+        return mem_printf("%llu superseded",
+                          answer_u64(link, "check.superseded"));
+    }
     if (answer_u64(link, "check.hidden") > 0) {
         return mem_printf("%llu hidden", answer_u64(link, "check.hidden"));
     }

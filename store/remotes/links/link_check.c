@@ -20,6 +20,8 @@
 
 #define RECORD_FORMAT 1
 
+_Static_assert(LINK_COUNT_KINDS == LINK_LOST + 2, "the record has each count");
+
 static void link_check_encode(const struct link_check *c, struct buf *out)
 {
     const uint64_t numbers[] = {c->since_ms, c->number,      c->step,
@@ -35,7 +37,7 @@ static void link_check_encode(const struct link_check *c, struct buf *out)
     put_u8(out, c->force);
     put_u8(out, c->and_back);
     put_u8(out, c->kind);
-    for (unsigned i = 0; i < LINK_COUNT_KINDS; i++) {
+    for (unsigned i = 0; i <= LINK_LOST; i++) {
         if (i == LINK_HEALED) { /* release 0.3.0 reads no further */
             put_text(out, c->trouble);
         }
@@ -45,6 +47,8 @@ static void link_check_encode(const struct link_check *c, struct buf *out)
     put_u64(out, c->resolved_ms);
     put_u64(out, c->doubted_ms);
     put_u64(out, c->required);
+    put_u64(out, c->counts[LINK_SUPERSEDED]);
+    put_u64(out, c->found[LINK_SUPERSEDED]);
 }
 
 static bool decode(const void *p, size_t len, struct link_check *c)
@@ -66,7 +70,7 @@ static bool decode(const void *p, size_t len, struct link_check *c)
     c->force = get_u8(&in) != 0;
     c->and_back = get_u8(&in) != 0;
     c->kind = get_u8(&in);
-    for (unsigned i = 0; i < LINK_COUNT_KINDS; i++) {
+    for (unsigned i = 0; i <= LINK_LOST; i++) {
         if (i == LINK_HEALED) {
             trouble = get_text(&in, META_OWED_TROUBLE_MAX);
         }
@@ -76,6 +80,8 @@ static bool decode(const void *p, size_t len, struct link_check *c)
     c->resolved_ms = in.left > 0 ? get_u64(&in) : 0;
     c->doubted_ms = in.left > 0 ? get_u64(&in) : 0;
     c->required = in.left > 0 ? get_u64(&in) : 0;
+    c->counts[LINK_SUPERSEDED] = in.left > 0 ? get_u64(&in) : 0;
+    c->found[LINK_SUPERSEDED] = in.left > 0 ? get_u64(&in) : 0;
     snprintf(c->trouble, sizeof c->trouble, "%s",
              trouble != NULL ? trouble : "");
     free(trouble);

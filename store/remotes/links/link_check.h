@@ -56,7 +56,9 @@ enum link_stage {
     X(HIDDEN, "hidden", "hidden by a delete marker that only the remote has") \
     X(ONLY_THERE, "only_there", "only at the remote")                         \
     X(HEALED, "healed", "lost here, and fetched from the remote")             \
-    X(LOST, "lost", "unreadable here, and not fetched")
+    X(LOST, "lost", "unreadable here, and not fetched")                       \
+    X(SUPERSEDED, "superseded",                                               \
+      "current here, but the remote serves another version")
 
 enum link_count {
 #define X(constant, name, words) LINK_##constant,

@@ -441,6 +441,24 @@ static void report(const struct examination *x, size_t i)
     }
 }
 
+/* Returns true if the remote serves an object that only it has, in place of
+ * what is current here, and nothing on its way will change that. */
+static bool is_superseded(const struct examination *x)
+{
+    const struct link_pairs *p = x->p;
+    const struct meta_list_entry *e = &p->here.entries[0];
+    const struct finding *f = &x->findings[0];
+    size_t j = link_pairs_current(p);
+
+    if (f->rule == NULL || f->traits.key_owed || f->count == LINK_PENDING ||
+        (f->count == LINK_SENT && f->what == META_OWED_NEW) ||
+        j == p->there.count || p->taken[j] || p->there.items[j].is_marker) {
+        return false;
+    }
+    return e->is_marker || !link_same_content(e, p->there.items[j].size,
+                                              p->there.items[j].etag);
+}
+
 /* Counts what only the remote has. */
 static void report_rest(const struct examination *x)
 {
@@ -450,6 +468,11 @@ static void report_rest(const struct examination *x)
                                           NULL};
     size_t newest = link_pairs_current(p);
 
+    if (is_superseded(x)) {
+        x->c->counts[LINK_SUPERSEDED]++;
+        log_errf(LOG_INFO, "the remote of a link serves another version",
+                 "%s/%s", x->c->transfer.bucket, x->key);
+    }
     for (size_t j = 0; j < p->there.count; j++) {
         bool marker = p->there.items[j].is_marker;
         if (p->taken[j]) {

@@ -157,6 +157,22 @@ def test_what_a_godwit_has_lost_is_sent_again_and_nothing_else(sides):
     assert b" 1 hidden " in here.cli("link", "ls").stdout
 
 
+@pytest.mark.parametrize("remote", ["godwit", "plain"])
+def test_a_remote_that_serves_another_version_is_shown(sides, remote):
+    here, there = sides
+    here.link(remote)
+    for key in "undone", "overwritten", "revived", "same":
+        here.put(key, b"good")
+    bad = here.put("undone", b"bad")
+    here.hide("revived")
+    here.drain()
+    here.s3.delete_object(**bad)
+    for key, body in ("overwritten", b"bad"), ("revived", b"bad"), ("same", b"good"), ("theirs", b"own"):
+        there.put(key, body)
+    assert here.check() == {"only_there": 5} and here.state()["check"]["superseded"] == 3
+    assert b" 3 superseded " in here.cli("link", "ls").stdout
+
+
 def test_a_link_that_is_added_again_begins_with_a_check(sides):
     here, there = sides
     here.link("godwit")
