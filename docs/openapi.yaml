@@ -455,6 +455,7 @@ paths:
         and for a key also user and expires. That needs AdminGroupPut or AdminKeyPut too, AdminGroupJoin
         for groups, and AdminKeyRemove to revoke a key. Only root may import a root-key, which needs a
         policy, and whose user must be an access key of root.
+        With the member removed set to "skip", it leaves out a user or key that was removed here.
       parameters:
         - {name: import, in: query, schema: {type: string, enum: [group, user, key, root-key]}}
         - {name: parts, in: query, description: "import: which of MinIO's policies the policy consists of (store/identity/minio_parts.h)", schema: {type: string}}
@@ -472,7 +473,7 @@ paths:
                 anyOf:
                   - {$ref: "#/components/schemas/NewKey"}
                   - {$ref: "#/components/schemas/Nothing"}
-                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}}}
+                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}, removed: {type: boolean, description: "The user or key had been removed here"}}}
                   - type: object
                     required: [warning]
                     properties:
@@ -2944,6 +2945,7 @@ components:
         pending: {$ref: "#/components/schemas/Count"}
         uncompared: {$ref: "#/components/schemas/Count"}
         hidden: {$ref: "#/components/schemas/Count"}
+        superseded: {$ref: "#/components/schemas/Count"}
         only_there: {$ref: "#/components/schemas/Count"}
         healed: {$ref: "#/components/schemas/Count"}
         lost: {$ref: "#/components/schemas/Count"}

@@ -32,7 +32,7 @@
 struct options {
     struct cli_options common;
     char *users, *source, *key, *proofs, *rate, *remote_ca;
-    bool force, bytes, check, keep_key, frozen, rules, root_keys;
+    bool force, bytes, check, keep_key, frozen, rules, root_keys, skip_removed;
 };
 
 static const struct config_row table[] = {
@@ -85,6 +85,9 @@ static const struct config_row table[] = {
              "With --users: a name for this MinIO, if you import from several. "
              "An import revokes only what came under the same name. By "
              "default, a MinIO is recognized by its users."),
+    CLI_FLAG(
+        "skip-removed", skip_removed,
+        "With --users: leave out the users and keys that were removed here."),
     CLI_FLAG("check", check,
              "With --users: change nothing, but list what an import would "
              "change. Exits with 1 if there is anything."),
@@ -744,6 +747,9 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "%s requires --users",
                        o->root_keys ? "--root-keys" : "--source");
     }
+    if (o->skip_removed && o->users == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "--skip-removed requires --users");
+    }
     if (o->frozen && !cuts_over) {
         return err_set(err, ERR_BAD_INPUT, "--frozen requires cutover");
     }
@@ -766,6 +772,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
                                                .source = o->source,
                                                .check = o->check,
                                                .force = o->force,
+                                               .skip_removed = o->skip_removed,
                                                .root_keys = o->root_keys,
                                                .json = o->common.json};
         rc = move_users(&how, r.client, &r.whole, err);

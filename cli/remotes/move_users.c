@@ -45,6 +45,7 @@ struct mover {
     /* Of each group and user of the export, in its order: it is here as it is
      * there, or with @check it could be. */
     bool *group_good, *user_good;
+    struct name_index skipped; /* the users that stay removed */
 };
 
 /* A group, user or key, as the server takes it. */
@@ -68,6 +69,7 @@ static const char *const kinds[MINIO_FILES] = {
 /* What became of it. */
 struct outcome {
     bool changed, created;
+    bool removed; /* it had been removed here */
     bool by_name; /* nothing else was compared */
     bool dropped; /* see minio_policy_join */
     struct err err;
@@ -362,7 +364,8 @@ static void write_item(const struct mover *m, const struct item *item,
     cli_write_texts(&w, STRINGS("source", m->source, "name", item->name, "user",
                                 item->user, "policy", policy, "secret_key",
                                 minio_export_text(item->node, "secretKey"),
-                                "expires", expiry_of(item->node)));
+                                "expires", expiry_of(item->node), "removed",
+                                m->o->skip_removed ? "skip" : NULL));
     if (item->file == MINIO_USERS && item->node != NULL) {
         json_write_array(&w, "groups");
         for (const struct name_entry *g =
@@ -418,7 +421,8 @@ static int send_item(const struct mover *m, const struct item *item,
     int rc;
 
     /* There may be very many. But only the store knows root's names. */
-    if (is_new_key && (revokes || (m->o->check && !item->of_root))) {
+    if (is_new_key &&
+        (revokes || (m->o->check && !item->of_root && !m->o->skip_removed))) {
         o->changed = o->created = !revokes;
         return 0;
     }
@@ -432,6 +436,7 @@ static int send_item(const struct mover *m, const struct item *item,
     if (rc == 0) {
         o->changed = !answer_is(a.root, "change", "none");
         o->created = answer_is(a.root, "change", "created");
+        o->removed = answer_bool(a.root, "removed?");
     } else if (rc == ERR_DENIED && m->o->check) {
         compare_name(m, item, o);
         rc = 0;
@@ -532,6 +537,16 @@ static bool shows_outcome(const struct mover *m, const struct outcome *o)
     return m->o->json || (o->changed && o->dropped) || summary_shows(kind);
 }
 
+static void warn_of_return(const struct mover *m, const struct item *item)
+{
+    /* The server has accepted this name before, so it is safe to print. */
+    fprintf(stderr, "warning: the %s %s was removed here, and %s\n",
+            kinds[item->file], item->name,
+            m->o->check ? "an import without --skip-removed brings it back"
+                        : "is back now; if that is wrong, remove it again, and "
+                          "add --skip-removed to later imports");
+}
+
 /* Returns true if the item is good (struct mover). */
 static bool move_item(struct mover *m, const struct item *item)
 {
@@ -545,6 +560,12 @@ static bool move_item(struct mover *m, const struct item *item)
                                             : "because it is disabled");
         return false;
     }
+    if (item->file == MINIO_KEYS &&
+        name_index_find(&m->skipped, item->user) != NULL) {
+        print_item(m, item, "left out", ", ",
+                   "because its user was removed here");
+        return false;
+    }
     rc = translate(m, item, &rights, &o);
     if (rc == 0) {
         rc = send_item(m, item, &rights, &o);
@@ -555,6 +576,17 @@ static bool move_item(struct mover *m, const struct item *item)
     if (rc != 0) {
         refuse_item(m, item, &o.err);
         return false;
+    }
+    if (o.removed && !o.created) {
+        print_item(m, item, "left out", ", ", "because it was removed here");
+        if (item->file == MINIO_USERS) {
+            name_index_add(&m->skipped,
+                           (struct name_entry){item->name, item->node, 0});
+        }
+        return false;
+    }
+    if (o.removed) {
+        warn_of_return(m, item);
     }
     if (shows_outcome(m, &o)) {
         print_item(m, item, state_of(&o, m->o->check), ", ", note_of(&o));
@@ -642,6 +674,7 @@ static void move_all(struct mover *m)
     revoke_absent_keys(m);
     m->group_good = move_each(m, MINIO_GROUPS);
     m->user_good = move_each(m, MINIO_USERS);
+    name_index_sort(&m->skipped);
     if (m->users_here.count > 0) { /* they show which MinIO this is */
         revoke_absent(m, MINIO_GROUPS, &m->groups_here);
     }
@@ -667,6 +700,7 @@ int move_users(const struct move_users_options *o, struct s3_client *to,
         name_index_free(&m.named[f]);
     }
     name_index_free(&m.groups_of);
+    name_index_free(&m.skipped);
     name_index_free(&m.groups_here);
     name_index_free(&m.users_here);
     name_index_free(&m.keys_here);

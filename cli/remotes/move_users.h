@@ -19,7 +19,8 @@ struct move_users_options {
     const char *source; /* tells several MinIOs apart; NULL: find out */
     bool check;         /* change nothing */
     bool force;         /* it is the same MinIO, even if all users are new */
-    bool root_keys;     /* also import the service accounts of root */
+    bool skip_removed; /* leave out the users and keys that were removed here */
+    bool root_keys;    /* also import the service accounts of root */
     bool json;
 };
 

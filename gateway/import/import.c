@@ -33,9 +33,11 @@ static int take_member(struct import_item *item, const struct json_node *m,
 {
     const struct {
         const char *name, **text;
-    } texts[] = {{"name", &item->name},     {"source", &item->source},
-                 {"policy", &item->policy}, {"secret_key", &item->secret_key},
-                 {"user", &item->user},     {"expires", &item->expires}};
+    } texts[] = {
+        {"name", &item->name},         {"source", &item->source},
+        {"policy", &item->policy},     {"secret_key", &item->secret_key},
+        {"user", &item->user},         {"expires", &item->expires},
+        {"removed", &item->if_removed}};
 
     for (size_t i = 0; i < COUNT(texts); i++) {
         if (strcmp(m->name, texts[i].name) == 0 && m->kind == JSON_STRING) {
@@ -55,7 +57,7 @@ static int read_item(struct import_item *item, const struct kind *kind,
                      struct err *err)
 {
     item->name = item->source = item->policy = "";
-    item->secret_key = item->user = item->expires = "";
+    item->secret_key = item->user = item->expires = item->if_removed = "";
     for (const struct json_node *m = item->r->body->first; m != NULL;
          m = m->next) {
         if (take_member(item, m, err) != 0) {
@@ -71,6 +73,9 @@ static int read_item(struct import_item *item, const struct kind *kind,
             err, ERR_BAD_INPUT,
             "source: must have up to %d letters, digits and any of _+=,.@-",
             SOURCE_MAX);
+    }
+    if (item->if_removed[0] != '\0' && strcmp(item->if_removed, "skip") != 0) {
+        return err_set(err, ERR_BAD_INPUT, "removed: must be skip");
     }
     if (kind->has_secret && !item->revoked && item->secret_key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT, "secret_key: is missing");
@@ -94,6 +99,11 @@ static void digest_rights(struct import_item *item)
     digest_of(DIGEST_SHA256, rights.data, rights.len, sum);
     text_hex(sum, IMPORT_DIGEST_BYTES, item->digest);
     buf_free(&rights);
+}
+
+bool import_skips(const struct import_item *item)
+{
+    return item->was_removed && item->if_removed[0] != '\0';
 }
 
 static int require(struct request *r, const char *right, struct err *err)
@@ -130,6 +140,9 @@ static int import_as(struct request *r, const struct kind *kind,
     digest_rights(&item);
     rc = kind->import(&item, err);
     json_write_text(r->json, "change", changes[item.change]);
+    if (item.was_removed) {
+        json_write_bool(r->json, "removed", true);
+    }
     return rc;
 }
 

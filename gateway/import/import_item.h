@@ -30,9 +30,14 @@ struct import_item {
     bool of_root; /* the key is to be root's, and @user is MinIO's root */
     bool revoked; /* it must not work here */
     bool check;   /* only find out what would change */
+    const char *if_removed; /* "skip": leave out what was removed here */
+    bool was_removed;       /* a result */
     char digest[2 * IMPORT_DIGEST_BYTES + 1]; /* of policy, groups and expiry */
     enum import_change change;                /* the result */
 };
+
+/* Returns true if the item was removed here, and is to stay so. */
+bool import_skips(const struct import_item *item);
 
 /* import_user.c */
 int import_group(struct import_item *item, struct err *err);

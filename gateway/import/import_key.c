@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/users/removed_imports.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import_item.h"
@@ -103,13 +104,19 @@ static int create(struct import_item *item, struct err *err)
 {
     struct user_key key = {.inactive = false};
     struct user_name user;
-    int rc;
+    int rc = find_user(item, &user, err);
 
-    item->change = IMPORT_CREATED;
-    if (item->check) {
-        return 0;
+    if (rc == 0) {
+        rc = removed_imports_has_key(item->r, user.row, item->name,
+                                     &item->was_removed, err);
     }
-    rc = find_user(item, &user, err);
+    if (import_skips(item)) {
+        return rc;
+    }
+    item->change = IMPORT_CREATED;
+    if (item->check) { /* its user may have yet to be imported */
+        return rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT ? 0 : rc;
+    }
     if (rc == 0) {
         rc = set_terms(item, &key.terms, err);
     }
@@ -145,9 +152,17 @@ static int update(struct import_item *item, struct user_key *key,
 static int revoke_key(struct import_item *item, const struct user_key *key,
                       struct err *err)
 {
+    int rc;
+
     CHECK(import_owns_key(key) && is_of_user(item, key));
     item->change = IMPORT_REVOKED;
-    return item->check ? 0 : user_keys_remove(item->r, key, err);
+    if (item->check) {
+        return 0;
+    }
+    rc = user_keys_remove(item->r, key, err);
+    return rc == 0 ? removed_imports_excuse_key(item->r, key->row.user,
+                                                item->name, err)
+                   : rc;
 }
 
 static bool is_same_policy(const char *a, const char *b)

@@ -6,6 +6,7 @@
 #include "base/json/json_tree.h"
 #include "base/names.h"
 #include "gateway/access/users/identities.h"
+#include "gateway/access/users/removed_imports.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/access/users/user_policies.h"
 #include "gateway/http/request.h"
@@ -435,8 +436,11 @@ static int import_onto(struct import_item *item, const char *row,
     }
     if (rc == 0 && row != NULL) {
         rc = read_main_key(item, row, &own, err);
+    } else if (rc == 0) {
+        rc = removed_imports_has_user(item->r, user.row, &item->was_removed,
+                                      err);
     }
-    if (rc != 0) {
+    if (rc != 0 || import_skips(item)) {
         goto out;
     }
     if (item->revoked && is_of_source(&user)) {

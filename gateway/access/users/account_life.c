@@ -5,6 +5,7 @@
 
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/mentions.h"
+#include "gateway/access/users/removed_imports.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_account.h"
 #include "meta/tables/users/command_user.h"
@@ -154,6 +155,9 @@ int account_life_remove(struct request *r, const char *row, struct err *err)
     if (rc == 0 && strstr(row, "/" IAM_POLICY) == NULL) {
         rc = mentions_follow(r, &(struct mentioned){row, record.path}, NULL,
                              err);
+    }
+    if (rc == 0 && iam_list_find(&record.about, IAM_IMPORTED) != NULL) {
+        rc = removed_imports_note_user(r, row, err);
     }
     if (rc == 0) {
         COMMAND(&r->command, USER_REMOVE, .name = bytes_of(row));

@@ -2,6 +2,7 @@
 
 #include "meta/propose.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/users/revocation.h"
 
 #define BATCH_BYTES (512 << 10) /* of facts in one command */
 
@@ -81,6 +82,21 @@ int meta_site_read(struct meta_db *db, struct site_items *stored,
         return rc;
     }
     return read_items(sql_open(db, err, PRESENT), false, present);
+}
+
+int meta_site_fact(struct meta *m, const char *name, struct site_items *out,
+                   struct err *err)
+{
+    struct query q =
+        meta_query(meta_first(m), err,
+                   SQL("SELECT stamp, revoked FROM revocation WHERE name = ?1",
+                       STRING(name)));
+
+    if (query_next(&q)) {
+        revocation_make(name, column_u64(q.row, 0), column_u64(q.row, 1) != 0,
+                        out);
+    }
+    return query_close(&q);
 }
 
 int meta_site_merge_facts(struct meta *m, const struct site_items *facts,

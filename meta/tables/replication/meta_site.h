@@ -42,6 +42,10 @@ int meta_site_present(struct meta *m, struct site_items *out, struct err *err);
 int meta_site_read(struct meta_db *db, struct site_items *stored,
                    struct site_items *present, struct err *err);
 
+/* Appends the fact @name of the ledger of revocations to @out, if it exists. */
+int meta_site_fact(struct meta *m, const char *name, struct site_items *out,
+                   struct err *err);
+
 /* Merges @facts into the ledger of revocations. It waits for the catalogue. */
 int meta_site_merge_facts(struct meta *m, const struct site_items *facts,
                           struct err *err);

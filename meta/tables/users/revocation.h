@@ -40,6 +40,7 @@ enum revocation_topic {
     /* Like REVOCATION_OF_THING, but without the name of its user or group. A
      * rename revokes the old name, and only a removal revokes this too. */
     REVOCATION_OF_ID,
+    REVOCATION_OF_IMPORT, /* gateway/access/users/removed_imports.h */
 };
 
 struct revocation_name {

@@ -114,6 +114,41 @@ def test_users_may_do_what_they_may_on_minio(make_server):
     assert "its user minioroot was not moved" in said["ROOTSERVICE000000001"]
 
 
+@pytest.mark.parametrize("kind, name", [("key", "BOBSERVICE0000000001"), ("user", "/bob")])
+def test_what_was_removed_here_returns_only_with_a_warning(make_server, kind, name):
+    server = make_server()
+    service = server.client("BOBSERVICE0000000001", "secret-of-service-1")
+    move(server, EXPORT)
+    server.cli(kind, "rm", name)
+    for check in ["--check"], []:
+        said = move(server, EXPORT, "--skip-removed", *check)
+        assert "removed here" in said[name.strip("/")] and said["BOBSERVICE0000000001"].startswith("left out")
+    assert said["alice"] == "here already" and not may(service.list_buckets)
+    warning = f"warning: the {kind} {name.strip('/')} was removed here".encode()
+    assert warning in server.cli("move", "--users", EXPORT, check=False).stderr
+    assert may(service.list_buckets)
+    assert warning not in server.cli("move", "--users", EXPORT, check=False).stderr
+
+
+def test_a_key_of_root_stays_removed(make_server, export):
+    folder, change = export
+    server = make_server()
+    change("svcaccts", OFROOT={"parent": server.credentials[0], "secretKey": "secret-of-service", "status": "on"})
+    assert move(server, folder, "--root-keys")["OFROOT"].startswith("moved")
+    server.cli("key", "rm", "OFROOT")
+    assert "removed here" in move(server, folder, "--root-keys", "--skip-removed")["OFROOT"]
+
+
+def test_a_key_that_an_import_has_revoked_was_not_removed_here(make_server, export):
+    folder, change = export
+    server = make_server()
+    for status, state in ("on", "moved"), ("off", "revoked"), ("on", "moved"):
+        change("svcaccts", TOGGLED={"parent": "bob", "secretKey": "secret-of-service", "status": status})
+        assert move(server, folder, "--skip-removed")["TOGGLED"].startswith(state)
+    server.cli("key", "rm", "TOGGLED")
+    assert move(server, folder, "--skip-removed")["TOGGLED"].startswith("left out")
+
+
 def test_a_service_account_keeps_its_expiry(make_server, export):
     folder, change = export
     server = make_server()
