@@ -102,6 +102,39 @@ def lose_replica(w, key):
     w.store.order(f"link check {BUCKET}")
 
 
+def replica_of(w, version):
+    """Returns the query that names it, if it is the current version there."""
+    need(is_connected(w) and not w.links.is_two_way)
+    reply = w.remotes.peer.get(version.path)
+    need(reply.body == bytes(version.content))
+    return {"versionId": reply.headers["x-amz-version-id"]}
+
+
+@step("link check", weight=0.4, key=KEYS)
+def overwrite_replica(w, key):
+    version, peer = pick(w, key, "newest"), w.remotes.peer
+    need(w.setting["bucket"] == "versioned" and w.store.get(version.path).body == bytes(version.content))
+    replica_of(w, version)
+    other = peer.send("PUT", version.path, body="other bytes").headers["x-amz-version-id"]
+    w.store.order(f"link check {BUCKET}")
+    shown = w.store.ask("link ls").out
+    peer.send("DELETE", version.path, {"versionId": other})
+    w.store.order(f"link check {BUCKET}")
+    if "superseded" not in shown:
+        raise Fault(Rule.TRUE, "a check hides that the replica serves other bytes", shown)
+
+
+@step("link check", weight=0.6, key=KEYS)
+def bypass_at_replica(w, key):
+    """The check completed_means_replicated then looks for the retention."""
+    version = pick(w, key, "newest")
+    need(version.retained and w.setting["peer"] == "godwit" and not w.ledger.rules)
+    query = {"retention": "", **replica_of(w, version)}
+    need(b"GOVERNANCE" in w.remotes.peer.get(version.path, query).body)
+    w.remotes.peer.send("PUT", version.path, query, {"x-amz-bypass-governance-retention": "true"}, "<Retention/>")
+    w.store.order(f"link check {BUCKET}")
+
+
 @step("remote accept", weight=0.3)
 def replace_destination(w):
     need(is_connected(w) and w.setting["bucket"] == "versioned" and w.setting["peer"] == "godwit")

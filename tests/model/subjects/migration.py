@@ -375,6 +375,20 @@ def import_users(w):
     w.migration.imported = True
 
 
+@step("move", weight=2)
+def remove_imported_key(w):
+    keys = need([keys for keys in w.migration.secrets if keys[0] != "ann"])[-1]
+    need(w.migration.imported and not w.troubles and succeeded(w.store.get("", keys=keys)))
+    w.store.order(f"key rm {keys[0]}")
+    folder = export_users(w)
+    w.shell.must(f"python3 -m zipfile -e {folder}.zip {folder}")
+    w.store.order(f"move --users {folder}/iam-assets --skip-removed")
+    if succeeded(w.store.get("", keys=keys)):
+        raise Fault(Rule.FINAL, "an import brings back a removed key", keys, ends_history=True)
+    if "warning" not in (said := w.store.order(f"move --users {folder}/iam-assets").said):
+        raise Fault(Rule.TRUE, "an import brings back a removed key in silence", said)
+
+
 def existing(w, records):
     return w.migration.crowd + [key for key, record in records.items() if record.content]
 
