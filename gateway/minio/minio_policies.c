@@ -27,6 +27,100 @@
 
 #define ORIGINAL_SIZE 48 /* IAM_ORIGINAL and the name of a version */
 
+/* ---- holders ---- */
+
+/* Returns the ARN under which @record has the policy @name attached, or NULL.
+ */
+static const char *attached_as(const struct iam_record *record,
+                               const char *name)
+{
+    for (size_t i = 0; i < record->attached.count; i++) {
+        if (strcmp(minio_attached(record, i), name) == 0) {
+            return record->attached.entries[i].name;
+        }
+    }
+    return NULL;
+}
+
+static bool holds(const struct minio_entity *e, const char *policy)
+{
+    return names_include(e->held.names, e->held.count, policy);
+}
+
+static int attach_arn(struct iam_record *record, const char *arn,
+                      struct err *err)
+{
+    return iam_list_put(&record->attached, arn, "")
+               ? 0
+               : err_set(err, ERR_LIMIT,
+                         "policies: the user or group would have more than "
+                         "%d policies attached",
+                         IAM_LIST_MAX);
+}
+
+/* A new policy, for the imported parts of its name. */
+struct successor {
+    const char *name;
+    const char *as_imported; /* "" if an import would refuse it */
+    char arn[ACCESS_ARN_MAX];
+};
+
+/* One change does both, so that no Deny is missing in between. The part's name
+ * stays, so that a script's next step, which attaches the policy, succeeds. */
+static int replace_part(struct iam_record *record, void *arg, struct err *err)
+{
+    const struct successor *s = arg;
+
+    if (!minio_parts_differ(record, s->name, s->as_imported)) {
+        return 0;
+    }
+    minio_parts_empty(record, s->name);
+    return attach_arn(record, s->arn, err);
+}
+
+static int replace_parts_of(struct minio_call *c, const struct iam_sort *kind,
+                            struct successor *s, struct err *err)
+{
+    struct minio_entities all;
+    int rc = minio_entities_read(c, kind, &all, err);
+
+    for (size_t i = 0; i < all.count && rc == 0; i++) {
+        const struct minio_entity *e = &all.items[i];
+        if (!holds(e, s->name) ||
+            !minio_parts_differ(&e->record, s->name, s->as_imported)) {
+            continue;
+        }
+        rc = identities_change(c->r, kind, e->row.name, replace_part, s, err);
+        if (rc == ERR_NOT_FOUND) { /* it was removed meanwhile */
+            rc = 0;
+        } else if (rc != 0) {
+            err_wrap(err, rc,
+                     "the policy is stored, but the %s %s still has "
+                     "the imported one",
+                     kind->type, e->name);
+        }
+    }
+    minio_entities_free(&all);
+    return rc;
+}
+
+/* In MinIO a new document holds at once for all who have its name. A part that
+ * already says the same stays, and so its holder gains no administration. */
+static int replace_parts(struct minio_call *c, const char *name,
+                         struct err *err)
+{
+    struct successor s = {.name = name};
+    struct buf text = {0};
+    int rc = identities_policy_arn(c->r, "", name, s.arn, err);
+
+    minio_policy_as_imported(c->body, &text, &(struct err){{0}});
+    s.as_imported = text.len > 0 ? (const char *)text.data : "";
+    rc = rc == 0 ? replace_parts_of(c, &iam_groups, &s, err) : rc;
+    rc = rc == 0 ? replace_parts_of(c, &iam_users, &s, err) : rc;
+    buf_free(&text);
+    return rc;
+}
+
 /* ---- documents ---- */
 
 struct version {
@@ -63,9 +157,9 @@ int minio_add_policy(struct minio_call *c, struct err *err)
 {
     struct version v = {.call = c};
     struct iam_record record = {.path = ""};
+    const char *name = request_param_text(c->r, "name");
     char row[META_USER_MAX + 1];
-    int rc = identities_row(&iam_policies, "", request_param_text(c->r, "name"),
-                            row, err);
+    int rc = identities_row(&iam_policies, "", name, row, err);
 
     if (rc == 0 && !dialect_is_minio(c->r)) {
         rc = minio_policy_refuse_principal(c->body, err);
@@ -80,6 +174,9 @@ int minio_add_policy(struct minio_call *c, struct err *err)
     if (rc == ERR_NOT_FOUND) {
         replace_versions(&record, &v, NULL);
         rc = identities_create(c->r, &iam_policies, row, &record, err);
+    }
+    if (rc == 0) {
+        rc = replace_parts(c, name, err);
     }
     iam_record_free(&record);
     buf_free(&v.rewritten);
@@ -197,39 +294,24 @@ int minio_list_policies(struct minio_call *c, struct err *err)
     return rc;
 }
 
-/* Returns the ARN under which @record has the policy @name attached, or NULL.
- */
-static const char *attached_as(const struct iam_record *record,
-                               const char *name)
-{
-    for (size_t i = 0; i < record->attached.count; i++) {
-        if (strcmp(minio_attached(record, i), name) == 0) {
-            return record->attached.entries[i].name;
-        }
-    }
-    return NULL;
-}
-
-static bool holds(const struct minio_entity *e, const char *policy)
-{
-    return names_include(e->held.names, e->held.count, policy);
-}
-
-/* Sets *@may_stay if rights of that name may be in an imported policy. */
+/* Sets *@may_stay if rights of that name may be in an imported policy. Removing
+ * the policy would not end an imported part, so that counts as a use. */
 static int check_unused(struct minio_call *c, const struct iam_sort *kind,
-                        const char *name, bool *may_stay, struct err *err)
+                        const char *name, bool exists, bool *may_stay,
+                        struct err *err)
 {
     struct minio_entities all;
     int rc = minio_entities_read(c, kind, &all, err);
 
     for (size_t i = 0; i < all.count && rc == 0; i++) {
-        *may_stay = *may_stay || holds(&all.items[i], name) ||
-                    holds(&all.items[i], MINIO_PARTS_LEFT);
-        if (attached_as(&all.items[i].record, name) != NULL) {
+        const struct minio_entity *e = &all.items[i];
+        *may_stay = *may_stay || holds(e, name) || holds(e, MINIO_PARTS_LEFT);
+        if (attached_as(&e->record, name) != NULL ||
+            (exists && holds(e, name))) {
             c->code = "XMinioIAMPolicyInUse";
             rc = err_set(err, ERR_BAD_INPUT,
                          "%s: the policy is attached to the %s %s", name,
-                         kind->type, all.items[i].name);
+                         kind->type, e->name);
         }
     }
     minio_entities_free(&all);
@@ -241,11 +323,18 @@ int minio_remove_policy(struct minio_call *c, struct err *err)
     const struct iam_sort *kinds[] = {&iam_users, &iam_groups, &iam_roles};
     const char *name = request_param_text(c->r, "name");
     char row[META_USER_MAX + 1];
-    bool may_stay = false;
+    struct meta_user found = {.policy = NULL};
+    bool may_stay = false, exists;
     int rc = identities_row(&iam_policies, "", name, row, err);
 
+    if (rc == 0) {
+        rc = iam_policies.get(c->r->store->meta, row, &found, err);
+    }
+    exists = rc == 0;
+    rc = rc == ERR_NOT_FOUND ? 0 : rc;
+    meta_user_free(&found);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && rc == 0; i++) {
-        rc = check_unused(c, kinds[i], name, &may_stay, err);
+        rc = check_unused(c, kinds[i], name, exists, &may_stay, err);
     }
     if (rc == 0) {
         COMMAND(&c->r->command, USER_REMOVE, .name = bytes_of(row));
@@ -258,7 +347,11 @@ int minio_remove_policy(struct minio_call *c, struct err *err)
     if (rc == ERR_NOT_FOUND) {
         rc = built_in(name) != NULL
                  ? err_set(err, ERR_BAD_INPUT, "%s: is a built-in policy", name)
-                 : err_set(err, rc, "%s: there is no such policy", name);
+                 : err_set(err, rc, "%s: there is no such policy%s", name,
+                           may_stay
+                               ? ", but imported rights of that name can stay "
+                                 "until they are detached"
+                               : "");
     }
     return minio_found(c, &iam_policies, rc);
 }
@@ -347,20 +440,15 @@ static int attach_one(struct iam_record *record, struct association *a,
 {
     const char *document = iam_list_find(&a->documents, policy->name);
 
-    if (document != NULL) {
-        minio_parts_hand_over(record, policy->name, document);
+    if (document != NULL &&
+        minio_parts_hand_over(record, policy->name, document)) {
+        iam_list_put(&a->changed, policy->name, "");
     }
     if (attached_as(record, policy->name) != NULL) {
         return 0;
     }
-    if (!iam_list_put(&record->attached, policy->text, "")) {
-        return err_set(err, ERR_LIMIT,
-                       "policies: the user or group would have more than "
-                       "%d policies attached",
-                       IAM_LIST_MAX);
-    }
     iam_list_put(&a->changed, policy->name, "");
-    return 0;
+    return attach_arn(record, policy->text, err);
 }
 
 static void detach_others(struct iam_record *record,

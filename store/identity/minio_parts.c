@@ -379,37 +379,97 @@ static bool drop_part(struct parts *p, const char *name)
     return dropped != 0;
 }
 
-bool minio_parts_detach(struct iam_record *record, const char *name)
+static void store_parts(struct iam_record *record, const struct parts *p)
 {
     struct buf policy = {0};
+
+    put_policy(&p->grants, &policy);
+    put_entry(record, (char *)policy.data, p);
+    iam_list_put(&record->policies, IAM_DEFAULT, (char *)policy.data);
+    buf_free(&policy);
+}
+
+bool minio_parts_detach(struct iam_record *record, const char *name)
+{
     struct parts p;
     bool found = parts_in_force(record, &p) && drop_part(&p, name);
 
     if (found) {
-        put_policy(&p.grants, &policy);
-        put_entry(record, (char *)policy.data, &p);
-        iam_list_put(&record->policies, IAM_DEFAULT, (char *)policy.data);
+        store_parts(record, &p);
     }
-    buf_free(&policy);
     parts_free(&p);
     return found;
 }
 
-void minio_parts_hand_over(struct iam_record *record, const char *name,
+/* Returns the grants of the part @name, which borrow from @p. */
+static struct grants grants_of_part(const struct parts *p, const char *name)
+{
+    uint64_t bits = bits_of(p, name);
+    struct grants own = {.tree = NULL};
+
+    for (size_t i = 0; i < p->grants.count; i++) {
+        if ((p->grants.items[i].owners & bits) != 0) {
+            add_grant(&own, p->grants.items[i]);
+        }
+    }
+    return own;
+}
+
+static bool has_grants(const struct grants *all, const struct grants *wanted)
+{
+    for (size_t i = 0; i < wanted->count; i++) {
+        if (!has_grant(all, &wanted->items[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool minio_parts_hand_over(struct iam_record *record, const char *name,
                            const char *policy)
 {
-    struct grants attached = grants_of(policy);
     struct parts p;
-    uint64_t bits = parts_in_force(record, &p) ? bits_of(&p, name) : 0;
-    bool covered = bits != 0;
+    bool named = parts_in_force(record, &p);
+    struct grants own = grants_of_part(&p, name), attached = grants_of(policy);
+    bool covered = named && has_grants(&attached, &own);
 
-    for (size_t i = 0; i < p.grants.count && covered; i++) {
-        const struct grant *g = &p.grants.items[i];
-        covered = (g->owners & bits) == 0 || has_grant(&attached, g);
-    }
-    parts_free(&p);
+    grants_free(&own);
     grants_free(&attached);
-    if (covered) {
-        minio_parts_detach(record, name);
+    parts_free(&p);
+    return covered && minio_parts_detach(record, name);
+}
+
+bool minio_parts_differ(const struct iam_record *record, const char *name,
+                        const char *policy)
+{
+    struct parts p;
+    bool found = parts_in_force(record, &p) && bits_of(&p, name) != 0;
+    struct grants own = grants_of_part(&p, name), other = grants_of(policy);
+    /* Beside other parts, one that allows nothing has no grant at all. */
+    bool same =
+        has_grants(&other, &own) &&
+        (has_grants(&own, &other) || strcmp(policy, ALLOWS_NOTHING) == 0);
+
+    grants_free(&own);
+    grants_free(&other);
+    parts_free(&p);
+    return found && !same;
+}
+
+void minio_parts_empty(struct iam_record *record, const char *name)
+{
+    struct parts p;
+    bool named = parts_in_force(record, &p);
+    struct grants own = grants_of_part(&p, name);
+
+    /* The name gets a new place. The empty one that it leaves keeps a repeated
+     * import from replacing the description. */
+    if (named && own.count > 0 && drop_part(&p, name)) {
+        if (p.count < MINIO_PARTS_MAX) {
+            p.names[p.count++] = name;
+        }
+        store_parts(record, &p);
     }
+    grants_free(&own);
+    parts_free(&p);
 }

@@ -61,7 +61,15 @@ enum minio_parts minio_parts_of(const struct iam_record *record,
 bool minio_parts_detach(struct iam_record *record, const char *name);
 /* Like minio_parts_detach, but only if the attached @policy has every grant of
  * that part, so that no right changes. */
-void minio_parts_hand_over(struct iam_record *record, const char *name,
+bool minio_parts_hand_over(struct iam_record *record, const char *name,
                            const char *policy);
+
+/* Returns true if @record has a part @name whose grants are not those of
+ * @policy, which minio_policy_as_imported has made. */
+bool minio_parts_differ(const struct iam_record *record, const char *name,
+                        const char *policy);
+/* Like minio_parts_detach, but a part of that name remains without grants, for
+ * minio_parts_hand_over to find. */
+void minio_parts_empty(struct iam_record *record, const char *name);
 
 #endif

@@ -657,6 +657,14 @@ int minio_policy_join(const struct json_node *policies, const char *names,
     return rc;
 }
 
+int minio_policy_as_imported(const struct json_node *policy, struct buf *out,
+                             struct err *err)
+{
+    struct rewriting w = {.keeps_admin = false};
+
+    return finish(&w, add_policy(&w, policy, err), out, err);
+}
+
 int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
                          struct err *err)
 {

@@ -33,6 +33,9 @@ struct json_node;
  * one is left out, *@dropped is set. */
 int minio_policy_join(const struct json_node *policies, const char *names,
                       struct buf *out, bool *dropped, struct err *err);
+/* Translates one @policy by the rules of minio_policy_join. */
+int minio_policy_as_imported(const struct json_node *policy, struct buf *out,
+                             struct err *err);
 /* Translates the @policy of a user, group or key. It keeps "admin:" actions,
  * which control access to Godwit's implementation of MinIO's admin API. */
 int minio_policy_rewrite(const struct json_node *policy, struct buf *out,

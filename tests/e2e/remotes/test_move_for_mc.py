@@ -33,6 +33,7 @@ POLICIES = {"read": policy(statement("GetObject", "photos/* logs/*")),
             "write": policy(statement("GetObject PutObject", "photos/*")),
             "logs": policy(statement("GetObject", "logs/*")),
             "guard": policy(statement("PutObject", "photos/b", "Deny"))}
+MIGHTY = policy({"Effect": "Allow", "Action": ["s3:*", "admin:*"], "Resource": ["arn:aws:s3:::*"]})
 
 
 @pytest.fixture(scope="module")
@@ -45,13 +46,13 @@ def store():
     server.close()
 
 
-def move(store, folder, *words, users=(), groups=(), keys=(), status=0):
+def move(store, folder, *words, users=(), groups=(), keys=(), policies=(), status=0):
     """@users and @groups give the names of their policies. All users are in all groups."""
     users, groups = dict(users), dict(groups)
     files = {"users": {name: {"status": "enabled", "secretKey": f"secret-of-{name}"} for name in users},
              "groups": {name: {"status": "enabled", "members": list(users)} for name in groups},
              "svcaccts": {name: {"status": "on", "secretKey": f"secret-of-{name}", **more} for name, more in dict(keys).items()},
-             "policies": POLICIES, "user_mappings": {name: {"policy": names} for name, names in users.items()},
+             "policies": POLICIES | dict(policies), "user_mappings": {name: {"policy": names} for name, names in users.items()},
              "group_mappings": {name: {"policy": names} for name, names in groups.items()}}
     for name, content in files.items():
         Path(folder, f"{name}.json").write_text(json.dumps(content))
@@ -114,17 +115,60 @@ def test_a_script_attaches_again_and_one_detach_takes_both_away(store, tmp_path)
     assert shown(store, "ann") == "logs,write" and can(store, "ann") == [True, True]
 
 
-def test_an_attached_policy_takes_the_place_of_a_part_that_it_covers(store, tmp_path):
-    def attach(user, document):
-        store.root("PUT", "add-canned-policy", document, name="write")
-        store.root("POST", "idp/builtin/policy/attach", {"policies": ["write"], "user": user})
+def create(store, name, document):
+    store.root("PUT", "add-canned-policy", document, name=name)
 
-    move(store, tmp_path, users={"same": "write", "other": "write"})
-    attach("same", POLICIES["write"])
-    assert can(store, "same") == [True, True]
-    attach("other", POLICIES["read"])
-    assert (can(store, "same"), can(store, "other")) == ([True, False], [True, True])
-    assert detach(store, "write", user="other").status == 200 and can(store, "other") == [False, False]
+
+def attach(store, name, **whose):
+    return store.root.send("POST", "idp/builtin/policy/attach", {"policies": [name], **whose})
+
+
+def test_a_created_policy_replaces_the_part_of_its_name_for_all_holders(store, tmp_path):
+    parts = dict.fromkeys(["wide", "twin"], POLICIES["write"]) | {"fence": POLICIES["guard"]}
+    export = {"users": {"fay": "wide", "both": "twin,wide", "fenced": "fence,wide"}, "policies": parts}
+    (other := tmp_path / "with-a-group").mkdir()
+    move(store, other, users={"member": ""}, groups={"team": "wide"}, policies=parts)
+    move(store, tmp_path, **export)
+
+    def writers():
+        rights = {name: can(store, name) for name in ("member", *export["users"])}
+        assert all(reads for reads, _ in rights.values())
+        return [name for name, (_, writes) in rights.items() if writes]
+
+    assert writers() == ["member", "fay", "both"]
+    for document, expected in (POLICIES["read"], ["both"]), (POLICIES["write"], ["member", "fay", "both"]), (POLICIES["read"], ["both"]):
+        create(store, "wide", document)
+        assert writers() == expected
+        assert set(move(store, tmp_path, **export).values()) == {"here already"}
+        assert writers() == expected and shown(store, "fenced") == "wide,fence"
+    assert attach(store, "wide", user="fay").status == 200 and can(store, "fay") == [True, False]
+    assert b"AlreadyApplied" in attach(store, "wide", user="fay").body
+    assert detach(store, "twin", user="both").status == 200 and writers() == []
+    assert detach(store, "wide", user="both").status == 200
+    assert (shown(store, "both"), can(store, "both")) == ("", [False, False])
+
+
+def test_creating_the_same_policy_changes_no_part_and_the_parts_keep_it_in_use(store, tmp_path):
+    parts = {"all": MIGHTY, "bar": policy({"Effect": "Deny", "Action": ["*"], "Resource": ["arn:aws:s3:::photos/b"]}),
+             "idle": policy({"Effect": "Allow", "Action": ["admin:ServerInfo"]})}
+    move(store, tmp_path, users={"kept": ",".join(parts)}, policies=parts)
+    before = inline_policies(store)["kept"]
+    assert b"until they are detached" in store.root.send("DELETE", "remove-canned-policy", name="all").body
+    for name, document in parts.items():
+        create(store, name, document)
+        assert store.root.refusal("DELETE", "remove-canned-policy", name=name) == (400, "XMinioIAMPolicyInUse")
+    assert inline_policies(store)["kept"] == before and can(store, "kept") == [True, False]
+    assert Admin(store, "kept", "secret-of-kept").refusal("GET", "list-users") == (403, "AccessDenied")
+    assert detach(store, "all", user="kept").status == 200
+    store.root("DELETE", "remove-canned-policy", name="all")
+
+
+def test_a_policy_from_before_the_import_replaces_only_a_part_that_it_covers(store, tmp_path):
+    create(store, "early", POLICIES["read"])
+    move(store, tmp_path, users={"late": "early"}, policies={"early": POLICIES["write"]})
+    assert attach(store, "early", user="late").status == 200 and can(store, "late") == [True, True]
+    create(store, "early", POLICIES["read"])
+    assert can(store, "late") == [True, False]
 
 
 def test_what_replaces_the_inline_policy_ends_its_parts(store, tmp_path):
@@ -157,8 +201,7 @@ def test_an_import_without_names_is_shown_and_advised_until_it_is_repeated(store
 
 def test_the_keys_of_root_get_their_policies_and_only_s3(store, tmp_path):
     root = {"parent": store.credentials[0]}
-    mighty = policy({"Effect": "Allow", "Action": ["s3:*", "admin:*"], "Resource": ["arn:aws:s3:::*"]})
-    keys = {"plain": root, "narrow": root | {"sessionPolicy": POLICIES["read"]}, "mighty": root | {"sessionPolicy": mighty}}
+    keys = {"plain": root, "narrow": root | {"sessionPolicy": POLICIES["read"]}, "mighty": root | {"sessionPolicy": MIGHTY}}
     assert "add --root-keys" in move(store, tmp_path, keys=keys, status=1)["plain"]
     said = move(store, tmp_path, "--root-keys", "--check", keys=keys | {"person": {"parent": "uid=ann,dc=org"}}, status=1)
     assert said["narrow"] == "missing" and "no access key of root" in said["person"]
