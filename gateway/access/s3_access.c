@@ -581,7 +581,8 @@ bool s3_drops_acl(struct request *r, const struct access_bucket *b,
         (b != NULL && (b->block & ACCESS_BLOCK_ACLS) != 0)) {
         return false;
     }
-    drops = !may_with_upload(r, b, action, *e);
+    drops = (b != NULL && b->ownership == ACCESS_OWNER_ENFORCED) ||
+            !may_with_upload(r, b, action, *e);
     r->rule = rule;
     return drops;
 }

@@ -109,8 +109,8 @@ bool s3_may_be_told(struct request *r, const char *bucket, const char *key);
 bool s3_require_acl(struct request *r);
 /* Returns true if the request is to be served as if it had no ACL. That is so
  * under the name minio with --ignore-public-acls, for a public ACL that the
- * caller may not set on the new bucket or object @e. @b is NULL for a bucket.
- */
+ * caller may not set on the new bucket or object @e, or where ACLs are
+ * disabled. @b is NULL for a bucket. */
 bool s3_drops_acl(struct request *r, const struct access_bucket *b,
                   const struct s3_effect *e);
 /* Worker: see that r->target is there, which root is let in without. False: a

@@ -37,7 +37,8 @@ s3_config_judge s3_cors_judge;         /* <CORSConfiguration> */
 s3_config_judge s3_lifecycle_judge;    /* <LifecycleConfiguration> */
 s3_config_judge s3_logging_judge;      /* <BucketLoggingStatus> */
 s3_config_judge s3_notification_judge; /* <NotificationConfiguration> */
-/* The same, but it also takes MinIO's events of reads, which match nothing. */
+/* The same, but it also takes MinIO's events of reads, which match nothing, and
+ * drops a rule without an id that repeats an earlier one. */
 s3_config_judge s3_notification_judge_minio;
 #define S3_EVENTS_OF_READS "s3:ObjectAccessed:"
 

@@ -22,6 +22,7 @@
 #include "store/documents/s3_xml.h"
 
 #define MINIO_ARN "arn:minio:sqs:"
+#define REPEAT_CHILDREN_MAX 40 /* bounds the work of comparing events */
 
 static const struct service {
     const char *element, *destination; /* of the document */
@@ -252,13 +253,84 @@ static enum s3_error take_one(const struct s3_node *node, size_t n,
     return e;
 }
 
-static enum s3_error judge(const void *p, size_t len, bool takes_reads,
+/* ---- repeats ---- */
+
+static const char *text_of(const struct s3_node *n, const char *child)
+{
+    const struct s3_node *c = s3_node_child(n, child);
+
+    return c != NULL ? c->text : "";
+}
+
+static const char *filter_of(const struct s3_node *n, const char *name)
+{
+    const struct s3_node *key =
+        s3_node_child(s3_node_child(n, "Filter"), "S3Key");
+    const struct s3_node *r = s3_node_child(key, "FilterRule");
+
+    while (r != NULL && !text_ieq(text_of(r, "Name"), name)) {
+        r = s3_node_again(r);
+    }
+    return text_of(r, "Value");
+}
+
+/* Returns true if @a names every event that @b names. */
+static bool has_events_of(const struct s3_node *a, const struct s3_node *b)
+{
+    const struct s3_node *wanted = s3_node_child(b, "Event");
+
+    for (; wanted != NULL; wanted = s3_node_again(wanted)) {
+        const struct s3_node *e = s3_node_child(a, "Event");
+        while (e != NULL && strcmp(e->text, wanted->text) != 0) {
+            e = s3_node_again(e);
+        }
+        if (e == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A repeat is not kept, but it must be valid too. */
+static enum s3_error check_one(const struct s3_node *node, struct err *err)
+{
+    struct rules rules = {.takes_reads = true};
+    struct buf doc = {0};
+    enum s3_error e = take_one(node, 0, &rules, &doc, err);
+
+    buf_free(&rules.bytes);
+    buf_free(&doc);
+    return e;
+}
+
+/* mc appends its rule without an id, and relies on the server to notice that it
+ * is there already. It removes only the first of equal rules. */
+static bool is_repeat(const struct s3_node *root, const struct s3_node *n)
+{
+    const char *to = service_of(n)->destination;
+
+    if (text_of(n, "Id")[0] != '\0' || n->children > REPEAT_CHILDREN_MAX) {
+        return false;
+    }
+    for (const struct s3_node *c = root->first; c != n; c = c->next) {
+        if (c->children <= REPEAT_CHILDREN_MAX &&
+            strcmp(text_of(c, to), text_of(n, to)) == 0 &&
+            strcmp(filter_of(c, "prefix"), filter_of(n, "prefix")) == 0 &&
+            strcmp(filter_of(c, "suffix"), filter_of(n, "suffix")) == 0 &&
+            has_events_of(c, n) && has_events_of(n, c)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum s3_error judge(const void *p, size_t len, bool as_minio,
                            struct buf *out, struct err *err)
 {
     static const char *const names[] = {
         "*TopicConfiguration", "*QueueConfiguration",
         "*CloudFunctionConfiguration", "EventBridgeConfiguration", NULL};
-    struct rules rules = {.takes_reads = takes_reads};
+    struct rules rules = {.takes_reads = as_minio};
     struct buf doc = {0};
     struct s3_node *root;
     enum s3_error e = S3_OK;
@@ -277,7 +349,9 @@ static enum s3_error judge(const void *p, size_t len, bool takes_reads,
     }
     for (const struct s3_node *c = root->first; c != NULL && e == S3_OK;
          c = c->next) {
-        e = take_one(c, n++, &rules, &doc, err);
+        e = as_minio && is_repeat(root, c)
+                ? check_one(c, err)
+                : take_one(c, n++, &rules, &doc, err);
     }
     if (e == S3_OK && rules.count > EVENT_RULES_MAX) {
         e = refuse(err, "%s",

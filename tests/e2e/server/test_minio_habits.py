@@ -55,6 +55,17 @@ def test_a_public_acl_that_the_user_may_not_set_is_dropped(store):
         assert store.user(target, "PUT", target, headers=headers).status == 403
 
 
+def test_a_public_acl_is_dropped_where_acls_are_disabled(store):
+    root = store.root
+    root(None, "PUT", "plain", headers={"x-amz-object-ownership": "BucketOwnerEnforced"})
+    replies = [root("puts", "PUT", "plain/a", "x", PUBLIC), root("begins", "POST", "plain/parts?uploads", headers=PUBLIC),
+               root("copies", "PUT", "plain/copy", headers=PUBLIC | {"x-amz-copy-source": "app/a"}),
+               root.form("posts", "plain", {"key": "form", "acl": "public-read"})]
+    assert [reply.status < 300 for reply in replies] == [store.as_minio] * len(replies)
+    assert root("sets", "PUT", "plain?acl", headers=PUBLIC).status == 400
+    assert root.s3.get("plain", "a", sign=False).status == 403
+
+
 def test_a_public_link_may_ask_only_for_a_download(store):
     for name, value, downloads in (
             ("content-disposition", "attachment", True), ("content-disposition", 'Attachment; filename="b.png"', True),
@@ -163,3 +174,23 @@ def test_a_stored_target_wins_and_unusable_variables_stop_nothing(hooked):
 def test_events_of_reads_are_accepted_only_under_the_name_minio(store):
     store.server.cli("event", "target", "add", "reads", "--url", store.server.endpoint)
     assert subscribe(store.server, "reads", "ObjectAccessed") == (200 if store.as_minio else 400)
+
+
+def test_a_repeated_rule_is_kept_once_under_the_name_minio(store):
+    def rule(name="", events=("Created", "Removed"), suffix=".jpg", more=""):
+        return (f"<QueueConfiguration><Id>{name}</Id>" + "".join(f"<Event>s3:Object{event}:*</Event>" for event in events) +
+                f"<Filter><S3Key><FilterRule><Name>suffix</Name><Value>{suffix}</Value></FilterRule></S3Key></Filter>"
+                f"<Queue>arn:minio:sqs::twice:webhook</Queue>{more}</QueueConfiguration>")
+
+    def put(*rules):
+        body = f"<NotificationConfiguration>{''.join(rules)}</NotificationConfiguration>"
+        return store.root.s3.request("PUT", "rules", query={"notification": ""}, body=body.encode()).status
+
+    store.server.cli("event", "target", "add", "twice", "--url", store.server.endpoint)
+    store.root(None, "PUT", "rules")
+    for second, repeats in ((rule(), True), (rule(events=("Removed", "Created")), True), (rule("named"), False),
+                            (rule(suffix=".png"), False), (rule(events=["Created"]), False)):
+        assert put(rule("rule-1"), second) == 200
+        count = store.root(None, "GET", "rules?notification").body.count(b"<QueueConfiguration>")
+        assert count == (1 if repeats and store.as_minio else 2), second
+    assert put(rule(), rule(more="<Unknown/>")) == 400
