@@ -186,9 +186,13 @@ static int guard_public_access(const struct move_page *p, uint64_t policy,
         rc = ask_revoked(p, policy, &revoked, err);
     }
     if (revoked) {
-        move_lines_add(t->notes,
-                       "public access: the old store may no longer grant it, "
-                       "so RestrictPublicBuckets was set here");
+        move_lines_add(
+            t->notes,
+            "public access: the old store may no longer grant it, "
+            "so RestrictPublicBuckets was set here; to lift the "
+            "bucket's whole block, run aws --endpoint-url THIS_STORE s3api "
+            "delete-public-access-block --bucket %s",
+            p->bucket);
         rc = restrict_bucket(p, b->block, err);
     }
     access_bucket_free(b);

@@ -69,6 +69,18 @@ def test_a_changed_setting_stops_the_switch_until_it_is_copied(stores):
     assert '"tagging"' in move("prove")
 
 
+def test_the_cut_over_names_the_command_that_lifts_the_block(stores):
+    old, move = stores
+    move.look()
+    old.documents["policy"] = policy("s3:GetObject")
+    move.look()
+    move("start", "--force")
+    move.look()
+    assert "s3api delete-public-access-block --bucket photos" in move("cutover", "--frozen") and not is_public(move)
+    move.s3.delete_public_access_block(Bucket="photos")
+    assert is_public(move)
+
+
 def deny(old, indent=None, **actions):
     document = json.loads(old.documents.get("policy", '{"Version": "2012-10-17", "Statement": []}'))
     document["Statement"].append({"Effect": "Deny", "Principal": "*", **actions,
