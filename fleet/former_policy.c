@@ -118,3 +118,19 @@ char *former_policy_patch(const struct json_node *former, const char *document,
     }
     return (char *)text.data;
 }
+
+bool former_policy_hides(const char *document, const struct json_node *group)
+{
+    struct json_tree *tree = json_tree_of(document);
+    const struct json_node *own =
+        json_at(json_tree_root(tree), "policy.redact");
+    char *lacking = former_policy_patch(group, document, false);
+    bool hides =
+        own != NULL && (lacking != NULL ||
+                        (json_is_text(group, "redact.unreadable", "refuse") &&
+                         json_is_text(own, "unreadable", "seal")));
+
+    free(lacking);
+    json_tree_free(tree);
+    return hides;
+}

@@ -12,6 +12,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "fleet/ended.h"
+#include "fleet/former_policy.h"
 #include "fleet/policy_units.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/redact_warnings.h"
@@ -26,6 +27,8 @@
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
 #include "meta/tables/devices/meta_kept.h"
+
+#define NAMED_MAX 20 /* devices in a notice */
 
 static int set_for_device(struct request *r, const char *name,
                           const struct device_change *change, struct err *err)
@@ -106,6 +109,58 @@ static int change_group(struct request *r, const struct meta_device_group *old,
     return rc;
 }
 
+static bool hides_redaction(const struct meta_device *d,
+                            const struct json_node *group)
+{
+    struct json_tree *settings = json_tree_of(d->settings);
+    bool hides = former_policy_hides(
+        json_text_or(json_tree_root(settings), "policy.document", ""), group);
+
+    json_tree_free(settings);
+    return hides;
+}
+
+/* A device's own list replaces its group's. The operator may know nothing of
+ * it, because a device that comes from another store brings its own. */
+static void warn_of_own_redactions(struct request *r, const char *name)
+{
+    struct meta_device_group group = {.policy = NULL};
+    struct json_tree *policy = NULL;
+    struct buf names = {0};
+    struct err why = {{0}};
+    struct device_walk walk = device_walk(r->store->meta, &why);
+    const struct meta_device *d;
+    size_t count = 0;
+
+    if (meta_device_group_get(r->store->meta, name, &group, &why) == 0) {
+        policy = json_tree_of(group.policy);
+    }
+    while (json_at(json_tree_root(policy), "redact") != NULL &&
+           (d = device_walk_next(&walk)) != NULL) {
+        if (device_setting_is(d, "group", name) &&
+            hides_redaction(d, json_tree_root(policy)) &&
+            ++count <= NAMED_MAX) {
+            buf_printf(&names, "%s%s", count > 1 ? ", " : "", d->name);
+        }
+    }
+    (void)device_walk_close(&walk); /* The change has succeeded. */
+    if (count > NAMED_MAX) {
+        buf_printf(&names, " and %zu more", count - NAMED_MAX);
+    }
+    if (count > 0) {
+        notices_add(r,
+                    "these devices have a redact of their own that hides a "
+                    "part of the group's, and so deliver what it names: %s; "
+                    "extend each one's lists with godwit edge policy DEVICE "
+                    "--merge FILE, or drop all its own fields with godwit edge "
+                    "policy DEVICE clear",
+                    (const char *)names.data);
+    }
+    buf_free(&names);
+    json_tree_free(policy);
+    meta_device_group_free(&group);
+}
+
 static int set_for_group(struct request *r, const char *name,
                          const struct device_change *change, struct err *err)
 {
@@ -121,7 +176,13 @@ static int set_for_group(struct request *r, const char *name,
         }
         meta_device_group_free(&group);
     }
-    return rc == 0 ? spread(r, name, &renewal, err) : rc;
+    if (rc == 0) {
+        rc = spread(r, name, &renewal, err);
+    }
+    if (rc == 0) {
+        warn_of_own_redactions(r, name);
+    }
+    return rc;
 }
 
 static int set_for_all(struct request *r, const struct device_change *change,

@@ -85,6 +85,22 @@ def test_every_way_to_end_redaction_says_so(store):
         assert "gps" not in str(policy(store, f"d{i}"))
 
 
+def test_a_group_names_the_members_whose_own_redaction_hides_its_own(store):
+    redacting_group(store, "cabs", "follows", "narrow", "wide", "alone", "lax")
+    edge(store, "policy narrow --merge", GPS)
+    edge(store, "policy wide --merge", {"redact": {"json": ["gps", "face", "plate"]}})
+    edge(store, "policy alone --set", GPS)
+    edge(store, "policy lax --merge", {"redact": {"unreadable": "seal"}})
+    more = {"redact": {"json": ["gps", "face"], "unreadable": "refuse"}}
+    for how in "--merge", "--set":
+        said = edge(store, f"policy --group cabs {how}", more)
+        assert "deliver what it names: alone, lax, narrow;" in said and "godwit edge policy DEVICE clear" in said
+    edge(store, "policy narrow --merge", more)
+    for name in "alone", "lax":
+        edge(store, f"policy {name} clear")
+    assert edge(store, "policy --group cabs --merge", more) == ""
+
+
 def test_terms_are_merged_or_say_what_they_end(store):
     edge(store, f"group doors {TERMS} --prefix p/ --seal age")
     edge(store, "enroll old --group doors")
