@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "client/s3_abilities.h"
 #include "client/s3_address.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
@@ -15,6 +16,7 @@
 #include "store/store.h"
 
 #define POLICY 0 /* its place among the settings */
+#define OBJECT_LOCK 2
 
 /* The state of a move has them in this order. */
 static const char *const names[MOVE_SETTINGS] = {
@@ -116,6 +118,31 @@ static bool is_only_frozen(const struct move_page *p)
     buf_free(&here);
     free(there);
     return frozen;
+}
+
+/* ---- Object Lock ---- */
+
+/* Returns true if both buckets have Object Lock without a default retention.
+ * A bucket's first hold or minimum switches that on, at each store by itself,
+ * so there is nothing to copy. */
+static bool are_both_only_locked(const struct move_page *p)
+{
+    struct meta_bucket bucket = {.owner = NULL};
+    const struct meta_config *here = &bucket.config[META_CONFIG_OBJECT_LOCK];
+    struct err err = {{0}};
+    char *there = NULL;
+    bool are = p->source.locked &&
+               meta_bucket_get(p->store->meta, p->bucket, &bucket, &err) == 0 &&
+               here->len == META_LOCK_CONFIG &&
+               here->value[0] == META_LOCK_NONE &&
+               move_get_document(p->source.client, p->bucket,
+                                 names[OBJECT_LOCK], &there, &err) == 0 &&
+               s3_abilities_has_lock(there) &&
+               strstr(there, "DefaultRetention") == NULL;
+
+    meta_bucket_free(&bucket);
+    free(there);
+    return are;
 }
 
 /* ---- public access ---- */
@@ -293,6 +320,10 @@ int move_find_changes(const struct move_page *p, struct move_tally *t,
                        "policy: the old store has a new Deny of writes, which "
                        "was not copied");
         now[POLICY] = s->settings[POLICY];
+    }
+    if (has_changed(s->settings[OBJECT_LOCK], now[OBJECT_LOCK]) &&
+        are_both_only_locked(p)) {
+        now[OBJECT_LOCK] = s->settings[OBJECT_LOCK];
     }
     for (size_t i = 0; i < MOVE_SETTINGS; i++) {
         if (must_copy_again(i, s->settings[i], now[i])) {

@@ -170,3 +170,23 @@ def test_nothing_expires_that_the_old_store_now_keeps(change, tmp_path):
         assert ("its rules were removed" in run(new, "move cutover old --frozen")) == (change == "rules")
         run_job(new, "lifecycle")
         assert list(locks(new)) == ["a"]
+
+
+def test_a_first_hold_during_the_move_does_not_stop_the_cut_over(tmp_path):
+    def set_default(**rule):
+        old.client().put_object_lock_configuration(**AT, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled", **rule})
+
+    with tls_server() as old, tls_server() as new:
+        run(old, "bucket add clips --versioning on")
+        for key in "case/a", "own":
+            old.client().put_object(**AT, Key=key, Body=b"1")
+        add_remote(new, old, tmp_path)
+        run(new, "move start old clips --rules")
+        await_pass(new)
+        set_rules(old, {"name": "case", "prefix": "case/", "retention": {"hold": True}})
+        old.client().put_object_legal_hold(**AT, Key="own", LegalHold={"Status": "ON"})
+        set_default(Rule={"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}})
+        assert 'changed the setting "object-lock"' in run(new, "move cutover old --frozen", ok=False)
+        set_default()
+        assert "were deleted" not in run(new, "move cutover old --frozen")
+        assert locks(new) == locks(old)
