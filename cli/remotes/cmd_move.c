@@ -333,6 +333,7 @@ static int finish_switch(const struct run *r, const char *bucket,
         bucket, answer_u64(move, "last.taken"),
         answer_u64(move, "last.removed"));
     move_report_lines(move, "last.problems");
+    move_report_deleted(bucket, answer_at(move, "last"));
     return complete_switch(r, bucket, err);
 }
 
@@ -359,6 +360,7 @@ static int finish_catch_up(const struct run *r, const char *bucket,
 
     (void)r;
     move_report_problems(answer_at(move, "last"));
+    move_report_deleted(bucket, answer_at(move, "last"));
     if (unreadable[0] != '\0') {
         return err_set(err, ERR_UNAVAILABLE,
                        "objects that are not fetched yet cannot be read: %s",

@@ -11,6 +11,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/frame/table.h"
+#include "cli/frame/warnings.h"
 #include "crypto/jws.h"
 #include "store/documents/move_state.h"
 
@@ -38,6 +39,24 @@ void move_report_problems(const struct json_node *tally)
             "    There may be more. The leader's log names every key that "
             "differs.");
     }
+}
+
+void move_report_deleted(const char *bucket, const struct json_node *tally)
+{
+    char *text;
+
+    if (answer_u64(tally, "deleted_here") == 0) {
+        return;
+    }
+    text = mem_printf(
+        "%s: %llu versions that the old store still has were deleted in this "
+        "store, by a rule, a client or an erasure, and are not fetched again; "
+        "if that was not meant, correct the rules here, and copy those "
+        "versions from the old store before you shut it down",
+        bucket, answer_u64(tally, "deleted_here"));
+    fflush(stdout);
+    warnings_show(text);
+    free(text);
 }
 
 void move_report_left_out(const char *lines)
@@ -116,6 +135,7 @@ static void print_proof(const struct json_node *json, const char *key)
         "The operator has accepted this store's side of each conflict.\n");
     move_report_problems(json);
     move_report_lines(json, "notes?");
+    move_report_deleted(answer_text(json, "bucket"), json);
     printf("Signed by: %s\n", key);
 }
 

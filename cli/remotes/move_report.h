@@ -23,6 +23,9 @@ void move_report_lines(const struct json_node *json, const char *path);
 
 /* Prints the problems of a tally, and where to find those that have no room. */
 void move_report_problems(const struct json_node *tally);
+/* Warns of the versions in @tally that only the old store still has. They are
+ * no failure, because their deletion here may have been meant. */
+void move_report_deleted(const char *bucket, const struct json_node *tally);
 
 /* Checks the signature of the proof @token, and prints what it says. If @key is
  * not NULL, it is the hex key that must have signed. Returns ERR_MISMATCH for

@@ -190,3 +190,17 @@ def test_a_first_hold_during_the_move_does_not_stop_the_cut_over(tmp_path):
         set_default()
         assert "were deleted" not in run(new, "move cutover old --frozen")
         assert locks(new) == locks(old)
+
+
+def test_the_cut_over_and_the_proof_warn_of_what_only_the_old_store_still_has(tmp_path):
+    with tls_server() as old, tls_server() as new:
+        run(old, "bucket add clips --versioning on")
+        old.client().put_object(**AT, Key="a", Body=b"1")
+        add_remote(new, old, tmp_path)
+        run(new, "move start old clips")
+        await_pass(new)
+        set_rules(new, {"name": "end", "retention": {"maximum": "1s"}})
+        eventually(lambda: run_job(new, "timekeeper", "lifecycle") or "Versions" not in new.client().list_object_versions(**AT),
+                   timeout=60, every=0.3)
+        for command in "cutover old --frozen", "switch old", f"prove old --output {tmp_path}":
+            assert "clips: 1 versions that the old store still has were deleted" in run(new, "move " + command), command
