@@ -150,7 +150,8 @@ static int check_alike(const struct site_items *a, const struct site_items *b,
               site_find_note(b, SITE_BUCKET, site_subject(rules)) != NULL))) {
             return err_set(err, ERR_PRECONDITION,
                            "bucket %.*s: its rules differ between the sites; "
-                           "first apply the same policy file at each",
+                           "first apply the same policy file at each, or, if "
+                           "one has none, run godwit policy rm at the other",
                            bucket_length(rules), site_subject(rules));
         }
     }

@@ -149,7 +149,8 @@ def test_a_join_shares_rules_unless_they_differ(sites):
     a, b = sites
     leave(a, b)
     set_rules(b, only("root"))
-    assert b"its rules differ" in b.join(a, "--share-rules", check=False).stderr
+    said = b.join(a, "--share-rules", check=False).stderr
+    assert b"its rules differ" in said and b"godwit policy rm" in said
     set_rules(a, only("root"))
     b.join(a, "--share-rules")
     wait_until_synced(a, b)

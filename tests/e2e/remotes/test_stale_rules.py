@@ -177,10 +177,23 @@ def test_a_rule_erases_also_at_the_site_that_comes_second(sites):
     assert keys(b, "brief") == []
 
 
-def test_a_site_that_leaves_names_its_waiting_erasures(sites):
-    a, _ = sites
+def test_a_site_that_leaves_names_its_waiting_erasures_and_the_locks_that_stay(sites):
+    def hold():
+        return b.s3.head_object(Bucket="locked", Key="court/parted").get("ObjectLockLegalHoldStatus")
+
+    a, b = sites
+    set_rules(a, "locked", HOLD)
+    a.s3.put_object(Bucket="locked", Key="court/parted", Body=b"x")
+    wait_until_synced(a, b)
     number = a.admin("POST", "erasures", {"bucket": "locked", "key": "held"})["id"]
-    assert f"erasure {number} of bucket locked is unfinished" in a.cli("site", "leave", "--force", text=True).stderr
+    said = a.cli("site", "leave", "--force", text=True).stderr
+    assert f"erasure {number} of bucket locked is unfinished" in said
+    assert "no longer end with those rules" in said and "locked" in said.split("Buckets: ")[1] and "brief" not in said
+    a.cli("policy", "rm", "locked")
+    b.cli("policy", "rm", "locked")
+    assert hold() == "ON"
+    b.s3.put_object_legal_hold(Bucket="locked", Key="court/parted", LegalHold={"Status": "OFF"})
+    assert hold() != "ON"
 
 
 @pytest.mark.skipif(bool(V0_6.why_not()), reason="release 0.6.0 cannot be built")
