@@ -637,7 +637,8 @@ def test_an_erasure_ends_with_a_receipt(page, store):
         s3.put_object(Bucket="people", Key="other", Body=b"")
         return "Receipt" in page.text("table")
     page.until(receipt, "the receipt")
-    page.press("Receipt of 1")
+    newest = max(erasure["id"] for erasure in json.loads(store.cli("erase", "ls", "--json").stdout)["erasures"])
+    page.press(f"Receipt of {newest}")
     page.sees("she asked", "dialog pre")
     page.press("Close")
 

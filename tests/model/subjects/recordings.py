@@ -180,6 +180,11 @@ def record_drive(w, length, camera, person):
         note_evictions(w)
 
 
+def record_slowly(w, seconds):
+    """A camera works in real time."""
+    w.shell.must(f"sleep {seconds}")
+
+
 def watched_name(w, camera, last):
     need(w.devices.runs and w.recordings.keeps and w.setting["watch"] == "subfolders" and w.setting["card"] == "large")
     need("card" not in w.troubles and not waiting_files())
@@ -212,7 +217,7 @@ def record_into_folder(w, camera, event):
     began_ms = now_ms()
     with open(f"card/camera/{name}", "wb", 0) as file:
         file.write(bytes(content)[:1000])
-        w.shell.must(f"sleep {WRITING_S}")
+        record_slowly(w, WRITING_S)
         if event == "power_cut":
             wait_for(lambda: os.path.exists("card/agent/watch-writing") and os.path.getmtime("card/agent/watch-writing") * 1000 > began_ms)
         w.recordings.clock.set(step_s)
@@ -234,10 +239,10 @@ def bring_late_file(w, camera):
     """Its name says when it began. Without a length, it lasts until it was written."""
     folder, content = watched_name(w, camera, ""), w.ledger.content(2000)
     began_ms = now_ms()
-    w.shell.must("sleep 0.5")
+    record_slowly(w, 0.5)
     w.shell.write("card/recording", content)
     name, ended_ms = f"{folder}at{began_ms / 1000:.3f}.ts", now_ms()
-    w.shell.must("sleep 1.5")
+    record_slowly(w, 1.5)  # its next clip
     w.shell.must(f"mv card/recording card/camera/{name}")
     await_watched(w, name, content, began_ms, ended_ms, is_awaited=False)
 
