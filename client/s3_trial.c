@@ -203,3 +203,24 @@ int s3_trial_write(struct s3_client *c, const char *bucket, const char *prefix,
     free(key);
     return rc;
 }
+
+/* rclone calls itself AmazonS3, but cannot list versions. */
+int s3_trial_rclone(struct s3_client *c, const char *bucket, bool *is_rclone,
+                    struct err *err)
+{
+    const char *const objects[] = {"list-type", "2", "max-keys", "1", NULL};
+    const char *const versions[] = {"max-keys", "1", "versions", "", NULL};
+    const struct s3_put at = {.bucket = bucket};
+    struct http_response named = {0}, listed = {0};
+    int rc = s3_client_call(c, "GET", &at, objects, &named, err);
+
+    *is_rclone = false;
+    if (rc == 0 &&
+        strcmp(http_response_text(&named, "server"), "AmazonS3") == 0) {
+        rc = s3_client_call(c, "GET", &at, versions, &listed, err);
+        *is_rclone = rc == ERR_UNSUPPORTED;
+    }
+    http_response_free(&named);
+    http_response_free(&listed);
+    return s3_trial_is_refusal(rc) || rc == ERR_NO_BUCKET ? 0 : rc;
+}

@@ -34,6 +34,11 @@ enum remote_kind s3_trial_offer(const struct http_response *r);
 int s3_trial_minio(struct s3_client *c, const char *bucket, bool *speaks,
                    struct err *err);
 
+/* Finds out whether rclone serves @bucket. A store that refuses to tell counts
+ * as another kind. */
+int s3_trial_rclone(struct s3_client *c, const char *bucket, bool *is_rclone,
+                    struct err *err);
+
 /* What any answer tells of its server, even a refusal. */
 struct s3_peer {
     enum remote_kind offer;

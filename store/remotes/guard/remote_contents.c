@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 #include "meta/meta.h"
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/erasures/meta_erase.h"
@@ -157,19 +158,23 @@ static int find_older(const struct search *s, uint64_t date_ms, bool *found,
     return rc;
 }
 
-/* Returns true if the recorded date was that of a change, and not of the
+/* Finds out whether the recorded date was that of a change, and not of the
  * bucket's creation: it followed a moved object, or no such object followed it.
- */
-static bool date_moves(const struct search *s, const struct remote_marks *known)
+ * rclone's date moves too, but may lag behind its objects for minutes. */
+static int ask_date_moves(const struct search *s,
+                          const struct remote_marks *known, bool *moves,
+                          struct err *err)
 {
     uint64_t date_ms = known->of[MARK_CREATED];
 
+    *moves = false;
     if (known->of[MARK_PROTOCOL] != MARK_OF(REMOTE_PLAIN)) {
-        return false;
+        return 0;
     }
-    return known->of[MARK_REDATED] != 0 ||
-           s->oldest_ms + SECOND_MS <= date_ms ||
-           s->newest_ms <= date_ms + SECOND_MS;
+    *moves = known->of[MARK_REDATED] != 0 ||
+             s->oldest_ms + SECOND_MS <= date_ms ||
+             s->newest_ms <= date_ms + SECOND_MS;
+    return *moves ? 0 : s3_trial_rclone(s->client, s->use.bucket, moves, err);
 }
 
 /* Returns ERR_MISMATCH unless deletions can explain the missing samples. With
@@ -203,7 +208,7 @@ int remote_use_survives(struct store *store, struct s3_client *client,
                         const struct remote_marks *known, struct err *err)
 {
     struct search s = {store, client, .use = u};
-    bool has_older = false, has_erasures = false;
+    bool has_older = false, has_erasures = false, date_moves = false;
     int rc;
 
     if (u.kind == USE_FOLLOW) {
@@ -221,8 +226,10 @@ int remote_use_survives(struct store *store, struct s3_client *client,
     rc = take_samples(&s, SAMPLES, err);
     /* Clients go on deleting in an old store. If its date moves by itself, only
      * the loss of many objects at once is a sign of another bucket. */
-    if (rc == 0 && u.kind == USE_MOVE && s.missing > 0 &&
-        date_moves(&s, known)) {
+    if (rc == 0 && u.kind == USE_MOVE && s.missing > 0) {
+        rc = ask_date_moves(&s, known, &date_moves, err);
+    }
+    if (rc == 0 && date_moves) {
         return explain_missing(&s, known, err);
     }
     /* With nothing to compare, an erasure must not count at a new bucket. */

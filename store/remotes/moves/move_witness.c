@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "client/s3_trial.h"
 #include "store/keys/remote.h"
 #include "store/store.h"
 
@@ -83,25 +84,6 @@ static int search(struct search *s, const char *likely, struct err *err)
     return rc;
 }
 
-/* rclone calls itself AmazonS3, but cannot list versions. */
-static int ask_is_rclone(const struct move_source *s, bool *is, struct err *err)
-{
-    const char *const objects[] = {"list-type", "2", "max-keys", "1", NULL};
-    const char *const versions[] = {"max-keys", "1", "versions", "", NULL};
-    const struct s3_put at = {.bucket = s->bucket};
-    struct http_response named = {0}, listed = {0};
-    int rc = s3_client_call(s->client, "GET", &at, objects, &named, err);
-
-    if (rc == 0 &&
-        strcmp(http_response_text(&named, "server"), "AmazonS3") == 0) {
-        rc = s3_client_call(s->client, "GET", &at, versions, &listed, err);
-        *is = rc == ERR_UNSUPPORTED;
-    }
-    http_response_free(&named);
-    http_response_free(&listed);
-    return move_source_refuses(rc) ? 0 : rc;
-}
-
 /* Returns ERR_MISMATCH if the old store may serve a folder. A folder's date
  * moves, but rclone may show the earlier date for minutes. */
 static int refuse_folder(const struct move_page *p, struct err *err)
@@ -113,7 +95,8 @@ static int refuse_folder(const struct move_page *p, struct err *err)
     bool is_folder = marks.of[MARK_REDATED] != 0;
 
     if (rc == 0 && !is_folder) {
-        rc = ask_is_rclone(&p->source, &is_folder, err);
+        rc = s3_trial_rclone(p->source.client, p->source.bucket, &is_folder,
+                             err);
     }
     if (rc != 0 || !is_folder) {
         return rc;

@@ -87,3 +87,22 @@ def test_a_folder_that_loses_its_disk_during_a_pass_costs_no_copy(make_server, t
         move("start")
         state = move.wait(lambda state: advice in str(state) or state["last"]["removed"])
         assert move.s3.list_objects_v2(Bucket="inbox")["KeyCount"] == 1, state
+
+
+def test_a_date_of_rclone_that_moves_late_does_not_make_another_bucket(server, make_server, tmp):
+    old = server.client()
+    old.create_bucket(Bucket="inbox")
+    old.put_object(Bucket="inbox", Key="only")
+    with disguises.Rclone(server.port) as relay:
+        relay.changes["inbox"] -= 3600  # Its cache still has a date from before the object.
+        move = Move(make_server(), relay.url, server.credentials, tmp, "inbox")
+        move.look()
+        move.new.stop()  # It must not look between these changes.
+        old.delete_object(Bucket="inbox", Key="only")
+        relay.changes["inbox"] = 0
+        move.new.start()
+        move("start")
+        state = move.wait(lambda state: state["pass"]["trouble"])
+        assert "delete here what was deleted there" in state["pass"]["trouble"]
+        move.s3.delete_object(Bucket="inbox", Key="only")
+        move("cutover", "--frozen")

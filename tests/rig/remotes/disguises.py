@@ -115,6 +115,15 @@ class Folders(Plain):
         return body if request.bucket else re.sub(rb"<Bucket>.*?</Bucket>", redate, body)
 
 
+class Rclone(Folders):
+    """rclone serve s3 calls itself AmazonS3, and cannot list versions."""
+
+    headers = {"server": "AmazonS3", "x-amz-request-id": "1"}
+
+    def answer(self, request):
+        return error(501, "NotImplemented") if "versions" in request.query else None
+
+
 class Aws(Folders):
     """A bucket's CreationDate can change with its settings, and a bucket outside us-east-1 needs a
     LocationConstraint. Source: the S3 API Reference, "Bucket" and "CreateBucketConfiguration"."""
