@@ -56,8 +56,10 @@ static struct dated credited_dates(const struct keep *k,
 static struct period credited_period(const struct keep *k,
                                      const struct ring_entry *e)
 {
-    return e->is_init ? (struct period){0}
-                      : keep_survey_period(credited_dates(k, e));
+    if (e->is_init) {
+        return (struct period){0};
+    }
+    return keep_survey_period(credited_dates(k, e));
 }
 
 static enum keep_match match_in_boot(const struct stamp *a,
