@@ -135,6 +135,8 @@ class Uses:
         self.peer.send("PUT", f"{bucket}/many/0000", body="last")
         self.peer.send("DELETE", f"{bucket}/many/0001")
         here.order(f"move cutover far {bucket} --frozen")
+        # A proof needs MinIO's own count, which its scanner brings up to date in the background.
+        wait(lambda: not re.search("MinIO (has not yet )?counted", here.order(f"move prove far {bucket}", may_fail=True).said))
         here.order(f"move prove far {bucket} --bytes")
         assert here.get(f"{bucket}/many/0000").body == b"last" and self._keys(bucket, here) == keys - {"many/0001"}
         assert_serves(here, f"{bucket}/large", self.amount.large)
