@@ -26,8 +26,8 @@
 #define CONNECT_TIMEOUT_MS 10000
 #define STALL_TIMEOUT_MS 60000
 #define SLOW_LINE_BYTES_PER_S 16000 /* half of 256 kbit/s */
-#define FORWARDING_MAX_MS \
-    600000          /* enough for 8 MiB, the size of a backup's piece */
+/* This is enough for 8 MiB, the size of a backup's piece. */
+#define FORWARDING_MAX_MS 600000
 #define QUIET_MS 50 /* a quicker request costs no look at its socket */
 /* 128 KiB cost three times as much system time. */
 #define RECEIVE_SIZE (64L << 10)

@@ -10,8 +10,8 @@
 #include "fleet/init_segment.h"
 
 #define GAP_MS 2000 /* after a longer pause, a player starts its clock anew */
-#define NAME_ERROR_MS \
-    1500                  /* Names have whole seconds, so neighbours overlap. */
+/* Names have whole seconds, so neighbours overlap. */
+#define NAME_ERROR_MS 1500
 #define LENGTH_MIN_MS 100 /* stands for the length of a clip that has none */
 
 enum kind { NO_VIDEO, TRANSPORT_STREAM, FRAGMENT, COMPLETE };

@@ -17,8 +17,8 @@
 
 #define STRAYS_PER_STEP 32 /* each takes a sync */
 #define HEADROOM_MS 5000
-#define UPLOAD_MS \
-    60000 /* A camera has sent a finished clip within this time. */
+/* A camera has sent a finished clip within this time. */
+#define UPLOAD_MS 60000
 
 /* ---- life ---- */
 
@@ -274,8 +274,8 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
     k->taken++;
     k->round_objects++;
     k->round_bytes += o->entry.plain_size;
-    if (o->entry
-            .is_init) { /* The first segment reaches back to its creation. */
+    /* The first segment reaches back to this one's creation. */
+    if (o->entry.is_init) {
         clue.end_ms -= clue.duration_ms;
         clue.duration_ms = 0;
     }

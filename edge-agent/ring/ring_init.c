@@ -10,9 +10,8 @@
 #include "edge-agent/ring/ring_state.h"
 #include "fleet/init_segment.h"
 
-#define INITS_MAX                                               \
-    256 /* of a rule; each walk compares every object with them \
-         */
+/* Each walk compares every object with all those of its rule. */
+#define INITS_MAX 256
 /* The usual one takes three blocks, and they may fill a sixteenth of a rule. */
 #define SPACE_PER_INIT (16 * 3 * RING_BLOCK)
 #define INIT_CHUNK_MAX (RING_HEADS_BYTES + 2 * INIT_SEGMENT_MAX)

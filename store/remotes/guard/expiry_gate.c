@@ -27,9 +27,8 @@
 
 #define ANSWER_MS 10000
 #define NEWS_MS 60000 /* that an answer serves the buckets of a long round */
-#define ASKED_MS                                                \
-    5000 /* the eraser asks more often than that while it waits \
-          */
+/* The eraser asks more often than this while it waits. */
+#define ASKED_MS 5000
 
 static const struct alarm_kind waits_alarm = {
     "expiry-waits",

@@ -8,7 +8,7 @@
  *   waiting there when it first asked;
  * - compares the rules that a move has copied with those of the old store.
  *   With Object Lock it leaves expiry to that store, if its deletions are
- * copied.
+ *   copied.
  *
  * So it need not know that this site was down, cut off or restored.
  * expiry_wait.h decides from the answers. A restart begins each wait anew.
