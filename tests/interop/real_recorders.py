@@ -94,7 +94,8 @@ class Studio(contextlib.ExitStack):
         settings = re.findall(r"`((?:movie_filename|event_gap) .+?)`", RECIPES)
         (self.folder / "motion/motion.conf").write_text("\n".join([
             *settings, "daemon off", f"netcam_url {self.url}", "netcam_params rtsp_transport=tcp", f"width {WIDTH}", f"height {HEIGHT}",
-            f"framerate {RATE}", "threshold 3500", "post_capture 5", "movie_output on", f"target_dir {self.folder}/motion/clips", "webcontrol_port 0", ""]))
+            f"framerate {RATE}", "threshold 3500", "noise_tune off", "post_capture 5", "movie_output on",
+            f"target_dir {self.folder}/motion/clips", "webcontrol_port 0", ""]))
         self.start("motion", [util.need("motion"), "-c", "motion.conf"])
 
     def upload(self, is_over):
