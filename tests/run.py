@@ -297,6 +297,9 @@ def summary(results: list[Result], seconds: float) -> bool:
     broken = [r.name for r in results if r.failed]
     if broken:
         print("Failed: " + ", ".join(broken))
+    for r in results:  # again, because a long log is often kept only from its end
+        for reason in r.reasons:
+            print(f"  {r.name}: {reason}")
     processor = sum(r.processor for r in results)
     print(f"All took {seconds / 60:.1f} minutes, and {processor / 60:.1f} "
           "minutes of a processor.")

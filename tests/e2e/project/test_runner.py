@@ -53,6 +53,13 @@ def test_it():
     assert done.stdout.endswith("2 passed, 1 failed\n"), done.stdout + done.stderr
 
 
+def test_the_summary_repeats_why_a_test_has_failed(tmp_path):
+    test = tmp_path / "test_fails.py"
+    test.write_text("def test_it():\n    raise OSError('the cause')\n")
+    done = subprocess.run([sys.executable, RUN, test], text=True, capture_output=True)
+    assert "test_fails.py: test_it: OSError: the cause" in done.stdout.partition("\nFailed: ")[2], done.stdout
+
+
 def test_a_server_ends_with_a_test_that_is_killed(tmp_path):
     code = "from rig.server import Server; print(Server().process.pid, flush=True); input()"
     with subprocess.Popen([sys.executable, "-B", "-c", code], cwd=ROOT / "tests", stdin=subprocess.PIPE,
