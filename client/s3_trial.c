@@ -12,6 +12,7 @@
 #include "client/s3_trial_tags.h"
 
 #define BAD_REQUEST 400
+#define HOST_ID_MAX 128          /* rclone's x-amz-id-2 has 88 characters */
 #define NO_UPLOAD "godwit-probe" /* an id that no store has given */
 
 bool s3_trial_is_refusal(int rc)
@@ -204,7 +205,25 @@ int s3_trial_write(struct s3_client *c, const char *bucket, const char *prefix,
     return rc;
 }
 
-/* rclone calls itself AmazonS3, but cannot list versions. */
+/* rclone calls itself AmazonS3, which a proxy may replace by its own name. But
+ * a proxy passes on x-amz-id-2, which rclone makes by repeating the id of the
+ * request, in base64. */
+static bool looks_like_rclone(const struct http_response *r)
+{
+    const char *request = http_response_text(r, "x-amz-request-id");
+    const char *host = http_response_text(r, "x-amz-id-2");
+    size_t request_len = strlen(request), host_len = strlen(host), len = 0;
+    char decoded[HOST_ID_MAX];
+
+    if (strcmp(http_response_text(r, "server"), "AmazonS3") == 0) {
+        return true;
+    }
+    return request_len > 0 && host_len <= sizeof decoded &&
+           text_unbase64(host, host_len, decoded, &len) && len > request_len &&
+           memcmp(decoded, request, request_len) == 0;
+}
+
+/* Unlike Amazon's store, rclone cannot list versions. */
 int s3_trial_rclone(struct s3_client *c, const char *bucket, bool *is_rclone,
                     struct err *err)
 {
@@ -215,8 +234,7 @@ int s3_trial_rclone(struct s3_client *c, const char *bucket, bool *is_rclone,
     int rc = s3_client_call(c, "GET", &at, objects, &named, err);
 
     *is_rclone = false;
-    if (rc == 0 &&
-        strcmp(http_response_text(&named, "server"), "AmazonS3") == 0) {
+    if (rc == 0 && looks_like_rclone(&named)) {
         rc = s3_client_call(c, "GET", &at, versions, &listed, err);
         *is_rclone = rc == ERR_UNSUPPORTED;
     }

@@ -26,11 +26,6 @@ EXPECTED = {
         Entry("No catalogue proves that the lock has ended, so a new erasure waits for it, as RESTORES.md says.",
               "an abandoned backup brings back an erased version with its lock", ""),
     ],
-    "the migration of an emptied folder behind a proxy": [
-        Entry("The bucket has a new date and none of the copied objects, and the proxy hides rclone's name, as STORES.md says.",
-              "the old store is taken for another|godwit move cutover is refused.*has deleted the version that is current here",
-              "peer=rclone .*front=nginx.*; change_as_app change=delete"),
-    ],
 }
 
 

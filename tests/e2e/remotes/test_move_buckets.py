@@ -89,11 +89,12 @@ def test_a_folder_that_loses_its_disk_during_a_pass_costs_no_copy(make_server, t
         assert move.s3.list_objects_v2(Bucket="inbox")["KeyCount"] == 1, state
 
 
-def test_a_date_of_rclone_that_moves_late_does_not_make_another_bucket(server, make_server, tmp):
+@pytest.mark.parametrize("disguise", [disguises.Rclone, disguises.RcloneBehindProxy])
+def test_a_date_of_rclone_that_moves_late_does_not_make_another_bucket(server, make_server, tmp, disguise):
     old = server.client()
     old.create_bucket(Bucket="inbox")
     old.put_object(Bucket="inbox", Key="only")
-    with disguises.Rclone(server.port) as relay:
+    with disguise(server.port) as relay:
         relay.changes["inbox"] -= 3600  # Its cache still has a date from before the object.
         move = Move(make_server(), relay.url, server.credentials, tmp, "inbox")
         move.look()

@@ -2,6 +2,7 @@
 
 Each mock of a cloud store has only the habits that its docstring names, with their source.
 """
+import base64
 import collections
 import datetime
 import http.client
@@ -122,6 +123,13 @@ class Rclone(Folders):
 
     def answer(self, request):
         return error(501, "NotImplemented") if "versions" in request.query else None
+
+
+class RcloneBehindProxy(Rclone):
+    """The proxy gives its own name. The ids are those of rclone 1.73."""
+
+    headers = {"server": "nginx", "x-amz-request-id": "1671E63DF7BDFF90",
+               "x-amz-id-2": base64.b64encode(b"1671E63DF7BDFF90" * 4).decode()}
 
 
 class Aws(Folders):
