@@ -163,14 +163,28 @@ def race_erasure_and_copies(w):
 
 @step(weight=2)
 def race_revocation_and_requests(w):
+    """A server authorizes by its own copy of the catalogue, which may lag, as S3.md says. So only the answers
+    of one server have an order. A server has the change once it has answered a listing that began after it."""
     def look(server, _=None):
-        return server.get(CONTESTS, {"max-keys": "1"}, keys)
+        return server, server.get(CONTESTS, {"max-keys": "1"}, keys).status
+
+    def catch_up():
+        for server in w.usable:
+            server.send("GET", CONTESTS, {"max-keys": "1"})
 
     keys = w.ledger.name("racer"), w.ledger.name("secret-of-the-racer-")
     policy = w.shell.write("racer.json", iam_policy("s3:ListBucket", CONTESTS))
     w.store.order(f"user add {keys[0]} --account root --access-key {keys[0]} --secret-key {keys[1]} --policy {policy}")
+    catch_up()
+    answers = [look(server) for server in w.usable]
     order, requests = repeat_beside(w, f"user rm /{keys[0]}", look)
     w.overlaps["a revocation and a request"] += any(each.overlaps(order) for each in requests)
-    answers = [each.result.status for each in requests] + [look(server).status for server in w.usable]
-    if set(answers) - {200, 403} or answers != sorted(answers) or 200 in answers[len(requests):]:
-        raise Fault(Rule.FINAL, "a key works after its revocation, or fails before it", answers)
+    answers += [each.result for each in requests]
+    if look(w.store)[1] != 403:
+        raise Fault(Rule.FINAL, "a key works at the server that has revoked it", w.store.name)
+    catch_up()
+    answers += [look(server) for server in w.usable]
+    for server in w.usable:
+        own = [status for asked, status in answers if asked is server]
+        if set(own) != {200, 403} or own != sorted(own):
+            raise Fault(Rule.FINAL, "a key works after its revocation, or fails before it", [server.name, own])
