@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/feature.h"
 #include "base/files/fs.h"
 #include "base/files/special.h"
 #include "base/json/json_tree.h"
@@ -672,6 +673,13 @@ static void print_help(FILE *out)
         fprintf(out, "  %-8s%-27s%s\n", commands[i].name, commands[i].usage,
                 commands[i].summary);
     }
+    fprintf(out,
+            "\nLevel: %s; %s for kept recordings; %s for updates and parcels;\n"
+            "%s for changing to another store.\n",
+            feature_level_name(FEATURE_DEVICES),
+            feature_level_name(FEATURE_KEPT),
+            feature_level_name(FEATURE_UPDATES),
+            feature_level_name(FEATURE_DEVICES_ACROSS));
     config_help(agent_table, &b);
     fprintf(out,
             "\nOptions:\n\n%s\n`godwit-edge --version` prints the "

@@ -3,8 +3,8 @@
 
 usage: tests/reference.py [BUILD]
 
-Run it after you change an option, a help text, a metric, a condition key, a limit, or a command or
-table of the catalogue.
+Run it after you change an option, a help text, a metric, a condition key, a limit, a feature's level, or
+a command or table of the catalogue.
 """
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ import urllib.request
 from collections.abc import Iterator
 
 import reference_catalogue
+import reference_levels
 import reference_limits
 from rig.access import key_table
 from rig.beside_minio import listed
@@ -55,6 +56,10 @@ PRINTED = re.compile(r'"# HELP (godwit_\w+) ([^"]*)\\n"\s*"# TYPE \1 gauge')
 
 def read(path: str) -> str:
     return (ROOT / path).read_text(encoding="utf-8")
+
+
+def anchor(heading: str) -> str:
+    return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
 
 
 def output(*argv: str) -> str:
@@ -123,11 +128,18 @@ class GroupPage:
         lines = [f"**`godwit {name.split()[0]} {form}`**".replace(" [options]", "") for form in forms]
         return ["<br>\n".join([*lines, markdown(details)]), self.options(name)]
 
+    def exceptions(self, name: str) -> str:
+        """The README has the levels, so a page only warns of what is experimental."""
+        sentence = " ".join(output(self.godwit, name, "--help").partition("\nLevel: ")[2].split("\n\n")[0].split())
+        found = re.search(r"(?:^|; )experimental( for [^;]*[^;.])?", sentence)
+        return f"This is [experimental](../../README.md#maturity){found[1] or ''}." if found else ""
+
     def add(self, command: dict) -> None:
         name, verbs = command["name"], command["subcommands"]
         of_verbs = [form for verb in verbs for form in verb["usage"].split(" | ")]
         own = [form for form in command["usage"].split(" | ") if form not in of_verbs]
-        parts = [f"## {name}", *self.entry(name, own, command["details"])]
+        text, options = self.entry(name, own, command["details"])
+        parts = [f"## {name}", text, self.exceptions(name), options]
         for verb in verbs:
             parts += self.entry(f"{name} {verb['name']}", verb["usage"].split(" | "), verb["details"])
         self.text += "".join(f"\n{part.rstrip()}\n" for part in parts if part)
@@ -243,10 +255,17 @@ def minio_page() -> str:
     return f"{read('docs/reference/MINIO.md').partition(MADE)[0]}{MADE}\n\n{listed.table()}"
 
 
+def readme() -> str:
+    """Only the table of levels is made."""
+    before, _, rest = read("README.md").partition(f"{MADE}\n\n")
+    return f"{before}{MADE}\n\n{reference_levels.table()}" + re.sub(r"\A(\|.*\n)*", "", rest)
+
+
 def main() -> None:
     build = os.path.abspath(sys.argv[1] if sys.argv[1:] else ROOT / "build")
     pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit"),
                                  **catalogue_files(),
+                                 "README.md": readme(),
                                  "docs/reference/CAPACITY.md": capacity_page(),
                                  "docs/reference/MINIO.md": minio_page(),
                                  "docs/reference/ACCESS.md": access_page()}

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/level.h"
 #include "cli/frame/syntax.h"
 #include "cli/frame/verbs.h"
 
@@ -99,6 +100,17 @@ static void print_wrapped(const char *text, size_t indent)
         text += *text != '\0';
     }
     putchar('\n');
+}
+
+void help_print_level(const struct cli_command *c, const struct cli_verb *v)
+{
+    char name[SYNTAX_NAME_SIZE];
+    char *sentence =
+        level_sentence(c->name, v != NULL ? syntax_verb_name(v, name) : NULL);
+
+    putchar('\n');
+    print_wrapped(sentence, 0);
+    free(sentence);
 }
 
 /* Prints @lines under @title, unless there are none, and frees them. */
@@ -227,6 +239,7 @@ static void print_verb(const struct cli_command *c, const struct cli_verb *v)
     puts((const char *)forms.data);
     buf_free(&forms);
     print_wrapped(v->details, 0);
+    help_print_level(c, v);
     put_options(c, v, config_help, &options);
     print_section("Options", &options);
     if (common != NULL) {
@@ -247,6 +260,7 @@ void help_print(const struct cli_command *c, const struct cli_verb *v)
     help_print_forms(stdout, c);
     putchar('\n');
     print_wrapped(c->details, 0);
+    help_print_level(c, NULL);
     if (c->verbs != NULL) {
         print_overview(c);
         return;
@@ -313,11 +327,14 @@ static void man_forms(const struct cli_command *c, const char *usage,
 void help_man(const struct cli_command *c, struct buf *out)
 {
     char *usage = syntax_usage(c), *common = name_common_options(c);
+    char *level = level_sentence(c->name, NULL);
     char name[SYNTAX_NAME_SIZE];
 
     buf_printf(out, ".SS \"godwit %s\"\n", c->name);
     man_forms(c, usage, out);
     roff_text(out, c->details);
+    buf_str(out, ".PP\n");
+    roff_text(out, level);
     if (c->usage != NULL) {
         put_options(c, NULL, config_man, out);
     }
@@ -333,5 +350,6 @@ void help_man(const struct cli_command *c, struct buf *out)
         put_options(c, v, config_man, out);
     }
     free(usage);
+    free(level);
     free(common);
 }

@@ -19,6 +19,10 @@ void help_print_forms(FILE *out, const struct cli_command *c);
  * and each option, because programs look there for what a build supports. */
 void help_print(const struct cli_command *c, const struct cli_verb *v);
 
+/* Prints an empty line, and the level of the verb @v, or of the command if @v
+ * is NULL. help_print does that itself. */
+void help_print_level(const struct cli_command *c, const struct cli_verb *v);
+
 /* Describes the common options, which the help of a verb only names. */
 void help_print_common(void);
 

@@ -46,7 +46,7 @@ static const struct config_row table[] = {
              "this store. Use this option if clients sign with MinIO's root "
              "key, which MinIO's export of users does not include."),
     CLI_FLAG("rules", rules,
-             "start: experimental. From another Godwit, also copy the buckets' "
+             "start: from another Godwit, also copy the buckets' "
              "rules, the devices' policies, and the waiting erasures."),
     CLI_TEXT("remote-ca", remote_ca, "FILE",
              "start: first replace the CA certificates (PEM) that the servers "

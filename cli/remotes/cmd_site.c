@@ -52,7 +52,7 @@ static const struct config_row table[] = {
              "--own-url. Default: the CA of --tls auto if it fits, or else the "
              "system's."),
     CLI_FLAG("share-rules", share_rules,
-             "join: experimental. Form a group whose sites also share their "
+             "join: form a group whose sites also share their "
              "buckets' rules."),
     CLI_FLAG("force", force,
              "leave: proceed even if a site is behind or unreachable."),
@@ -210,7 +210,7 @@ static const struct cli_verb verbs[] = {
      "clusters, join fails and changes nothing. Repeat it with another "
      "--own-url to change this site's address."},
     {"share-rules",
-     "Experimental: make a group share its buckets' rules, for good. It fails "
+     "Make a group share its buckets' rules, for good. It fails "
      "if a bucket has two different policies."},
     {"rotate", "Replace the secret keys that the sites use with each other."},
     {"leave [SITE]",

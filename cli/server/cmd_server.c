@@ -19,6 +19,7 @@
 #include "cli/admin/cmd_apply.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/help.h"
 #include "cli/frame/result.h"
 #include "gateway/gateway.h"
 #include "meta/format.h"
@@ -276,6 +277,7 @@ int cli_serve(int argc, char **argv, const struct minio_habits *minio)
 
     if (cli_wants_help(argc, argv)) {
         usage(stdout);
+        help_print_level(&cli_server, NULL);
         return 0;
     }
     rc = cli_server_options(server_table, argc, argv, &o, &err);

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/help.h"
 #include "cli/frame/result.h"
 #include "gateway/gateway.h"
 #include "store/open/stopped.h"
@@ -67,6 +68,7 @@ static int run(int argc, char **argv)
 
     if (cli_wants_help(argc, argv)) {
         usage(stdout);
+        help_print_level(&cli_verify, NULL);
         return 0;
     }
     rc = cli_server_options(server_table, argc, argv, &o, &err);

@@ -95,5 +95,4 @@ def test_links_lead_somewhere(page):
         assert os.path.exists(os.path.join(ROOT, target)), path
         if anchor and f'<a id="{anchor}">' not in read(target):
             headings = re.findall(r"^#+ (.*)", read(target), re.M)
-            assert anchor in [re.sub(r"[^\w -]", "", h).lower().replace(" ", "-")
-                              for h in headings], f"{path}#{anchor}"
+            assert anchor in map(reference.anchor, headings), f"{path}#{anchor}"
