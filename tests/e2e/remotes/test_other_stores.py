@@ -29,6 +29,7 @@ REAL = {"Godwit": ("godwit", "godwit"), "MinIO": ("minio", "minio"), "Garage": (
         "`rclone serve s3`": ("rclone", "rclone")}
 MOCKS = {"AWS S3": disguises.Aws, "Google Cloud Storage": disguises.Google, "Cloudflare R2": disguises.R2,
          "Backblaze B2": disguises.B2}
+BOTH_WAYS = "directly and behind nginx"  # both runs must give the same row
 Amount = collections.namedtuple("Amount", "keys large")
 FULL = Amount(2300, Content("large", 40 * MIB))
 BRIEF = Amount(23, Content("large", 9 * MIB))  # behind nginx, and for mocks
@@ -216,9 +217,9 @@ def test_a_real_store(shell, name):
     if not peers.find(program) or (make != "godwit" and same_clock()):
         pytest.skip(f"needs {program}, at the real date")
     peer = peers.start(shell, make)
-    check_row(name, "directly", Uses(shell, peer, peer.port, FULL))
+    check_row(name, BOTH_WAYS, Uses(shell, peer, peer.port, FULL))
     with nginx(os.getcwd(), types.SimpleNamespace(port=peer.port, tls_ca=None)) as port:
-        check_row(name, "behind nginx", Uses(shell, peer, port, BRIEF))
+        check_row(name, BOTH_WAYS, Uses(shell, peer, port, BRIEF))
 
 
 @pytest.mark.parametrize("name", MOCKS, ids=lambda name: MOCKS[name].__name__)
