@@ -96,7 +96,7 @@ def agent_page(edge: str) -> str:
     commands = text.split("Commands:\n\n")[1].split("\n\n")[0]
     return (f"# Commands and options of `godwit-edge`\n\n{MADE}\n\n"
             f"A tutorial shows how to [connect a device](../start/EDGE.md).\n\n```\n{commands}\n```\n\n"
-            f"{VALUES}\n\n{option_list(text)}")
+            f"Options are given, and described here, [as for the server](CONFIG.md).\n\n{option_list(text)}")
 
 
 class GroupPage:
@@ -206,14 +206,17 @@ def served(godwit: str) -> str:
 
 def metrics_page(godwit: str) -> str:
     metrics = dict(registered()) | dict(described(served(godwit)))
+    for name, (kind, _) in metrics.items():
+        assert (kind == "counter") == name.endswith("_total"), name
     return (f"# Metrics\n\n{MADE}\n\nEach server has these at `/-/metrics`, in the format of "
             "Prometheus. Some appear only once their feature\nis in use. "
             "There are [alert rules](../operate/MONITOR.md#alerts) for them. The gauges `godwit_device_*` and\n"
             "`godwit_device_group_*` give the figures of each device and each group of devices.\n"
             "`godwit_devices_overdue`, `godwit_devices_source_down`, `godwit_devices_updating` and\n"
             "`godwit_devices_update_failed` count the [devices](../start/EDGE.md) in those states.\n\n"
-            "| metric | type | meaning |\n|---|---|---|\n" +
-            "".join(f"| `{name}` | {kind} | {words} |\n"
+            "A name that ends in `_total` is a counter. The others are gauges, except for the histograms.\n\n"
+            "| metric | meaning |\n|---|---|\n" +
+            "".join(f"| `{name}`{' (histogram)' * (kind == 'histogram')} | {words} |\n"
                     for name, (kind, words) in sorted(metrics.items())))
 
 
@@ -247,7 +250,7 @@ def access_page() -> str:
 def capacity_page() -> str:
     """Only the table of fixed limits is made, which ends the page."""
     before = read("docs/reference/CAPACITY.md").partition(MADE)[0]
-    return f"{before}{MADE}\n\n| what | at most | beyond that |\n|---|---|---|\n{reference_limits.table()}"
+    return f"{before}{MADE}\n\n| what | at most |\n|---|---|\n{reference_limits.table()}"
 
 
 def minio_page() -> str:

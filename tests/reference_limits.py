@@ -89,5 +89,5 @@ def table() -> str:
             units = [" bytes", " KiB", " MiB", " GiB"]
         while units[1:] and number % 1024 == 0:
             number, units = number // 1024, units[1:]
-        lines.append(f"| {what} | {number:,}{units[0]} | {''.join(beyond)} |\n")
+        lines.append(f"| {what} | {number:,}{units[0]}{''.join(f' ({words})' for words in beyond)} |\n")
     return "".join(lines)
