@@ -4,6 +4,11 @@
  * others are. If they have moved too, it asks whom it can reach: the servers
  * that it hears, and those at the addresses of --join and --peer. An answer is
  * only a hint, because each connection proves its server by a certificate.
+ *
+ * Its request belongs to service 5:
+ *
+ *   31 ADDRESSES; reply: for the server itself and each one that it hears, u32
+ *      id and text address
  */
 #include <stdlib.h>
 #include <string.h>

@@ -4,6 +4,13 @@
  *
  * They stand in a list where the catalogue is led, from before the first shard
  * is sent until the layout with them has been written.
+ *
+ * Two requests of service 5 go to the leader. godwit cluster rebalance sends
+ * the first, and a server that has found strays the second:
+ *
+ *    3 REPLAN; reply: empty, or ERR_UNAVAILABLE if the recipient does not lead
+ *   11 ARRIVALS; reply: for each slot that is being copied, at most 4096: u32
+ *      group, u16 the drive that it goes to, u8 slot
  */
 #include <string.h>
 

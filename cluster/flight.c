@@ -1,5 +1,11 @@
 /* Puts in flight at other servers: what a collector of orphans must know before
  * it deletes what the catalogue does not name (object/object_gc.h).
+ *
+ * Its request belongs to service 5:
+ *
+ *   4 FLIGHT: u64 hi, u64 lo of a run (the low 24 bits of lo clear); reply: u8,
+ *     1 when a put of it is under way here; ERR_UNAVAILABLE until the server
+ *     has compared its drives with the catalogue
  */
 #include "base/err.h"
 #include "base/wire.h"

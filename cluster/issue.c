@@ -8,6 +8,13 @@
  * The answer is the certificate; of a policy, whose bytes are the request, the
  * signature. A server is believed which device it is for:
  * it has looked in the catalogue.
+ *
+ * This is the request 5, ISSUE, of service 5. Kind 1 is for a server's HTTPS
+ * port (--tls auto), and is valid for 90 days, for a TLS server with up to 32
+ * names or addresses. Kind 2 is for a device, and the field "device" is
+ * 0 for the others. The cluster port accepts neither, because it checks subject
+ * and purpose. Requests and certificates are PEM. Kind 3 is a policy, whose
+ * signature is DER.
  */
 
 #include "base/buf.h"

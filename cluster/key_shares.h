@@ -13,7 +13,7 @@
 
 struct cluster;
 
-/* The numbers are sent (docs/internals/WIRE.md). */
+/* The numbers are sent (cluster/root_keys.c). */
 enum key_shares_state {
     KEY_SHARES_LACKING = 0, /* some drive may lack its share */
     KEY_SHARES_HELD = 1,

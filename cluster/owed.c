@@ -3,6 +3,13 @@
  *
  * Each server knows this of its own drives (object/object_mend.h), so all
  * servers are asked.
+ *
+ * That happens before a server or a drive is removed by force. Each answers
+ * this request of service 5 for the newest layout:
+ *
+ *   13 OWED; reply: u8, 1 when the mender is paused there, u64 chunks that
+ *      cannot be read, then for each group of which drives there miss shards,
+ *      or may: u32 group, u32 bit mask of slots
  */
 #include <stdlib.h>
 

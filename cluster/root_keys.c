@@ -1,7 +1,27 @@
 /* Carries root keys (crypto/root_key.h) between servers: a new one before it
- * replaces the old one, and the current ones to a server that has lost them.
- * It also asks for the round of their shares. docs/internals/WIRE.md describes
- * the requests.
+ * replaces the old one, and the current ones to a server that has lost them. It
+ * also asks for the round of their shares.
+ *
+ * Its requests belong to service 5:
+ *
+ *   10 ROOT_KEYS: 32 bytes the new key, 32 bytes the present one; reply: empty,
+ *      once the server has stored both durably
+ *
+ * This is the first step of a rotation (store/keys/root_change.h), and is
+ * refused if the sender lacks the present key. If that key is lost, the new key
+ * is sent twice, and only a server without the present key accepts that.
+ *
+ *   20 ROOT_LOST: u8 question
+ *      0: reply u8, 1 if the server has the current root key
+ *      1: reply its root keys, 32 bytes each; empty if it has none
+ *      2: reply empty, when it has written master.key again
+ *      3: reply u8 state, u64 round, 8 bytes the root key's mark. State 1: all
+ *         its drives have shares of that round and key; 2: it is not meant to
+ *         have any; 0: neither
+ *
+ * Only a server with the role gateway or meta may ask questions 1 and 2. A
+ * server whose operator provides the keys, as with --master-key, refuses
+ * question 1.
  */
 #include <string.h>
 

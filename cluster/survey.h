@@ -14,6 +14,21 @@
  * server checks its drives against the catalogue. No shard is missing if every
  * server has finished a check in the current view, and has no repair queued.
  *
+ * Its request belongs to service 5:
+ *
+ *   19 SURVEY: u8 question (0 poll, 1 a check begins, 2 report), u32 epoch of
+ *      the newest layout that the asker knows; reply: u64 token, u32 epoch of
+ *      the layout in use, u64 view of the last finished check, u8 flags (1
+ *      unchecked, 2 the mender is paused, 4 a drive with slots cannot be used),
+ *      u64 chunks queued for repair, u64 chunks that cannot be read; more may
+ *      follow
+ *
+ * The flags and the counts are valid only in a report. Each server polls the
+ * others twice a second, and less often if there are more than 25. Before a
+ * check, a server sends question 1, and each put that is open on the receiver
+ * then checks its own shards when it ends. /-/status, /-/health and /-/metrics
+ * send question 2.
+ *
  * Threads: any thread may call cluster_survey. Only the thread that runs the
  * checks may call the other functions. Calls wait for at most SURVEY_WAIT_MS
  * for other servers. @c may be NULL, on a server without a cluster.

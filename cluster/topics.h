@@ -4,6 +4,45 @@
  * and answers their meaning. Asking needs no leader and no majority. A
  * standalone server (@c is NULL) is the only one that is asked.
  *
+ * These are the questions and answers of each topic:
+ *
+ *   0 trace     u64 watcher, u32 bytes that its queue may hold, the texts
+ *               bucket, user and status, u64 least duration in microseconds, u8
+ *               1 for public routes too; answer: u64 queue, u64 requests
+ *               matched, u8 1 if the watch has just begun, u32 length and JSON
+ *               objects between commas
+ *   1 support   nothing; answer: the server's report, JSON
+ *   2 traffic   u8 span (0 hour, 1 day, 2 week), u64 the asker's time; answer:
+ *               for each of its 120, 96 or 168 steps, the oldest first, the 24
+ *               u64 of enum traffic_count (store/logs/traffic_history.h)
+ *   3 index     nothing; answer: u64 bytes of the index of shards, u64 shards,
+ *               then u64 shards that the leader has counted and u64 needlessly
+ *               small ones among them, both 0 from other servers; more may
+ *               follow
+ *   4 survival  nothing; answer: u8 shares that yield the root key, u64 their
+ *               round XOR the key's mark, u8 number of drives, and for each u16
+ *               id, u64 disk and u8 flags (1 works, 2 hangs, 4 read-only, 8
+ *               inside the data folder, 16 has a share); then u64 disk of the
+ *               data folder, u8 fewest lost drives that can break the mirror,
+ *               u8 flags (1 has the root key, 2 a copy is confirmed, 4 the
+ *               operator provides it); more may follow
+ *   5 record    nothing; answer: u8 phase, u8 source of the root key, a u8 for
+ *               each of the FLAGS and a u64 for each of the NUMBERS in
+ *               store/health/record.c, text why the data folder refuses writes;
+ *               since 0.6.0, u8 fitness and a u64 for each of the
+ *               LATER_NUMBERS, text why the files of --tls-cert are refused,
+ *               text why a directory is unreachable; more may follow
+ *   6 pins      u32 milliseconds for which pinned garbage may take up space, or
+ *               0; u32 number of runs, at most 1000, and u64 hi and u64 lo of
+ *               each; answer: for each run, u8 1 if a read has pinned it; more
+ *               may follow both
+ *   7 job       u32 the asking server, u64 id of the request, u8 1 to start a
+ *               round or 0 only to ask, text the job's name; answer: u8 state
+ *               of the request (0 pending, 1 done or not for this server, 2
+ *               paused, 3 may not run), then u8 1 if it leads the first
+ *               partition, and the same for the others if each partition has
+ *               the job
+ *
  * Threads: any.
  */
 #ifndef GODWIT_CLUSTER_TOPICS_H
@@ -17,7 +56,7 @@
 
 struct cluster;
 
-/* The numbers are sent to other servers (docs/internals/WIRE.md). */
+/* The numbers are sent to other servers. */
 enum topic_id {
     TOPIC_TRACE,
     TOPIC_SUPPORT,

@@ -3,6 +3,11 @@
  * A server that was heard some seconds ago may have died since, or may have
  * forgotten its log. So a roll call precedes each change of the voters and each
  * removal of a server, and only those who answer it count for the quorum.
+ *
+ * Its request belongs to service 5:
+ *
+ *   30 ROLL_CALL; reply: nothing, or ERR_PRECONDITION from a server that has
+ *      forgotten its log and not caught up yet
  */
 #include <stdlib.h>
 #include <string.h>

@@ -7,6 +7,8 @@
  * shards are E and F, the others get A B E F and C D E F, so each can give the
  * whole chunk.
  *
+ * That needs no new format, because the copies are strays like any other.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_ERASURE_SPREAD_H

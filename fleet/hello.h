@@ -5,6 +5,12 @@
  * ALPN, but all of them offer the cluster exactly these cipher suites, in this
  * order.
  *
+ * That is why the agent speaks TLS 1.2 to its own cluster. If it offered TLS
+ * 1.3 too, released servers would show it the operator's certificate, which it
+ * refuses. With mbedtls 3.6, TLS 1.3 also raises a handshake from 2,213 to
+ * 2,454 bytes. The price is that the device's certificate, with its number,
+ * travels unencrypted.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_FLEET_HELLO_H

@@ -1,10 +1,22 @@
 /* Remembers which shards of a drive were found damaged, until they are written
  * again or deleted.
  *
- * The mark is in the index. The file "damaged" (docs/internals/DISK.md) repeats
- * the keys, because a scrub may take weeks to find the same damage again after
- * a restart. The file "damage-count" outlasts the repairs too, because a
- * growing count is how an operator recognizes a failing disk.
+ * The mark is in the index. The file "damaged" repeats the keys, because a
+ * scrub may take weeks to find the same damage again after a restart. The file
+ * "damage-count" outlasts the repairs too, because a growing count is how an
+ * operator recognizes a failing disk.
+ *
+ * Each record of "damaged" names a shard:
+ *
+ *   offset  size  field
+ *        0     8  chunk id, hi
+ *        8     8  chunk id, lo
+ *       16     4  slot
+ *       20     4  CRC32C of bytes 0..19
+ *
+ * Records are appended within a second, if the drive takes writes. A record
+ * with a wrong checksum is ignored. The file is removed when all these shards
+ * have been rebuilt or deleted.
  */
 #include "node/shard_store_private.h"
 

@@ -1,8 +1,22 @@
 /* drive_identity.h: the file that says which drive a folder is.
  *
- * The file "drive" in the folder, 64 bytes (docs/internals/DISK.md), written
- * once. It is held open and locked while the drive is in use, so that no two
- * processes serve one folder.
+ * The file "drive" in the folder, 64 bytes, written once. It is held open and
+ * locked while the drive is in use, so that no two processes serve one folder.
+ *
+ *   offset  size  field
+ *        0     4  magic "GWDV" (0x56445747)
+ *        4     2  version, 1
+ *        6     2  drive id
+ *        8    16  cluster id
+ *       24     8  when it was made, milliseconds since 1970; for people
+ *       32    28  zero
+ *       60     4  CRC32C of bytes 0..59
+ *
+ * The file is checked once a second, because the open files of a removed or
+ * replaced folder still accept writes. Each check also covers the lengths of
+ * the next 128 segments, or as many as 20 ms allow. A drive with over 1,024
+ * segments checks only four. If one is gone or has become shorter, the drive is
+ * opened again.
  *
  * Threads: none of its own.
  */

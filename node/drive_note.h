@@ -1,10 +1,20 @@
 /* drive_note.h: a small record that a drive keeps for the layers above it.
  *
  * The file "history" in the drive's folder has two slots, which are written in
- * place, so that a full disk can still take a new note
- * (docs/internals/DISK.md). A slot is rewritten without a sync as often as the
- * note changes. After a sync the other slot takes its turn, so a power cut
- * always leaves one whole.
+ * place, so that a full disk can still take a new note. A slot is rewritten
+ * without a sync as often as the note changes. After a sync the other slot
+ * takes its turn, so a power cut always leaves one whole.
+ *
+ * The slots are at 0 and at 65536. Of the valid ones, that with the higher
+ * sequence counts.
+ *
+ *   offset  size  field
+ *        0     4  magic "GWNH" (0x484e5747)
+ *        4     4  version, 1
+ *        8     8  sequence
+ *       16     4  n
+ *       20     n  the note
+ *     20+n     4  CRC32C of all bytes before
  *
  * Threads: one at a time.
  */

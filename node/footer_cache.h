@@ -1,9 +1,9 @@
 /* footer_cache.h: a copy of the footers of a drive's sealed segments, so that a
  * start need not open each segment.
  *
- * It has two files (docs/internals/DISK.md): a table that says which segments
- * are covered (footer_table.h), and their entries, mostly in the order in which
- * a start needs them.
+ * It has two files: a table that says which segments are covered
+ * (footer_table.h), and their entries, mostly in the order in which a start
+ * needs them.
  *
  * Invariants:
  * (1) A row is written only for a segment whose footer has been written.
@@ -15,6 +15,21 @@
  *
  * Only footer_cache_forget reports errors. Any other failure costs a later
  * start the time to read the segments concerned.
+ *
+ * A drive with 256 segments or more has the cache. A start reads a segment
+ * itself if its row or its entries are invalid, and adds it to the cache if
+ * that leaves the reserve free. It removes both files if the head is another
+ * one, or a row's segment is missing. A row is removed by zeroing it. If that
+ * fails, the whole table is removed.
+ *
+ * A copy of a running drive can still have wrong rows. So each row is compared
+ * once with the segment's length, header and footer: at the start for five
+ * seconds and then in a sample, the others in the background, and each before
+ * its segment is compacted or wiped. If only the header or only the footer is
+ * damaged, the segment is compacted. After any other difference, and after
+ * every failure, the drive is opened again without the cache. A start that uses
+ * the cache raises the next sequence to the time in milliseconds, above any
+ * that a wrong row hides.
  *
  * Threads: one at a time: the one that opens the drive, and then the keeper.
  */

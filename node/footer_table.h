@@ -1,9 +1,29 @@
 /* footer_table.h: the format of the table of a drive's footer cache.
  *
- * The table is a head, followed by a row for each segment number
- * (docs/internals/DISK.md). A row says what the segment's header and trailer
- * say, and where the cache has its entries. Each row has its own checksum, so a
- * torn or damaged row describes nothing.
+ * The table is a head, followed by a row for each segment number. A row says
+ * what the segment's header and trailer say, and where the cache has its
+ * entries. Each row has its own checksum, so a torn or damaged row describes
+ * nothing.
+ *
+ * The table is the file "drive.test", with the head at 0 and the row of segment
+ * n at 64 * (n + 1). The file "footers" has the entries of each segment as its
+ * footer has them, without padding.
+ *
+ *   head     0   4  magic "GWFT" (0x54465747)
+ *            4   2  version, 1
+ *            6   2  drive id
+ *            8  16  cluster id; then zeros
+ *           60   4  CRC32C of bytes 0..59
+ *   row      0   8  sequence
+ *            8   8  salt
+ *           16   8  size to which the segment may grow
+ *           24   8  length of its file
+ *           32   8  tail
+ *           40   8  where its entries begin in "footers"
+ *           48   4  number of entries
+ *           52   4  CRC32C of the entries
+ *           56   4  n
+ *           60   4  CRC32C of bytes 0..59
  *
  * Threads: any; pure functions.
  */

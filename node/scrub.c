@@ -1,5 +1,19 @@
 /* Reads all shards of a drive once per interval, in the order of their keys.
- * The file "scrub" (docs/internals/DISK.md) keeps its place over a restart. */
+ * The file "scrub" keeps its place over a restart.
+ *
+ *   offset  size  field
+ *        0     4  magic "GWSC" (0x43535747)
+ *        4     4  version, 1
+ *        8    20  the last shard that was read: u64 hi, u64 lo, u32 slot
+ *       28     8  bytes read in this pass
+ *       36 3 x 8  when the last round, this pass and the last whole pass began;
+ *                 ms since 1970
+ *       60     4  CRC32C of bytes 0..59
+ *
+ * If it has changed, it is rewritten without a sync: at a stop, and at
+ * intervals that double from the start up to an hour. Without a valid record,
+ * the scrub begins with the first shard.
+ */
 #include "node/shard_store_private.h"
 
 #include <sys/param.h>

@@ -4,6 +4,12 @@
  * there. So one thread serves these gets in the order in which they lie on the
  * drive, a sweep at a time. It reads in small pieces, and lets the clients'
  * requests go first. The thread runs only while there are such gets.
+ *
+ * At random places, such a drive gives 79 MB/s in shards of 1 MiB, but 8 MB/s
+ * in shards of 64 KiB. So repairs and moves keep many requests in flight, and
+ * leave their order to the drive, which alone knows where its shards lie, and
+ * whether a client waits. A thread for each repair would not do, because small
+ * shards need hundreds in flight.
  */
 #include "node/shard_store_private.h"
 

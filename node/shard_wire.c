@@ -434,7 +434,7 @@ int shard_page_decode(const void *p, size_t len, struct shard_info *shards,
 
 /* The numbers of a drive, in their order on the wire. */
 #define NUMBERS 13
-_Static_assert(STATS_FIXED == 8 + NUMBERS * 8, "docs/internals/WIRE.md");
+_Static_assert(STATS_FIXED == 8 + NUMBERS * 8, "shard_wire.h");
 
 static void numbers_of(struct shard_store_stats *s, uint64_t *out[NUMBERS])
 {

@@ -3,7 +3,6 @@
  * A request is a NET_SHARD frame whose type field gives the operation (enum
  * shard_verb). A message has a head, which holds its fields. PUT requests and
  * GET replies also have a body, which holds the shard's bytes.
- * docs/internals/WIRE.md, "Shard protocol", gives the layout.
  *
  * Each head ends with a CRC32C of itself. The head also contains the CRC32C of
  * the body, which the sender computes and the receiver checks. Unlike the
@@ -13,6 +12,88 @@
  * the field that is wrong. They return ERR_VERSION for an unknown version,
  * ERR_CORRUPT if the head's checksum is wrong, and ERR_BAD_INPUT for any other
  * fault.
+ *
+ * A question begins with u8 version (1), u8 verb and u16 drive id, which is
+ * zero in STATS. The verb's fields follow, and then the CRC32C of the head:
+ *
+ *   verb      offset  size  field
+ *   1 PUT          4    20  key
+ *                 24     4  placement group
+ *                 28     4  length of the body, 1..8388608; + 2^31 if the write
+ *                           frees more than it takes, and may use the reserve
+ *                           (from format 4 on); + 2^30 for background work
+ *                 32     4  CRC32C of the body
+ *   2 GET          4    20  key
+ *                 24     4  offset, below 8388608
+ *                 28     4  length, at least 1; offset + length at most
+ *                           8388608; + 2^30 for background work
+ *   3 DELETE       4    20  key
+ *   4 STAT         4    20  key
+ *   5 LIST         4    20  key to begin after; zeros from the start
+ *                 24     4  placement group whose shards are wanted;
+ *                           0xffffffff: all
+ *                 28     2  how many at most, 1..1024
+ *                 30     1  1: from the start; 0: after the key
+ *                 31     1  zero
+ *   6 STATS                 no fields; it covers all drives of the server
+ *   7 VERIFY       4    20  key
+ *   8 SEND         4    20  key; the server puts this shard on another drive,
+ *                           as background work
+ *                 24     4  placement group
+ *                 28     4  length of the shard
+ *                 32     2  that drive, of any server
+ *                 34     2  zero
+ *
+ * A key is the u64 high and u64 low half of the chunk id, a u8 slot, and three
+ * zeros. A question must have exactly its verb's length, and only a PUT may
+ * have a body. If the frame's type is the verb plus 128, the question is for
+ * another server, whose u32 id precedes the head. The receiver passes it on
+ * once (shard_relay.h), and returns the answer unchanged.
+ *
+ * The answers to PUT, DELETE and SEND have no head. The head of any other
+ * successful answer has a u8 version (1), the u8 verb, these fields, and the
+ * CRC32C of all that. VERIFY also sends it with ERR_CORRUPT, and answers
+ * ERR_BUSY for a copy that its server is about to delete.
+ *
+ *   verb      offset  size  field
+ *   GET            2     2  zero
+ *                  4     4  placement group
+ *                  8     4  length of the whole shard
+ *                 12     4  CRC32C of the body
+ *   STAT,          2     2  zero
+ *   VERIFY         4    28  shard: key, u32 placement group, u32 length
+ *                           (1..8388608)
+ *   LIST           2     2  n, the count of shards, at most what was asked for
+ *                  4     1  1: there are no more; 0: there may be
+ *                  5     3  zero
+ *                  8    20  the last key that was examined; zeros at the end
+ *                 28  28 n  shards in the order of hi, lo, slot
+ *   STATS          2     2  count of drives, at most 256
+ *                  4        the drives
+ *
+ * A drive in STATS has these fields:
+ *
+ *   offset    size  field
+ *        0       2  drive id
+ *        2       1  state: 0 up, 1 full, 2 failed
+ *        3       1  zero
+ *        4       4  r, bytes of the reason, at most 319
+ *        8  13 x 8  shards, live bytes, used bytes, free bytes, size, segments,
+ *                   puts, gets, deletes, syncs, corrupt blocks, bytes scrubbed,
+ *                   bytes compacted
+ *      112       r  reason of full and failed: text without a NUL
+ *
+ * From 0.4.0 on, the answer to STATS has a body. Bit 0 of its first byte says
+ * that the server knows the mark for background work, which is sent only to
+ * such servers. From 0.5.0 on, these fields follow for each drive, in the same
+ * order. Further bytes are ignored.
+ *
+ *   offset    size  field
+ *        0   7 x 8  disk, file system, drives on that file system, the drive's
+ *                   part of its free bytes, reserve, ms since the last write,
+ *                   ms since the last whole scrub began
+ *       56       1  percent of the current scrub
+ *       57       1  1 if the drive is unwritable
  *
  * Threads: any.
  */

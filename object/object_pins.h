@@ -5,6 +5,12 @@
  * writes: they are ignored once a drive is low on space, and a write that gets
  * ahead of the collector waits for it.
  *
+ * A crash thus leaves no pin behind. Leases in the catalogue would turn reads
+ * into writes, and a longer --gc-delay would keep all garbage, and still cut
+ * some download. Pins may give way, also to erasures, because a client can
+ * repeat a download. Space comes back only by compaction, so they are ignored
+ * before a drive is full, and a write waits for up to 8 seconds.
+ *
  * Threads: any, but one at a time for each pin. Only pins_await_space blocks.
  */
 #ifndef GODWIT_OBJECT_OBJECT_PINS_H

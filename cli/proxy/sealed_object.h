@@ -8,6 +8,10 @@
  * not sealed to these identities, ERR_MISMATCH if it is damaged, and
  * ERR_PRECONDITION if it has been replaced. Messages name the stored key.
  *
+ * Plain sizes are learnt from the sealed bytes, which works with every object
+ * and store. No key would authenticate a size in the metadata, which would also
+ * show how well an object compresses.
+ *
  * Threads: one at a time, which is blocked.
  */
 #ifndef GODWIT_CLI_SEALED_OBJECT_H

@@ -7,11 +7,11 @@
  * An item is stored once the spool, the ring or the store has it. Every loss of
  * a source is entered here, and the totals of losses.h follow from that.
  *
- * The account is a file in DATA/accounts (docs/internals/DISK.md). Changes go
- * to the page cache, which outlasts a kill, and are seldom synced. So before a
- * source holds something that a power cut would take, its account is durably
- * marked as exposed. A start that finds this mark, and cannot trust the page
- * cache, notes a possible loss.
+ * The account is a file in DATA/accounts (account_file.h). Changes go to the
+ * page cache, which outlasts a kill, and are seldom synced. So before a source
+ * holds something that a power cut would take, its account is durably marked as
+ * exposed. A start that finds this mark, and cannot trust the page cache, notes
+ * a possible loss.
  *
  * Threads: the agent's loop.
  */

@@ -1,4 +1,21 @@
-/* account_file.h: the file of an account (docs/internals/DISK.md).
+/* account_file.h: the file of an account.
+ *
+ * It is DATA/accounts/KIND-HASH, where HASH is the first u64 of the SHA-256 of
+ * the source's name. The file is overwritten in place, within one sector. It
+ * holds "GWAC", the version 1 (u32), these u64, and the CRC32C of everything
+ * before it:
+ *
+ *   counts      stored, superseded, shed, removed, discarded, vanished; lost
+ *               logs, replaced files, repeated files, possible losses
+ *   what waits  the items; how many exist only in memory; the id of the object
+ *               that is to take them; the offset and check after a log's last
+ *               line
+ *   the run     a number for the boot and the mount; the time of this write;
+ *               the two times of the last possible loss
+ *   not told    what no flush has told: possible losses, repeated files, absent
+ *               files
+ *   the rest    running and exposed (0 or 1); the folder's volume; eight absent
+ *               volumes, each with its count of files
  *
  * Threads: any.
  */

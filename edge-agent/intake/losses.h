@@ -6,6 +6,9 @@
  * reports them. To spare the flash, only the first loss in LOSSES_SAVE_MS is
  * synced at once.
  *
+ * The file has each total under its name, and under "flushed" those at the last
+ * flush.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_LOSSES_H

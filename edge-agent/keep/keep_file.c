@@ -1,4 +1,29 @@
-/* keep_file.c: saves and loads DATA/requests (docs/internals/DISK.md). */
+/* keep_file.c: saves and loads DATA/requests.
+ *
+ * The file is replaced as a whole, after the ring's states are durable. It
+ * holds "GWRQ", the version 1 (u32), these parts, and the CRC32C of everything
+ * before it. A number is a u64, a flag a byte, and a text a u32 length and its
+ * bytes. Periods are a count and pairs of dates.
+ *
+ *   counters    refused triggers; for --fetch-limit the used bytes, the day,
+ *               and the ms that the agent has run in it
+ *   era         that of the last orders; the highest id whose delivery a new
+ *               era has undone; a flag while that goes on
+ *   requests    a count; for each its id, eight flags (trigger, urgent,
+ *               uncertain, cancelled, closed, announced, overflowed, has yet to
+ *               undo deliveries), prefix, delivered objects, bytes and periods.
+ *               One of the cluster then has since and until. A trigger has its
+ *               reason; epoch, beginning and end; and epoch and end after a
+ *               reboot. 2^50 is added to these times. With the flag uncertain,
+ *               it is the extra time of a trigger that has waited.
+ *   deliveries  a count; for each a prefix and periods
+ *   references  up to the checksum: id in the spool, id in the ring, size,
+ *               beginning, end, hash of the key, class, three flags (dated, in
+ *               doubt, renamed)
+ *
+ * If the file is damaged, the marked objects are still delivered, but one that
+ * was under way may arrive twice.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 

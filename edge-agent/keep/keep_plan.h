@@ -1,5 +1,10 @@
 /* keep_plan.h: the decisions about requests for kept objects.
  *
+ * What is asked for may fill only a share of the ring, and neither triggers nor
+ * requests can take all of that. Otherwise a stuck sensor or a slow link would
+ * stop the recording, or leave no space for a crash. The earliest event keeps
+ * its place, because later triggers are often its consequences.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_EDGE_KEEP_PLAN_H

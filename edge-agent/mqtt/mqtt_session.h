@@ -2,8 +2,14 @@
  *
  * The broker keeps a session by its client identifier, with every subscription
  * that was ever made. So DATA/mqtt-session has the identifier, and the filters
- * that the agent has used (docs/internals/DISK.md). It also has a secret, with
- * which the names of messages hide their checksums.
+ * that the agent has used. It also has a secret, with which the names of
+ * messages hide their checksums.
+ *
+ * The file has that secret of 16 bytes, and then texts that each end with a
+ * zero byte: the default client identifier, the topic filters of the last
+ * start, and up to 64 earlier filters, the latest first. The last 8 hex digits
+ * of a message's key are its CRC32C, XORed with the first 4 bytes of the
+ * HMAC-SHA256 of the key before them under that secret.
  *
  * Threads: the agent's loop.
  */

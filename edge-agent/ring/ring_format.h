@@ -32,6 +32,10 @@
  *                  and 8 last time, 8 offset of the clock, 8 offset,
  *                  1 certainty, 1 adjusted
  *
+ * A large object has a file of its own so that uploads run side by side, and an
+ * object outlives its neighbours without a copy. One circular log would spare
+ * the file system's journal, but needs its own allocator.
+ *
  * Threads: any.
  */
 #ifndef GODWIT_EDGE_RING_FORMAT_H

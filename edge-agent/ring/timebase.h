@@ -8,6 +8,10 @@
  * Only timebase_boot does I/O. The ring feeds the clock in and saves the table
  * (ring_sync), and the agent feeds the cluster's time in.
  *
+ * The ring does not stamp objects with dates, because a device's date often
+ * begins in 1970 and jumps. An object covers a period, because selecting by
+ * arrival would miss the clip that shows the event.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_TIMEBASE_H

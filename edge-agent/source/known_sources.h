@@ -2,6 +2,8 @@
  *
  * DATA/known-sources lists the paths and addresses that have been opened.
  *
+ * It holds up to 512 SHA-256 digests, cut to 8 bytes, the oldest first.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_KNOWN_SOURCES_H

@@ -6,6 +6,12 @@
  * modification time and a hash of its first bytes, which survive a rename.
  * A file that gzip has compressed is treated as the file that it holds.
  *
+ * The list has 20 bytes for each file, in sorted order: its size (u64), its
+ * modification time (u64), and the hash of tail_place.h of its first 256 bytes
+ * (u32). If the list is missing, the rotated files that changed until the
+ * place's changed_ns count as read. Unless the list has an entry of zeros, all
+ * gzip files count as read.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_ROTATED_H

@@ -6,6 +6,11 @@
  * must be able to free the disk. DATA/tail/NAME.backlog is written when a file
  * joins or leaves the backlog, and not when one grows.
  *
+ * It exists while the agent is behind. It has the size of the file with the
+ * saved place, and the size and the hash of the first bytes of each later file:
+ *
+ *   {"inode":N,"size":N,"later":[{"size":N,"head_len":N,"head_hash":N}]}
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_TAIL_BACKLOG_H

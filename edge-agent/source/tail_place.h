@@ -12,6 +12,11 @@
  * otherwise. That is decided before any other object can take the id. So no
  * kill or power cut loses or repeats a line.
  *
+ * "check" is the hash (as of a key in a spool's footer) of the up to 256 bytes
+ * before the offset, and "changed_ns" is the file's modification time. The
+ * object with the saved id is the last record of its round. An id from 2^50 on
+ * is one of the ring, and "after" then counts if that slot was filled.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_TAIL_PLACE_H

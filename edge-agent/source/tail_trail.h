@@ -2,10 +2,16 @@
  *
  * A power cut, or log2ram's older copy, leaves some beginning of a log, to
  * which new lines are appended. So DATA/tail/NAME.trail has a mark for each of
- * the latest lines, also across a rotation (docs/internals/DISK.md).
+ * the latest lines, also across a rotation.
  *
  * A mark's digest is keyed by the beginning of its file, which is stored
  * nowhere. Once the file is gone, the marks help nobody to guess a line.
+ *
+ * The file is synced before the place. Mark N has 12 bytes, and stands at 12 *
+ * (N mod 2^17); the place's "marks" says how many count. A mark has the line's
+ * offset (48 bits), its length with the newline (16 bits), and the first 4
+ * bytes of a SHA-256. That covers the SHA-256 of the file's first 256 bytes, or
+ * of as many as precede the line, then N (u64), and the line.
  *
  * Threads: the agent's loop.
  */

@@ -1,4 +1,34 @@
-/* spool_cursor.c: saves which objects are done, and the counters. */
+/* spool_cursor.c: saves which objects are done, and the counters.
+ *
+ * Slot N is at N * 4096; the valid one of the higher generation counts.
+ *
+ *      0  4  "GWSC"
+ *      4  4  CRC32C of 8 to 95
+ *      8  1  version, 1
+ *      9  1  1 if the slot is valid only with its bytes from 232 on; then 6
+ *            zeros
+ *     16  8  generation
+ *     24  8  done: no id up to this is held
+ *     32  8  the next id
+ *     40     u64 each, since the spool was made: objects and bytes accepted,
+ *            objects delivered, objects and bytes shed, objects damaged, bytes
+ *            written to the disk
+ *     96  4  "GWSX", or zeros from here on
+ *    100  4  CRC32C, begun with the CRC at 4, of 104 to 231; then 8 zeros
+ *    112     u64 each: objects held; the sequence of the newest segment, or 0;
+ *            the next id when a cursor was last found damaged; objects
+ *            rejected; objects sealed without redaction; done for each of the
+ *            ten classes
+ *    232  8  CRC32C, begun with the CRC at 4, of 240 to 3943; 0 if byte 9 is
+ *    240     u64 for each of the lanes 1 to 127: the id of its last whole
+ *   1256     the marks of the last 448 MQTT messages, oldest first: u32, u16
+ *            identifier
+ *
+ * A start counts as damaged the objects that are missing from the number held,
+ * and the gaps in the ids after the next id. The cursor is also written with
+ * the first round of each segment. So a start notices that the newest segment
+ * is gone or cut short, and counts at least one object for it.
+ */
 #include <string.h>
 
 #include "base/check.h"

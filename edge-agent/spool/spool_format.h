@@ -2,7 +2,7 @@
  *
  * A segment is SPOOL_SEGMENT bytes, or half as many. It is zeroed once when its
  * file is made, reused for ever, and never truncated. Numbers are
- * little-endian. docs/internals/DISK.md has the full description.
+ * little-endian.
  *
  *     head     at 0, of the first round's write
  *              0  4  "GWSS"
@@ -67,6 +67,24 @@
  * segment.
  *
  * A record is valid when magic, bounds, sequence of its segment and CRC agree.
+ *
+ * A record's key is BUCKET/KEY, and its payload has at most 96 KiB. Its
+ * checksum ends with the payload. Its lane is 0, or 1 to 127 for a piece, or
+ * that plus 128 for a whole. Its MD5 is XORed with HMAC(mask, id); the mask is
+ * random, and exists only in the writer's memory.
+ *
+ * A footer has no entries for parts. An entry has the lane's bits 0 to 2 at bit
+ * 17, its bits 3 to 6 at 28, and its bit 7 at 22. The hash of the key is a
+ * CRC32C that begins with 0x9e3779b9.
+ *
+ * If a start finds two copies of a moved object, it takes the newer one when a
+ * footer or a new object follows it, else the older one, and never a damaged
+ * one.
+ *
+ * Segments of half size always have tails, but the first block of a segment is
+ * never one. The last tail is written to its place and synced before the footer
+ * overwrites the spare blocks. In a segment without a footer, a reader takes
+ * the bytes of both valid tails instead of those at their places.
  *
  * Threads: any.
  */

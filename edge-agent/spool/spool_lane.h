@@ -11,6 +11,16 @@
  * pieces are replaced, and later wholes are void. A lane is not opened again
  * while it has pieces.
  *
+ * If a slot of the cursor is invalid, undamaged wholes that are newer than the
+ * other slot count, too. A lane is not opened again until the cursor's "done"
+ * is past its void wholes.
+ *
+ * A mark identifies an MQTT message: its u16 packet identifier, and a u32 that
+ * is the CRC32C of its bytes plus 0x9e3779b9 times that of its topic. Pieces
+ * and wholes have the marks of their messages among the last 1,024 at the end
+ * of their metadata, in runs: u8 count, u16 first identifier, and the u32 of
+ * each message.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_SPOOL_LANE_H

@@ -8,6 +8,10 @@
  * The owner saves the list of references before it adds them, and adds them
  * again after each start, before anything is delivered.
  *
+ * Copying a kept object into the spool would double the wear, and a record
+ * would let a full spool stop an urgent request. The ring has the object's
+ * state, so overlapping requests deliver it once.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_SPOOL_REFERENCE_H

@@ -6,8 +6,21 @@
  *
  * The cursor cannot pass an object that stays, so a start would hold again all
  * that was delivered after it. To prevent that, the list of held ids is saved
- * after the cursor while any object is refused (docs/internals/DISK.md). A lost
- * list only causes repeated deliveries.
+ * after the cursor while any object is refused. A lost list only causes
+ * repeated deliveries.
+ *
+ * The list stands at 8192 + 32768 * (generation % 2) in the cursor's file:
+ *
+ *    0  4  "GWSH"
+ *    4  4  CRC32C of 8 to the end of the last run
+ *    8  8  generation of the cursor
+ *   16  8  the id up to which the list is complete
+ *   24  8  the id before the first run
+ *   32     at most 4,092 runs: u32 ids skipped, u32 ids held; a run of no ids
+ *          ends them
+ *
+ * A start ignores the objects that a valid list omits, unless the list is newer
+ * than the cursor.
  *
  * Threads: the agent's loop.
  */

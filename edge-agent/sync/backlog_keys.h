@@ -9,6 +9,11 @@
  * Objects that the store cannot open are "stranded". They count as refused, but
  * are never sent and hold up nothing. The next enrolment decides anew.
  *
+ * DATA/identity/device.json then has that backlog's held_last_id and held_keys.
+ * Each key has an id, a kind (0 unknown, 1 the owner's, 2 a cluster's), the
+ * start of its CA's fingerprint as "ca", and "stranded" if the store lacks it.
+ * An older agent ignores them.
+ *
  * Threads: any, but a spool belongs to one.
  */
 #ifndef GODWIT_EDGE_BACKLOG_KEYS_H

@@ -17,6 +17,10 @@
  * Keys are told apart by their 32-bit hash: two that share one wait for each
  * other, no more.
  *
+ * Without the first rule, a delete could overtake an upload, or a late retry
+ * could overwrite a newer version. Sending only the newest version would lose
+ * the older ones.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_SYNC_PLAN_H

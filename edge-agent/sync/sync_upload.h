@@ -5,6 +5,12 @@
  * just before its upload is completed. The cluster calls every sequence below
  * the floor a repeat, so the floor does not pass it while the record exists.
  *
+ * The record has the device's "number", the object's "id", the "upload" and its
+ * "path". A watched file that bypasses the spool has the id 2^63 - 1. Before
+ * its upload is completed, it gets a "sequence", a "mark", and its identity as
+ * "file". An older agent aborts such an upload. Kept objects have the same
+ * records in upload-1.json to upload-4.json.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_SYNC_UPLOAD_H

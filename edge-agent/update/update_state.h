@@ -7,11 +7,25 @@
  * The installed program is never changed. A received one runs only after its
  * signature and digest were checked again, so a torn or damaged file is never
  * executed. The launcher (launcher.h) writes the state only while no agent
- * runs. The two may be of different versions, so the file's format must stay
- * as docs/internals/DISK.md describes it.
+ * runs. The two may be of different versions, so the file's format must stay as
+ * it is described below.
  *
  *     none or failed -> downloading -> trial -> none, and next becomes current
  *                            \-----------\----> failed
+ *
+ * HASH has 16 hex digits, and the program may be incomplete. The state is:
+ *
+ *   {"current":LINE,"next":LINE,"phase":"none|downloading|trial|failed",
+ *    "offer":N,"starts":N,"error":TEXT}
+ *
+ * Each LINE is the signed first line of a release (fleet/release.h), and may be
+ * absent. "current" has passed its trial, and is not run any more if
+ * "given_up":true follows it. The other members refer to "next", but "offer"
+ * stays when that becomes "current". The installed program adds 1 to "starts"
+ * before it executes "next". An agent asks for a trial by saving "trial" with 0
+ * starts and exiting with status 0, and passes it by saving "next" as
+ * "current". Until then it must write nothing to DATA that the previous agent
+ * cannot read. It finds its version in the variable GODWIT_EDGE_RELEASE.
  *
  * Threads: any; a state belongs to its caller.
  */

@@ -8,6 +8,10 @@
  * DATA/watch-waiting may lack files, but never has one that is accounted for.
  * It is removed when a file leaves the list, and written again later.
  *
+ * It has a u32 CRC32C of the rest, the u64 count of delivered objects, and
+ * three u32 hashes for each waiting file: of its path, of its size, time and
+ * lasting inode number, and of its volume.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_WATCH_INVENTORY_H

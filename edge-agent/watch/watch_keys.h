@@ -7,8 +7,13 @@
  *
  * Releases 0.2.0 and 0.3.0 left no version in the data folder. So a folder
  * counts as one of 0.2.0 if it was made before 0.3.0 existed, and has no trace
- * of that release. DATA/watch-keys records the decision
- * (docs/internals/DISK.md).
+ * of that release. DATA/watch-keys records the decision.
+ *
+ * The first start makes that file. It is empty unless the device keeps the keys
+ * of release 0.2.0. Then byte 0 is 1 once two folders have collided, and up to
+ * 65,536 slots of 8 bytes follow from byte 8. Bytes 8 and 9 of a key's SHA-256,
+ * big-endian, choose the slot. It holds the number of the folder that used the
+ * key, and bytes 1 to 7 of that digest.
  *
  * Threads: the agent's loop.
  */

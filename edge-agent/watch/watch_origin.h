@@ -9,6 +9,11 @@
  * the same name: by the inode's generation, or by an exact time of birth. Other
  * files are synced before they are stored, so they come back whole.
  *
+ * The object's metadata ends with a zero byte and the origin: the file's
+ * identity, size and modification time in ns (u64 each). DATA/watch-origins
+ * holds "GWWO", the version 1, up to 2,048 origins and a CRC32C. A start writes
+ * it if a watched volume is missing after a sudden stop.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_WATCH_ORIGIN_H

@@ -4,6 +4,8 @@
  * with the device repeats the first ones. So both are remembered, as hashes.
  * Only a few early names of each start are written to DATA/watch-names.
  *
+ * That file holds up to 512 SHA-256 digests, cut to 8 bytes, the oldest first.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_WATCH_REUSE_H

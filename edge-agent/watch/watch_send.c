@@ -1,5 +1,14 @@
 /* watch_send.c: files for which the spool has no room go straight to the store
- * (struct sync_files). */
+ * (struct sync_files).
+ *
+ * Only a file's deletion frees a full disk. Nobody knows how much space to
+ * reserve for the largest file, and cutting a file as it is copied would lose
+ * data in a power cut.
+ *
+ * The file takes a delivery number from the spool just before its upload is
+ * completed, and a restarted agent asks for that number. It cannot compare with
+ * the stored object, which a consumer may have deleted.
+ */
 #include <unistd.h>
 
 #include "base/check.h"

@@ -7,6 +7,11 @@
  * DATA/watch-taken is synced before the objects of its newest files could be
  * forgotten. Until then their origins stand in for it (watch_origin.h).
  *
+ * An entry has the first 8 bytes of the SHA-256 of the file's size, a space,
+ * its modification time in ns, a space and its name with its folder's part of
+ * the key; and the hash of its volume (u32). Entries are appended, and the list
+ * is written anew when most of them are stale.
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_WATCH_TAKEN_H

@@ -8,6 +8,11 @@
  *
  * Nothing is observed unless the device keeps recordings.
  *
+ * DATA/watch-writing holds "GWWW", the version 1, the entries and a CRC32C. An
+ * entry has the identity of the file's origin (u64), an epoch of the ring
+ * (u32), the beginning and the end in ms since that boot (i64 each), and 1 if
+ * the file was closed (u8).
+ *
  * Threads: the agent's loop.
  */
 #ifndef GODWIT_EDGE_WATCH_WRITING_H

@@ -17,6 +17,9 @@
  * restored catalogue, versions follow the clock, so that none is given out
  * twice, and "era" (meta_era.h) shows that a policy was made since.
  *
+ * Overrides are no copy of the group's policy, because later rules for
+ * redaction would not reach such a copy.
+ *
  * The functions return ERR_LIMIT if the settings would become too long, and
  * ERR_UNAVAILABLE if this server cannot reach the CA. Threads: workers.
  */

@@ -5,7 +5,13 @@
  * then lay old pages over a newer database. Every page has a good checksum, but
  * the rows are wrong. So each checkpoint records its extent in a small file
  * beside the database (-checkpoint), and the WAL is compared with that record
- * before SQLite sees it. docs/internals/DISK.md has the format.
+ * before SQLite sees it.
+ *
+ * That file is synced before and after each checkpoint. It has the 8 bytes of
+ * the WAL's salt, u32 frames that were copied, u32 1 if the database has all of
+ * their pages, and u32 CRC32C. If a start finds one of those frames damaged, it
+ * discards the WAL or, if the database lacks some of their pages, counts the
+ * database as damaged.
  *
  * Threads: one at a time for a database.
  */

@@ -1,6 +1,27 @@
 /* raft_snapshot.h: the file of a Raft snapshot: up to which index the database
- * holds the log, and who the members were. docs/internals/DISK.md gives the
- * bytes.
+ * holds the log, and who the members were.
+ *
+ * The file is replaced atomically, after the database is durable up to the
+ * index, and before the log is cut:
+ *
+ *   size  field
+ *      8  magic "GWRSNAP1"
+ *      4  version, 1
+ *      4  zero
+ *      8  index
+ *      8  term
+ *      8  index of the configuration
+ *      4  n, bytes of the manifest: 16
+ *      n  u64 format of the database, u64 index that it holds
+ *      4  count of members, at most 64; then for each
+ *      8  id
+ *      1  role: 0 standby, 1 voter, 2 spare
+ *      4  n, bytes of the address; then the address
+ *      4  CRC32C of all before
+ *
+ * It is valid when its magic, version and checksum are right, the index is not
+ * 0, and nothing is left over. A start also requires that the database has
+ * applied at least that index, and no more than the log holds.
  *
  * Threads: any.
  */

@@ -3,8 +3,24 @@
  *
  * It is collected when a catalogue is set aside, and waits in a file for the
  * server's next start (store/erase/erase_again.h). So it survives if the
- * operator removes the old catalogue first. docs/internals/DISK.md has the
- * file's bytes.
+ * operator removes the old catalogue first.
+ *
+ * The file "erase-again" has "GEA2", the abandoned catalogues, and the CRC32C
+ * of all bytes before it. Texts and blobs are as in a command.
+ *
+ *   catalogue u64 era, u8 evidence, u64 count, count x (request, u64 versions,
+ *             blob receipt), u64 count, count x fact, u64 count, count x id of
+ *             a version that it kept
+ *   request   u64 number, u64 time, u8 state, u8 selector, u64 version, the
+ *             texts bucket, key, field, value, reason and by, u32 count,
+ *             count x version
+ *   version   text key, u64 version, u64 size, text etag, u8 how
+ *   receipt   for each command that writes it again: u16 partition, blob
+ *   fact      16 bytes id, u64 request, u16 partition, u8 reveals
+ *
+ * Releases 0.3.0 and 0.4.0 write "GEA1", and a u64 era before each request. A
+ * start merges the catalogues of other eras than its own, and then wipes the
+ * file.
  *
  * Threads: one.
  */

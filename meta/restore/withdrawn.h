@@ -3,6 +3,9 @@
  * That is what buckets, objects, identity providers, enrolment codes and join
  * tokens allow. The only evidence is a catalogue that continues the new one.
  *
+ * The access of both is intersected. Taking the later value would keep the
+ * grants that the operator may be restoring to undo.
+ *
  * Threads: one.
  */
 #ifndef GODWIT_META_WITHDRAWN_H

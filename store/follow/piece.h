@@ -4,7 +4,38 @@
  * one run of one server writes, and in which no object ever changes. It has a
  * base of each partition, the log entries after these, and a head that is
  * written when the bases are complete. Each object, or *piece*, has a plain
- * label and encrypted contents. docs/internals/DISK.md has the bytes.
+ * label and encrypted contents.
+ *
+ * The pieces are below PREFIX/godwit-catalogue/CHAIN/, where CHAIN is 32 random
+ * hex digits:
+ *
+ *   base-PPP-NNNNNNNN  the database of partition PPP, in pieces of 8 MiB,
+ *                      counted from 0
+ *   log-NNNNNNNNNN     applied entries after the bases, counted from 0 without
+ *                      gaps. Each entry: u16 partition, u64 index, u64 time at
+ *                      which it was applied, blob of its commands
+ *   head               for each partition, the u64 size of its base
+ *
+ * The contents are encrypted by AES-256-GCM with a nonce of zeros. The key is
+ * HKDF-SHA256 of the root key, with the whole label as salt, and "godwit
+ * followed catalogue 1 CHAIN/NAME" as info. This is the label:
+ *
+ *   off  len  field
+ *     0    8  "GWFOLLOW"
+ *     8    4  version: 1
+ *    12   16  id of the cluster
+ *    28    8  mark of the root key
+ *    36   32  random
+ *    68    8  era
+ *    76    8  index of the last entry in the first partition's base
+ *    84    8  time of writing
+ *    92    4  in a head, the number of base pieces; otherwise 0
+ *    96    4  n, the number of partitions
+ *   100  16n  for each partition, its timeline and the index of its last change
+ *          4  CRC32C of the label so far
+ *
+ * Chains are ordered by era, then by that index, then by the time of their
+ * head.
  *
  * Pure functions, except that piece_seal draws a salt. Threads: any.
  */

@@ -4,7 +4,7 @@
  * A server's drives (node/peers.h) and alarms (base/monitor/alarm.h) belong to
  * its record, but travel with the heartbeats, because writes and the planner
  * need them all the time. The rest is measured when somebody asks, and so costs
- * an idle server nothing. docs/internals/WIRE.md gives the bytes.
+ * an idle server nothing. cluster/topics.h gives the bytes.
  *
  * Threads: any.
  */

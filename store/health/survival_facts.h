@@ -1,5 +1,5 @@
 /* survival_facts.h: where the shards, the catalogue and the root key are, as
- * all servers report it. docs/internals/WIRE.md gives the bytes.
+ * all servers report it. cluster/topics.h gives the bytes.
  *
  * Threads: any.
  */

@@ -5,6 +5,10 @@
  * are namesakes. A "row" is a name in the catalogue (iam_record.h), or
  * META_ROOT_USER.
  *
+ * Documents store only full names and ARNs. If bare names were matched when a
+ * request is judged, an upgrade would activate stored Allow statements that had
+ * matched nobody.
+ *
  * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_USER_NAMES_H

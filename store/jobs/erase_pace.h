@@ -13,6 +13,10 @@
  * from the catalogue. So servers agree, and no restart or election moves a
  * start.
  *
+ * With a rest after each removal instead, every server would have to record its
+ * end. A fixed time of day would leave no time for the work if a receipt is to
+ * come within a day.
+ *
  * Threads: any that may wait for the catalogue. Only erase_pace_hurry needs a
  * leader.
  */

@@ -98,7 +98,7 @@ void job_wake(struct job *job);
  * round waits in job_goes_on. */
 void job_pause(struct job *job, bool paused);
 
-/* The numbers are sent to other servers (docs/internals/WIRE.md). */
+/* The numbers are sent to other servers (cluster/topics.h). */
 enum job_outcome {
     JOB_PENDING,
     JOB_DONE,

@@ -17,7 +17,7 @@
 /* A chart of 300 pixels shows no more. */
 #define TRAFFIC_STEPS_MAX 168
 
-/* Both enums are sent to other servers (docs/internals/WIRE.md). */
+/* Both enums are sent to other servers (cluster/topics.h). */
 enum traffic_span { TRAFFIC_HOUR, TRAFFIC_DAY, TRAFFIC_WEEK, TRAFFIC_SPANS };
 enum traffic_count {
     TRAFFIC_WATCHED_MS, /* 0: the server has no record of this step */

@@ -1,5 +1,4 @@
-/* fragment.h: the names and bytes of the mirror's files. docs/internals/DISK.md
- * has them by offset.
+/* fragment.h: the names and bytes of the mirror's files.
  *
  * A *stream* is a sequence of frames. Each frame is encrypted, and then
  * erasure-coded into n parts, of which any k give it back. A *fragment* is a
@@ -9,6 +8,72 @@
  * A stream's key needs the root key and a secret of the stream, which is shared
  * over the heads. So fewer than k fragments are useless even with the root key,
  * and overwriting the heads destroys the stream.
+ *
+ * A fragment is named KIND-PARTITION-SEQUENCE-MARK. The sequence and the mark
+ * of the root key have 16 hex digits. The name of a base or of the files ends
+ * in ".part" until all its fragments are durable. A sequence is the time in
+ * milliseconds, shifted left by 12 random bits, and rises with each stream of a
+ * server. This is the head:
+ *
+ *   offset  size  field
+ *        0     4  magic "GWCM" (0x4d435747)
+ *        4     2  version, 1
+ *        6     1  kind: 1 base, 2 journal, 3 files, 4 key
+ *        7     1  partition
+ *        8     2  number of partitions
+ *       10     1  k: so many fragments are needed
+ *       11     1  n: so many were written; 0 for a key
+ *       12     4  server; 0 without a cluster
+ *       16    16  cluster id
+ *       32     8  sequence; for a key, the round of the shares
+ *       40     8  era of the catalogue
+ *       48     8  when it was made
+ *       56     8  base: the index after which its first journal begins; files:
+ *                 the number of servers, or 0; journal: recovered.era, or 0. A
+ *                 single server of an earlier era is read-only
+ *       64     8  base and files: the length of all frames
+ *       72     8  base: the last log entry that it has; files: the number of
+ *                 voters
+ *       80     8  mark of the root key
+ *       88     2  number of the share: the fragment's, from 1; for a key, the
+ *                 drive's id plus 1
+ *       90     2  zero
+ *       92    32  the share (crypto/shares.h): of the stream's random secret,
+ *                 in round 0, or of the root key
+ *      124     4  CRC32C of bytes 0..123
+ *
+ * The round of the root key's shares is the era times 2^20, plus
+ * key_shares.renewals, plus the number of removed drives. If the store has so
+ * few drives that k is lower than the K of its code, the difference times 2^16
+ * is added. A key has no frames. In the other kinds, one part of each frame
+ * follows:
+ *
+ *   u32 CRC32C of the rest of the part, begun with the low 32 bits of
+ *       sequence + 256 * number of the frame + number of the fragment, where
+ *       both numbers count from 0
+ *   u32 length L of the frame
+ *   ceil((L + 16) / k) bytes
+ *
+ * A frame is encrypted with AES-256-GCM, with its number as the nonce. The key
+ * is HKDF-SHA256 of the root key, with the secret as the salt and bytes 0..87
+ * of the head as the info. Ciphertext and tag are padded with zeros, cut into k
+ * parts, and extended to n with the Reed-Solomon code of chunks. A stream ends
+ * where fewer than k parts are intact.
+ *
+ *   base     the database file, in frames of 1 MiB
+ *   journal  a frame for each append of the log: u64 time, u64 index and u64
+ *            term (or 0) of the entry before; then for each entry u64 term, u16
+ *            type, blob. The first frame has no entry. An empty entry of type
+ *            65535 says that a server with a damaged database passed over the
+ *            entry of that index, so that its commands do not count
+ *   files    one frame: a blob with the keys of master.key, 32 bytes each; then
+ *            text name and blob for credentials, mounts, cluster, and each file
+ *            of identity/
+ *
+ * A partition is its newest base, followed by the later journals of the same
+ * server and era. As in Raft, an entry replaces one of the same index and
+ * another term, and all after it. A frame that does not continue the entries
+ * before it is skipped.
  *
  * Pure functions. Threads: any.
  */

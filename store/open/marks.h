@@ -8,8 +8,19 @@
  * point that the catalogue lacks stays on the drive until an operator gives it
  * up, so that the right catalogue is recognized if it comes back.
  *
- * The marks are the drive's note (node/shard_store.h); docs/internals/DISK.md
- * has the bytes.
+ * The marks are the drive's note (node/shard_store.h):
+ *
+ *   u8   version, 1
+ *   u8   flags: 1 if the drive may have orphans from before it had marks, 2 if
+ *        a single server wrote them while its mirror was not kept
+ *   u64  how many runs the catalogue had forgotten when the drive last had no
+ *        orphans
+ *   for each point: u8 partition, u64 timeline, u64 index of the last change,
+ *        u64 era
+ *
+ * There is one point for each partition, and up to five more that the catalogue
+ * lacks. A drive that has shards but no valid note keeps its orphans until an
+ * operator frees them.
  *
  * Pure functions. Threads: any.
  */

@@ -8,6 +8,10 @@
  * the catalogue says, it is copied to a new chunk. The chunk that was found is
  * only read, so it stays whole for the catalogue that knows it.
  *
+ * Keeping the old chunk instead would defeat an erasure, and multiply the space
+ * after deletions. If the new chunk's id derived from the old one, the
+ * survivors of several chunks could not share a new one.
+ *
  * Threads: a job's; calls block.
  */
 #ifndef GODWIT_STORE_BUNDLE_RESCUE_H

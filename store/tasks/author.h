@@ -1,9 +1,19 @@
 /* author.h: the principal who configured a task, and what it may do now.
  *
  * An author is stored with its configuration (config_author in
- * store/documents/config_judge.h), in the form that docs/internals/DISK.md
- * gives. It has the present rights of its user, role or account. The policy of
- * its session, and the address and protocol of its request, still count.
+ * store/documents/config_judge.h). It has the present rights of its user, role
+ * or account. The policy of its session, and the address and protocol of its
+ * request, still count.
+ *
+ * From format 9 on, it follows the configuration's document and a NUL:
+ *
+ *   u8 kind: 1 anonymous, 2 root, 3 account, user or role, 4 access key,
+ *      5 person, 6 device
+ *   text name, text id, text access key or device number
+ *   u64 when that key was created, or 0
+ *   u8 1 if a link's remote led back to this store
+ *   blob claims of the session, whose mark is zero; empty if there is none
+ *   the name and the value of each condition key, as texts
  *
  * Threads: any that is allowed to block.
  */

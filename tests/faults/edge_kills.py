@@ -209,7 +209,7 @@ def judge(device, sent, prefix):
 
 
 def shares_blocks(device):
-    """By the features in the head of its newest segment (docs/internals/DISK.md)."""
+    """By the features in the head of its newest segment (edge-agent/spool/spool_format.h)."""
     heads = [(0, 0)]
     for path in pathlib.Path(device.data, "spool").glob("segment-*"):
         with path.open("rb") as f:

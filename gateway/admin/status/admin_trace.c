@@ -25,7 +25,7 @@
 #define ASK_MS 2000
 #define LEAST_MS_MAX 86400000
 
-/* ---- between servers (docs/internals/WIRE.md) ---- */
+/* ---- between servers (cluster/topics.h) ---- */
 
 static void put_question(struct buf *out, uint64_t watcher, size_t room,
                          const struct watch_filter *f)

@@ -1,6 +1,15 @@
 /* device_erasures.h: tells a device of the erasures and retention rules that
  * reach its kept objects, and refuses those objects until it has confirmed.
  *
+ * A device applies erasures before requests. Otherwise a trigger that fired
+ * offline would deliver what was erased in the meantime. The cluster stores one
+ * mark for each device, and derives its orders from the erasures beyond it. A
+ * row for each erasure and device would have to be brought back by a restore.
+ *
+ * Keys and subjects travel as digests, although a device can test guesses
+ * against them. For a day after its enrolment, it can get those of its whole
+ * bucket, because nothing proves which prefix a removed device had.
+ *
  * Threads: workers.
  */
 #ifndef GODWIT_GATEWAY_DEVICE_ERASURES_H

@@ -3,6 +3,8 @@
  * Recorders often begin their numbers anew at each boot. Only the device can
  * choose another name, because names may be sealed.
  *
+ * Only the cluster knows all names. A time in every name would break playlists.
+ *
  * Threads: workers.
  */
 #ifndef GODWIT_GATEWAY_KEPT_NAMES_H

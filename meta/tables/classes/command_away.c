@@ -7,7 +7,7 @@
 #include "meta/tables/events/event.h"
 #include "meta/tables/objects/command_object.h"
 
-/* Of a manifest: docs/internals/DISK.md. */
+/* Of a manifest: command_away.h. */
 #define VERSION 4
 #define NO_GROUP UINT32_MAX
 #define FLAG_SEALED 1

@@ -1,11 +1,10 @@
 /* command_away.h: bytes that are stored in a remote store, and storage classes.
  *
  * The data of an object or part is *away* if it is in a remote store. Its
- * manifest then uses version 4 of the manifest encoding
- * (docs/internals/DISK.md), and names an object in the remote's bucket instead
- * of chunks on the drives. Commands accept such manifests once the cluster has
- * reached the data format META_FORMAT_AWAY. Data in a remote store has one of
- * two forms:
+ * manifest then uses version 4 of the manifest encoding, and names an object in
+ * the remote's bucket instead of chunks on the drives. Commands accept such
+ * manifests once the cluster has reached the data format META_FORMAT_AWAY. Data
+ * in a remote store has one of two forms:
  *
  *   plain    The bytes are a range of an object that somebody else stored.
  *            This store never deletes them from the remote.
@@ -17,6 +16,35 @@
  *
  *                BEGUN -> USED -> RELEASED -> DOOMED -> (no row)
  *                  \-------\--------------------^  (abandoned, or erased)
+ *
+ * This is that manifest:
+ *
+ *   offset  size  field
+ *        0     1  version, 4
+ *        1     1  form: 0 plain, 1 sealed, 2 plain with an MD5
+ *        2     1  shift, 20..32: a piece holds 2^shift bytes; 0 if plain
+ *        3     1  1 for a slice of sealed bytes, otherwise 0
+ *        4     4  0xffffffff
+ *        8    16  id: random, but bytes 8..10 of it are zero
+ *       24     8  bytes, 1 or more
+ *       32        blob: the manifest of a restored copy on the drives, or empty
+ *                 text place (1..127), text remote, text bucket (1..255), text
+ *                 key
+ *       plain:    text version id, text ETag, u64 offset in the remote object,
+ *                 u64 size of that object; in form 2, 16 bytes MD5
+ *       sealed:   blob: u32 number of the master key s3, and the data key
+ *                 wrapped as in godwit-sse-key; empty in AWAY_BEGIN and in the
+ *                 table away
+ *       slice:    then u64 offset in the sealed bytes, and u64 their size, at
+ *                 most 2^shift
+ *
+ * Sealed bytes are what the drives had, uncompressed, in segments of 65536
+ * bytes and a tag of 16: AES-256-GCM by the data key, with a nonce of 7 zeros,
+ * the u32 big-endian segment number, and 1 byte that is 1 for the last segment.
+ * Piece i is the remote object named by the key, the id in hex, "-" and i in 8
+ * hex digits. Adjacent parts of one version that are below 5 MiB are sealed
+ * together, and each has a slice. The table away has the whole. Slices need
+ * format 12.
  *
  * Pure functions. Threads: any.
  */

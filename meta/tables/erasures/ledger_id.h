@@ -2,7 +2,23 @@
  *
  * An id is a digest of what a version has from its birth and keeps as a
  * replica. So versions of every release have one, a PUT pays nothing for it,
- * and the ledger holds no name. docs/internals/DISK.md has the bytes.
+ * and the ledger holds no name.
+ *
+ * A random id would cost every PUT, and replicas in other stores would lack it.
+ * The price of the digest is that whoever can read the catalogue and guesses
+ * bucket, key, id and time can confirm the guess. Receipts keep their names,
+ * because they must be issued again. A selector is resolved only once, so a
+ * blocked request keeps a list of the versions that it waits for.
+ *
+ * An id is the first 16 bytes of the SHA-256 of: blob bucket, blob key, u64
+ * name, u64 time. Except for a null version, the time is rounded down to a
+ * second.
+ *
+ * The data of an erased copy has an id too, of empty blobs, its body's id, and
+ * 0. So do the unused bodies in its attr godwit-origins, which has the decimal
+ * ids of up to 16 earlier bodies of the same bytes, newest first, with commas.
+ * An erasure in a bucket that had never been linked has one of an empty key,
+ * the null version and the time of the request.
  *
  * Pure functions. Threads: any.
  */

@@ -4,7 +4,18 @@
  * at the start of the bucket's META_CONFIG_NOTIFICATION value. The catalogue
  * evaluates them when it applies a change. An event is recorded in the same
  * transaction as its change, and is kept until its target has accepted it.
- * docs/internals/DISK.md gives both encodings.
+ *
+ * The rules are u8 version (1) and u8 count (at most 100). Each has a u32 set
+ * of 1 << event type, and target, id, prefix and suffix, each as a u16 length
+ * and bytes.
+ *
+ * An event is u8 version (1), u8 type (from 0, in the order of EVENT_TABLE),
+ * u64 time, u64 size and u64 version. Then come bucket, key, etag, id of the
+ * rule, request id, user, access key and address, each as a u16 length and
+ * bytes. The types 12 to 15 add the class, and then the u64 expiry of the
+ * restored copy. Last is the version's id, if its name is a hash. The event of
+ * a replica that is placed behind a newer version has that id even if it is
+ * empty, and then the replica's u64 number, which is its sequencer.
  *
  * Threads: any.
  */

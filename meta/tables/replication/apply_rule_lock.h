@@ -10,6 +10,10 @@
  * Only these two commands and those with a lock_setter make rows, so older
  * programs apply all others alike.
  *
+ * Any remote understands such a change. The lock is not written into the
+ * versions, because a rule must protect a billion versions at once, and its end
+ * must not lift a client's hold.
+ *
  * Threads: that of the connection.
  */
 #ifndef GODWIT_META_APPLY_RULE_LOCK_H

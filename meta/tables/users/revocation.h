@@ -13,6 +13,11 @@
  * concerns. An account has no such id, but the catalogue keeps its name anyway
  * (command_account.h).
  *
+ * It takes a ledger because absence cannot tell a revoked key from a new one.
+ * The price is that a restore cannot undo a mistaken godwit user rm. A first
+ * join does not assume that equal names mean the same account, because accounts
+ * and their groups have no random id.
+ *
  * Threads: any; the functions that take a database, as its connection.
  */
 #ifndef GODWIT_META_REVOCATION_H

@@ -4,7 +4,14 @@
  * another S3 store (a *remote*). A class on the drives has its own erasure
  * code, and may be restricted to some zones or to drives with a given label.
  * The location of a class never changes. The catalogue holds each class as a
- * JSON document (docs/internals/DISK.md).
+ * JSON document.
+ *
+ * Its document is a JSON object with version (1), state (open, emptying or
+ * empty) and trouble. A class on the drives also has ec, drives (zones, sorted,
+ * with commas), label and realm. A remote one has remote, bucket, prefix,
+ * piece_bytes, keep_ms, read_max, check_ms, checked_ms and rules_unread (the
+ * remote refuses to show its lifecycle rules). The key in its manifests is the
+ * prefix, the partition in 2 hex digits, and "/".
  *
  * Threads: any. Reading may block unless @local is true.
  */

@@ -4,8 +4,16 @@
  * The job link_checks does the work on the leader. It deletes only what was
  * erased here, and sends no bytes itself: it only adds rows to the link's
  * queue. A check goes through the stages below, and keeps its state in a record
- * of the bucket (docs/internals/DISK.md). The record holds no key, because no
- * erasure would wipe it. A check also heals lost data (link_heal.h).
+ * of the bucket. The record holds no key, because no erasure would wipe it. A
+ * check also heals lost data (link_heal.h).
+ *
+ * The record has u8 1; as u64 the link's time, number, step, token, begun,
+ * compared, era, settled era and ended; as u8 stage, force, way back and kind
+ * of remote; nine pairs of u64 counts (running, last); and text trouble.
+ * Release 0.4.0 adds two more pairs. Release 0.5.0 adds the u64 time up to
+ * which erasures are resolved at the remote, and the u64 time of the last doubt
+ * about one. Format 12 adds the u64 number of the check that a new link still
+ * requires, or 0. The pair of "superseded" may follow.
  *
  * Threads: any that is allowed to block.
  */

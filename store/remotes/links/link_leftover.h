@@ -6,6 +6,10 @@
  * the link exists. So a remote can be left with the replicas of versions that
  * had been deleted here before, and with all that it has missed or restored.
  *
+ * Such versions are judged where they turn up, here or in a restored catalogue
+ * (store/erase/erase_again.h). A record of each deletion would grow without
+ * end, and need its metadata.
+ *
  * Threads: any that is allowed to block.
  */
 #ifndef GODWIT_STORE_LINK_LEFTOVER_H

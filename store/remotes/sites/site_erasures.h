@@ -4,7 +4,14 @@
  * The cluster lists its buckets, and each site says which of those versions its
  * erasures cover. A version stays if any site still has it. Whatever is left
  * over falls to the check with which each link begins. docs/internals/WIRE.md
- * has the messages.
+ * has the route.
+ *
+ * The question has three u64: the bucket's site id, the time from which
+ * erasures bind the asker, and the most by which the other clock is ahead
+ * (signed). Each version follows with a text key, u64 name, time, site and
+ * number, and its metadata as a blob of attrs. The answer has a u64 time, a u8
+ * that is 1 if the bucket has erasures, and a u8 for each version: 0 unknown, 1
+ * erased and the key has a current object, 2 erased, or 3 present.
  *
  * Threads: any that may block.
  */

@@ -153,7 +153,7 @@ def test_kept_objects_let_later_ones_pass_and_can_go_back(make_device, old, new,
 
 
 def skip_ids(d, count):
-    """Raises the next id in both slots of the cursor (docs/internals/DISK.md)."""
+    """Raises the next id in both slots of the cursor (edge-agent/spool/spool_cursor.c)."""
     path = pathlib.Path(d.data, "spool", "cursor")
     data = bytearray(path.read_bytes())
     for at in 0, 4096:

@@ -2,7 +2,7 @@
  *
  * Goal: what was written is read back, the bytes stay what they are, and what
  * is cut or of another version is no event and no rule.
- * Method: the bytes of docs/internals/DISK.md written out by hand; every cut.
+ * Method: the bytes that event.h gives, written out by hand; every cut.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -336,7 +336,7 @@ static void a_deleted_segment_is_noticed_without_a_read(void **state)
 
 static void damage_stays_known_until_the_shard_is_put_again(void **state)
 {
-    static const uint8_t record[20] = {[8] = 1}; /* docs/internals/DISK.md */
+    static const uint8_t record[20] = {[8] = 1}; /* node/damage.c */
     struct shard_store_options o = options();
     struct shard_key k = key(1);
     struct shard_info info;

@@ -166,7 +166,7 @@ static void no_interval_reads_nothing(void **state)
 
 #define DAY_MS ((uint64_t)24 * 3600 * 1000)
 
-/* Writes the record that docs/internals/DISK.md describes: the scrub stopped
+/* Writes the record that node/scrub.c describes: the scrub stopped
  * @days ago after shard 24, and its last whole pass began a day earlier. */
 static void reopen_halfway(uint64_t days, uint64_t interval_ms)
 {
