@@ -15,6 +15,7 @@ from model.subjects.objects import write
 
 SCOPE = Scope(excused={"sites with bucket=plain": "Sites replicate only buckets with versions."})
 SHARED_SUBJECTS = {"health", "objects", "sites", "rights", "erasure", "locks"}
+NARROWED_MAX = 2  # the checks read each such bucket after every step
 
 
 def url(w, line):
@@ -41,7 +42,8 @@ def start_site(w):
         other.options["tls"], other.ca = "auto", f"{other.data}/identity/ca.crt"
     other.start()
     w.sites = types.SimpleNamespace(other=other, here=w.relay_to_store(), there=w.relay_to(other.port),
-                                    id=None, backup=None, changes=0, trusted=None, erased=[], revoked=set())
+                                    id=None, backup=None, changes=0, trusted=None, erased=[], revoked=set(),
+                                    narrowed={}, drafts=set())
     w.shell.write("site.secret", w.store.keys[1])
 
 
@@ -90,11 +92,76 @@ def join_site(w):
 def leave_site(w):
     need(("site" in w.troubles or not w.troubles) and w.copies.pop("site", None))
     w.sites.changes += 1
+    w.sites.drafts.clear()  # a site that has left keeps the rules that it knows
     if "site" in w.troubles:
         w.store.order(f"site leave {w.sites.id} --force")
     result = w.sites.other.order("site leave" + " --force" * ("site" in w.troubles), may_fail="site" in w.troubles)
     if not result.ok and "in no site group" not in result.said:  # a cut of one direction lets it hear of its removal
         raise refusal("site leave", result)
+
+
+def await_sync(w):
+    if not wait_for(lambda: not any(sites_get_in_sync(w))):
+        raise Fault(Rule.CALM, "the sites do not get in sync", w.store.ask("site ls").said, ends_history=True)
+
+
+def send_hold(site, path, status):
+    site.send("PUT", path, {"legal-hold": ""}, body=f"<LegalHold><Status>{status}</Status></LegalHold>")
+
+
+@step("site leave", weight=0.5)
+def leave_with_waiting_erasure(w):
+    """Only the site that took the request knows it. The operator repeats it at the other one."""
+    def waiting():
+        return [row for row in other.admin("erasures")["erasures"] if row["bucket"] == bucket and row["state"] == "blocked"]
+
+    need(is_connected(w))
+    other, bucket = w.sites.other, w.ledger.name("invoices")
+    path = f"{bucket}/invoice"
+    w.store.make_bucket(bucket, "locked")
+    w.store.send("PUT", path, headers={"x-amz-object-lock-legal-hold": "ON"}, body="personal")
+    await_sync(w)
+    other.order(f"erase s3://{path}")
+    if not wait_for(waiting):
+        raise Fault(Rule.FINAL, "an erasure does not wait for the other site's hold", path, ends_history=True)
+    await_sync(w)
+    leave_site(w)
+    if not re.search(f"erasure.*{bucket}", said := w.shell.orders[-1][2].said):
+        w.report(Fault(Rule.TRUE, "a site leaves without naming its waiting erasure", said))
+    for site in w.store, other:
+        send_hold(site, path, "OFF")
+    w.store.order(f"erase s3://{path} --wait")
+    if not wait_for(lambda: not other.listing(bucket)):
+        raise Fault(Rule.CALM, "a site that has left does not finish its erasure", waiting(), ends_history=True)
+
+
+@step("policy apply", weight=2.5, meanwhile=("other_backup", "first_backup", *CUTS, "nothing"))
+def narrow_shared_rules(w, meanwhile):
+    """A reader and a maximum are taken out of a bucket's rules. A backup or an absent site still has them."""
+    def apply(*rules):
+        w.store.order("policy apply " + w.shell.write("personnel.json", {"version": 1, "bucket": bucket, "rules": rules}))
+
+    def readers(*names):
+        return {"name": "readers", "privacy": {"sealing": "cluster", "may_open": ["root", *names]}}
+
+    need(is_connected(w) and len(w.sites.narrowed) < NARROWED_MAX)
+    need(meanwhile != "first_backup" or set(w.subjects) <= SHARED_SUBJECTS)
+    bucket, keys = w.ledger.name("personnel"), (w.ledger.name("reader"), w.ledger.name("secret-of-the-reader-"))
+    w.store.order(f"user add {keys[0]} --account root --attach readonly --access-key {keys[0]} --secret-key {keys[1]}")
+    w.store.make_bucket(bucket, "versioned")
+    apply(readers(f"/{keys[0]}"), {"name": "fleeting", "prefix": "draft", "retention": {"maximum": "1s"}})
+    w.store.send("PUT", f"{bucket}/file", body="confidential")
+    await_sync(w)
+    if not succeeded(reply := w.sites.other.get(f"{bucket}/file", keys=keys)):
+        raise Fault(Rule.CALM, "a user who is in may_open cannot read at the other site", reply.body)
+    if meanwhile in CUTS:
+        cut_off_site(w, meanwhile)
+    elif meanwhile != "nothing":
+        back_up_site(w, meanwhile.removesuffix("_backup"))
+    apply(readers())
+    w.store.send("PUT", f"{bucket}/draft", body="to be kept")
+    w.sites.narrowed[bucket] = keys
+    w.sites.drafts.add(bucket)
 
 
 @step(weight=2.5, how=CUTS)
@@ -109,9 +176,6 @@ def hold_what_expires_at_absent_site(w, how):
     def is_due():
         return json.loads(other.get("-/policy", {"bucket": bucket, "key": key}).body)["listed"][0]["due"]
 
-    def hold(status):
-        w.store.send("PUT", path, {"legal-hold": ""}, body=f"<LegalHold><Status>{status}</Status></LegalHold>")
-
     need(is_connected(w) and set(w.subjects) <= SHARED_SUBJECTS)
     other, bucket, key = w.sites.other, w.ledger.name("brief"), "evidence"
     path, rule = f"{bucket}/{key}", {"name": "brief", "retention": {"maximum": "1s"}}
@@ -124,14 +188,14 @@ def hold_what_expires_at_absent_site(w, how):
     if not (wait_for(lambda: not any(sites_get_in_sync(w))) and wait_for(is_due)):
         raise Fault(Rule.CALM, "a shared rule does not reach the other site", key, ends_history=True)
     w.cut("site", w.sites.here, w.sites.there, how=how)
-    hold("ON")
+    send_hold(w.store, path, "ON")
     for site in w.store, other:
         site.order("job resume lifecycle")
     other.order("job run lifecycle --wait")
     if other.get(path).status != 200:
         w.report(Fault(Rule.FINAL, "a site that is cut off expires a version that is on hold", key, ends_history=True))
     w.store.order(f"policy rm {bucket}")
-    hold("OFF")
+    send_hold(w.store, path, "OFF")
     w.sites.backup = None  # it lacks the bucket
 
 
@@ -192,7 +256,8 @@ def restore_site(w):
     need("devices" not in w.subjects or not w.devices.site)  # it would forget the device
     restore_server(w, server, f"--from {path}")
     wait_for(lambda: not any(sites_get_in_sync(w)))  # it may have to catch up with a rotation of the keys
-    server.order(f"link check {BUCKET}")
+    for bucket in BUCKET, *sorted(w.sites.drafts):
+        server.order(f"link check {bucket}")
 
 
 @remember
@@ -204,6 +269,9 @@ def state_of_group(w):
 def rebuild_group(w, changes):
     """The other site brings back what a restore has undone. A group that has changed is formed anew."""
     w.ledger.forget_deletions()
+    w.sites.drafts.clear()
+    if changes != w.sites.changes or "site" not in w.copies:
+        w.sites.narrowed.clear()  # at the next join, the operator decides for the restored rules
     if changes == w.sites.changes:
         return
     w.sites.changes += 1
@@ -275,6 +343,18 @@ def erasures_bind_a_site_that_returns(w):
     for path in w.sites.erased if is_connected(w) else ():
         if any(site.get(path).status == 200 for site in (w.store, w.sites.other)):
             yield Fault(Rule.FINAL, "what a site has written in its absence outlasts an erasure", path)
+
+
+@check
+def narrowed_rules_stay_narrow(w):
+    for role, site in (("store", w.store), ("site", w.sites.other)) if is_connected(w) else ():
+        for bucket, keys in w.sites.narrowed.items():
+            if succeeded(site.get(f"{bucket}/file", keys=keys)):
+                yield Fault(Rule.FINAL, f"a reader who was removed from a shared rule reads again at the {role}", about=bucket)
+            if b"fleeting" in site.get("-/policy", {"bucket": bucket}).body:
+                yield Fault(Rule.FINAL, f"a shared rule that was removed is back at the {role}", about=bucket)
+            if bucket in w.sites.drafts and not succeeded(reply := site.get(f"{bucket}/draft")):
+                yield Fault(Rule.KEPT, f"the {role} lacks an object that only a removed rule would expire", reply.code, bucket)
 
 
 @check
