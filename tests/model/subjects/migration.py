@@ -17,6 +17,7 @@ SCOPE = Scope(requires="remotes")
 APP = "app"
 NAMES = {"x": "x", "y": "y", "odd": clients.ODD_NAMES["spaces"]}
 CUSTOMERS = 20
+LATER_RULES = {"hold": {"retention": {"hold": True}}, "purpose": {"privacy": {"purpose": ["billing"]}}}
 Stage = enum.IntEnum("Stage", "BEFORE COPYING SWITCHED ENDED LINKED_BACK")
 
 
@@ -308,6 +309,49 @@ def replicate_back(w):
     need(w.migration.kind != "plain" and not w.migration.frozen)
     w.store.order(f"link add {APP} far")
     w.migration.stage, w.migration.old = Stage.LINKED_BACK, w.migration.new
+
+
+def erase_before_end_of_move(w, bucket):
+    """Devices may still deliver to the old store, and this one cannot count them."""
+    said = w.store.order(f"erase s3://{bucket} --subject person=nobody --wait-for-devices").said
+    if not re.search(f"[Dd]evices.*{re.escape(w.remotes.url.rstrip('/'))}", said):
+        w.report(Fault(Rule.TRUE, "an erasure is silent about the devices of a migration's old store", said))
+
+
+@step("move start", weight=1.5, rule=tuple(LATER_RULES), erasure=("no", "yes"))
+def move_bucket_with_later_rule(w, rule, erasure):
+    """Another bucket moves from start to end. It has got its rule after its object."""
+    def is_copied():
+        move = next(move for move in w.store.admin("moves")["moves"] if move["bucket"] == bucket)
+        return move["last"]["done_ms"] and not move["away_bytes"]
+
+    def move(verb, options=""):
+        if not (result := w.store.order(f"move {verb} far {bucket} {options}", may_fail=True)).ok:
+            raise Fault(Rule.CALM, f"godwit move {verb} is refused for a bucket with a later rule", result.said, ends_history=True)
+
+    def is_held():
+        return clients.locks_of(w.store.request("HEAD", path))[0]
+
+    need(w.setting["peer"] == "godwit" and w.setting["key"] == "root" and not w.troubles)
+    peer, bucket = w.remotes.peer, w.ledger.name("ruled")
+    path, policy = f"{bucket}/older", {"version": 1, "bucket": bucket, "rules": [{"name": "later", **LATER_RULES[rule]}]}
+    peer.make_bucket(bucket, "versioned")
+    peer.send("PUT", path, body="older")
+    peer.order("policy apply " + w.shell.write("later.json", policy))
+    move("start", "--rules")
+    if not wait_for(is_copied):
+        raise Fault(Rule.CALM, "a bucket with a later rule never gets ready", w.store.ask("move status").said, ends_history=True)
+    move("cutover", "--frozen")
+    if erasure == "yes":
+        erase_before_end_of_move(w, bucket)
+    move("end")
+    if (reply := w.store.get(path)).body != b"older":
+        raise Fault(Rule.KEPT, "a move leaves out an object that is older than its rule", reply.code, ends_history=True)
+    if not (is_held() if rule == "hold" else w.store.send("PUT", f"{bucket}/aimless", body="x", may_fail=True).status in (400, 403)):
+        raise Fault(Rule.FINAL, "a copied rule is not in force", rule, ends_history=True)
+    w.store.order(f"policy rm {bucket}")
+    if not wait_for(lambda: not is_held()):
+        raise Fault(Rule.TRUE, "a moved hold outlasts its rule", path)
 
 
 @remember
