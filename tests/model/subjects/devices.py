@@ -353,13 +353,17 @@ def policy_in_force(w):
     return {f"device {name}": name in w.devices.in_force for name in (before | w.devices.in_force) - just_ended}
 
 
-@step("erase", by=("device", "person"))
-def erase_device_data(w, by):
-    """Unless the command says that the device may still deliver, it has erased the backlog too."""
+@step("erase", by=("device", "person"), unmarked=("no", "yes"))
+def erase_device_data(w, by, unmarked):
+    """Unless the command says that the device may still deliver, it has erased the backlog too.
+    An @unmarked object lies below the device's prefix, as one from before its enrolment does."""
     device = w.devices
     need(stores_are_sound(w) and holders(w) and not device.has_met_locks)
     covers = need([item for item in device.items
                    if item.fate is not Fate.ERASED and (by == "device" or item.person == VISITOR)])
+    if unmarked == "yes":
+        need(by == "device" and w.setting["names"] == "plain" and not device.site and "recipient" not in w.troubles)
+        w.store.send("PUT", f"{PLACE}unmarked", body="from before the enrolment")
     selector = "--device dev" if by == "device" else f"--subject person={VISITOR}"
     out_of_reach = device.backlog() if device.line.down or not device.runs else []
     for store in holders(w).values() if out_of_reach else ():
@@ -370,6 +374,10 @@ def erase_device_data(w, by):
     for item in set(covers) - set(out_of_reach if names_backlog else ()):
         is_erased = item.fate is Fate.KEPT and (item.arrived or not names_backlog)
         item.fate, item.erased_at = Fate.ERASED if is_erased else Fate.OPEN, tuple(holders(w).values())
+    if unmarked == "yes":
+        if succeeded(w.store.get(f"{PLACE}unmarked")) and "below the device's prefix" not in said:
+            w.report(Fault(Rule.TRUE, "the erasure of a device is silent about an unmarked object below its prefix", said))
+        w.store.order(f"erase s3://{PLACE}unmarked --recursive --wait")
 
 
 @remember

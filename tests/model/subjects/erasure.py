@@ -128,6 +128,23 @@ def fetch_receipt(w):
         raise fault
 
 
+@step("erase", weight=0.5)
+def erase_and_remove_bucket(w):
+    """A customer leaves, and asks for the receipt afterwards. In a group, every bucket has a link."""
+    need(not w.troubles and "site" not in w.copies)
+    bucket = w.ledger.name("leaver")
+    w.store.make_bucket(bucket)
+    w.store.send("PUT", f"{bucket}/file", body="personal")
+    w.store.order(f"erase s3://{bucket} --recursive --wait")
+    number = max(states(w))
+    w.store.order(f"rb s3://{bucket}")
+    w.store.order(f"erase start {number}")
+    if not (receipt := wait_for(lambda: receipt_of(w, number))):
+        raise Fault(Rule.CALM, "a finished erasure gets no receipt", w.store.ask(f"erase show {number}").said, ends_history=True)
+    if receipt["replicas"] != "none":
+        raise Fault(Rule.TRUE, "a receipt doubts replicas that never existed", receipt["replicas"])
+
+
 def await_receipt(w, erasure):
     number = erasure.number if erasure.done else states(w)[erasure.number].get("interim", erasure.number)
     receipt = wait_for(lambda: receipt_of(w, number))

@@ -3,6 +3,7 @@ import types
 
 from model import clients, costs
 from model.ledger import BUCKET, KEYS
+from model.machines import Server
 from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for
 from model.subjects.health import follow_advice
 from model.subjects.objects import pick, write
@@ -133,6 +134,40 @@ def bypass_at_replica(w, key):
     need(b"GOVERNANCE" in w.remotes.peer.get(version.path, query).body)
     w.remotes.peer.send("PUT", version.path, query, {"x-amz-bypass-governance-retention": "true"}, "<Retention/>")
     w.store.order(f"link check {BUCKET}")
+
+
+@step("erase", weight=0.7, replica=("of_a_version", "of_a_deleted_version"))
+def erase_along_chain(w, replica):
+    """The peer replicates another bucket on to an archive. Only a check finds the replica of a deleted version."""
+    def drain():
+        for store in w.store, peer:
+            await_link(store, bucket)
+
+    need(w.setting["peer"] == "godwit" and w.setting["key"] == "root" and not w.troubles)
+    peer, bucket = w.remotes.peer, w.ledger.name("chain")
+    archive = Server(w.shell, w.ledger.name("archive"))
+    archive.start()
+    for store in w.store, peer, archive:
+        store.make_bucket(bucket, "versioned")
+    peer.order(f"remote add archive --url {archive.url} --access-key {archive.keys[0]} "
+               f"--secret-key-file {w.shell.write('archive.secret', archive.keys[1])}")
+    peer.order(f"link add {bucket} archive")
+    w.store.order(f"link add {bucket} far")
+    ids = {key: w.store.send("PUT", f"{bucket}/{key}", body=key).headers["x-amz-version-id"] for key in KEYS}
+    drain()
+    if replica == "of_a_deleted_version":
+        w.store.send("DELETE", f"{bucket}/{KEYS[0]}", {"versionId": ids[KEYS[0]]})
+    w.store.order(f"erase s3://{bucket}/{KEYS[0]} --recursive --wait")
+    drain()
+    if replica == "of_a_deleted_version":
+        w.store.order(f"link check {bucket}")
+    if not wait_for(lambda: [key for key, _ in archive.listing(bucket)] == list(KEYS[1:])):
+        w.report(Fault(Rule.FINAL, "an erasure is not passed along a chain", archive.listing(bucket), replica))
+    drain()
+    for store in w.store, peer:
+        store.order(f"link rm {bucket}")
+    peer.order("remote rm archive")
+    archive.stop()
 
 
 @step("remote accept", weight=0.3)
