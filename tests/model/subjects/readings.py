@@ -1,13 +1,19 @@
 """The owner turns gathered readings and log lines into tables, at every copy."""
 import collections
 import datetime
+import glob
 
 from model.fleet import PLACE, holders, home, names_in
 from model.ledger import Fate
 from model.rules import Fault, Rule, Scope, at_end, begin, need, step
-from model.subjects.devices import enrol, flush, set_device_policy, stop_agent
+from model.subjects.backups import accept_restore, restore_members
+from model.subjects.devices import enrol, flush, may_be_full, measure, set_device_policy, stop_agent
+from model.world import start_together
 
 SCOPE = Scope(requires="devices")
+# They are at work between steps, or keep records of the catalogue's history, and cannot follow a restore that is undone.
+NEED_ONE_HISTORY = {"audit", "backups", "classes", "data_folders", "following", "logs", "migration", "races", "recordings",
+                    "transfers"}
 
 
 @begin
@@ -66,6 +72,39 @@ def make_table(w, role, form, periods):
     options = [""] if periods == 1 else [f"--until {w.readings}", f"--since {w.readings}"]
     for fault in faults_of_table(w, role, form, options):
         w.report(fault)
+
+
+def put_old_catalogues_back(w):
+    for server in w.servers:
+        server.stop()
+    for server in w.servers:
+        (aside,) = glob.glob(f"{server.data}/meta.aside-*")
+        w.shell.must(f"rm -r {server.data}/meta")
+        w.shell.must(f"mv {aside} {server.data}/meta")
+    start_together(w.servers)
+    if w.store.admin("status")["standing"] != "live":
+        accept_restore(w, w.servers)
+
+
+@step("catalogue backup", weight=2)
+def deliver_to_restore_that_is_undone(w):
+    """The operator tries a backup, and then goes back as RESTORE.md says. The device has dropped what it sent meanwhile."""
+    device = w.devices
+    need(not (w.troubles or w.copies or device.site or may_be_full(w)) and NEED_ONE_HISTORY.isdisjoint(w.subjects))
+    need(not device.has_met_restore and '"s/"' in w.store.ask("edge policy dev show").out)
+    flush(w)
+    path = w.ledger.name("backup")
+    w.store.order(f"catalogue backup --output {path}")
+    if not restore_members(w, w.servers, f"--from {path}"):
+        return
+    measure(w, "22", "none", "full")
+    flush(w)
+    reading = device.items[-1]
+    reading.fate, device.has_met_restore = Fate.OPEN, True
+    put_old_catalogues_back(w)
+    result = device.owner.ask(w.store, f"readings s3://{PLACE}")
+    if reading.name not in names_in(result.out) and not (result.status == 1 and "restore" in result.err):
+        raise Fault(Rule.TRUE, "godwit readings is silent about a delivery that an undone restore has lost", result.err)
 
 
 @at_end
