@@ -135,9 +135,10 @@ def leave_with_waiting_erasure(w):
         raise Fault(Rule.CALM, "a site that has left does not finish its erasure", waiting(), ends_history=True)
 
 
-@step("policy apply", weight=2.5, meanwhile=("other_backup", "first_backup", *CUTS, "nothing"))
-def narrow_shared_rules(w, meanwhile):
-    """A reader and a maximum are taken out of a bucket's rules. A backup or an absent site still has them."""
+@step("policy apply", weight=2.5, meanwhile=("other_backup", "first_backup", *CUTS, "nothing"), hold=("no", "yes"))
+def narrow_shared_rules(w, meanwhile, hold):
+    """A reader and a maximum are taken out of a bucket's rules. A backup or an absent site still has them.
+    A restore adds a later @hold to the backup's rules, which then look like a new change."""
     def apply(*rules):
         w.store.order("policy apply " + w.shell.write("personnel.json", {"version": 1, "bucket": bucket, "rules": rules}))
 
@@ -146,6 +147,7 @@ def narrow_shared_rules(w, meanwhile):
 
     need(is_connected(w) and len(w.sites.narrowed) < NARROWED_MAX)
     need(meanwhile != "first_backup" or set(w.subjects) <= SHARED_SUBJECTS)
+    need(hold == "no" or "backups" not in w.subjects)  # it is a reason to refuse a restore to an earlier time
     bucket, keys = w.ledger.name("personnel"), (w.ledger.name("reader"), w.ledger.name("secret-of-the-reader-"))
     w.store.order(f"user add {keys[0]} --account root --attach readonly --access-key {keys[0]} --secret-key {keys[1]}")
     w.store.make_bucket(bucket, "versioned")
@@ -158,7 +160,7 @@ def narrow_shared_rules(w, meanwhile):
         cut_off_site(w, meanwhile)
     elif meanwhile != "nothing":
         back_up_site(w, meanwhile.removesuffix("_backup"))
-    apply(readers())
+    apply(readers(), *[{"name": "court", "prefix": "court/", "retention": {"hold": True}}] * (hold == "yes"))
     w.store.send("PUT", f"{bucket}/draft", body="to be kept")
     w.sites.narrowed[bucket] = keys
     w.sites.drafts.add(bucket)
