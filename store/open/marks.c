@@ -77,17 +77,26 @@ static bool is_same(const struct meta_point *a, const struct meta_point *b)
            a->index == b->index && a->era == b->era;
 }
 
-bool marks_advance(struct marks *m, const struct meta_point *now, size_t count)
+bool marks_advance(struct marks *m, const struct meta_point *now, size_t count,
+                   bool may_be_undone)
 {
     struct marks next = {.unproven = m->unproven,
                          .unmirrored = m->unmirrored,
                          .forgotten = m->forgotten};
     unsigned lacking[UINT8_MAX + 1] = {0};
+    bool has_earlier[UINT8_MAX + 1] = {0};
     bool changed;
 
     for (size_t i = 0; i < m->count; i++) {
-        if (m->items[i].lacking &&
-            lacking[m->items[i].point.partition]++ < MARKS_LACKING_MAX) {
+        const struct meta_point *p = &m->items[i].point;
+        if (m->items[i].lacking) {
+            if (lacking[p->partition]++ < MARKS_LACKING_MAX) {
+                add(&next, m->items[i]);
+            }
+        } else if (may_be_undone && p->partition < count &&
+                   p->era < now[p->partition].era &&
+                   !has_earlier[p->partition]) {
+            has_earlier[p->partition] = true;
             add(&next, m->items[i]);
         }
     }

@@ -18,9 +18,9 @@
  *   for each point: u8 partition, u64 timeline, u64 index of the last change,
  *        u64 era
  *
- * There is one point for each partition, and up to five more that the catalogue
- * lacks. A drive that has shards but no valid note keeps its orphans until an
- * operator frees them.
+ * There is one point for each partition, up to five more that the catalogue
+ * lacks, and one of an earlier era until a restore is accepted. A drive that
+ * has shards but no valid note keeps its orphans until an operator frees them.
  *
  * Pure functions. Threads: any.
  */
@@ -68,8 +68,11 @@ void marks_encode(const struct marks *m, struct buf *out);
 void marks_free(struct marks *m);
 
 /* Replaces the points that the catalogue has passed by the @count points of
- * @now. Returns false if that changed nothing. */
-bool marks_advance(struct marks *m, const struct meta_point *now, size_t count);
+ * @now. While a restore @may_be_undone, each partition's first point of an
+ * earlier era stays, since marks_witness needs it for the old catalogue.
+ * Returns false if that changed nothing. */
+bool marks_advance(struct marks *m, const struct meta_point *now, size_t count,
+                   bool may_be_undone);
 /* Gives up the lacking points, and the doubt of an unproven drive. */
 void marks_accept(struct marks *m);
 

@@ -61,6 +61,7 @@ struct witness {
     /* The earliest known point with the same last change. A clean stop leaves
      * it on the drives, so that a start that changed nothing is no history. */
     struct meta_point changed[META_PARTITIONS_MAX];
+    bool is_accepted; /* no restore is known to wait for the operator */
     struct seen_drive drives[DRIVES_MAX];
 };
 
@@ -169,8 +170,8 @@ static void write_marks(struct witness *w, size_t i, bool last)
         return;
     }
     note_mirror(w, d);
-    d->changed |=
-        marks_advance(&d->marks, w->now, meta_partitions(w->store->meta));
+    d->changed |= marks_advance(
+        &d->marks, w->now, meta_partitions(w->store->meta), !w->is_accepted);
     if (d->changed || (d->unsynced && sync)) {
         marks_encode(&d->marks, &bytes);
         drives_set_note(w->store->drives, i, d->attachment, &bytes, sync);
@@ -238,6 +239,11 @@ static int settle_all(struct witness *w, struct err *err)
     struct meta_doubts doubts = {0};
     int rc = meta_doubts_get(w->store->meta, false, &doubts, err);
 
+    if (rc == 0) {
+        const struct meta_doubt *restored =
+            meta_doubt_of(&doubts, DOUBT_OF_CATALOGUE);
+        w->is_accepted = restored == NULL || restored->resolved;
+    }
     for (size_t i = 0; i < drives_count(w->store->drives) && rc == 0; i++) {
         rc = settle(w, i, &doubts, err);
     }

@@ -41,14 +41,14 @@ static void the_bytes_stay_and_a_cut_note_is_none(void **state)
     struct buf note = {0};
 
     (void)state;
-    marks_advance(&m, first, 1);
+    marks_advance(&m, first, 1, false);
     marks_encode(&m, &note);
     assert_int_equal(note.len, sizeof golden);
     assert_memory_equal(note.data, golden, sizeof golden);
     marks_decode(&note, false, &read);
     assert_false(read.unproven);
     assert_int_equal(read.forgotten, 7);
-    assert_false(marks_advance(&read, first, 1));
+    assert_false(marks_advance(&read, first, 1, false));
     marks_free(&read);
     note.len--;
     marks_decode(&note, false, &read);
@@ -66,12 +66,12 @@ static void a_lacking_point_stays_until_it_is_given_up(void **state)
     uint64_t evidence;
 
     (void)state;
-    assert_true(marks_advance(&m, first, 2));
+    assert_true(marks_advance(&m, first, 2, false));
     assert_int_equal(marks_evidence(&m), 0);
     m.items[0].lacking = true;
     evidence = marks_evidence(&m);
     assert_int_not_equal(evidence, 0);
-    assert_true(marks_advance(&m, now, 2));
+    assert_true(marks_advance(&m, now, 2, false));
     assert_int_equal(m.count, 3);
     assert_int_equal(marks_evidence(&m), evidence);
     marks_witness(&m, seen);
@@ -80,11 +80,11 @@ static void a_lacking_point_stays_until_it_is_given_up(void **state)
     assert_true(marks_show_rollback(&m, now, 2));
     now[0].era = 5; /* a restore explains it */
     assert_false(marks_show_rollback(&m, now, 2));
-    marks_advance(&m, now, 2);
+    marks_advance(&m, now, 2, false);
     marks_witness(&m, seen);
     assert_int_equal(seen[0].era, 0); /* the restore may be undone */
     marks_accept(&m);
-    assert_true(marks_advance(&m, now, 2));
+    assert_true(marks_advance(&m, now, 2, false));
     assert_int_equal(m.count, 2);
     marks_free(&m);
 }
@@ -95,11 +95,33 @@ static void ever_new_catalogues_do_not_make_the_note_grow(void **state)
 
     (void)state;
     for (uint64_t i = 1; i < 20; i++) {
-        marks_advance(&m, &(struct meta_point){0, i, i, 0}, 1);
+        marks_advance(&m, &(struct meta_point){0, i, i, 0}, 1, false);
         m.items[m.count - 1].lacking = true;
     }
     assert_int_equal(m.count, MARKS_LACKING_MAX + 1);
     assert_int_equal(m.items[0].point.timeline, 1);
+    marks_free(&m);
+}
+
+static void a_passed_point_stays_while_a_restore_may_be_undone(void **state)
+{
+    struct meta_witness seen[1] = {{0}};
+    struct marks m = {0};
+
+    (void)state;
+    marks_advance(&m, first, 1, false);
+    for (uint64_t era = 1; era < 9; era++) {
+        marks_advance(&m, &(struct meta_point){0, era, 200, era}, 1, true);
+    }
+    assert_int_equal(m.count, 2);
+    assert_int_equal(marks_evidence(&m), 0);
+    marks_witness(&m, seen);
+    assert_int_equal(seen[0].era, first[0].era);
+    assert_int_equal(seen[0].index, first[0].index);
+
+    assert_true(
+        marks_advance(&m, &(struct meta_point){0, 8, 200, 8}, 1, false));
+    assert_int_equal(m.count, 1);
     marks_free(&m);
 }
 
@@ -138,6 +160,7 @@ int main(void)
         cmocka_unit_test(the_bytes_stay_and_a_cut_note_is_none),
         cmocka_unit_test(a_lacking_point_stays_until_it_is_given_up),
         cmocka_unit_test(ever_new_catalogues_do_not_make_the_note_grow),
+        cmocka_unit_test(a_passed_point_stays_while_a_restore_may_be_undone),
         cmocka_unit_test(orphans_need_an_explanation),
     };
 
