@@ -4,7 +4,7 @@
 usage: tests/reference.py [BUILD]
 
 Run it after you change an option, a help text, a metric, a condition key, a limit, a feature's level, or
-a command or table of the catalogue.
+a command or table of the catalogue, and after you add a round of trials.
 """
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ from collections.abc import Iterator
 import reference_catalogue
 import reference_levels
 import reference_limits
+import reference_trials
 from rig.access import key_table
 from rig.beside_minio import listed
 
@@ -258,6 +259,11 @@ def minio_page() -> str:
     return f"{read('docs/reference/MINIO.md').partition(MADE)[0]}{MADE}\n\n{listed.table()}"
 
 
+def trials_page() -> str:
+    """Only the table of rounds is made, which ends the page."""
+    return f"{read('bench/results/trials.md').partition(MADE)[0]}{MADE}\n\n{reference_trials.table()}"
+
+
 def readme() -> str:
     """Only the table of levels is made."""
     before, _, rest = read("README.md").partition(f"{MADE}\n\n")
@@ -269,6 +275,7 @@ def main() -> None:
     pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit"),
                                  **catalogue_files(),
                                  "README.md": readme(),
+                                 "bench/results/trials.md": trials_page(),
                                  "docs/reference/CAPACITY.md": capacity_page(),
                                  "docs/reference/MINIO.md": minio_page(),
                                  "docs/reference/ACCESS.md": access_page()}

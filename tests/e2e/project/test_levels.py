@@ -6,12 +6,16 @@ import os
 import re
 import subprocess
 
+import pytest
+
 from rig import ROOT
 from rig.server import GODWIT, run_godwit
 
 import reference
 import reference_levels
+import reference_trials
 from reference import read
+from reference_trials import Situation
 
 FEATURES = reference_levels.features()
 MEANINGS = reference_levels.meanings()
@@ -59,6 +63,29 @@ def test_every_guide_has_one_level():
 
 def test_the_readme_lists_the_levels_of_the_table():
     assert reference.readme() == read("README.md"), "run tests/reference.py"
+
+
+def test_only_an_area_that_has_passed_its_trials_is_stable():
+    assert set(reference_trials.AREAS.values()) <= {feature.name for feature in FEATURES}
+    passed = {name for area, name in reference_trials.AREAS.items()
+              if reference_trials.area_passes(reference_trials.rounds(area))}
+    assert {feature.name for feature in FEATURES if feature.level == "stable"} <= passed
+
+
+def test_the_table_of_trials_is_current():
+    assert reference.trials_page() == read("bench/results/trials.md"), "run tests/reference.py"
+
+
+CLEAN = [Situation("ordinary", None)] * 60 + [Situation("slip", None)] * 20
+
+
+@pytest.mark.parametrize("last, passes", [
+    (CLEAN, True), (CLEAN[1:], False), (CLEAN[:-1], False),
+    ([*CLEAN, Situation("ordinary", "C"), Situation("slip", "B"), Situation("rare", "A")], True),
+    ([*CLEAN, Situation("ordinary", "B")], False), ([*CLEAN, Situation("slip", "A")], False)])
+def test_the_gate_needs_two_whole_rounds_in_a_row_without_a_serious_fault(last, passes):
+    assert reference_trials.area_passes([[], CLEAN, last]) == reference_trials.area_passes([[], last, CLEAN]) == passes
+    assert not reference_trials.area_passes([CLEAN, last])
 
 
 def test_a_section_on_an_experimental_feature_says_so():
