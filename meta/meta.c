@@ -12,7 +12,6 @@
 #include "base/monitor/metrics.h"
 #include "base/threads/latch.h"
 #include "meta/apply/apply_step.h"
-#include "meta/command/command_access.h"
 #include "meta/command/command_decode.h"
 #include "meta/damage/meta_damage.h"
 #include "meta/damage/meta_repair.h"
@@ -598,7 +597,8 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
      * leader answers before that copy has the change. The change is committed,
      * so it has succeeded even if this wait fails. */
     if (rc == 0 && m->partition == 0 &&
-        command_access_changes(command_peek(command->data, command->len))) {
+        command_row(command_peek(command->data, command->len))->effect ==
+            COMMAND_ON_ACCESS) {
         (void)meta_barrier(meta_partition(m, 0), NULL);
     }
     return rc;

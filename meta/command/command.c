@@ -3,10 +3,14 @@
 #include "base/err.h"
 
 static const struct command_row rows[UINT8_MAX + 1] = {
-#define X(name, number, format, fields, apply, kind, space, route) \
-    [number] = {#name,           command_##fields##_fields,        \
-                format,          COMMAND_IS_##kind,                \
-                COMMAND_##space, COMMAND_TO_##route},
+#define X(name, number, format, fields, apply, kind, space, route, effect) \
+    [number] = {#name,                                                     \
+                command_##fields##_fields,                                 \
+                format,                                                    \
+                COMMAND_IS_##kind,                                         \
+                COMMAND_##space,                                           \
+                COMMAND_TO_##route,                                        \
+                COMMAND_ON_##effect},
     COMMAND_TABLE(X)
 #undef X
 };

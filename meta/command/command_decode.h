@@ -80,6 +80,7 @@ struct command_row {
     enum command_kind kind;
     enum command_space space;
     enum command_route route;
+    enum command_effect effect;
 };
 /* For an unknown @type, the row has the name "?" and no fields. */
 const struct command_row *command_row(int type);

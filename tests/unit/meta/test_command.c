@@ -166,6 +166,23 @@ static void only_what_adds_is_refused_when_space_is_short(void **state)
     assert_int_equal(command_peek(NULL, 0), 0);
 }
 
+static void every_change_of_access_is_audited(void **state)
+{
+    (void)state;
+    assert_int_equal(command_row(COMMAND_KEY_REMOVE)->effect,
+                     COMMAND_ON_ACCESS);
+    assert_int_equal(command_row(COMMAND_OBJECT_PUT)->effect, COMMAND_ON_OTHER);
+    assert_int_equal(command_row(0)->effect, COMMAND_ON_OTHER);
+    for (int type = 1; type <= UINT8_MAX; type++) {
+        const struct command_row *row = command_row(type);
+
+        if (row->effect == COMMAND_ON_ACCESS &&
+            row->kind != COMMAND_IS_AUDITED) {
+            fail_msg("%s is not audited", row->name);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +193,7 @@ int main(void)
         cmocka_unit_test(roles_are_found_in_a_copy_and_not_in_items),
         cmocka_unit_test(every_list_of_fields_is_sound),
         cmocka_unit_test(only_what_adds_is_refused_when_space_is_short),
+        cmocka_unit_test(every_change_of_access_is_audited),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
