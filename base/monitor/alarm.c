@@ -12,6 +12,11 @@
 #include "base/mem.h"
 #include "base/wire.h"
 
+/* The linker defines these for the section that ALARM_IS_ADVICE names. Both are
+ * NULL in a program without such a kind. */
+extern const struct alarm_kind __start_advice_alarms[] __attribute__((weak));
+extern const struct alarm_kind __stop_advice_alarms[] __attribute__((weak));
+
 struct raised {
     const struct alarm_kind *kind;
     uint64_t subject;
@@ -75,6 +80,19 @@ void alarm_clear(const struct alarm_kind *kind, uint64_t subject)
         log_line(LOG_INFO, "alarm cleared", "alarm", kind->name, NULL);
         free(gone);
     }
+}
+
+bool alarm_is_advice(const char *name)
+{
+    size_t bytes =
+        (uintptr_t)__stop_advice_alarms - (uintptr_t)__start_advice_alarms;
+
+    for (size_t i = 0; i < bytes / sizeof(struct alarm_kind); i++) {
+        if (strcmp(__start_advice_alarms[i].name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Takes the texts of @alarm. */

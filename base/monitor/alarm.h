@@ -32,6 +32,15 @@ struct alarm_kind {
     const char *todo; /* what the operator should do, in sentences */
 };
 
+/* Marks the definition of a kind whose alarms are only advice:
+ *
+ *     static const struct alarm_kind slow ALARM_IS_ADVICE = {"slow", ...};
+ *
+ * Other servers send an alarm's name, but no severity. So the linker gathers
+ * these kinds into one array, in which alarm_is_advice finds the name. */
+#define ALARM_IS_ADVICE \
+    __attribute__((section("advice_alarms"), used, aligned(sizeof(void *))))
+
 struct alarm {
     uint32_t server; /* 0 on a server without a cluster, or for several */
     char *name, *title, *todo;
@@ -50,6 +59,9 @@ void alarm_raise(const struct alarm_kind *kind, uint64_t subject,
                  const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 /* Does nothing if the alarm is not raised. */
 void alarm_clear(const struct alarm_kind *kind, uint64_t subject);
+
+/* Returns false if this program has no kind of that @name. */
+bool alarm_is_advice(const char *name);
 
 /* Appends this process's alarms to @out, as those of @server. */
 void alarms_list(uint32_t server, struct alarms *out);

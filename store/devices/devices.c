@@ -218,167 +218,176 @@ static bool has_undated_recordings(const struct reported *r, struct buf *why)
     return count > 0 && json_is_text(r->holdings, "clock", "confirmed");
 }
 
+static const struct alarm_kind data_lost_alarm ALARM_IS_ADVICE = {
+    "device-data-lost",
+    "A device has reported in the last day that it lost data.",
+    "The agent's log names the objects and the reasons. If the device is not "
+    "meant to drop them, give its spool more space."};
+static const struct alarm_kind loss_unplanned_alarm = {
+    "device-loss-unplanned",
+    "A device has lost data in the last day that it was not told to drop.",
+    "The agent's log names the objects and the reasons. Give the spool more "
+    "space, correct the sensor or the redact rule, or replace a failing card."};
+static const struct alarm_kind files_replaced_alarm ALARM_IS_ADVICE = {
+    "device-files-replaced",
+    "In the last day, a device's watched file has replaced an earlier one of "
+    "the same name.",
+    "Name recordings by the time in UTC, or turn on the bucket's versioning. "
+    "If this is intended, give the agent --watch-replace PATTERN."};
+static const struct alarm_kind stopped_suddenly_alarm ALARM_IS_ADVICE = {
+    "device-stopped-suddenly",
+    "In the last day, a device has reported that a power cut or a kill may "
+    "have lost the last data of a source.",
+    "godwit-edge status names the sources. Let programs sync their files, "
+    "lower --lines-wait, or stop the agent before the power goes."};
+static const struct alarm_kind files_absent_alarm ALARM_IS_ADVICE = {
+    "device-files-absent",
+    "In the last day, a device has lost a card or disk on which files were "
+    "waiting.",
+    "Put it back, and the files arrive. Otherwise they are lost."};
+static const struct alarm_kind objects_rejected_alarm ALARM_IS_ADVICE = {
+    "device-objects-rejected",
+    "A device has reported in the last day that it rejected objects.",
+    "The agent's log names the objects and the reasons. Check that their "
+    "sender tries again."};
+static const struct alarm_kind clock_wrong_alarm ALARM_IS_ADVICE = {
+    "device-clock-wrong",
+    "A device's clock is wrong, and so are the times of its readings.",
+    "Set the device's clock, and let NTP keep it right."};
+static const struct alarm_kind budget_spent_alarm ALARM_IS_ADVICE = {
+    "device-budget-spent",
+    "A device has spent its data or flash budget, and holds back or refuses "
+    "objects.",
+    "Raise the budget with godwit edge policy, or wait for the next day or "
+    "month."};
+static const struct alarm_kind source_down_alarm = {
+    "device-source-down", "A device reports that one of its sources is down.",
+    "Run godwit edge ls and godwit edge show DEVICE. Repair the source, or "
+    "remove it from the agent's options."};
+static const struct alarm_kind objects_refused_alarm = {
+    "device-objects-refused",
+    "A device holds objects that the store has refused.",
+    "Correct the policy or setting that refuses them. On the device, "
+    "godwit-edge refused lists, retries, exports or drops them."};
+static const struct alarm_kind gathers_nothing_alarm ALARM_IS_ADVICE = {
+    "device-gathers-nothing",
+    "A device stores nearly every reading as an object, despite its gather "
+    "rule.",
+    "Give the rule a longer wait, such as 1h, with godwit edge policy. If each "
+    "reading must arrive at once, set its count to 1."};
+static const struct alarm_kind cannot_deliver_alarm = {
+    "device-cannot-deliver",
+    "A device reaches the store, but cannot deliver its objects.",
+    "Run godwit edge ls for the reasons, and remove their cause. The device "
+    "keeps its objects and tries again."};
+static const struct alarm_kind policy_unknown_alarm = {
+    "device-policy-unknown",
+    "A device follows a policy that the store does not have, probably because "
+    "the catalogue was restored.",
+    "Check the policy with godwit edge policy DEVICE show, and set it again."};
+static const struct alarm_kind cannot_redact_alarm = {
+    "device-cannot-redact",
+    "A device's agent is too old to redact nested members, and delivers them.",
+    "Update the agent, or redact the whole top-level member. Erase what must "
+    "not be kept."};
+static const struct alarm_kind cannot_keep_alarm = {
+    "device-cannot-keep",
+    "A device's agent is too old to keep recordings, so the store takes none "
+    "of its objects.",
+    "Update the agent, or remove keep from its policy. Either way, it then "
+    "delivers all that it has queued."};
+static const struct alarm_kind trigger_endless_alarm ALARM_IS_ADVICE = {
+    "device-trigger-endless", "A trigger on a device fires without end.",
+    "Repair the sensor or the program that fires it. The device goes on "
+    "recording."};
+static const struct alarm_kind triggers_refused_alarm = {
+    "device-triggers-refused",
+    "In the last day, a device had no space to protect what a trigger asked "
+    "for.",
+    "Fetch the period while the device still has it. Let triggers fire less "
+    "often, or give the keep rule a larger size."};
+static const struct alarm_kind recordings_damaged_alarm = {
+    "device-recordings-damaged",
+    "In the last day, a device has found kept recordings damaged.",
+    "Fetch what you need from the device, and replace its card or disk."};
+static const struct alarm_kind erasures_damaged_alarm ALARM_IS_ADVICE = {
+    "device-erasures-damaged",
+    "A device has lost its list of erasures, and may keep recordings that were "
+    "erased before its last enrolment.",
+    "Repeat those erasures with godwit erase. Then remove the file "
+    "erasures.damaged from the agent's data folder."};
+static const struct alarm_kind recordings_undated_alarm ALARM_IS_ADVICE = {
+    "device-recordings-undated",
+    "A device keeps recordings whose date is unknown, because its clock was "
+    "unset or wrong.",
+    "Fetch them with godwit edge fetch --uncertain. Give the device a clock "
+    "with a battery."};
+static const struct alarm_kind history_unprotected_alarm = {
+    "device-history-unprotected",
+    "A write-only device can overwrite objects, because its bucket's "
+    "versioning is not on.",
+    "Run godwit bucket set BUCKET --versioning on."};
+static const struct alarm_kind policy_unsaved_alarm = {
+    "device-policy-unsaved",
+    "A device cannot save its policy, and a restart would bring back the "
+    "previous one.",
+    "Free some space on the device's disk, or repair it."};
+static const struct alarm_kind settings_ignored_alarm = {
+    "device-settings-ignored",
+    "A device ignores settings that were changed after its enrolment.",
+    "Enrol the device with the new code, or repeat godwit edge enroll with its "
+    "old settings. If nobody changed them, check the audit log."};
+static const struct alarm_kind parcel_failed_alarm = {
+    "device-parcel-failed",
+    "A device has refused a parcel, or cannot store its files.",
+    "Run godwit edge send --group NAME for the reasons. Remove the cause, and "
+    "repeat the offer with --share."};
+
 static const struct trouble {
     /* Members of the report: a number that is above 0, and its reason. */
     const char *count, *reason;
     /* Or else a test, which may append a reason to @why. */
     bool (*test)(const struct reported *r, struct buf *why);
-    struct alarm_kind alarm;
+    const struct alarm_kind *alarm;
 } troubles[] = {
-    {.test = has_lost,
-     .alarm = {"device-data-lost",
-               "A device has reported in the last day that it lost data.",
-               "The agent's log names the objects and the reasons. If the "
-               "device is not meant to drop them, give its spool more space."}},
-    {.test = has_unplanned_loss,
-     .alarm = {"device-loss-unplanned",
-               "A device has lost data in the last day that it was not told to "
-               "drop.",
-               "The agent's log names the objects and the reasons. Give the "
-               "spool more space, correct the sensor or the redact rule, or "
-               "replace a failing card."}},
-    {.test = has_replaced_files,
-     .alarm = {"device-files-replaced",
-               "In the last day, a device's watched file has replaced an "
-               "earlier one of the same name.",
-               "Name recordings by the time in UTC, or turn on the bucket's "
-               "versioning. If this is intended, give the agent "
-               "--watch-replace PATTERN."}},
-    {.test = has_stopped_suddenly,
-     .alarm = {"device-stopped-suddenly",
-               "In the last day, a device has reported that a power cut or a "
-               "kill may have lost the last data of a source.",
-               "godwit-edge status names the sources. Let programs sync their "
-               "files, lower --lines-wait, or stop the agent before the power "
-               "goes."}},
-    {.test = has_absent_files,
-     .alarm = {"device-files-absent",
-               "In the last day, a device has lost a card or disk on which "
-               "files were waiting.",
-               "Put it back, and the files arrive. Otherwise they are lost."}},
-    {.test = has_rejected,
-     .alarm =
-         {"device-objects-rejected",
-          "A device has reported in the last day that it rejected objects.",
-          "The agent's log names the objects and the reasons. Check that their "
-          "sender tries again."}},
-    {.test = has_wrong_clock,
-     .alarm =
-         {"device-clock-wrong",
-          "A device's clock is wrong, and so are the times of its readings.",
-          "Set the device's clock, and let NTP keep it right."}},
-    {.test = has_spent_budget,
-     .alarm = {"device-budget-spent",
-               "A device has spent its data or flash budget, and holds back or "
-               "refuses objects.",
-               "Raise the budget with godwit edge policy, or wait for the next "
-               "day or month."}},
+    {.test = has_lost, .alarm = &data_lost_alarm},
+    {.test = has_unplanned_loss, .alarm = &loss_unplanned_alarm},
+    {.test = has_replaced_files, .alarm = &files_replaced_alarm},
+    {.test = has_stopped_suddenly, .alarm = &stopped_suddenly_alarm},
+    {.test = has_absent_files, .alarm = &files_absent_alarm},
+    {.test = has_rejected, .alarm = &objects_rejected_alarm},
+    {.test = has_wrong_clock, .alarm = &clock_wrong_alarm},
+    {.test = has_spent_budget, .alarm = &budget_spent_alarm},
     {.count = "sources_down",
      .reason = "source_error",
-     .alarm = {"device-source-down",
-               "A device reports that one of its sources is down.",
-               "Run godwit edge ls and godwit edge show DEVICE. Repair the "
-               "source, or "
-               "remove it from the agent's options."}},
+     .alarm = &source_down_alarm},
     {.count = "set_aside_objects",
      .reason = "set_aside_reason",
-     .alarm =
-         {"device-objects-refused",
-          "A device holds objects that the store has refused.",
-          "Correct the policy or setting that refuses them. On the device, "
-          "godwit-edge refused lists, retries, exports or drops them."}},
+     .alarm = &objects_refused_alarm},
     {.count = "sparse_objects",
      .reason = "sparse_reason",
-     .alarm = {"device-gathers-nothing",
-               "A device stores nearly every reading as an object, despite its "
-               "gather "
-               "rule.",
-               "Give the rule a longer wait, such as 1h, with godwit edge "
-               "policy. If "
-               "each "
-               "reading must arrive at once, set its count to 1."}},
+     .alarm = &gathers_nothing_alarm},
     {.count = "delivery_failures",
      .reason = "delivery_error",
-     .alarm = {"device-cannot-deliver",
-               "A device reaches the store, but cannot deliver its objects.",
-               "Run godwit edge ls for the reasons, and remove their cause. "
-               "The device "
-               "keeps its objects and tries again."}},
-    {.test = has_foreign_policy,
-     .alarm =
-         {"device-policy-unknown",
-          "A device follows a policy that the store does not have, probably "
-          "because the catalogue was restored.",
-          "Check the policy with godwit edge policy DEVICE show, and set it "
-          "again."}},
-    {.test = cannot_redact,
-     .alarm = {"device-cannot-redact",
-               "A device's agent is too old to redact nested members, and "
-               "delivers them.",
-               "Update the agent, or redact the whole top-level member. Erase "
-               "what must not be kept."}},
-    {.test = cannot_keep,
-     .alarm = {"device-cannot-keep",
-               "A device's agent is too old to keep recordings, so the store "
-               "takes none of its objects.",
-               "Update the agent, or remove keep from its policy. Either way, "
-               "it then delivers all that it has queued."}},
-    {.test = has_endless_trigger,
-     .alarm = {"device-trigger-endless",
-               "A trigger on a device fires without end.",
-               "Repair the sensor or the program that fires it. The device "
-               "goes on recording."}},
-    {.test = has_refused_triggers,
-     .alarm = {"device-triggers-refused",
-               "In the last day, a device had no space to protect what a "
-               "trigger asked for.",
-               "Fetch the period while the device still has it. Let triggers "
-               "fire less often, or give the keep rule a larger size."}},
-    {.test = has_damaged_recordings,
-     .alarm = {"device-recordings-damaged",
-               "In the last day, a device has found kept recordings damaged.",
-               "Fetch what you need from the device, and replace its card or "
-               "disk."}},
-    {.test = has_damaged_erasures,
-     .alarm = {"device-erasures-damaged",
-               "A device has lost its list of erasures, and may keep "
-               "recordings that were erased before its last enrolment.",
-               "Repeat those erasures with godwit erase. Then remove the file "
-               "erasures.damaged from the agent's data folder."}},
-    {.test = has_undated_recordings,
-     .alarm = {"device-recordings-undated",
-               "A device keeps recordings whose date is unknown, because its "
-               "clock was unset or wrong.",
-               "Fetch them with godwit edge fetch --uncertain. Give the device "
-               "a clock with a battery."}},
-    {.test = can_destroy_history,
-     .alarm = {"device-history-unprotected",
-               "A write-only device can overwrite objects, because its "
-               "bucket's versioning is not on.",
-               "Run godwit bucket set BUCKET --versioning on."}},
+     .alarm = &cannot_deliver_alarm},
+    {.test = has_foreign_policy, .alarm = &policy_unknown_alarm},
+    {.test = cannot_redact, .alarm = &cannot_redact_alarm},
+    {.test = cannot_keep, .alarm = &cannot_keep_alarm},
+    {.test = has_endless_trigger, .alarm = &trigger_endless_alarm},
+    {.test = has_refused_triggers, .alarm = &triggers_refused_alarm},
+    {.test = has_damaged_recordings, .alarm = &recordings_damaged_alarm},
+    {.test = has_damaged_erasures, .alarm = &erasures_damaged_alarm},
+    {.test = has_undated_recordings, .alarm = &recordings_undated_alarm},
+    {.test = can_destroy_history, .alarm = &history_unprotected_alarm},
     {.count = "policy_unsaved",
      .reason = "policy_unsaved_error",
-     .alarm =
-         {"device-policy-unsaved",
-          "A device cannot save its policy, and a restart would bring back the "
-          "previous one.",
-          "Free some space on the device's disk, or repair it."}},
+     .alarm = &policy_unsaved_alarm},
     {.count = "settings_ignored",
      .reason = "settings_error",
-     .alarm =
-         {"device-settings-ignored",
-          "A device ignores settings that were changed after its enrolment.",
-          "Enrol the device with the new code, or repeat godwit edge enroll "
-          "with "
-          "its old settings. If nobody changed them, check the audit log."}},
+     .alarm = &settings_ignored_alarm},
     {.count = "parcel_failed",
      .reason = "parcel_error",
-     .alarm = {"device-parcel-failed",
-               "A device has refused a parcel, or cannot store its files.",
-               "Run godwit edge send --group NAME for the reasons. Remove the "
-               "cause, "
-               "and "
-               "repeat the offer with --share."}},
+     .alarm = &parcel_failed_alarm},
 };
 
 #define TROUBLES (sizeof troubles / sizeof troubles[0])
@@ -497,7 +506,7 @@ static uint64_t devices_round(void *state)
 
     for (size_t t = 0; t < TROUBLES; t++) {
         if (rc == 0) {
-            show(&troubles[t].alarm, &affected[t]);
+            show(troubles[t].alarm, &affected[t]);
         }
         buf_free(&affected[t].text);
     }
@@ -512,7 +521,7 @@ static void devices_close(void *state)
     fleet_growth_free(d->growth);
     free(d);
     for (size_t t = 0; t < TROUBLES; t++) {
-        alarm_clear(&troubles[t].alarm, 0);
+        alarm_clear(troubles[t].alarm, 0);
     }
 }
 

@@ -25,7 +25,7 @@
 #define HORIZON_DAYS 365
 #define DEVICES_NAMED 3 /* more do not fit into an alarm */
 
-static const struct alarm_kind fills_disk = {
+static const struct alarm_kind fills_disk ALARM_IS_ADVICE = {
     "devices-fill-catalogue",
     "At their present rate, the devices' objects will fill a data disk within "
     "a year.",

@@ -35,26 +35,6 @@
 /* A punctual scrub ends two intervals after the previous one began. */
 #define SCRUB_LATE_INTERVALS 3
 
-/* The alarms that are only advice. They are known by their names, because
- * servers of release 0.4.0 send no severity. */
-static const char *const advice_alarms[] = {"device-gathers-nothing",
-                                            "device-objects-rejected",
-                                            "device-clock-wrong",
-                                            "device-budget-spent",
-                                            "device-data-lost",
-                                            "device-erasures-damaged",
-                                            "device-files-absent",
-                                            "device-files-replaced",
-                                            "device-stopped-suddenly",
-                                            "device-recordings-undated",
-                                            "device-trigger-endless",
-                                            "link-replicas-unlocked",
-                                            "site-rules-unshared",
-                                            "log-entries-lost",
-                                            "devices-fill-catalogue",
-                                            "expiry-waits",
-                                            NULL};
-
 /* While one of these is raised, the store refuses every change. */
 static const char *const critical_alarms[] = {"catalogue-rolled-back",
                                               "catalogue-all-damaged",
@@ -566,7 +546,7 @@ static void judge_alarm(const struct measured *m, const struct alarm *a,
         (m->servers[0].id == 0 && strcmp(a->name, "catalogue-missing") == 0)) {
         kind.severity = SEVERITY_CRITICAL;
     }
-    if (names_have(advice_alarms, a->name)) {
+    if (alarm_is_advice(a->name)) {
         kind.severity = SEVERITY_ADVICE;
         kind.check = HEALTH_NO_CHECK;
     }

@@ -6,7 +6,7 @@
 #include "base/number.h"
 #include "base/units.h"
 
-static const struct alarm_kind entries_lost = {
+static const struct alarm_kind entries_lost ALARM_IS_ADVICE = {
     "log-entries-lost",
     "A log lacks entries that could not be written in time.",
     "Look in the server's log for the cause, and tell whoever relies on the "

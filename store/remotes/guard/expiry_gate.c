@@ -30,7 +30,7 @@
 /* The eraser asks more often than this while it waits. */
 #define ASKED_MS 5000
 
-static const struct alarm_kind waits_alarm = {
+static const struct alarm_kind waits_alarm ALARM_IS_ADVICE = {
     "expiry-waits",
     "Expired objects stay, because another store may have newer rules or locks "
     "for them.",

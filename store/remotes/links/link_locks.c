@@ -20,7 +20,7 @@
 #define RECORD_FRESH_MS 10000
 #define ANSWER_MS 5000 /* that somebody waits for a remote */
 
-static const struct alarm_kind replicas_unlocked = {
+static const struct alarm_kind replicas_unlocked ALARM_IS_ADVICE = {
     "link-replicas-unlocked",
     "Replicas lack the locks of a policy, because their bucket has no Object "
     "Lock.",

@@ -28,7 +28,7 @@
 
 #define DIGEST_TEXT 9
 
-static const struct alarm_kind unshared_alarm = {
+static const struct alarm_kind unshared_alarm ALARM_IS_ADVICE = {
     "site-rules-unshared",
     "The sites do not have the same rules for their buckets.",
     "Keep each policy in a file, and apply it at every site, unless the sites "

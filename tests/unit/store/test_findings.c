@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "base/monitor/alarm.h"
 #include "base/units.h"
 #include "store/health/findings.h"
 
@@ -21,6 +22,8 @@ static struct measured_server servers[SERVERS];
 static struct measured_drive drives[SERVERS];
 static struct measured m;
 static struct server_record *const second = &servers[1].record;
+
+static const struct alarm_kind smoke ALARM_IS_ADVICE = {"smoke", "T.", "Act."};
 
 static int make_healthy(void **state)
 {
@@ -270,12 +273,12 @@ static void a_drive_that_is_not_in_use_is_advice(void **state)
 
 static void planning_and_tuning_are_only_advice(void **state)
 {
-    struct alarm raised[] = {{0, "device-gathers-nothing", "T.", "Act.", ""},
+    struct alarm raised[] = {{0, "smoke", "T.", "Act.", ""},
                              {3, "fire", "T.", "Act.", ""}};
 
     (void)state;
     m.alarms = (struct alarms){raised, 2};
-    expect("degraded fire 3;advice device-gathers-nothing 0;", "");
+    expect("degraded fire 3;advice smoke 0;", "");
     m.layout.unabsorbed_server = 3;
     m.layout.unabsorbed_bytes = GIB;
     expect("advice loss-not-absorbed 0;", "if server 3 were lost");
