@@ -584,6 +584,23 @@ static int propose_and_wait(struct meta *m, const struct buf *command,
     return w.proposal.status;
 }
 
+/* The leader answers before this server's copy has the committed @command. */
+static int await_local_copy(struct meta *m, const struct buf *command,
+                            const struct meta_proposal *p, struct err *err)
+{
+    int type = command_peek(command->data, command->len);
+
+    if (p != NULL && p->needs_local_copy) {
+        return meta_barrier(m, err);
+    }
+    /* Requests are authorized by the local copy without a barrier. The change
+     * is committed, so it has succeeded even if this wait fails. */
+    if (m->partition == 0 && command_row(type)->effect == COMMAND_ON_ACCESS) {
+        (void)meta_barrier(meta_partition(m, 0), NULL);
+    }
+    return 0;
+}
+
 int meta_propose_wait(struct meta *m, const struct buf *command,
                       struct meta_proposal *p, struct err *err)
 {
@@ -593,15 +610,7 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
     int rc = propose_and_wait(m, is_stamped ? &stamped : command, p, err);
 
     buf_wipe(&stamped);
-    /* Requests are authorized by the local copy without a barrier, and the
-     * leader answers before that copy has the change. The change is committed,
-     * so it has succeeded even if this wait fails. */
-    if (rc == 0 && m->partition == 0 &&
-        command_row(command_peek(command->data, command->len))->effect ==
-            COMMAND_ON_ACCESS) {
-        (void)meta_barrier(meta_partition(m, 0), NULL);
-    }
-    return rc;
+    return rc == 0 ? await_local_copy(m, command, p, err) : rc;
 }
 
 uint64_t meta_file_bytes(const char *path)

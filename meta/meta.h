@@ -171,6 +171,10 @@ struct meta_proposal {
      * (META_CODE_MADE_MARKER), meta_propose_wait stores that marker's version
      * in element i. */
     uint64_t *markers;
+    /* If the caller sets this, meta_propose_wait also waits until this server's
+     * copy has the change, and returns ERR_UNAVAILABLE if it cannot tell. The
+     * change stays committed, so it must be one that a client can repeat. */
+    bool needs_local_copy;
     void *owner; /* for the caller's use */
     /* @queued_us and @next are private to the catalogue. */
     uint64_t queued_us;
@@ -180,7 +184,8 @@ struct meta_proposal {
 void meta_propose(struct meta *m, struct meta_proposal *p);
 
 /* Proposes a command, waits for the answer and returns its status. @p receives
- * the full result, and may be NULL. @p->done is not called. */
+ * the full result, and may be NULL. @p->done is not called. After a change of
+ * access, it gives this server's copy time to catch up. */
 int meta_propose_wait(struct meta *m, const struct buf *command,
                       struct meta_proposal *p, struct err *err);
 

@@ -308,6 +308,7 @@ static void enroll(struct request *r, const struct asked *a,
                    uint64_t expires_ms)
 {
     struct meta *m = r->store->meta;
+    struct meta_proposal made = {.needs_local_copy = true};
     struct meta_device d = {.policy = NULL};
     struct err err = {{0}};
     int rc = expires_ms > r->time_ms ? check_agent(m, a, &err) : ERR_TIMEOUT;
@@ -315,13 +316,10 @@ static void enroll(struct request *r, const struct asked *a,
     if (rc == 0) {
         COMMAND(&r->command, DEVICE_ENROLL, .code_hash = a->code_hash,
                 .fingerprint = a->key, .time_ms = r->time_ms);
-        rc = request_propose_wait(r, &r->proposal, &err);
+        rc = request_propose_wait(r, &made, &err);
     }
     if (rc == 0) {
-        rc = meta_barrier(m, &err); /* seen by the copy here, too */
-    }
-    if (rc == 0) {
-        rc = meta_device_local(m, r->proposal.body, &d, &err);
+        rc = meta_device_local(m, made.body, &d, &err);
         /* ERR_NOT_FOUND would mean that the code is unknown. */
         rc = rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc;
     }
@@ -475,10 +473,9 @@ static bool take_key(struct request *r, const struct asked *a)
     }
     COMMAND(&r->command, DEVICE_KEY, .number = r->user->device,
             .fingerprint = a->key, .time_ms = r->time_ms);
-    rc = request_propose_wait(r, &r->proposal, &err);
-    if (rc == 0) {
-        rc = meta_barrier(r->store->meta, &err); /* known here from now on */
-    }
+    /* The device's next request may come with the new key. */
+    rc = request_propose_wait(
+        r, &(struct meta_proposal){.needs_local_copy = true}, &err);
     if (rc == ERR_EXISTS) {
         edge_error(r, 403, "this key already belongs to another device");
         return false;

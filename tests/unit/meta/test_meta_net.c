@@ -134,6 +134,35 @@ static void after_a_barrier_the_local_copy_has_every_write(void **state)
     }
 }
 
+static void a_proposer_that_needs_the_local_copy_finds_it_there(void **state)
+{
+    const struct meta_content empty = {0};
+    struct world *w = *state;
+    char key[32];
+
+    must_make(w, 1, "b");
+    for (uint32_t i = 0; i < 60; i++) {
+        struct meta_proposal p = {.needs_local_copy = true};
+        uint32_t by = 1 + i % MEMBERS;
+        struct meta_object found = {0};
+        struct buf command = {0};
+        int rc;
+
+        snprintf(key, sizeof key, "key-%u", i);
+        COMMAND(&command, OBJECT_PUT, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .content = command_content(&empty),
+                .etag = bytes_of("e"), .attrs = bytes_of(""), .time_ms = 100);
+        ask(w, by, &command, &p);
+        meta_skip_barriers(true);
+        rc =
+            meta_object_get(w->members[by].meta, "b", key, false, &found, NULL);
+        meta_skip_barriers(false);
+        assert_int_equal(rc, 0);
+        meta_object_free(&found);
+        buf_free(&command);
+    }
+}
+
 static void any_member_is_told_the_version_that_it_made(void **state)
 {
     static const uint8_t enabled = META_VERSIONING_ENABLED;
@@ -663,6 +692,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(any_member_writes_and_all_read_it_at_once),
         TEST(after_a_barrier_the_local_copy_has_every_write),
+        TEST(a_proposer_that_needs_the_local_copy_finds_it_there),
         TEST(any_member_is_told_the_version_that_it_made),
         TEST(the_member_that_is_asked_checks_the_format),
         TEST(who_can_read_the_registry_has_its_format),
