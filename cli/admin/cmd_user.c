@@ -13,6 +13,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/summary.h"
 #include "cli/frame/table.h"
+#include "meta/tables/users/user_row.h"
 #include "policy/iam.h"
 #include "store/identity/iam_record.h"
 
@@ -282,7 +283,7 @@ static void print_users(const struct json_node *json, enum listing what)
     table_head(columns);
     ANSWER_EACH (u, json, "users") {
         const char *name = answer_text(u, "name");
-        if (what < LIST_ACCOUNTS ? is_user(name) : strchr(name, '/') == NULL) {
+        if (what < LIST_ACCOUNTS ? is_user(name) : user_row_is_account(name)) {
             if (!summary_shows(what < LIST_ACCOUNTS ? "users" : "accounts")) {
                 continue;
             }
@@ -435,19 +436,19 @@ static int act_on_user(struct options *o, int rest, char **argv,
 static int act_user(void *options, int rest, char **argv, struct err *err)
 {
     struct options o = *(const struct options *)options;
-    const char *slash;
+    const char *within;
     char *name;
     int rc;
 
     if (o.account == NULL || rest != 2 || strcmp(argv[1], "add") == 0) {
         return act_on_user(&o, rest, argv, err);
     }
-    slash = strchr(argv[2], '/');
+    within = user_row_within(argv[2]);
     name = mem_printf("%s/%s", strcmp(o.account, "root") == 0 ? "" : o.account,
-                      slash != NULL ? slash + 1 : argv[2]);
+                      within != NULL ? within : argv[2]);
     o.account = NULL;
     if (strcmp(name, argv[2]) == 0 ||
-        (slash == NULL && strcmp(argv[1], "rm") != 0)) {
+        (within == NULL && strcmp(argv[1], "rm") != 0)) {
         rc = act_on_user(&o, rest, (char *[]){argv[0], argv[1], name}, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,

@@ -19,6 +19,7 @@
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
@@ -61,7 +62,7 @@ static int find_user(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
         const char *user = f->users[i].name;
         char owner[OWNER_NAME_SIZE];
         snprintf(owner, sizeof owner, "%s", user);
-        if (strchr(user, '/') == NULL) {
+        if (user_row_is_account(user)) {
             rc = accounts_owner(store, user, owner, err);
         }
         owner_id(owner, known);

@@ -22,6 +22,7 @@
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/documents/owner_id.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_record.h"
@@ -599,9 +600,9 @@ static int user_of_key(struct store *store, const struct meta_key *key,
         }
     } else {
         u = user_new(row->name, "", false);
-        rc = strchr(row->name, '/') != NULL
-                 ? take_member(store, row, key->access_key, u, err)
-                 : take_account(store, row, u, err);
+        rc = user_row_is_account(row->name)
+                 ? take_account(store, row, u, err)
+                 : take_member(store, row, key->access_key, u, err);
     }
     if (rc == 0) {
         rc = take_terms(key, configured != NULL, u, err);
@@ -701,8 +702,8 @@ int access_named(const struct store *store, const char *name,
     }
     u = user_new(row.name, "", false);
     u->created_ms = row.created_ms;
-    rc = strchr(name, '/') != NULL ? take_member(store, &row, "", u, err)
-                                   : take_account(store, &row, u, err);
+    rc = user_row_is_account(name) ? take_account(store, &row, u, err)
+                                   : take_member(store, &row, "", u, err);
     meta_user_free(&row);
     if (rc == 0) {
         *out = u;

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "meta/tables/users/meta_account.h"
+#include "meta/tables/users/user_row.h"
 #include "store/identity/access.h"
 #include "store/identity/iam_record.h"
 #include "store/store.h"
@@ -48,14 +49,14 @@ int accounts_owner(const struct store *store, const char *name,
 void accounts_arns(const char *owner, const char *row, const char *path,
                    char *arn, char *sessions)
 {
-    const char *name = strchr(row, '/');
+    const char *name = user_row_within(row);
     char account[13];
 
     access_account(owner, account);
     sessions[0] = '\0';
     if (name == NULL) {
         access_arn("", "user", "/", row, arn);
-    } else if (text_starts(++name, IAM_ROLE)) {
+    } else if (text_starts(name, IAM_ROLE)) {
         name += strlen(IAM_ROLE);
         access_arn(account, "role", path, name, arn);
         snprintf(sessions, ACCESS_ARN_MAX, "arn:aws:sts::%s:assumed-role/%s/",

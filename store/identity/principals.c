@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "meta/tables/users/meta_account.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "policy/iam_rename.h"
 #include "store/identity/accounts.h"
 #include "store/identity/user_names.h"
@@ -21,11 +22,6 @@
 #define NAMES_OF_ROW_MAX 5 /* an account has two ids and three ARNs */
 
 /* ---- who exists ---- */
-
-static bool is_account(const char *row)
-{
-    return strchr(row, '/') == NULL;
-}
 
 static int member_arn(const struct store *store, const struct meta_user *member,
                       char arn[ACCESS_ARN_MAX], struct err *err)
@@ -64,7 +60,7 @@ int principals_arn(const struct store *store, const char *row,
         return 0;
     }
     rc = meta_user_local(store->meta, row, &found, err);
-    if (rc == 0 && is_account(row)) {
+    if (rc == 0 && user_row_is_account(row)) {
         access_arn("", "user", "/", row, arn);
     } else if (rc == 0) {
         rc = member_arn(store, &found, arn, err);
@@ -107,7 +103,7 @@ static int add_row(struct principals *all, const struct meta_user *row,
     char arn[ACCESS_ARN_MAX];
     int rc;
 
-    if (is_account(row->name)) {
+    if (user_row_is_account(row->name)) {
         all->account_count++;
         return add_account(all, row->name, err);
     }

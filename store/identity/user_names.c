@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "meta/tables/users/meta_group.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/identity/access.h"
 #include "store/identity/iam_record.h"
 #include "store/store.h"
@@ -132,7 +133,7 @@ char *user_names_describe(const char *row)
         return mem_strdup("the store's root user");
     }
     return mem_printf("the %s %s",
-                      strchr(row, '/') != NULL ? "user" : "account", row);
+                      user_row_is_account(row) ? "account" : "user", row);
 }
 
 char *user_names_clash(const struct store *store, const char *row)

@@ -9,6 +9,7 @@
 #include "base/names.h"
 #include "meta/tables/users/meta_group.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "policy/iam.h"
 #include "store/identity/iam_record.h"
 #include "store/store.h"
@@ -91,7 +92,7 @@ static int add(struct texts *t, const struct meta_user *row, struct err *err)
     struct iam_record *record = &t->records[t->record_count];
     int rc = 0;
 
-    if (row->policy != NULL && strchr(row->name, '/') != NULL) {
+    if (row->policy != NULL && !user_row_is_account(row->name)) {
         t->record_count++;
         rc = iam_record_read(row->policy, row->policy_len, record, err);
         if (rc == 0 && !iam_record_is_disabled(record)) {

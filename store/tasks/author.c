@@ -13,6 +13,7 @@
 #include "base/wire.h"
 #include "meta/meta.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_tags.h"
 #include "store/identity/access.h"
@@ -153,7 +154,7 @@ static int find_by_id(struct store *store, const char *id,
     rc = rc == 0 ? ERR_NOT_FOUND : rc;
     for (size_t i = 0; i < count; i++) {
         struct iam_record record = {.path = ""};
-        if (rc == ERR_NOT_FOUND && strchr(rows[i].name, '/') != NULL &&
+        if (rc == ERR_NOT_FOUND && !user_row_is_account(rows[i].name) &&
             iam_record_read(rows[i].policy, rows[i].policy_len, &record,
                             NULL) == 0 &&
             strcmp(record.id, id) == 0) {
@@ -171,7 +172,7 @@ static int find_named(struct store *store, const struct stored *s,
 {
     int rc = access_named(store, s->name, out, err);
 
-    if (strchr(s->name, '/') == NULL ||
+    if (user_row_is_account(s->name) ||
         (rc == 0 ? is_author(*out, s) : rc != ERR_NOT_FOUND)) {
         return rc;
     }

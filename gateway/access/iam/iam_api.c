@@ -19,6 +19,7 @@
 #include "gateway/http/request.h"
 #include "gateway/http/sts_reply.h"
 #include "meta/tables/users/command_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/identity/iam_merge.h"
@@ -332,7 +333,7 @@ static bool find_target(struct iam_call *c)
 /* An account itself has no record; of root there is no row. */
 static bool is_account(const struct iam_call *c)
 {
-    return strchr(c->row, '/') == NULL;
+    return user_row_is_account(c->row);
 }
 
 /* False: a reply was made. */

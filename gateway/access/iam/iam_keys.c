@@ -7,6 +7,7 @@
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/http/request.h"
+#include "meta/tables/users/user_row.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/store.h"
@@ -123,7 +124,7 @@ bool iam_update_key(struct iam_call *c)
                                      "Member must be Active or Inactive");
     }
     rc = read_key(c, &key, &err);
-    if (rc == 0 && strchr(c->row, '/') == NULL) {
+    if (rc == 0 && user_row_is_account(c->row)) {
         rc = err_set(&err, ERR_DENIED,
                      "%s: this action applies only to the access keys of an "
                      "account's users, not to those of the account itself",

@@ -9,6 +9,7 @@
 #include "gateway/access/s3_context.h"
 #include "gateway/access/sts/sts_form.h"
 #include "gateway/http/request.h"
+#include "meta/tables/users/user_row.h"
 #include "store/identity/access.h"
 #include "store/identity/accounts.h"
 #include "store/identity/web_token.h"
@@ -76,7 +77,7 @@ int iam_role_find(struct store *store, const char *arn, struct iam_role *out,
         found = take_if_named(store, &rows[i], arn, out);
     }
     for (size_t i = 0; i < count && !found && !out->of_this_store; i++) {
-        out->of_this_store = strchr(rows[i].name, '/') == NULL &&
+        out->of_this_store = user_row_is_account(rows[i].name) &&
                              is_in_account(store, rows[i].name, arn);
     }
     iam_call_free_rows(rows, count);

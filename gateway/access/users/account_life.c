@@ -10,6 +10,7 @@
 #include "meta/tables/users/command_account.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_account.h"
+#include "meta/tables/users/user_row.h"
 #include "store/identity/accounts.h"
 #include "store/store.h"
 
@@ -147,7 +148,7 @@ int account_life_remove(struct request *r, const char *row, struct err *err)
     struct iam_record record = {.path = "/"};
     int rc = meta_user_get(r->store->meta, row, &found, err);
 
-    if (rc == 0 && strchr(row, '/') == NULL) {
+    if (rc == 0 && user_row_is_account(row)) {
         rc = retire_account(r, row, err);
     } else if (rc == 0) { /* a damaged record must not keep its user */
         iam_record_read(found.policy, found.policy_len, &record, NULL);

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
 #include "store/identity/ready_policies.h"
@@ -52,9 +53,9 @@ int identities_propose_name(struct request *r, struct err *err)
 
 static const char *short_name(const struct iam_sort *kind, const char *row)
 {
-    const char *slash = strchr(row, '/');
+    const char *within = user_row_within(row);
 
-    return slash != NULL ? slash + 1 + strlen(kind->row) : row;
+    return within != NULL ? within + strlen(kind->row) : row;
 }
 
 static int check_size(const struct buf *text, struct err *err)

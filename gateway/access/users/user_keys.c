@@ -11,6 +11,7 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
+#include "meta/tables/users/user_row.h"
 #include "store/identity/credentials.h"
 #include "store/identity/person.h"
 #include "store/identity/person_keys.h"
@@ -146,7 +147,7 @@ static int read_record(struct request *r, const char *user,
     int rc;
 
     *record = (struct iam_record){.path = ""};
-    if (strchr(user, '/') == NULL || strcmp(user, META_ROOT_USER) == 0) {
+    if (user_row_is_account(user) || strcmp(user, META_ROOT_USER) == 0) {
         return 0;
     }
     rc = identities_read(r, &iam_users, user, &found, record, err);

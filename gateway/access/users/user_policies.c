@@ -11,6 +11,7 @@
 #include "gateway/access/users/identities.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/meta_group.h"
+#include "meta/tables/users/user_row.h"
 #include "store/store.h"
 
 int user_policies_set_own(struct iam_record *record, void *text,
@@ -99,7 +100,7 @@ void user_policies_put_others(struct request *r, const char *row,
     struct iam_record record = {.path = ""};
     size_t count = 0;
 
-    if (strchr(row, '/') != NULL) {
+    if (!user_row_is_account(row)) {
         identities_read(r, &iam_users, row, &user, &record, NULL);
     }
     for (size_t i = 0; i < record.attached.count; i++) {

@@ -9,6 +9,7 @@
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
+#include "meta/tables/users/user_row.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_replication.h"
@@ -111,7 +112,7 @@ void policy_name_warning(const char *what, const char *name, const char *meant,
                          bool imported, struct buf *lines)
 {
     if (meant != NULL &&
-        (strcmp(name, meant) == 0 || (imported && strchr(name, '/') == NULL))) {
+        (strcmp(name, meant) == 0 || (imported && user_row_is_account(name)))) {
         return;
     }
     buf_printf(lines, "%s: ", what);

@@ -18,6 +18,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/users/meta_account.h"
 #include "meta/tables/users/meta_user.h"
+#include "meta/tables/users/user_row.h"
 #include "policy/deny_gaps.h"
 #include "store/documents/public_read.h"
 #include "store/identity/iam_record.h"
@@ -172,7 +173,7 @@ static void read_row(void *findings, const char *holder, const char *name,
     } else if (strcmp(holder, "bucket") == 0) {
         read_policy(f, "", stored);
         note_public(f, name, stored);
-    } else if (strchr(name, '/') == NULL) {
+    } else if (user_row_is_account(name)) {
         read_policy(f, "", stored);
     } else if (iam_record_read(stored, strlen(stored), &r, &unused) == 0) {
         const char *managed = iam_record_document(&r);

@@ -25,6 +25,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
+#include "meta/tables/users/user_row.h"
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
@@ -249,7 +250,7 @@ static int keep_restricted(struct request *r, const char *name,
                            const char *user, bool dry_run, struct err *err)
 {
     struct meta_user group = {.policy = NULL}, *members = NULL;
-    bool holds_accounts = strchr(name, '/') == NULL;
+    bool holds_accounts = user_row_is_account(name);
     const char *first_dependent = NULL;
     size_t count = 0, dependents = 0;
     int rc = meta_group_get(r->store->meta, name, &group, err);
@@ -314,7 +315,7 @@ int admin_group_put(struct request *r, struct err *err)
     const struct buf *policy = &r->document;
     bool create = request_param(r, "update") == NULL;
     int rc;
-    bool in_account = strchr(name, '/') != NULL;
+    bool in_account = !user_row_is_account(name);
 
     if (!in_account && check_name(name, err) != 0) {
         return ERR_BAD_INPUT;

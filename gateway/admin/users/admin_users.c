@@ -26,6 +26,7 @@
 #include "gateway/http/request.h"
 #include "gateway/import/import.h"
 #include "meta/tables/users/command_user.h"
+#include "meta/tables/users/user_row.h"
 #include "policy/iam_check.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
@@ -63,19 +64,19 @@ static void put_standing(struct request *r, const struct meta_user *u,
                          struct json_writer *w)
 {
     struct iam_record record = {.path = ""};
-    const char *slash = strchr(u->name, '/');
+    const char *within = user_row_within(u->name);
     struct meta_account terms;
 
-    if (slash == NULL) {
+    if (within == NULL) {
         accounts_read(r->store, u->name, &terms, NULL);
     } else {
         iam_record_read(u->policy, u->policy_len, &record, NULL);
     }
     json_write_text(w, "kind",
-                    slash == NULL ? accounts_kind_name(terms.kind)
-                    : text_starts(slash + 1, IAM_ROLE)   ? "role"
-                    : text_starts(slash + 1, IAM_POLICY) ? "policy"
-                                                         : "user");
+                    within == NULL ? accounts_kind_name(terms.kind)
+                    : text_starts(within, IAM_ROLE)   ? "role"
+                    : text_starts(within, IAM_POLICY) ? "policy"
+                                                      : "user");
     json_write_text(w, "state",
                     iam_record_is_disabled(&record) ? "disabled" : "active");
     iam_record_free(&record);
@@ -312,9 +313,9 @@ bool admin_is_user_name(const char *s)
 static int check_name(struct request *r, const char *name, bool or_member,
                       struct err *err)
 {
-    const char *slash = or_member ? strchr(name, '/') : NULL;
+    const char *within = or_member ? user_row_within(name) : NULL;
 
-    if (!admin_is_user_name(slash != NULL ? slash + 1 : name)) {
+    if (!admin_is_user_name(within != NULL ? within : name)) {
         return err_set(
             err, ERR_BAD_INPUT,
             "name: must have 1 to %d letters, digits and any of +=,.@_-$",
@@ -473,20 +474,20 @@ static int set_policy(struct request *r, struct asked *a,
     if (strcmp(row, META_ROOT_USER) == 0) {
         return err_set(err, ERR_NOT_FOUND, "name: root cannot have a policy");
     }
-    if (changes_attached(a) && strchr(row, '/') == NULL) {
+    if (changes_attached(a) && user_row_is_account(row)) {
         return err_set(err, ERR_BAD_INPUT,
                        "%s: applies only to a user within an account",
                        a->attach[0] != '\0' ? "attach" : "detach");
     }
     if (a->kind[0] != '\0') {
-        return strchr(row, '/') == NULL && a->policy[0] == '\0'
+        return user_row_is_account(row) && a->policy[0] == '\0'
                    ? account_life_set_kind(r, row, accounts_kind_of(a->kind),
                                            err)
                    : err_set(err, ERR_BAD_INPUT,
                              "kind: applies only to an account, and cannot be "
                              "changed together with the policy");
     }
-    if (strchr(row, '/') != NULL) {
+    if (!user_row_is_account(row)) {
         return identities_change(r, &iam_users, row, change_policies, &change,
                                  err);
     }
@@ -546,7 +547,7 @@ int admin_user_remove(struct request *r, struct err *err)
     rc = identities_find_user(r, name, row, err);
     /* Removing the account ann twice must not remove the user /ann. Imported
      * users have always been removed by their bare names. */
-    if (rc == 0 && row[0] == '/' && strchr(name, '/') == NULL &&
+    if (rc == 0 && row[0] == '/' && user_row_is_account(name) &&
         !import_owns_user(r, name)) {
         rc = err_set(err, ERR_NOT_FOUND,
                      "%s: there is no such account; root's account has a user "

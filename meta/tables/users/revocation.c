@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "crypto/prim.h"
 #include "meta/tables/users/command_user.h"
+#include "meta/tables/users/user_row.h"
 
 /* The greater value wins a tie between items. */
 #define GRANTED "+0"
@@ -20,7 +21,7 @@ struct command_bytes revocation_id(const char *name, const char *policy)
 {
     const char *id = strstr(policy, BEFORE_ID);
 
-    if (strchr(name, '/') == NULL || id == NULL) {
+    if (user_row_is_account(name) || id == NULL) {
         return bytes_of("");
     }
     id += strlen(BEFORE_ID);
