@@ -43,6 +43,23 @@ struct keep_selector device_erasures_selector(const struct meta_erase *e)
     }
 }
 
+void device_erasures_add_rules(const struct store_policy *policy,
+                               const char *bucket, const char *prefix,
+                               struct keep_erasures *out)
+{
+    for (size_t i = 0; policy != NULL && i < policy->count; i++) {
+        const struct store_rule *rule = &policy->rules[i];
+
+        if ((rule->hold || rule->minimum_ms != 0 || rule->maximum_ms != 0) &&
+            (text_starts(rule->prefix, prefix) ||
+             text_starts(prefix, rule->prefix))) {
+            out->retentions[out->retention_count++] = (struct keep_retention){
+                keep_selector_of(KEEP_BY_PREFIX, bucket, rule->prefix),
+                rule->minimum_ms, rule->maximum_ms, rule->hold};
+        }
+    }
+}
+
 /* ---- the orders ---- */
 
 static struct meta_erasures_query query_of(const struct meta_device *d,
@@ -128,17 +145,7 @@ static int find_retentions(struct meta *m, const struct meta_erasures_query *q,
     if (rc == 0 && text.len > 0) {
         rc = store_policy_read(text.data, text.len, &policy, err);
     }
-    for (size_t i = 0; policy != NULL && i < policy->count; i++) {
-        const struct store_rule *rule = &policy->rules[i];
-
-        if ((rule->hold || rule->minimum_ms != 0 || rule->maximum_ms != 0) &&
-            (text_starts(rule->prefix, q->prefix) ||
-             text_starts(q->prefix, rule->prefix))) {
-            out->retentions[out->retention_count++] = (struct keep_retention){
-                keep_selector_of(KEEP_BY_PREFIX, q->bucket, rule->prefix),
-                rule->minimum_ms, rule->maximum_ms, rule->hold};
-        }
-    }
+    device_erasures_add_rules(policy, q->bucket, q->prefix, out);
     store_policy_free(policy);
     buf_free(&text);
     return rc;

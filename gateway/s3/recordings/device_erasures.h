@@ -22,9 +22,16 @@ struct meta_erase;
 struct meta_erasures_query;
 struct request;
 struct store;
+struct store_policy;
 
 /* Returns what @e selects on a device that it concerns. */
 struct keep_selector device_erasures_selector(const struct meta_erase *e);
+/* Adds to @out the rules of @policy, which may be NULL, that reach a device
+ * with this @prefix. The device judges by them on its own, and
+ * test_device_erasures.c holds it and the store to one table. */
+void device_erasures_add_rules(const struct store_policy *policy,
+                               const char *bucket, const char *prefix,
+                               struct keep_erasures *out);
 
 /* Writes members of the orders, by the local copy of the catalogue. */
 int device_erasures_write(struct store *store, const struct meta_device *d,
