@@ -24,23 +24,12 @@ static const struct small_format format = {
     .sum = SMALL_FILE_SUM_LAST,
     .reserve_bytes_max = SIZE_MAX};
 
-/* One description of the fields serves for both directions. */
-struct codec {
-    struct buf *out; /* NULL while it reads */
-    struct wire_reader in;
-};
-
-/* Returns @value, or the number that was read in its place. */
-static uint64_t number(struct codec *c, uint64_t value)
+static uint64_t number(struct small_codec *c, uint64_t value)
 {
-    if (c->out == NULL) {
-        return get_u64(&c->in);
-    }
-    put_u64(c->out, value);
-    return value;
+    return small_file_number(c, value, UINT64_MAX);
 }
 
-static void code_state(struct codec *c, struct account_state *s)
+static void code_state(struct small_codec *c, struct account_state *s)
 {
     uint64_t *numbers[] = {
         &s->waiting,       &s->held.fleeting,  &s->held.object_id,
@@ -74,7 +63,7 @@ char *account_file_path(const char *data, const char *kind, const char *name)
 int account_file_load(const char *path, struct account_state *out)
 {
     struct buf body = {0};
-    struct codec c = {0};
+    struct small_codec c = {0};
     int code = small_file_load(&format, path, &body, NULL);
 
     *out = (struct account_state){0};
@@ -109,7 +98,7 @@ int account_file_save(const char *data, const char *path,
     struct buf body = {0};
     int code = 0;
 
-    code_state(&(struct codec){.out = &body}, &copy);
+    code_state(&(struct small_codec){.out = &body}, &copy);
     if (!small_file_overwrite(&format, path, &body, durably)) {
         code = create(data, path, &body, err);
     }

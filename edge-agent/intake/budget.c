@@ -2,13 +2,16 @@
 
 #include <stdlib.h>
 
+#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/units.h"
 #include "edge-agent/link/cert_time.h"
-#include "edge-agent/state_file.h"
+#include "edge-agent/link/small_file.h"
 
 #define FILE_MAX 1024
 
@@ -22,7 +25,7 @@ static uint64_t day_of(uint64_t now_ms)
 
 static void load(struct budget *b)
 {
-    struct json_tree *tree = state_file_read(b->path, FILE_MAX);
+    struct json_tree *tree = small_file_load_json(b->path, FILE_MAX);
 
     b->day = json_u64_or(json_tree_root(tree), "day", 0);
     b->base = json_u64_or(json_tree_root(tree), "flash_bytes", 0);
@@ -44,7 +47,7 @@ static void save(const struct budget *b)
     w = json_write_start(&json);
     json_write_u64(&w, "day", b->day);
     json_write_u64(&w, "flash_bytes", b->base);
-    if (state_file_write(b->path, STATE_FILE_SECTOR, &w, &err) != 0) {
+    if (small_file_save_json(b->path, SMALL_JSON_SECTOR, &w, &err) != 0) {
         log_line(LOG_WARN,
                  "could not save today's count of bytes written to flash",
                  "err", err.text, NULL);

@@ -5,11 +5,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
+#include "base/err.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "edge-agent/link/reserve.h"
-#include "edge-agent/state_file.h"
+#include "edge-agent/link/small_file.h"
 
 #define PATH_FORMAT "%s/losses.json"
 #define FILE_MAX 1024
@@ -76,7 +81,7 @@ static bool overwrite(const struct losses *l)
 void losses_load(struct losses *l, const char *data)
 {
     char *path = mem_printf(PATH_FORMAT, data);
-    struct json_tree *tree = state_file_read(path, FILE_MAX);
+    struct json_tree *tree = small_file_load_json(path, FILE_MAX);
     const struct json_node *root = json_tree_root(tree);
 
     CHECK(l->data == NULL);

@@ -45,40 +45,19 @@ static const struct small_format format = {
     .sum = SMALL_FILE_SUM_LAST,
     .reserve_bytes_max = SIZE_MAX};
 
-/* One description of the fields serves for both directions. */
-struct codec {
-    struct buf *out; /* NULL while it reads */
-    struct wire_reader in;
-};
-
-/* Returns @value, or the number that was read in its place. */
-static uint64_t number(struct codec *c, uint64_t value, uint64_t max)
+static void code_u64(struct small_codec *c, uint64_t *value)
 {
-    if (c->out != NULL) {
-        put_u64(c->out, value);
-        return value;
-    }
-    value = get_u64(&c->in);
-    if (value > max) {
-        wire_fail(&c->in);
-        return 0;
-    }
-    return value;
+    *value = small_file_number(c, *value, UINT64_MAX);
 }
 
-static void code_u64(struct codec *c, uint64_t *value)
+static void code_time(struct small_codec *c, int64_t *ms)
 {
-    *value = number(c, *value, UINT64_MAX);
-}
-
-static void code_time(struct codec *c, int64_t *ms)
-{
-    *ms = (int64_t)number(c, (uint64_t)(*ms + TIMEBASE_MS_MAX),
-                          2 * TIMEBASE_MS_MAX) -
+    *ms = (int64_t)small_file_number(c, (uint64_t)(*ms + TIMEBASE_MS_MAX),
+                                     2 * TIMEBASE_MS_MAX) -
           TIMEBASE_MS_MAX;
 }
 
-static void code_flag(struct codec *c, bool *flag)
+static void code_flag(struct small_codec *c, bool *flag)
 {
     if (c->out != NULL) {
         put_u8(c->out, *flag);
@@ -87,7 +66,7 @@ static void code_flag(struct codec *c, bool *flag)
     }
 }
 
-static void code_text(struct codec *c, char *text, size_t size)
+static void code_text(struct small_codec *c, char *text, size_t size)
 {
     char *found;
 
@@ -100,16 +79,16 @@ static void code_text(struct codec *c, char *text, size_t size)
     free(found);
 }
 
-static void code_periods(struct codec *c, struct periods *s)
+static void code_periods(struct small_codec *c, struct periods *s)
 {
-    s->count = (size_t)number(c, s->count, PERIODS_MAX);
+    s->count = (size_t)small_file_number(c, s->count, PERIODS_MAX);
     for (size_t i = 0; i < s->count; i++) {
         code_u64(c, &s->at[i].from_ms);
         code_u64(c, &s->at[i].to_ms);
     }
 }
 
-static void code_request(struct codec *c, struct keep_request *r)
+static void code_request(struct small_codec *c, struct keep_request *r)
 {
     bool closed = keep_is_closed(r);
     bool *flags[] = {&r->trigger,         &r->order.urgent, &r->order.uncertain,
@@ -133,32 +112,34 @@ static void code_request(struct codec *c, struct keep_request *r)
         return;
     }
     code_text(c, r->reason, sizeof r->reason);
-    r->period.epoch = (uint32_t)number(c, r->period.epoch, UINT32_MAX);
+    r->period.epoch =
+        (uint32_t)small_file_number(c, r->period.epoch, UINT32_MAX);
     code_time(c, &r->period.begin_ms);
     code_time(c, &r->lease_ms);
-    r->sequel.epoch = (uint32_t)number(c, r->sequel.epoch, UINT32_MAX);
+    r->sequel.epoch =
+        (uint32_t)small_file_number(c, r->sequel.epoch, UINT32_MAX);
     code_time(c, &r->sequel.end_ms);
     if (c->out == NULL) {
         r->period.end_ms = r->lease_ms;
     }
 }
 
-static void code_reference(struct codec *c, struct spool_reference *r)
+static void code_reference(struct small_codec *c, struct spool_reference *r)
 {
     code_u64(c, &r->id);
     code_u64(c, &r->object);
     code_u64(c, &r->stored_size);
     code_u64(c, &r->begin_ms);
     code_u64(c, &r->end_ms);
-    r->hash = (uint32_t)number(c, r->hash, UINT32_MAX);
-    r->class_id = (uint8_t)number(c, r->class_id, SPOOL_CLASSES - 1);
+    r->hash = (uint32_t)small_file_number(c, r->hash, UINT32_MAX);
+    r->class_id = (uint8_t)small_file_number(c, r->class_id, SPOOL_CLASSES - 1);
     code_flag(c, &r->dated);
     code_flag(c, &r->in_doubt);
     code_flag(c, &r->renamed);
 }
 
 /* Codes everything between the version and the references. */
-static void code_tables(struct codec *c, struct keep *k)
+static void code_tables(struct small_codec *c, struct keep *k)
 {
     size_t count;
 
@@ -169,11 +150,12 @@ static void code_tables(struct codec *c, struct keep *k)
     code_u64(c, &k->era.id);
     code_u64(c, &k->era.reverted_max);
     code_flag(c, &k->era.reverting);
-    count = (size_t)number(c, k->count, KEEP_TRACKED_MAX);
+    count = (size_t)small_file_number(c, k->count, KEEP_TRACKED_MAX);
     for (size_t i = 0; i < count; i++) {
         code_request(c, c->out != NULL ? k->requests[i] : keep_add_request(k));
     }
-    k->history_count = (size_t)number(c, k->history_count, KEEP_HISTORIES_MAX);
+    k->history_count =
+        (size_t)small_file_number(c, k->history_count, KEEP_HISTORIES_MAX);
     if (c->out == NULL) {
         k->histories = mem_calloc(k->history_count + 1, sizeof k->histories[0]);
     }
@@ -187,7 +169,7 @@ static int write_file(struct keep *k, struct err *err)
 {
     char *path = mem_printf("%s/requests", k->data);
     struct buf b = {0};
-    struct codec c = {.out = &b};
+    struct small_codec c = {.out = &b};
     int code;
 
     code_tables(&c, k);
@@ -227,7 +209,7 @@ int keep_file_save(struct keep *k, struct err *err)
 static int decode(struct keep *k, const struct buf *b)
 {
     struct spool_references *list = &k->references;
-    struct codec c = {0};
+    struct small_codec c = {0};
     uint64_t last = 0;
 
     wire_init(&c.in, b->data, b->len);

@@ -5,14 +5,18 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/err.h"
+#include "base/files/fs.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
 #include "crypto/seal/seal_name.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/reserve.h"
-#include "edge-agent/state_file.h"
+#include "edge-agent/link/small_file.h"
 
 #define CODE_PREFIX "gwe1."
 #define CODE_LEN (5 + 43 + 1 + DEVICE_ID_SECRET_TEXT)
@@ -509,7 +513,7 @@ int device_id_code_parse(const char *code, uint8_t ca[DEVICE_ID_CA_PIN],
 void sync_memory_load(const char *data, struct sync_memory *out)
 {
     char *path = mem_printf("%s/sync.json", data);
-    struct json_tree *tree = state_file_read(path, DEVICE_ID_JSON_MAX);
+    struct json_tree *tree = small_file_load_json(path, DEVICE_ID_JSON_MAX);
     const struct json_node *root = json_tree_root(tree);
     const struct json_node *skew = json_at(root, "skew_ms");
 
@@ -543,7 +547,7 @@ int sync_memory_save(const char *data, const struct sync_memory *m,
     json_write_u64(&w, "day_bytes", m->data.day_bytes);
     json_write_u64(&w, "month_bytes", m->data.month_bytes);
     /* A restart on a full disk must not renew the data budget. */
-    code = state_file_write(path, STATE_FILE_SECTOR, &w, err);
+    code = small_file_save_json(path, SMALL_JSON_SECTOR, &w, err);
     free(path);
     return code;
 }

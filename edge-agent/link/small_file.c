@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/files/fs.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
@@ -16,6 +18,27 @@
 #define VERSION 1
 #define WORD sizeof(uint32_t)
 #define SECTOR_BYTES 512
+
+/* Writes @file over the start of @path, which is opened with further @flags. */
+static int overwrite(const char *path, int flags, const struct buf *file,
+                     bool durably, struct err *err)
+{
+    int fd = open(path, O_WRONLY | O_CLOEXEC | flags);
+    int code = 0;
+
+    if (fd < 0) {
+        return err_errno(err, "%s: open on a full disk", path);
+    }
+    CHECK(file->len <= SECTOR_BYTES);
+    if (fs_write_all(fd, file->data, file->len) != 0 ||
+        (durably && fdatasync(fd) != 0)) {
+        code = err_errno(err, "%s: write", path);
+    }
+    close(fd);
+    return code;
+}
+
+/* ---- binary files ---- */
 
 static void wrap(const struct small_format *f, const struct buf *body,
                  struct buf *file)
@@ -114,18 +137,59 @@ int small_file_save(const struct small_format *f, const char *data,
 bool small_file_overwrite(const struct small_format *f, const char *path,
                           const struct buf *body, bool durably)
 {
-    int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
     struct buf file = {0};
-    bool written;
+    int code;
 
-    if (fd < 0) {
-        return false;
-    }
     wrap(f, body, &file);
-    CHECK(file.len <= SECTOR_BYTES);
-    written = fs_write_all(fd, file.data, file.len) == 0 &&
-              (!durably || fdatasync(fd) == 0);
+    code = overwrite(path, O_NOFOLLOW, &file, durably, NULL);
     buf_free(&file);
-    close(fd);
-    return written;
+    return code == 0;
+}
+
+uint64_t small_file_number(struct small_codec *c, uint64_t value, uint64_t max)
+{
+    if (c->out != NULL) {
+        put_u64(c->out, value);
+        return value;
+    }
+    value = get_u64(&c->in);
+    if (value > max) {
+        wire_fail(&c->in);
+        return 0;
+    }
+    return value;
+}
+
+/* ---- JSON files ---- */
+
+struct json_tree *small_file_load_json(const char *path, size_t bytes_max)
+{
+    struct buf b = {0};
+    struct json_tree *tree = NULL;
+
+    if (fs_read(path, bytes_max, &b, NULL) == 0) {
+        tree = json_tree_of((const char *)b.data);
+    }
+    buf_free(&b);
+    return tree;
+}
+
+int small_file_save_json(const char *path, enum small_json_kind kind,
+                         struct json_writer *w, struct err *err)
+{
+    struct buf *text = w->out;
+    int code;
+
+    json_write_finish(w);
+    if (kind == SMALL_JSON_SECTOR) {
+        CHECK(text->len < SECTOR_BYTES);
+        buf_printf(text, "%*s", (int)(SECTOR_BYTES - 1 - text->len), "");
+    }
+    buf_char(text, '\n');
+    code = fs_write(path, text->data, text->len, 0600, err);
+    if (code == ERR_FULL && kind == SMALL_JSON_SECTOR) {
+        code = overwrite(path, 0, text, true, err);
+    }
+    buf_free(text);
+    return code;
 }

@@ -2,13 +2,18 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "edge-agent/link/reserve.h"
+#include "edge-agent/link/small_file.h"
 #include "edge-agent/source/rotated.h"
 #include "edge-agent/spool/spool_format.h"
-#include "edge-agent/state_file.h"
 
 #define HEAD_BYTES 256
 #define FILE_MAX (128 * TAIL_BACKLOG_FILES_MAX)
@@ -66,7 +71,7 @@ void tail_backlog_init(struct tail_backlog *b, const char *data,
                        const char *name)
 {
     char *path = mem_printf("%s/tail/%s.backlog", data, name);
-    struct json_tree *tree = state_file_read(path, FILE_MAX);
+    struct json_tree *tree = small_file_load_json(path, FILE_MAX);
     const struct json_node *root = json_tree_root(tree);
 
     *b = (struct tail_backlog){.data = data,

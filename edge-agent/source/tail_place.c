@@ -5,13 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/reserve.h"
+#include "edge-agent/link/small_file.h"
 #include "edge-agent/source/rotated.h"
-#include "edge-agent/state_file.h"
 
 #define FILE_MAX 1024
 
@@ -92,7 +95,7 @@ bool tail_place_load(const char *data, const char *name, struct intake *in,
                      struct tail_place *out)
 {
     char *path = mem_printf("%s/tail/%s", data, name);
-    struct json_tree *tree = state_file_read(path, FILE_MAX);
+    struct json_tree *tree = small_file_load_json(path, FILE_MAX);
     uint64_t id = json_u64_or(json_tree_root(tree), "id", 0);
     bool stored = intake_was_stored(in, id);
     const struct json_node *place =

@@ -4,8 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -14,7 +17,7 @@
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/reserve.h"
-#include "edge-agent/state_file.h"
+#include "edge-agent/link/small_file.h"
 #include "fleet/obedience.h"
 
 struct orders {
@@ -196,7 +199,7 @@ bool orders_take(struct orders *o, const struct buf *settings)
 
 static void load(struct orders *o)
 {
-    struct json_tree *tree = state_file_read(o->path, DEVICE_ID_JSON_MAX);
+    struct json_tree *tree = small_file_load_json(o->path, DEVICE_ID_JSON_MAX);
 
     if (tree != NULL &&
         json_u64_or(json_tree_root(tree), "number", 0) == o->number) {
@@ -208,7 +211,7 @@ static void load(struct orders *o)
 char *orders_stored_document(const char *data, const struct device_id *id)
 {
     char *path = mem_printf("%s/policy.json", data), *document;
-    struct json_tree *file = state_file_read(path, DEVICE_ID_JSON_MAX);
+    struct json_tree *file = small_file_load_json(path, DEVICE_ID_JSON_MAX);
     struct json_tree *settings = device_id_parse((char *)id->settings.data);
     const struct json_node *saved = json_tree_root(file);
     const struct json_node *sheet = json_at(json_tree_root(settings), "policy");

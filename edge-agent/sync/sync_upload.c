@@ -3,15 +3,19 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/files/fs.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "crypto/seal/seal.h"
 #include "edge-agent/link/reserve.h"
+#include "edge-agent/link/small_file.h"
 #include "edge-agent/spool/spool_reference.h"
-#include "edge-agent/state_file.h"
 #include "fleet/sealed_to.h"
 
 static char *file_path(const struct sync *s, unsigned slot)
@@ -70,7 +74,7 @@ void sync_upload_forget(struct sync *s)
 struct large *sync_upload_find(const struct sync *s, unsigned slot)
 {
     char *path = file_path(s, slot);
-    struct json_tree *tree = state_file_read(path, DEVICE_ID_JSON_MAX);
+    struct json_tree *tree = small_file_load_json(path, DEVICE_ID_JSON_MAX);
     const struct json_node *root = json_tree_root(tree);
     struct large *l = NULL;
 

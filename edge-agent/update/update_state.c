@@ -7,11 +7,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/link/edge_tls.h"
-#include "edge-agent/state_file.h"
+#include "edge-agent/link/small_file.h"
 
 #define STATE_MAX 4096 /* two lines and an error */
 #define NAME_HASH 8    /* bytes of the digest in a program's name */
@@ -119,7 +123,7 @@ static void remove_others(const char *data, const struct update_state *s)
 void update_state_load(const char *data, struct update_state *out)
 {
     char *path = mem_printf("%s/update/state.json", data);
-    struct json_tree *tree = state_file_read(path, STATE_MAX);
+    struct json_tree *tree = small_file_load_json(path, STATE_MAX);
     const struct json_node *root = json_tree_root(tree);
 
     *out = (struct update_state){.phase = UPDATE_NONE};
@@ -169,7 +173,7 @@ int update_state_save(const char *data, const struct update_state *s,
     json_write_text(&w, "error", s->phase == UPDATE_FAILED ? s->error : "");
     /* It can span sectors. Torn, it would read as no update at all, and the
      * next save would remove the programs that it named. */
-    code = state_file_write(path, STATE_FILE_REPLACED, &w, err);
+    code = small_file_save_json(path, SMALL_JSON_REPLACED, &w, err);
     if (code == 0) {
         remove_others(data, s);
     }

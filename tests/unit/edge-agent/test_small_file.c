@@ -132,6 +132,23 @@ static void a_missing_or_newer_file_is_not_damaged(void **state)
     expect(&marked, file.len, ERR_VERSION, "");
 }
 
+static void a_number_comes_back_unless_it_is_too_large(void **state)
+{
+    struct buf numbers = {0};
+    struct small_codec c = {.out = &numbers};
+
+    (void)state;
+    assert_int_equal(small_file_number(&c, 7, 7), 7);
+    assert_int_equal(small_file_number(&c, 8, 8), 8);
+    c.out = NULL;
+    wire_init(&c.in, numbers.data, numbers.len);
+    assert_int_equal(small_file_number(&c, 0, 7), 7);
+    assert_true(wire_ok(&c.in));
+    assert_int_equal(small_file_number(&c, 1, 7), 0);
+    assert_false(wire_ok(&c.in));
+    buf_free(&numbers);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -140,6 +157,7 @@ int main(void)
         TEST(a_checksum_finds_each_flip_and_each_cut),
         TEST(a_cut_list_keeps_its_whole_entries),
         TEST(a_missing_or_newer_file_is_not_damaged),
+        cmocka_unit_test(a_number_comes_back_unless_it_is_too_large),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
