@@ -19,6 +19,9 @@
 #include "store/keys/secret.h"
 #include "store/store.h"
 
+/* A writer reads again this often at most. It loses only to one that wins. */
+#define WRITE_ATTEMPTS_MAX 16
+
 #define INFO "godwit remote secret 1"
 #define CONNECT_MS 5000
 
@@ -170,6 +173,25 @@ void remote_put_command(struct store *store, const struct meta_remote *old,
     add_basis(store, out, start, basis);
 }
 
+int remote_change(struct store *store, const char *name,
+                  remote_attempt_fn *attempt, void *arg, struct err *err)
+{
+    for (int i = 0; i < WRITE_ATTEMPTS_MAX; i++) {
+        struct meta_remote stored = {0};
+        bool overtaken = false;
+        int rc = meta_remote_get(store->meta, name, &stored, err);
+
+        if (rc == 0 || rc == ERR_NOT_FOUND) {
+            rc = attempt(arg, &stored, &overtaken, err);
+        }
+        meta_remote_free(&stored);
+        if (!overtaken) {
+            return rc;
+        }
+    }
+    return err_set(err, ERR_BUSY, "too many changes at the same time");
+}
+
 int remote_recorded(struct store *store, const char *remote, const char *bucket,
                     struct remote_marks *out, struct err *err)
 {
@@ -197,23 +219,36 @@ static struct command_bytes encode_marks(const struct remote_marks *m,
     return bytes_at(out, sizeof *m);
 }
 
-/* Reads the marks of @b. Returns ERR_PRECONDITION if its address is outdated.
- */
-static int read_basis(struct store *store, struct remote_basis *b,
-                      const char *bucket, struct err *err)
+/* Reads the marks of @b. Returns ERR_PRECONDITION if @stored, which is zeroed
+ * for a removed remote, no longer has the address of @b. */
+static int read_marks(struct store *store, const struct meta_remote *stored,
+                      struct remote_basis *b, const char *bucket,
+                      struct err *err)
 {
-    struct meta_remote r = {0};
-    int rc = meta_remote_get(store->meta, b->remote, &r, err);
+    int rc;
 
-    if (rc == ERR_NOT_FOUND || (rc == 0 && strcmp(r.url, b->url) != 0)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "the remote was removed or got another address meanwhile");
+    if (stored->name == NULL || strcmp(stored->url, b->url) != 0) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "the remote was removed or got another address meanwhile");
     }
-    meta_remote_free(&r);
-    rc = rc == 0 ? remote_recorded(store, b->remote, "", &b->store, err) : rc;
+    rc = remote_recorded(store, b->remote, "", &b->store, err);
     return rc == 0 && bucket[0] != '\0'
                ? remote_recorded(store, b->remote, bucket, &b->bucket, err)
                : rc;
+}
+
+static int read_basis(struct store *store, struct remote_basis *b,
+                      const char *bucket, struct err *err)
+{
+    struct meta_remote stored = {0};
+    int rc = meta_remote_get(store->meta, b->remote, &stored, err);
+
+    if (rc == 0 || rc == ERR_NOT_FOUND) {
+        rc = read_marks(store, &stored, b, bucket, err);
+    }
+    meta_remote_free(&stored);
+    return rc;
 }
 
 /* The store's row has none of the marks that only a bucket has. */
@@ -269,26 +304,44 @@ int remote_record(struct store *store, struct remote_basis *basis,
     return rc;
 }
 
+/* The arguments of remote_change_marks. */
+struct marks_change {
+    struct store *store;
+    const struct meta_remote *remote;
+    const char *bucket;
+    remote_marks_fn *change;
+    const void *arg;
+    const struct command_actor *actor;
+};
+
+static int attempt_marks(void *arg, const struct meta_remote *stored,
+                         bool *overtaken, struct err *err)
+{
+    const struct marks_change *c = arg;
+    struct remote_basis basis = {.remote = c->remote->name,
+                                 .url = c->remote->url};
+    struct remote_marks m;
+    int rc = read_marks(c->store, stored, &basis, c->bucket, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    m = *row_of(&basis, c->bucket);
+    c->change(c->arg, &m);
+    m = as_row(c->bucket, m);
+    rc = propose_marks(c->store, &basis, c->bucket, &m, c->actor, err);
+    *overtaken = rc == ERR_PRECONDITION;
+    return rc;
+}
+
 int remote_change_marks(struct store *store, const struct meta_remote *r,
                         const char *bucket, remote_marks_fn *change,
                         const void *arg, const struct command_actor *actor,
                         struct err *err)
 {
-    for (int i = 0; i < REMOTE_WRITE_ATTEMPTS; i++) {
-        struct remote_basis basis = {.remote = r->name, .url = r->url};
-        int rc = read_basis(store, &basis, bucket, err);
-        struct remote_marks m = *row_of(&basis, bucket);
-        if (rc != 0) {
-            return rc;
-        }
-        change(arg, &m);
-        m = as_row(bucket, m);
-        rc = propose_marks(store, &basis, bucket, &m, actor, err);
-        if (rc != ERR_PRECONDITION) {
-            return rc;
-        }
-    }
-    return err_set(err, ERR_BUSY, "too many changes at the same time");
+    struct marks_change c = {store, r, bucket, change, arg, actor};
+
+    return remote_change(store, r->name, attempt_marks, &c, err);
 }
 
 void remote_replace_marks(const void *marks, struct remote_marks *m)

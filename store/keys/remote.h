@@ -65,8 +65,16 @@ int remote_read_ca(struct store *store, const char *field, const char *text,
 void remote_put_command(struct store *store, const struct meta_remote *old,
                         const struct meta_remote *r, uint64_t time_ms,
                         struct buf *out);
-/* A writer reads again this often at most. It loses only to one that wins. */
-#define REMOTE_WRITE_ATTEMPTS 16
+/* One attempt at a change of the remote or its marks. @stored is zeroed if
+ * there is no such remote, and @err then says so. The attempt sets *@overtaken
+ * if the catalogue has refused its command because another change came first.
+ */
+typedef int remote_attempt_fn(void *arg, const struct meta_remote *stored,
+                              bool *overtaken, struct err *err);
+/* Reads the remote @name and calls @attempt, until that is not overtaken, so
+ * that no change undoes another. Returns its result, or at last ERR_BUSY. */
+int remote_change(struct store *store, const char *name,
+                  remote_attempt_fn *attempt, void *arg, struct err *err);
 
 #define REMOTE_WRONG "the wrong store answers" /* begins such errors */
 /* The identity and abilities of a store and of its buckets. The order is that

@@ -103,26 +103,37 @@ struct wish {
     bool overtaken; /* @old was replaced before the change could be stored */
 };
 
-/* Has @change work on the stored remote, and start again if another change came
- * first, so that neither undoes the other. */
-static int change_remote(struct request *r, struct wish *w,
-                         int (*change)(struct request *r, struct wish *w,
-                                       struct err *err),
+typedef int wish_fn(struct request *r, struct wish *w, struct err *err);
+
+struct wish_attempt {
+    struct request *request;
+    struct wish *wish;
+    wish_fn *change;
+};
+
+static int attempt_wish(void *arg, const struct meta_remote *stored,
+                        bool *overtaken, struct err *err)
+{
+    const struct wish_attempt *a = arg;
+    int rc;
+
+    a->wish->old = *stored;
+    a->wish->overtaken = false;
+    rc = a->change(a->request, a->wish, err);
+    a->wish->old = (struct meta_remote){0}; /* it was borrowed */
+    *overtaken = a->wish->overtaken;
+    return rc;
+}
+
+/* Has @change work on the stored remote, as often as remote_change needs. */
+static int change_remote(struct request *r, struct wish *w, wish_fn *change,
                          struct err *err)
 {
-    for (int i = 0; i < REMOTE_WRITE_ATTEMPTS; i++) {
-        int rc = meta_remote_get(r->store->meta, w->name, &w->old, err);
-        w->overtaken = false;
-        if (rc == 0 || rc == ERR_NOT_FOUND) {
-            rc = change(r, w, err);
-        }
-        meta_remote_free(&w->old);
-        if (!w->overtaken) {
-            return rc;
-        }
-    }
-    return err_set(err, ERR_BUSY, "%s: too many changes at the same time",
-                   w->name);
+    struct wish_attempt a = {r, w, change};
+    int rc = remote_change(r->store, w->name, attempt_wish, &a, err);
+
+    return rc == ERR_BUSY && w->overtaken ? err_wrap(err, rc, "%s", w->name)
+                                          : rc;
 }
 
 /* Reads the body's member "ca" into @out. Without that member, a remote keeps
@@ -146,24 +157,39 @@ static int replace(struct request *r, const struct meta_remote *old,
     return request_propose_wait(r, NULL, err);
 }
 
-/* Puts @old in the place of @refused. If a later change has named other users
- * or another address, that was reported as done, and so it stays. */
+struct reversal {
+    struct request *request;
+    const struct meta_remote *refused, *old;
+};
+
+/* If a later change has named other users or another address, that was reported
+ * as done, and so it stays. */
+static int attempt_reversal(void *arg, const struct meta_remote *stored,
+                            bool *overtaken, struct err *err)
+{
+    const struct reversal *v = arg;
+    struct meta_remote back = *v->old;
+    int rc;
+
+    if (stored->name == NULL || strcmp(stored->url, v->refused->url) != 0) {
+        return 0;
+    }
+    if (strcmp(stored->users, v->refused->users) != 0) {
+        back.users = stored->users;
+    }
+    rc = replace(v->request, stored, &back, err);
+    *overtaken = rc == ERR_PRECONDITION;
+    return rc;
+}
+
+/* Puts @old in the place of @refused. */
 static void take_back(struct request *r, const struct meta_remote *refused,
                       const struct meta_remote *old)
 {
-    int rc = ERR_PRECONDITION;
+    struct reversal v = {r, refused, old};
+    struct err ignored = {{0}}; /* the caller reports the refusal */
 
-    for (int i = 0; i < REMOTE_WRITE_ATTEMPTS && rc == ERR_PRECONDITION; i++) {
-        struct meta_remote now = {0}, back = *old;
-        struct err ignored = {{0}}; /* the caller reports the refusal */
-        rc = meta_remote_get(r->store->meta, old->name, &now, &ignored);
-        if (rc == 0 && strcmp(now.url, refused->url) == 0) {
-            bool same_users = strcmp(now.users, refused->users) == 0;
-            back.users = same_users ? old->users : now.users;
-            rc = replace(r, &now, &back, &ignored);
-        }
-        meta_remote_free(&now);
-    }
+    (void)remote_change(r->store, old->name, attempt_reversal, &v, &ignored);
 }
 
 static int save(struct request *r, struct wish *w,
