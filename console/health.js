@@ -7,17 +7,6 @@ export const silent = (s) => (s.cluster?.servers ?? []).filter((x) => !x.awaited
 export const drivesOf = (s) => s.cluster?.drives?.length
   ? s.cluster.drives : s.drives;
 
-/**
- * The servers that vote on the catalogue and are running, beyond a majority.
- * @param {any} s the status
- * @param {number} [without] a server to count as stopped
- */
-export function spareVoters(s, without) {
-  const voters = s.cluster.servers.filter((x) => x.catalogue === "votes");
-  return voters.filter((x) => x.id !== without && !silent(s).includes(x)).length -
-    Math.floor(voters.length / 2) - 1;
-}
-
 /** @param {any} s the status */
 export const hasParity = (s) => !/^\d+(\+0)+$/.test(s.ec);
 

@@ -5,7 +5,7 @@ import { admin, adminMaybe } from "./api.js";
 import { ask, badge, button, changed, check, command, facts, h, head, hint, live, redraw,
   say, small, table, told } from "./dom.js";
 import { count, size, some, span, time } from "./format.js";
-import { drivesOf, redundancy, silent, spareVoters } from "./health.js";
+import { drivesOf, redundancy, silent } from "./health.js";
 import { condition } from "./overview.js";
 
 const LEVELS = { up: "good", draining: "warn", full: "warn", awaited: "warn", removed: "off" };
@@ -24,6 +24,12 @@ const post = ({ kind, id }, action, more) =>
 const survives = ({ drives, lost, says = "This is unknown until all servers are upgraded." }) =>
   drives > 0 ? says : h("b", { class: lost > 0 ? "wrong" : "warn" }, says);
 
+/** @param {number[] | undefined} needed @param {number} id */
+const quorum = (needed, id) => needed === undefined
+  ? " Whether a quorum remains is unknown until all servers are upgraded."
+  : needed.includes(id) &&
+    h("b", { class: "wrong" }, " The cluster loses its quorum and cannot serve requests.");
+
 /** @param {Part} part @param {boolean} isDown */
 async function forecast(part, isDown) {
   const [f, s] = await Promise.all([post(part, "forecast"), admin("GET", "status")]);
@@ -33,8 +39,7 @@ async function forecast(part, isDown) {
 
   return facts([["Now", survives(f.now)],
     !isDown && [isServer ? "If it stops" : "If it fails", [survives(f.stopped),
-      isServer && spareVoters(s, part.id) < 0 && h("b", { class: "wrong" },
-        " The cluster loses its quorum and cannot serve requests.")]],
+      isServer && quorum(s.survives?.quorum_needs, part.id)]],
     [isDown ? "After rebuilding" : "After draining", [f.homeless > 0 ? [h("b", { class: "warn" },
       "The other drives cannot take all of its shards. Add a drive or a server first. "),
     isDown && survives(f.moved)] : survives(f.moved),

@@ -2369,6 +2369,7 @@ components:
             says: {type: array, items: {type: string}, description: "Sentences on what lowers these numbers"}
             servers: {type: integer, description: "The loss of any so many servers, with a quorum left"}
             zones: {type: integer, description: "The loss of any so many zones, with a quorum left"}
+            quorum_needs: {type: array, items: {type: integer}, description: "The ids of a cluster's servers without any one of which too few voters would answer"}
             title: {type: string, description: "A headline"}
             summary: {type: string, description: "The numbers in words, which follow 'The store survives'"}
             details: {type: array, items: {type: string}, description: "The sentences of says, and those on the erasure code and the data folders"}

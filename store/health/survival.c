@@ -106,6 +106,16 @@ static unsigned spare_voters(const struct census *c)
     return c->voters_up > quorum(c) ? c->voters_up - quorum(c) : 0;
 }
 
+bool survival_keeps_quorum(const struct survival_facts *f, size_t server)
+{
+    const struct census c = take_census(f);
+    const struct survival_server *s;
+
+    CHECK(server < f->server_count);
+    s = &f->servers[server];
+    return c.voters_up - (s->votes && s->answered) >= quorum(&c);
+}
+
 /* ---- the objects ---- */
 
 enum node_kind { NODE_IS_SERVER, NODE_IS_DISK };

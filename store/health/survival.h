@@ -54,6 +54,10 @@ struct survival {
 
 struct survival survival_evaluate(const struct survival_facts *f);
 
+/* Returns true if a quorum remains when the server with the index @server
+ * stops. */
+bool survival_keeps_quorum(const struct survival_facts *f, size_t server);
+
 /* Returns a number below f->server_count that is the same for all servers in
  * one domain of @scope, which is not SCOPE_DRIVE. It is the index of one. */
 size_t survival_domain_of(const struct survival_facts *f,

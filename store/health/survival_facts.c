@@ -223,6 +223,7 @@ void survival_facts_gather(struct store *store, const struct health *health,
     out->shards.chunks_lost = health->found.chunks_lost;
     for (size_t i = 0; i < all.count; i++) {
         decode_answer(&all.items[i].bytes, (uint16_t)i, out);
+        out->servers[i].id = all.items[i].server;
         out->servers[i].votes = is_voter(store->meta, all.items[i].server);
         add_registration(
             meta_registry_server(&m->registry, all.items[i].server),

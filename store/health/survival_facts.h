@@ -29,6 +29,7 @@ enum survival_key_flag {
 };
 
 struct survival_server {
+    uint32_t id; /* 0 without a cluster */
     bool answered, votes;
     uint16_t zone;
     const char *name, *zone_name; /* NULL without a cluster */

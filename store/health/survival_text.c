@@ -292,6 +292,18 @@ static void put_service(const struct survival_facts *f,
     json_write_end(w);
 }
 
+static void put_quorum_needs(const struct survival_facts *f,
+                             struct json_writer *w)
+{
+    json_write_array(w, "quorum_needs");
+    for (size_t i = 0; i < f->server_count; i++) {
+        if (f->servers[i].id != 0 && !survival_keeps_quorum(f, i)) {
+            json_write_u64(w, NULL, f->servers[i].id);
+        }
+    }
+    json_write_end(w);
+}
+
 void survival_text_json(const struct survival_facts *f,
                         const struct survival *s, struct json_writer *w)
 {
@@ -304,6 +316,7 @@ void survival_text_json(const struct survival_facts *f,
     json_write_u64(w, "disks", s->store.disks);
     json_write_u64(w, "servers", s->store.servers);
     json_write_u64(w, "zones", s->store.zones);
+    put_quorum_needs(f, w);
     if (s->obstacle == OBSTACLE_NONE) {
         json_write_u64(w, "drives_with_data_folders",
                        s->drives_with_data_folders);

@@ -126,6 +126,9 @@ def test_a_server_goes_and_all_pages_go_on(cluster, page, axe):
     page.sees("down", ".zones")  # unasked
     look_at(page, FILLED, "gone", None)  # only the next two look different
     look_at(page, {"overview": " is down.", "servers": " is down."}, "gone", axe)
+    page.press(f"Drain\u2026 {cluster.members[0].status()['cluster']['servers'][1]['name']}")
+    page.sees("The cluster loses its quorum and cannot serve requests.", "dialog")
+    page.run("document.querySelector('dialog').close()")
     page.go("#/overview")
     page.sees(" is down.", "h1")
     page.sees("If a voting server stops now, the cluster loses its quorum.", ".health + .health")

@@ -32,6 +32,7 @@ static void build(uint16_t server_count, uint16_t drive_count)
 
     for (uint16_t i = 0; i < server_count; i++) {
         servers[i] = (struct survival_server){
+            .id = i + 1u,
             .answered = true,
             .votes = true,
             .zone = i,
@@ -194,6 +195,41 @@ static void too_few_drives_servers_or_voters_are_named(void **state)
     expect(no_server, STRINGS("loses its quorum"));
 }
 
+static void expect_needed(const char *ids)
+{
+    const struct survival s = survival_evaluate(&facts);
+    struct buf json = {0}, member = {0};
+    struct json_writer w = json_write_start(&json);
+
+    survival_text_json(&facts, &s, &w);
+    json_write_finish(&w);
+    buf_printf(&member, "\"quorum_needs\":[%s]", ids);
+    if (strstr((const char *)json.data, (const char *)member.data) == NULL) {
+        fail_msg("%s lacks %s", (const char *)json.data,
+                 (const char *)member.data);
+    }
+    buf_free(&member);
+    buf_free(&json);
+}
+
+static void the_servers_that_the_quorum_needs_are_listed(void **state)
+{
+    (void)state;
+    build(3, 6);
+    expect_needed("");
+    servers[1].answered = false;
+    expect_needed("1,3");
+    servers[2].answered = false;
+    expect_needed("1,2,3"); /* It is lost already. */
+    build(3, 6);
+    servers[2].votes = false;
+    expect_needed("1,2");
+    build(1, 6);
+    expect_needed("1");
+    servers[0].id = 0;
+    expect_needed("");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +240,7 @@ int main(void)
         cmocka_unit_test(the_data_disk_needs_a_mirror_and_a_key),
         cmocka_unit_test(shares_of_different_rounds_do_not_combine),
         cmocka_unit_test(too_few_drives_servers_or_voters_are_named),
+        cmocka_unit_test(the_servers_that_the_quorum_needs_are_listed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
