@@ -1,28 +1,23 @@
 #include "cli/frame/pager.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/check.h"
+#include "base/err.h"
 #include "base/json/json_write.h"
+#include "base/mem.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "client/s3_client.h"
 
 #define PAGE_ITEMS 1000 /* Every release has this default for ?max. */
-#define CURSORS_MAX 2
-#define QUERY_MAX 16 /* names and values that a command passes */
-
-struct pager_list {
-    const char *path;
-    const char *items; /* the member that holds them */
-    /* If set, the cursor is in the last item of a full page. Otherwise it is in
-     * the page itself, unless that is the last. */
-    bool by_last_item;
-    struct cursor {
-        const char *parameter, *member;
-    } cursors[CURSORS_MAX];
-};
+#define QUERY_MAX 16    /* names and values that a command passes */
 
 const struct pager_list pager_devices = {"/-/devices", "devices", true,
                                          .cursors = {{"after", "name"}}};
+const struct pager_list pager_groups = {.path = "/-/devices/groups",
+                                        .items = "groups"};
 const struct pager_list pager_parcels = {"/-/devices/groups/parcels", "devices",
                                          true, .cursors = {{"after", "name"}}};
 const struct pager_list pager_erasures = {"/-/erasures", "erasures", true,
@@ -42,10 +37,14 @@ const struct pager_list pager_fetch_devices = {"/-/devices/fetches", "devices",
                                                .cursors = {{"after", "next?"}}};
 
 /* Returns "" if the page is the last. */
-static const char *cursor_value(const struct pager *p, const struct cursor *c)
+static const char *cursor_value(const struct pager *p,
+                                const struct pager_cursor *c)
 {
     const struct json_node *items, *last;
 
+    if (c->member == NULL) {
+        return "";
+    }
     if (!p->list->by_last_item) {
         return answer_text(p->page.root, c->member);
     }
@@ -67,7 +66,7 @@ static bool has_page(const struct pager *p)
 
 static int fetch_page(struct pager *p, struct err *err)
 {
-    const char *query[QUERY_MAX + 2 * CURSORS_MAX + 1] = {NULL};
+    const char *query[QUERY_MAX + 2 * PAGER_CURSORS_MAX + 1] = {NULL};
     size_t n = 0;
 
     for (; p->query != NULL && p->query[n] != NULL; n += 2) {
@@ -75,19 +74,40 @@ static int fetch_page(struct pager *p, struct err *err)
         query[n] = p->query[n];
         query[n + 1] = p->query[n + 1];
     }
-    for (size_t i = 0; i < CURSORS_MAX && has_page(p); i++) {
-        const struct cursor *c = &p->list->cursors[i];
+    for (size_t i = 0; i < PAGER_CURSORS_MAX && has_page(p); i++) {
+        const struct pager_cursor *c = &p->list->cursors[i];
 
         if (c->parameter != NULL) {
             query[n++] = c->parameter;
             query[n++] = cursor_value(p, c);
         }
     }
+    if (p->ask != NULL) {
+        return p->ask(p, query, &p->page, err);
+    }
     if (p->body != NULL) {
         return answer_post(p->client, p->list->path, query, p->body, &p->page,
                            err);
     }
     return answer_ask(p->client, "GET", p->list->path, query, &p->page, err);
+}
+
+/* A server that ignores the cursor would send the same items for ever. */
+static int advance(struct pager *p, struct err *err)
+{
+    char *before;
+    int rc;
+
+    if (!p->list->by_last_item || !has_page(p)) {
+        return fetch_page(p, err);
+    }
+    before = mem_strdup(cursor_value(p, p->list->cursors));
+    rc = fetch_page(p, err);
+    if (rc == 0 && strcmp(before, cursor_value(p, p->list->cursors)) == 0) {
+        rc = err_set(err, ERR_CORRUPT, "the list makes no progress");
+    }
+    free(before);
+    return rc;
 }
 
 bool pager_has_more(const struct pager *p)
@@ -100,14 +120,14 @@ bool pager_next(struct pager *p, struct err *err)
     if (p->rc != 0 || !pager_has_more(p)) {
         return false;
     }
-    if (p->client == NULL) {
+    if (p->client == NULL && p->ask == NULL) {
         p->rc = cli_open_admin(p->options, &p->client, err);
         if (p->rc != 0) {
             return false;
         }
         p->own_client = p->client;
     }
-    p->rc = fetch_page(p, err);
+    p->rc = advance(p, err);
     if (p->rc != 0) {
         return false;
     }

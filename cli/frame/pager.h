@@ -14,10 +14,23 @@
 
 #include "cli/frame/answer.h"
 
+#define PAGER_CURSORS_MAX 2
+
+struct pager_list {
+    const char *path;
+    const char *items; /* the member that holds them */
+    /* If set, the cursor is in the last item of a full page. Otherwise it is in
+     * the page itself, unless that is the last. */
+    bool by_last_item;
+    struct pager_cursor {
+        const char *parameter, *member;
+    } cursors[PAGER_CURSORS_MAX]; /* none if the list has only one page */
+};
+
 /* These are the routes that answer in pages of JSON. */
-extern const struct pager_list pager_devices, pager_parcels, pager_erasures,
-    pager_refused_events, pager_lost, pager_subject, pager_policy_dry_run,
-    pager_fetches, pager_fetch_devices;
+extern const struct pager_list pager_devices, pager_groups, pager_parcels,
+    pager_erasures, pager_refused_events, pager_lost, pager_subject,
+    pager_policy_dry_run, pager_fetches, pager_fetch_devices;
 
 struct pager {
     const struct pager_list *list;
@@ -27,6 +40,10 @@ struct pager {
     const struct buf *body;   /* makes the requests POSTs */
     struct answer page;       /* The caller may put the first one here. */
     size_t pages;             /* that pager_next has read */
+    /* If set, it is called in place of a GET, and works as answer_ask does. */
+    int (*ask)(const struct pager *p, const char *const *query,
+               struct answer *out, struct err *err);
+    const void *arg; /* for @ask */
     struct s3_client *own_client;
     int rc; /* The caller may set an error of its own, to stop. */
 };

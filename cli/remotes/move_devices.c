@@ -136,7 +136,7 @@ static bool has_member(const struct fleet *f, const char *group)
 static int bring_group(struct fleet *f, const struct json_node *group,
                        struct err *err)
 {
-    const struct list_query q = {"devices/groups", "groups", .is_here = true};
+    const struct list_query q = {&pager_groups, .is_here = true};
     struct holder h = {"group", "/-/devices/groups", "group",
                        .name = json_text_or(group, "name", ""),
                        .terms = json_at(group, "defaults")};
@@ -223,10 +223,9 @@ static bool follows_a_policy(const struct json_node *device)
 int move_devices_bring(struct old_godwit *old, const struct move_bucket *b,
                        bool copies, struct err *err)
 {
-    const struct list_query devices = {"devices", "devices", "name",
+    const struct list_query devices = {&pager_devices,
                                        .keeps = follows_a_policy};
-    const struct list_query groups = {.path = "devices/groups",
-                                      .array = "groups"};
+    const struct list_query groups = {.list = &pager_groups};
     struct fleet f = {old, b, .copies = copies};
     int rc = move_godwit_list(b, devices, &old->devices, err);
 

@@ -244,10 +244,8 @@ static void word_reason(struct copying *c)
 int move_erasures_bring(struct old_godwit *old, const struct move_bucket *b,
                         struct move_godwit_how how, struct err *err)
 {
-    const struct list_query there = {"erasures", "erasures", "id", is_waiting,
-                                     false};
-    const struct list_query here = {"erasures", "erasures", "id", is_copy,
-                                    true};
+    const struct list_query there = {&pager_erasures, is_waiting, false};
+    const struct list_query here = {&pager_erasures, is_copy, true};
     int rc = move_godwit_list(b, there, &old->erasures, err);
 
     JSON_EACH (e, old->erasures.items.root, "") {

@@ -37,62 +37,63 @@ int move_godwit_ask(const struct move_bucket *b, const char *path,
     return rc;
 }
 
-static int read_page(const struct move_bucket *b, struct list_query q,
-                     const char *after, struct answer *out, struct err *err)
+/* A list that cannot be read is named, and must not end the whole command. */
+static int check_page(const struct pager *p, const struct answer *page,
+                      struct err *err)
 {
-    char *path = mem_printf("/-/%s", q.path);
-    int rc = q.is_here ? answer_ask(b->client, "GET", path,
-                                    STRINGS("after", after), out, err)
-                       : move_godwit_ask(b, q.path, after, NULL, out, err);
+    const struct json_node *items = json_at(page->root, p->list->items);
 
-    free(path);
-    if (rc == 0 && json_at(out->root, q.array) == NULL) {
-        return err_set(err, ERR_CORRUPT, "the answer lists no %s", q.array);
+    if (items == NULL || items->kind != JSON_ARRAY) {
+        return err_set(err, ERR_CORRUPT, "the answer lists no %s",
+                       p->list->items);
     }
-    return rc;
+    return 0;
 }
 
-/* Appends the wanted items of @page. Returns where the next page begins, which
- * the caller frees, or NULL at the end. */
-static char *take_page(struct list_query q, const struct json_node *page,
-                       struct buf *array)
+static int ask_here(const struct pager *p, const char *const *query,
+                    struct answer *out, struct err *err)
 {
-    const struct json_node *cursor = NULL;
+    int rc = answer_ask(p->client, "GET", p->list->path, query, out, err);
 
-    JSON_EACH (item, page, q.array) {
-        if (q.keeps == NULL || q.keeps(item)) {
-            buf_str(array, array->len > 1 ? "," : "");
-            buf_append(array, item->raw, item->raw_len);
-        }
-        cursor = q.cursor != NULL ? json_at(item, q.cursor) : NULL;
-    }
-    return cursor != NULL ? mem_strdup(cursor->text) : NULL;
+    return rc == 0 ? check_page(p, out, err) : rc;
+}
+
+static int ask_there(const struct pager *p, const char *const *query,
+                     struct answer *out, struct err *err)
+{
+    const char *after = query[0] != NULL ? query[1] : NULL;
+    struct answer page = {0};
+    int rc = move_godwit_ask(p->arg, p->list->path + strlen("/-/"), after, NULL,
+                             &page, err);
+
+    answer_free(out); /* only now, because @after points into it */
+    *out = page;
+    return rc == 0 ? check_page(p, out, err) : rc;
 }
 
 static int read_list(const struct move_bucket *b, struct list_query q,
                      struct answer *out, struct err *err)
 {
-    char *after = NULL;
+    struct pager p = {.list = q.list,
+                      .client = b->client,
+                      .ask = q.is_here ? ask_here : ask_there,
+                      .arg = b};
     int rc;
 
     buf_char(&out->text, '[');
-    do {
-        struct answer page = {0};
-        char *next;
-        rc = read_page(b, q, after, &page, err);
-        next = take_page(q, page.root, &out->text);
-        if (next != NULL && after != NULL && strcmp(next, after) == 0) {
-            rc = err_set(err, ERR_CORRUPT, "the list makes no progress");
+    while (pager_next(&p, err)) {
+        JSON_EACH (item, p.page.root, q.list->items) {
+            if (q.keeps == NULL || q.keeps(item)) {
+                buf_str(&out->text, out->text.len > 1 ? "," : "");
+                buf_append(&out->text, item->raw, item->raw_len);
+            }
         }
-        free(after);
-        after = next;
-        answer_free(&page);
-    } while (rc == 0 && after != NULL);
-    free(after);
+    }
+    rc = pager_close(&p);
     buf_char(&out->text, ']');
     answer_parse(out);
     if (rc == 0 && out->root == NULL) {
-        return err_set(err, ERR_LIMIT, "there are too many %s", q.array);
+        return err_set(err, ERR_LIMIT, "there are too many %s", q.list->items);
     }
     return rc;
 }

@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "cli/frame/answer.h"
+#include "cli/frame/pager.h"
 #include "cli/remotes/move_settings.h"
 #include "store/documents/move_state.h"
 
@@ -60,8 +61,7 @@ int move_godwit_ask(const struct move_bucket *b, const char *path,
                     struct err *err);
 
 struct list_query {
-    const char *path, *array;
-    const char *cursor; /* the member by which it is paged, or NULL */
+    const struct pager_list *list;
     bool (*keeps)(const struct json_node *item); /* NULL keeps all */
     bool is_here;                                /* the list is this store's */
 };
