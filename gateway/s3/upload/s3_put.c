@@ -87,78 +87,117 @@ static void reply_stored(struct request *r)
     request_done(r);
 }
 
-static void propose_put(struct request *r,
-                        const struct meta_condition *condition,
-                        const struct buf *attrs, const struct s3_more *more)
+/* What a PutObject stores beside its bytes. */
+struct put {
+    struct meta_condition condition;
+    struct buf attrs;
+    struct s3_more more;
+};
+
+/* Returns false after a refusal, as does the next function. */
+static bool read_headers(struct request *r, struct put *p)
+{
+    return s3_put_conditions(r, &p->condition) &&
+           kept_headers_from(r, &p->attrs) && s3_more_from(r, &p->more);
+}
+
+/* An object from a device or from another store has a name of its sender's, and
+ * must not bring back what was erased. Other objects pass unchanged. */
+static bool admit_sender(struct request *r, struct put *p)
+{
+    struct command_more *more = &p->more.more;
+    const struct buf *attrs = &p->attrs;
+
+    return edge_delivery(r, more) &&
+           device_erasures_admit_object(r, attrs->data, attrs->len) &&
+           s3_replica_take(r, request_param(r, "versionId"), more) &&
+           s3_replica_heed_erasures(r, &more->replica, attrs->data, attrs->len);
+}
+
+/* Appends the checksum, the encryption and the envelope of the bytes. */
+static void describe_bytes(struct request *r, struct buf *attrs)
+{
+    const char *header, *checksum = s3_sse_checksum(r, &header);
+
+    if (!s3_replica_checksum(r, attrs) && checksum != NULL) {
+        s3_attrs_add(attrs, header, checksum);
+        s3_attrs_add(attrs, "x-amz-checksum-type", "FULL_OBJECT");
+    }
+    if (s3_upload_sse(r->upload) != NULL) {
+        sse_attrs(s3_upload_sse(r->upload), attrs);
+    }
+    s3_upload_attrs(r->upload, attrs);
+}
+
+/* Fills @r->command. Returns false after a refusal. */
+static bool encode_command(struct request *r, struct put *p)
 {
     const struct command_object_put put = {
         .bucket = bytes_of(r->bucket),
         .key = bytes_of(r->key),
-        .condition = command_condition(condition),
+        .condition = command_condition(&p->condition),
         .content = command_content(s3_upload_content(r->upload)),
         .etag = bytes_of(etag_of(r)),
-        .attrs = bytes_of_buf(attrs),
+        .attrs = bytes_of_buf(&p->attrs),
         .time_ms = r->date_ms};
 
-    if (!s3_reseal_asked(r)) {
-        command_encode(&r->command, COMMAND_OBJECT_PUT, &put);
-        s3_more_add(r, more);
-    } else if (!s3_reseal_put(r, &put)) {
-        request_done(r);
-        return;
+    if (s3_reseal_asked(r)) {
+        return s3_reseal_put(r, &put);
     }
-    request_propose(r, reply_stored);
+    p->more.more.posted = r->op == S3_OP_PostObject;
+    command_encode(&r->command, COMMAND_OBJECT_PUT, &put);
+    s3_more_add(r, &p->more);
+    return true;
+}
+
+static bool prepare_command(struct request *r, struct put *p)
+{
+    if (!read_headers(r, p) || !admit_sender(r, p)) {
+        return false;
+    }
+    describe_bytes(r, &p->attrs);
+    return encode_command(r, p);
+}
+
+static void store_object(struct request *r)
+{
+    struct put p = {.attrs = {0}};
+
+    if (prepare_command(r, &p)) {
+        request_propose(r, reply_stored);
+    } else {
+        request_done(r);
+    }
+    s3_more_free(&p.more);
+    buf_free(&p.attrs);
+    s3_put_conditions_free(&p.condition);
+}
+
+/* Returns true if store_object would read the catalogue for this request. */
+static bool may_block(const struct request *r)
+{
+    return s3_grants_block(r) || s3_is_replica(r) || s3_reseal_asked(r) ||
+           device_erasures_must_check(r);
+}
+
+static void run_off_loop(struct request *r, void (*step)(struct request *r))
+{
+    if (request_on_loop(r)) {
+        request_in_worker(r, step);
+    } else {
+        step(r);
+    }
 }
 
 void s3_put_object(struct request *r)
 {
-    struct meta_condition condition = {0};
-    struct s3_more more = {.tags = {0}};
-    struct buf attrs = {0};
-    const char *header, *checksum;
-
     if (s3_snowball_asked(r)) {
-        if (request_on_loop(r)) {
-            request_in_worker(r, s3_snowball_extract);
-        } else {
-            s3_snowball_extract(r);
-        }
-        return;
+        run_off_loop(r, s3_snowball_extract);
+    } else if (may_block(r)) {
+        run_off_loop(r, store_object);
+    } else {
+        store_object(r); /* An ordinary PUT needs no other thread. */
     }
-    if ((s3_grants_block(r) || s3_is_replica(r) || s3_reseal_asked(r) ||
-         device_erasures_must_check(r)) &&
-        request_on_loop(r)) {
-        request_in_worker(r, s3_put_object);
-        return;
-    }
-    if (!s3_put_conditions(r, &condition)) {
-        request_done(r);
-        return;
-    }
-    if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
-        !edge_delivery(r, &more.more) ||
-        !device_erasures_admit_object(r, attrs.data, attrs.len) ||
-        !s3_replica_take(r, request_param(r, "versionId"), &more.more) ||
-        !s3_replica_heed_erasures(r, &more.more.replica, attrs.data,
-                                  attrs.len)) {
-        request_done(r);
-        goto out;
-    }
-    checksum = s3_sse_checksum(r, &header);
-    if (!s3_replica_checksum(r, &attrs) && checksum != NULL) {
-        s3_attrs_add(&attrs, header, checksum);
-        s3_attrs_add(&attrs, "x-amz-checksum-type", "FULL_OBJECT");
-    }
-    if (s3_upload_sse(r->upload) != NULL) {
-        sse_attrs(s3_upload_sse(r->upload), &attrs);
-    }
-    s3_upload_attrs(r->upload, &attrs);
-    more.more.posted = r->op == S3_OP_PostObject;
-    propose_put(r, &condition, &attrs, &more);
-out:
-    s3_more_free(&more);
-    buf_free(&attrs);
-    s3_put_conditions_free(&condition);
 }
 
 /* False: a reply was made. */
