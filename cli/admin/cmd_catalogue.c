@@ -455,6 +455,8 @@ static int restore(struct options *o, struct err *err)
         }
         if (r.member) {
             printf(
+                "if this restore is only a test, leave the other servers "
+                "alone; otherwise:\n"
                 "on each other server: stop it, run godwit catalogue rejoin "
                 "--data DIR --yes, and start it; one that has lost DIR needs "
                 "--join and a new token instead; leave one that joined after "

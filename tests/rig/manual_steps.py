@@ -222,7 +222,7 @@ def drill_a_cluster(made, processes, spare):
     spare.env.update(AWS_SHARED_CREDENTIALS_FILE="drill/credentials", GODWIT_ENDPOINT="http://127.0.0.1:9400")
     made[0].sh(f"godwit catalogue backup --output {spare.folder}/nightly")
     spare.sh(f"mkdir drill && cp -r {originals[0]}/identity drill")
-    spare.run(OPERATING, restore)
+    assert "only a test, leave the other servers alone" in spare.run(OPERATING, restore)
     servers = [spare.daemon(OPERATING, first)]
     ready(spare, "--ready")
     assert "remote offsite" in spare.run(OPERATING, look, ok=False)
