@@ -11,7 +11,7 @@
 #include "meta/tables/events/event.h"
 #include "store/documents/version_id.h"
 
-static void put_run(struct json_writer *w, const char *name,
+void event_put_text(struct json_writer *w, const char *name,
                     const struct command_bytes *value)
 {
     char *text = mem_strndup((const char *)value->p, value->len);
@@ -56,10 +56,17 @@ void event_put_version(struct json_writer *w, const struct event *e)
     char version[VERSION_ID_TEXT];
 
     if (e->id.len > 0) {
-        put_run(w, "versionId", &e->id);
+        event_put_text(w, "versionId", &e->id);
     } else if (e->version != 0) {
         json_write_text(w, "versionId", version_id_text(e->version, version));
     }
+}
+
+void event_put_sequencer(struct json_writer *w, const struct event *e,
+                         uint64_t number)
+{
+    json_write_textf(w, "sequencer", "%016llX",
+                     (unsigned long long)(e->late != 0 ? e->late : number));
 }
 
 static void put_object(struct json_writer *w, const struct event *e,
@@ -69,10 +76,10 @@ static void put_object(struct json_writer *w, const struct event *e,
     put_key(w, &e->key);
     if (event_has_bytes(e->type)) {
         json_write_u64(w, "size", e->size_bytes);
-        put_run(w, "eTag", &e->etag);
+        event_put_text(w, "eTag", &e->etag);
     }
     event_put_version(w, e);
-    json_write_textf(w, "sequencer", "%016llX", (unsigned long long)number);
+    event_put_sequencer(w, e, number);
     json_write_end(w);
 }
 
@@ -83,13 +90,13 @@ static void put_class_data(struct json_writer *w, const struct event *e)
         json_write_object(w, "glacierEventData");
         json_write_object(w, "restoreEventData");
         put_time(w, "lifecycleRestorationExpiryTime", e->expires_ms);
-        put_run(w, "lifecycleRestoreStorageClass", &e->class);
+        event_put_text(w, "lifecycleRestoreStorageClass", &e->class);
         json_write_end(w);
         json_write_end(w);
     } else if (e->type == EVENT_TRANSITION) {
         json_write_object(w, "lifecycleEventData");
         json_write_object(w, "transitionEventData");
-        put_run(w, "destinationStorageClass", &e->class);
+        event_put_text(w, "destinationStorageClass", &e->class);
         json_write_end(w);
         json_write_end(w);
     }
@@ -114,27 +121,27 @@ void event_record(struct json_writer *w, const struct event *e, uint64_t number,
     put_time(w, "eventTime", e->time_ms);
     json_write_textf(w, "eventName", "%s%s", prefix, event_name(e->type));
     json_write_object(w, "userIdentity");
-    put_run(w, "principalId", &e->user);
+    event_put_text(w, "principalId", &e->user);
     json_write_end(w);
     json_write_object(w, "requestParameters");
-    put_run(w, "sourceIPAddress", &e->address);
+    event_put_text(w, "sourceIPAddress", &e->address);
     json_write_end(w);
     json_write_object(w, "responseElements");
-    put_run(w, "x-amz-request-id", &e->request);
-    put_run(w, "x-amz-id-2", &e->request);
+    event_put_text(w, "x-amz-request-id", &e->request);
+    event_put_text(w, "x-amz-id-2", &e->request);
     json_write_end(w);
     json_write_object(w, "s3");
     json_write_text(w, "s3SchemaVersion", "1.0");
-    put_run(w, "configurationId", &e->rule);
+    event_put_text(w, "configurationId", &e->rule);
     json_write_object(w, "bucket");
-    put_run(w, "name", &e->bucket);
+    event_put_text(w, "name", &e->bucket);
     json_write_object(w, "ownerIdentity");
     json_write_text(w, "principalId", owner);
     json_write_end(w);
     json_write_textf(w, "arn", "arn:aws:s3:::%.*s", (int)e->bucket.len,
                      e->bucket.p);
     json_write_end(w);
-    put_object(w, e, e->late != 0 ? e->late : number);
+    put_object(w, e, number);
     json_write_end(w);
     put_class_data(w, e);
     json_write_end(w);
@@ -165,8 +172,8 @@ void event_test_message(struct buf *out, const struct event *e)
     json_write_text(&w, "Service", "Amazon S3");
     json_write_text(&w, "Event", "s3:TestEvent");
     put_time(&w, "Time", e->time_ms);
-    put_run(&w, "Bucket", &e->bucket);
-    put_run(&w, "RequestId", &e->request);
-    put_run(&w, "HostId", &e->request);
+    event_put_text(&w, "Bucket", &e->bucket);
+    event_put_text(&w, "RequestId", &e->request);
+    event_put_text(&w, "HostId", &e->request);
     json_write_finish(&w);
 }

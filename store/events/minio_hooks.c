@@ -251,13 +251,6 @@ int minio_hooks_find(const struct store *store, const char *name,
 
 /* ---- messages ---- */
 
-static void put_run(struct json_writer *w, const char *name,
-                    const struct command_bytes *value)
-{
-    json_write_textf(w, name, "%.*s", (int)value->len,
-                     value->len > 0 ? (const char *)value->p : "");
-}
-
 /* As Go's url.QueryEscape: a slash is escaped, and a blank is a plus. */
 static void put_key(struct json_writer *w, const struct command_bytes *key)
 {
@@ -328,12 +321,11 @@ static void put_object(struct json_writer *w, struct store *store,
     put_key(w, &e->key);
     if (event_has_bytes(e->type)) {
         json_write_u64(w, "size", e->size_bytes);
-        put_run(w, "eTag", &e->etag);
+        event_put_text(w, "eTag", &e->etag);
         put_metadata(w, store, e);
     }
     event_put_version(w, e);
-    json_write_textf(w, "sequencer", "%016llX",
-                     (unsigned long long)(e->late != 0 ? e->late : number));
+    event_put_sequencer(w, e, number);
     json_write_end(w);
 }
 
@@ -341,7 +333,7 @@ static void put_identity(struct json_writer *w, const char *name,
                          const struct event *e)
 {
     json_write_object(w, name);
-    put_run(w, "principalId", &e->user);
+    event_put_text(w, "principalId", &e->user);
     json_write_end(w);
 }
 
@@ -350,16 +342,16 @@ static void put_request(struct json_writer *w, const struct event *e,
 {
     put_identity(w, "userIdentity", e);
     json_write_object(w, "requestParameters");
-    put_run(w, "principalId", &e->user);
+    event_put_text(w, "principalId", &e->user);
     json_write_text(w, "region", region);
-    put_run(w, "sourceIPAddress", &e->address);
+    event_put_text(w, "sourceIPAddress", &e->address);
     json_write_end(w);
     json_write_object(w, "responseElements");
-    put_run(w, "x-amz-id-2", &e->request);
-    put_run(w, "x-amz-request-id", &e->request);
+    event_put_text(w, "x-amz-id-2", &e->request);
+    event_put_text(w, "x-amz-request-id", &e->request);
     json_write_end(w);
     json_write_object(w, "source");
-    put_run(w, "host", &e->address);
+    event_put_text(w, "host", &e->address);
     json_write_text(w, "port", "");
     json_write_text(w, "userAgent", "");
     json_write_end(w);
@@ -392,7 +384,7 @@ bool minio_hooks_message(struct store *store, const struct meta_event *event,
     json_write_text(&w, "s3SchemaVersion", "1.0");
     json_write_text(&w, "configurationId", "Config");
     json_write_object(&w, "bucket");
-    put_run(&w, "name", &e.bucket);
+    event_put_text(&w, "name", &e.bucket);
     put_identity(&w, "ownerIdentity", &e);
     json_write_textf(&w, "arn", "arn:aws:s3:::%.*s", (int)e.bucket.len,
                      e.bucket.p);
