@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -145,17 +146,9 @@ void watch_origins_free(struct watch_origins *all)
 /* Returns the first index whose identity is at least @identity. */
 static size_t find(const struct watch_origins *all, uint64_t identity)
 {
-    size_t low = 0, high = all->count;
-
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        if (all->items[middle].identity < identity) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    _Static_assert(offsetof(struct intake_origin, identity) == 0,
+                   "the key comes first");
+    return array_lower_bound(all->items, all->count, ORIGIN_BYTES, identity);
 }
 
 static bool has_upper_half(const struct watch_origins *all, uint64_t identity)

@@ -47,18 +47,8 @@ struct watch_taken {
 /* Returns where @hash is, or belongs. */
 static size_t place_of(const struct watch_taken *t, uint64_t hash)
 {
-    size_t low = 0, high = t->count;
-
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-
-        if (t->files[middle].hash < hash) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    _Static_assert(offsetof(struct taken, hash) == 0, "the key comes first");
+    return array_lower_bound(t->files, t->count, sizeof t->files[0], hash);
 }
 
 static void put_entry(struct buf *out, const struct taken *f)
