@@ -16,9 +16,8 @@
 #include "base/units.h"
 #include "edge-agent/intake/account_file.h"
 #include "edge-agent/intake/losses.h"
+#include "edge-agent/link/file_times.h"
 
-/* By then, the kernel has written what a program gave it. */
-#define WRITEBACK_MS MINUTE_MS
 #define NAME_SHOWN_MAX 200
 #define OLDER_VOLUMES UINT32_MAX
 
@@ -155,7 +154,7 @@ void account_expose(struct account *a)
 {
     uint64_t now = clock_mono_ms();
 
-    a->cover_ms = larger_u64(a->cover_ms, now + WRITEBACK_MS);
+    a->cover_ms = larger_u64(a->cover_ms, now + FILE_WRITEBACK_MS);
     if (!a->now.exposed) {
         a->now.exposed = true;
         a->cover_ms = now + LOSSES_SAVE_MS; /* which bounds these syncs */
@@ -393,7 +392,7 @@ struct account *account_open(struct losses *totals, enum source_kind kind,
     s->mount = mount;
     s->running = true;
     s->exposed &= !may_have_lost;
-    a->cover_ms = clock_mono_ms() + WRITEBACK_MS;
+    a->cover_ms = clock_mono_ms() + FILE_WRITEBACK_MS;
     if (may_have_lost) {
         account_doubt(a);
     }

@@ -8,6 +8,9 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
+/* By then, the kernel has written what a program gave it. */
+#define FILE_WRITEBACK_MS (60 * 1000)
+
 /* Returns at least 1. */
 uint64_t file_modified_ms(const struct stat *st);
 uint64_t file_modified_ns(const struct stat *st);

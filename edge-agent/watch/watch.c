@@ -39,7 +39,6 @@
 #include "edge-agent/watch/watch_tree.h"
 #include "edge-agent/watch/watch_writing.h"
 
-#define WRITEBACK_MS (60 * 1000) /* The kernel has written older files. */
 #define READ_SIZE (64U * 1024)
 #define TURN (1024U * 1024) /* bytes read in one turn of the loop */
 #define TICK_MS 250
@@ -157,7 +156,7 @@ static void on_found(void *arg, unsigned root, const char *name,
         f->watch = w;
         f->late = event != WATCH_LISTED;
         has_changed(f, st, stored ? WATCHED_STORED : WATCHED_NEW);
-        if (!stored && (f->late || file_modified_ms(st) + WRITEBACK_MS >
+        if (!stored && (f->late || file_modified_ms(st) + FILE_WRITEBACK_MS >
                                        clock_real_ms())) {
             account_expose(w->accounts.of[root]);
         }
