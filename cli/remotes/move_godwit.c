@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "store/remotes/moves/move_digest.h"
+#include "store/remotes/moves/move_rules.h"
 
 void move_godwit_free(struct old_godwit *old)
 {
@@ -121,19 +121,6 @@ const struct json_node *move_godwit_usage(struct old_godwit *old,
 
 /* ---- the bucket's rules ---- */
 
-static const struct json_node *rules_in(const struct json_node *answer)
-{
-    const struct json_node *rules = json_at(answer, "policy");
-
-    return rules != NULL && rules->kind == JSON_OBJECT ? rules : NULL;
-}
-
-static bool are_same(const struct json_node *a, const struct json_node *b)
-{
-    return move_digest_compact(a->raw, a->raw_len) ==
-           move_digest_compact(b->raw, b->raw_len);
-}
-
 static int put_rules(const struct move_bucket *b, const struct json_node *rules,
                      struct err *err)
 {
@@ -149,6 +136,7 @@ static int put_rules(const struct move_bucket *b, const struct json_node *rules,
     return rc;
 }
 
+/* @there is the old store's answer, and has rules. */
 static int bring_rules(const struct move_bucket *b,
                        const struct json_node *there,
                        struct move_godwit_how how, struct err *err)
@@ -156,26 +144,21 @@ static int bring_rules(const struct move_bucket *b,
     struct answer a = {0};
     int rc = answer_ask(b->client, "GET", "/-/policy",
                         STRINGS("bucket", b->name), &a, err);
-    bool has_own = rules_in(a.root) != NULL;
-    bool is_copied = has_own && are_same(rules_in(a.root), there);
+    bool has_own = move_rules_in(a.root) != NULL;
+    bool is_copied =
+        move_rules_digest_in(a.root) == move_rules_digest_in(there);
 
     answer_free(&a);
     if (rc != 0 || is_copied) {
         return rc;
     }
     if (how.copies && (!has_own || how.replaces)) {
-        return put_rules(b, there, err);
+        return put_rules(b, move_rules_in(there), err);
     }
     move_leave_out(b, MOVE_OF_GODWIT "rules for the bucket%s: %s%s",
                    has_own ? ", which differ from those here" : "",
                    MOVE_RULES_ADVICE, has_own ? " --force" : "");
     return 0;
-}
-
-static uint64_t digest_of_rules(const struct json_node *rules)
-{
-    return rules != NULL ? move_digest_compact(rules->raw, rules->raw_len)
-                         : MOVE_SETTING_ABSENT;
 }
 
 static int replace_rules(const struct move_bucket *b,
@@ -205,13 +188,13 @@ int move_godwit_renew_rules(const struct move_bucket *b, uint64_t copied,
     int rc = answer_ask(b->client, "GET", "/-/policy",
                         STRINGS("bucket", b->name), &here, err);
 
-    if (rc == 0 && digest_of_rules(rules_in(here.root)) == copied) {
+    if (rc == 0 && move_rules_digest_in(here.root) == copied) {
         rc = move_read_setting(b, "rules", &document, NULL, err);
         there = json_tree_of(document);
     }
     if (there != NULL &&
-        digest_of_rules(rules_in(json_tree_root(there))) != copied) {
-        rc = replace_rules(b, rules_in(json_tree_root(there)), err);
+        move_rules_digest_in(json_tree_root(there)) != copied) {
+        rc = replace_rules(b, move_rules_in(json_tree_root(there)), err);
     }
     json_tree_free(there);
     answer_free(&here);
@@ -232,11 +215,10 @@ int move_godwit_bring(struct old_godwit *old, const struct move_bucket *b,
     char *document = NULL;
     int rc = move_read_setting(b, "rules", &document, NULL, err);
     struct json_tree *tree = json_tree_of(document);
-    const struct json_node *rules = rules_in(json_tree_root(tree));
 
     old->is_godwit = tree != NULL;
-    if (rules != NULL) {
-        rc = bring_rules(b, rules, how, err);
+    if (move_rules_in(json_tree_root(tree)) != NULL) {
+        rc = bring_rules(b, json_tree_root(tree), how, err);
     }
     json_tree_free(tree);
     free(document);

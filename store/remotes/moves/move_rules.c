@@ -20,6 +20,21 @@ uint64_t move_rules_digest(const struct meta_bucket *bucket)
                       : MOVE_SETTING_ABSENT;
 }
 
+const struct json_node *move_rules_in(const struct json_node *answer)
+{
+    const struct json_node *rules = json_at(answer, "policy");
+
+    return rules != NULL && rules->kind == JSON_OBJECT ? rules : NULL;
+}
+
+uint64_t move_rules_digest_in(const struct json_node *answer)
+{
+    const struct json_node *rules = move_rules_in(answer);
+
+    return rules != NULL ? move_digest_compact(rules->raw, rules->raw_len)
+                         : MOVE_SETTING_ABSENT;
+}
+
 bool move_rules_are_copied(const struct move_state *s,
                            const struct meta_bucket *bucket)
 {
@@ -33,21 +48,21 @@ int move_rules_ask(struct s3_client *client, const char *bucket,
 {
     struct buf json = {0};
     struct json_tree *answer;
-    const struct json_node *rules;
+    const struct json_node *root, *rules;
     int rc = s3_client_ask(client, "GET", POLICY_PATH,
                            STRINGS("bucket", bucket), &json, err);
 
     answer = json_tree_of((const char *)json.data);
-    rules = json_at(json_tree_root(answer), "policy");
-    if (rc == 0 && rules == NULL) {
+    root = json_tree_root(answer);
+    rules = move_rules_in(root);
+    if (rc == 0 && json_at(root, "policy") == NULL) {
         rc = err_set(err, ERR_UNSUPPORTED, "the answer has no rules");
-    } else if (rc == 0 && rules->kind != JSON_OBJECT) {
-        *digest = MOVE_SETTING_ABSENT;
-    } else if (rc == 0) {
-        *digest = move_digest_compact(rules->raw, rules->raw_len);
-        if (policy != NULL) {
-            (void)store_policy_read(rules->raw, rules->raw_len, policy, NULL);
-        }
+    }
+    if (rc == 0) {
+        *digest = move_rules_digest_in(root);
+    }
+    if (rc == 0 && rules != NULL && policy != NULL) {
+        (void)store_policy_read(rules->raw, rules->raw_len, policy, NULL);
     }
     json_tree_free(answer);
     buf_free(&json);

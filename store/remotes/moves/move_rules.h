@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 struct err;
+struct json_node;
 struct meta_bucket;
 struct move_facts;
 struct move_source;
@@ -23,6 +24,10 @@ struct store_policy;
 
 /* Returns the digest of the rules of @bucket, or MOVE_SETTING_ABSENT. */
 uint64_t move_rules_digest(const struct meta_bucket *bucket);
+/* Returns the rules in an @answer to GET /-/policy, or NULL if it has none. */
+const struct json_node *move_rules_in(const struct json_node *answer);
+/* Returns the digest of those rules, or MOVE_SETTING_ABSENT. */
+uint64_t move_rules_digest_in(const struct json_node *answer);
 /* Returns true if the rules of @bucket have come from the old store. */
 bool move_rules_are_copied(const struct move_state *s,
                            const struct meta_bucket *bucket);
