@@ -34,8 +34,8 @@ static int has_kin(struct meta *m, const char *name, bool *has, struct err *err)
 {
     struct meta_bucket bucket = {.owner = NULL};
     const struct meta_config *link = &bucket.config[META_CONFIG_REPLICATION];
-    struct s3_replication rules = {.count = 0};
     struct buf moved = {0}, destinations = {0};
+    enum s3_link_kind kind;
     int rc = meta_bucket_get(m, name, &bucket, err);
 
     if (rc == 0) {
@@ -45,11 +45,10 @@ static int has_kin(struct meta *m, const char *name, bool *has, struct err *err)
         rc = meta_record_get(m, name, META_RECORD_DESTINATIONS, &destinations,
                              err);
     }
-    *has = s3_replication_read(link->value, link->len, &rules)
-               ? rules.options.group
-               : destinations.len > 0;
-    *has = *has || (moved.len > 0 && moved.data[0] == META_MOVED_WITH_RULES);
-    s3_replication_free(&rules);
+    kind = s3_link_kind_of(link->value, link->len);
+    *has = kind == S3_LINK_OF_GROUP ||
+           (kind == S3_LINK_NONE && destinations.len > 0) ||
+           (moved.len > 0 && moved.data[0] == META_MOVED_WITH_RULES);
     buf_free(&destinations);
     buf_free(&moved);
     meta_bucket_free(&bucket);

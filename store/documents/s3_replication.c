@@ -409,6 +409,18 @@ bool s3_replication_read(const void *value, size_t len,
     return true;
 }
 
+enum s3_link_kind s3_link_kind_of(const void *value, size_t len)
+{
+    struct s3_replication rules = {.count = 0};
+    enum s3_link_kind kind = S3_LINK_NONE;
+
+    if (s3_replication_read(value, len, &rules)) {
+        kind = rules.options.group ? S3_LINK_OF_GROUP : S3_LINK_PLAIN;
+    }
+    s3_replication_free(&rules);
+    return kind;
+}
+
 uint64_t s3_replication_walk(const struct s3_replication *r,
                              enum meta_queue_kind queue)
 {

@@ -109,6 +109,14 @@ bool s3_replication_read(const void *value, size_t len,
                          struct s3_replication *out);
 void s3_replication_free(struct s3_replication *r);
 
+enum s3_link_kind {
+    S3_LINK_NONE, /* or the configuration is invalid */
+    S3_LINK_PLAIN,
+    S3_LINK_OF_GROUP, /* a site group manages it */
+};
+/* Says which kind of link the stored configuration @value describes. */
+enum s3_link_kind s3_link_kind_of(const void *value, size_t len);
+
 /* Returns the id of the bucket scan that adds existing objects to the
  * replication queue @queue, or 0 if that queue needs no scan. Existing objects
  * are those that were written before the replication rules were set. */

@@ -100,12 +100,8 @@ static bool is_recent(const struct question *q, uint64_t at_ms)
 static bool is_in_group(const struct meta_bucket *bucket)
 {
     const struct meta_config *c = &bucket->config[META_CONFIG_REPLICATION];
-    struct s3_replication rules = {.count = 0};
-    bool is =
-        s3_replication_read(c->value, c->len, &rules) && rules.options.group;
 
-    s3_replication_free(&rules);
-    return is;
+    return s3_link_kind_of(c->value, c->len) == S3_LINK_OF_GROUP;
 }
 
 static void ask_sites(struct question *q)
