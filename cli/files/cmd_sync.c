@@ -60,7 +60,7 @@ static void mark_download(const struct copy_pair *i)
     if (strchr(i->etag, '-') != NULL) {
         sync_mark_fingerprint(i->to, i->time_ms, i->etag, false);
     } else {
-        sync_mark_stamp(i->to, i->time_ms, i->etag);
+        sync_mark_stamp(i->to, i->time_ms, i->etag, false);
     }
 }
 
@@ -133,7 +133,7 @@ static bool download_equals(const struct sync *s,
     if (same && mark != SYNC_MARK_IN_TIME && !s->c->outcome->dry_run &&
         folder_stat(path, &now, NULL) == 0 &&
         now.ctime_ns == listed->ctime_ns) {
-        sync_mark_stamp(path, object->time_ms, object->etag);
+        sync_mark_stamp(path, object->time_ms, object->etag, s->rule.opens);
     }
     free(path);
     return same;

@@ -26,13 +26,14 @@ static bool set_mtime(const char *path, uint64_t ns)
     return utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-void sync_mark_stamp(const char *path, uint64_t time_ms, const char *etag)
+void sync_mark_stamp(const char *path, uint64_t time_ms, const char *etag,
+                     bool opened)
 {
     struct folder_file f;
     uint64_t set_ns = 0; /* a disk with coarse times does not keep it */
 
     for (int n = 0; n < STAMP_TRIES && folder_stat(path, &f, NULL) == 0; n++) {
-        uint64_t ns = sync_rule_stamp_ns(time_ms, etag, &f);
+        uint64_t ns = sync_rule_stamp_ns(time_ms, etag, &f, opened);
         if (f.mtime_ns == ns || (n > 0 && f.mtime_ns != set_ns) ||
             !set_mtime(path, ns)) {
             return;
@@ -79,7 +80,7 @@ void sync_mark_fingerprint(const char *path, uint64_t time_ms, const char *etag,
             return;
         }
     }
-    sync_mark_stamp(path, time_ms, etag);
+    sync_mark_stamp(path, time_ms, etag, opened);
 }
 
 enum sync_mark sync_mark_check(const char *path, uint64_t time_ms,

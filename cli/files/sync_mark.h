@@ -14,7 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-void sync_mark_stamp(const char *path, uint64_t time_ms, const char *etag);
+void sync_mark_stamp(const char *path, uint64_t time_ms, const char *etag,
+                     bool opened);
 /* Records the fingerprint in an extended attribute, and stamps the file. If the
  * file takes no attribute and was @opened, the fingerprint replaces the stamp.
  */

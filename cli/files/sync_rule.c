@@ -4,24 +4,27 @@
 
 #include "crypto/digest.h"
 
+#define OPENED_US 500000u /* between the stamps of ciphertext and plaintext */
+
 uint64_t sync_rule_time_with_hash_ns(uint64_t time_ms, uint64_t hash)
 {
     return time_ms / 1000 * 1000000000 + hash % 1000000 * 1000;
 }
 
 uint64_t sync_rule_stamp_ns(uint64_t time_ms, const char *etag,
-                            const struct folder_file *f)
+                            const struct folder_file *f, bool opened)
 {
-    uint64_t hash = crc64nvme(f->size, etag, strlen(etag));
+    uint64_t hash = crc64nvme(f->size, etag, strlen(etag)) + opened * OPENED_US;
 
     hash += f->ctime_ns / 1000000 / SYNC_TICK_MS;
     return sync_rule_time_with_hash_ns(time_ms, hash);
 }
 
-static bool is_stamped(const struct folder_file *f,
+static bool is_stamped(const struct sync_rule *r, const struct folder_file *f,
                        const struct sync_entry *object)
 {
-    return f->mtime_ns == sync_rule_stamp_ns(object->time_ms, object->etag, f);
+    return f->mtime_ns ==
+           sync_rule_stamp_ns(object->time_ms, object->etag, f, r->opens);
 }
 
 /* The ctime also shows a file that was renamed or restored with an old mtime.
@@ -45,7 +48,7 @@ enum sync_verdict sync_rule_judge(const struct sync_rule *r,
         return SYNC_COPY;
     }
     if (r->opens) {
-        return is_stamped(&target->file, source) ? SYNC_SAME : SYNC_COMPARE;
+        return is_stamped(r, &target->file, source) ? SYNC_SAME : SYNC_COMPARE;
     }
     if (source->file.size != target->file.size) {
         return SYNC_COPY;
@@ -54,10 +57,10 @@ enum sync_verdict sync_rule_judge(const struct sync_rule *r,
         same =
             source->etag[0] != '\0' && strcmp(source->etag, target->etag) == 0;
     } else if (r->direction == COPY_DOWN) {
-        same = !r->checksum && is_stamped(&target->file, source);
+        same = !r->checksum && is_stamped(r, &target->file, source);
     } else {
         same = !r->checksum && (is_older(r, &source->file, target) ||
-                                is_stamped(&source->file, target));
+                                is_stamped(r, &source->file, target));
     }
     return same || r->size_only ? SYNC_SAME : SYNC_COMPARE;
 }

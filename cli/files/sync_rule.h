@@ -56,8 +56,9 @@ uint64_t sync_rule_time_with_hash_ns(uint64_t time_ms, uint64_t hash);
  * object. It has the object's second, and its microseconds are a hash of the
  * ETag, the file's size, and the tick of its ctime. So it also tells apart two
  * objects of the same second, works for sealed objects, whose size and checksum
- * say nothing about the file, and is void after an edit that keeps the time. */
+ * say nothing about the file, and is void after an edit that keeps the time.
+ * The @opened copy of an object has another stamp than the stored bytes. */
 uint64_t sync_rule_stamp_ns(uint64_t time_ms, const char *etag,
-                            const struct folder_file *f);
+                            const struct folder_file *f, bool opened);
 
 #endif

@@ -354,7 +354,8 @@ def test_sync_opens_sealed_objects_and_names(t):
     up = ("sync", "--delete", "--names", key, t.dir, f"{t.url}/p")
     down = ("sync", "--delete", "--names", key, "--identity", key, f"{t.url}/p", out)
     assert t.run(*up) == ["copy p/a", "copy p/b"] and "p/a" not in t.keys()
-    assert t.run(*down) == [f"copy {out}/a", f"copy {out}/b"]
+    for command in ("sync", "--names", key, f"{t.url}/p", out), down:  # plaintext replaces ciphertext
+        assert t.run(*command) == [f"copy {out}/a", f"copy {out}/b"]
     assert t.run(*up) == t.run(*down) == []
     assert t.lines("du", "--names", key, f"{t.url}/p")[0]["objects"] == 2
     t.fails(1, "looks sealed", "rm", "-r", "--force", "--exclude", "*/a", t.url)

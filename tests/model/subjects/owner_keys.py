@@ -1,5 +1,7 @@
 """The owner replaces the key to which the device seals, and seals stored objects to the new one."""
+import pathlib
 import re
+import tempfile
 
 from model.fleet import PLACE, holders, home, stores_are_sound
 from model.ledger import BUCKET
@@ -65,6 +67,21 @@ def open_with_each_key_file(w, order):
         result = owner.ask(w.store, f"cat s3://{PLACE}{clip.name}", owner.files[::1 if order == "oldest_first" else -1])
         if not result.ok or result.out.encode() != bytes(clip.content):
             raise Fault(Rule.CALM, "a command does not use each --identity", result.err)
+
+
+@step()
+def sync_first_without_key(w):
+    """The owner forgets --identity, and repeats the command with it."""
+    owner = w.devices.owner
+    need(holders(w) and owner.has_keys)
+    clips = need(w.devices.arrived("file"))
+    with tempfile.TemporaryDirectory(dir=".") as folder:
+        command = f"sync s3://{PLACE} {folder}/"
+        owner.ask(w.store, command, ())
+        need(owner.ask(w.store, command).ok)
+        files = {path.read_bytes() for path in pathlib.Path(folder).rglob("*") if path.is_file()}
+    if sealed := [clip for clip in clips if bytes(clip.content) not in files]:
+        raise Fault(Rule.TRUE, "sync --identity succeeds without giving the plaintext", sealed)
 
 
 @at_end
