@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/files/special.h"
@@ -14,6 +15,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/sealed/armor.h"
 #include "cli/transfer/squeeze.h"
 #include "cli/transfer/unseal.h"
 #include "crypto/seal/age.h"
@@ -53,6 +55,7 @@ struct open_options {
     struct cli_options common; /* only json */
     struct config_list identity;
     char *output;
+    bool armor;
 };
 
 static const struct config_row open_table[] = {
@@ -62,6 +65,8 @@ static const struct config_row open_table[] = {
     CLI_ROW(struct open_options, "output", STRING, output, NULL, 0, 0, "FILE",
             "The file to write. Default: the input file's name without " SUFFIX
             " or " SUFFIX_AGE "."),
+    CLI_ROW(struct open_options, "armor", BOOL, armor, NULL, 0, 0, NULL,
+            "Read ASCII armor, which age -a writes."),
     CLI_ROW_JSON(struct open_options),
     CLI_ROWS_END,
 };
@@ -277,16 +282,25 @@ static int act_seal(void *options, int rest, char **argv, struct err *err)
 
 /* ---- open ---- */
 
-static int open_bytes(struct unseal *u, int in, struct err *err)
+static int open_bytes(struct unseal *u, int in, bool armored, struct err *err)
 {
     uint8_t *p = mem_realloc(NULL, STEP);
+    struct armor armor = {0};
+    struct buf decoded = {0};
     size_t len = 0;
     int rc = 0;
 
     while (rc == 0 && (rc = read_step(in, p, &len, err)) == 0 && len > 0) {
-        rc = unseal_update(u, p, len, err);
+        buf_clear(&decoded);
+        rc = armored ? armor_update(&armor, p, len, &decoded, err)
+                     : unseal_update(u, p, len, err);
+        if (rc == 0 && decoded.len > 0) {
+            rc = unseal_update(u, decoded.data, decoded.len, err);
+        }
     }
+    buf_free(&decoded);
     free(p);
+    rc = rc == 0 && armored ? armor_final(&armor, err) : rc;
     return rc == 0 ? unseal_final(u, err) : rc;
 }
 
@@ -315,7 +329,8 @@ static char *opened_name(const struct open_options *o, const char *path)
 }
 
 static int open_file(const struct unseal_identities *identities,
-                     const char *path, const char *to, struct err *err)
+                     const char *path, bool armored, const char *to,
+                     struct err *err)
 {
     struct whole_file out;
     struct unseal *u;
@@ -328,7 +343,7 @@ static int open_file(const struct unseal_identities *identities,
     rc = whole_file_open(to, &out, err);
     if (rc == 0) {
         u = unseal_new(identities, whole_file_write, &out);
-        rc = open_bytes(u, in, err);
+        rc = open_bytes(u, in, armored, err);
         unseal_free(u);
         rc = whole_file_end(&out, rc != 0 ? err_wrap(err, rc, "%s", path) : 0,
                             err);
@@ -356,7 +371,7 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
         rc = unseal_read_identity_files(&o->identity, &identities, err);
     }
     if (rc == 0) {
-        rc = open_file(&identities, argv[rest], to, err);
+        rc = open_file(&identities, argv[rest], o->armor, to, err);
     }
     if (rc == 0) {
         result_texts(o->common.json, STRINGS("input", argv[rest], "file", to));
@@ -385,7 +400,7 @@ const struct cli_command cli_open_command = {
     "Decrypt a file that was sealed by godwit seal, by a device or by age ('-' "
     "is standard input). The output file appears only when it is authentic and "
     "complete. Bytes written to standard output are authentic, but complete "
-    "only if the command succeeds.",
+    "only if the command succeeds. A new file's mode follows the umask.",
     open_table,
     CLI_ACT(act_open, struct open_options, 1, 1),
 };

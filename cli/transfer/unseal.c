@@ -19,6 +19,7 @@
 #include "crypto/seal/seal_name.h"
 
 #define FILE_MAX ((size_t)64 << 10)
+#define ARMOR "-----BEGIN AGE ENCRYPTED FILE-----"
 #define STEP ((size_t)128 << 10)
 
 enum kind { UNKNOWN, ENVELOPE, AGE };
@@ -369,6 +370,10 @@ int unseal_update(struct unseal *u, const void *p, size_t len, struct err *err)
             u->kind = ENVELOPE;
         } else if (age_is_file(u->first, UNSEAL_SNIFF)) {
             u->kind = AGE;
+        } else if (memcmp(u->first, ARMOR, UNSEAL_SNIFF) == 0) {
+            return err_set(err, ERR_BAD_INPUT,
+                           "this age file is in ASCII armor: decrypt it with "
+                           "godwit open --armor");
         }
         if (u->kind != UNKNOWN) {
             int rc = open_bytes(u, u->first, UNSEAL_SNIFF, err);

@@ -123,6 +123,19 @@ def test_age_opens_ours_and_we_open_ages(tmp, key):
     assert godwit("open", "-", "--identity", path, stdin=made).stdout == body
 
 
+@needs_age
+@pytest.mark.parametrize("size", [0, 1, 300002])
+def test_open_reads_armor(key, size):
+    path, to = key
+    body, command = blob(size), ("open", "-", "--identity", path)
+    made = subprocess.run(["age", "-a", "-r", to], input=body, capture_output=True, check=True).stdout
+    assert b"godwit open --armor" in godwit(*command, stdin=made, status=2).stderr
+    for text in made, b"\n" + made.replace(b"\n", b"\r\n"):
+        assert godwit(*command, "--armor", stdin=text).stdout == body
+    for text in b"", made[:-5], made + b"x", made.replace(b"\n", b"\n!", 1):
+        assert b"not a whole age file" in godwit(*command, "--armor", stdin=text, status=2).stderr
+
+
 def test_cp_and_cat_open_what_they_download(server, tmp, key):
     path, to = key
     body = blob(5 * MIB + 3)
