@@ -14,5 +14,8 @@
 /* A reading's metadata, as JSON, must leave room for the object's own. */
 #define GATHER_META_BYTES_MAX 1024
 #define GATHER_META_MAX 24
+/* The metadata field of a watched file that could be taken for a reading. A
+ * name of the cluster's own would make older servers refuse the file. */
+#define GATHER_WATCHED "watched-file"
 
 #endif

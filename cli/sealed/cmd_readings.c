@@ -15,6 +15,7 @@
 #include "client/s3_client.h"
 
 #define EVERY_MIN_MS 1000
+#define AHEAD_MAX_MS ((uint64_t)24 * READINGS_HOUR_MS)
 
 struct options {
     struct cli_options common;
@@ -22,7 +23,7 @@ struct options {
     char *names;
     char *since;
     char *until;
-    bool whole_hours;
+    bool whole_hours, by_time;
     struct config_list where;
     char *output;
     bool bare;
@@ -51,6 +52,10 @@ static const struct config_row table[] = {
     CLI_FLAG("whole-hours", whole_hours,
              "Take all of each hour that the period touches, so that no hour's "
              "file is cut."),
+    CLI_FLAG("by-time", by_time,
+             "Let the period go by the column time, to find log lines that the "
+             "agent read late. This fetches all objects from a day before "
+             "--since."),
     CLI_LIST("where", where, "NAME=VALUE",
              "Take only readings whose device, key, member or metadata field "
              "NAME has this value. If it is repeated, all must hold."),
@@ -71,7 +76,7 @@ static const struct config_row table[] = {
     CLI_TEXT(
         "time", shape.time, "MEMBER",
         "Fill the column time from this member, such as "
-        "uplink_message.received_at. Periods still go by the device's clock."),
+        "uplink_message.received_at. Periods follow it only with --by-time."),
     CLI_FLAG("senml", shape.senml,
              "Make a row of each record of a SenML pack, with its base fields "
              "and its time resolved."),
@@ -132,6 +137,9 @@ static const char *objection(const struct options *o)
         return o->shape.senml ? "--time and --senml exclude each other"
                               : "--time needs the name of a member";
     }
+    if (o->by_time && o->whole_hours) {
+        return "--by-time and --whole-hours exclude each other";
+    }
     if (o->every_ms > 0 && o->every_ms < EVERY_MIN_MS) {
         return "--every: the pause must be at least 1s";
     }
@@ -158,9 +166,23 @@ static void widen_to_hours(struct readings_source *s)
     }
 }
 
-static int take_period(const struct options *o, struct readings_source *s,
+/* A line can be read any time after its own. It seems to be read before that if
+ * its writer has the wrong time zone. */
+static void select_by_time(struct readings_job *job)
+{
+    struct readings_source *s = &job->source;
+
+    job->by_time.is_set = true;
+    job->by_time.since_ms = s->since_ms;
+    job->by_time.until_ms = s->until_ms;
+    s->since_ms = s->since_ms > AHEAD_MAX_MS ? s->since_ms - AHEAD_MAX_MS : 0;
+    s->until_ms = UINT64_MAX;
+}
+
+static int take_period(const struct options *o, struct readings_job *job,
                        struct err *err)
 {
+    struct readings_source *s = &job->source;
     uint64_t now = clock_real_ms();
     int rc = take_moment("since", o->since, now, &s->since_ms, err);
 
@@ -170,6 +192,8 @@ static int take_period(const struct options *o, struct readings_source *s,
     }
     if (o->whole_hours) {
         widen_to_hours(s);
+    } else if (o->by_time) {
+        select_by_time(job);
     }
     return rc;
 }
@@ -213,7 +237,7 @@ static int pass(const struct options *o, struct readings_job *job,
                 struct err *err)
 {
     struct s3_client *c;
-    int rc = take_period(o, &job->source, err);
+    int rc = take_period(o, job, err);
 
     if (rc != 0 || (rc = cli_open(&o->common, &c, err)) != 0) {
         return rc;
@@ -296,7 +320,7 @@ static int check(const struct options *o, const char *place,
         return err_set(err, ERR_BAD_INPUT, "%s", objection(o));
     }
     rc = reading_check_where(&o->where, err);
-    rc = rc != 0 ? rc : take_period(o, &job->source, err);
+    rc = rc != 0 ? rc : take_period(o, job, err);
     rc = rc != 0 ? rc : take_columns(o, &job->table, err);
     if (o->output != NULL) { /* its recorded columns must come first */
         readings_table_free(&job->table);

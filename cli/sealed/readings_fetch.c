@@ -163,7 +163,10 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
 
     if (single && s->rc == 0 &&
         !readings_single_counts(&s->single, s->object)) {
-        return v->object(v->arg, s->object, READINGS_READ, err);
+        outcome = readings_single_is_doubtful(&s->single, s->object)
+                      ? READINGS_DOUBTED
+                      : READINGS_READ;
+        return v->object(v->arg, s->object, outcome, err);
     }
     outcome = open_slot(f, s, &text, err);
     if (single && outcome == READINGS_READ) {
@@ -173,6 +176,9 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
     if (outcome == READINGS_READ) {
         rc = readings_parse(&origin, text->data, text->len, v->reading, v->arg,
                             err);
+    }
+    if (line.len > 0 && readings_single_is_like_file(s->object)) {
+        outcome = READINGS_TAKEN;
     }
     buf_wipe(&line);
     return rc != 0 ? rc : v->object(v->arg, s->object, outcome, err);

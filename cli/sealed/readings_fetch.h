@@ -17,6 +17,9 @@ struct unseal_identities;
 
 enum readings_outcome {
     READINGS_READ,
+    /* These two are single objects that may be either a file or a reading. */
+    READINGS_TAKEN,      /* it was read, as a reading */
+    READINGS_DOUBTED,    /* it was passed over, as a file */
     READINGS_GONE,       /* it was deleted after the listing */
     READINGS_UNREADABLE, /* it arrived, and is of no use with these keys */
     READINGS_DENIED,     /* a policy forbids this user to read it */
@@ -25,8 +28,8 @@ enum readings_outcome {
 
 struct readings_visitor {
     reading_sink_f reading;
-    /* Is called for each object, after its readings. Unless the object was
-     * read, @err has the reason, and there were no readings. */
+    /* Is called for each object, after its readings. If the object could not
+     * be read, @err has the reason, and there were no readings. */
     int (*object)(void *arg, const struct readings_object *o,
                   enum readings_outcome outcome, struct err *err);
     void *arg;

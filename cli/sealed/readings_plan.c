@@ -348,6 +348,13 @@ static void drop_repeats(struct readings_plan *p)
     p->count = kept;
 }
 
+void readings_count_add(struct readings_count *c, const char *name)
+{
+    if (c->count++ == 0) {
+        c->first = mem_strdup(name);
+    }
+}
+
 /* Moves the candidates that may be readings to the plan, and frees the rest. */
 static void add_singles(struct listing *l)
 {
@@ -364,6 +371,9 @@ static void add_singles(struct listing *l)
             if (!readings_stems_cover(&l->stems, o->name) &&
                 p->ungathered++ == 0) {
                 p->first_ungathered = mem_strdup(o->name);
+            }
+            if (readings_stems_doubt(&l->stems, o)) {
+                readings_count_add(&p->doubted, o->name);
             }
             free_object(o);
         }
@@ -418,6 +428,7 @@ void readings_plan_free(struct readings_plan *p)
     }
     free(p->first_stray);
     free(p->first_ungathered);
+    free(p->doubted.first);
     free(p->objects);
     free(p->hours);
 }

@@ -64,6 +64,14 @@ struct readings_hour {
     uint64_t bytes;
 };
 
+/* A number of objects, and the name of one, which its owner frees. */
+struct readings_count {
+    uint64_t count;
+    char *first;
+};
+
+void readings_count_add(struct readings_count *c, const char *name);
+
 struct readings_plan {
     struct readings_object *objects;
     size_t count;
@@ -80,6 +88,8 @@ struct readings_plan {
     /* Small objects of the period below a prefix that nothing gathers. */
     uint64_t ungathered;
     char *first_ungathered;
+    /* Those below a gathered prefix that may be readings without a line. */
+    struct readings_count doubted;
     char undone[64]; /* as in struct s3_page */
 };
 

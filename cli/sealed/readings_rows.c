@@ -179,6 +179,7 @@ static int take_line(struct reading r, const struct reading_origin *origin,
         tree = wrap(line, len, &wrapped);
     }
     if (origin->is_log || !take_gathered(&r, json_tree_root(tree))) {
+        r.is_logged = true;
         take_logged(&r, json_tree_root(tree));
     }
     r.period_ms = r.time_ms >= origin->start_ms && r.time_ms < origin->end_ms
@@ -291,16 +292,20 @@ static bool equals(const struct json_node *value, const char *wanted)
            memcmp(value->raw, wanted, value->raw_len) == 0;
 }
 
+bool reading_where_names_column(const char *condition)
+{
+    return text_starts(condition, "device=") || text_starts(condition, "key=");
+}
+
 static bool holds(const struct reading *r, const char *condition)
 {
     size_t len = strcspn(condition, "=");
     const char *wanted = condition + len + 1;
+    const char *fixed = is_named("key", condition, len) ? r->key : r->device;
+    bool names_column = reading_where_names_column(condition);
 
-    if (is_named("device", condition, len)) {
-        return r->device != NULL && strcmp(r->device, wanted) == 0;
-    }
-    if (is_named("key", condition, len)) {
-        return strcmp(r->key, wanted) == 0;
+    if (names_column && fixed != NULL && strcmp(fixed, wanted) == 0) {
+        return true;
     }
     for (size_t i = 0; i < r->count; i++) {
         const struct reading_member *m = &r->members[i];
@@ -310,7 +315,7 @@ static bool holds(const struct reading *r, const char *condition)
             return true;
         }
     }
-    return r->left_out;
+    return r->left_out && !names_column;
 }
 
 bool reading_matches(const struct reading *r, const struct config_list *where)

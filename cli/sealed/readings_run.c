@@ -65,6 +65,8 @@ struct run {
     /* For the report. */
     uint64_t readings, untimed, written, current, removed, failed;
     struct omitted omitted;
+    bool has_logs, has_other_times;       /* than the period's */
+    struct readings_count doubted, taken; /* see enum readings_outcome */
 };
 
 /* Names from the store stay text on a terminal. */
@@ -135,6 +137,10 @@ static void make_mark(const struct readings_job *job,
     json_write_bool(&w, "sealed", sealed);
     readings_table_write(&job->table, &w);
     put_cuts(&job->source, hour, &w);
+    if (job->by_time.is_set) {
+        json_write_textf(&w, "by_time", "%" PRIu64 " %" PRIu64,
+                         job->by_time.since_ms, job->by_time.until_ms);
+    }
     if (job->folder->shape[0] != '\0') {
         json_write_text(&w, "shape", job->folder->shape);
     }
@@ -146,6 +152,10 @@ static void make_mark(const struct readings_job *job,
     json_write_array(&w, "where");
     for (size_t i = 0; i < job->where.count; i++) {
         json_write_text(&w, NULL, job->where.items[i]);
+        /* Earlier releases tested only the column, and so gave fewer rows. */
+        if (reading_where_names_column(job->where.items[i])) {
+            json_write_text(&w, NULL, "or member");
+        }
     }
     json_write_finish(&w);
     for (size_t i = 0; omitted->objects > 0 && i < job->identities.count; i++) {
@@ -195,15 +205,25 @@ static bool is_current(const struct readings_job *job,
 
 /* ---- reading an hour ---- */
 
+static bool is_within(uint64_t time_ms, uint64_t since_ms, uint64_t until_ms)
+{
+    return time_ms >= since_ms && time_ms < until_ms;
+}
+
 static int take_shaped(void *arg, const struct reading *r, struct err *err)
 {
     struct run *run = arg;
+    const struct readings_job *job = run->job;
     char time[TEXT_TIME_MAX];
 
-    if (!reading_matches(r, &run->job->where)) {
+    if (!reading_matches(r, &job->where) ||
+        (job->by_time.is_set && !is_within(r->time_ms, job->by_time.since_ms,
+                                           job->by_time.until_ms))) {
         return 0;
     }
     if (!r->left_out) {
+        run->has_other_times |=
+            !is_within(r->time_ms, job->source.since_ms, job->source.until_ms);
         run->hour_readings++;
         return run->sink(run, r, err);
     }
@@ -223,8 +243,9 @@ static int take_reading(void *arg, const struct reading *r, struct err *err)
     struct run *run = arg;
     const struct readings_job *job = run->job;
 
-    if (!job->source.whole_hours && (r->period_ms < job->source.since_ms ||
-                                     r->period_ms >= job->source.until_ms)) {
+    run->has_logs |= r->is_logged;
+    if (!job->source.whole_hours &&
+        !is_within(r->period_ms, job->source.since_ms, job->source.until_ms)) {
         return 0;
     }
     return readings_shape_apply(&job->shape, r, &run->untimed, take_shaped, run,
@@ -259,6 +280,11 @@ static int after_object(void *arg, const struct readings_object *o,
     }
     /* The next run may find it, or have the right to read it. */
     run->hour_shrank |= outcome == READINGS_GONE || outcome == READINGS_DENIED;
+    if (outcome == READINGS_DOUBTED || outcome == READINGS_TAKEN) {
+        readings_count_add(
+            outcome == READINGS_DOUBTED ? &run->doubted : &run->taken, o->name);
+        return 0;
+    }
     if (outcome == READINGS_READ || outcome == READINGS_GONE) {
         return 0;
     }
@@ -281,11 +307,12 @@ static int read_hour(struct run *run, const struct readings_hour *hour,
     return readings_fetch(run->fetcher, hour, &v, err);
 }
 
-/* An hour before the period gets a file only if its objects reach into it. */
+/* An hour that may be outside the period gets a file only if it has rows. */
 static bool is_needless(const struct run *run, const struct readings_hour *hour)
 {
     return run->hour_readings == 0 &&
-           hour->start_ms + READINGS_HOUR_MS <= run->job->source.since_ms;
+           (run->job->by_time.is_set ||
+            hour->start_ms + READINGS_HOUR_MS <= run->job->source.since_ms);
 }
 
 static void count_hour(struct run *run, const struct readings_hour *hour,
@@ -551,6 +578,36 @@ static void report_misfits(const struct readings_row *row)
     buf_free(&names);
 }
 
+/* Says where the store's objects cannot show what the user has meant. */
+static void report_doubts(const struct run *run)
+{
+    const struct readings_job *job = run->job;
+    const struct readings_count *listed = &run->plan.doubted;
+    uint64_t doubted = listed->count + run->doubted.count;
+    bool may_lack_lines = job->source.until_ms != UINT64_MAX &&
+                          (run->has_logs || run->plan.count == 0);
+
+    if (doubted > 0) {
+        say("passed over %" PRIu64
+            " object%s below a gather rule's prefix, such as %s; if those are "
+            "readings from a time without the rule, they are missing, and "
+            "godwit cp fetches them",
+            doubted, plural(doubted),
+            listed->count > 0 ? listed->first : run->doubted.first);
+    }
+    if (run->taken.count > 0) {
+        say("took %" PRIu64
+            " object%s from before a gather rule as readings, such as %s; "
+            "a watched file of that time looks the same",
+            run->taken.count, plural(run->taken.count), run->taken.first);
+    }
+    if (!job->by_time.is_set && !job->source.whole_hours &&
+        (run->has_other_times || may_lack_lines)) {
+        say("the period goes by when the agent took a reading or a log line; "
+            "--by-time selects them by their own time");
+    }
+}
+
 static void report(const struct run *run)
 {
     const struct readings_job *job = run->job;
@@ -599,6 +656,7 @@ static void report(const struct run *run)
             "godwit edge enroll --gather or godwit edge policy",
             p->ungathered, plural(p->ungathered), p->first_ungathered);
     }
+    report_doubts(run);
     if (run->plan.count == 0 && job->source.names != NULL) {
         say("omit --names unless the devices seal their objects' names");
     }
@@ -682,6 +740,8 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
     readings_fetcher_free(run.fetcher);
     readings_plan_free(&run.plan);
     readings_row_free(&run.row);
+    free(run.doubted.first);
+    free(run.taken.first);
     buf_free(&run.text);
     return rc;
 }

@@ -30,6 +30,7 @@
 struct readings_stem {
     char *name;                     /* first, for text_order */
     uint64_t first_ms, received_ms; /* the earliest of its objects */
+    uint64_t last_received_ms;
     bool old; /* an agent up to 0.3.0 wrote it: see struct readings_plan */
 };
 
@@ -46,6 +47,8 @@ static void append(struct readings_stems *s, struct readings_stem stem)
     }
     last->first_ms = smaller_u64(last->first_ms, stem.first_ms);
     last->received_ms = smaller_u64(last->received_ms, stem.received_ms);
+    last->last_received_ms =
+        larger_u64(last->last_received_ms, stem.last_received_ms);
     last->old |= stem.old;
     free(stem.name);
 }
@@ -55,7 +58,7 @@ void readings_stems_add(struct readings_stems *s, const char *name,
 {
     s->items = array_grow(s->items, s->count, sizeof *s->items);
     append(s, (struct readings_stem){mem_strndup(name, n->stem_len), n->time_ms,
-                                     received_ms, n->end_ms == 0});
+                                     received_ms, received_ms, n->end_ms == 0});
 }
 
 void readings_stems_sort(struct readings_stems *s)
@@ -91,14 +94,21 @@ static const struct readings_stem *stem_of(const struct readings_stems *s,
     return best;
 }
 
+bool readings_single_is_like_file(const struct readings_object *o)
+{
+    return o->kind == READINGS_PUT && strchr(name_last(o->name), '.') != NULL;
+}
+
+static bool may_be_small(const struct readings_object *o)
+{
+    return o->size <= GATHER_SMALL + SEAL_BYTES;
+}
+
 /* A small object has no line. After the rule began, it is either a watched
  * file, or from a time when the rule was off. */
 static bool counts_at_any_time(const struct readings_object *o)
 {
-    bool like_file =
-        o->kind == READINGS_PUT && strchr(name_last(o->name), '.') != NULL;
-
-    return !like_file && o->size <= GATHER_SMALL + SEAL_BYTES;
+    return !readings_single_is_like_file(o) && may_be_small(o);
 }
 
 bool readings_stems_admit(const struct readings_stems *s,
@@ -123,6 +133,17 @@ bool readings_stems_admit(const struct readings_stems *s,
 bool readings_stems_cover(const struct readings_stems *s, const char *name)
 {
     return stem_of(s, name) != NULL;
+}
+
+/* A large object has a line, unless nothing has been gathered since. */
+bool readings_stems_doubt(const struct readings_stems *s,
+                          const struct readings_object *o)
+{
+    const struct readings_stem *stem = stem_of(s, o->name);
+
+    return stem != NULL && !stem->old &&
+           (may_be_small(o) ||
+            o->received_ms > stem->last_received_ms + OVERTAKE_MS);
 }
 
 void readings_stems_free(struct readings_stems *s)
@@ -156,6 +177,8 @@ void readings_single_describe(const struct http_response *r,
     struct json_writer w;
     size_t fields = 0;
 
+    out->is_watched =
+        http_response_header(r, METADATA_HEADER GATHER_WATCHED) != NULL;
     buf_clear(&out->meta);
     w = json_write_start(&out->meta);
     if (time == NULL || !text_parse_rfc3339(time, &out->time_ms)) {
@@ -185,8 +208,16 @@ bool readings_single_counts(const struct readings_single *s,
 {
     bool before_rule = s->time_ms < o->rule.first_ms + NAME_STEP_MS;
 
-    return o->kind == READINGS_MESSAGE ||
-           (s->time_ms != 0 && (before_rule || counts_at_any_time(o)));
+    return !s->is_watched &&
+           (o->kind == READINGS_MESSAGE ||
+            (s->time_ms != 0 && (before_rule || counts_at_any_time(o))));
+}
+
+bool readings_single_is_doubtful(const struct readings_single *s,
+                                 const struct readings_object *o)
+{
+    return s->time_ms != 0 && !s->is_watched && !s->keeps_key &&
+           may_be_small(o);
 }
 
 /* A line's key lacks the device's prefix, which the store does not tell. It

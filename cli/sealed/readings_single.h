@@ -33,6 +33,10 @@ bool readings_stems_admit(const struct readings_stems *s,
                           struct readings_object *o);
 /* Returns true if @name lies below the stem of some gathered object. */
 bool readings_stems_cover(const struct readings_stems *s, const char *name);
+/* Returns true if @o, which was not admitted, may be a reading from a time when
+ * its rule was off. */
+bool readings_stems_doubt(const struct readings_stems *s,
+                          const struct readings_object *o);
 void readings_stems_free(struct readings_stems *s);
 
 /* Returns false if an object with another name than a message's is too large to
@@ -43,6 +47,7 @@ bool readings_single_may_have(uint64_t stored_bytes);
 struct readings_single {
     uint64_t time_ms; /* by its device; 0 if it is not a device's */
     bool keeps_key;  /* even under a rule, because of its headers or metadata */
+    bool is_watched; /* its agent says that it is a watched file */
     struct buf meta; /* a JSON object, or empty */
 };
 
@@ -51,6 +56,11 @@ void readings_single_describe(const struct http_response *r,
 /* Returns false if the headers show that @o is no reading. */
 bool readings_single_counts(const struct readings_single *s,
                             const struct readings_object *o);
+/* Returns true if @o, which does not count, may be a reading without a line. */
+bool readings_single_is_doubtful(const struct readings_single *s,
+                                 const struct readings_object *o);
+/* Returns true if the name of @o has an extension, as most watched files do. */
+bool readings_single_is_like_file(const struct readings_object *o);
 /* Appends the line that a rule would have made of @text, or nothing if @o has a
  * line or is no reading. @device may be NULL. */
 void readings_single_line(const struct readings_single *s,

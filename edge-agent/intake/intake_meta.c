@@ -9,7 +9,9 @@
 #include "base/settings/config.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
+#include "fleet/reading_line.h"
 #include "policy/metadata.h"
 
 /* Give the name in small letters; NULL: the cluster would not take it. */
@@ -96,10 +98,21 @@ static int put_header(struct buf *b, const char *name, const char *value,
     return 0;
 }
 
+/* Only this mark tells the owner such a file from a reading. */
+static bool needs_watched_mark(const struct intake_what *what,
+                               const struct intake_rules *rules)
+{
+    return what->origin != NULL && what->size <= GATHER_JSON_MAX &&
+           gather_rule(rules, what->key, what->key_len, what->key_len) !=
+               NULL &&
+           !intake_is_dropped(rules, GATHER_WATCHED);
+}
+
 int intake_meta_write(struct buf *b, const struct intake_what *what,
                       const struct intake_rules *rules, struct err *err)
 {
-    size_t bytes = 0, count = 0;
+    bool marked = needs_watched_mark(what, rules);
+    size_t bytes = 0, count = marked ? 1 : 0;
     int code = 0;
 
     if (what->meta_count > INTAKE_META_MAX) {
@@ -133,6 +146,10 @@ int intake_meta_write(struct buf *b, const struct intake_what *what,
         }
         bytes += strlen(name) + strlen(value);
         code = put_pair(b, name, value, err);
+    }
+    if (marked) {
+        put_text(b, GATHER_WATCHED);
+        put_text(b, "true");
     }
     if (what->origin != NULL) {
         put_u8(b, 0); /* the end of the marks, where older agents stop */

@@ -667,3 +667,50 @@ def test_a_prefix_without_a_gather_rule_is_named(store, tmp_path):
     assert "no gather rule" not in place.update()
     store.client().put_object(Bucket="sensors", Key=f"{place.prefix}wind/now", Body=b"7")
     assert f"no gather rule seems to cover 1 object, such as {place.prefix}wind/now" in place.update()
+
+
+def test_where_also_finds_a_member_that_has_the_name_of_a_column(place):
+    place.put("".join(gathered({"n": n, "device": f"probe{n}", "key": n}) for n in (1, 2)))
+    for condition, numbers in ("device=probe1", [1]), ("key=2", [2]), ("key=t/1", [1, 2]), ("device=x", []):
+        assert [row["n"] for row in place.printed("--where", condition)] == numbers
+
+
+def test_by_time_finds_lines_that_were_read_in_another_period(place):
+    times = [NINE - 72 * HOUR, NINE - 1, NINE, NINE + 5 * HOUR]
+    place.put("".join(json.dumps({"time": iso(ms), "value": i}) + "\n" for i, ms in enumerate(times)), stem="app/")
+    cuts = [0, NINE - HOUR, NINE, NINE + HOUR, NINE + 9 * HOUR]
+    for i, (since, until) in enumerate(zip(cuts, cuts[1:])):
+        period = "--since", iso(since), "--until", iso(until)
+        assert b"--by-time" in place.run(*period).stderr
+        assert "--by-time" not in place.update(*period, "--by-time")
+        assert [row["value"] for row in place.printed(*period, "--by-time")] == place.values() == [i]
+    assert b"--by-time" in place.run("--since", iso(NINE)).stderr
+    assert place.run().stderr == b""
+
+
+def test_a_watched_file_under_a_rule_is_no_reading(make_device, store, tmp_path):
+    folder = tmp_path / "watched"
+    folder.mkdir()
+    d = make_device("--watch", str(folder), seal="cluster")
+    give(d, {"gather": [{"wait": "24h"}]})
+    for name in "limit.json", "limit":
+        (tmp_path / name).write_text("90")
+        (tmp_path / name).rename(folder / name)
+    d.give("now", b"20")
+    eventually(lambda: not any(folder.iterdir()))
+    d.flush()
+    assert len(d.versions()) == 3
+    assert members(Place(store, tmp_path, d.key("")).printed()) == [{"value": 20}]
+
+
+def test_an_object_that_may_be_a_file_or_a_reading_is_named(place, store):
+    def put(name, **metadata):
+        store.boto.put_object(Bucket="sensors", Key=f"{place.prefix}t/{name}", Body=b"7", Metadata=metadata)
+    put("20200304T090000Z-" + "0" * 33 + ".jsonl")
+    put("notes.txt")
+    assert place.run().stderr == b""
+    put("before.json", **{"godwit-device-time": iso(NINE - HOUR)})
+    put("after.json", **{"godwit-device-time": iso(NINE + HOUR)})
+    said = place.run().stderr.decode()
+    assert f"took 1 object from before a gather rule as readings, such as {place.prefix}t/before.json" in said
+    assert f"passed over 1 object below a gather rule's prefix, such as {place.prefix}t/after.json" in said
