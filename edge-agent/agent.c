@@ -250,6 +250,10 @@ static int read_flags(struct agent *a, struct err *err)
     if (code == 0 && c->trigger_topic != NULL && c->mqtt == NULL) {
         code = err_set(err, ERR_BAD_INPUT, "--trigger-topic needs --mqtt");
     }
+    if (c->mqtt_topic.count > 0 && c->mqtt == NULL) {
+        log_line(LOG_WARN, "--mqtt-topic collects nothing without --mqtt",
+                 NULL);
+    }
     a->budget_path = agent_path(c->data, "flash.json");
     r->intake.spool.max_bytes = c->max_bytes;
     r->intake.spool.max_objects = c->max_objects;

@@ -238,11 +238,17 @@ static int cmd_put(const struct agent_config *c, char **args, struct err *err)
 
     a.body_fd = open(args[0], O_RDONLY | O_CLOEXEC);
     if (a.body_fd < 0) {
-        return err_errno(err, "open %s", args[0]);
+        return err_errno(err, "open %s%s", args[0],
+                         strcmp(args[0], "-") == 0
+                             ? " (send a stream to the agent with curl -T -)"
+                             : "");
     }
     if (fstat(a.body_fd, &st) != 0 || !S_ISREG(st.st_mode)) {
         close(a.body_fd);
-        return err_set(err, ERR_BAD_INPUT, "%s: not a file", args[0]);
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s: not a file; send a stream to the agent with curl "
+                       "-T -",
+                       args[0]);
     }
     /* A file in /proc claims no size, and one in /sys that of a page. */
     a.body_len = st.st_size > sysconf(_SC_PAGESIZE) ? (uint64_t)st.st_size : 0;

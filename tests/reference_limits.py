@@ -65,6 +65,9 @@ ROWS = [
     ("agent: size of an object", "edge-agent/intake/intake.h", "INTAKE_OBJECT_MAX"),
     ("agent: pairs of metadata", "edge-agent/intake/intake.h", "INTAKE_META_MAX"),
     ("agent: size of an MQTT message", "edge-agent/mqtt/mqtt.h", "MQTT_MESSAGE_MAX", "counted as discarded"),
+    ("agent: watched folders", "edge-agent/watch/watch_tree.h", "WATCH_DIRS_MAX"),
+    ("agent: MQTT topics", "edge-agent/mqtt/mqtt_wire.h", "MQTT_TOPICS_MAX"),
+    ("agent: logs, commands and syslog sources", "edge-agent/source/sources.h", "SOURCES_MAX"),
     ("agent: depth of watched folders", "edge-agent/watch/watch_tree.h", "WATCH_DEPTH_MAX",
      "the source reports it"),
 ]

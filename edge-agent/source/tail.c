@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -398,6 +399,25 @@ static bool replaces(struct tail *t, const struct log_file *next)
     return gone;
 }
 
+/* An editor leaves nothing of the open file, whereas a rotation keeps it. */
+static void tell_of_rewrite(struct tail *t, const struct log_file *next)
+{
+    struct log_file rotated;
+    struct stat st;
+
+    if (t->at.offset == 0 || fstat(t->file.fd, &st) != 0 || st.st_nlink > 0) {
+        return;
+    }
+    rotated = find_rotated(t, next, same_file);
+    if (rotated.fd < 0) {
+        log_line(LOG_WARN,
+                 "a followed file was replaced; any lines that both files have "
+                 "are stored twice",
+                 "path", t->path, NULL);
+    }
+    log_file_close(&rotated);
+}
+
 /* ---- reading ---- */
 
 enum progress { READ_MORE, READ_ALL, READ_BLOCKED, READ_LOST, READ_HOLE };
@@ -594,6 +614,7 @@ static bool step(struct tail *t)
         if (next.device != t->file.device && resume(t)) {
             log_file_close(&next);
         } else {
+            tell_of_rewrite(t, &next);
             go_to(t, &next, true);
         }
         return true;

@@ -29,7 +29,8 @@
 #define RETRY_MS 2000 /* between scans while a whole folder cannot be read */
 #define NO_WATCH (-1)
 #define ROOT_RANK INT64_MAX
-#define FSCK_FOLDER "lost+found/" /* a file system's own, and closed */
+#define FSCK_NAME "lost+found" /* a file system's own, and closed */
+#define FSCK_FOLDER FSCK_NAME "/"
 #define EVENTS                                                   \
     (IN_CLOSE_WRITE | IN_CREATE | IN_MOVED_TO | IN_DELETE_SELF | \
      IN_MOVE_SELF | IN_ONLYDIR)
@@ -51,6 +52,7 @@ struct root {
     /* The last scan, and the one before, could not look at all of it. */
     bool hides, hid;
     bool too_deep; /* The last scan left out a folder for its depth. */
+    bool has_told_of_subfolder;
 };
 
 struct watch_tree {
@@ -205,6 +207,15 @@ static void note_failure(struct watch_tree *t, unsigned root, int error)
     r->hides = true;
 }
 
+static void tell_of_subfolder(struct root *r, const char *name)
+{
+    if (!r->has_told_of_subfolder && strcmp(name, FSCK_NAME) != 0) {
+        log_line(LOG_WARN, "subfolders are ignored without --watch-subfolders",
+                 "dir", r->dir, "path", name, NULL);
+        r->has_told_of_subfolder = true;
+    }
+}
+
 static bool may_descend(struct watch_tree *t, unsigned root, const char *name)
 {
     unsigned depth = 0;
@@ -212,7 +223,11 @@ static bool may_descend(struct watch_tree *t, unsigned root, const char *name)
     for (const char *c = t->path; *c != '\0'; c++) {
         depth += *c == '/';
     }
-    if (!t->below || name[0] == '.') {
+    if (name[0] == '.') {
+        return false;
+    }
+    if (!t->below) {
+        tell_of_subfolder(&t->roots[root], name);
         return false;
     }
     t->roots[root].too_deep |= depth >= WATCH_DEPTH_MAX;

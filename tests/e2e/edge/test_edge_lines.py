@@ -395,3 +395,16 @@ def test_a_file_is_found_behind_a_link_and_under_any_name(make_device, tmp_path)
         d.start()
         util.eventually(lambda: {"line": str(n + 1)} in stored(d, "app"), timeout=120)
         assert stored(d, "app") == [{"line": str(i)} for i in range(n + 2)]
+
+
+def test_an_edit_that_repeats_lines_is_logged(make_device, tmp_path):
+    log = tmp_path / "app.log"
+    log.write_text("one\ntwo\n")
+    d = make_device("--tail", f"app={log}")
+    wait_for(d, "app", 2)
+    log.rename(tmp_path / "app.log.1")
+    log.write_text("three\nfour\n")
+    wait_for(d, "app", 4)
+    assert "stored twice" not in d.text()
+    subprocess.run(["sed", "-i", "1d", log], check=True)
+    assert wait_for(d, "app", 5)[-1] == {"line": "four"} and "stored twice" in d.text()

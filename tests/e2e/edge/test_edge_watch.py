@@ -275,3 +275,12 @@ def test_folders_do_not_overwrite_each_other(make_agent, tmp_path):
 def test_a_second_folder_without_a_name_is_refused(make_agent, tmp_path):
     with pytest.raises(RuntimeError, match="needs a name for its keys"):
         make_agent("--watch", str(tmp_path), "--watch", f"{tmp_path}/..")
+
+
+def test_a_slip_that_would_collect_nothing_is_named(make_agent, tmp_path):
+    (tmp_path / "in" / "monday").mkdir(parents=True)
+    a = make_agent("--watch", str(tmp_path / "in"), "--bucket", "files", "--mqtt-topic", "a/#")
+    wait_for(lambda: "ignored without --watch-subfolders" in a.text())
+    assert "--mqtt-topic collects nothing without --mqtt" in a.text()
+    for stream in "-", "/dev/null":
+        assert "curl -T -" in a.command("put", stream, "name").stderr
