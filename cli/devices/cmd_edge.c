@@ -181,7 +181,8 @@ static int enroll(const struct edge_options *o, const char *name,
         (o->group == NULL || edge_has_terms(o))) {
         return err_set(err, ERR_BAD_INPUT,
                        "--bucket is required, unless the device takes all its "
-                       "settings from a --group");
+                       "settings from a --group; a known device keeps its own "
+                       "with: echo {} | godwit edge enroll NAME --merge -");
     }
     if (o->limit != NULL) {
         return err_set(err, ERR_BAD_INPUT,

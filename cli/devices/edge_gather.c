@@ -111,6 +111,24 @@ static int extend_policy(const struct edge_options *o,
     return rc;
 }
 
+/* A list is replaced whole, so a member's own list hides that of its group. */
+static void tell_of_own_list(const struct edge_options *o,
+                             const struct json_node *device,
+                             const struct json_node *policy)
+{
+    const char *group = json_text_or(device, "settings.group", "");
+
+    for (size_t i = 0; *group != '\0' && i < o->gather.count; i++) {
+        if (covering_rule(policy, o->gather.items[i]) == NULL) {
+            fprintf(stderr,
+                    "The device has its own gather rules now, so changes to "
+                    "those of the group %s no longer reach it.\n",
+                    group);
+            return;
+        }
+    }
+}
+
 static int extend_for_device(const struct edge_options *o, const char *device,
                              struct err *err)
 {
@@ -119,11 +137,16 @@ static int extend_for_device(const struct edge_options *o, const char *device,
                      &a, err);
 
     if (rc == 0) {
-        struct json_tree *document = json_tree_of(json_text_or(
-            json_first(a.root, "devices"), "settings.policy.document", NULL));
+        const struct json_node *d = json_first(a.root, "devices");
+        struct json_tree *document =
+            json_tree_of(json_text_or(d, "settings.policy.document", NULL));
+        const struct json_node *policy =
+            json_at(json_tree_root(document), "policy");
 
-        rc = extend_policy(o, STRINGS("name", device),
-                           json_at(json_tree_root(document), "policy"), err);
+        rc = extend_policy(o, STRINGS("name", device), policy, err);
+        if (rc == 0) {
+            tell_of_own_list(o, d, policy);
+        }
         json_tree_free(document);
     }
     answer_free(&a);

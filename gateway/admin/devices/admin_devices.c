@@ -326,6 +326,10 @@ static int store_device(struct request *r, const struct asked *a,
                                       (const char *)row.settings.data);
 
         enrolment_notices(r, terms);
+        /* A group gives each of its devices a folder. */
+        if (a->has_terms || json_at(a->patch, "prefix") != NULL) {
+            enrolment_notices_of_overlap(r, a->name, terms);
+        }
         free(terms);
     }
     device_row_free(&row);

@@ -164,3 +164,28 @@ def test_a_prefix_that_looks_like_a_pattern_gets_a_warning(store):
     for option in "--set", "--merge":
         said = edge(store, f"policy hall {option}", {"gather": rules})
         assert [f"gather.{i}.prefix is no pattern" in said for i in range(5)] == [True] * 3 + [False] * 2
+
+
+def test_enrolment_warns_of_overlapping_prefixes(store):
+    assert "overlap" not in edge(store, f"enroll lens1 {TERMS} --prefix lens1")
+    assert "overlap" not in edge(store, f"enroll lens1 {TERMS} --prefix lens1")
+    assert "overlap" not in edge(store, f"enroll lens2 {TERMS}")
+    for prefix in "lens1", "lens10", "lens":
+        assert "prefixes of lens3 and lens1 overlap" in edge(store, f"enroll lens3 {TERMS} --prefix {prefix}")
+    edge(store, "revoke lens1")
+    assert "overlap" not in edge(store, f"enroll lens3 {TERMS} --prefix lens10")
+
+
+def test_a_bare_enrolment_names_the_way_to_keep_the_settings(store):
+    edge(store, f"enroll keeper {TERMS} --write-only")
+    edge(store, "revoke keeper")
+    assert "--merge -" in edge(store, "enroll keeper", ok=False)
+    edge(store, "enroll keeper --merge", {})
+    assert settings(store, "keeper")["write_only"]
+
+
+def test_a_member_hears_that_its_gather_rules_hide_those_of_its_group(store):
+    edge(store, f"group herd {TERMS}")
+    edge(store, "policy --group herd --set", {"gather": [{"prefix": "a/", "wait": "1h"}]})
+    assert "no longer reach" not in edge(store, "enroll cow --group herd --gather a/")
+    assert "group herd no longer reach it" in edge(store, "enroll cow --group herd --gather b/")
