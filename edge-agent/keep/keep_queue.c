@@ -125,14 +125,11 @@ static void on_charge(void *arg, struct spool_reference *r, uint64_t bytes,
     }
 }
 
-/* If the disk takes no writes, getting the recordings off it matters most. */
-static void on_commit(void *arg)
+static int on_commit(void *arg, struct err *err)
 {
     struct keep *k = arg;
 
-    if (k->must_save) {
-        (void)keep_file_save(k, NULL);
-    }
+    return k->must_save ? keep_file_save(k, err) : 0;
 }
 
 static void unlist(struct keep *k, struct spool_reference *r)

@@ -53,7 +53,7 @@ struct spool_references {
                    bool completes);
     /* Is called before such a request leaves the device, and before a drop by
      * the owner is acknowledged. */
-    void (*commit)(void *arg);
+    int (*commit)(void *arg, struct err *err);
     /* For spool_drop: takes @r off the list. Returns false if its fate cannot
      * be recorded. It is then set aside, and keeps its id. */
     bool (*drop)(void *arg, struct spool_reference *r, enum spool_fate fate);

@@ -250,7 +250,8 @@ void sync_send(struct flight *f, enum flight_kind kind,
     struct sync *s = f->sync;
     struct uplink_request signed_one = *r;
 
-    sync_reference_commit(s);
+    /* If the disk takes no writes, getting recordings off it matters most. */
+    (void)sync_reference_commit(s, NULL);
     f->gateway = sync_gateway_aim(s, f->uplink);
     if (s->store != NULL) {
         sync_s3_sign(f, &signed_one);

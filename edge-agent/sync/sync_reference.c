@@ -74,13 +74,11 @@ void sync_reference_charge(struct sync *s, uint64_t id, uint64_t bytes,
     }
 }
 
-void sync_reference_commit(struct sync *s)
+int sync_reference_commit(struct sync *s, struct err *err)
 {
     const struct spool_references *list = spool_reference_list(s->spool);
 
-    if (list != NULL) {
-        list->commit(list->arg);
-    }
+    return list != NULL ? list->commit(list->arg, err) : 0;
 }
 
 void sync_reference_rename(struct sync *s, uint64_t id)

@@ -46,7 +46,7 @@ size_t sync_reference_request_max(const struct sync *s, uint64_t id,
 /* These two call the owner's functions of the same names. */
 void sync_reference_charge(struct sync *s, uint64_t id, uint64_t bytes,
                            bool completes);
-void sync_reference_commit(struct sync *s);
+int sync_reference_commit(struct sync *s, struct err *err);
 /* The cluster has refused @id for its name. It goes again under another one, or
  * is set aside if that was refused too. */
 void sync_reference_rename(struct sync *s, uint64_t id);

@@ -180,6 +180,7 @@ int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
     const struct index_entry *e;
     bool many = id == REFUSED_ALL || id == REFUSED_BACKLOG;
     uint64_t after = many ? 0 : id - 1;
+    int code;
 
     *count = 0;
     while ((e = spool_refused_after(s->spool, after)) != NULL &&
@@ -197,8 +198,12 @@ int sync_drop_refused(struct sync *s, uint64_t id, uint64_t *count,
     wake(s, false);
     sync_remember(s, false);
     loop_timer_set(s->loop, &s->wake, 0);
-    sync_reference_commit(s); /* A dropped recording must not come back. */
-    return spool_save(s->spool, err);
+    code = spool_save(s->spool, err);
+    if (code != 0) {
+        return code;
+    }
+    /* Until this is saved, a dropped recording would come back at a start. */
+    return sync_reference_commit(s, err);
 }
 
 /* ---- a store that takes nothing ---- */

@@ -155,15 +155,31 @@ def test_a_waiting_object_does_not_hold_down_the_floor(make_device):
     d.proper(clips)
 
 
-@pytest.mark.slow
-def test_a_refused_object_stays_until_it_is_taken_or_dropped(make_device):
-    d = keep(make_device())
+def have_clips_refused(d):
     clips = record(d, "cam/", 10, 10, 1500000)
     d.store.boto.put_bucket_policy(Bucket="sensors", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
         {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", "Resource": f"arn:aws:s3:::sensors/{d.name}/*"}]}))
     trigger(d)
     assert d.command("flush").returncode == 1
     util.eventually(lambda: d.status()["set_aside_objects"] == 3)
+    return clips
+
+
+@pytest.mark.slow
+def test_a_drop_that_cannot_be_saved_is_no_success(make_device):
+    d = keep(make_device())
+    have_clips_refused(d)
+    file = pathlib.Path(d.data, "requests")
+    file.unlink()
+    file.mkdir()
+    done = d.command("refused", "drop", "all")
+    assert done.returncode == 1 and "requests" in done.stderr, done
+
+
+@pytest.mark.slow
+def test_a_refused_object_stays_until_it_is_taken_or_dropped(make_device):
+    d = keep(make_device())
+    clips = have_clips_refused(d)
     first = d.command("refused", "ls").stdout.split()
     assert d.command("refused", "drop", first[0]).returncode == 0
     del clips[first[3].removeprefix("sensors/" + d.key(""))]
