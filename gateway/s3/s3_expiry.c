@@ -1,47 +1,60 @@
 #include "gateway/s3/s3_expiry.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_lifecycle.h"
-#include "store/expiry/lifecycle.h"
-#include "store/store.h"
+#include "store/identity/access.h"
+
+/* Returns the rules of the bucket as the request found it, or NULL. */
+static const struct s3_lifecycle *rules_of(const struct request *r)
+{
+    return r->target != NULL ? r->target->lifecycle : NULL;
+}
 
 void s3_expiry_reply(struct request *r, uint64_t size_bytes,
                      uint64_t modified_ms, const void *tags, size_t tags_len)
 {
-    struct s3_lifecycle_object o = {r->key, size_bytes, modified_ms, NULL};
+    const struct s3_lifecycle *rules = rules_of(r);
+    const struct s3_lifecycle_rule *rule = NULL;
+    struct s3_tags read = {0};
+    struct s3_lifecycle_object o = {r->key, size_bytes, modified_ms, &read};
     char date[TEXT_TIME_MAX];
     struct buf id = {0};
     uint64_t due;
-    char *rule = lifecycle_object_end(r->store->lifecycle, r->bucket, &o, tags,
-                                      tags_len, &due);
 
-    if (rule != NULL) {
-        text_uri_encode(&id, rule, strlen(rule), false);
+    if (rules == NULL) {
+        return;
+    }
+    if (tags_len > 0 && s3_lifecycle_needs_tags(rules)) {
+        s3_tags_stored(tags, tags_len, &read, NULL);
+    }
+    due = s3_lifecycle_current(rules, &o, &rule);
+    if (due != S3_LIFECYCLE_NEVER) {
+        text_uri_encode(&id, rule->id, strlen(rule->id), false);
         reply_header(r, "x-amz-expiration",
                      "expiry-date=\"%s\", rule-id=\"%s\"",
                      text_http_date(due, date), (char *)id.data);
     }
     buf_free(&id);
-    free(rule);
+    s3_tags_free(&read);
 }
 
 void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms)
 {
+    const struct s3_lifecycle *rules = rules_of(r);
+    const struct s3_lifecycle_rule *rule = NULL;
     char date[TEXT_TIME_MAX];
     struct buf id = {0};
-    uint64_t due;
-    char *rule = lifecycle_upload_end(r->store->lifecycle, r->bucket, r->key,
-                                      begun_ms, &due);
+    uint64_t due = rules != NULL
+                       ? s3_lifecycle_upload(rules, r->key, begun_ms, &rule)
+                       : S3_LIFECYCLE_NEVER;
 
-    if (rule != NULL) {
-        text_uri_encode(&id, rule, strlen(rule), false);
+    if (due != S3_LIFECYCLE_NEVER) {
+        text_uri_encode(&id, rule->id, strlen(rule->id), false);
         reply_header(r, "x-amz-abort-date", "%s", text_http_date(due, date));
         reply_header(r, "x-amz-abort-rule-id", "%s", (char *)id.data);
     }
     buf_free(&id);
-    free(rule);
 }

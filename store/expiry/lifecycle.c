@@ -3,7 +3,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -30,24 +29,14 @@
 #define WAIT_MS 2000
 #define WAIT_TIMES 5
 
-/* What a bucket was last seen to have. */
-struct known {
-    char bucket[META_BUCKET_MAX + 1];
-    struct buf document; /* that the rules were read from */
-    struct s3_lifecycle rules;
-};
-
 struct lifecycle {
     struct store *store;
     struct job *job;
-    pthread_mutex_t mutex; /* guards known, count and changes of job */
-    struct known **known;  /* by name */
-    size_t count;
+    pthread_mutex_t mutex;  /* guards changes of job */
     bool failed;            /* some of the round; the thread's */
     uint64_t began_ms;      /* of the round; the thread's */
     struct classes classes; /* as the round began; the thread's */
     atomic_bool moves;
-    atomic_bool any; /* count is not 0: most stores have no rules at all */
     struct metric *looked, *expired, *aborted;
 };
 
@@ -67,24 +56,11 @@ struct lifecycle *lifecycle_new(struct store *store)
     return l;
 }
 
-static void known_free(struct known *k)
-{
-    if (k != NULL) {
-        s3_lifecycle_free(&k->rules);
-        buf_free(&k->document);
-        free(k);
-    }
-}
-
 void lifecycle_free(struct lifecycle *l)
 {
     if (l == NULL) {
         return;
     }
-    for (size_t i = 0; i < l->count; i++) {
-        known_free(l->known[i]);
-    }
-    free(l->known);
     pthread_mutex_destroy(&l->mutex);
     free(l);
 }
@@ -99,174 +75,6 @@ void lifecycle_wake(struct lifecycle *l)
 bool lifecycle_take_moves(struct lifecycle *l)
 {
     return atomic_exchange(&l->moves, false);
-}
-
-/* ---- what is known ---- */
-
-/* Where @bucket is or would be; the lock is held. */
-static size_t place_of(const struct lifecycle *l, const char *bucket,
-                       bool *there)
-{
-    size_t low = 0, high = l->count;
-
-    while (low < high) {
-        size_t mid = (low + high) / 2;
-        if (strcmp(l->known[mid]->bucket, bucket) < 0) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    *there = low < l->count && strcmp(l->known[low]->bucket, bucket) == 0;
-    return low;
-}
-
-static void forget_at(struct lifecycle *l, size_t at)
-{
-    known_free(l->known[at]);
-    l->count--;
-    memmove(&l->known[at], &l->known[at + 1],
-            (l->count - at) * sizeof l->known[0]);
-}
-
-static void set_at(struct lifecycle *l, size_t at, bool there, struct known *k)
-{
-    if (there) {
-        known_free(l->known[at]);
-        l->known[at] = k;
-        return;
-    }
-    l->known = mem_realloc(l->known, (l->count + 1) * sizeof l->known[0]);
-    memmove(&l->known[at + 1], &l->known[at],
-            (l->count - at) * sizeof l->known[0]);
-    l->known[at] = k;
-    l->count++;
-}
-
-static bool is_known(struct lifecycle *l, const char *bucket, const void *value,
-                     size_t len)
-{
-    bool there;
-    size_t at;
-
-    pthread_mutex_lock(&l->mutex);
-    at = place_of(l, bucket, &there);
-    there = there && l->known[at]->document.len == len &&
-            memcmp(l->known[at]->document.data, value, len) == 0;
-    pthread_mutex_unlock(&l->mutex);
-    return there;
-}
-
-void lifecycle_learn(struct lifecycle *l, const char *bucket, const void *value,
-                     size_t len)
-{
-    struct known *k = NULL;
-    bool there;
-    size_t at;
-
-    if (len > 0 && is_known(l, bucket, value, len)) {
-        return;
-    }
-    if (len > 0) {
-        k = mem_alloc(sizeof *k);
-        memcpy(k->bucket, bucket, strlen(bucket) + 1);
-        buf_append(&k->document, value, len);
-        if (s3_lifecycle_read(value, len, &k->rules, NULL) != S3_OK) {
-            known_free(k);
-            k = NULL;
-        }
-    }
-    pthread_mutex_lock(&l->mutex);
-    at = place_of(l, bucket, &there);
-    if (k != NULL) {
-        set_at(l, at, there, k);
-    } else if (there) {
-        forget_at(l, at);
-    }
-    atomic_store(&l->any, l->count > 0);
-    pthread_mutex_unlock(&l->mutex);
-}
-
-/* Between @from and @to (NULL: the end) there is no bucket. */
-static void forget_between(struct lifecycle *l, const char *from,
-                           const char *to)
-{
-    pthread_mutex_lock(&l->mutex);
-    for (size_t i = 0; i < l->count;) {
-        const char *name = l->known[i]->bucket;
-        if (strcmp(name, from) > 0 && (to == NULL || strcmp(name, to) < 0)) {
-            forget_at(l, i);
-        } else {
-            i++;
-        }
-    }
-    atomic_store(&l->any, l->count > 0);
-    pthread_mutex_unlock(&l->mutex);
-}
-
-/* ---- what is due when ---- */
-
-static char *end_by(uint64_t due_ms, const struct s3_lifecycle_rule *rule,
-                    uint64_t *out_ms)
-{
-    if (due_ms == S3_LIFECYCLE_NEVER) {
-        return NULL;
-    }
-    *out_ms = due_ms;
-    return mem_strdup(rule->id);
-}
-
-char *lifecycle_object_end(struct lifecycle *l, const char *bucket,
-                           const struct s3_lifecycle_object *object,
-                           const void *tags, size_t tags_len, uint64_t *due_ms)
-{
-    const struct s3_lifecycle_rule *rule = NULL;
-    struct s3_tags read = {0};
-    struct s3_lifecycle_object o = *object;
-    char *id = NULL;
-    bool there;
-    size_t at;
-
-    if (l == NULL || !atomic_load(&l->any)) {
-        return NULL;
-    }
-    o.tags = &read;
-    pthread_mutex_lock(&l->mutex);
-    at = place_of(l, bucket, &there);
-    if (there) {
-        const struct s3_lifecycle *rules = &l->known[at]->rules;
-        uint64_t due;
-        if (tags_len > 0 && s3_lifecycle_needs_tags(rules)) {
-            s3_tags_stored(tags, tags_len, &read, NULL);
-        }
-        due = s3_lifecycle_current(rules, &o, &rule);
-        id = end_by(due, rule, due_ms);
-    }
-    pthread_mutex_unlock(&l->mutex);
-    s3_tags_free(&read);
-    return id;
-}
-
-char *lifecycle_upload_end(struct lifecycle *l, const char *bucket,
-                           const char *key, uint64_t begun_ms, uint64_t *due_ms)
-{
-    const struct s3_lifecycle_rule *rule = NULL;
-    char *id = NULL;
-    bool there;
-    size_t at;
-
-    if (l == NULL || !atomic_load(&l->any)) {
-        return NULL;
-    }
-    pthread_mutex_lock(&l->mutex);
-    at = place_of(l, bucket, &there);
-    if (there) {
-        uint64_t due =
-            s3_lifecycle_upload(&l->known[at]->rules, key, begun_ms, &rule);
-        id = end_by(due, rule, due_ms);
-    }
-    pthread_mutex_unlock(&l->mutex);
-    return id;
 }
 
 /* ---- the round ---- */
@@ -369,42 +177,17 @@ static void walk_bucket(struct lifecycle *l, const struct meta_bucket *bucket)
     store_policy_free(policy);
 }
 
-struct visit {
-    struct lifecycle *lifecycle;
-    bool leader;
-    char last[META_BUCKET_MAX + 1]; /* the bucket that was seen last */
-};
-
-/* Learn the rules of one bucket, and go by them. */
 static int see_bucket(void *arg, const char *name, struct err *err)
 {
-    struct visit *v = arg;
-    struct lifecycle *l = v->lifecycle;
+    struct lifecycle *l = arg;
     struct meta_bucket bucket = {0};
-    const struct meta_config *c = &bucket.config[META_CONFIG_LIFECYCLE];
 
-    forget_between(l, v->last, name);
-    strcpy(v->last, name);
     if (job_goes_on(l->job) &&
         meta_bucket_get(l->store->meta, name, &bucket, err) == 0) {
-        lifecycle_learn(l, name, c->value, c->len);
-        if (v->leader) {
-            walk_bucket(l, &bucket);
-        }
+        walk_bucket(l, &bucket);
         meta_bucket_free(&bucket);
     }
     return job_goes_on(l->job) ? 0 : ERR_CLOSED;
-}
-
-static void walk_all(struct lifecycle *l)
-{
-    struct visit v = {
-        .lifecycle = l,
-        .leader = store_leads(l->store) && store_may_delete(l->store, NULL)};
-
-    if (meta_each_bucket(l->store->meta, see_bucket, &v, NULL) == 0) {
-        forget_between(l, v.last, NULL);
-    }
 }
 
 static uint64_t lifecycle_round(void *state)
@@ -414,8 +197,9 @@ static uint64_t lifecycle_round(void *state)
 
     l->began_ms = clock_mono_ms();
     l->failed = classes_read(l->store, false, &l->classes, NULL) != 0;
-    if (!l->failed) {
-        walk_all(l);
+    if (!l->failed && store_leads(l->store) &&
+        store_may_delete(l->store, NULL)) {
+        meta_each_bucket(l->store->meta, see_bucket, l, NULL);
     }
     classes_free(&l->classes);
     if (store_report_expiry(l->store, l->began_ms)) {
@@ -442,7 +226,7 @@ static void *lifecycle_open(void *arg, struct job *job)
     return store->lifecycle;
 }
 
-/* Its rules are asked for as long as there are requests. */
+/* It can be woken for as long as there are requests. */
 static void lifecycle_close(void *state)
 {
     set_job(state, NULL);
@@ -452,8 +236,7 @@ const struct job_kind lifecycle_job = {
     JOB_NAME("lifecycle"),
     .purpose =
         "removes objects that have expired under a lifecycle rule or a policy",
-    .place =
-        JOB_EVERY_SERVER, /* all learn the rules; the leader goes by them */
+    .place = JOB_EVERY_SERVER, /* only the leader finds work */
     .open = lifecycle_open,
     .round = lifecycle_round,
     .close = lifecycle_close,

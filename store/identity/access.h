@@ -27,6 +27,7 @@ struct access;
 struct credentials;
 struct err;
 struct store;
+struct s3_lifecycle;
 struct s3_logging;
 struct s3_replication;
 struct s3_website;
@@ -122,6 +123,7 @@ struct access_bucket {
     struct s3_website *website;      /* NULL: not a website */
     bool tells;                      /* has event notifications */
     struct s3_replication *links;    /* replication rules; NULL: none */
+    struct s3_lifecycle *lifecycle;  /* NULL: no rules */
     /* The bucket's rules for retention, privacy and residency
      * (policy/store_policy.h), or NULL if it has none. */
     struct store_policy *demands;

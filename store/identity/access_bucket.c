@@ -11,6 +11,7 @@
 #include "store/documents/config_judge.h"
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_encryption.h"
+#include "store/documents/s3_lifecycle.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_website.h"
@@ -119,6 +120,21 @@ static void read_acl(const char *bucket, const struct meta_config *c,
     }
 }
 
+/* Rules that cannot be read expire nothing. */
+static struct s3_lifecycle *read_lifecycle(const struct meta_config *c)
+{
+    struct s3_lifecycle rules = {0};
+    struct s3_lifecycle *kept;
+
+    if (c->value == NULL ||
+        s3_lifecycle_read(c->value, c->len, &rules, NULL) != S3_OK) {
+        return NULL;
+    }
+    kept = mem_alloc(sizeof *kept);
+    *kept = rules;
+    return kept;
+}
+
 int access_bucket_read(const struct store *store, const char *bucket,
                        struct access_bucket **out, struct err *err)
 {
@@ -171,6 +187,7 @@ int access_bucket_read(const struct store *store, const char *bucket,
             b->links = NULL;
         }
     }
+    b->lifecycle = read_lifecycle(&row.config[META_CONFIG_LIFECYCLE]);
     b->website = s3_website_read(website->value, website->len);
     b->tells = row.config[META_CONFIG_NOTIFICATION].value != NULL;
     b->demands = policy_of_bucket(&row);
@@ -190,6 +207,10 @@ void access_bucket_free(struct access_bucket *b)
         if (b->links != NULL) {
             s3_replication_free(b->links);
             free(b->links);
+        }
+        if (b->lifecycle != NULL) {
+            s3_lifecycle_free(b->lifecycle);
+            free(b->lifecycle);
         }
         s3_website_free(b->website);
         store_policy_free(b->demands);

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "crypto/digest.h"
 #include "meta/meta.h"
+#include "meta/tables/users/meta_user.h"
 #include "object/manifest.h"
 #include "object/object_put.h"
 #include "object/object_store.h"
@@ -24,6 +25,9 @@
 struct place {
     char bucket[META_BUCKET_MAX + 1]; /* "": none */
     uint64_t until_ms;
+    /* meta_access_revision before the rule was read. With a later one, the name
+     * may belong to another bucket. */
+    uint64_t revision;
     struct bucket_rule rule;
 };
 
@@ -104,10 +108,12 @@ bool bucket_rules_known(struct store *store, const char *bucket,
 {
     struct place *place = place_of(store->rules, bucket);
     uint64_t now = clock_elapsed_ms();
+    uint64_t revision = meta_access_revision(store->meta);
     bool known;
 
     pthread_mutex_lock(&store->rules->mutex);
-    known = strcmp(place->bucket, bucket) == 0 && now < place->until_ms;
+    known = strcmp(place->bucket, bucket) == 0 && now < place->until_ms &&
+            place->revision == revision;
     if (known) {
         *out = place->rule;
     }
@@ -121,6 +127,7 @@ void bucket_rules_get(struct store *store, const char *bucket,
     struct place *place = place_of(store->rules, bucket);
     struct meta_bucket b = {0};
     uint64_t now = clock_elapsed_ms();
+    uint64_t revision = meta_access_revision(store->meta);
     int rc;
 
     if (bucket_rules_known(store, bucket, out)) {
@@ -133,6 +140,7 @@ void bucket_rules_get(struct store *store, const char *bucket,
         pthread_mutex_lock(&store->rules->mutex);
         memcpy(place->bucket, bucket, strlen(bucket) + 1);
         place->until_ms = now + RULES_KEEP_MS; /* since before it was read */
+        place->revision = revision;
         place->rule = *out;
         pthread_mutex_unlock(&store->rules->mutex);
     }

@@ -36,7 +36,6 @@
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
-#include "store/expiry/lifecycle.h"
 #include "store/identity/access.h"
 #include "store/objects/sse.h"
 #include "store/store.h"
@@ -290,10 +289,6 @@ static void set_config(struct request *r, const struct config *c,
     meta_bucket_free(&before);
     if (rc == 0 && c->kind == META_CONFIG_LIFECYCLE && value->len > 0) {
         reply_header(r, SMALLEST, SMALLEST_ALL);
-    }
-    if (rc == 0 && c->kind == META_CONFIG_LIFECYCLE) {
-        lifecycle_learn(r->store->lifecycle, r->bucket, value->data,
-                        value->len);
     }
     if (rc == 0 && c->kind == META_CONFIG_NOTIFICATION) {
         warn_of_read_events(r, value);

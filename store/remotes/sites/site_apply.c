@@ -13,7 +13,6 @@
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/revocation.h"
 #include "store/documents/replica_name.h"
-#include "store/expiry/lifecycle.h"
 #include "store/identity/access.h"
 #include "store/identity/iam_merge.h"
 #include "store/identity/iam_record.h"
@@ -466,9 +465,6 @@ static int apply_setting(struct change *c)
                 .kind = (enum meta_config_kind)kind,
                 .value = bytes_at(c->bytes, c->len));
         rc = run(c);
-    }
-    if (rc == 0 && kind == META_CONFIG_LIFECYCLE) {
-        lifecycle_learn(c->store->lifecycle, bucket.name, c->bytes, c->len);
     }
     meta_bucket_free(&bucket);
     return rc;

@@ -528,6 +528,24 @@ def test_answers_tell_when_an_object_expires(s3, raw, bucket):
     assert "x-amz-expiration" not in raw.head(bucket, "log/x").headers
 
 
+def test_a_new_bucket_has_no_rule_of_its_namesake(server, raw, bucket):
+    put_document(raw, bucket, "lifecycle", lifecycle(
+        ("objects", days("", 1)),
+        ("uploads", "<Filter/><AbortIncompleteMultipartUpload><DaysAfterInitiation>1"
+                    "</DaysAfterInitiation></AbortIncompleteMultipartUpload>")))
+    server.cli("bucket", "set", bucket, "--ec", "4+1")
+    data = blob(1 << 20)
+    assert "x-amz-expiration" in raw.put(bucket, "k", data).headers
+    raw.request("DELETE", bucket, "k")
+    assert raw.request("DELETE", bucket).status == 204
+    raw.request("PUT", bucket)
+    replies = [raw.put(bucket, "k", data), raw.head(bucket, "k"), raw.get(bucket, "k"),
+               raw.request("POST", bucket, "k", query=[("uploads", "")])]
+    told = [name for reply in replies for name in ("x-amz-expiration", "x-amz-abort-date") if name in reply.headers]
+    chunk = json.loads(server.cli("explain", f"s3://{bucket}/k", "--json").stdout)["chunks"][0]
+    assert (told, len(chunk["shards"])) == ([], 6)
+
+
 @pytest.fixture
 def year(tmp):
     y = Year(tmp)

@@ -38,6 +38,22 @@ def use_scratch_bucket(w, spelling):
         w.store.order(f"{command} s3://{name}")
 
 
+@step(weight=0.4)
+def reuse_bucket_name(w):
+    need("sites" not in w.subjects and not w.troubles)
+    name = w.ledger.name("reused")
+    w.store.make_bucket(name)
+    w.store.send("PUT", name, {"lifecycle": ""}, body=(
+        "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>1</Days></Expiration></Rule>"
+        "</LifecycleConfiguration>"))
+    w.store.send("DELETE", name)
+    w.store.make_bucket(name)
+    expiry = w.store.send("PUT", f"{name}/k").headers.get("x-amz-expiration")
+    w.store.order(f"rb --force s3://{name}")
+    if expiry:
+        raise Fault(Rule.TRUE, "a new bucket tells of the rule of a deleted one", expiry)
+
+
 @step("kms add", "kms rotate", "kms disable", "kms enable", weight=0.4)
 def use_master_key(w):
     name = w.ledger.name("master")
