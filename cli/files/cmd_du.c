@@ -96,6 +96,21 @@ static void print_total(const struct options *o, const char *name,
     cli_print_line("", name);
 }
 
+static int count_all(const struct options *o, const struct objects *b,
+                     const char *prefix, struct total *t, struct err *err)
+{
+    int rc = o->versions
+                 ? objects_each_version_page(b, prefix, count_versions, t, err)
+                 : objects_each_page(b, prefix, count_objects, t, err);
+    char *folder = t->objects == 0 ? objects_folder_instead(prefix, rc) : NULL;
+
+    if (folder != NULL) {
+        rc = count_all(o, b, folder, t, err);
+        free(folder);
+    }
+    return rc;
+}
+
 static int measure(const struct options *o, struct s3_client *c,
                    const char *bucket, const char *key, struct err *err)
 {
@@ -106,11 +121,7 @@ static int measure(const struct options *o, struct s3_client *c,
     int rc = objects_stored_key(o->names != NULL ? &o->names_key : NULL, key,
                                 &t.prefix, err);
 
-    if (rc == 0 && o->versions) {
-        rc = objects_each_version_page(&b, t.prefix, count_versions, &t, err);
-    } else if (rc == 0) {
-        rc = objects_each_page(&b, t.prefix, count_objects, &t, err);
-    }
+    rc = rc != 0 ? rc : count_all(o, &b, t.prefix, &t, err);
     progress_wipe();
     if (rc == 0) {
         print_total(o, name, &t);

@@ -8,6 +8,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/progress.h"
+#include "cli/transfer/objects.h"
 #include "client/s3_client.h"
 
 struct options {
@@ -59,7 +60,8 @@ static int find(const struct options *o, const struct cli_target *target,
 {
     uint64_t left = o->limit > 0 ? o->limit : UINT64_MAX, looked = 0;
     char *path = mem_printf("/%s", target->bucket);
-    const char *next = NULL;
+    char *folder = NULL;
+    const char *prefix = target->key, *next = NULL;
     struct answer page = {0};
     struct s3_client *c = NULL;
     int rc = cli_open(&o->common, &c, err);
@@ -69,7 +71,7 @@ static int find(const struct options *o, const struct cli_target *target,
             progress_looked(looked);
         }
         rc = answer_ask(c, "GET", path,
-                        STRINGS("query", expression, "prefix", target->key,
+                        STRINGS("query", expression, "prefix", prefix,
                                 "continuation-token", next),
                         &page, err);
         progress_wipe();
@@ -77,9 +79,14 @@ static int find(const struct options *o, const struct cli_target *target,
             looked += answer_u64(page.root, "looked");
             left = print_page(o, page.root, left);
             next = answer_text(page.root, "next?");
+        } else if (next == NULL && folder == NULL &&
+                   (folder = objects_folder_instead(prefix, rc)) != NULL) {
+            prefix = folder;
+            rc = 0;
         }
     }
     answer_free(&page);
+    free(folder);
     free(path);
     s3_client_free(c);
     return rc;

@@ -217,13 +217,13 @@ static int list_prefix(struct s3_client *c, const struct options *o,
     int rc = o->versions ? objects_each_version_page(&b, target.key,
                                                      print_versions, t, err)
                          : list_keys(&b, target.key, t, err);
+    char *folder =
+        t->lines == 0 ? objects_folder_instead(target.key, rc) : NULL;
 
-    /* A policy for home folders allows "home/ann/", but not "home/ann". */
-    if (rc == ERR_DENIED && t->lines == 0 && target.key[0] != '\0' &&
-        !text_ends(target.key, "/")) {
-        target.key = mem_printf("%s/", target.key);
+    if (folder != NULL) {
+        target.key = folder;
         rc = list_prefix(c, o, target, t, err);
-        free(target.key);
+        free(folder);
     }
     return rc;
 }

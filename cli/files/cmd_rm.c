@@ -1,5 +1,7 @@
 /* godwit rm: remove objects and buckets. */
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -83,24 +85,74 @@ static int remove_one(const struct options *o, const struct objects *b,
     return rc;
 }
 
+/* Removes the object that has the very name of a folder, if there is one. A
+ * user with a home folder may neither read nor list that name, which sets
+ * *@hidden. */
+static int remove_namesake(const struct options *o, const struct objects *b,
+                           const char *key, bool *hidden, struct err *err)
+{
+    bool any, exists;
+    int rc;
+
+    if (!filter_selects(&o->filter, name_last(key))) {
+        return 0;
+    }
+    rc = s3_client_head_object(b->client, b->bucket, key, NULL, err);
+    exists = rc == 0;
+    if (rc == ERR_DENIED) {
+        rc = objects_peek(b, key, &any, &exists, err);
+        *hidden = rc == ERR_DENIED;
+    }
+    if (exists) {
+        rc = remove_one(o, b, key, false, err);
+    }
+    return rc == ERR_NO_KEY || *hidden ? 0 : rc;
+}
+
 /* A name stands for itself and what is below it: log is neither logo nor
  * logs/1. */
 static int remove_all(const struct options *o, const struct objects *b,
                       const char *key, struct err *err)
 {
+    bool hidden = false;
     char *folder;
     int rc;
 
     if (key[0] == '\0' || text_ends(key, "/")) {
         return objects_remove_below(b, key, &o->filter, err);
     }
-    rc = remove_one(o, b, key, true, err);
-    if (rc == 0 || rc == ERR_NO_KEY) {
-        folder = mem_printf("%s/", key);
-        rc = objects_remove_below(b, folder, &o->filter, err);
-        free(folder);
+    folder = mem_printf("%s/", key);
+    rc = remove_namesake(o, b, key, &hidden, err);
+    rc = rc != 0 ? rc : objects_remove_below(b, folder, &o->filter, err);
+    if (rc == 0 && hidden) {
+        fputs(
+            "warning: you may look only into the folder, so an object with "
+            "the folder's own name would stay\n",
+            stderr);
     }
+    free(folder);
     return rc;
+}
+
+/* Adds to the error that there is no object @key what may have been meant. */
+static void advise(const struct objects *b, const char *key, struct err *err)
+{
+    char *folder = mem_printf("%s%s", key, text_ends(key, "/") ? "" : "/");
+    const struct err said = *err;
+    bool any, itself;
+
+    if (strchr(key, '*') != NULL) {
+        err_set(err, ERR_NO_KEY,
+                "%s; * stands for itself here, so name the folder, and use "
+                "--recursive with --include PATTERN",
+                said.text);
+    } else if (objects_peek(b, folder, &any, &itself, &(struct err){{0}}) ==
+                   0 &&
+               any) {
+        err_set(err, ERR_NO_KEY,
+                "%s; it is a folder, which --recursive removes", said.text);
+    }
+    free(folder);
 }
 
 /* Only a person at a terminal is asked. */
@@ -187,6 +239,9 @@ static int remove_target(struct options *o, struct s3_client *c,
         }
     } else if (t->key[0] != '\0') {
         rc = remove_one(o, &b, t->key, !o->force, err);
+        if (rc == ERR_NO_KEY && o->version == NULL) {
+            advise(&b, t->key, err);
+        }
     }
     if (rc == 0 && o->bucket) {
         rc = o->dry_run ? foresee(o, &b, err)

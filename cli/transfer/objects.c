@@ -135,6 +135,28 @@ int objects_each_version_page(const struct objects *b, const char *prefix,
     return rc;
 }
 
+char *objects_folder_instead(const char *prefix, int rc)
+{
+    return rc == ERR_DENIED && prefix[0] != '\0' && !text_ends(prefix, "/")
+               ? mem_printf("%s/", prefix)
+               : NULL;
+}
+
+int objects_peek(const struct objects *b, const char *prefix, bool *any,
+                 bool *itself, struct err *err)
+{
+    struct s3_list l = {.bucket = b->bucket, .prefix = prefix, .max_keys = 1};
+    struct s3_page p = {0};
+    int rc = s3_client_list_objects(b->client, &l, &p, err);
+
+    if (rc == 0) {
+        *any = p.object_count > 0;
+        *itself = *any && strcmp(p.objects[0].key, prefix) == 0;
+    }
+    s3_page_free(&p);
+    return rc;
+}
+
 /* ---- removing ---- */
 
 /* The keys of one DeleteObjects request. */

@@ -37,6 +37,15 @@ int objects_each_version_page(const struct objects *b, const char *prefix,
                                         struct err *err),
                               void *arg, struct err *err);
 
+/* A policy for home folders lets a user list "home/ann/", but not "home/ann".
+ * Returns the folder to list instead if the listing of @prefix has failed with
+ * such an @rc, and otherwise NULL. The caller frees it. */
+char *objects_folder_instead(const char *prefix, int rc);
+/* Sets *@any if the listing of @prefix is not empty, and *@itself if it begins
+ * with the key @prefix. */
+int objects_peek(const struct objects *b, const char *prefix, bool *any,
+                 bool *itself, struct err *err);
+
 /* Checks the value of --version-id, which may be NULL. @single says whether the
  * command reads exactly one object. */
 int objects_check_version(const char *version, bool single, struct err *err);

@@ -1,4 +1,4 @@
-"""Goal: versions can be read, uploads get their headers, and ls works in a home folder.
+"""Goal: versions can be read, uploads get their headers, and commands work in a home folder.
 
 Method: the commands run against a real server, and boto3 looks at the result.
 """
@@ -78,6 +78,41 @@ def test_a_list_of_metadata_gets_a_warning(t):
     for pair, warned in ("a=1,b=2", True), ("a=1;b=2", True), ("a=x=y, z", False):
         said = t.server.cli("cp", "--metadata", pair, str(t.dir / "f"), t.url).stderr
         assert (b"one --metadata for each" in said) == warned
+
+
+def test_a_home_folder_needs_no_final_slash(t, server):
+    arn, home = f"arn:aws:s3:::{t.bucket}", f"{t.url}/home/ann"
+    (t.tmp / "policy").write_text(json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": ["s3:ListBucket", "s3:ListBucketVersions"], "Resource": arn,
+         "Condition": {"StringLike": {"s3:prefix": "home/ann/*"}}},
+        {"Effect": "Allow", "Action": "s3:DeleteObject", "Resource": f"{arn}/home/ann/*"}]}))
+    server.cli("user", "add", "at-home", "--account", "root", "--policy", str(t.tmp / "policy"),
+               "--access-key", "at-home", "--secret-key", "secret-at-home")
+    t.put("home/ann/a", "home/ann/log", "home/ann/log/1", "home/anna", "home/bob/b")
+
+    def ann(*words, check=True):
+        return server.cli(*words, check=check,
+                          env={"AWS_ACCESS_KEY_ID": "at-home", "AWS_SECRET_ACCESS_KEY": "secret-at-home"})
+
+    for more in (), ("--versions",):
+        assert json.loads(ann("du", "--json", *more, home).stdout)["objects"] == 3
+    assert ann("find", home, "size > 0").stdout.count(b"home/ann/") == 3
+    for command in ("du",), ("rm", "-r", "--force"):
+        assert b"AccessDenied" in ann(*command, f"{t.url}/home/bob", check=False).stderr
+    assert ann("rm", "-r", f"{home}/log").stderr == b""  # She may not read it, but her listing has it.
+    assert t.keys() == ["home/ann/a", "home/anna", "home/bob/b"]
+    assert b"would stay" in ann("rm", "-r", home).stderr
+    assert t.keys() == ["home/anna", "home/bob/b"]
+    server.cli("user", "rm", "/at-home")
+
+
+def test_rm_says_how_to_remove_many(t):
+    t.put("logs/a.txt")
+    for name in "logs", "logs/":
+        t.fails(1, "it is a folder, which --recursive removes", "rm", f"{t.url}/{name}")
+    t.fails(1, "--recursive with --include", "rm", f"{t.url}/logs/*.txt")
+    assert "--recursive" not in t.fails(1, "no such key", "rm", f"{t.url}/log")
+    assert t.keys() == ["logs/a.txt"]
 
 
 def test_ls_finds_its_way_to_a_home_folder(t, s3):
