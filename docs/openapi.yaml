@@ -589,6 +589,7 @@ paths:
                         created_ms: {type: integer}
                         policy: {type: string, description: "An IAM policy, as text; \"\": none; of ACCOUNT/NAME, which the IAM API made, all that it keeps of it"}
                         imported: {type: boolean, description: It came from MinIO}
+                        state: {enum: [active, disabled]}
                         members: {type: array, items: {type: string}}
         "404": {$ref: "#/components/responses/Error"}
     post:

@@ -72,7 +72,7 @@ static int ask(const struct options *o, const char *method, const char *name,
 static void print_groups(const struct json_node *json)
 {
     static const struct column columns[] = {{"GROUP", -24, "{name}"},
-                                            {"POLICY", -6, NULL},
+                                            {"POLICY", -8, NULL},
                                             COLUMN_GAP,
                                             {"MEMBERS", 0, ""},
                                             COLUMNS_END};
@@ -80,7 +80,9 @@ static void print_groups(const struct json_node *json)
     table_head(columns);
     ANSWER_EACH (g, json, "groups") {
         table_cells(columns, g,
-                    STRINGS(answer_is(g, "policy", "") ? "-" : "own"));
+                    STRINGS(answer_is(g, "state?", "disabled") ? "disabled"
+                            : answer_is(g, "policy", "")       ? "-"
+                                                               : "own"));
         answer_print_list(g, "members", " ");
     }
 }

@@ -33,6 +33,18 @@
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
+static bool is_disabled(const struct meta_user *group)
+{
+    struct iam_record record = {.path = ""};
+    bool is =
+        strchr(group->name, '/') != NULL &&
+        iam_record_read(group->policy, group->policy_len, &record, NULL) == 0 &&
+        iam_record_is_disabled(&record);
+
+    iam_record_free(&record);
+    return is;
+}
+
 static int group_json(struct request *r, const struct meta_user *group,
                       struct err *err)
 {
@@ -45,6 +57,7 @@ static int group_json(struct request *r, const struct meta_user *group,
     json_write_object(w, NULL);
     json_write_text(w, "name", group->name);
     json_write_bool(w, "imported", user_names_is_imported(group));
+    json_write_text(w, "state", is_disabled(group) ? "disabled" : "active");
     json_write_u64(w, "created_ms", group->created_ms);
     iam_merge_show(group->policy, w);
     json_write_array(w, "members");

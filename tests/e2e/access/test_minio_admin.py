@@ -120,8 +120,10 @@ def test_a_group(store, root):
     assert who["userMappings"] == [{"user": "bob", "policies": [], "memberOfMappings": [
         {"group": "team", "policies": ["read"]}]}]
     assert who["policyMappings"][0]["groups"] == ["team"]
+    assert b"disabled" not in store.cli("group", "ls", "--region", "eu-1").stdout
     root("PUT", "set-group-status", group="team", status="disabled")
     assert bob.can() == NOTHING
+    assert b"/team disabled /bob" in b" ".join(store.cli("group", "ls", "--region", "eu-1").stdout.split())
     gone = {"group": "team", "members": [], "isRemove": True}
     assert root.refusal("PUT", "update-group-members", gone) == (400, "XMinioAdminGroupNotEmpty")
     root("PUT", "update-group-members", {**gone, "members": ["bob"]})
