@@ -285,6 +285,31 @@ export async function s3(method, bucket, key, more = {}) {
   return answer ? parseXml(answer) : null;
 }
 
+/**
+ * A setting of a bucket as text, or "" if it has none.
+ * @param {string} bucket @param {string} what @param {boolean} [isSet] asked for if not given
+ */
+export async function setting(bucket, what, isSet) {
+  isSet ??= (await adminMaybe("AdminBucket", "buckets", { bucket }))?.configured.includes(what);
+  return isSet === false ? "" : send("GET", pathOf(bucket), { query: { [what]: "" } })
+    .then((reply) => reply.text(), (error) =>
+      error.status === 404 && error.code !== "NoSuchBucket" ? "" : Promise.reject(error));
+}
+
+/** The item @name of a list, as it is now. @param {string} route @param {string} name */
+export const stored = async (route, name, list = route) =>
+  (await admin("GET", route))[list].find((item) => item.name === name);
+
+/**
+ * A form that writes back what it has loaded calls this first, or it would undo others' changes.
+ * @param {unknown} loaded @param {unknown} current or its promise @param {string[]} [members]
+ */
+export async function unchanged(loaded, current, members) {
+  if (JSON.stringify(await current, members) !== JSON.stringify(loaded, members)) {
+    throw new Error("Somebody has changed this meanwhile. Reload the page.");
+  }
+}
+
 // @which: [key, version or nothing] each, a thousand at most. Also of keys that no
 // browser can name in a path.
 export async function deleteObjects(bucket, which) {

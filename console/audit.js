@@ -1,6 +1,6 @@
 // The audit log: who was let in and who was not, and what that goes by.
 
-import { admin, send } from "./api.js";
+import { admin, send, unchanged } from "./api.js";
 import { action, actor, details } from "./audit_words.js";
 import { ask, badge, button, changed, choice, empty, field, h, head, hint, table, told } from
   "./dom.js";
@@ -23,8 +23,10 @@ async function settings(s) {
       [["plain", "Plain"], ["hashed", "Hashed"]], s.keys)),
     field("Days to keep", h("input", { name: "days", type: "number", min: 0,
       value: Math.round(s.keep_ms / DAY_MS) }), "0 keeps entries forever."),
-  ], act: ({ level, keys, days }) =>
-    admin("POST", "audit", { level, keys, keep_ms: days * DAY_MS }) })) changed();
+  ], act: async ({ level, keys, days }) => {
+    await unchanged(s, admin("GET", "audit", { state: "" }), ["level", "keys", "keep_ms"]);
+    await admin("POST", "audit", { level, keys, keep_ms: days * DAY_MS });
+  } })) changed();
 }
 
 // The server checks every entry, page by page, up to a checkpoint that is made for it.

@@ -1,7 +1,7 @@
 // The settings of a bucket. Each section reads and saves its own setting.
 
-import { admin, adminMaybe, all, may, pathOf, s3, send, settingNotices, text, xml, xmlText } from
-  "./api.js";
+import { admin, adminMaybe, all, may, parseXml, s3, setting, settingNotices, text, unchanged, xml,
+  xmlText } from "./api.js";
 import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
 import { ask, badge, button, card, changed, choice, Declined, facts, field, h, hint, notice,
   pageOf, panel, say, small, table, told, warnings } from "./dom.js";
@@ -21,16 +21,6 @@ const put = (bucket, what, body) =>
 const drop = (bucket, what) =>
   s3("DELETE", bucket, undefined, { query: { [what]: "" } });
 /**
- * Returns null if the bucket has no such setting.
- * @param {string} bucket
- * @param {string} what
- * @param {boolean} isSet
- */
-const get = (bucket, what, isSet) => !isSet ? null
-  : s3("GET", bucket, undefined, { query: { [what]: "" } })
-    .catch((error) => error.status === 404 ? null : Promise.reject(error));
-
-/**
  * A dialog that changes one setting.
  * @param {Parameters<typeof ask>[0]} dialog
  */
@@ -43,7 +33,7 @@ async function change(dialog) {
 // ---- sections ----
 
 async function versioning(bucket) {
-  const now = text(await get(bucket, "versioning", true), "Status");
+  const now = text(parseXml(await setting(bucket, "versioning", true)), "Status");
   const on = now === "Enabled";
   const verb = on ? "Suspend" : "Enable";
   const turn = async () => change({ title: `${verb} versioning?`, verb,
@@ -60,13 +50,15 @@ async function versioning(bucket) {
 }
 
 async function lock(bucket, isSet) {
-  const config = await get(bucket, "object-lock", isSet);
+  const loaded = await setting(bucket, "object-lock", isSet);
+  const config = loaded && parseXml(loaded);
   const now = (name) => text(config, "Rule", "DefaultRetention", name);
   const unit = now("Years") ? "Years" : "Days";
   const save = async ({ mode, period, unit }) => {
     if (period && mode === "COMPLIANCE" && !await ask({ title: "Use compliance mode?",
       verb: "Use it", danger: true, act: () => true,
       body: warnings(await settingNotices({ compliance: period, unit })) })) throw new Declined();
+    await unchanged(loaded, setting(bucket, "object-lock"));
     await put(bucket, "object-lock", xml("ObjectLockConfiguration",
       xmlText("ObjectLockEnabled", "Enabled"), period && xml("Rule", xml("DefaultRetention",
         xmlText("Mode", mode), xmlText(unit, period)))));
@@ -90,7 +82,8 @@ async function lock(bucket, isSet) {
 }
 
 async function encryption(bucket, isSet) {
-  const rule = all(await get(bucket, "encryption", isSet), "Rule")[0];
+  const loaded = await setting(bucket, "encryption", isSet);
+  const rule = all(loaded && parseXml(loaded), "Rule")[0];
   const by = all(rule, "ApplyServerSideEncryptionByDefault")[0];
   // A block of SSE-C is in the same document, and stays.
   const block = text(rule, "BlockedEncryptionTypes", "EncryptionType") === "SSE-C"
@@ -100,7 +93,8 @@ async function encryption(bucket, isSet) {
     field("Encryption", choice("how", CIPHERS, cipher), "Existing objects are not changed."),
     field("Master key", h("input", { name: "name", value: key, placeholder: "s3" }),
       "Only for SSE-KMS.")],
-  act: ({ how, name }) => {
+  act: async ({ how, name }) => {
+    await unchanged(loaded, setting(bucket, "encryption"));
     const id = how === "aws:kms" && name ? xmlText("KMSMasterKeyID", name) : "";
     const chosen = how && xml("ApplyServerSideEncryptionByDefault", xmlText("SSEAlgorithm", how), id);
     return chosen || block
@@ -123,8 +117,11 @@ function storage(bucket, b) {
     field("Compression", choice("compression", ["default", "zstd", "off"],
       b.compression_set && b.compression)),
     h("p", {}, "Existing objects are rewritten in the background.")],
-  act: ({ ec, compression }) => admin("POST", "buckets",
-    { bucket, ec: ec.trim() || "default", compression }) });
+  act: async ({ ec, compression }) => {
+    await unchanged(b, admin("GET", "buckets", { bucket }),
+      ["ec", "ec_set", "compression", "compression_set"]);
+    await admin("POST", "buckets", { bucket, ec: ec.trim() || "default", compression });
+  } });
 
   return panel("Storage", small("Edit", "storage", edit),
     facts([["Erasure code", b.ec], ["Compression", b.compression]]),
@@ -145,21 +142,19 @@ function limits(bucket, usage) {
       value: usage.max_bytes / GIB || "" })),
     field("Objects", h("input", { name: "objects", type: "number", min: 0,
       value: usage.max_objects || "" }))],
-  act: (form) => admin("POST", "limits",
-    { bucket, bytes: Math.ceil(form.gib * GIB), objects: Number(form.objects) }) });
+  act: async (form) => {
+    await unchanged(usage, (await visibleBuckets({ bucket }))[0]?.usage, ["max_bytes", "max_objects"]);
+    await admin("POST", "limits",
+      { bucket, bytes: Math.ceil(form.gib * GIB), objects: Number(form.objects) });
+  } });
 
   return panel("Usage and limits", may("AdminLimitSet") && small("Edit", "limits", edit),
     facts([["Objects", objects], ["Size", bytes]]),
     hint("The size includes old versions. Both numbers include unfinished uploads."));
 }
 
-async function policy(bucket, isSet) {
-  const now = !isSet ? "" : await send("GET", pathOf(bucket), { query: { policy: "" } })
-    .then((reply) => reply.text(), (error) => error.status === 404 ? "" : Promise.reject(error));
-
-  return bucketPolicy(bucket, now,
-    (words) => words ? put(bucket, "policy", words) : drop(bucket, "policy"));
-}
+const policy = async (bucket, isSet) => bucketPolicy(bucket, await setting(bucket, "policy", isSet),
+  (words) => words ? put(bucket, "policy", words) : drop(bucket, "policy"));
 
 /** @param {string} bucket @param {{ public_policy: boolean, public_acl: boolean }} seen */
 function publicNotice(bucket, { public_policy, public_acl }) {

@@ -1,9 +1,10 @@
 // The buckets that the user can use, and the header that the pages of one bucket share.
 
 import { admin, may, s3, settingNotices } from "./api.js";
-import { ask, badge, button, check, crumbs, empty, field, filtered, h, head, icon, pageOf, small,
+import { ask, badge, button, check, crumbs, empty, field, h, head, icon, pageOf, small,
   sure, warnings } from "./dom.js";
 import { count, size, time } from "./format.js";
+import { filtered } from "./pages.js";
 
 export const tabs = (bucket, here, ...more) => [
   crumbs(["Buckets", "#/buckets"], [bucket]),

@@ -100,6 +100,9 @@ async function review(bucket, rules, before, body) {
     warnings(found.notices), effect(found)] };
 }
 
+/** @param {{ policy: object | null }} answer */
+const textOf = ({ policy }) => policy ? JSON.stringify(policy) : "";
+
 /** @param {string} bucket @param {object | null} policy */
 function rulesEditor(bucket, policy) {
   const { version = 1, bucket: _, rules: __, ...more } = policy ?? {};
@@ -115,7 +118,8 @@ function rulesEditor(bucket, policy) {
     fields, build, review: (...change) => review(bucket, ...change),
     save: (body) => body ? admin("POST", "policy", {}, { body })
       : admin("DELETE", "policy", { bucket }),
-  }, policy ? JSON.stringify(policy) : "");
+    reread: () => admin("GET", "policy", { bucket }).then(textOf),
+  }, textOf({ policy }));
 }
 
 async function explain(bucket, key, place) {

@@ -1,11 +1,12 @@
 // Groups of devices, and the terms on which a device or a group delivers.
 
-import { admin } from "./api.js";
+import { admin, stored } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
-import { ask, button, card, changed, check, choice, command, crumbs, empty, facts, field, filtered,
+import { ask, button, card, changed, check, choice, command, crumbs, empty, facts, field,
   h, head, pageOf, sure, warn } from "./dom.js";
 import { count, size, time } from "./format.js";
+import { filtered } from "./pages.js";
 import { groupParcelCard } from "./parcels.js";
 
 export const tabs = (/** @type {string} */ here) =>
@@ -16,7 +17,7 @@ export const tabs = (/** @type {string} */ here) =>
 /** @returns {Promise<any[]>} */
 export const allGroups = async () => (await admin("GET", "devices/groups")).groups;
 const storedPolicy = async (/** @type {string} */ name) =>
-  (await allGroups()).find((g) => g.name === name)?.policy;
+  (await stored("devices/groups", name, "groups"))?.policy;
 
 /** @param {string} below what the prefix means */
 export const termFields = async (below) => [

@@ -1,7 +1,7 @@
 // The form for the policy of a device or a group (docs/reference/DEVICES.md). It writes only the fields that
 // the user has changed, so it keeps every member that it does not know.
 
-import { admin, send } from "./api.js";
+import { admin, send, unchanged } from "./api.js";
 import { parseJson } from "./document.js";
 import { ask, button, changed, choice, Declined, facts, field, h, hint, panel, say, small, warn } from
   "./dom.js";
@@ -133,9 +133,7 @@ export function policyCard(whose, policy, effect, reread) {
   async function commit(next) {
     if (!await ask({ title: "Save this policy?", body: [review(policy, next), hint(effect)],
       act: async () => {
-        if (JSON.stringify(await reread()) !== JSON.stringify(policy)) {
-          throw new Error("Somebody has changed the policy meanwhile. Reload the page.");
-        }
+        await unchanged(policy, reread());
         await admin("POST", "devices/policy", whose, { body: JSON.stringify(next) });
       } })) throw new Declined();
   }

@@ -1,6 +1,7 @@
 // One way to edit every document that is a list of rules: a table, a form for one rule, the
 // raw document one click away, and a review of the consequences before anything is saved.
 
+import { unchanged } from "./api.js";
 import { ask, button, changed, Declined, h, hint, panel, say, small, table, told } from
   "./dom.js";
 
@@ -25,6 +26,7 @@ import { ask, button, changed, Declined, h, hint, panel, say, small, table, told
  * @property {(form: Form, old?: Rule) => Rule | Rule[]} build throws if the form is incomplete
  * @property {(rules: Rule[], before: Rule[], document: string) => Promise<Review> | Review} review
  * @property {(document: string) => Promise<unknown>} save "" removes the document
+ * @property {() => Promise<string>} reread gets the document that is stored now
  */
 
 /**
@@ -42,7 +44,7 @@ export function editor(kind, current) {
   async function commit(document) {
     const review = await kind.review(kind.read(document), rules, document);
     if (!await ask({ title: "Save these changes?", verb: "Save", ...review,
-      act: () => kind.save(document).then(() => true) })) throw new Declined();
+      act: () => unchanged(current, kind.reread()).then(() => kind.save(document)) })) throw new Declined();
     return true;
   }
   const report = (/** @type {unknown} */ saved) => {

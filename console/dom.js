@@ -243,24 +243,6 @@ export const table = (label, columns, rows) =>
       h("tbody", {}, rows.map((cells) => h("tr", {}, cells.map((cell, i) =>
         h("td", { class: columns[i][1], "data-title": columns[i][0] }, cell)))))));
 
-/**
- * A table with a search field, which looks at the `name` of each row.
- * @param {string} label @param {string[][]} columns
- * @param {{ name: string, cells: unknown[] }[]} rows
- */
-export function filtered(label, columns, rows) {
-  const body = h("div", {});
-  const draw = () => {
-    const shown = rows.filter((r) => r.name.toLowerCase().includes(find.value.toLowerCase()));
-    body.replaceChildren(shown.length > 0 ? table(label, columns, shown.map((r) => r.cells))
-      : empty("No matches"));
-  };
-  const find = h("input", { type: "search", placeholder: `Search ${label.toLowerCase()}`,
-    "aria-label": `Search ${label.toLowerCase()}`, oninput: draw });
-  draw();
-  return [h("div", { class: "search" }, find), body];
-}
-
 export const head = (title, ...more) =>
   h("div", { class: "head" }, h("h1", {}, title), more);
 /**

@@ -1,7 +1,7 @@
 // Where events go: what waits for each target, and what is in the way. Which events a
 // bucket sends there, its settings say.
 
-import { admin } from "./api.js";
+import { admin, stored, unchanged } from "./api.js";
 import { ask, badge, button, changed, empty, facts, field, h, head, hint, live, redraw,
   small, sure, table } from "./dom.js";
 import { ago, count, some } from "./format.js";
@@ -31,9 +31,11 @@ async function set(t = {}) {
         max: 10000000, value: t.room ?? 100000 }),
       "When the queue is full, further events are lost and counted."),
     ],
-    act: ({ name = t.name, url, secret, password, room }) => admin("POST", "events", {}, {
-      body: JSON.stringify({ name, url, room: Number(room), ...(secret && { secret }),
-        ...(password && { password }) }) }),
+    act: async ({ name = t.name, url, secret, password, room }) => {
+      if (t.name) await unchanged(t, stored("events", name, "targets"), ["url", "room"]);
+      return admin("POST", "events", {}, { body: JSON.stringify({ name, url, room: Number(room),
+        ...(secret && { secret }), ...(password && { password }) }) });
+    },
   });
   if (!made) return;
   if (made.secret) {

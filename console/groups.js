@@ -4,7 +4,7 @@ import { admin } from "./api.js";
 import { ask, button, card, changed, choice, crumbs, h, head, hint, pageOf, row, small,
   sure, table, told } from "./dom.js";
 import { time } from "./format.js";
-import { identityPolicy, otherPolicies, policiesOf } from "./policy.js";
+import { identityPolicy, otherPolicies } from "./policy.js";
 import { nameField, nameOf } from "./users.js";
 
 export async function add() {
@@ -53,7 +53,7 @@ export async function show([full], signal) {
     hint(`Created ${time(g.created_ms)}`,
       account ? ` in the account ${account}.` : ". Its members are accounts."),
     members(g, users),
-    identityPolicy(policiesOf(g).own, "Members get these permissions in addition to their own.",
+    identityPolicy("groups", g, "Members get these permissions in addition to their own.",
       (body) => admin("POST", "groups", { name: full, update: "" }, { body })),
     otherPolicies(g),
   ] };

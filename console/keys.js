@@ -1,9 +1,10 @@
 // Access keys, with which users and programs sign their requests.
 
 import { admin, adminMaybe, may } from "./api.js";
-import { ask, button, changed, choice, command, empty, field, filtered, h, head, hint, pageOf,
+import { ask, button, changed, choice, command, empty, field, h, head, hint, pageOf,
   small, sure, table } from "./dom.js";
 import { time } from "./format.js";
+import { filtered } from "./pages.js";
 import { nameOf } from "./users.js";
 
 export const showKey = (made) => ask({ title: `Access key for ${nameOf(made.name).name}`, body: [

@@ -1,6 +1,6 @@
 // Links a bucket to a remote: the versioning on both sides, the rule, and a first check.
 
-import { admin, adminMaybe, may, s3, text, xml, xmlText } from "./api.js";
+import { admin, adminMaybe, may, s3, text, unchanged, xml, xmlText } from "./api.js";
 import { bucketField, nameField, namesOf } from "./bucket_fields.js";
 import { ask, changed, check, choice, Declined, field, h, say, warn } from "./dom.js";
 
@@ -47,7 +47,11 @@ async function steps(form) {
     [`Replicate the existing and future objects of ${bucket}${
       form.prefix && ` below ${form.prefix}`} to ${there}${form.both ? " and back" : ""}, ${
       form.removals || form.both ? "with" : "without"} permanent deletions.`,
-    () => put("replication", rule(form), { "x-godwit-try-rights": "true" })],
+    async () => {
+      await unchanged(false, (await admin("GET", "links")).links
+        .some((/** @type {Form} */ l) => l.bucket === bucket));
+      await put("replication", rule(form), { "x-godwit-try-rights": "true" });
+    }],
     may("AdminLinkCheck") && ["Start a check that compares both buckets.",
       () => startCheck(bucket)],
   ].filter(Boolean));

@@ -1,15 +1,12 @@
 // The event notifications of a bucket. Rules that the form cannot make are kept as they are.
 
-import { adminMaybe, all, s3, text, xml, xmlText } from "./api.js";
+import { adminMaybe, all, parseXml, s3, setting, text, unchanged, xml, xmlText } from "./api.js";
 import { ask, button, changed, choice, field, h, hint, panel, small, sure, table } from "./dom.js";
 
 const KINDS = [["ObjectCreated:*", "created"], ["ObjectRemoved:*", "deleted"],
   ["LifecycleExpiration:*", "expired by a lifecycle rule"], ["ObjectTagging:*", "tagged"],
   ["ObjectAcl:Put", "given another ACL"]];
 const label = (event) => KINDS.find(([name]) => event === `s3:${name}`)?.[1] ?? event;
-
-const save = (bucket, rules) => s3("PUT", bucket, undefined, { query: { notification: "" },
-  body: xml("NotificationConfiguration", ...rules) });
 
 // Of one rule: its target, and what a name has to begin and end with.
 const targetOf = (rule) => ["Queue", "Topic", "CloudFunction"]
@@ -26,10 +23,11 @@ const written = ({ event, target, prefix, suffix }) => xml("QueueConfiguration",
   xml("Filter", xml("S3Key", filter("prefix", prefix), filter("suffix", suffix))));
 
 export async function notifications(bucket) {
-  const [answer, known] = await Promise.all([
-    s3("GET", bucket, undefined, { query: { notification: "" } }),
-    adminMaybe("AdminEvents", "events", {})]);
-  const rules = [...answer.children];
+  const read = () => setting(bucket, "notification", true);
+  const [loaded, known] = await Promise.all([read(), adminMaybe("AdminEvents", "events", {})]);
+  const save = (next) => unchanged(loaded, read()).then(() => s3("PUT", bucket, undefined,
+    { query: { notification: "" }, body: xml("NotificationConfiguration", ...next) }));
+  const rules = [...parseXml(loaded).children];
   const raw = rules.map((rule) => rule.outerHTML);
   const add = () => ask({ title: "Add an event notification", verb: "Add", body: [
     field("When an object is", choice("event", KINDS)),
@@ -37,7 +35,7 @@ export async function notifications(bucket) {
     field("Suffix", h("input", { name: "suffix" }), "Optional: only names that end with it."),
     field("Target", known ? choice("target", known.targets.map((t) => t.name))
       : h("input", { name: "target", required: true }))],
-  act: (form) => save(bucket, [...raw, written(form)]).then(changed) });
+  act: (form) => save([...raw, written(form)]).then(changed) });
   const hasTargets = known?.targets.length !== 0;
 
   return panel("Event notifications", hasTargets && button("Add notification", add, "small"),
@@ -49,5 +47,5 @@ export async function notifications(bucket) {
       ...filterOf(rule), targetOf(rule),
       small("Remove", `notification ${i + 1}`, () => sure("Remove", "this notification",
         `These events will no longer be sent to ${targetOf(rule)}.`,
-        () => save(bucket, raw.filter((_, n) => n !== i))))])));
+        () => save(raw.filter((_, n) => n !== i))))])));
 }

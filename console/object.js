@@ -1,7 +1,7 @@
 // One object: its content, details, versions, and where it is stored.
 
 import { adminMaybe, all, deleteObjects, isReachable, linkTo, may, pathOf, s3, secondsLeft,
-  send, text, xml, xmlText } from "./api.js";
+  send, text, unchanged, xml, xmlText } from "./api.js";
 import { ask, badge, button, card, changed, choice, command, empty, facts, field, h, hint,
   pageOf, panel, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
@@ -65,15 +65,16 @@ function details(head) {
 }
 
 async function tags(bucket, key, query) {
-  const answer = await s3("GET", bucket, key, { query: { tagging: "", ...query } });
-  const list = all(all(answer, "TagSet")[0], "Tag")
-    .map((t) => [text(t, "Key"), text(t, "Value")]);
+  const read = async () => all(all(await s3("GET", bucket, key, { query: { tagging: "", ...query } }),
+    "TagSet")[0], "Tag").map((t) => [text(t, "Key"), text(t, "Value")]);
+  const list = await read();
   const edit = () => ask({
     title: "Tags", body: field("One tag per line, as key=value",
       h("textarea", { name: "tags", rows: "6" },
         list.map((t) => t.join("=")).join("\n"))),
     act: async (form) => {
       const lines = form.tags.split(/\r?\n/).filter((l) => l.trim());
+      await unchanged(list, read());
       await s3("PUT", bucket, key, { query: { tagging: "", ...query },
         body: xml("Tagging", xml("TagSet", ...lines.map((line) => {
           const [, name, value] = line.match(/^([^=]*)=?(.*)$/);
@@ -128,19 +129,28 @@ function lock(bucket, key, query, { headers }) {
       () => (on ? release() : hold()).catch(told), "small")));
 }
 
-// Take the marker on top away, or put a copy of an older version there.
-const bringBack = (bucket, key, id, marker) => (marker ? deleteObjects(bucket, [[key, id]])
-  : s3("PUT", bucket, key, { headers: {
-    "x-amz-copy-source": `${pathOf(bucket, key)}?versionId=${id}` } })).then(changed, told);
-
-async function versions(bucket, key, shown, after) {
+async function versionsOf(bucket, key, after) {
   const answer = await s3("GET", bucket, undefined, { query: { versions: "",
     prefix: key, "encoding-type": "url", "max-keys": 100,
     "key-marker": after && key, "version-id-marker": after } });
-  const list = [...answer.children].filter((n) =>
+  return [...answer.children].filter((n) =>
     ["Version", "DeleteMarker"].includes(n.localName) &&
     decodeURIComponent(text(n, "Key")) === key);
+}
 
+// Takes away all markers that now lie above the newest version.
+async function undelete(bucket, key) {
+  const list = await versionsOf(bucket, key);
+  const top = list.findIndex((n) => n.localName === "Version");
+  await deleteObjects(bucket, list.slice(0, top < 0 ? undefined : top)
+    .map((n) => [key, text(n, "VersionId")]));
+}
+
+const copyUp = (bucket, key, id) => s3("PUT", bucket, key, { headers: {
+  "x-amz-copy-source": `${pathOf(bucket, key)}?versionId=${id}` } });
+
+async function versions(bucket, key, shown, after) {
+  const list = await versionsOf(bucket, key, after);
   const older = button("Show older versions", () =>
     versions(bucket, key, shown, text(list.at(-1), "VersionId"))
       .then((more) => older.replaceWith(h("div", {}, more)), told));
@@ -160,7 +170,8 @@ async function versions(bucket, key, shown, after) {
           : latest ? badge("good", "Current")
             : id === shown ? badge("warn", "Shown here") : "Old version",
         [!marker && act("Download", () => download(bucket, key, id)),
-          latest === marker && act("Restore", () => bringBack(bucket, key, id, marker)),
+          latest === marker && act("Restore", () => (marker ? undelete(bucket, key)
+            : copyUp(bucket, key, id)).then(changed, told)),
           act("Delete", () => remove(bucket, key, id))],
       ];
     })), list.length === 100 && older];

@@ -1,7 +1,7 @@
 // Lists that are longer than one answer or one screen.
 
 import { admin } from "./api.js";
-import { button, h, hint } from "./dom.js";
+import { button, empty, h, hint, table } from "./dom.js";
 import { count } from "./format.js";
 
 const PAGE = 1000;
@@ -24,3 +24,21 @@ export async function adminAll(route, list, key, query, signal) {
 /** @param {number} shown @param {number} total @param {() => void} more */
 export const showMore = (shown, total, more) => shown < total && h("div", { class: "more" },
   hint(`${count(shown)} of ${count(total)}`), button("Show more", more));
+
+/**
+ * A table with a search field, which looks at the `name` of each row.
+ * @param {string} label @param {string[][]} columns
+ * @param {{ name: string, cells: unknown[] }[]} rows
+ */
+export function filtered(label, columns, rows) {
+  const body = h("div", {});
+  const draw = (most = ROWS) => {
+    const shown = rows.filter((r) => r.name.toLowerCase().includes(find.value.toLowerCase()));
+    body.replaceChildren(shown.length > 0 ? table(label, columns, shown.slice(0, most).map((r) => r.cells))
+      : empty("No matches"), showMore(most, shown.length, () => draw(most * 2)) || "");
+  };
+  const find = h("input", { type: "search", placeholder: `Search ${label.toLowerCase()}`,
+    "aria-label": `Search ${label.toLowerCase()}`, oninput: () => draw() });
+  draw();
+  return [h("div", { class: "search" }, find), body];
+}

@@ -1,6 +1,6 @@
 // IAM policies of buckets, users and groups: in words, in a form, and as JSON.
 
-import { admin, settingNotices } from "./api.js";
+import { admin, setting, settingNotices, stored } from "./api.js";
 import { bucketsField, namesIn } from "./bucket_fields.js";
 import { difference, editor, onlyIn, parseJson } from "./document.js";
 import { badge, card, choice, field, h, hint, table, warnings } from "./dom.js";
@@ -248,7 +248,7 @@ const isPublic = (s) => s.Effect === "Allow" &&
  * @param {(policy: string) => Promise<unknown>} save
  */
 export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(current), save,
-  title: "Bucket policy",
+  title: "Bucket policy", reread: () => setting(bucket, "policy"),
   about: "The bucket policy gives other users or the public access to this bucket.",
   columns: [["Users"], ...COLUMNS], cells: (s) => [who(s), ...cells(s)],
   fields: (old) => fields(old, bucket), build: (form, old) => build(form, old, bucket),
@@ -267,17 +267,22 @@ export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(curren
 
 /**
  * The policy of a user or a group.
- * @param {string} current
+ * @param {"users" | "groups"} list
+ * @param {{ name: string, policy: string }} holder
  * @param {string} about
  * @param {(policy: string) => Promise<unknown>} save
  * @param {string} [fallback] what applies only while there is no policy
  */
-export const identityPolicy = (current, about, save, fallback) => editor({ ...jsonOf(current),
-  save, title: "Permissions", about, columns: COLUMNS, cells,
+export const identityPolicy = (list, holder, about, save, fallback) => editor({
+  ...jsonOf(policiesOf(holder).own), save, title: "Permissions", about, columns: COLUMNS, cells,
+  reread: async () => {
+    const now = await stored(list, holder.name);
+    return now && policiesOf(now).own;
+  },
   none: "None is set here. Groups and other policies can give permissions too.",
   fields: (old) => fields(old), build: (form, old) => build(form, old),
   review: (rules, before) => ({ body: [difference(rules, before, describe),
     fallback && (rules.length === 0) !== (before.length === 0) && h("p", { class: "warn" },
       rules.length === 0 ? `Without a policy, they can ${fallback}.`
         : `With a policy, they can no longer ${fallback}, unless the policy allows it.`)] }),
-}, current);
+}, policiesOf(holder).own);

@@ -1,6 +1,6 @@
 // Replication: the other stores, and the backlog of each bucket that is linked to one.
 
-import { admin, may, pathOf, send } from "./api.js";
+import { admin, may, pathOf, send, stored, unchanged } from "./api.js";
 import { namesOf } from "./bucket_fields.js";
 import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, say, small, sure,
   table, told } from "./dom.js";
@@ -39,8 +39,9 @@ async function set(r = {}) {
       h("p", {}, "A store other than Godwit or MinIO gives replicas its own version ids ",
         "and times."),
     ],
-    act: (/** @type {Remote} */ given) => {
+    act: async (/** @type {Remote} */ given) => {
       if (given.ca.includes("PRIVATE KEY-")) throw new Error("Give no private key as the CA.");
+      if (r.name) await unchanged(r, stored("remotes", r.name), ["url", "region", "access_key", "users"]);
       return admin("POST", "remotes", {}, { body: JSON.stringify({ name: r.name,
         users: r.users ?? "", accept: "ids,times", ...given, ca: given.ca.trim() || undefined }) });
     },

@@ -1,6 +1,6 @@
 // The lifecycle rules, CORS rules and tags of a bucket. What a form has no field for is kept.
 
-import { all, parseXml, pathOf, s3, send, text, xml, xmlText } from "./api.js";
+import { all, parseXml, s3, setting, text, xml, xmlText } from "./api.js";
 import { difference, editor, onlyIn } from "./document.js";
 import { badge, check, field, h, hint } from "./dom.js";
 import { count, size, some } from "./format.js";
@@ -32,14 +32,14 @@ const group = (name, content) => content && xml(name, content);
 /**
  * @param {string} bucket @param {boolean} isSet @param {string} what the S3 subresource
  * @param {string[]} path the elements from the root down to one rule
- * @param {Omit<import("./document.js").Kind<Element>, "syntax" | "read" | "write" | "save">} kind
+ * @param {Omit<import("./document.js").Kind<Element>, "syntax" | "read" | "write" | "save" |
+ *   "reread">} kind
  */
 async function xmlEditor(bucket, isSet, what, path, kind) {
   const query = { [what]: "" };
-  const current = !isSet ? "" : await send("GET", pathOf(bucket), { query })
-    .then((reply) => reply.text(), (error) => error.status === 404 ? "" : Promise.reject(error));
+  const current = await setting(bucket, what, isSet);
 
-  return editor({ ...kind, syntax: "XML",
+  return editor({ ...kind, syntax: "XML", reread: () => setting(bucket, what),
     read: (document) => {
       if (!document) return [];
       const root = parseXml(document);

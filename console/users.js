@@ -2,12 +2,13 @@
 
 import { admin, adminMaybe } from "./api.js";
 import { bucketsField, namesIn } from "./bucket_fields.js";
-import { ask, button, choice, crumbs, empty, field, filtered, h, head, hint, icon,
+import { ask, button, choice, crumbs, empty, field, h, head, hint, icon,
   pageOf, panel, small, sure, told } from "./dom.js";
 import { some, time } from "./format.js";
 import * as groups from "./groups.js";
 import { addKey, keyTable, showKey } from "./keys.js";
-import { identityPolicy, isOfAccount, LEVELS, otherPolicies, policiesOf, policyOf, statements,
+import { filtered } from "./pages.js";
+import { identityPolicy, isOfAccount, LEVELS, otherPolicies, policyOf, statements,
   summary } from "./policy.js";
 
 const OWN = "create buckets and use the buckets that they own";
@@ -76,8 +77,8 @@ async function add() {
 const groupsOf = (all, user) => all.filter((g) => g.members.includes(user)).map((g, i) =>
   [i > 0 && ", ", h("a", { href: pageOf("groups", g.name) }, nameOf(g.name).name)]);
 
-const typeOf = ({ kind, state }) =>
-  `${TYPES[kind] ?? "Colleague"}${state === "disabled" ? " (disabled)" : ""}`;
+const typeOf = ({ kind, state }, other = "Colleague") =>
+  `${TYPES[kind] ?? other}${state === "disabled" ? " (disabled)" : ""}`;
 
 /**
  * The permissions of somebody who has no policy.
@@ -106,10 +107,10 @@ function permissions(user) {
 
   if (user.kind === "role") return otherPolicies(user);
   if (!isOfAccount(user.name)) {
-    return identityPolicy(user.policy, `Accounts without a policy can ${OWN}. A policy ${
+    return identityPolicy("users", user, `Accounts without a policy can ${OWN}. A policy ${
       user.kind === "tenant" ? "only restricts a tenant" : "replaces this default"}.`, save, OWN);
   }
-  return [identityPolicy(policiesOf(user).own, "A user may do only what a policy allows.", save),
+  return [identityPolicy("users", user, "A user may do only what a policy allows.", save),
     otherPolicies(user, (arn, name) => small("Detach", name, () => sure("Detach", name,
       "The policy no longer applies to this user.", () => update({ detach: arn }))))];
 }
@@ -148,7 +149,8 @@ export async function show([name], signal) {
   const rows = [
     ...all.users.map((u) => row("users", u, typeOf(u), groupsOf(all.groups, u.name),
       withoutPolicy(u.name, all.groups))),
-    ...all.groups.map((g) => row("groups", g, "Group", some(g.members.length, "member"), "None")),
+    ...all.groups.map((g) => row("groups", g, typeOf(g, "Group"),
+      some(g.members.length, "member"), "None")),
   ].sort((a, b) => a.name.localeCompare(b.name));
 
   return { title: "Users and groups", content: [

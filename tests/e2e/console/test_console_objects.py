@@ -105,7 +105,8 @@ def test_what_was_deleted_comes_back_and_so_does_an_older_version(page, store):
     s3.put_bucket_versioning(Bucket="kept2", VersioningConfiguration={"Status": "Enabled"})
     for text in b"first", b"second":
         s3.put_object(Bucket="kept2", Key="a/b c.txt", Body=text, Metadata={"by": "Ada"})
-    s3.delete_object(Bucket="kept2", Key="a/b c.txt")
+    for _ in range(2):  # One press removes both markers.
+        s3.delete_object(Bucket="kept2", Key="a/b c.txt")
     page.go("#/deleted/kept2")
     page.press("a/")
     page.press("b c.txt")

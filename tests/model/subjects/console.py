@@ -126,6 +126,24 @@ def deny_in_console(w, level):
         raise Fault(Rule.TRUE, "the console has not saved a Deny")
 
 
+@step()
+def save_old_page(w):
+    def tag(value):
+        w.store.send("PUT", BUCKET, {"tagging": ""},
+                     body=f"<Tagging><TagSet><Tag><Key>team</Key><Value>{value}</Value></Tag></TagSet></Tagging>")
+
+    need(not w.troubles)
+    tag("former")
+    page = open_page(w, f"bucket/{BUCKET}")
+    tag("present")
+    w.shell.note("# In the console, save the bucket's tags in a page that was opened before that.")
+    for label in "Edit tag 1", "Review", "Save":
+        page.press(label)
+    page.until(lambda: not (text := page.run(TOP_DIALOG)) or "meanwhile" in text, "an answer")
+    if b"present" not in w.store.get(BUCKET, {"tagging": ""}).body:
+        raise Fault(Rule.APART, "an old page of the console undoes a change")
+
+
 @check
 def a_deny_covers_every_version(w):
     for version in w.ledger.kept() if is_denied(w) else ():
