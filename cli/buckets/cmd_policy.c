@@ -82,6 +82,13 @@ static void print_versions(const struct json_node *json)
     }
 }
 
+static const char *kind_of_version(const struct json_node *v)
+{
+    return !answer_is(v, "kept", "")      ? "protected versions"
+           : answer_u64(v, "ends_ms") > 0 ? "versions that expire"
+                                          : "other versions";
+}
+
 static void print_explained(const struct json_node *json)
 {
     printf(answer_list(json, "rules")->count > 0
@@ -93,7 +100,12 @@ static void print_explained(const struct json_node *json)
                             : " {name} (sealing {sealing})");
     }
     putchar('\n');
-    print_versions(json);
+    ANSWER_EACH (v, json, "listed") {
+        if (summary_shows(kind_of_version(v))) {
+            print_version(v);
+        }
+    }
+    summary_end();
     if (answer_list(json, "listed")->count == 0) {
         printf("there is no object with this key\n");
     }

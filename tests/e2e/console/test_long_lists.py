@@ -176,6 +176,26 @@ def test_the_versions_of_one_key_in_the_console(store, page):
     page.until(lambda: page.text().count("Old version") == 102)
 
 
+def test_the_versions_of_one_key_in_an_explanation(store):
+    store.raw().request("PUT", "notes", headers={"x-amz-bucket-object-lock-enabled": "true"})
+    store.raw().put("notes", "k", headers={"x-amz-object-lock-legal-hold": "ON"})
+    send_each(store, range(203), lambda _: {"method": "PUT", "bucket": "notes", "key": "k"})
+    assert piped(store, "policy", "explain", "s3://notes/k").count("k  version ") == 204
+    shown = on_terminal(store, "policy", "explain", "s3://notes/k")
+    assert shown.count("k  version ") == 201 and "hold" in shown and "Not shown: 3 of 203" in shown
+
+
+@pytest.mark.slow
+def test_buckets_in_the_console(store, page):
+    send_each(store, NAMES[:103], lambda name: {"method": "PUT", "bucket": f"many-{name}"})
+    page.go("#/buckets")
+    page.find("[type=search]").send_keys("many-")
+    page.sees("100 of 103")
+    assert f"many-{NAMES[102]}" not in page.text()
+    page.press("Show more")
+    page.sees(f"many-{NAMES[102]}")
+
+
 @pytest.fixture(scope="module")
 def erasures(store):
     raw = store.raw()
