@@ -153,8 +153,8 @@ const struct cli_command cli_share = {
     "Print a presigned URL. Anyone who has it can download the object (or, "
     "with --upload, write it) with your permissions until the link expires. "
     "The link contains the address of --endpoint, so use one that the "
-    "recipient can reach. To revoke a link early, remove the access key that "
-    "signed it.",
+    "recipient can reach. A link ends early if the access key that signed it "
+    "expires or is removed.",
     table,
     CLI_ACT(act, struct options, 1, 1),
 };
