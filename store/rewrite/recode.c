@@ -519,15 +519,31 @@ static bool rule_of(const struct recode *r, const struct pass *p,
            (!p->ages || (aged && e->modified_ms + by->recode_ms > r->aged_ms));
 }
 
+/* Since the pass began, the rule may have changed, or another bucket may have
+ * taken the name. */
+static bool is_rule_current(const struct recode *r, const struct pass *p)
+{
+    struct bucket_rule now;
+
+    bucket_rules_get(r->store, p->bucket, &now);
+    return ec_policy_same(now.policy, p->rule->policy) &&
+           now.compress == p->rule->compress && now.realm == p->rule->realm &&
+           now.recodes == p->rule->recodes;
+}
+
 /* Returns false if the pass must be given up. */
 static bool recode_one(struct recode *r, struct pass *p,
                        const struct meta_list_entry *e)
 {
-    struct bucket_rule now, rule;
+    struct bucket_rule rule;
     struct err err = {{0}};
     int rc = 0;
 
     r->stuck = false;
+    if (!is_rule_current(r, p)) {
+        p->whole = false;
+        return false;
+    }
     if (rule_of(r, p, e, &rule)) {
         do {
             rc = recode_version(r, p->bucket, e, &rule, &err);
@@ -544,11 +560,8 @@ static bool recode_one(struct recode *r, struct pass *p,
     r->progress.runs_failed += rc != 0;
     pthread_mutex_unlock(&r->mutex);
     job_did(r->job, e->size_bytes);
-    bucket_rules_get(r->store, p->bucket, &now);
     /* What cannot be written now need not be tried with each object. */
-    if (r->stuck || !ec_policy_same(now.policy, p->rule->policy) ||
-        now.compress != p->rule->compress || now.realm != p->rule->realm ||
-        now.recodes != p->rule->recodes || !store_leads(r->store)) {
+    if (r->stuck || !is_rule_current(r, p) || !store_leads(r->store)) {
         p->whole = false;
         return false;
     }

@@ -542,6 +542,7 @@ def test_a_new_bucket_has_no_rule_of_its_namesake(server, raw, bucket):
     replies = [raw.put(bucket, "k", data), raw.head(bucket, "k"), raw.get(bucket, "k"),
                raw.request("POST", bucket, "k", query=[("uploads", "")])]
     told = [name for reply in replies for name in ("x-amz-expiration", "x-amz-abort-date") if name in reply.headers]
+    server.cli("job", "run", "recode", "--wait")  # It may have begun with the former bucket.
     chunk = json.loads(server.cli("explain", f"s3://{bucket}/k", "--json").stdout)["chunks"][0]
     assert (told, len(chunk["shards"])) == ([], 6)
 
