@@ -37,7 +37,7 @@ static bool is_disabled(const struct meta_user *group)
 {
     struct iam_record record = {.path = ""};
     bool is =
-        strchr(group->name, '/') != NULL &&
+        !user_row_is_account(group->name) &&
         iam_record_read(group->policy, group->policy_len, &record, NULL) == 0 &&
         iam_record_is_disabled(&record);
 
