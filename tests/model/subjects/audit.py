@@ -40,6 +40,13 @@ class Event:
     def matches(self, entry):
         return all(re.fullmatch(pattern, entry[name]) for name, pattern in self.fields.items())
 
+    def is_dated_by(self, entry):
+        return self.began_ms - TOLERANCE_MS <= shown_ms(entry) <= self.ended_ms + TOLERANCE_MS
+
+
+def shown_ms(entry):
+    return entry["time_ms"] or entry["clock_ms"]
+
 
 def now_ms():
     return time.time() * 1000
@@ -130,10 +137,14 @@ def export_audit_log(w, who):
 
 
 def find_entries(w, log):
-    """Yields each pending event with its entry, or with None. Changes must come in their order."""
-    later = (entry for entry in log if entry["number"] not in w.audit.seen)
+    """Yields each pending event with its entry, or with None. Changes must come in their order.
+    A request that no command has sent may have logged the same operation, so an entry of the right time comes first."""
+    later = [entry for entry in log if entry["number"] not in w.audit.seen]
     for event in w.audit.changes:
-        yield event, next(filter(event.matches, later), None)
+        alike = list(filter(event.matches, later))
+        entry = next(filter(event.is_dated_by, alike), alike[0] if alike else None)
+        later = later[later.index(entry) + 1:] if entry else []
+        yield event, entry
     decisions = {entry["request"]: entry for entry in log if entry["kind"] == "decision"}
     for event in w.audit.requests:
         yield event, decisions.get(event.fields["request"])
@@ -150,11 +161,10 @@ def events_are_logged(w):
         return
     note_as_seen(w, log)
     for event, entry in found:
-        shown_ms = entry["time_ms"] or entry["clock_ms"]
-        if not event.began_ms - TOLERANCE_MS <= shown_ms <= event.ended_ms + TOLERANCE_MS:
+        if not event.is_dated_by(entry):
             kind = "an entry" if entry["time_ms"] else "a change without a time of its own"
             w.report(Fault(Rule.TRUE, f"the audit log misdates {kind}",
-                           f"{event.name}, by {(shown_ms - event.began_ms) / 1000:.1f} s"))
+                           f"{event.name}, by {(shown_ms(entry) - event.began_ms) / 1000:.1f} s"))
 
 
 @at_end
