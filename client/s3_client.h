@@ -423,8 +423,4 @@ int s3_client_call(struct s3_client *c, const char *method,
                    const struct s3_put *p, const char *const *pairs,
                    struct http_response *out, struct err *err);
 
-/* Sends a signed GET without retries, and streams the response to @sink. */
-int s3_client_fetch(struct s3_client *c, const char *path, s3_sink_fn *sink,
-                    void *arg, struct err *err);
-
 #endif

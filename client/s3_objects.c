@@ -720,30 +720,3 @@ int s3_client_call(struct s3_client *c, const char *method,
     }
     return s3_call(c, &k, out, err);
 }
-
-struct fetch {
-    s3_sink_fn *sink;
-    void *arg;
-};
-
-static int on_fetched(void *arg, const struct http_response *r, const void *p,
-                      size_t len, struct err *err)
-{
-    const struct fetch *f = arg;
-
-    (void)r;
-    return f->sink(f->arg, p, len, err);
-}
-
-int s3_client_fetch(struct s3_client *c, const char *path, s3_sink_fn *sink,
-                    void *arg, struct err *err)
-{
-    struct fetch f = {sink, arg};
-    struct s3_call k = {.method = "GET",
-                        .path = path,
-                        .sink = on_fetched,
-                        .sink_arg = &f,
-                        .once = true};
-
-    return s3_call_plain(c, &k, err);
-}

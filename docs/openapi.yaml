@@ -175,10 +175,14 @@ paths:
       operationId: AdminCatalogue
       tags: [cluster]
       summary: A backup of the catalogue
+      parameters:
+        - {name: unconfirmed, in: query, description: "Let the backup end the alarm backup-needed when it is confirmed, and not when it is sent", schema: {type: string}}
+        - {name: confirm, in: query, description: "The header x-godwit-backup of an unconfirmed backup that is now safely stored; no backup is sent", schema: {type: string}}
       responses:
         "200":
           description: For `godwit catalogue restore`
-          content: {application/octet-stream: {}}
+          content: {application/octet-stream: {}, application/json: {schema: {type: object}}}
+        "400": {$ref: "#/components/responses/Error"}
         "503": {$ref: "#/components/responses/Error"}
     post:
       operationId: AdminCatalogueShrink

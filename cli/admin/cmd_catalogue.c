@@ -16,7 +16,7 @@
 #include "cli/frame/moment.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/result.h"
-#include "client/s3_client.h"
+#include "client/catalogue_backup.h"
 #include "meta/backup/meta_backup.h"
 #include "meta/db/meta_db.h"
 #include "meta/db/stage.h"
@@ -134,7 +134,8 @@ static int write_out(void *arg, const void *p, size_t len, struct err *err)
                : err_errno(err, "%s: write", s->path);
 }
 
-static int fetch(const struct options *o, const char *path, struct err *err)
+static int fetch(const struct options *o, const char *path, char **mark,
+                 struct err *err)
 {
     struct cli_options common = o->common;
     struct sink s = {.path = path};
@@ -154,7 +155,7 @@ static int fetch(const struct options *o, const char *path, struct err *err)
     } else {
         progress_note("the server is making a copy of its catalogue");
         stage_begin("fetching the backup");
-        rc = s3_client_fetch(c, "/-/catalogue", write_out, &s, err);
+        rc = catalogue_backup_fetch(c, write_out, &s, mark, err);
         progress_if_slow("flushing the backup to the disk");
         if (rc == 0 && fsync(s.fd) != 0) {
             rc = err_errno(err, "%s: fsync", path);
@@ -166,18 +167,36 @@ static int fetch(const struct options *o, const char *path, struct err *err)
     return rc;
 }
 
+/* A failure is only a warning, because the backup itself is good. */
+static void confirm_backup(const struct options *o, const char *mark)
+{
+    struct err why = {{0}};
+    struct s3_client *c = NULL;
+
+    if (cli_open_admin(&o->common, &c, &why) != 0 ||
+        catalogue_backup_confirm(c, mark, &why) != 0) {
+        progress_wipe();
+        fprintf(stderr,
+                "warning: the backup is intact, but the store may not know of "
+                "it: %s\n",
+                why.text);
+    }
+    s3_client_free(c);
+}
+
 /* From a running server; under its name only when it is whole. */
 static int ask_backup(const struct options *o, struct meta_backup_info *info,
                       struct err *err)
 {
     char *part = mem_printf("%s.part", o->output);
+    char *mark = NULL;
     int rc = 0;
 
     if (access(o->output, F_OK) == 0) {
         rc = err_set(err, ERR_EXISTS, "%s: already exists", o->output);
     }
     if (rc == 0) {
-        rc = fetch(o, part, err);
+        rc = fetch(o, part, &mark, err);
         if (rc == 0) {
             stage_begin("checking the backup");
             rc = meta_backup_check_bytes(part, info, err);
@@ -195,6 +214,10 @@ static int ask_backup(const struct options *o, struct meta_backup_info *info,
                     "can restore it\n");
         }
     }
+    if (rc == 0 && mark != NULL) {
+        confirm_backup(o, mark);
+    }
+    free(mark);
     free(part);
     return rc;
 }

@@ -7,11 +7,9 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/monitor/alarm.h"
 #include "cluster/cluster.h"
-#include "meta/backup/meta_backup.h"
 #include "meta/command/command.h"
 #include "meta/format.h"
 #include "meta/meta.h"
@@ -115,17 +113,14 @@ static void judge_backup(struct store *store)
     buf_free(&why);
 }
 
-void backups_record(struct store *store, const struct meta_backup *b)
+int backups_record(struct store *store, const struct meta_backup_mark *mark,
+                   struct err *err)
 {
-    struct meta_backup_mark mark;
-    struct err err = {{0}};
+    int rc =
+        can_record(store) ? meta_last_backup_set(store->meta, mark, err) : 0;
 
-    meta_backup_mark(b, &mark);
-    if (can_record(store) &&
-        meta_last_backup_set(store->meta, &mark, &err) != 0) {
-        log_errf(LOG_WARN, "a backup could not be recorded", "%s", err.text);
-    }
     judge_backup(store);
+    return rc;
 }
 
 /* ---- the job ---- */

@@ -12,12 +12,13 @@
 
 #include <stdbool.h>
 
-struct meta_backup;
+struct err;
+struct meta_backup_mark;
 struct store;
 
-/* Records that the backup @b has been sent whole. A failure is only logged,
- * because the backup itself is good. */
-void backups_record(struct store *store, const struct meta_backup *b);
+/* Records that a backup which reaches to @mark exists. It may end the alarm. */
+int backups_record(struct store *store, const struct meta_backup_mark *mark,
+                   struct err *err);
 /* Returns true if a server that answers has not finished its search. */
 bool backups_are_searching(struct store *store);
 

@@ -1,13 +1,23 @@
 /* GET /-/catalogue: a backup of the catalogue, with all that was acknowledged
- * before it was asked for. POST: its database gives back what is free in it. */
+ * before it was asked for. POST: its database gives back what is free in it.
+ *
+ * A backup that was sent may still fail at the client, as on a full disk. With
+ * ?unconfirmed, it therefore counts only once the client has returned its mark
+ * in ?confirm. That is a GET too, so that it needs no further right. The mark
+ * has all that is recorded, so any server can take it. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/backup/meta_backup.h"
+#include "meta/meta.h"
+#include "meta/tables/history/meta_last_backup.h"
 #include "meta/tables/users/meta_user.h"
 #include "object/object_bytes.h"
 #include "store/keys/master_keys.h"
@@ -18,7 +28,69 @@
 struct sending {
     struct meta_backup *backup;
     uint64_t left; /* bytes */
+    bool awaits_confirmation;
 };
+
+/* ---- the mark: the time, and each partition's log index, with dots ---- */
+
+static void reply_mark(struct request *r, const struct meta_backup *b)
+{
+    struct meta_backup_mark mark;
+    struct buf text = {0};
+
+    meta_backup_mark(b, &mark);
+    buf_printf(&text, "%llu", (unsigned long long)mark.made_ms);
+    for (unsigned i = 0; i < meta_partitions(r->store->meta); i++) {
+        buf_printf(&text, ".%llu", (unsigned long long)mark.entries[i]);
+    }
+    reply_header_text(r, "x-godwit-backup", (const char *)text.data);
+    buf_free(&text);
+}
+
+/* Reads the number at *@text, which @end must follow, and moves past both. */
+static bool take_number(const char **text, char end, uint64_t *out)
+{
+    size_t len = strcspn(*text, ".");
+    char *digits = mem_strndup(*text, len);
+    bool ok = (*text)[len] == end && text_u64(digits, out);
+
+    free(digits);
+    *text += len + 1;
+    return ok;
+}
+
+static int confirm(struct request *r, const char *text, struct err *err)
+{
+    unsigned count = meta_partitions(r->store->meta);
+    struct meta_backup_mark mark = {.made_ms = 0};
+    bool ok = take_number(&text, '.', &mark.made_ms) && mark.made_ms > 0;
+
+    for (unsigned i = 0; i < count && ok; i++) {
+        ok = take_number(&text, i + 1 < count ? '.' : '\0', &mark.entries[i]);
+    }
+    if (!ok) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "confirm: must be the header x-godwit-backup of a "
+                       "backup of this store");
+    }
+    /* A time in the future would hide that its chunks are deleted. */
+    mark.made_ms = mark.made_ms < r->time_ms ? mark.made_ms : r->time_ms;
+    return backups_record(r->store, &mark, err);
+}
+
+/* ---- sending ---- */
+
+/* A failure is only logged, because the backup itself is good. */
+static void record_as_sent(struct store *store, const struct meta_backup *b)
+{
+    struct meta_backup_mark mark;
+    struct err err = {{0}};
+
+    meta_backup_mark(b, &mark);
+    if (backups_record(store, &mark, &err) != 0) {
+        log_errf(LOG_WARN, "a backup could not be recorded", "%s", err.text);
+    }
+}
 
 static void free_sending(void *state)
 {
@@ -43,8 +115,8 @@ static int next_bytes(struct request *r, size_t max, struct object_bytes *out,
         return rc;
     }
     s->left -= out->len;
-    if (s->left == 0 && out->len > 0) {
-        backups_record(r->store, s->backup);
+    if (s->left == 0 && out->len > 0 && !s->awaits_confirmation) {
+        record_as_sent(r->store, s->backup);
     }
     return 0;
 }
@@ -80,6 +152,8 @@ static int begin(struct store *store, struct meta_backup **out, struct err *err)
 
 int admin_catalogue(struct request *r, struct err *err)
 {
+    const char *mark = request_param(r, "confirm");
+    bool unconfirmed = request_param(r, "unconfirmed") != NULL;
     struct meta_backup *b = NULL;
     int rc;
 
@@ -87,15 +161,21 @@ int admin_catalogue(struct request *r, struct err *err)
         reply_error(r, S3_MethodNotAllowed, NULL);
         return ADMIN_REPLIED;
     }
+    if (mark != NULL) {
+        return confirm(r, mark, err);
+    }
     rc = begin(r->store, &b, err);
     if (rc == 0) {
-        const struct sending s = {b, meta_backup_bytes(b)};
+        const struct sending s = {b, meta_backup_bytes(b), unconfirmed};
         r->state = mem_dup(&s, sizeof s);
         r->state_free = free_sending;
         rc = reply_stream(r, 200, s.left, &backup, err);
     }
     if (rc == 0) {
         reply_header(r, "Content-Type", "application/octet-stream");
+    }
+    if (rc == 0 && unconfirmed) {
+        reply_mark(r, b);
     }
     return rc;
 }

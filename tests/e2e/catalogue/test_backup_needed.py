@@ -65,6 +65,39 @@ def test_the_alarm_lasts_from_a_change_to_the_next_backup(s, tmp_path):
     assert not is_needed(s), "a client's own change spoils no backup"
 
 
+def test_a_backup_counts_once_its_client_has_it(s, tmp_path):
+    def ask(**query):
+        return s.raw().request("GET", path="/-/catalogue", query=query)
+
+    def spoil():
+        s.cli("kms", "root", "rotate")
+        await_alarm(s, "the root key was replaced")
+
+    assert ask().status == 200  # a client that cannot confirm
+    spoil()
+    (tmp_path / "lost.part").symlink_to("/dev/null")  # takes every byte, and keeps none
+    assert s.cli("catalogue", "backup", "--output", f"{tmp_path}/lost", check=False).returncode == 1
+    assert is_needed(s)
+
+    earlier = ask(unconfirmed="").headers["x-godwit-backup"]
+    for bad in "", "1", "0.1.1.1", "1.1.1.x", "1..1.1", earlier + ".", earlier + ".1":
+        assert ask(confirm=bad).status == 400
+    assert is_needed(s)
+    spoil()
+    assert ask(confirm=earlier).status == 200
+    assert is_needed(s), "that backup is older than the second rotation"
+
+    (tmp_path / "policy").write_text(json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "godwit:AdminCatalogue", "Resource": "*"}]}))
+    (tmp_path / "secret").write_text("nightly-secret")
+    s.cli("user", "add", "nightly", "--account", "root", "--policy", f"{tmp_path}/policy",
+          "--access-key", "nightly", "--secret-key-file", f"{tmp_path}/secret")
+    done = run_godwit("catalogue", "backup", "--endpoint", s.endpoint, "--output", f"{tmp_path}/kept",
+                      env={"AWS_ACCESS_KEY_ID": "nightly", "AWS_SECRET_ACCESS_KEY": "nightly-secret"})
+    assert done.returncode == 0 and "warning" not in done.stderr, done
+    eventually(lambda: not is_needed(s), what="the end of the alarm")
+
+
 def test_a_backup_of_a_stopped_server_counts(s, tmp_path):
     s.stop()
     back_up(s, tmp_path / "first")

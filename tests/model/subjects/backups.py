@@ -64,6 +64,20 @@ def backup(w):
     w.backups.files.append(note_point(w, f"--from {path}"))
 
 
+@step("catalogue backup", weight=0.5)
+def fail_backup(w):
+    """The client receives all of the backup, and its disk keeps nothing."""
+    def is_needed():
+        return "backup-needed" in w.store.ask("status").out
+
+    need(not w.troubles and w.backups.files)
+    was_needed = is_needed()
+    w.shell.must("ln -sf /dev/null failed.part")
+    result = w.store.order("catalogue backup --output failed", may_fail=True)
+    if result.ok or was_needed and not wait_for(is_needed):
+        raise Fault(Rule.TRUE, "a backup that has failed counts as made", result.said)
+
+
 @step(weight=0.7)
 def note_time(w):
     now = datetime.datetime.now(datetime.timezone.utc)
