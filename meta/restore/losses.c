@@ -52,9 +52,16 @@ struct loss_kind {
 /* A key without terms gets an empty row at its first use. */
 #define TERMS "hex(terms)"
 /* The kinds from 100 on, and 16, record the progress of jobs. */
+#define IS_SETTING "kind BETWEEN 1 AND 99 AND kind <> 16"
 #define SETTINGS                                                         \
     "(SELECT group_concat(kind || ':' || hex(value)) FROM bucket_config" \
-    " WHERE bucket = b.id AND kind BETWEEN 1 AND 99 AND kind <> 16)"
+    " WHERE bucket = b.id AND " IS_SETTING ")"
+#define SETTING_ROW(name, value) " UNION ALL SELECT " #value ", '" #name "'"
+#define SETTING_NAMES \
+    "(SELECT 0 AS kind, '' AS word" META_CONFIG_TABLE(SETTING_ROW) ")"
+#define SETTING_VALUE(kind)                   \
+    "(SELECT hex(value) FROM bucket_config c" \
+    " WHERE bucket = b.id AND c.kind = " kind ")"
 
 static const struct loss_kind kinds[] = {
     {"removed users that come back", OF_BACKUP, false,
@@ -127,6 +134,13 @@ static const struct loss_kind kinds[] = {
     {"buckets that get their old policy, lock or other settings back", OF_NEWER,
      false, "SELECT name, name, " SETTINGS " FROM bucket b",
      "SELECT 1 FROM bucket b WHERE name = ?1 AND ?2 IS NOT " SETTINGS},
+    {"settings of these buckets that differ", OF_NEWER, false,
+     "SELECT name || ' ' || lower(replace(word, '_', '-')), name, "
+     "kind, " SETTING_VALUE("k.kind") " FROM bucket b, " SETTING_NAMES
+                                      " k WHERE " IS_SETTING
+                                      " ORDER BY name, kind",
+     "SELECT 1 FROM bucket b WHERE name = ?1 AND ?3 IS NOT " SETTING_VALUE(
+         "?2")},
     {"new servers that are no members any more", OF_NEWER, false,
      "SELECT name, id FROM server WHERE state <> 2",
      NONE("server WHERE id = ?1")},
@@ -157,7 +171,8 @@ static const struct loss_kind kinds[] = {
      NO_VERSION("modified = ?4")},
     {"deleted or overwritten versions that are listed again", OF_BACKUP, true,
      VERSIONS("NULL, bucket, key, seq, modified, flags, name,"
-              " (SELECT name FROM bucket b WHERE b.id = bucket)",
+              " (SELECT name FROM bucket b WHERE b.id = bucket), "
+              "body, " VERSION_NAME,
               "true"),
      NO_VERSION("modified = ?4")},
 };
@@ -181,6 +196,9 @@ struct sum {
     const struct meta_rebuild_keys *keys;
     struct meta_db *newer, *backup;
     size_t kind;
+    struct losses *all;
+    int status;
+    struct err *err;
 };
 
 static void add_name(const struct sum *s, const char *name)
@@ -267,11 +285,26 @@ static bool add_rules(void *arg, sqlite3_stmt *row)
     return !loses || add_row(arg, row);
 }
 
+static void add_if_freed(struct sum *s, uint64_t body, const char *name)
+{
+    bool freed = false;
+
+    if (s->status == 0) {
+        s->status =
+            unreadable_is_freed(s->newer, s->backup, body, &freed, s->err);
+    }
+    if (freed) {
+        add_name(&(struct sum){.count = &s->all->freed_count,
+                               .names = &s->all->freed_names},
+                 name);
+    }
+}
+
 /* Counts a version unless it is erased again before anybody can list it. */
 static bool add_unless_erased(void *arg, sqlite3_stmt *row)
 {
-    enum { KEY = 2, SEQ, MODIFIED, FLAGS, NAME, BUCKET };
-    const struct sum *s = arg;
+    enum { KEY = 2, SEQ, MODIFIED, FLAGS, NAME, BUCKET, BODY, PATH };
+    struct sum *s = arg;
     const struct ledger_id id = ledger_id_of_version(
         column_bytes(row, BUCKET), column_bytes(row, KEY),
         version_name_in_row(column_u64(row, FLAGS), column_u64(row, SEQ),
@@ -283,6 +316,10 @@ static bool add_unless_erased(void *arg, sqlite3_stmt *row)
     bool erased = query_next(&q);
 
     query_close(&q);
+    if (!erased) {
+        add_if_freed(s, column_u64(row, BODY),
+                     (const char *)sqlite3_column_text(row, PATH));
+    }
     return erased || add_row(arg, row);
 }
 
@@ -309,15 +346,22 @@ int losses_add(struct losses *l, unsigned partition, struct meta_db *newer,
 
     for (size_t i = 0; i < LOSS_KINDS; i++) {
         const struct loss_kind *k = &kinds[i];
-        struct sum sum = {&l->count[i], &l->names[i], &l->keys,
-                          newer,        backup,       i};
+        struct sum sum = {.count = &l->count[i],
+                          .names = &l->names[i],
+                          .keys = &l->keys,
+                          .newer = newer,
+                          .backup = backup,
+                          .kind = i,
+                          .all = l,
+                          .err = first == 0 ? err : NULL};
         int rc = 0;
         if (partition == 0 || k->everywhere) {
             stage_begin("finding what would be undone, %zu of %d", i + 1,
                         LOSS_KINDS);
             rc = survivor_join(k->rows == OF_NEWER ? newer : backup, k->select,
                                k->rows == OF_NEWER ? backup : newer, k->probe,
-                               add_loss, &sum, first == 0 ? err : NULL);
+                               add_loss, &sum, sum.err);
+            rc = rc != 0 ? rc : sum.status;
         }
         first = first != 0 ? first : rc;
     }
@@ -374,6 +418,8 @@ bool losses_print(const struct losses *l, struct buf *out)
     for (size_t i = 0; i < LOSS_KINDS; i++) {
         print_sum(kinds[i].what, l->count[i], &l->names[i], out);
     }
+    print_sum("those of them whose data has already been freed", l->freed_count,
+              &l->freed_names, out);
     if (l->unreadable.lacks_root_key) {
         buf_str(out,
                 "  The root key was replaced. Pass the earlier one with "
@@ -395,5 +441,6 @@ void losses_free(struct losses *l)
     for (size_t i = 0; i < UNREADABLE_CAUSES; i++) {
         buf_free(&l->unreadable_names[i]);
     }
+    buf_free(&l->freed_names);
     unreadable_free(&l->unreadable);
 }

@@ -15,13 +15,16 @@
 struct err;
 struct meta_db;
 
-#define LOSS_KINDS 31
+#define LOSS_KINDS 32
 
 /* The sums over all partitions. They start zeroed. */
 struct losses {
     struct meta_rebuild_keys keys; /* the caller's input */
     uint64_t count[LOSS_KINDS];
     struct buf names[LOSS_KINDS]; /* the first few */
+    /* Of the versions that are listed again, those without their data. */
+    uint64_t freed_count;
+    struct buf freed_names;
     struct unreadable unreadable;
     uint64_t unreadable_count[UNREADABLE_CAUSES];
     struct buf unreadable_names[UNREADABLE_CAUSES];

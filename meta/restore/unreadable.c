@@ -253,6 +253,20 @@ static int check_body(struct search *s, uint64_t body)
     return query_close(&q);
 }
 
+int unreadable_is_freed(struct meta_db *newer, struct meta_db *backup,
+                        uint64_t body, bool *freed, struct err *err)
+{
+    const struct unreadable unchanged = {.group_lost = NULL};
+    struct search s = {
+        .store = &unchanged, .newer = newer, .backup = backup, .err = err};
+    int rc = check_body(&s, body);
+
+    if (rc == 0) {
+        *freed = s.holds[UNREADABLE_DATA_REPLACED];
+    }
+    return rc;
+}
+
 #define VERSIONS_IN(table)                                                   \
     "SELECT b.name || '/' || CAST(key AS TEXT), bucket, key, seq, modified," \
     " body, attrs FROM " table " JOIN bucket b ON b.id = bucket"

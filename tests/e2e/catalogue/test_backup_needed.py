@@ -145,9 +145,22 @@ def test_a_restore_counts_rewritten_objects_once_their_old_data_is_gone(make_ser
     s.cli("reseal", "s3://other/sealed", "--identity", f"{tmp_path}/old", "--identity", f"{tmp_path}/new", "-r", new)
     eventually(lambda: not lost or s.metrics()["godwit_catalogue_garbage"] == 0, timeout=120)
     s.stop()
-    assert unreadable(s, tmp_path / "backup")[0] == lost
+    keys, report = unreadable(s, tmp_path / "backup")
+    assert keys == lost and "listed again: 1\n" in report
+    assert ("has already been freed: 1 (bkt/deleted)\n" in report) == bool(lost)
     s.start()
     assert failing(s, ["k"]) | failing(s, ["sealed", "same"], "other") == lost
+
+
+def test_a_restore_names_the_settings_that_it_undoes(s, tmp_path):
+    client = s.client()
+    client.put_bucket_tagging(Bucket="bkt", Tagging={"TagSet": [{"Key": "a", "Value": "b"}]})
+    back_up(s, tmp_path / "backup")
+    client.delete_bucket_tagging(Bucket="bkt")
+    client.put_bucket_versioning(Bucket="bkt", VersioningConfiguration={"Status": "Enabled"})
+    client.create_bucket(Bucket="new", ObjectLockEnabledForBucket=True)
+    s.stop()
+    assert "differ: 2 (bkt versioning, bkt tagging)\n" in unreadable(s, tmp_path / "backup")[1]
 
 
 def test_a_restore_counts_what_needs_the_earlier_root_key(s, tmp_path):
