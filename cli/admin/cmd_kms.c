@@ -155,8 +155,9 @@ static const struct cli_verb verbs[] = {
      "rotate replaces it. If the servers run with --master-key, the first key "
      "from that source becomes the new root key; otherwise Godwit generates "
      "one. The master keys are encrypted again and their old copies are "
-     "overwritten; no object is rewritten. If the key is lost altogether, "
-     "first start the servers with --master-key none.\n\n"
+     "overwritten, which ends the mirror's history; no object is rewritten. If "
+     "the key is lost altogether, first start the servers with --master-key "
+     "none.\n\n"
      "save writes master.key again, if that file is lost while the server "
      "runs. confirm tells godwit status that you keep a copy of the root key."},
     {NULL, NULL},

@@ -355,7 +355,12 @@ static unsigned choose(struct mirror_reader *r, unsigned partition,
             continue;
         }
         if (c.head.made_ms > until_ms) {
-            err_set(err, ERR_NOT_FOUND, "the mirror goes back only to %s",
+            err_set(err, ERR_NOT_FOUND,
+                    "the mirror goes back only to %s; older states are deleted "
+                    "after "
+                    "--gc-delay, and by an erasure or a rotation of the root "
+                    "key. A "
+                    "backup or a continuous backup may still have one",
                     text_iso8601(c.head.made_ms, when));
         } else if (stream_open(&r->folders, c.base, &base, err) != 0 ||
                    (r->reads_bases &&

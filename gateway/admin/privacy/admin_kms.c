@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/root_loss.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/erase/cleanness.h"
@@ -17,8 +18,12 @@
 #include "store/keys/root_change.h"
 #include "store/keys/root_file.h"
 #include "store/keys/root_source.h"
+#include "store/options.h"
 #include "store/secrets/secrets.h"
 #include "store/store.h"
+
+/* Whoever sets a longer --gc-delay than this default may want to go back. */
+#define BRIEF_GC_DELAY_MS 60000
 
 /* Rows of one name stand together, the newest last. */
 static void show(struct store *store, struct json_writer *w,
@@ -98,6 +103,19 @@ static int replace_lost_root(struct request *r, const struct command_actor *by,
     return rc == 0 ? root_replace_lost(r->store, by, err) : rc;
 }
 
+/* The mirror's earlier states are under the old key, which may have leaked. */
+static void warn_of_history(struct request *r)
+{
+    const struct server_options *o = r->store->options;
+
+    if (o->gc_delay_ms > BRIEF_GC_DELAY_MS &&
+        strcmp(o->catalogue_mirror, "off") != 0) {
+        notices_add(r,
+                    "the mirror's history ends with the old key, so only a "
+                    "backup or a continuous backup can go back to before now");
+    }
+}
+
 static int rotate_root(struct request *r, const struct command_actor *by,
                        struct err *err)
 {
@@ -162,6 +180,9 @@ int admin_master_key_set(struct request *r, struct err *err)
     }
     if (saves || request_param(r, "root") != NULL) {
         rc = saves ? root_save(r->store, err) : rotate_root(r, &by, err);
+        if (rc == 0 && !saves) {
+            warn_of_history(r);
+        }
         return rc == ERR_PRECONDITION ? admin_show_error(r, rc, err) : rc;
     }
     if (name == NULL || !master_key_name_valid(name)) {

@@ -4,18 +4,17 @@ data folder is lost, and one drive reveals nothing. P1, P3, P8.
 Method: the server is killed right after a write, and folders are deleted."""
 import base64
 import contextlib
-import datetime
 import itertools
 import json
 import os
 import pathlib
 import shutil
 import sqlite3
-import time
 
 import pytest
 
 from rig.storage.damage import fold
+from rig.storage.following import moment
 from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base, mirror_bytes, fragments
 from rig.storage.mistakes import alarms, assert_has, copy_folder, fill, frozen, replace_folder, status
 from rig.server import free_port, run_godwit
@@ -350,15 +349,24 @@ def test_the_only_server_of_a_cluster_comes_back_by_command(store):
 def test_a_mistaken_removal_is_undone_from_the_drives(store):
     s = store("--gc-delay", "1h")
     bodies = fill_all_sizes(s, "k")
-    moment = datetime.datetime.now(datetime.timezone.utc)
-    eventually(lambda: time.time() > moment.timestamp() + 0.01, every=0.01)
+    before = moment()
     s.cli("rm", "-r", "s3://bkt")
     s.stop()
     back = ("catalogue", "restore", "--data", s.data, "--force", "--until")
     assert "the mirror goes back only to" in run_godwit(*back, "30m ago").stderr
-    said = run_godwit(*back, moment.isoformat(timespec="milliseconds"))
+    said = run_godwit(*back, before)
     assert said.returncode == 0, said
     assert_has(s.start(), bodies)
+
+
+def test_a_rotation_of_the_root_key_ends_the_history_and_says_so(store):
+    s = store("--gc-delay", "1h")
+    before = moment()
+    assert b"the mirror's history ends" in s.cli("kms", "root", "rotate").stderr
+    eventually(lambda: b"on disk: none" in s.cli("kms", "root").stdout, timeout=120)
+    s.stop()
+    said = run_godwit("catalogue", "restore", "--data", s.data, "--dry-run", "--until", before)
+    assert said.returncode == 1 and "a rotation of the root key" in said.stderr, said
 
 
 def test_writes_that_a_damaged_catalogue_refused_stay_undone(store):
