@@ -76,6 +76,7 @@ try {
 export const who = () => session;
 export const now = () => Date.now() + (session?.ahead ?? 0);
 export const whenOver = (then) => { onOver = then; };
+export const over = (why) => onOver(why);
 
 export function signOut() {
   session = null;

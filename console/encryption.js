@@ -1,6 +1,6 @@
 // Master keys encrypt the key of each encrypted object, and the root key encrypts them.
 
-import { admin } from "./api.js";
+import { admin, over } from "./api.js";
 import { ask, badge, button, changed, command, facts, field, h, head, hint, panel, small, sure,
   table, told } from "./dom.js";
 import { some, time } from "./format.js";
@@ -29,9 +29,10 @@ const disable = (name) => sure("Disable", name,
   () => post({ name, disable: "" }));
 
 const changeRoot = () => ask({ title: "Replace the root key?", verb: "Replace",
-  body: h("p", {}, "All servers must be running. Objects are not rewritten. The old key and ",
-    "earlier backups of the catalogue cannot decrypt anything that is encrypted from now on."),
-  act: () => post({ root: "" }).then(changed) });
+  body: h("p", {}, "All servers must be running. Objects are not rewritten. All sessions and ",
+    "the mirror's history end. Earlier backups of the catalogue need the old key."),
+  act: () => post({ root: "" }).then(() =>
+    over("The root key was replaced. Copy the new key to a safe place, and make a backup.")) });
 
 /** @param {Key} k */
 const row = (k) => [h("b", {}, k.name),

@@ -207,10 +207,10 @@ addEventListener("keydown", (event) => {
 });
 // What a page changed is shown by drawing it anew.
 addEventListener("godwit-changed", show);
-whenOver(() => {
+whenOver((why = "Your session has expired or was ended.") => {
   if (!who()) return; // a late answer must not clear the sign-in page
   signOut();
-  signInPage("Your session has expired or was ended. Sign in again to continue here.");
+  signInPage(`${why} Sign in again to continue here.`);
 });
 
 useTheme(localStorage.getItem(THEME));

@@ -165,7 +165,7 @@ STORE_ACTIONS = [
     action("server-resume", "JOIN; node drain @", "node resume @", "servers", ["Cancel draining @"], SERVERS, 0),
     action("server-rm", "JOIN; node drain @; cluster rebalance --wait", "node rm @", "servers", ["Remove… @", "Remove"], SERVERS, 0),
     action("token-add", "ls", "token add", "servers", ["Add a server", "Close"], r'token ls --json | "uses":\d+', 0),
-    action("root-rotate", "kms add @", "kms root rotate", "encryption", ["Replace…", "Replace", 403],  # sessions end
+    action("root-rotate", "kms add @", "kms root rotate", "encryption", ["Replace…", "Replace"],
            "kms root | never", 0),
     action("audit-level", "ls", "audit level writes --keys hashed --keep 9d", "audit",
            ["Settings", {"level": "writes", "keys": "hashed", "days": "9"}, "Save"], "audit level | ^(?:level|keys|keep) .*", 0),
@@ -316,6 +316,8 @@ def test_the_console_changes_a_store_as_the_command(page, store, make_server, tm
         page.sign_in(*store.credentials)
         page.find("nav#menu")
         compare(page, typed, clicked, prepare.removeprefix("JOIN"), command, place, steps, show, count)
+        if name == "root-rotate":  # it ends all sessions
+            page.sees("The root key was replaced. Copy the new key", "body")
         assert page.text(".tray").count("Warning: ") == count, "one warning has displaced another"
     finally:
         page.run("sessionStorage.clear()")  # a later store may get the same port
