@@ -298,9 +298,25 @@ static int try_place(struct store *store, struct place *p, struct err *err)
                  : rc;
 }
 
+/* It only serves a warning, so a place that cannot be listed has none. */
+static bool has_other_store(const struct store *store, struct place *p)
+{
+    struct chains all;
+    bool found = false;
+    int rc = place_chains(p, false, &all, NULL);
+
+    for (size_t i = 0; rc == 0 && i < all.count; i++) {
+        const struct chain *c = &all.items[i];
+        found |= c->readable && memcmp(c->last.cluster, store->cluster_id,
+                                       sizeof c->last.cluster) != 0;
+    }
+    free(all.items);
+    return found;
+}
+
 int follower_try(struct store *store, const char *remote, const char *path,
-                 const struct buf *author, char **url, bool *soft_deletes,
-                 struct err *err)
+                 const struct buf *author, char **url,
+                 struct follower_trial *out, struct err *err)
 {
     struct meta_remote row = {0};
     struct place p = {.client = NULL};
@@ -314,7 +330,8 @@ int follower_try(struct store *store, const char *remote, const char *path,
     }
     if (rc == 0) {
         *url = mem_strdup(row.url);
-        *soft_deletes = s3_abilities_may_soft_delete(p.client);
+        out->soft_deletes = s3_abilities_may_soft_delete(p.client);
+        out->is_shared = has_other_store(store, &p);
     }
     s3_client_free(p.client);
     place_free(&p);

@@ -43,12 +43,15 @@ void follower_report_loss(const char *chain);
 /* Opens the place of the copy. Free it and its client even after a failure. */
 int follower_place(struct store *store, struct place *out, struct err *err);
 
+struct follower_trial {
+    bool soft_deletes; /* the remote may keep what is deleted */
+    bool is_shared;    /* the place has the copy of another store */
+};
 /* Checks that @author (store/tasks/author.h) may use @remote, and writes, lists
  * and deletes an object at @path there. Sets *@url to the remote's address,
- * which the caller frees, and *@soft_deletes if it may keep what is deleted.
- * Returns ERR_DENIED only for the author. */
+ * which the caller frees. Returns ERR_DENIED only for the author. */
 int follower_try(struct store *store, const char *remote, const char *path,
-                 const struct buf *author, char **url, bool *soft_deletes,
-                 struct err *err);
+                 const struct buf *author, char **url,
+                 struct follower_trial *out, struct err *err);
 
 #endif

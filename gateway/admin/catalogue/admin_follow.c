@@ -101,7 +101,7 @@ int admin_follow_set(struct request *r, struct err *err)
     const char *path = request_param(r, "path");
     struct buf author = {0};
     char *url = NULL;
-    bool soft_deletes = false;
+    struct follower_trial trial = {.is_shared = false};
     int rc;
 
     if (!is_possible(r)) {
@@ -111,9 +111,14 @@ int admin_follow_set(struct request *r, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "remote and path are required");
     }
     s3_task_put_caller(r, &author);
-    rc =
-        follower_try(r->store, remote, path, &author, &url, &soft_deletes, err);
-    if (soft_deletes) {
+    rc = follower_try(r->store, remote, path, &author, &url, &trial, err);
+    if (trial.is_shared) {
+        notices_add(r,
+                    "%s/%s already has the copy of another store; give each "
+                    "store a prefix of its own",
+                    remote, path);
+    }
+    if (trial.soft_deletes) {
         notices_add(
             r,
             "%s may keep deleted objects (soft delete), so every receipt will "

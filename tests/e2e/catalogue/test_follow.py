@@ -193,6 +193,14 @@ def test_an_erasure_reaches_the_copy_or_the_receipt_says_so(followed, far):
     assert "stay erased: 2" in restore(s.data, far, "--until", later, "--force", "--incomplete")
 
 
+def test_a_place_that_another_store_uses_gets_a_warning(followed, make_server, far, tmp):
+    assert b"another store" not in followed().cli("catalogue", "follow", PLACE).stderr
+    second = make_server()
+    add_remote(second, far, tmp)
+    assert b"another store" not in second.cli("catalogue", "follow", PLACE + "2").stderr
+    assert b"already has the copy of another store" in second.cli("catalogue", "follow", PLACE).stderr
+
+
 class Interrupting(disguises.Plain):
     """Refuses a new base. The next attempt begins by listing what that one has left, and @action runs then."""
     action = refused = None
