@@ -60,6 +60,10 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
                          enum cluster_remove how,
                          const struct command_actor *by, struct err *err);
 
+/* Refuses a forced removal with ERR_PRECONDITION if @count, the number of
+ * unreadable chunks, is not 0. A single server follows the same rule. */
+int cluster_check_chunks_lost(uint64_t count, struct err *err);
+
 /* Asks the leader to plan the layout again from the current drives. Returns
  * ERR_UNAVAILABLE if there is no leader. */
 int cluster_rebalance(struct cluster *c, struct err *err);

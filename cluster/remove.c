@@ -209,6 +209,19 @@ static unsigned lost_without(struct cluster *c, const struct view *v,
     return s.groups_lost;
 }
 
+int cluster_check_chunks_lost(uint64_t count, struct err *err)
+{
+    if (count > 0) {
+        return err_set(err, ERR_PRECONDITION,
+                       "%llu chunks are unreadable, and their missing shards "
+                       "may be on the server or drive to be removed. Bring "
+                       "that server or drive back, fetch their replicas with "
+                       "`godwit explain --lost --heal`, or use --accept-loss",
+                       (unsigned long long)count);
+    }
+    return 0;
+}
+
 /* The same by the shards, which are rebuilt later than the layout is whole.
  * @v's layout becomes that of the slots that have theirs. */
 static int check_rebuilt(struct cluster *c, struct view *v,
@@ -228,15 +241,7 @@ static int check_rebuilt(struct cluster *c, struct view *v,
                        lost, map_list_groups(&v->maps),
                        owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
     }
-    if (owed.chunks_lost > 0) {
-        return err_set(err, ERR_PRECONDITION,
-                       "%llu chunks are unreadable, and their missing shards "
-                       "may be on the server or drive to be removed. Bring "
-                       "that server or drive back, fetch their replicas with "
-                       "`godwit explain --lost --heal`, or use --accept-loss",
-                       (unsigned long long)owed.chunks_lost);
-    }
-    return 0;
+    return cluster_check_chunks_lost(owed.chunks_lost, err);
 }
 
 /* Without it, can everything still be read? */

@@ -52,6 +52,8 @@ struct object_mend {
     atomic_uint_least64_t gave_up;  /* see object_mend_mishaps */
     atomic_uint_least64_t alive_ms; /* when the mender last showed itself */
     atomic_bool was_up[DRIVE_IDS];  /* the mender's */
+    /* Of each local drive, the opening whose slots have been sought. */
+    atomic_uint sought_opening[DRIVE_IDS];
 };
 
 /* On a drive's thread. */
@@ -165,6 +167,35 @@ static void seek_all(struct object_mend *m, uint64_t lost)
     m->lost = lost > m->lost ? lost : m->lost;
 }
 
+/* A disk may be replaced between two looks of the mender, which then never sees
+ * the drive down. */
+static bool is_opened_anew(struct object_mend *m, uint16_t drive,
+                           struct shard_store *store, unsigned *opening)
+{
+    *opening = (unsigned)shard_store_losses(store).opens;
+    return shard_store_state(store) != DRIVE_FAILED &&
+           *opening != atomic_load(&m->sought_opening[drive]);
+}
+
+/* Returns true if there was a drive that is opened anew. */
+static bool seek_opened(struct object_mend *m)
+{
+    struct peers *peers = m->store->options.peers;
+    struct shard_store *store;
+    bool any = false;
+    unsigned opening;
+    uint16_t drive;
+
+    for (size_t i = 0; peers_at(peers, i, &drive, &store); i++) {
+        if (is_opened_anew(m, drive, store, &opening)) {
+            seek_drive(m, drive);
+            atomic_store(&m->sought_opening[drive], opening);
+            any = true;
+        }
+    }
+    return any;
+}
+
 static bool is_paused(const struct object_mend *m)
 {
     return clock_mono_ms() > atomic_load(&m->alive_ms) + IDLE_MS;
@@ -175,13 +206,15 @@ void object_owed_look(struct object_store *s, struct object_owed *out)
     struct object_mend *m = s->mend;
     struct object_store_stats stats;
     struct shard_store *store;
+    unsigned opening;
     uint16_t drive;
 
     *out = (struct object_owed){.count = object_group_count(s)};
     out->slots = mem_calloc(out->count + 1, sizeof *out->slots);
     for (size_t i = 0; peers_at(s->options.peers, i, &drive, &store); i++) {
-        if (store != NULL && shard_store_state(store) == DRIVE_UP &&
-            !atomic_load(&m->was_up[drive])) {
+        if (is_opened_anew(m, drive, store, &opening) ||
+            (shard_store_state(store) == DRIVE_UP &&
+             !atomic_load(&m->was_up[drive]))) {
             add_slots_on(s, drive, out->slots, out->count);
         }
     }
@@ -331,7 +364,8 @@ static bool dropped_are_due(struct object_mend *m, uint64_t dropped,
 bool object_mend_wanted(struct object_store *s)
 {
     struct object_mend *m = s->mend;
-    bool wanted = drive_came_up(m);
+    bool opened = seek_opened(m);
+    bool wanted = drive_came_up(m) || opened;
     struct object_store_stats stats;
     struct causes now;
     bool damaged = count_causes(s, &now);

@@ -114,19 +114,16 @@ static void look(const struct store *store, struct plan_drives *p,
     buf_free(&r.layout);
 }
 
-/* Empties the slots of the working drive @id, and those that may lack shards.
- */
-static void take_out(const struct store *store, struct map_list *maps,
-                     uint16_t id)
+/* Empties the slots of the drive @id, and those that may lack shards. */
+static void take_out(struct map_list *maps, uint16_t id,
+                     const struct object_owed *owed)
 {
-    struct object_owed owed;
     uint32_t number = 0; /* of the group, across the maps */
 
-    object_owed_look(store->objects, &owed);
     for (unsigned i = 0; i < maps->count; i++) {
         for (uint32_t g = 0; g < maps->maps[i].count; g++, number++) {
             uint16_t *slots = maps->maps[i].groups[g].slots;
-            uint32_t lacking = number < owed.count ? owed.slots[number] : 0;
+            uint32_t lacking = number < owed->count ? owed->slots[number] : 0;
             for (unsigned n = 0; n < map_slots(&maps->maps[i]); n++) {
                 if (slots[n] == id || lacking >> n & 1) {
                     slots[n] = PLACEMENT_NO_DRIVE;
@@ -134,10 +131,10 @@ static void take_out(const struct store *store, struct map_list *maps,
             }
         }
     }
-    free(owed.slots);
 }
 
-static unsigned groups_lost_without(const struct store *store, uint16_t id)
+static unsigned groups_lost_without(const struct store *store, uint16_t id,
+                                    const struct object_owed *owed)
 {
     struct plan_drives now = {0};
     struct map_list maps = {0};
@@ -145,9 +142,7 @@ static unsigned groups_lost_without(const struct store *store, uint16_t id)
 
     look(store, &now, 0);
     layout_read_local(store, &maps);
-    if (drives_works(store->drives, id)) {
-        take_out(store, &maps, id);
-    }
+    take_out(&maps, id, owed);
     lost = map_list_survives(&maps, now.list, now.count).groups_lost;
     plan_drives_free(&now);
     map_list_free(&maps);
@@ -260,11 +255,30 @@ static int check_drained(const struct store *store, uint16_t id,
     return 0;
 }
 
+/* As in a cluster, the shards count and not the layout: a disk that has
+ * replaced another one works long before it has them. */
+static int check_loss(const struct store *store, uint16_t id, struct err *err)
+{
+    struct object_owed owed;
+    unsigned lost;
+
+    object_owed_look(store->objects, &owed);
+    lost = groups_lost_without(store, id, &owed);
+    free(owed.slots);
+    if (lost > 0) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "%u placement groups are unreadable without it: bring drives back "
+            "first, wait for repairs, or use --accept-loss",
+            lost);
+    }
+    return cluster_check_chunks_lost(owed.chunks_lost, err);
+}
+
 static int check_removal(const struct store *store, uint16_t id,
                          enum cluster_remove how, struct err *err)
 {
     struct shard_store_stats drive;
-    unsigned lost;
 
     if (how == CLUSTER_REMOVE_EMPTY) {
         return check_drained(store, id, err);
@@ -277,15 +291,7 @@ static int check_removal(const struct store *store, uint16_t id,
                        "drive %u is healthy: run `godwit drive drain %u` first",
                        id, id);
     }
-    lost = groups_lost_without(store, id);
-    if (lost > 0 && how != CLUSTER_REMOVE_LOSING) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "%u placement groups are unreadable without it: bring drives back "
-            "first, wait for repairs, or use --accept-loss",
-            lost);
-    }
-    return 0;
+    return how == CLUSTER_REMOVE_LOSING ? 0 : check_loss(store, id, err);
 }
 
 static int save_removal(struct store *store, uint16_t id, struct err *err)

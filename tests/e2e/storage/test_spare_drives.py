@@ -67,3 +67,25 @@ def test_without_a_spare_drive_only_a_removal_rebuilds(make):
     lose(s, 2, 3)
     assert b"--accept-loss" in s.cli("drive", "rm", "1", "--force", check=False).stderr
     assert column(s, "state")[1] == "failed"
+
+
+def test_an_absent_drive_is_not_removed_while_an_empty_disk_makes_it_needed(make):
+    def is_refused():
+        return b"--accept-loss" in s.cli("drive", "rm", "1", "--force", check=False).stderr
+
+    s, bodies = make(6, "1h")
+    s.await_well()
+    s.cli("job", "pause", "mender")
+    os.rename(s.drive(1), s.drive(1) + ".away")
+    lose(s, 0, 2)
+    os.unlink(s.drive(2))
+    os.mkdir(s.drive(2))
+    eventually(lambda: column(s, "state")[:3] == ["failed", "failed", "up"])
+    assert is_refused()  # before anybody has looked for the new disk's shards
+    s.cli("job", "resume", "mender")
+    eventually(lambda: "data-unreadable" in [found["name"] for found in status(s)["findings"]], timeout=60)
+    let_jobs_run(s, ("mender",))
+    assert is_refused()
+    os.rename(s.drive(1) + ".away", s.drive(1))
+    eventually(lambda: s.cli("drive", "rm", "0", "--force", check=False).returncode == 0, timeout=60)
+    assert_has(s, bodies)

@@ -173,6 +173,24 @@ def replace_disk(w):
     del w.troubles[name]
 
 
+@step("drive rm", weight=0.5, in_outage=True)
+def give_up_needed_drive(w):
+    """Of three absent disks, one is replaced by an empty one. Objects need the others, which then return."""
+    lost = [(server, path) for server, path in all_drives(w) if f"lost {path}" in w.troubles]
+    need(len(lost) == len(w.troubles) == 3 and w.promise.drives and not all_is_readable(w))
+    (server, path), _, replaced = lost
+    need(wait_for(lambda: all(is_out_of_service(*drive) for drive in lost)))
+    w.shell.must(f"umount --lazy {disk_of(replaced[1])}")
+    new_disk(w, replaced[1])
+    del w.troubles[f"lost {replaced[1]}"]
+    wait_for(lambda: not is_out_of_service(*replaced))
+    if server.order(f"drive rm {id_of(server, path)} --force", may_fail=True).ok and not all_is_readable(w):
+        raise Fault(Rule.KEPT, "a drive is removed although objects are unreadable without it", path, ends_history=True)
+    for name in list(w.troubles):
+        w.troubles.pop(name).mend()
+    wait_for(lambda: all_is_readable(w))
+
+
 @step(weight=1.5, drive=NUMBERS)
 def enlarge_disk(w, drive):
     w.shell.must(f"mount -o remount,size={2 * disk_bytes(w)} {pick(w, drive)[1]}")
