@@ -180,6 +180,7 @@ static int make_plan(struct mover *v, const struct map_list *maps,
         rc = map_space_plan(maps, v->map, v->drives.list, v->drives.count,
                             &v->plan, err);
         homeless += rc == 0 ? v->plan.homeless : 0;
+        v->plan.count -= rc == 0 ? v->plan.deferred : 0;
         if (v->plan.count > 0) {
             break;
         }
@@ -299,6 +300,9 @@ static bool step(struct mover *v, const struct meta_registry *r,
         drop_plan(v);
     }
     map_list_free(&maps);
+    if (v->plan.awaits_space && v->done == v->plan.count) {
+        return false; /* the drives report their space once in a round */
+    }
     /* Moves that only fail are not planned again at once. */
     return rc == 0 && (moved || err->text[0] == '\0');
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "erasure/map_label.h"
 #include "node/peers.h"
 
@@ -159,5 +160,19 @@ void plan_drives_warn_of_drain(const char *name,
         snprintf(out, size,
                  "without %s, the data %s, but not the loss of a zone", name,
                  map_survives_text(after, text));
+    }
+}
+
+void plan_drives_warn_of_space(const char *name, uint64_t bytes, char *out,
+                               size_t size)
+{
+    char text[TEXT_SIZE_MAX];
+    size_t at = strlen(out);
+
+    if (bytes > 0) {
+        snprintf(out + at, size - at,
+                 "%sthe other drives lack about %s, so the drain of %s will "
+                 "stop short until you add or free space",
+                 at > 0 ? "; " : "", text_size_human(bytes, text), name);
     }
 }

@@ -40,5 +40,9 @@ void plan_drives_warn_of_drain(const char *name,
                                const struct map_survival *before,
                                const struct map_survival *after,
                                size_t homeless, char *out, size_t size);
+/* Adds to that warning in @out if the other drives lack @bytes for the drain.
+ */
+void plan_drives_warn_of_space(const char *name, uint64_t bytes, char *out,
+                               size_t size);
 
 #endif

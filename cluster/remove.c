@@ -16,6 +16,7 @@
 #include "cluster/operate.h"
 #include "cluster/plan_drives.h"
 #include "erasure/map_list.h"
+#include "erasure/map_space.h"
 #include "meta/meta.h"
 #include "node/peers.h"
 
@@ -118,18 +119,21 @@ static void foresee(struct cluster *c, struct view *v, const struct leaver *l,
     char name[32];
     const char *risk = catalogue_risk(v, l->server);
     size_t homeless, at;
+    uint64_t lacking;
 
     name_leaver(l, name);
     plan_drives_look(&now, &v->r, c->drive_peers, c->repair_after_ms,
                      clock_mono_ms());
     before = map_list_survives(&v->maps, now.list, now.count);
     set_state(&now, v, l, MAP_DRIVE_DRAINING);
+    lacking = map_space_judge(&v->maps, now.list, now.count).lacking_bytes;
     homeless = map_list_play(&v->maps, now.list, now.count);
     set_state(&now, v, l, MAP_DRIVE_GONE);
     after = map_list_survives(&v->maps, now.list, now.count);
     plan_drives_free(&now);
     plan_drives_warn_of_drain(name, &before, &after, homeless, out,
                               CLUSTER_WARNING_MAX);
+    plan_drives_warn_of_space(name, lacking, out, CLUSTER_WARNING_MAX);
     at = strlen(out);
     if (risk != NULL) {
         snprintf(out + at, CLUSTER_WARNING_MAX - at, "%swithout %s, %s",

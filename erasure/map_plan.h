@@ -58,6 +58,8 @@ struct map_plan {
      * not count towards @uneven. */
     size_t homeless, uneven;
     bool awaits_space; /* map_space_plan has left moves out */
+    /* So many moves at the end are left to a later plan (map_space.h). */
+    size_t deferred;
 };
 
 /* Creates a placement map that uses the drives that are up. @groups is its

@@ -270,6 +270,16 @@ static void trim(struct ledger *l, unsigned map, struct map_plan *plan)
     free(waits);
 }
 
+static size_t count_copies(const struct ledger *l, const struct map_plan *plan)
+{
+    size_t copies = 0;
+
+    for (size_t i = 0; i < plan->count; i++) {
+        copies += account_of(l, plan->moves[i].from) != NULL;
+    }
+    return copies;
+}
+
 int map_space_plan(const struct map_list *maps, unsigned index,
                    const struct map_drive *drives, size_t count,
                    struct map_plan *out, struct err *err)
@@ -303,6 +313,7 @@ int map_space_plan(const struct map_list *maps, unsigned index,
     }
     trim(&l, index, out);
     out->awaits_space = out->count < wanted;
+    out->deferred = out->awaits_space ? count_copies(&l, out) / 2 : 0;
     ledger_close(&l);
     return 0;
 }

@@ -11,6 +11,10 @@
  * it to the others. Only a drive without slots, on which no write depends,
  * takes as much as fits.
  *
+ * Copies that go up to the limit would overshoot it by the error of the
+ * estimate. So half of them are deferred, until the drives have been measured
+ * again.
+ *
  * The slots of a drive that is gone stay on it if the other drives are so few
  * that the map would survive no further loss. Leave the drive out of the list
  * to have them rebuilt all the same.

@@ -11,9 +11,22 @@
 #include "base/threads/latch.h"
 #include "node/drive_identity.h"
 
+#define TINY_DISK ((uint64_t)2 << 30)
 #define SMALL_DISK ((uint64_t)4 << 40)
+#define SEGMENT_BYTES_TINY ((uint64_t)16 << 20)
 #define SEGMENT_BYTES_SMALL ((uint64_t)64 << 20)
 #define SEGMENT_BYTES_LARGE ((uint64_t)256 << 20)
+
+/* A drive grows by a part of a segment, and compaction needs space for a whole
+ * one. Both should fit in what moves leave free (erasure/map_space.h). */
+static uint64_t segment_bytes_for(uint64_t disk_bytes)
+{
+    if (disk_bytes > SMALL_DISK) {
+        return SEGMENT_BYTES_LARGE;
+    }
+    return disk_bytes > 0 && disk_bytes <= TINY_DISK ? SEGMENT_BYTES_TINY
+                                                     : SEGMENT_BYTES_SMALL;
+}
 #define RELEASED "the drive was removed, and its disk can be unmounted"
 #define TICK_MS_MIN 10
 #define TICK_MS_MAX 1000
@@ -189,8 +202,7 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
     s->size_bytes = size_bytes;
     s->segment_bytes = s->segment_bytes_option;
     if (s->segment_bytes == 0) {
-        s->segment_bytes =
-            size_bytes > SMALL_DISK ? SEGMENT_BYTES_LARGE : SEGMENT_BYTES_SMALL;
+        s->segment_bytes = segment_bytes_for(size_bytes);
     }
     s->disk = disk;
     s->unwritable = space == ERR_FULL;

@@ -185,6 +185,7 @@ static void forecast_drain(const struct store *store, uint16_t id,
     struct map_list maps = {0};
     char name[sizeof "drive 65535"];
     size_t homeless;
+    uint64_t lacking;
 
     look(store, &now, UINT64_MAX);
     layout_read_local(store, &maps);
@@ -194,11 +195,13 @@ static void forecast_drain(const struct store *store, uint16_t id,
             now.list[i].state = MAP_DRIVE_DRAINING;
         }
     }
+    lacking = map_space_judge(&maps, now.list, now.count).lacking_bytes;
     homeless = map_list_play(&maps, now.list, now.count);
     after = map_list_survives(&maps, now.list, now.count);
     snprintf(name, sizeof name, "drive %u", id);
     plan_drives_warn_of_drain(name, &before, &after, homeless, warning,
                               CLUSTER_WARNING_MAX);
+    plan_drives_warn_of_space(name, lacking, warning, CLUSTER_WARNING_MAX);
     plan_drives_free(&now);
     map_list_free(&maps);
 }
@@ -513,6 +516,7 @@ static bool move_map(struct moving *m, const struct map_list *maps)
     bool going = true;
 
     plan_map(m->store, &m->mover->drives, maps, m->map, &m->plan);
+    m->plan.count -= m->plan.deferred;
     if (m->plan.awaits_space) {
         m->mover->done_epoch = 0; /* deletes may free it at any time */
     }

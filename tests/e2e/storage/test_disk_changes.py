@@ -192,6 +192,28 @@ def test_a_single_server_replaces_a_healthy_disk(s, mount, code):
     assert_has(s, bodies)
 
 
+@both
+def test_a_drain_that_does_not_fit_warns_and_leaves_the_space_to_writes(s, mount, clustered):
+    s.more += ["--segment-bytes", "0", "--reserve", "16MiB"]
+    for folder in s.drives:
+        mount(folder, "-t", "tmpfs", "-o", "size=119m", "none")
+    if clustered:
+        s.more += ["--cluster", f"127.0.0.1:{free_port()}"]
+    assert s.start().raw().request("PUT", "bkt").status == 200
+    bodies = fill(s, "k", 210, MIB)
+    warning = s.cli("drive", "drain", "0").stderr
+
+    def has_stopped():
+        now = status(s)
+        return (now["cluster"]["layout"] if clustered else now)["moves_left"] == 0
+
+    eventually(has_stopped, timeout=60)
+    bodies |= fill(s, "later", 5, SIZE)
+    assert [d["state"] for d in status(s)["drives"][1:]] == ["up"] * 3
+    assert b"the other drives lack about" in warning
+    assert_has(s, bodies)
+
+
 def test_a_drain_outlasts_a_crash_and_can_be_cancelled_or_cut_short(s, mount):
     bodies = start(s, mount, False, 10)
     s.cli("job", "pause", "strays")

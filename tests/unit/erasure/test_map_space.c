@@ -155,6 +155,31 @@ static void a_drain_stops_at_the_limit(void **state)
     assert_in_range(move(), GROUPS - 4, GROUPS);
 }
 
+static size_t deferred(void)
+{
+    struct map_plan plan;
+    size_t n;
+
+    assert_int_equal(map_space_plan(&maps, 0, drives, count, &plan, NULL), 0);
+    n = plan.deferred;
+    map_plan_free(&plan);
+    return n;
+}
+
+static void only_copies_that_reach_the_limit_are_deferred(void **state)
+{
+    (void)state;
+    make(3, 76, MAP_DRIVE_DRAINING);
+    assert_in_range(deferred(), GROUPS / 2 - 2, GROUPS / 2);
+    map_list_free(&maps);
+    make(3, 50, MAP_DRIVE_DRAINING);
+    assert_int_equal(deferred(), 0);
+    map_list_free(&maps);
+    make(3, 100, MAP_DRIVE_GONE);
+    add_server(0);
+    assert_int_equal(deferred(), 0);
+}
+
 static void an_uneven_load_lacks_nothing(void **state)
 {
     (void)state;
@@ -206,6 +231,7 @@ int main(void)
         TEST(a_rebuild_under_way_does_not_make_the_rest_seem_to_fit),
         TEST(new_drives_take_as_much_as_fits),
         TEST(a_drain_stops_at_the_limit),
+        TEST(only_copies_that_reach_the_limit_are_deferred),
         TEST(an_uneven_load_lacks_nothing),
         TEST(drives_that_are_not_measured_set_no_limit),
     };
