@@ -3,9 +3,14 @@
 
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/table.h"
+#include "crypto/digest.h"
+#include "crypto/tls/pki.h"
+#include "meta/tables/registry/meta_cluster.h"
 
 struct options {
     struct cli_options common;
@@ -54,6 +59,23 @@ static int create(const struct options *o, struct err *err)
                     print_token, err);
 }
 
+/* The token itself stands for its id, so that no secret gets into a URL. */
+static int revoke_token(const struct options *o, const char *given,
+                        struct err *err)
+{
+    char id[2 * META_TOKEN_HASH + 1];
+    uint8_t hash[META_TOKEN_HASH];
+    struct pki_token t;
+
+    if (pki_token_parse(given, &t, NULL) == 0) {
+        digest_of(DIGEST_SHA256, t.secret, sizeof t.secret, hash);
+        mem_wipe(&t, sizeof t);
+        given = text_hex(hash, sizeof hash, id);
+    }
+    return cli_show(&o->common, "DELETE", "/-/tokens", STRINGS("id", given),
+                    NULL, err);
+}
+
 static int act(void *options, int rest, char **argv, struct err *err)
 {
     struct options *o = options;
@@ -65,11 +87,11 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = cli_show(&o->common, "GET", "/-/tokens", NULL, print_tokens, err);
     } else if ((strcmp(argv[1], "revoke") == 0 || strcmp(argv[1], "rm") == 0) &&
                rest == 2) {
-        rc = cli_show(&o->common, "DELETE", "/-/tokens", STRINGS("id", argv[2]),
-                      NULL, err);
+        rc = revoke_token(o, argv[2], err);
     } else {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "expected ls, add, or revoke followed by an id from ls");
+        rc = err_set(
+            err, ERR_BAD_INPUT,
+            "expected ls, add, or revoke followed by a token or its id");
     }
     return rc;
 }
@@ -77,7 +99,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
 static const struct cli_verb verbs[] = {
     {"ls", "List valid and recent tokens, each by the start of its hash."},
     {"add", "Create a token, and print it once."},
-    {"revoke TOKEN", "Invalidate a token."},
+    {"revoke TOKEN", "Invalidate a token, given itself or its id."},
     {NULL, NULL},
 };
 

@@ -217,6 +217,19 @@ def test_writes_of_a_hole_come_home(three):
     all_there(three, 15)
 
 
+def test_a_token_is_revoked_by_itself_or_by_its_id():
+    with Cluster(1) as c:
+        [admin] = c.members
+        token = admin.token("--note", "leaked")
+        admin.token("--note", "other")
+        assert admin.cli("token", "revoke", token).returncode == 0
+        _, other = admin.cli("token", "ls").stdout.splitlines()
+        assert other.endswith("other")
+        again = admin.cli("token", "revoke", token)
+        assert again.returncode == 1 and token not in again.stderr
+        assert admin.cli("token", "revoke", other.split()[0]).returncode == 0
+
+
 def test_bad_commands_say_why(three):
     admin = three.members[0]
     for arguments, text in (

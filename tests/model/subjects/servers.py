@@ -94,14 +94,17 @@ def add_server(w):
     w.store.order("cluster rebalance")
 
 
-@step("token revoke", weight=0.2)
-def withdraw_invitation(w):
+@step("token revoke", weight=0.2, by=("id", "token"))
+def withdraw_invitation(w, by):
     def tokens():
         return {row["id"] for row in w.store.admin("tokens")["tokens"]}
 
     before = tokens()
-    w.invitation()
-    w.store.order(f"token revoke {(tokens() - before).pop()}")
+    token = w.invitation().split()[-1]
+    listed = (tokens() - before).pop()
+    w.store.order(f"token revoke {listed if by == 'id' else token}")
+    if listed in tokens():
+        w.report(Fault(Rule.TRUE, "a revoked token is still listed", listed))
 
 
 @step("node drain", "node rm", weight=1.5, server=NUMBERS)
