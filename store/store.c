@@ -188,7 +188,7 @@ static void *opener_main(void *arg)
         if (rc == ERR_CLOSED) {
             return NULL; /* told to stop before it served */
         }
-        if (rc != 0) {
+        if (rc != 0 && !(rc == ERR_NOT_FOUND && store_keep_keyless(store))) {
             log_errf(LOG_ERROR, "this server is stopping", "%s", err.text);
             _exit(EXIT_FAILURE);
         }

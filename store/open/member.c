@@ -8,6 +8,7 @@
 #include "base/files/fs.h"
 #include "base/files/text_file.h"
 #include "base/log.h"
+#include "base/monitor/alarm.h"
 #include "base/threads/latch.h"
 #include "base/threads/patience.h"
 #include "base/threads/workers.h"
@@ -517,6 +518,85 @@ static void say_why_not_ready(struct store *store, const struct err *err)
              stats.copying[0] != '\0' ? stats.copying : err->text);
 }
 
+/* ---- options that differ from what the cluster knows ---- */
+
+static const struct alarm_kind roles_not_granted = {
+    "roles-not-granted",
+    "A server was started with roles that it did not join with.",
+    "Restart it with --roles node. To give it other roles, drain and remove "
+    "it, and let it join again with empty folders."};
+
+/* The others do not take its word for new roles. Otherwise a forgotten option
+ * would put the root key on a machine that was meant to have none. */
+bool store_keep_keyless(struct store *store)
+{
+    struct meta_registry r = {0};
+    const struct meta_server *own =
+        meta_registry_local(store->meta, &r, NULL) == 0
+            ? meta_registry_server(&r, cluster_server(store->cluster))
+            : NULL;
+    bool is_keyless = own != NULL && own->roles == META_SERVER_NODE;
+
+    meta_registry_free(&r);
+    if (is_keyless) {
+        store->roles &= CLUSTER_ROLE_NODE;
+        alarm_raise(&roles_not_granted, 0,
+                    "it joined with only the role node, so it gets no root "
+                    "key, and cannot serve requests that need one");
+    }
+    return is_keyless;
+}
+
+static bool any_other_has_https(const struct meta_registry *r, uint32_t own)
+{
+    for (size_t i = 0; i < r->server_count; i++) {
+        const struct meta_server *s = &r->servers[i];
+        if (s->id != own && s->state != META_SERVER_REMOVED &&
+            strncmp(s->endpoint, "https:", strlen("https:")) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void warn_of_options(const struct store *store,
+                            const struct meta_registry *r)
+{
+    const struct server_options *o = store->options;
+    const struct meta_server *own =
+        meta_registry_server(r, cluster_server(store->cluster));
+    bool has_https =
+        o->tls_cert != NULL || (o->tls != NULL && strcmp(o->tls, "auto") == 0);
+
+    if (own == NULL) {
+        return;
+    }
+    if (o->name != NULL && o->name[0] != '\0' &&
+        strcmp(o->name, own->name) != 0) {
+        log_errf(LOG_WARN, "--name is ignored",
+                 "a server keeps the name that it joined with, here %s",
+                 own->name);
+    }
+    if (store->roles != own->roles) {
+        log_errf(LOG_WARN, "--roles has changed",
+                 "the cluster keeps the roles that this server joined with");
+    }
+    if (!has_https && any_other_has_https(r, own->id)) {
+        log_errf(LOG_WARN, "this server serves plain HTTP",
+                 "other servers use HTTPS: add --tls auto or --tls-cert");
+    }
+}
+
+static void compare_options(const struct store *store)
+{
+    struct meta_registry r = {0};
+
+    if (meta_registry_local(store->meta, &r, NULL) == 0) {
+        warn_of_options(store, &r);
+    }
+    meta_registry_free(&r);
+}
+
 bool store_wait_member(struct store *store,
                        int (*check)(struct store *store, struct err *err))
 {
@@ -528,6 +608,7 @@ bool store_wait_member(struct store *store,
         int rc = open_when_led(store, check, &err);
         if (rc == 0) {
             cluster_use_objects(store->cluster, store->objects);
+            compare_options(store);
             return true;
         }
         if (now - said_ms > SAY_AGAIN_MS) {

@@ -58,6 +58,9 @@ void store_start_member(struct store *store, const char *endpoint);
  * that. */
 bool store_wait_member(struct store *store,
                        int (*check)(struct store *store, struct err *err));
+/* Call this if the root key is missing. Returns true, and raises an alarm, if
+ * the server joined as one that gets none. It then goes on as it joined. */
+bool store_keep_keyless(struct store *store);
 /* Sleeps for @ms. Returns false, at once, if the store is being stopped. */
 bool store_pause_opening(struct store *store, uint64_t ms);
 void store_close(struct store *store);

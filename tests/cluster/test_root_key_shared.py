@@ -91,3 +91,23 @@ def test_servers_that_rejoin_get_the_earlier_key_and_keep_the_later_one(tmp_path
         for member in others:
             assert persist(lambda: member.raw().get("bkt", "k")).body == b"secret"
             assert key_file(member).read_text() == later + earlier
+
+
+def test_a_server_that_joined_only_to_store_serves_with_other_options_but_gets_no_key():
+    with Cluster(2, start=False, flags=["--drives", "3"]) as c:
+        one, two = c.members
+        one.start()
+        two.more = ["--roles", "node", "--name", "shelf"]
+        two.start(one.peer_address, one.token())
+        persist(lambda: one.raw().request("PUT", "bkt"))
+        persist(lambda: one.raw().put("bkt", "k", b"plain"))
+        assert "--roles" not in two.log(1000) and "--name" not in two.log(1000)
+
+        restart(two, ["--name", "other"])
+        assert persist(lambda: two.raw().get("bkt", "k")).body == b"plain"
+        eventually(lambda: ("roles-not-granted", 2) in alarms(one))
+        assert not key_file(two).exists()
+        assert "--roles has changed" in two.log(1000) and "here shelf" in two.log(1000)
+
+        restart(two, ["--roles", "node"])
+        eventually(lambda: not alarms(one))
