@@ -183,9 +183,11 @@ static int check_empty(struct cluster *c, const struct view *v,
         cluster_drive_look(c, &v->r, &v->maps, i, &d);
         if (d.holds[0] != '\0') {
             return err_set(err, ERR_PRECONDITION,
-                           "drive %u %s: drain it first and wait until it is "
-                           "empty, or use --force if it is lost",
-                           (unsigned)d.row->id, d.holds);
+                           "drive %u %s: %s, or use --force if it is lost",
+                           (unsigned)d.row->id, d.holds,
+                           d.slots == 0 && (!d.reached || d.failed)
+                               ? "bring it back"
+                               : "drain it first and wait until it is empty");
         }
     }
     return 0;

@@ -142,7 +142,8 @@ KIND(drive_unused, "drive-unused", ADVICE, NO_CHECK,
      .todo =
          "`godwit status` of its server shows the drives. Resume or remove a "
          "drained drive. To use a removed drive's place again, mount an empty "
-         "disk there. In a cluster, drives need the role node, and you can "
+         "disk there, owned by the server's user. In a cluster, drives need "
+         "the role node, and you can "
          "drop an unwanted --drive option");
 KIND(writes_refused, "writes-refused", CRITICAL, SPACE,
      .title = "The store refuses uploads.",

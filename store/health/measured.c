@@ -234,10 +234,11 @@ static struct measured_drive drive_of(struct cluster *c,
     /* Counting a drive's slots reads the whole layout. */
     cluster_drive_look(c, &m->registry, draining ? &m->maps : &no_maps, i,
                        &seen);
-    d = (struct measured_drive){.server = row->server,
-                                .condition = condition_of(&seen.stats),
-                                .emptying = draining && seen.holds[0] != '\0',
-                                .stats = seen.stats};
+    d = (struct measured_drive){
+        .server = row->server,
+        .condition = condition_of(&seen.stats),
+        .emptying = draining && (seen.slots > 0 || seen.stats.shards > 0),
+        .stats = seen.stats};
     d.stats.drive = row->id;
     d.unassigned = is_unassigned(m, &d);
     if (!seen.reached) {

@@ -50,6 +50,8 @@ def test_a_drained_server_is_emptied_and_let_go(three):
     # So few objects may have moved before `status` looks. A drive that is away stays in doubt.
     fourth.stop()
     await_status(admin, "Draining   server 4: drive")
+    assert "Data is moving" not in admin.cli("status").stdout
+    assert "bring it back" in admin.cli("node", "remove", "4").stderr
     fourth.start()
     await_status(admin, "server 4 is empty: godwit node rm 4")
     removed = admin.cli("node", "remove", "4")

@@ -17,6 +17,7 @@
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
 #include "meta/tables/registry/meta_cluster.h"
+#include "object/object_mend.h"
 #include "store/health/health.h"
 #include "store/health/survival_text.h"
 #include "store/open/layout_move.h"
@@ -110,6 +111,15 @@ static const char *drive_state_text(const struct cluster_drive *d)
     return is_draining(d) ? "draining" : "up";
 }
 
+static const char *drive_reason(struct store *store,
+                                const struct cluster_drive *d)
+{
+    bool hangs = d->up && atomic_load(&store->ready) &&
+                 object_drive_hangs(store->objects, d->row->id);
+
+    return hangs ? "it hangs: requests to it get no answer" : d->reason;
+}
+
 static const char *zone_of(const struct meta_registry *r, uint32_t server)
 {
     const struct meta_server *s = meta_registry_server(r, server);
@@ -135,7 +145,7 @@ static void drives_json(struct store *store, struct json_writer *w,
         json_write_text(w, "zone", zone_of(r, d.row->server));
         json_write_text(w, "label", map_label_of(maps, d.row->id));
         json_write_text(w, "state", drive_state_text(&d));
-        json_write_text(w, "reason", d.reason);
+        json_write_text(w, "reason", drive_reason(store, &d));
         json_write_bool(w, "draining", d.row->state == META_DRIVE_DRAINING);
         json_write_text(w, "holds", d.holds);
         json_write_u64(w, "slots", d.slots);

@@ -109,6 +109,20 @@ def severities(server):
     return {found["name"]: found["severity"] for found in status["findings"]}
 
 
+def test_drive_ls_says_that_a_drive_hangs(library):
+    with Cluster(1, start=False) as c:
+        [member] = c.members
+        disk = sound_disk(library, member.data, "/0/")
+        member.env = disk.env
+        member.more = [f"--drive={member.data}/{n}" for n in range(6)]
+        member.start()
+        persist(lambda: member.raw().request("PUT", "bucket"))
+        assert "it hangs" not in member.cli("drive", "ls").stdout
+        with hanging(disk):
+            member.raw().put("bucket", "key", bytes(300_000))
+            eventually(lambda: "it hangs" in member.cli("drive", "ls").stdout, timeout=120, every=0.5)
+
+
 def test_a_drive_that_hangs_is_a_finding_although_no_shard_is_missing(make_server, library, tmp_path):
     disk = sound_disk(library, data := str(tmp_path / "data"), "/drive0/")
     disk.env["HUNG_DISK"] = str(tmp_path)
