@@ -39,6 +39,7 @@ struct object_mend {
     pthread_mutex_t mutex;      /* guards covered to lost; innermost */
     struct causes covered;      /* by a walk that has begun */
     bool walking;               /* or no walk has reached its end since */
+    bool has_walked;            /* to the end, since the start */
     uint64_t began_ms, took_ms; /* of the last walk */
     uint64_t dropped_ms;        /* repairs were dropped since then; 0: none */
     uint64_t slots_ms;          /* slots have come since then; 0: none */
@@ -223,6 +224,7 @@ void object_owed_look(struct object_store *s, struct object_owed *out)
         out->slots[i] |= m->came[i] | m->sought[i];
     }
     out->chunks_lost = m->lost;
+    out->unchecked = !m->has_walked;
     pthread_mutex_unlock(&m->mutex);
     /* After the marks: a walk that ends has queued what it found. */
     object_repair_owed(s, out->slots, out->count);
@@ -401,6 +403,7 @@ void object_mend_ended(struct object_store *s, bool whole)
     if (whole) {
         pthread_mutex_lock(&m->mutex);
         m->walking = false;
+        m->has_walked = true;
         m->took_ms = clock_mono_ms() - m->began_ms;
         m->lost = 0;
         if (m->groups > 0) {

@@ -97,6 +97,9 @@ struct object_owed {
     /* True if the repair job seems not to be running, because it has shown no
      * activity for several seconds. */
     bool idle;
+    /* No check has reached its end since the start. So all slots are listed,
+     * without a sign that any lacks a shard. */
+    bool unchecked;
 };
 
 /* Reports which slots on this server's drives may still lack shards. These

@@ -266,6 +266,11 @@ static int check_loss(const struct store *store, uint16_t id, struct err *err)
     unsigned lost;
 
     object_owed_look(store->objects, &owed);
+    /* People stop a server to pull a dead disk, and remove its drive right
+     * after the start. Only a known lack of shards may prevent that. */
+    if (owed.unchecked && !drives_works(store->drives, id)) {
+        owed.count = 0;
+    }
     lost = groups_lost_without(store, id, &owed);
     free(owed.slots);
     if (lost > 0) {

@@ -74,6 +74,7 @@ def test_an_absent_drive_is_not_removed_while_an_empty_disk_makes_it_needed(make
         return b"--accept-loss" in s.cli("drive", "rm", "1", "--force", check=False).stderr
 
     s, bodies = make(6, "1h")
+    let_jobs_run(s, ("mender",))
     s.await_well()
     s.cli("job", "pause", "mender")
     os.rename(s.drive(1), s.drive(1) + ".away")

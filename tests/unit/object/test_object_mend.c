@@ -610,6 +610,28 @@ static void what_waits_to_be_rebuilt_is_owed(void **state)
     world_close(w);
 }
 
+static bool is_unchecked(struct world *w)
+{
+    struct object_owed o;
+
+    object_owed_look(w->objects, &o);
+    free(o.slots);
+    return o.unchecked;
+}
+
+static void a_store_is_unchecked_until_its_first_whole_walk(void **state)
+{
+    struct world *w = *state;
+
+    world_open(w, 0);
+    assert_true(object_mend_wanted(w->objects));
+    object_mend_ended(w->objects, false);
+    assert_true(is_unchecked(w));
+    object_mend_ended(w->objects, true);
+    assert_false(is_unchecked(w));
+    world_close(w);
+}
+
 /* Of the group of @m. */
 static uint32_t owed_of(struct world *w, const struct manifest *m)
 {
@@ -819,6 +841,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(it_is_wanted_once_after_each_start_and_return),
         TEST(drives_that_start_empty_are_filled),
+        TEST(a_store_is_unchecked_until_its_first_whole_walk),
         TEST(what_scrub_finds_bad_is_rebuilt),
         TEST(a_walk_that_did_not_reach_its_end_is_wanted_again),
         TEST(what_is_lost_is_told_unless_it_was_deleted),
