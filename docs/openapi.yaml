@@ -1563,6 +1563,7 @@ paths:
         - {name: sign, in: query, allowEmptyValue: true, description: "With state: sign the last entry first", schema: {type: string}}
         - {name: verify, in: query, description: "With state: check one page on the way to the checkpoint with this number", schema: {type: integer}}
         - {name: resume, in: query, description: "With verify: that member of the previous answer", schema: {type: string}}
+        - {name: rotated, in: query, allowEmptyValue: true, description: "With verify: accept up to 16 signing keys", schema: {type: string}}
         - {name: after, in: query, description: "Behind this number; without it from the head on", schema: {type: integer}}
         - {name: since, in: query, description: "From the last checkpoint before this time on, ms", schema: {type: integer}}
         - {name: max, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
@@ -1679,6 +1680,7 @@ paths:
                   replicas_may_remain: {type: array, items: {type: string}}
                   replicas_confirmed_at: {type: array, items: {type: string}}
                   replicas_passed_on_by: {type: array, items: {type: string}}
+                  folder_remains: {type: boolean, description: "With left, of one key: the folder of that name has other objects"}
                   old_store: {type: string, description: "As in the receipt"}
                   report: {type: string, description: "With left: what is not erased, in lines of text"}
                   gathered_lines_may_remain: {type: boolean, description: "With left, and in the receipt: the erased keys are under a gather rule, whose objects may hold their content too"}
@@ -1704,6 +1706,8 @@ paths:
                       unsorted_key: {type: string, description: "The first of them"}
                       joint_versions: {type: integer, description: "Versions whose field has the value among others, between commas"}
                       joint_key: {type: string, description: "The first of them"}
+                      encoded_versions: {type: integer, description: "Versions whose field has the value in another encoding: RFC 2047, percent signs or Latin-1"}
+                      encoded_key: {type: string, description: "The first of them"}
                       unmarked_versions: {type: integer, description: "Versions below the prefix of an erased device that no device has marked"}
                       unmarked_key: {type: string, description: "The first of them"}
                       scan_cut_short: {type: boolean, description: "The scan ended after 20 seconds, so the counts may be too low"}
@@ -1741,6 +1745,8 @@ paths:
                     properties:
                       joint_versions: {type: integer, description: "As in left"}
                       beyond_folder: {type: integer, description: "Of a prefix that does not end in a slash: the versions and uploads that are neither that key nor in the folder of that name"}
+                      folder_remains: {type: boolean, description: "As in an erasure"}
+                      encoded_versions: {type: integer, description: "As in left"}
                       moves: {type: integer, description: "1 while the bucket is moved in, so that more may be covered"}
                       keeping_devices: {type: integer, description: "Devices whose kept recordings it would reach, if any"}
                       slice_next: {type: string}
@@ -1807,6 +1813,8 @@ paths:
                   unsorted_key: {type: string, description: "The first of them, or empty"}
                   joint_versions: {type: integer, description: "As in an erasure's left"}
                   joint_key: {type: string, description: "As in an erasure's left"}
+                  encoded_versions: {type: integer, description: "As in an erasure's left"}
+                  encoded_key: {type: string, description: "As in an erasure's left"}
                   devices: {type: integer, description: "As in an erasure's left; on the first page"}
                   revoked_devices: {type: integer, description: "As in an erasure's left; on the first page"}
                   kept: {$ref: "#/components/schemas/KeptLeft"}
@@ -3072,6 +3080,7 @@ components:
         resume: {type: string, description: "With verify, until there is a verdict"}
         verdict: {type: string, description: "What godwit audit verify says"}
         complete: {type: boolean, description: "The log has passed, and no entry was dropped"}
+        several_keys: {type: boolean, description: "With rotated: the log is complete if every key in the verdict was the store's"}
         level: {enum: [none, denied, writes, all]}
         keys: {enum: [plain, hashed]}
         keep_ms: {$ref: "#/components/schemas/Count"}

@@ -10,7 +10,10 @@ enum erase_match {
     /* As "17" in "17,18". That may be two people, or the name of another one,
      * so such a version is reported and not erased. */
     ERASE_MATCH_AMONG_OTHERS,
-    ERASE_MATCH_WHOLE /* once, or repeated */
+    ERASE_MATCH_WHOLE, /* once, or repeated */
+    /* The value in another encoding (subject_encoding.h). To decode is to
+     * guess, so such a version is also reported and not erased. */
+    ERASE_MATCH_ENCODED
 };
 
 /* @stored is NULL if the object lacks the field. */

@@ -746,7 +746,12 @@ static void print_receipt(const struct json_node *json, const char *key)
     print_target(json);
     answer_print(json,
                  "\nKeys destroyed: {keys_destroyed:n}\n"
-                 "Request: {id:n}, by {by}, {requested}\nDone: {done}\n");
+                 "Request: {id:n}");
+    answer_print_set(json, ", by {by}");
+    if (answer_is(json, "selector", "policy")) {
+        printf(", by the bucket's policy");
+    }
+    answer_print(json, ", {requested}\nDone: {done}\n");
     printf(answer_is(json, "drives?", "wiped")
                ? "Drives: the erased bytes were wiped\n"
                : "Drives: not wiped, so unencrypted bytes may remain\n");

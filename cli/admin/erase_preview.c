@@ -28,11 +28,12 @@ static int dry_run(const struct erase_selection *s, const char *names,
         pairs[4 + i] = s->pairs[i];
         pairs[5 + i] = s->pairs[i + 1];
     }
-    return slices_post(s->options, "/-/erasures", pairs, NULL, enough,
-                       STRINGS("versions", "keys_destroyed", "bytes", "held",
-                               "retained", "uploads", "unsorted_versions",
-                               "joint_versions", "beyond_folder"),
-                       out, err);
+    return slices_post(
+        s->options, "/-/erasures", pairs, NULL, enough,
+        STRINGS("versions", "keys_destroyed", "bytes", "held", "retained",
+                "uploads", "unsorted_versions", "joint_versions",
+                "encoded_versions", "beyond_folder"),
+        out, err);
 }
 
 static uint64_t versions_of(const struct json_node *found)
@@ -160,6 +161,20 @@ int erase_preview(const struct erase_selection *s, struct err *err)
     return rc;
 }
 
+/* Asks a person at a terminal if the selection is not the folder it resembles.
+ */
+static bool is_meant(const struct json_node *found)
+{
+    if (!cli_is_typed()) {
+        return true;
+    }
+    if (answer_u64(found, "beyond_folder?") > 0) {
+        return cli_confirm("Erase those too?");
+    }
+    return !answer_bool(found, "folder_remains?") ||
+           cli_confirm("Erase only that key?");
+}
+
 int erase_look_first(const struct erase_selection *s, struct err *err)
 {
     bool is_open = s->is_prefix && s->key[0] != '\0' && !text_ends(s->key, "/");
@@ -170,8 +185,7 @@ int erase_look_first(const struct erase_selection *s, struct err *err)
     warn_of_found(s, found.root);
     if (rc == 0 && is_empty(found.root)) {
         rc = judge_empty(s, found.root, err);
-    } else if (rc == 0 && answer_u64(found.root, "beyond_folder?") > 0 &&
-               cli_is_typed() && !cli_confirm("Erase those too?")) {
+    } else if (rc == 0 && !is_meant(found.root)) {
         rc = err_set(err, ERR_PRECONDITION, "nothing was erased");
     }
     answer_free(&found);

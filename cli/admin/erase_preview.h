@@ -26,7 +26,7 @@ struct erase_selection {
 /* Prints the result of a dry run, with the first names. */
 int erase_preview(const struct erase_selection *s, struct err *err);
 
-/* Warns of a selection that matches nothing, or that reaches beyond a folder.
+/* Warns of a selection that matches nothing, or more or less than a folder.
  * Returns an error if it is surely a mistake, or if the user at a terminal does
  * not confirm it. */
 int erase_look_first(const struct erase_selection *s, struct err *err);

@@ -12,6 +12,7 @@
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/objects/version_order.h"
 #include "policy/metadata.h"
+#include "policy/subject_encoding.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_attrs.h"
 #include "store/jobs/key_slice.h"
@@ -25,7 +26,7 @@ enum erase_match erase_match(const struct meta_list_entry *e, const char *field,
 {
     char *name = mem_printf(METADATA_HEADER "%s", field);
     char *stored = s3_attrs_get(e->attrs, e->attrs_len, name);
-    enum erase_match match = subject_match(stored, value);
+    enum erase_match match = subject_encoding_match(stored, value);
 
     free(stored);
     free(name);

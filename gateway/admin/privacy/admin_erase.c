@@ -14,43 +14,35 @@
 #include "crypto/prim.h"
 #include "crypto/sign.h"
 #include "gateway/access/s3_access.h"
-#include "gateway/access/s3_effect.h"
 #include "gateway/admin/admin.h"
+#include "gateway/admin/privacy/erase_dry_run.h"
 #include "gateway/admin/privacy/erase_report.h"
 #include "gateway/admin/privacy/subject_gaps.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
+#include "meta/tables/audit/audit_stamp.h"
 #include "meta/tables/erasures/command_erase.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "meta/tables/erasures/meta_ledger.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "policy/metadata.h"
-#include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
 #include "store/erase/cleanness.h"
 #include "store/erase/erase_walk.h"
 #include "store/erase/eraser.h"
 #include "store/identity/access.h"
 #include "store/jobs/erase_pace.h"
-#include "store/jobs/key_slice.h"
-#include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
 #include "store/remotes/links/link_receipt.h"
 #include "store/remotes/moves/move.h"
 #include "store/store.h"
 
 #define PAGE 1000
-#define NAMES_MAX 1000 /* of a dry run; its counts cover the rest */
 #define RECEIPT_INFO "godwit receipt key 1"
 
 /* ---- showing ---- */
 
-static const char *const selectors[META_ERASE_SELECTORS] = {
-    [META_ERASE_VERSION] = "version", [META_ERASE_KEY] = "key",
-    [META_ERASE_PREFIX] = "prefix",   [META_ERASE_SUBJECT] = "subject",
-    [META_ERASE_DEVICE] = "device",   [META_ERASE_POLICY] = "policy",
-};
 static const char *const states[] = {
     [META_ERASE_RUNNING] = "running",
     [META_ERASE_BLOCKED] = "blocked",
@@ -88,7 +80,7 @@ static void asked_json(struct json_writer *w, const struct meta_erase *e)
         json_write_u64(w, "interim_of", e->interim_of);
     }
     json_write_text(w, "bucket", e->bucket);
-    json_write_text(w, "selector", selectors[e->selector]);
+    json_write_text(w, "selector", audit_words_selector(e->selector));
     json_write_text(w, "key", e->key);
     json_write_text(w, "version",
                     e->selector == META_ERASE_VERSION
@@ -190,22 +182,6 @@ static int show_error(struct request *r, int rc, struct err *err)
     return admin_show_error(r, rc, err);
 }
 
-/* The right to erase does not include the right to learn names. */
-static bool may_see_names(struct request *r, const struct meta_erase *asked)
-{
-    enum audit_rule rule = r->rule;
-    struct buf values = {0};
-    bool may;
-
-    s3_values_add(&values, KEY_PREFIX,
-                  asked->selector == META_ERASE_PREFIX ? asked->key : NULL);
-    may = s3_may_cause(r, &(struct s3_effect){"s3:ListBucketVersions",
-                                              asked->bucket, NULL, &values});
-    buf_free(&values);
-    r->rule = rule;
-    return may;
-}
-
 /* Writes the locked versions for which @e waits, if there are any. */
 static int put_locked(struct request *r, const struct meta_erase *e,
                       bool for_receipt, struct json_writer *w, struct err *err)
@@ -216,7 +192,7 @@ static int put_locked(struct request *r, const struct meta_erase *e,
     if (e->held + e->retained == 0 || e->state == META_ERASE_CANCELLED) {
         return 0;
     }
-    if (for_receipt || may_see_names(r, e)) {
+    if (for_receipt || erase_may_see_names(r, e)) {
         rc = meta_waiting_list(r->store->meta, e->id, &list, err);
     }
     json_write_object(w, "locked");
@@ -251,7 +227,8 @@ static int put_left(struct request *r, const struct meta_erase *e, bool scan,
         return rc;
     }
     if (e->selector != META_ERASE_SUBJECT && e->selector != META_ERASE_DEVICE) {
-        return subject_put_lines(r->store, e, w, err);
+        rc = subject_put_folder(r->store, e, w, err);
+        return rc != 0 ? rc : subject_put_lines(r->store, e, w, err);
     }
     json_write_object(w, "left");
     rc = subject_put_devices(r->store, e, named, w, err);
@@ -464,169 +441,6 @@ static int parse(struct request *r, struct meta_erase *e, struct err *err)
     return 0;
 }
 
-/* What a dry run finds. */
-struct tally {
-    struct store *store;
-    const char *bucket, *field, *value;
-    size_t folder_len; /* of a prefix that does not end in a slash; or 0 */
-    uint64_t beyond_folder, joint;
-    struct store_policy *policy;
-    uint64_t clock_ms, versions, keys, bytes, held, retained, uploads, unsorted;
-    struct json_writer *names;
-    uint64_t names_left;
-};
-
-static void name_version(struct tally *t, const struct meta_list_entry *e,
-                         const struct store_verdict *verdict)
-{
-    json_write_object(t->names, NULL);
-    json_write_text(t->names, "key", e->name);
-    json_write_u64(t->names, "bytes", e->size_bytes);
-    json_write_u64(t->names, "modified_ms", e->modified_ms);
-    json_write_bool(t->names, "delete_marker", e->is_marker);
-    json_write_bool(t->names, "postponed", verdict->kept != STORE_KEPT_NOT);
-    json_write_end(t->names);
-    t->names_left--;
-}
-
-static void count_beyond(struct tally *t, const struct meta_list_entry *e)
-{
-    char next = t->folder_len > 0 ? e->name[t->folder_len] : '/';
-
-    t->beyond_folder += next != '/' && next != '\0';
-}
-
-static int count_version(void *arg, const struct meta_list_entry *e,
-                         enum meta_erased_how how, struct err *err)
-{
-    struct tally *t = arg;
-    struct store_version v = {.key = e->name,
-                              .modified_ms = e->modified_ms,
-                              .is_marker = e->is_marker,
-                              .is_latest = true};
-    struct store_verdict verdict;
-    int rc =
-        e->is_marker ? 0 : policy_read_lock(t->store, t->bucket, e, &v, err);
-
-    store_policy_judge(t->policy, &v, t->clock_ms, &verdict);
-    t->held += verdict.kept == STORE_KEPT_HOLD;
-    t->retained += verdict.kept == STORE_KEPT_RETENTION;
-    if (verdict.kept == STORE_KEPT_NOT) {
-        t->versions++;
-        t->keys += how == META_ERASED_KEY;
-        t->bytes += e->size_bytes;
-    }
-    count_beyond(t, e);
-    if (t->names_left > 0) {
-        name_version(t, e, &verdict);
-    }
-    return rc;
-}
-
-static void count_other(void *arg, const struct meta_list_entry *e,
-                        bool selected)
-{
-    struct tally *t = arg;
-
-    if (!selected && *t->field != '\0') {
-        t->unsorted += subject_is_unsorted(e, t->field);
-        t->joint +=
-            erase_match(e, t->field, t->value) == ERASE_MATCH_AMONG_OTHERS;
-    }
-}
-
-static int count_upload(const struct erase_walk *w,
-                        const struct meta_list_entry *e, struct err *err)
-{
-    struct tally *t = w->arg;
-
-    (void)err;
-    count_beyond(t, e);
-    t->uploads++;
-    return 0;
-}
-
-static void warn_of_found(struct request *r, const char *prefix)
-{
-    struct json_tree *found = notices_answer_so_far(r);
-    struct buf lines = {0};
-
-    erase_report_dry_run(json_tree_root(found), prefix, &lines);
-    notices_take_lines(r, &lines);
-    json_tree_free(found);
-}
-
-static int dry_run(struct request *r, const struct meta_erase *asked,
-                   struct err *err)
-{
-    struct tally t = {.store = r->store,
-                      .bucket = asked->bucket,
-                      .field = asked->field,
-                      .value = asked->value};
-    struct meta_bucket bucket = {.owner = NULL};
-    struct json_writer *w = r->json;
-    struct move_state move;
-    struct key_slice slice;
-    uint64_t names;
-    int rc;
-
-    if (!request_param_u64(r, "names", 0, 0, NAMES_MAX, &names) ||
-        !admin_read_slice(r, &slice)) {
-        return ADMIN_REPLIED;
-    }
-    rc = meta_bucket_get(r->store->meta, asked->bucket, &bucket, err);
-    if (rc != 0) {
-        return rc;
-    }
-    if (names > 0 && may_see_names(r, asked)) {
-        t.names = w;
-        t.names_left = names;
-        json_write_array(w, "names");
-    }
-    if (asked->selector == META_ERASE_PREFIX && !text_ends(asked->key, "/")) {
-        t.folder_len = strlen(asked->key);
-    }
-    t.policy = policy_of_bucket(&bucket);
-    meta_bucket_free(&bucket);
-    t.clock_ms = meta_clock_ms(r->store->meta);
-    rc = erase_walk(&(struct erase_walk){.store = r->store,
-                                         .erase = asked,
-                                         .slice = &slice,
-                                         .version = count_version,
-                                         .other = count_other,
-                                         .upload = count_upload,
-                                         .arg = &t},
-                    err);
-    store_policy_free(t.policy);
-    if (t.names != NULL) {
-        json_write_end(w);
-    }
-    json_write_u64(w, "versions", t.versions);
-    json_write_u64(w, "keys_destroyed", t.keys);
-    json_write_u64(w, "bytes", t.bytes);
-    json_write_u64(w, "held", t.held);
-    json_write_u64(w, "retained", t.retained);
-    if (rc == 0 && move_get(r->store, asked->bucket, &move, err) == 0) {
-        json_write_u64(w, "moves", 1);
-    }
-    if (rc == 0) {
-        rc = subject_put_keeper_count(r->store, asked, w, err);
-    }
-    json_write_u64(w, "uploads", t.uploads);
-    if (t.beyond_folder > 0) {
-        json_write_u64(w, "beyond_folder", t.beyond_folder);
-    }
-    if (t.unsorted > 0) {
-        json_write_u64(w, "unsorted_versions", t.unsorted);
-    }
-    if (t.joint > 0) {
-        json_write_u64(w, "joint_versions", t.joint);
-    }
-    warn_of_found(r, asked->key);
-    admin_write_slice(r, &slice);
-    return rc;
-}
-
 /* End what is unfinished, then say what is there. */
 static int take_place(struct request *r, struct meta_erase *e, struct err *err)
 {
@@ -698,7 +512,7 @@ int admin_erase(struct request *r, struct err *err)
         rc = admin_subject_field(r, e.bucket, field, err);
     }
     if (rc == 0 && request_param(r, "dry-run") != NULL) {
-        return dry_run(r, &e, err);
+        return erase_dry_run(r, &e, err);
     }
     rc = rc == 0 ? take_place(r, &e, err) : rc;
     if (rc == 0) {

@@ -85,8 +85,9 @@ static int put_page(struct json_writer *w, const struct meta_erase *subject,
                     uint64_t max, struct meta_cursor *c, struct err *err)
 {
     const struct meta_list_entry *e = NULL;
-    uint64_t looked = 0, found = 0, unsorted = 0, joint = 0;
-    char *example = NULL, *joint_example = NULL;
+    uint64_t looked = 0, found = 0, unsorted = 0;
+    struct subject_near near = {0};
+    char *example = NULL;
 
     json_write_array(w, "versions");
     while (found < max && looked++ < ROWS_MAX &&
@@ -96,20 +97,14 @@ static int put_page(struct json_writer *w, const struct meta_erase *subject,
             found++;
         } else if (subject_is_unsorted(e, subject->field) && unsorted++ == 0) {
             example = mem_strdup(e->name);
-        } else if (erase_match(e, subject->field, subject->value) ==
-                       ERASE_MATCH_AMONG_OTHERS &&
-                   joint++ == 0) {
-            joint_example = mem_strdup(e->name);
+        } else {
+            subject_near_see(&near, subject, e);
         }
     }
     json_write_end(w);
     json_write_u64(w, "unsorted_versions", unsorted);
     json_write_text(w, "unsorted_key", example != NULL ? example : "");
-    if (joint > 0) {
-        json_write_u64(w, "joint_versions", joint);
-        json_write_text(w, "joint_key", joint_example);
-    }
-    free(joint_example);
+    subject_near_finish(&near, true, w);
     free(example);
     if (e != NULL) {
         put_next(w, e);

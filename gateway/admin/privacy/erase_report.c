@@ -6,6 +6,8 @@
 #include "gateway/admin/privacy/kept_census.h"
 
 #define JOINT "versions whose field has this value among others"
+#define ENCODED "versions whose field has this value in another encoding"
+#define FOLDER "the objects in the folder of that name"
 
 static unsigned long long count(const struct json_node *n, const char *member)
 {
@@ -87,6 +89,8 @@ void erase_report_left(const struct json_node *left, const char *lead,
                     json_text_or(left, "unsorted_key", ""), lines);
     report_versions(lead, count(left, "joint_versions"), JOINT,
                     json_text_or(left, "joint_key", ""), lines);
+    report_versions(lead, count(left, "encoded_versions"), ENCODED,
+                    json_text_or(left, "encoded_key", ""), lines);
     report_versions(lead, count(left, "unmarked_versions"),
                     "versions below the device's prefix that lack its mark, as "
                     "those from before its enrolment do",
@@ -115,6 +119,9 @@ void erase_report(const struct json_node *json, struct buf *lines)
             "same content. Find such lines with godwit readings --where "
             "key=NAME, and erase the objects TIME-ID.jsonl of their times\n");
     }
+    if (json_is_true(json, "folder_remains")) {
+        buf_str(lines, "Not erased: " FOLDER "\n");
+    }
     erase_report_left(json_at(json, "left"), "Not erased", lines);
 }
 
@@ -129,6 +136,11 @@ void erase_report_dry_run(const struct json_node *found, const char *prefix,
                 "begin with the same letters; for the folder alone, end it "
                 "with a slash\n");
     }
+    if (json_is_true(found, "folder_remains")) {
+        buf_str(lines,
+                "this erases one key, and not " FOLDER
+                "; for those, erase the prefix with its slash (--recursive)\n");
+    }
     if (count(found, "held") + count(found, "retained") > 0) {
         buf_str(lines,
                 "versions under legal hold or retention stay readable until "
@@ -136,5 +148,8 @@ void erase_report_dry_run(const struct json_node *found, const char *prefix,
     }
     if (count(found, "joint_versions") > 0) {
         buf_str(lines, JOINT " are not erased\n");
+    }
+    if (count(found, "encoded_versions") > 0) {
+        buf_str(lines, ENCODED " are not erased\n");
     }
 }

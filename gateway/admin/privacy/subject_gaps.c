@@ -22,6 +22,7 @@
 #include "meta/tables/devices/meta_device.h"
 #include "meta/tables/devices/meta_device_walk.h"
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/meta_link.h"
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
@@ -36,6 +37,49 @@
 #define FOLDER_SAMPLE 1000 /* entries; a folder can have millions */
 #define ASK_MS 5000        /* for the answer of another site */
 #define SCAN_MS 20000      /* a client waits a minute for its answer */
+
+/* ---- the folder of a key's name ---- */
+
+/* Sets *@found if @c has an entry, and closes it. */
+static int find_any(struct meta_cursor *c, bool *found, struct err *err)
+{
+    if (meta_cursor_next(c) != NULL) {
+        *found = true;
+        meta_cursor_skip_rest(c);
+    }
+    return meta_cursor_close(c, 0, err);
+}
+
+int subject_put_folder(struct store *store, const struct meta_erase *e,
+                       struct json_writer *w, struct err *err)
+{
+    struct meta_cursor c;
+    bool found = false;
+    char *folder;
+    int rc;
+
+    if (e->selector != META_ERASE_KEY) {
+        return 0;
+    }
+    folder = mem_printf("%s%s", e->key, text_ends(e->key, "/") ? "" : "/");
+    if (strlen(folder) > META_KEY_MAX) {
+        free(folder);
+        return 0;
+    }
+    c = meta_cursor_versions(store->meta, e->bucket, folder);
+    c.query.after = e->key;
+    rc = find_any(&c, &found, err);
+    if (rc == 0 && !found) {
+        c = meta_cursor_uploads(store->meta, e->bucket, folder);
+        c.query.after = e->key;
+        rc = find_any(&c, &found, err);
+    }
+    if (found) {
+        json_write_bool(w, "folder_remains", true);
+    }
+    free(folder);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
 
 /* ---- versions ---- */
 
@@ -74,10 +118,43 @@ bool subject_is_unsorted(const struct meta_list_entry *e, const char *field)
                                   : names(e, EDGE_UNSORTED_BY, field));
 }
 
+void subject_near_see(struct subject_near *n, const struct meta_erase *subject,
+                      const struct meta_list_entry *e)
+{
+    enum erase_match match = erase_match(e, subject->field, subject->value);
+
+    if (match == ERASE_MATCH_AMONG_OTHERS && n->joint++ == 0) {
+        n->joint_key = mem_strdup(e->name);
+    }
+    if (match == ERASE_MATCH_ENCODED && n->encoded++ == 0) {
+        n->encoded_key = mem_strdup(e->name);
+    }
+}
+
+void subject_near_finish(struct subject_near *n, bool named,
+                         struct json_writer *w)
+{
+    if (n->joint > 0) {
+        json_write_u64(w, "joint_versions", n->joint);
+    }
+    if (n->joint > 0 && named) {
+        json_write_text(w, "joint_key", n->joint_key);
+    }
+    if (n->encoded > 0) {
+        json_write_u64(w, "encoded_versions", n->encoded);
+    }
+    if (n->encoded > 0 && named) {
+        json_write_text(w, "encoded_key", n->encoded_key);
+    }
+    free(n->joint_key);
+    free(n->encoded_key);
+}
+
 struct scan {
     const struct meta_erase *erase;
-    uint64_t until_ms, later, unsorted, joint, unmarked;
-    char *example, *joint_example, *unmarked_example;
+    uint64_t until_ms, later, unsorted, unmarked;
+    struct subject_near near;
+    char *example, *unmarked_example;
     char *prefix; /* of the device that is erased, or NULL */
 };
 
@@ -101,11 +178,7 @@ static void see_other(void *arg, const struct meta_list_entry *e, bool selected)
     if (subject_is_unsorted(e, s->erase->field) && s->unsorted++ == 0) {
         s->example = mem_strdup(e->name);
     }
-    if (erase_match(e, s->erase->field, s->erase->value) ==
-            ERASE_MATCH_AMONG_OTHERS &&
-        s->joint++ == 0) {
-        s->joint_example = mem_strdup(e->name);
-    }
+    subject_near_see(&s->near, s->erase, e);
 }
 
 /* Returns NULL unless @e erases a device that still delivers to its bucket. */
@@ -141,12 +214,7 @@ int subject_put_versions(struct store *store, const struct meta_erase *e,
     if (named && s.example != NULL) {
         json_write_text(w, "unsorted_key", s.example);
     }
-    if (s.joint > 0) {
-        json_write_u64(w, "joint_versions", s.joint);
-    }
-    if (named && s.joint_example != NULL) {
-        json_write_text(w, "joint_key", s.joint_example);
-    }
+    subject_near_finish(&s.near, named, w);
     if (s.unmarked > 0) {
         json_write_u64(w, "unmarked_versions", s.unmarked);
     }
@@ -156,7 +224,6 @@ int subject_put_versions(struct store *store, const struct meta_erase *e,
     json_write_bool(w, "scan_cut_short", rc == ERR_BUSY);
     free(s.prefix);
     free(s.unmarked_example);
-    free(s.joint_example);
     free(s.example);
     return rc == ERR_BUSY ? 0 : rc;
 }

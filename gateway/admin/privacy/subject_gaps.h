@@ -55,5 +55,21 @@ int subject_put_keepers(struct store *store, const struct meta_erase *e,
  * it would reach any. */
 int subject_put_keeper_count(struct store *store, const struct meta_erase *e,
                              struct json_writer *w, struct err *err);
+/* Writes "folder_remains" if @e erases one key, and the folder of that name
+ * has other objects. The user may have meant those. */
+int subject_put_folder(struct store *store, const struct meta_erase *e,
+                       struct json_writer *w, struct err *err);
+
+/* The versions that may be the person's, although they are not selected. */
+struct subject_near {
+    uint64_t joint, encoded;
+    char *joint_key, *encoded_key; /* of the first of each */
+};
+/* Counts @e in @n, which begins zeroed, if it is such a version. */
+void subject_near_see(struct subject_near *n, const struct meta_erase *subject,
+                      const struct meta_list_entry *e);
+/* Writes the counts that are not 0, with the keys if @named, and frees @n. */
+void subject_near_finish(struct subject_near *n, bool named,
+                         struct json_writer *w);
 
 #endif

@@ -36,5 +36,7 @@ struct audit_stamp audit_stamp_of(const struct command *c);
  * tags, which may name people. If they do not all fit, the last is "more=true".
  */
 void audit_words(const struct command *c, struct buf *out);
+/* Returns the name of an erasure's selector, which its receipt has too. */
+const char *audit_words_selector(unsigned selector);
 
 #endif

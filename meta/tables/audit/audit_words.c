@@ -208,6 +208,7 @@ static void say_rules(struct buf *out, struct command_bytes policy)
     uint64_t number = 0;
 
     JSON_EACH (rule, json_tree_root(tree), "rules") {
+        const struct json_node *openers = json_at(rule, "privacy.may_open");
         number++;
         say(out, "rule", DECIMAL(number));
         say(out, "hold", json_is_true(rule, "retention.hold") ? "on" : "");
@@ -215,6 +216,8 @@ static void say_rules(struct buf *out, struct command_bytes policy)
         say(out, "mode", json_text_or(rule, "retention.mode", ""));
         say(out, "maximum", json_text_or(rule, "retention.maximum", ""));
         say(out, "sealing", json_text_or(rule, "privacy.sealing", ""));
+        say(out, "may_open_users",
+            openers != NULL ? DECIMAL(openers->count) : "");
     }
     json_tree_free(tree);
 }
@@ -246,6 +249,18 @@ static void say_bucket(struct buf *out, const struct command_bucket_config *c)
     }
 }
 
+const char *audit_words_selector(unsigned selector)
+{
+    static const char *const selectors[META_ERASE_SELECTORS] = {
+        [META_ERASE_VERSION] = "version", [META_ERASE_KEY] = "key",
+        [META_ERASE_PREFIX] = "prefix",   [META_ERASE_SUBJECT] = "subject",
+        [META_ERASE_DEVICE] = "device",   [META_ERASE_POLICY] = "policy",
+    };
+
+    CHECK(selector > 0 && selector < META_ERASE_SELECTORS);
+    return selectors[selector];
+}
+
 void audit_words(const struct command *c, struct buf *out)
 {
     CHECK(out->len == 0);
@@ -259,6 +274,11 @@ void audit_words(const struct command *c, struct buf *out)
             break;
         case COMMAND_BUCKET_CONFIG:
             say_bucket(out, &c->as_BUCKET_CONFIG);
+            break;
+        case COMMAND_ERASE_BEGIN:
+        case COMMAND_ERASE_REQUEST:
+            say(out, "selector",
+                audit_words_selector(c->as_ERASE_BEGIN.erase.selector));
             break;
         case COMMAND_ERASE_CANCEL:
             say(out, "erasure", DECIMAL(c->as_ERASE_CANCEL.request));

@@ -456,3 +456,30 @@ def test_what_was_deleted_stays_hidden_while_it_is_held(store, s3, bucket):
                              LegalHold={"Status": "OFF"})
     done = erase(store, f"s3://{bucket}", "--recursive", "--wait")
     assert show(store, number_of(done))["versions"] == 2 and names(s3, bucket) == set()
+
+
+@pytest.mark.parametrize("key", ["ann/", "ann"])
+def test_a_key_is_not_taken_for_the_folder_of_its_name(store, s3, bucket, tmp_path, key):
+    for name in key, "ann/scan", "bob/", "bob0":
+        s3.put_object(Bucket=bucket, Key=name, Body=b"")
+    assert "not the objects in the folder" in erase(store, f"s3://{bucket}/{key}", "--dry-run").stderr
+    result = erase(store, f"s3://{bucket}/{key}", "--wait")
+    assert "--recursive" in result.stderr
+    (tmp_path / "receipt").write_text(receipt(store, number_of(result)))
+    assert "Not erased: the objects in the folder" in run_godwit("receipt", "verify", str(tmp_path / "receipt")).stdout
+    assert "folder" not in erase(store, f"s3://{bucket}/bob/").stderr
+    s3.create_multipart_upload(Bucket=bucket, Key="bob/unfinished")
+    assert "not the objects in the folder" in erase(store, f"s3://{bucket}/bob/", "--dry-run").stderr
+
+
+def test_a_subject_in_another_encoding_is_named(store, s3, bucket, tmp_path):
+    for key, value in ("asked", "M%C3%BCller"), ("word", "=?UTF-8?B?TcO8bGxlcg==?="), ("other", "M%C3%B6ller"):
+        s3.put_object(Bucket=bucket, Key=key, Body=b"", Metadata={"person": value})
+    subject, named = (f"s3://{bucket}", "--subject", "person=M%C3%BCller"), "1 versions whose field has this value in another encoding"
+    assert json.loads(erase(store, *subject, "--dry-run", "--json").stdout)["encoded_versions"] == 1
+    assert named in store.cli("cp", "-r", *subject, str(tmp_path / "export")).stderr.decode()
+    result = erase(store, *subject, "--wait")
+    assert f'{named}, such as "word"' in result.stderr
+    (tmp_path / "receipt").write_text(receipt(store, number_of(result)))
+    assert named in run_godwit("receipt", "verify", str(tmp_path / "receipt")).stdout
+    assert [o["Key"] for o in s3.list_objects_v2(Bucket=bucket)["Contents"]] == ["other", "word"]

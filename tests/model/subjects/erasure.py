@@ -145,6 +145,23 @@ def erase_and_remove_bucket(w):
         raise Fault(Rule.TRUE, "a receipt doubts replicas that never existed", receipt["replicas"])
 
 
+@step("erase", weight=0.5, slip=("marker", "encoding"))
+def erase_too_narrowly(w, slip):
+    """The user means all of a person's objects, and must learn that one stays."""
+    need(not w.troubles and "site" not in w.copies)
+    bucket = w.ledger.name("narrow")
+    w.store.make_bucket(bucket)
+    for key, person in ("zoe/", "Zo%C3%AB"), ("zoe/scan", "=?UTF-8?Q?Zo=C3=AB?="):
+        w.store.send("PUT", f"{bucket}/{key}", headers={"x-amz-meta-person": person}, body="")
+    words = "/zoe/" if slip == "marker" else " --subject person=Zo%C3%AB"
+    result = w.store.order(f"erase s3://{bucket}{words} --wait")
+    stays = succeeded(w.store.get(f"{bucket}/zoe/scan"))
+    w.store.order(f"erase s3://{bucket} --recursive --wait")
+    w.store.order(f"rb s3://{bucket}")
+    if stays and "Not erased" not in result.said:
+        raise Fault(Rule.TRUE, "an erasure leaves a person's object in silence", result.said)
+
+
 def await_receipt(w, erasure):
     number = erasure.number if erasure.done else states(w)[erasure.number].get("interim", erasure.number)
     receipt = wait_for(lambda: receipt_of(w, number))
