@@ -22,10 +22,10 @@ async function settings(s) {
     field("Object names", choice("keys",
       [["plain", "Plain"], ["hashed", "Hashed"]], s.keys)),
     field("Days to keep", h("input", { name: "days", type: "number", min: 0,
-      value: Math.round(s.keep_ms / DAY_MS) }), "0 keeps entries forever."),
+      step: "any", value: s.keep_ms / DAY_MS }), "0 keeps entries forever."),
   ], act: async ({ level, keys, days }) => {
     await unchanged(s, admin("GET", "audit", { state: "" }), ["level", "keys", "keep_ms"]);
-    await admin("POST", "audit", { level, keys, keep_ms: days * DAY_MS });
+    await admin("POST", "audit", { level, keys, keep_ms: Math.round(days * DAY_MS) });
   } })) changed();
 }
 
@@ -35,7 +35,7 @@ async function verify(tell, signal) {
   const { signed } = await get({ sign: "" });
   let page;
   do {
-    page = await get({ verify: signed, resume: page?.resume });
+    page = await get({ verify: signed, rotated: "", resume: page?.resume });
     tell(`${count(page.checked ?? 0)} of ${count(signed ?? 0)} entries…`);
   } while (page.resume);
   if (!page.verdict) throw new Error("Upgrade all servers, or use godwit audit verify.");
@@ -79,7 +79,7 @@ export async function show(_, signal) {
       .some((t) => t.toLowerCase().includes(words)));
     body.replaceChildren(shown.length > 0 ? table("Entries", [["Time", "when"], ["Who"],
       ["Action"], ["Details", "long"], ["Result"]], shown.map((e) => row(e, s.root)))
-      : empty(entries.length > 0 ? "No matches" : "No entries yet"));
+      : empty(entries.length > 0 ? `No matches in the last ${count(entries.length)}` : "No entries yet"));
     older.hidden = from <= s.base;
   }
   async function more() {
@@ -98,8 +98,10 @@ export async function show(_, signal) {
     tell("hint", "Verifying…");
     try {
       const c = await verify((words) => tell("hint", words), signal);
-      tell(c.complete ? "right" : "wrong", `The log is ${c.complete ? "" : "not shown to be "}complete: ${
-        c.verdict.trim().replaceAll("\n", "; ")}.`);
+      const [level, state] = c.complete ? ["right", "complete"] : c.several_keys
+        ? ["warn", "complete if these keys are yours (each root key has one)"]
+        : ["wrong", "not shown to be complete"];
+      tell(level, `The log is ${state}: ${c.verdict.trim().replaceAll("\n", "; ")}.`);
     } catch (error) {
       tell("wrong", `The log could not be checked. ${error.message}`);
     }

@@ -15,6 +15,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "meta/tables/audit/audit_check.h"
+#include "store/documents/version_id.h"
 
 #define PATH "/-/audit"
 #define FOLLOW_US 1000000
@@ -171,6 +172,25 @@ static bool is_asked(const struct options *o, const struct json_node *json,
            time_of(json) >= since;
 }
 
+/* Root is named by its first access key, whichever one has signed. */
+static void put_particulars(const struct json_node *json, struct buf *line)
+{
+    uint64_t version = answer_u64(json, "version");
+    char id[VERSION_ID_TEXT];
+
+    /* The entry of an erasure may have a place in the log there. */
+    if (version != 0 && !answer_is(json, "operation", "ERASE_BEGIN")) {
+        buf_printf(line, "  version=%s", version_id_text(version, id));
+    }
+    if (answer_u64(json, "status") >= 300) {
+        answer_format(json, "  status={status:n}", line);
+    }
+    if (!answer_is(json, "access_key", "") &&
+        !answer_is(json, "access_key", answer_text(json, "user"))) {
+        answer_format(json, "  with_key={access_key}", line);
+    }
+}
+
 static void show(const struct json_node *json)
 {
     struct buf line = {0};
@@ -193,6 +213,7 @@ static void show(const struct json_node *json)
     answer_format(json, answer_is(json, "rule", "") ? "" : "  ({rule})", &line);
     answer_format(json, answer_is(json, "detail", "") ? "" : "  {detail}",
                   &line);
+    put_particulars(json, &line);
     result_log_line(stdout, &line);
 }
 

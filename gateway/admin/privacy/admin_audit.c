@@ -3,7 +3,8 @@
  *     GET ?state             settings, numbers, and the public key, as JSON
  *     GET ?state&sign        the same, after signing the last entry
  *     GET ?state&verify=N    checks a page on the way to checkpoint N; the
- *                            next request has &resume
+ *                            next request has &resume; &rotated accepts
+ *                            several signing keys
  *     GET ?after=N&max=M     lines (audit_entry.h) of the entries behind
  *                            number N with their checkpoints; without "after"
  *                            the log's head and the checkpoint that it begins
@@ -30,7 +31,7 @@
 
 #define PAGE_DEFAULT 1000
 #define PAGE_MAX 5000
-#define RESUME_BYTES_MAX 256 /* more than audit_check_save writes */
+#define RESUME_BYTES_MAX 768 /* more than audit_check_save writes */
 
 static int show_state(struct request *r, struct err *err)
 {
@@ -192,9 +193,15 @@ static void put_verdict(struct json_writer *w, struct audit_check *c,
     struct buf text = {0};
     struct err why = {{0}};
     int rc = check_page(c, page, end, &why);
+    bool whole = rc == 0 && c->lost == 0;
 
     json_write_u64(w, "checked", c->last);
-    json_write_bool(w, "complete", rc == 0 && c->lost == 0);
+    json_write_bool(w, "complete", whole && c->key_count == 1);
+    /* The store forgets a replaced root key, so it cannot vouch for the earlier
+     * signing keys. */
+    if (whole && c->key_count > 1) {
+        json_write_bool(w, "several_keys", true);
+    }
     if (rc == ERR_BUSY) {
         audit_check_save(c, &text);
         CHECK(text.len <= RESUME_BYTES_MAX);
@@ -230,6 +237,7 @@ static int verify(struct request *r, struct err *err)
         rc = put_page(r, &page, after, (size_t)max, err);
     }
     if (rc == 0) {
+        c.rotated = request_param(r, "rotated") != NULL;
         put_verdict(r->json, &c, &page, end);
     }
     buf_free(&page);

@@ -24,7 +24,7 @@ static bool is_trusted(struct audit_check *c, const uint8_t key[AUDIT_KEY])
             return true;
         }
     }
-    if (c->named || c->key_count > 0) {
+    if (c->named || c->key_count >= (c->rotated ? AUDIT_CHECK_KEYS_MAX : 1)) {
         return false;
     }
     memcpy(c->keys[c->key_count++], key, AUDIT_KEY);
@@ -216,14 +216,20 @@ void audit_check_verdict(const struct audit_check *c, struct buf *lines)
     X(clock_ms)
 /* clang-format on */
 
+/* Older servers always read one key. */
+static size_t saved_key_bytes(const struct audit_check *c)
+{
+    return (c->key_count > 0 ? c->key_count : 1) * AUDIT_KEY;
+}
+
 void audit_check_save(const struct audit_check *c, struct buf *out)
 {
     CHECK(!c->named);
 #define X(member) put_u64(out, c->member);
     SAVED_NUMBERS(X)
 #undef X
-    put_u8(out, c->key_count > 0);
-    put_bytes(out, c->keys[0], AUDIT_KEY);
+    put_u8(out, (uint8_t)c->key_count);
+    put_bytes(out, c->keys, saved_key_bytes(c));
     put_bytes(out, c->cluster, sizeof c->cluster);
     put_bytes(out, c->hash, AUDIT_HASH);
 }
@@ -238,14 +244,15 @@ bool audit_check_load(const void *p, size_t len, struct audit_check *out)
 #define X(member) c.member = get_u64(&r);
     SAVED_NUMBERS(X)
 #undef X
-    c.key_count = get_u8(&r) != 0;
-    key = get_bytes(&r, AUDIT_KEY);
+    c.key_count = get_u8(&r);
+    key = get_bytes(&r, saved_key_bytes(&c));
     cluster = get_bytes(&r, sizeof c.cluster);
     hash = get_bytes(&r, AUDIT_HASH);
-    if (!wire_done(&r) || c.last >= INT64_MAX) {
+    if (!wire_done(&r) || c.last >= INT64_MAX ||
+        c.key_count > AUDIT_CHECK_KEYS_MAX) {
         return false;
     }
-    memcpy(c.keys[0], key, AUDIT_KEY);
+    memcpy(c.keys, key, saved_key_bytes(&c));
     memcpy(c.cluster, cluster, sizeof c.cluster);
     memcpy(c.hash, hash, AUDIT_HASH);
     *out = c;

@@ -35,6 +35,10 @@ struct audit_check {
     /* The number of trusted keys. If the number is 0, the check trusts the key
      * that signed the first checkpoint, and adds that key to @keys. */
     size_t key_count;
+    /* If no keys were given, accept several, as a rotation of the root key
+     * brings them. The caller must then have somebody confirm @keys, because a
+     * forger's key is accepted too. It is not saved. */
+    bool rotated;
     /* The next fields are the results of the check. */
     uint64_t lines, entries, checkpoints;
     uint64_t first, last; /* the numbers of the first and the last entry */

@@ -22,8 +22,8 @@ def ask(raw, **query):
     return json.loads(reply.body)
 
 
-def verdict(raw, page_size):
-    query = {"verify": str(ask(raw, sign="")["signed"]), "max": str(page_size)}
+def verdict(raw, page_size, **more):
+    query = {"verify": str(ask(raw, sign="")["signed"]), "max": str(page_size), **more}
     while "resume" in (page := ask(raw, **query)):
         query["resume"] = page["resume"]
     return page
@@ -66,6 +66,35 @@ def test_a_reader_exports_and_verifies_but_changes_nothing(server, raw, tmp_path
     assert not broken["complete"] and "was changed" in broken["verdict"]
     for bad in "", "zz", resume[2:], resume * 2:
         assert reader.request("GET", path="/-/audit", query={"state": "", "verify": "2", "resume": bad}).status == 400
+
+
+def test_the_log_is_checked_across_rotations_of_the_root_key(make_server):
+    s, keys = make_server(), []
+    for bucket in "one", "two", "three":
+        if keys:
+            s.cli("kms", "root", "rotate")
+        s.cli("mb", bucket)
+        keys.append(ask(s.raw(), sign="")["key"])
+    page = verdict(s.raw(), 1, rotated="")
+    assert "intact" in page["verdict"] and " ".join(keys) in page["verdict"]
+    assert page["several_keys"] and not page["complete"]  # only people know the earlier keys
+    assert "--key" in verdict(s.raw(), 1)["verdict"]
+
+
+def test_a_line_has_the_version_the_failure_and_the_access_key(server, s3, bucket):
+    server.cli("audit", "level", "all")
+    s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+    version = s3.put_object(Bucket=bucket, Key="k", Body=b"")["VersionId"]
+    s3.delete_object(Bucket=bucket, Key="k", VersionId=version)
+    server.cli("key", "add", "root", "--access-key", "roots-second-key", "--secret-key", "roots-second-secret")
+    raw = server.raw()
+    assert S3(raw.host, raw.port, "roots-second-key", "roots-second-secret").request("GET", bucket, "k").status == 404
+    server.cli("erase", f"s3://{bucket}", "--subject", "person=17")
+    ask(raw, sign="")
+    lines = server.cli("audit", "ls", "--bucket", bucket).stdout.decode()
+    server.cli("audit", "level", "denied")
+    for words in f"version={version}\n", "status=404  with_key=roots-second-key\n", "selector=subject\n":
+        assert words in lines
 
 
 @pytest.mark.slow

@@ -58,6 +58,24 @@ def open_page(w, place):
     return page
 
 
+@observe
+def rotations_end_the_session(w, server, command):
+    """The page would notice it only at its next request, in the middle of another step."""
+    if command.startswith("kms root rotate") and w.console.run("return location.origin") == server.url:
+        w.console.run("sessionStorage.clear()")
+        w.console.driver.get("about:blank")
+
+
+@step(weight=0.5)
+def verify_audit_log(w):
+    need(not w.troubles)
+    page = open_page(w, "audit")
+    page.press("Verify")
+    verdict = page.until(lambda: re.search("The log (is|could) .*", page.text("main")), "the verdict")[0]
+    if "are intact" not in verdict:
+        raise Fault(Rule.CALM, "the console doubts an untouched audit log", verdict)
+
+
 def review_policy(w, bucket, text):
     page = open_page(w, f"policy/{bucket}")
     page.press("Edit as JSON (Data policy)")
