@@ -163,12 +163,19 @@ static void say_new(struct statement *s, const char *what, const char *name)
     s->said_new = true;
 }
 
+static bool is_admin(const char *action)
+{
+    return strncasecmp(action, "godwit:", strlen("godwit:")) == 0;
+}
+
 /* Beside other actions, it does no harm to allow or exempt one of a service
  * that Godwit lacks, such as kms:Decrypt. */
 static void check_actions(struct statement *s, const struct json_node *list,
                           bool listed)
 {
-    const char *unfit = NULL; /* in an Allow, only of note if none fits */
+    /* In an Allow it is only of note if none fits, or if it is an admin action,
+     * which no bucket or object can stand for. */
+    const char *unfit = NULL;
     bool any_fits = false;
 
     for (const struct json_node *n = json_tree_first(list); n != NULL;
@@ -182,7 +189,8 @@ static void check_actions(struct statement *s, const struct json_node *list,
         }
         if (occurs && cover(n->text, s->resources, has)) {
             any_fits = true;
-        } else if (occurs && unfit == NULL) {
+        } else if (occurs &&
+                   (unfit == NULL || (!is_admin(unfit) && is_admin(n->text)))) {
             unfit = n->text;
         }
         for (size_t k = 0; occurs && listed && k < KEY_UNKNOWN; k++) {
@@ -194,7 +202,7 @@ static void check_actions(struct statement *s, const struct json_node *list,
     }
     if (list != NULL && !listed) {
         s->occurs = cover("*", NULL, s->has);
-    } else if (unfit != NULL && (s->deny || !any_fits)) {
+    } else if (unfit != NULL && (s->deny || !any_fits || is_admin(unfit))) {
         say(s, LINT_IDLE, "action", unfit, "applies to none of the resources",
             "");
     }

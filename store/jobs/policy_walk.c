@@ -44,6 +44,9 @@ char *policy_wants_sealing(struct store *store, const char *bucket,
                 text_starts(key, rule->prefix)) {
                 buf_printf(&out, "%s%s by rule %s", join,
                            store_sealing_text(rule->sealing), rule->name);
+                if (rule->key != NULL) {
+                    buf_printf(&out, " (aws:kms with the key %s)", rule->key);
+                }
                 join = ", ";
             }
         }

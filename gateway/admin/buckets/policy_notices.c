@@ -22,14 +22,93 @@
 
 /* ---- what the documents show ---- */
 
+#define GO_AHEAD "deletions and erasures that wait for it go ahead"
+
 static void say_end(const char *what, const struct store_rule *rule,
-                    struct buf *lines)
+                    const char *effect, struct buf *lines)
 {
     buf_printf(lines, "this %s: rule ", what);
     json_write_quoted(lines, rule->name);
     buf_str(lines, ", prefix ");
     json_write_quoted(lines, rule->prefix);
-    buf_str(lines, "; deletions and erasures that wait for it go ahead\n");
+    buf_printf(lines, "; %s\n", effect);
+}
+
+/* Like locks, no key below a prefix is protected less than the prefix. */
+static bool opens_to_more(const char *prefix, const struct store_policy *old,
+                          const struct store_policy *new)
+{
+    if (store_policy_closed(new, prefix, false, NULL) == NULL) {
+        return true;
+    }
+    for (size_t i = 0; i < new->count; i++) {
+        const struct store_words *users = &new->rules[i].openers;
+        for (size_t k = 0; k < users->count; k++) {
+            if (store_policy_closed(old, prefix, false, users->items[k]) !=
+                    NULL &&
+                store_policy_closed(new, prefix, false, users->items[k]) ==
+                    NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool keeps_sealing(const struct store_rule *rule,
+                          const struct store_policy *new)
+{
+    for (size_t i = 0; new != NULL &&i < new->count; i++) {
+        const struct store_rule *r = &new->rules[i];
+        if (text_starts(rule->prefix, r->prefix) &&
+            r->sealing != STORE_SEALING_NONE &&
+            (r->sealing == rule->sealing ||
+             rule->sealing == STORE_SEALING_AT_REST)) {
+            return true;
+        }
+    }
+    return rule->sealing == STORE_SEALING_NONE;
+}
+
+/* An empty list allows every zone. */
+static bool adds_zones(const struct store_zones *old,
+                       const struct store_zones *new)
+{
+    size_t common = 0;
+
+    for (size_t i = 0; i < old->count; i++) {
+        for (size_t k = 0; k < new->count; k++) {
+            common += strcmp(old->names[i], new->names[k]) == 0;
+        }
+    }
+    return old->count > 0 && (new->count == 0 || common < new->count);
+}
+
+static void say_widened(const struct store_policy *old,
+                        const struct store_policy *new, struct buf *lines)
+{
+    if (new == NULL ? old->data.count + old->servers.count > 0
+                    : adds_zones(&old->data, &new->data) ||
+                          adds_zones(&old->servers, &new->servers)) {
+        buf_str(lines,
+                "this ends or widens the residency; the bucket may be stored "
+                "in other zones\n");
+    }
+    for (size_t i = 0; i < old->count; i++) {
+        const struct store_rule *rule = &old->rules[i];
+        if (rule->openers.count > 0 && opens_to_more(rule->prefix, old, new)) {
+            say_end("ends or widens may_open", rule,
+                    "more users may read the objects", lines);
+        }
+        if (!keeps_sealing(rule, new)) {
+            say_end("ends or changes the sealing", rule,
+                    "uploads no longer need that encryption", lines);
+        }
+        if (store_policy_telling(new, rule->prefix) < rule->telling) {
+            say_end("ends or lowers access_log", rule,
+                    "fewer requests may be logged", lines);
+        }
+    }
 }
 
 static void say_ends(const struct store_policy *old,
@@ -38,17 +117,22 @@ static void say_ends(const struct store_policy *old,
     if (store_policy_weakens(old, new) != NULL) {
         return; /* it is refused, and ends nothing */
     }
+    say_widened(old, new, lines);
     for (size_t i = 0; i < old->count; i++) {
         const struct store_rule *rule = &old->rules[i];
         struct version_lock ended = store_policy_unlocks(rule, new);
         if (ended.hold) {
-            say_end("ends a hold", rule, lines);
+            say_end("ends a hold", rule, GO_AHEAD, lines);
         }
         if (ended.governance_ms != 0) {
             say_end(
                 "ends or shortens a minimum for the versions that are older "
                 "than it",
-                rule, lines);
+                rule,
+                GO_AHEAD
+                ", but versions that were uploaded under the rule keep their "
+                "retention",
+                lines);
         }
     }
 }
@@ -67,6 +151,13 @@ static void say_rule(const struct store_rule *rule, struct buf *lines)
         buf_str(lines, "prefix: ");
         json_write_quoted(lines, rule->prefix);
         buf_str(lines, " takes its * literally\n");
+    }
+    if (rule->prefix[0] == '/' || text_starts(rule->prefix, "s3://")) {
+        buf_str(lines, "prefix: ");
+        json_write_quoted(lines, rule->prefix);
+        buf_str(lines,
+                " covers only keys that begin exactly so; write a folder "
+                "without the bucket or a leading slash\n");
     }
 }
 
@@ -225,8 +316,13 @@ void policy_notices_declared(struct request *r,
                              const struct meta_bucket *bucket,
                              const struct store_policy *new)
 {
+    struct store_policy *old = policy_of_bucket(bucket);
     struct buf lines = {0};
 
+    if (old != NULL && may(r, "godwit:AdminPolicy")) {
+        say_widened(old, new, &lines);
+    }
+    store_policy_free(old);
     policy_warnings(NULL, new, &lines);
     notices_take_lines(r, &lines);
     check_store(r, bucket, new);

@@ -49,6 +49,7 @@ def test_each_finding_is_a_warning(store):
         (statement("Deny", both, arn("b/*")), 'action "s3:ListBucket" ' + UNFIT),
         (statement("Allow", "s3:*", "arn:aws:s3:eu:123456789012:b/*"), 'action "s3:*" ' + UNFIT),
         (statement("Deny", "godwit:AdminErase", arn("*")), 'action "godwit:AdminErase" ' + UNFIT),
+        (statement("Allow", ["s3:Get*", "godwit:AdminErase"], arn("b/*")), 'action "godwit:AdminErase" ' + UNFIT),
         (statement("Deny", "iam:Delete*", arn("*")), 'action "iam:Delete*" ' + UNFIT),
         (statement("Deny", both, [arn("b"), arn("b/k")]), None),
         (statement("Deny", both, arn("b*")), None),

@@ -291,6 +291,8 @@ def test_what_the_store_lacks_is_told_before_it_is_refused(server, bucket,
     server.cli("kms", "create", "lacking")
     assert dry_run() == []
     server.cli("policy", "apply", str(file))
+    reply = server.raw().request("PUT", bucket, "k", headers={"x-amz-server-side-encryption": "AES256"})
+    assert reply.status == 403 and b"with the key lacking" in reply.body
 
 
 def test_a_document_is_told_from_the_one_in_place(server, bucket, tmp_path):

@@ -176,3 +176,19 @@ def test_a_policy_that_ends_a_hold_says_so(server, bucket, tmp):
     assert "door/" in said(server, "policy", "show", bucket).stdout
     missing = said(server, "policy", "apply", holding("door/"), "--endpoint", "no url", check=False)
     assert missing.returncode > 0 and "hold" not in missing.stderr
+
+
+def test_a_policy_that_protects_less_says_so(server, bucket, tmp):
+    def warned(verb, prefix="a/", users=("root",), **privacy):
+        privacy = {"sealing": "cluster", "may_open": users, "access_log": "all", **privacy}
+        with open(f"{tmp}/private.json", "w") as file:
+            json.dump({"version": 1, "bucket": bucket, "rules": [{"name": "r", "prefix": prefix, "privacy": privacy}]}, file)
+        text = said(server, "policy", verb, file.name).stderr
+        return [word for word in ("widens may_open", "sealing", "access_log", "leading slash") if word in text]
+
+    assert warned("apply") == warned("dry-run", prefix="") == []
+    assert warned("dry-run", users=("root", "/ann")) == ["widens may_open"]
+    assert warned("dry-run", access_log="writes") == ["access_log"]
+    assert warned("dry-run", prefix="a/b/") == ["widens may_open", "sealing", "access_log"]
+    assert "leading slash" in warned("check", prefix="/a/") and "leading slash" in warned("check", prefix="s3://b/a/")
+    assert "widens may_open" in said(server, "policy", "rm", bucket).stderr

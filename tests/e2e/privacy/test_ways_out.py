@@ -34,6 +34,14 @@ def confine(pair, tmp_path):
     pair.root.s3.delete_bucket(Bucket="clinic")
 
 
+def test_the_end_of_a_residency_is_announced(pair, confine, tmp_path):
+    assert confine()
+    (tmp_path / "other.json").write_text('{"version": 1, "bucket": "clinic", "subject": "person"}')
+    for name in "policy", "other":
+        said = pair.here.cli("policy", "dry-run", str(tmp_path / f"{name}.json")).stderr
+        assert (b"ends or widens the residency" in said) == (name == "other")
+
+
 def test_a_confined_catalogue_is_not_copied(pair, confine):
     assert confine("keys")
     assert b"residency: " in pair.here.cli("catalogue", "follow", "dr/copies", check=False).stderr
