@@ -113,7 +113,8 @@ const cancel = (id) => ask({ title: `Cancel erasure ${id}?`, verb: "Cancel the e
 const state = (e) => [badge(LEVELS[e.state], e.state),
   e.state === "blocked" && h("small", {}, ` ${count(e.held)} on legal hold, ${
     count(e.retained)} under retention${e.until_ms ? ` until ${time(e.until_ms)}` : ""}`),
-  e.shared > 0 && h("small", {}, ` Copies still used the data of ${some(e.shared, "version")}.`),
+  e.shared > 0 && h("small", {}, ` Copies still used the data of ${some(e.shared, "version")}${
+    e.shared === e.shared_then_erased ? ", but were erased too, unless it was stored twice" : ""}.`),
   e.state === "done" && !e.clean &&
     h("small", {}, e.aside ? ` To finish, delete the old catalogue ${e.aside}.`
       : e.waiting ? ` The drives are not yet wiped (${e.waiting}).`

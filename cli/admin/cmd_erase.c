@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "cli/admin/erase_copies.h"
 #include "cli/admin/erase_preview.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
@@ -34,10 +35,6 @@
 /* Scripts count on the failure of a blocked erasure, even if a server is down.
  */
 #define INTERIM_WAIT_MS 30000
-#define KEPT_FOR_COPIES                                                      \
-    "data of {shared:n} versions was kept, because copies of these objects " \
-    "still used it"
-#define SHARED "shared with a copy" /* how a version was erased */
 #define DIGEST 32
 #define LOCKED_SHOWN_MAX 20
 
@@ -178,7 +175,7 @@ static void print_clean(const struct json_node *e)
                ? ", no traces remain on any server"
                : ", no traces remain in any server's catalogue, but the drives "
                  "were not wiped");
-    answer_print_if(e, "shared?", ", but the " KEPT_FOR_COPIES);
+    erase_copies_print(e);
     printf(answer_bool(e, "in_backups")
                ? "; earlier backups still reveal the erased data until you run "
                  "`godwit kms root rotate` and destroy your copies of the old "
@@ -416,14 +413,7 @@ static void warn_of_left(const struct options *o, uint64_t id)
     struct err err = {{0}};
 
     if (ask_left(o, id, "all", o->subject != NULL || o->wait, &a, &err) == 0) {
-        const struct json_node *e = answer_list(a.root, "erasures")->first;
-        struct buf kept = {0};
-        if (answer_u64(e, "shared?") > 0) {
-            answer_format(e, "The " KEPT_FOR_COPIES "; erase the copies too\n",
-                          &kept);
-            fputs((char *)kept.data, stderr);
-        }
-        buf_free(&kept);
+        erase_copies_warn(answer_list(a.root, "erasures")->first);
         print_left(a.root, stderr);
     } else {
         fprintf(stderr, "could not check what is not erased: %s\n", err.text);
@@ -681,16 +671,6 @@ static int get_receipt(const struct options *o, const char *id, struct err *err)
     return rc;
 }
 
-static size_t count_shared(const struct json_node *json)
-{
-    size_t count = 0;
-
-    ANSWER_EACH (e, json, "erased") {
-        count += answer_is(e, "how", SHARED);
-    }
-    return count;
-}
-
 /* One link of the digest, as meta/tables/erasures/meta_erase.h has it. */
 static void link_of(uint8_t digest[DIGEST], const struct json_node *e)
 {
@@ -707,10 +687,10 @@ static void link_of(uint8_t digest[DIGEST], const struct json_node *e)
     put_u64(&b, answer_u64(e, "size"));
     put_u16(&b, (uint16_t)strlen(etag));
     buf_str(&b, etag);
-    put_u8(&b, strcmp(how, "key destroyed") == 0    ? META_ERASED_KEY
-               : strcmp(how, "bytes released") == 0 ? META_ERASED_BYTES
-               : strcmp(how, SHARED) == 0           ? META_ERASED_SHARED
-                                                    : META_ERASED_MARKER);
+    put_u8(&b, strcmp(how, "key destroyed") == 0     ? META_ERASED_KEY
+               : strcmp(how, "bytes released") == 0  ? META_ERASED_BYTES
+               : strcmp(how, ERASE_COPIES_MARK) == 0 ? META_ERASED_SHARED
+                                                     : META_ERASED_MARKER);
     digest_of(DIGEST_SHA256, b.data, b.len, out);
     memcpy(digest, out, DIGEST);
     buf_free(&b);
@@ -737,8 +717,6 @@ static int check_list(const struct json_node *json, struct err *err)
 
 static void print_receipt(const struct json_node *json, const char *key)
 {
-    size_t shared = count_shared(json);
-
     answer_print_if(json, "interim_of?",
                     "Interim receipt of erasure {interim_of:n}\n");
     answer_print(json,
@@ -759,12 +737,7 @@ static void print_receipt(const struct json_node *json, const char *key)
         printf(
             "Backups: earlier ones of the catalogue can still be decrypted\n");
     }
-    if (shared > 0) {
-        printf(
-            "Versions whose data and encryption key were kept, because a copy "
-            "of the object still uses them: %zu\n",
-            shared);
-    }
+    erase_copies_print_receipt(json);
     print_left(json, stdout);
     answer_print_each(json, "catalogue_copies_may_remain?",
                       "A copy of the catalogue may remain in: {}\n");

@@ -118,10 +118,9 @@ static void put_start(const struct meta_erase *e, uint64_t start_ms,
                text_iso8601(start_ms, time), (unsigned long long)e->id);
 }
 
-/* @shared: how many versions were shared with a copy. */
 static void erase_json(struct json_writer *w, const struct meta_erase *e,
                        const struct cleanness *c, uint64_t start_ms,
-                       uint64_t shared, uint64_t interim)
+                       struct meta_shared shared, uint64_t interim)
 {
     bool done = e->state == META_ERASE_DONE;
     struct buf waiting = {0};
@@ -139,7 +138,8 @@ static void erase_json(struct json_writer *w, const struct meta_erase *e,
     json_write_u64(w, "held", e->held);
     json_write_u64(w, "retained", e->retained);
     json_write_u64(w, "until_ms", e->until_ms);
-    json_write_u64(w, "shared", shared);
+    json_write_u64(w, "shared", shared.count);
+    json_write_u64(w, "shared_then_erased", shared.then_erased);
     if (interim != 0) {
         json_write_u64(w, "interim", interim);
     }
@@ -247,7 +247,8 @@ static int put_erasure(struct request *r, const struct meta_erase *e,
 {
     struct meta *m = r->store->meta;
     struct meta_erase shown = *e;
-    uint64_t shared = 0, interim = 0, counted = 0;
+    struct meta_shared shared = {0};
+    uint64_t interim = 0, counted = 0;
     bool unreceipted = false;
     int rc = meta_erased_shared(m, e->id, &shared, err);
 

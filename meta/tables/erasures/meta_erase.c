@@ -399,12 +399,24 @@ int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
     return query_has(q, has);
 }
 
-int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
+int meta_erased_shared(struct meta *m, uint64_t id, struct meta_shared *out,
                        struct err *err)
 {
-    return meta_sum(m, false, err, out,
-                    SQL("SELECT count(*)" LISTED_BY " AND how = ?2", U64(id),
-                        U64(META_ERASED_SHARED)));
+    const struct sql_value shared = U64(META_ERASED_SHARED);
+    int rc = meta_sum(
+        m, false, err, &out->count,
+        SQL("SELECT count(*)" LISTED_BY " AND how = ?2", U64(id), shared));
+
+    out->then_erased = 0;
+    if (rc != 0 || out->count == 0) {
+        return rc;
+    }
+    return meta_sum(
+        m, false, err, &out->then_erased,
+        SQL("SELECT count(*)" LISTED_BY " AND how = ?2"
+            " AND (size, etag) IN (SELECT size, etag" LISTED_BY
+            " AND how IN (?3, ?4))",
+            U64(id), shared, U64(META_ERASED_KEY), U64(META_ERASED_BYTES)));
 }
 
 /* ---- who is clean ---- */

@@ -144,8 +144,15 @@ int meta_erased_find(struct meta *m, const char *bucket, struct meta_erased *e,
 /* Sets *@has to whether an erasure was ever requested in @bucket. */
 int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
                       struct err *err);
+struct meta_shared {
+    uint64_t count;
+    /* Those for which the request also erased the last name of a body with the
+     * same size and ETag. That was their body, unless the content was stored
+     * twice; the list does not say. */
+    uint64_t then_erased;
+};
 /* Counts the versions that a request has recorded as META_ERASED_SHARED. */
-int meta_erased_shared(struct meta *m, uint64_t id, uint64_t *out,
+int meta_erased_shared(struct meta *m, uint64_t id, struct meta_shared *out,
                        struct err *err);
 
 struct meta_erase_clean {

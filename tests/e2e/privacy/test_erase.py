@@ -280,6 +280,25 @@ def test_a_key_that_a_copy_has_is_not_said_to_be_destroyed(
         assert ("still uses them" in good.stdout) == (keys == 0)
 
 
+@pytest.mark.skipif(PARTITIONS is not None,
+                    reason="a copy to another partition has a key of its own")
+@pytest.mark.parametrize("stays", [False, True])
+def test_data_is_not_said_to_be_kept_for_a_copy_that_went_too(
+        store, s3, bucket, tmp_path, stays):
+    s3.put_object(Bucket=bucket, Key="go/a", Body=blob(9000, 1))
+    s3.put_object(Bucket=bucket, Key="go/other", Body=blob(9000, 2))
+    for key in ["go/b", "stay"] if stays else ["go/b"]:
+        s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/go/a")
+    done = erase(store, f"s3://{bucket}/go/", "--recursive", "--wait")
+    number = number_of(done)
+    path = tmp_path / "receipt"
+    path.write_text(receipt(store, number))
+    for told in (done.stderr, erase(store, "show", str(number)).stdout,
+                 run_godwit("receipt", "verify", str(path)).stdout):
+        assert ("kept, because" in told) == stays, told
+        assert ("which was erased too" in told) != stays, told
+
+
 def test_a_receipt_says_what_was_erased_and_cannot_be_changed(
         store, s3, bucket, tmp_path):
     s3.put_object(Bucket=bucket, Key="a\n\"ü", Body=blob(9000, 1), **SEALED)

@@ -1,0 +1,23 @@
+/* erase_copies.h: what godwit erase and godwit receipt say of the versions that
+ * shared their data with a copy.
+ *
+ * A version is marked when it is erased, and the same request may then erase
+ * the copy. Only size and ETag show that, so the words leave room for doubt.
+ *
+ * Threads: any.
+ */
+#ifndef GODWIT_CLI_ERASE_COPIES_H
+#define GODWIT_CLI_ERASE_COPIES_H
+
+struct json_node;
+
+#define ERASE_COPIES_MARK "shared with a copy" /* how a version was erased */
+
+/* Continues the line of the erasure @e. */
+void erase_copies_print(const struct json_node *e);
+/* Writes to standard error what is left to do about the erasure @e. */
+void erase_copies_warn(const struct json_node *e);
+/* Prints the lines for a @receipt. */
+void erase_copies_print_receipt(const struct json_node *receipt);
+
+#endif
