@@ -11,7 +11,9 @@
 #include "base/units.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/operate.h"
+#include "cluster/pending.h"
 #include "cluster/plan_drives.h"
+#include "erasure/map_hold.h"
 #include "erasure/map_list.h"
 #include "erasure/map_space.h"
 #include "node/peers.h"
@@ -199,6 +201,10 @@ void cluster_layout_look(struct cluster *c, const struct meta_registry *r,
         struct map_plan plan = {0};
         if (map_space_plan(maps, i, now.list, now.count, &plan, NULL) == 0) {
             out->moves_left += plan.count;
+        }
+        if (plan.count > 0) {
+            out->moves_held += map_hold(maps, pending_maps(c->meta, true, maps),
+                                        now.list, now.count, &plan);
         }
         map_plan_free(&plan);
     }

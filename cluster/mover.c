@@ -17,7 +17,9 @@
 #include "base/threads/latch.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/copiers.h"
+#include "cluster/pending.h"
 #include "cluster/plan_drives.h"
+#include "erasure/map_hold.h"
 #include "erasure/map_list.h"
 #include "erasure/map_space.h"
 #include "meta/meta.h"
@@ -34,7 +36,9 @@ struct mover {
     size_t done;             /* moves of the plan that were made or given up */
     struct copiers *copiers; /* of the batch under way; or NULL */
     uint64_t revision;
-    bool outdated; /* a drive has begun or ceased to take shards */
+    uint32_t pending; /* of map_hold, as the plan was made */
+    bool outdated;    /* a drive has begun or ceased to take shards, or a hold
+                         begins */
     char said[ERR_TEXT_SIZE];
 };
 
@@ -182,6 +186,11 @@ static int make_plan(struct mover *v, const struct map_list *maps,
         homeless += rc == 0 ? v->plan.homeless : 0;
         v->plan.count -= rc == 0 ? v->plan.deferred : 0;
         if (v->plan.count > 0) {
+            v->pending = pending_maps(v->c->meta, false, maps);
+            map_hold(maps, v->pending, v->drives.list, v->drives.count,
+                     &v->plan);
+        }
+        if (v->plan.count > 0) {
             break;
         }
     }
@@ -244,9 +253,12 @@ static bool write_grown(struct mover *v, const struct meta_registry *r,
 /* A new plan cancels the copies under way, which may have taken hours. So a
  * drive that is only full or silent for now must wait for their end, and no
  * further one begins. */
-static bool needs_plan(struct mover *v, const struct meta_registry *r)
+static bool needs_plan(struct mover *v, const struct meta_registry *r,
+                       const struct map_list *maps)
 {
-    v->outdated = v->outdated || v->drives.changed;
+    v->outdated = v->outdated || v->drives.changed ||
+                  (v->done < v->plan.count &&
+                   (pending_maps(v->c->meta, true, maps) & ~v->pending) != 0);
     if (v->outdated && v->copiers != NULL) {
         copiers_wind_down(v->copiers);
     }
@@ -272,7 +284,7 @@ static bool step(struct mover *v, const struct meta_registry *r,
         map_list_free(&maps);
         return grown;
     }
-    if (rc == 0 && needs_plan(v, r)) {
+    if (rc == 0 && needs_plan(v, r, &maps)) {
         rc = make_plan(v, &maps, r->cluster.revision, err);
     }
     if (rc != 0 || v->plan.count == 0) {

@@ -125,6 +125,7 @@ struct cluster_layout {
     /* The number of placement group slots that must still move to another
      * drive. */
     uint64_t moves_left;
+    uint64_t moves_held; /* those of them that wait (erasure/map_hold.h) */
     /* As in struct map_space (erasure/map_space.h). A drive that does not
      * answer counts as lost at once, so all servers agree. */
     uint64_t lacking_bytes;

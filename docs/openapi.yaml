@@ -2648,6 +2648,7 @@ components:
             degraded: {$ref: "#/components/schemas/Count"}
             lost: {$ref: "#/components/schemas/Count"}
             moves_left: {$ref: "#/components/schemas/Count"}
+            moves_held: {type: integer, description: "Those of moves_left that wait until a new residency rule's data has left the other zones"}
             eta_s: {type: integer, description: "0: it cannot be told"}
     Recoding:
       type: object

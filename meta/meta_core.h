@@ -217,6 +217,7 @@ struct meta {
     /* Indexes of the log: the last that ended a pass of erasure; to wipe the
      * WAL of, and wiped; nothing is left up to. */
     uint64_t erased, wal_wipe, wal_clean, clean, told_clean;
+    uint64_t moved; /* the index of META_ERASE_MOVED */
     bool telling_clean;
 
     atomic_int wal_pages;        /* in the WAL at the last commit */

@@ -33,7 +33,7 @@ static const struct config_row table[] = {
 };
 
 struct progress {
-    uint64_t left, homeless, degraded;
+    uint64_t left, held, homeless, degraded;
     uint64_t to_drain; /* slots on drives that are being emptied */
     uint64_t behind;   /* shards on those of them that answer */
     uint64_t silent;   /* those of them that do not */
@@ -107,6 +107,7 @@ static int look(const struct options *o, struct progress *p, struct err *err)
     int rc = cli_ask(&o->common, "GET", "/-/status", NULL, &a, err);
 
     p->left = answer_u64(a.root, "cluster.layout.moves_left?");
+    p->held = answer_u64(a.root, "cluster.layout.moves_held?");
     p->homeless = answer_u64(a.root, "cluster.layout.homeless?");
     p->degraded = answer_u64(a.root, "cluster.layout.degraded?");
     p->incomplete = *answer_text(a.root, "redundancy.state?") != '\0' &&
@@ -137,6 +138,9 @@ static void show(const struct progress *p, uint64_t most, bool terminal)
     if (p->left == 0 && p->behind > 0) {
         printf("; %llu shards are left to drain",
                (unsigned long long)p->behind);
+    }
+    if (p->held > 0) {
+        printf("; waiting for a new residency rule's move and --gc-delay");
     }
     if (p->starting != 0) {
         printf("; waiting for server %llu to start",

@@ -88,6 +88,9 @@ static void print_moves(const struct json_node *layout)
                  "Moving     {moves_left:n} slots are left to move (a slot is "
                  "one drive's share of a placement group)");
     answer_print_set(layout, ", about {eta_s?:n} s left");
+    answer_print_set(layout,
+                     "; {moves_held?:n} of them wait until the data of a new "
+                     "residency rule has moved, and --gc-delay has passed");
     putchar('\n');
 }
 

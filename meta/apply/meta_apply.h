@@ -41,6 +41,7 @@ struct meta_apply {
     uint64_t owed;           /* rows that can be sent, since start */
     uint64_t moves;  /* changes of the point or of a doubt, since start */
     uint64_t erased; /* index of the last entry that ended a pass of erasure */
+    uint64_t moved;  /* the index of META_ERASE_MOVED */
     struct apply_bucket bucket;
     struct apply_usage usage;
 };

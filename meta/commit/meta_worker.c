@@ -110,7 +110,7 @@ static void tell(struct meta_watch *w, uint64_t changes)
  * back, if the database is damaged. Any other failure ends the process. */
 static bool commit(struct meta *m, struct meta_entry *list, struct err *err)
 {
-    uint64_t erased = m->apply.erased;
+    uint64_t erased = m->apply.erased, moved = m->apply.moved;
     int rc = meta_apply_begin(&m->apply, err);
 
     for (struct meta_entry *e = list; e != NULL && rc == 0; e = e->next) {
@@ -132,6 +132,7 @@ static bool commit(struct meta *m, struct meta_entry *list, struct err *err)
         meta_stop("apply", err->text);
     }
     m->apply.erased = erased;
+    m->apply.moved = moved;
     return false;
 }
 
@@ -142,6 +143,7 @@ static void show_applied(struct meta *m)
     m->shown = m->apply.state;
     m->shown_commands = m->apply.commands;
     m->erased = m->apply.erased > m->erased ? m->apply.erased : m->erased;
+    m->moved = m->apply.moved;
     atomic_store(&m->access_revision, m->apply.access_changes);
     atomic_store(&m->clock_ms, m->shown.clock_ms);
     atomic_store(&m->latest_ms, m->shown.latest_ms);

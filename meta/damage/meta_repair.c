@@ -95,7 +95,7 @@ bool meta_repair_start_stalled(struct meta *m, const struct err *why)
     atomic_store(&m->era, era);
     atomic_store(&m->stalled, true);
     m->apply.state = m->shown = (struct meta_state){.applied = 0};
-    m->applied = m->erased = m->clean = m->told_clean = 0;
+    m->applied = m->erased = m->moved = m->clean = m->told_clean = 0;
     m->dropped = raft_store_snapshot_index(m->store);
     return true;
 }

@@ -14,6 +14,10 @@
  * of the database. The receipt must wait for them anyway. But the entries go
  * when the patience of meta_trim.h has run out, whether such a member answers
  * or not.
+ *
+ * Small objects that a residency rule has moved out of the catalogue leave the
+ * same traces (META_ERASE_MOVED). But no receipt waits for these, so exported
+ * copies are not waited for, and keep their history for point-in-time recovery.
  */
 #include <stdlib.h>
 
@@ -29,23 +33,30 @@
 #include "meta/space/meta_shrink.h"
 #include "meta/space/meta_trim.h"
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/erasures/meta_purge.h"
 
 #define ASIDE_MS 1000 /* between two looks at what may hold a receipt back */
 
+static int read_said(struct meta *m, uint32_t server, uint64_t *upto,
+                     struct err *err)
+{
+    return sql_number(
+        &m->db, err, upto,
+        SQL("SELECT upto FROM erase_clean WHERE server = ?1", U64(server)));
+}
+
 int meta_erase_open(struct meta *m, struct err *err)
 {
-    uint64_t erased, clean = 0;
+    uint64_t erased, clean = 0, moved = 0;
     int rc = sql_number(
         &m->db, err, &erased,
         SQL("SELECT ifnull(max(entry), 0) FROM (SELECT entry FROM erasure"
             " UNION ALL SELECT entry FROM root_key UNION ALL SELECT entry"
             " FROM secrets)"));
 
-    if (rc == 0) {
-        rc = sql_number(&m->db, err, &clean,
-                        SQL("SELECT upto FROM erase_clean WHERE server = ?1",
-                            U64(m->server)));
-    }
+    rc = rc == 0 ? read_said(m, m->server, &clean, err) : rc;
+    rc = rc == 0 ? read_said(m, META_ERASE_MOVED, &moved, err) : rc;
+    m->moved = m->apply.moved = moved;
     m->erased = m->apply.erased = erased;
     m->clean = m->told_clean = clean;
     m->wal_clean = 0;
@@ -58,6 +69,16 @@ void meta_erase_own(struct meta *m, uint64_t *clean, uint64_t *wanted)
     *clean = m->clean;
     *wanted = m->erased;
     pthread_mutex_unlock(&m->apply_mutex);
+}
+
+uint64_t meta_moved_upto(struct meta *one)
+{
+    uint64_t moved;
+
+    pthread_mutex_lock(&one->apply_mutex);
+    moved = one->moved;
+    pthread_mutex_unlock(&one->apply_mutex);
+    return moved;
 }
 
 /* ---- telling ---- */
@@ -196,8 +217,9 @@ void meta_check_erased(struct meta *m)
     uint64_t erased, clean, wal_clean;
 
     pthread_mutex_lock(&m->apply_mutex);
-    erased = m->erased;
+    erased = m->erased > m->moved ? m->erased : m->moved;
     clean = m->clean;
+    exported = m->erased > clean ? exported : UINT64_MAX;
     wal_clean = m->wal_clean;
     pthread_mutex_unlock(&m->apply_mutex);
     tell(m, false);

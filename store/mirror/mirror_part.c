@@ -250,7 +250,7 @@ static bool has_erased_data(const struct mirror_part *p)
     uint64_t clean, erased;
 
     meta_erase_own(p->meta, &clean, &erased);
-    return p->base.index < erased;
+    return p->base.index < erased || p->base.index < meta_moved_upto(p->meta);
 }
 
 /* Returns true if a new base for the erased data can wait (erase_pace.h). An

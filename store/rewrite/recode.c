@@ -18,6 +18,7 @@
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/buckets/command_bucket.h"
+#include "meta/tables/buckets/meta_residency.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/meta_cursor.h"
@@ -71,7 +72,7 @@ static const char *note_of(const struct bucket_rule *rule, char *out)
     char policy[EC_POLICY_TEXT_MAX], realm[16] = "", ages[16] = "";
 
     if (rule->realm != 0) {
-        snprintf(realm, sizeof realm, " %08x", rule->realm);
+        snprintf(realm, sizeof realm, META_NOTE_REALM, rule->realm);
     }
     if (rule->recodes != 0) {
         snprintf(ages, sizeof ages, " a%08x", rule->recodes);
@@ -665,6 +666,20 @@ static void rest_after_failure(struct recode *r)
         backoff_ms(r->failures++, FAILED_WAIT_MS, FAILED_WAIT_MAX_MS);
 }
 
+/* Records what a walk into the bucket's zones has left outside them. A bucket
+ * that is empty now may have had small objects, too. */
+static int mark_traces(struct recode *r, const struct meta_bucket *b,
+                       const struct pass *p, struct err *err)
+{
+    char text[NOTE_MAX];
+
+    if (!meta_residency_is_due(note_at(r->store, b, text), p->rule->realm) ||
+        (!p->whole && r->progress.runs_recoded == 0)) {
+        return 0;
+    }
+    return meta_residency_moved(r->store->meta, r->progress.objects > 0, err);
+}
+
 static int recode_bucket(struct recode *r, const struct meta_bucket *b,
                          struct pass *p, struct err *err)
 {
@@ -684,6 +699,9 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     if (rc == 0) {
         job_begin(r->job, r->progress.bytes, "rewriting %s", b->name);
         rc = recode_all(r, p, err);
+    }
+    if (rc == 0 && job_goes_on(r->job)) {
+        rc = mark_traces(r, b, p, err);
     }
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);
     if (p->whole && !p->ages && bucket_still_has(r->store, b, &noted, 1)) {

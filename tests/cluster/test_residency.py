@@ -6,6 +6,7 @@ shard lies is asked of the store (godwit explain), also while a server is down.
 """
 import json
 import random
+from pathlib import Path
 
 import pytest
 
@@ -106,6 +107,51 @@ def test_a_bucket_keeps_to_its_zones(tmp_path):
         for member in c.live():
             assert_has(member, {"before": LARGE, "tiny": SMALL}, "clinic")
             assert_has(member, {"copy": LARGE}, "other")
+
+
+def has_bytes(folder, secret):
+    def has(path):
+        try:
+            return path.is_file() and secret in path.read_bytes()
+        except FileNotFoundError:
+            return False
+    return any(has(path) for path in Path(folder).rglob("*"))
+
+
+def test_a_server_that_joins_abroad_gets_no_old_bytes(tmp_path):
+    tiny, large = b"in the catalogue", b"in a chunk"
+    file = tmp_path / "policy.json"
+    file.write_text(json.dumps({"version": 1, "bucket": "clinic",
+                                "residency": {"data": ["de-1", "de-2"]}}))
+    with Cluster(3, zones=["de-1", "de-2", "us"],
+                 flags=["--drives", "2", "--ec", "1+1", "--gc-delay", "1h",
+                        "--segment-bytes", "16MiB"]) as c:
+        one = c.members[0]
+        for bucket in ("clinic", "other"):
+            assert one.raw().request("PUT", bucket).status == 200
+        objects = {"tiny": tiny, **{f"k{i}": large * 30_000 for i in range(20)}}
+        for key, body in objects.items():
+            assert one.raw().put("clinic", key, body).status == 200
+        assert has_bytes(f"{one.data}/meta", tiny)
+        applied = one.cli("policy", "apply", str(file))
+        assert applied.returncode == 0, applied
+        until(lambda: not any(has_bytes(f"{m.data}/meta", tiny) for m in c.members), 60)
+        assert "can leave old copies outside the zones" in applied.stderr
+
+        late = c.add("cn").start(one.peer_address, one.token())
+        until(lambda: one.status()["cluster"]["layout"]["moves_held"] > 0)
+        assert "wait until the data of a new residency" in one.cli("status").stdout
+        # Drives in the zones get their share meanwhile, so the mover has been at work.
+        c.add("de-2").start(one.peer_address, one.token())
+        until(lambda: all(d["slots"] > 0 for d in one.status()["cluster"]["drives"][-2:]))
+        assert not has_bytes(late.data, large)
+
+        # An erasure deletes all garbage at once.
+        assert one.raw().put("other", "k", b"x").status == 200
+        assert one.cli("erase", "s3://other/k", "--wait", timeout=120).returncode == 0
+        c.spread(120)
+        assert not has_bytes(late.data, large) and not has_bytes(late.data, tiny)
+        assert_has(late, objects, "clinic")
 
 
 def test_a_policy_keeps_every_server_in_its_zones(tmp_path):

@@ -8,6 +8,7 @@
 #include "gateway/admin/buckets/redact_warnings.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
+#include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/user_row.h"
 #include "policy/store_policy.h"
@@ -19,6 +20,7 @@
 #include "store/remotes/links/link_locks.h"
 #include "store/remotes/sites/site_rules.h"
 #include "store/remotes/sites/site_state.h"
+#include "store/store.h"
 
 /* ---- what the documents show ---- */
 
@@ -295,6 +297,29 @@ static void check_sites(struct request *r)
     buf_free(&urls);
 }
 
+static bool has_versions(struct request *r, const char *bucket)
+{
+    struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, "");
+    bool has = meta_cursor_next(&c) != NULL;
+
+    return meta_cursor_close(&c, 0, NULL) != 0 || has;
+}
+
+static void check_zones(struct request *r, const struct meta_bucket *bucket,
+                        const struct store_policy *new)
+{
+    struct store_policy *old = policy_of_bucket(bucket);
+
+    if (new->realm != 0 && (old == NULL || old->realm != new->realm) &&
+        has_versions(r, new->bucket)) {
+        notices_add(r,
+                    "the existing objects can leave old copies outside the "
+                    "zones for 8 days, even on servers that join later, and in "
+                    "backups of the catalogue; a new bucket avoids that");
+    }
+    store_policy_free(old);
+}
+
 static void check_store(struct request *r, const struct meta_bucket *bucket,
                         const struct store_policy *new)
 {
@@ -308,6 +333,7 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
         policy_notices_link(r, bucket->name);
     }
     if (new != NULL) {
+        check_zones(r, bucket, new);
         check_sites(r);
     }
 }

@@ -186,6 +186,7 @@ static void layout_json(struct store *store, struct json_writer *w,
     json_write_text(w, "survives", (const char *)survives.data);
     buf_free(&survives);
     json_write_u64(w, "moves_left", l.moves_left);
+    json_write_u64(w, "moves_held", l.moves_held);
     json_write_u64(w, "moves_made", p.moves_made);
     json_write_u64(w, "moved_bytes", p.bytes);
     json_write_u64(w, "homeless", p.homeless);

@@ -18,6 +18,7 @@
 #include "meta/command/values.h"
 #include "meta/tables/devices/apply_fetch.h"
 #include "meta/tables/erasures/apply_ledger.h"
+#include "meta/tables/erasures/meta_purge.h"
 
 struct row {
     uint64_t id;
@@ -162,6 +163,9 @@ int apply_erase_cancel(struct step *s, const struct command_erase_cancel *c)
 
 int apply_erase_clean(struct step *s, const struct command_erase_clean *c)
 {
+    if (c->server == META_ERASE_MOVED && c->upto > s->a->moved) {
+        s->a->moved = c->upto;
+    }
     return step_run(
         s, SQL("INSERT INTO erase_clean VALUES (?1, ?2) ON CONFLICT (server)"
                " DO UPDATE SET upto = max(upto, excluded.upto)",

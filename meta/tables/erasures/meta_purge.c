@@ -107,8 +107,9 @@ int meta_traces_upto(struct meta *one, uint64_t id, uint64_t *out,
         one, READ_LOCAL, err,
         SQL("SELECT max(entry) FROM (SELECT entry FROM erasure WHERE id = ?1"
             " UNION ALL SELECT entry FROM root_key"
-            " UNION ALL SELECT entry FROM secrets)",
-            U64(id)));
+            " UNION ALL SELECT entry FROM secrets"
+            " UNION ALL SELECT upto FROM erase_clean WHERE server = ?2)",
+            U64(id), U64(META_ERASE_MOVED)));
 
     return query_number(q, out);
 }

@@ -20,6 +20,12 @@ struct meta_hollow;
 /* A number for ERASE_CLEAN that no server has. Its @upto says that the erasures
  * up to that index are wanted at once. Older releases only store it. */
 #define META_ERASE_HURRIED UINT32_MAX
+/* Two more of them, for objects that have moved into the zones of a residency
+ * rule. The first has the log index up to which a partition's files may hold
+ * the bytes of the smallest ones. The second has a mark (meta_garbage_last)
+ * that covers the old chunks of the others. */
+#define META_ERASE_MOVED (UINT32_MAX - 1)
+#define META_ERASE_MOVED_GARBAGE (UINT32_MAX - 2)
 
 struct meta_purge_answer {
     uint32_t server;
@@ -58,10 +64,13 @@ int meta_finished_each(struct meta *m,
 /* The functions below read the partition @one (meta_partition). */
 
 /* Sets *@out to the last log index at which the erasure @id, a change of the
- * root key or the encryption of secrets has left traces in this server's copy.
- */
+ * root key, the encryption of secrets or a move into zones has left traces in
+ * this server's copy. */
 int meta_traces_upto(struct meta *one, uint64_t id, uint64_t *out,
                      struct err *err);
+
+/* Returns the index of META_ERASE_MOVED in this server's copy, or 0. */
+uint64_t meta_moved_upto(struct meta *one);
 
 /* A search for shared chunks. It starts zeroed, and covers the chunks that
  * exist then. */
