@@ -82,6 +82,10 @@
       "edge enroll: devices that change their store, "                         \
       "godwit-edge: changing to another store",                                \
       "FLEET.md#move-devices-to-a-new-store")                                  \
+    /* A repair or a drain can carry old bytes out of the zones. */            \
+    X(LATE_RESIDENCY, experimental, "residency for existing objects",          \
+      "policy apply: residency for existing objects",                          \
+      "RULES.md#settings-for-the-whole-bucket")                                \
     /* It can bring an erased version back: see tests/model/expected.py. */    \
     X(ABANDONED, experimental, "restoring an abandoned backup",                \
       "catalogue restore: a backup that another restore has abandoned",        \
