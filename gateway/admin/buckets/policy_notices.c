@@ -60,7 +60,9 @@ static bool opens_to_more(const char *prefix, const struct store_policy *old,
 static bool keeps_sealing(const struct store_rule *rule,
                           const struct store_policy *new)
 {
-    for (size_t i = 0; new != NULL &&i < new->count; i++) {
+    size_t count = new != NULL ? new->count : 0;
+
+    for (size_t i = 0; i < count; i++) {
         const struct store_rule *r = &new->rules[i];
         if (text_starts(rule->prefix, r->prefix) &&
             r->sealing != STORE_SEALING_NONE &&
