@@ -243,6 +243,8 @@ def restore_mirrors(w):
     restore_server(w, w.servers[0], " ".join(["--from-drives", *others]))
     if "backups" in w.subjects:
         w.backups.moment = None
+    if "devices" in w.subjects and w.is_cluster:
+        w.devices.has_met_restore = True  # A cluster cannot prove that its mirror had the last delivery.
 
 
 @step("catalogue restore", weight=0.5)
