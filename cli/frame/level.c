@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/buf.h"
-#include "base/check.h"
 #include "base/feature.h"
 
 #define LEVELS (sizeof meanings / sizeof *meanings)
@@ -71,7 +70,9 @@ char *level_sentence(const char *command, const char *verb)
     struct buf below[LEVELS] = {{0}}, out = {0};
     int level = read_table(command, below);
 
-    CHECK(level >= 0); /* a new command needs a row in base/feature.h */
+    if (level < 0) {
+        level = FEATURE_LEVEL_experimental; /* until it has a row */
+    }
     if (verb != NULL) {
         struct buf name = {0};
         int own;
