@@ -18,7 +18,7 @@
 #include "meta/command/values.h"
 #include "meta/tables/devices/apply_fetch.h"
 #include "meta/tables/erasures/apply_ledger.h"
-#include "meta/tables/erasures/meta_purge.h"
+#include "meta/tables/erasures/clean_marks.h"
 
 struct row {
     uint64_t id;

@@ -10,22 +10,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "meta/tables/erasures/clean_marks.h"
 #include "meta/tables/erasures/command_purge.h"
 
 struct err;
 struct meta;
 struct meta_garbage;
 struct meta_hollow;
-
-/* A number for ERASE_CLEAN that no server has. Its @upto says that the erasures
- * up to that index are wanted at once. Older releases only store it. */
-#define META_ERASE_HURRIED UINT32_MAX
-/* Two more of them, for objects that have moved into the zones of a residency
- * rule. The first has the log index up to which a partition's files may hold
- * the bytes of the smallest ones. The second has a mark (meta_garbage_last)
- * that covers the old chunks of the others. */
-#define META_ERASE_MOVED (UINT32_MAX - 1)
-#define META_ERASE_MOVED_GARBAGE (UINT32_MAX - 2)
 
 struct meta_purge_answer {
     uint32_t server;
