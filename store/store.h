@@ -59,7 +59,8 @@ struct store {
     unsigned partitions; /* of the catalogue */
     int lock_fd;
     bool look_only; /* set by store_open_stopped */
-    uint32_t roles; /* of enum cluster_role */
+    /* Of enum cluster_role. store_keep_keyless narrows it while others run. */
+    _Atomic uint32_t roles;
     struct ec_policy policy;
     uint64_t start_ms;
     atomic_bool ready;

@@ -322,12 +322,23 @@ static void check_recovery(struct store *store)
     }
 }
 
+static int parse_roles(struct store *store, struct err *err)
+{
+    uint32_t roles;
+    int rc = cluster_roles_parse(store->options->roles, &roles, err);
+
+    if (rc == 0) {
+        store->roles = roles;
+    }
+    return rc;
+}
+
 int store_open_member(struct store *store, struct err *err)
 {
     const struct server_options *o = store->options;
     uint16_t ids[CLUSTER_DRIVES_MAX];
     struct shard_store_stats *found;
-    int rc = cluster_roles_parse(o->roles, &store->roles, err);
+    int rc = parse_roles(store, err);
     bool again;
 
     rc = rc == 0 ? from_drives_at_start(store, err) : rc;
@@ -403,10 +414,9 @@ static int open_own_drives(struct store *store, struct err *err)
 
 int store_open_stopped(struct store *store, struct err *err)
 {
-    const struct server_options *o = store->options;
     struct map_list maps = {0};
     uint32_t epoch;
-    int rc = cluster_roles_parse(o->roles, &store->roles, err);
+    int rc = parse_roles(store, err);
 
     if (rc != 0 || (rc = parts_choose_policy(store, err)) != 0 ||
         (rc = store_lock(store, err)) != 0 ||
