@@ -215,12 +215,16 @@ static bool take_row(struct lane *l, bool go, unsigned *slot,
 }
 
 /* The result says whether the remote accepts anything. Transfers that fail
- * together count as one failure, or a short outage would cause a long pause. */
-static void note_result(struct lane *l, unsigned slot, int rc)
+ * together count as one failure, or a short outage would cause a long pause.
+ * Returns false if @rc only says that the remote is still down or busy. */
+static bool note_result(struct lane *l, unsigned slot, int rc)
 {
+    bool is_news;
+
     pthread_mutex_lock(&l->sender->base.mutex);
     CHECK(l->flying[slot] != 0);
     l->flying[slot] = 0;
+    is_news = (rc != ERR_UNAVAILABLE && rc != ERR_BUSY) || l->base.fails == 0;
     if (link_result_is_outage(rc) && job_clock_ms() >= l->base.next_ms) {
         sender_lane_back_off(&l->base, LINK_AGAIN_MIN_MS,
                              LINK_OUTAGE_AGAIN_MAX_MS);
@@ -231,6 +235,7 @@ static void note_result(struct lane *l, unsigned slot, int rc)
         sender_lane_recover(&l->base);
     }
     pthread_mutex_unlock(&l->sender->base.mutex);
+    return is_news;
 }
 
 static void run_lane(struct work *w)
@@ -253,12 +258,11 @@ static void run_lane(struct work *w)
         if (rc <= 0 || !sender_is_stopping(s)) {
             tell(l, &row, rc, &err);
         }
-        if (rc > 0) {
+        metric_add(s->sent, rc == 0 && l->client != NULL);
+        if (note_result(l, slot, rc) && rc > 0) {
             log_errf(LOG_WARN, "the other store refused a change", "%s/%s: %s",
                      l->bucket, row.key, err.text);
         }
-        metric_add(s->sent, rc == 0 && l->client != NULL);
-        note_result(l, slot, rc);
         free(row.key);
     }
 }

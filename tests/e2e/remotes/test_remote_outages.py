@@ -10,6 +10,7 @@ import pathlib
 import pytest
 
 from rig.storage.mistakes import alarms
+from rig.remotes.minio_stand_in import Handler, StandIn
 from rig.remotes.moving import Move
 from rig.remotes.old_store import OldStore
 from rig.util import blob, eventually, refused
@@ -123,3 +124,26 @@ def test_a_receipt_does_not_wait_for_the_remote_of_a_class(store, vault, tmp):
     assert vault.objects and the_class(store)["to_delete"] == 1
     vault.down = False
     wait(lambda: not vault.objects)  # long before --keep has passed
+
+
+def test_a_link_logs_the_outage_of_its_remote_once(make_server, tmp, monkeypatch):
+    """Hundreds of links would otherwise flood the log for as long as it lasts."""
+    server = make_server()
+    secret = pathlib.Path(tmp, "secret")
+    secret.write_text("any secret")
+    keys = [f"k{number}" for number in range(5)]
+
+    def unavailable(request, *_):
+        request.answer(503)
+
+    with StandIn() as remote:
+        server.cli("remote", "add", "far", "--url", remote.url, "--access-key", "key", "--secret-file", str(secret))
+        server.client().create_bucket(Bucket="photos", ObjectLockEnabledForBucket=True)
+        server.cli("link", "add", "photos", "far")
+        with monkeypatch.context() as outage:
+            outage.setattr(Handler, "on_object", unavailable)
+            for key in keys:
+                server.client().put_object(Bucket="photos", Key=key, Body=b"x")
+            wait(lambda: json.loads(server.cli("link", "ls", "--json").stdout)["links"][0]["failed"] >= 3)
+            assert wait(lambda: server.log(1000).count("the other store refused a change")) == 1
+        wait(lambda: {key for key, _ in list(remote.versions)} == set(keys))
