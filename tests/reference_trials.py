@@ -20,6 +20,8 @@ AREAS = {"s3": "S3 with real clients",
          "backups": "backups, restores and the root key",
          "devices": "from a device to its owner",
          "privacy": "retention, residency, erasure and the audit log"}
+# These have trials too, but stay beta whatever their rounds find.
+OTHER_SUBJECTS = {"recordings": "kept recordings", "minio": "MinIO's place"}
 LINE = re.compile(r"(\w+) \| (ordinary|slip|rare) \| [^|]+ \| (?:holds|same fault|fault ([ABC]):)[^|]*")
 SITUATIONS_MIN = {"ordinary": 60, "slip": 20}
 FAILING_RANKS = {"ordinary": "AB", "slip": "A", "rare": ""}
@@ -73,7 +75,7 @@ def faults(situations: Round, use: str) -> str:
 def table() -> str:
     rows = ("| area | round | ordinary situations | their faults | slips | their faults | faults in rare use | result |\n"
             "|---|---|---|---|---|---|---|---|\n")
-    for area, name in AREAS.items():
+    for area, name in (AREAS | OTHER_SUBJECTS).items():
         its_rounds = rounds(area)
         for number, situations in list(enumerate(its_rounds, 1))[-ROUNDS_IN_A_ROW:]:
             cells = [name, f"{number} of {len(its_rounds)}",
