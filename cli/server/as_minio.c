@@ -236,6 +236,25 @@ static void take_network(void)
     free(dir);
 }
 
+/* MinIO's systemd unit puts MINIO_VOLUMES on the command line too, and then the
+ * variable is honoured. */
+static void take_repeated_volumes(int count, char *const *folders)
+{
+    const char *rest = getenv("MINIO_VOLUMES");
+
+    for (int i = 0; rest != NULL && i < count; i++) {
+        size_t len = strlen(folders[i]);
+        rest += strspn(rest, " ");
+        if (strcspn(rest, " ") != len || strncmp(rest, folders[i], len) != 0) {
+            return;
+        }
+        rest += len;
+    }
+    if (rest != NULL && rest[strspn(rest, " ")] == '\0') {
+        unsetenv("MINIO_VOLUMES");
+    }
+}
+
 static int take_arguments(int argc, char **argv, struct err *err)
 {
     const struct config_list *v = &s.minio.volumes;
@@ -265,6 +284,7 @@ static int take_arguments(int argc, char **argv, struct err *err)
     for (int i = 2; rc == 0 && i < rest; i++) {
         rc = take_volume(argv[i], err);
     }
+    take_repeated_volumes(rest - 2, argv + 2);
     while (home < v->count && !fs_has(v->items[home], ".godwit/cluster")) {
         home++; /* the order of the volumes may have changed */
     }

@@ -206,9 +206,14 @@ def test_it_starts_with_what_minio_lets_pass(minio, tmp_path):
     server = minio(f"{tmp_path}/sd{{a...b}}", env={
         **KEYS, "MINIO_ACCESS_KEY_FILE": "access_key", "MINIO_SECRET_KEY_FILE": "secret_key",
         "MINIO_KMS_SECRET_KEY_FILE": "kms_master_key", "MINIO_CONFIG_ENV_FILE": "config.env",
-        "MINIO_DOMAIN": "https://s3.test"})
+        "MINIO_DOMAIN": "https://s3.test", "MINIO_VOLUMES": f"{tmp_path}/sd{{a...b}}"})
     assert server.raw().request("GET").status == 200 and "MINIO_DOMAIN, which is a URL" in server.log()
     assert (tmp_path / "sdb/.godwit-drive").is_dir()
+
+
+def test_volumes_beyond_the_command_line_stop_the_start(minio, tmp_path):
+    for more in " other", "2":
+        assert "MINIO_VOLUMES" in refusal(minio(tmp_path / "a", env={**KEYS, "MINIO_VOLUMES": f"{tmp_path}/a{more}"}, start=False))
 
 
 def test_a_private_key_may_have_a_password(minio, tmp_path):
