@@ -96,7 +96,8 @@ static int check_head(const uint8_t *p, size_t len, struct err *err)
                ? 0
                : err_set(err, ERR_BAD_INPUT,
                          "body: is encrypted with the unknown cipher %u; "
-                         "expected Argon2id with AES-GCM or ChaCha20-Poly1305",
+                         "expected Argon2id with AES-GCM or ChaCha20-Poly1305, "
+                         "so use a client that is not built for FIPS",
                          p[CIPHER_AT]);
 }
 

@@ -566,6 +566,11 @@ static bool judge_missing(struct request *r)
         r->recheck = true;
         return true;
     }
+    if (dialect_is_minio(r) && strcmp(r->bucket, S3_MINIO_BUCKET) == 0) {
+        return reply_refuse(r, S3_NoSuchBucket,
+                            "Godwit does not serve this path of MinIO. Its "
+                            "own metrics are at /-/metrics");
+    }
     return reply_refuse(r, S3_NoSuchBucket, NULL);
 }
 

@@ -15,6 +15,7 @@
 #include "gateway/access/s3_access.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
 #include "store/documents/s3_attrs.h"
@@ -449,6 +450,38 @@ static struct sigv4_request signed_part(const struct request *r)
                                   .regionless = r->op == S3_OP_MinioAdmin};
 }
 
+static bool is_unsigned_acl(const struct request *r, const char *name)
+{
+    const char *at = r->auth.signed_headers;
+    size_t len = strlen(name);
+
+    if (!text_ieq(name, "x-amz-acl") &&
+        strncasecmp(name, "x-amz-grant-", 12) != 0) {
+        return false;
+    }
+    for (; *at != '\0'; at += strspn(at, ";")) {
+        if (strcspn(at, ";") == len && strncasecmp(at, name, len) == 0) {
+            return false;
+        }
+        at += strcspn(at, ";");
+    }
+    return true;
+}
+
+/* MinIO ignores an upload's ACL, so web pages send one that the link does not
+ * sign. Without it, the upload is exactly what the signer has allowed. */
+static void drop_unsigned_acl(struct request *r)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < r->header_count; i++) {
+        if (!is_unsigned_acl(r, r->headers[i].name)) {
+            r->headers[kept++] = r->headers[i];
+        }
+    }
+    r->header_count = kept;
+}
+
 bool s3_authenticate(struct request *r)
 {
     struct sigv4_request s = signed_part(r);
@@ -463,6 +496,11 @@ bool s3_authenticate(struct request *r)
     if (status == SIGV4_ANONYMOUS && !ours) {
         /* Who may be served is for s3_authorize. */
         return take_payload(r) && edge_authenticate(r);
+    }
+    if (status == SIGV4_OK && r->auth.presigned && dialect_is_minio(r) &&
+        request_param(r, "acl") == NULL && r->key != NULL) {
+        drop_unsigned_acl(r);
+        s.header_count = r->header_count;
     }
     return verify(r, &s, status, &err);
 }
@@ -520,13 +558,15 @@ bool s3_authenticate_sts(struct request *r, const char *service)
 {
     uint8_t sum[DIGEST_MAX];
     char hex[2 * DIGEST_MAX + 1];
-    struct sigv4_request s = {.method = r->method,
-                              .path = r->path,
-                              .query = r->query,
-                              .headers = r->headers,
-                              .header_count = r->header_count,
-                              .service = service,
-                              .body_sha256 = hex};
+    struct sigv4_request s = {
+        .method = r->method,
+        .path = r->path,
+        .query = r->query,
+        .headers = r->headers,
+        .header_count = r->header_count,
+        .service = service,
+        .body_sha256 = hex,
+        .regionless = dialect_is_minio(r) && strcmp(service, "sts") == 0};
     struct err err = {{0}};
 
     digest_of(DIGEST_SHA256, r->document.data, r->document.len, sum);

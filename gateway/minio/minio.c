@@ -206,6 +206,14 @@ static bool reads_itself(const struct request *r, const struct route *route)
            strcmp(request_param_text(r, "accessKey"), r->auth.access_key) == 0;
 }
 
+static bool sets_own_password(const struct request *r,
+                              const struct route *route)
+{
+    return dialect_is_minio(r) && route->answer == minio_add_user &&
+           is_user_itself(r) &&
+           strcmp(request_param_text(r, "accessKey"), r->auth.access_key) == 0;
+}
+
 /* Returns false if an error reply was sent. */
 static bool authorize(struct request *r, const struct route *route,
                       bool *only_own)
@@ -216,9 +224,10 @@ static bool authorize(struct request *r, const struct route *route,
     snprintf(theirs, sizeof theirs, "admin:%s", route->action);
     snprintf(ours, sizeof ours, "godwit:%s", s3_operation(route->op)->name);
     *only_own = !s3_may_administer(r, theirs) && !s3_may_administer(r, ours);
-    good = !*only_own || ((route->flags & OWN) != 0 &&
-                          (is_user_itself(r) || reads_itself(r, route) ||
-                           own_keys_check(r, NULL) == 0));
+    good = !*only_own || sets_own_password(r, route) ||
+           ((route->flags & OWN) != 0 &&
+            (is_user_itself(r) || reads_itself(r, route) ||
+             own_keys_check(r, NULL) == 0));
     if (good && *only_own) {
         r->rule = AUDIT_BY_OWNER;
     }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
@@ -175,6 +176,12 @@ int minio_add_policy(struct minio_call *c, struct err *err)
         replace_versions(&record, &v, NULL);
         rc = identities_create(c->r, &iam_policies, row, &record, err);
     }
+    if (rc == ERR_LIMIT) {
+        err_wrap(err, rc,
+                 "split the policy into several, since its %zu bytes are "
+                 "stored beside a translation of %zu bytes",
+                 strlen(c->text), v.rewritten.len);
+    }
     if (rc == 0) {
         rc = replace_parts(c, name, err);
     }
@@ -220,6 +227,30 @@ static const char *built_in(const char *name)
     return ready_policies_find(name);
 }
 
+/* Writes the built-in policy @name. Under the name minio it also has MinIO's
+ * names for the calls that it allows, or a copy would lose them in translation.
+ */
+static void put_built_in(struct minio_call *c, const char *member,
+                         const char *name)
+{
+    static const char end[] = "]}";
+    const char *document = built_in(name);
+    const char *actions =
+        strcmp(name, "consoleAdmin") == 0 ? "\"admin:*\""
+        : strcmp(name, "diagnostics") == 0
+            ? "\"admin:ServerInfo\",\"admin:StorageInfo\",\"admin:Heal\""
+            : NULL;
+
+    if (actions == NULL || !dialect_is_minio(c->r)) {
+        json_write_raw(&c->json, member, "%s", document);
+        return;
+    }
+    CHECK(text_ends(document, end));
+    json_write_raw(
+        &c->json, member, "%.*s,{\"Effect\":\"Allow\",\"Action\":[%s]}%s",
+        (int)(strlen(document) - strlen(end)), document, actions, end);
+}
+
 /* Free @found and @record even after a failure. */
 static int read_policy(struct minio_call *c, const char *name,
                        struct meta_user *found, struct iam_record *record,
@@ -235,27 +266,26 @@ static int read_policy(struct minio_call *c, const char *name,
 
 int minio_policy_info(struct minio_call *c, struct err *err)
 {
-    const char *name = request_param_text(c->r, "name"),
-               *document = built_in(name);
+    const char *name = request_param_text(c->r, "name"), *member = NULL;
     struct meta_user found = {.policy = NULL};
     struct iam_record record = {.path = ""};
     int rc = read_policy(c, name, &found, &record, err);
+    bool is_built_in = rc == ERR_NOT_FOUND && built_in(name) != NULL;
 
-    if (rc == 0) {
-        document = document_of(&record);
-    } else if (rc == ERR_NOT_FOUND && document != NULL) {
-        rc = 0;
-    }
-    if (rc == 0 && request_param_has(c->r, "v", "2")) {
+    if ((rc == 0 || is_built_in) && request_param_has(c->r, "v", "2")) {
         json_write_object(&c->json, NULL);
         json_write_text(&c->json, "PolicyName", name);
         if (found.created_ms != 0) {
             minio_put_time(&c->json, "CreateDate", found.created_ms);
             minio_put_time(&c->json, "UpdateDate", updated_ms(&record));
         }
-        json_write_raw(&c->json, "Policy", "%s", document);
+        member = "Policy";
+    }
+    if (is_built_in) {
+        put_built_in(c, member, name);
+        rc = 0;
     } else if (rc == 0) {
-        json_write_raw(&c->json, NULL, "%s", document);
+        json_write_raw(&c->json, member, "%s", document_of(&record));
     }
     meta_user_free(&found);
     iam_record_free(&record);
@@ -282,7 +312,7 @@ int minio_list_policies(struct minio_call *c, struct err *err)
     json_write_object(&c->json, NULL);
     for (size_t i = 0; (name = ready_policies_name(i)) != NULL; i++) {
         if (find(&own, name) == NULL) {
-            json_write_raw(&c->json, name, "%s", ready_policies_find(name));
+            put_built_in(c, name, name);
         }
     }
     for (size_t i = 0; i < own.count && rc == 0; i++) {

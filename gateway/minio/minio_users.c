@@ -201,8 +201,34 @@ static int end_former_passwords(struct minio_call *c, const char *row,
     return rc;
 }
 
+/* Changes only the secret, so that the user cannot lift its key's expiry. */
+static int set_own_password(struct minio_call *c, struct err *err)
+{
+    const char *secret = minio_text(c, "secretKey");
+    const char *status = minio_text(c, "status");
+    struct user_key key;
+    int rc;
+
+    if (status[0] != '\0' && strcmp(status, "enabled") != 0) {
+        return err_set(err, ERR_DENIED,
+                       "status: you may change only your password");
+    }
+    if (secret[0] == '\0') {
+        return err_set(err, ERR_BAD_INPUT, "secretKey: is missing");
+    }
+    rc = user_keys_get(c->r, c->r->auth.access_key, &key, err);
+    if (rc == 0) {
+        rc = user_keys_change(c->r, &key, secret, err);
+    }
+    if (rc == 0) {
+        rc = end_former_passwords(c, key.row.user, err);
+    }
+    user_key_free(&key);
+    return rc;
+}
+
 /* For a user that exists, this call sets the secret and the status. */
-int minio_add_user(struct minio_call *c, struct err *err)
+static int add_any_user(struct minio_call *c, struct err *err)
 {
     const char *name = request_param_text(c->r, "accessKey");
     const char *secret = minio_text(c, "secretKey");
@@ -239,6 +265,11 @@ int minio_add_user(struct minio_call *c, struct err *err)
     }
     user_key_free(&key);
     return rc;
+}
+
+int minio_add_user(struct minio_call *c, struct err *err)
+{
+    return c->only_own ? set_own_password(c, err) : add_any_user(c, err);
 }
 
 int minio_remove_user(struct minio_call *c, struct err *err)

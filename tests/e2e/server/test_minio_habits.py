@@ -100,6 +100,48 @@ def test_repeats_and_missing_things_succeed_as_at_minio(store):
             assert "access-control-allow-origin" not in root.s3.request(method, path=f"/{path}", headers=ASKS, sign=False).headers
 
 
+def test_a_session_needs_no_region(store):
+    assert store.user.sts("assumes", "", Action="AssumeRole").status == (200 if store.as_minio else 400)
+
+
+def test_a_link_drops_only_an_unsigned_acl(store):
+    root = store.root
+    for n, headers in enumerate(({"X-Amz-Acl": "private"}, PUBLIC, {"x-amz-grant-read": "id=" + "0" * 64})):
+        assert root.link(f"links {n}", "PUT", "app/linked", headers=headers).status == (200 if store.as_minio else 403)
+        assert root.s3.get("app", "linked", query={"acl": ""}).body.count(b"<Grant>") == store.as_minio
+    assert root.link("links to an ACL", "PUT", "app/a", [("acl", "")], PUBLIC).status == 403
+    assert root.link("links with tags", "PUT", "app/a", headers={"x-amz-tagging": "k=v"}).status == 403
+
+
+def test_a_user_changes_only_its_own_password(store):
+    def change(caller, name, **more):
+        return Admin(store, *caller.keys).send("PUT", "add-user", {"secretKey": "a-new-secret", **more}, accessKey=name).status
+
+    user, service = scenes.add_user(store, "ann", "readwrite")
+    barred, _ = scenes.add_user(store, "bob", {"Statement": [{"Effect": "Deny", "Action": "admin:CreateUser"}]})
+    assert [change(user, "app"), change(user, "new"), change(user, "ann", status="disabled"), change(service, "ann"),
+            change(service, "ann-key"), change(barred, "bob")] == [403] * 6
+    assert change(user, "ann", status="enabled") == (200 if store.as_minio else 403)
+    assert [store.caller("ann", "ann", secret).s3.get("app", "a").status == 200
+            for secret in ("a-new-secret", user.keys[1])] == [store.as_minio, not store.as_minio]
+
+
+@pytest.mark.parametrize("name, call", [("consoleAdmin", "groups"), ("diagnostics", "info")])
+def test_a_copy_of_a_built_in_policy_allows_its_calls(store, name, call):
+    root = Admin(store, *store.root.keys)
+    shown = root("GET", "info-canned-policy", name=name)
+    assert shown == root("GET", "list-canned-policies")[name] == root("GET", "info-canned-policy", name=name, v="2")["Policy"]
+    user, _ = scenes.add_user(store, f"like-{name}", shown)
+    assert Admin(store, *user.keys).send("GET", call).status == (200 if store.as_minio else 403)
+
+
+def test_what_godwit_lacks_is_refused_by_its_cause(store):
+    large = scenes.policy(("s3:GetObject s3:ListBucket", " ".join(f"customer-{n} customer-{n}/*" for n in range(170))))
+    assert b"split the policy" in Admin(store, *store.root.keys).send("PUT", "add-canned-policy", large, name="large").body
+    metrics = store.root.s3.request("GET", path="/minio/v2/metrics/cluster", sign=False)
+    assert (metrics.code, b"/-/metrics" in metrics.body) == ("NoSuchBucket", store.as_minio)
+
+
 @pytest.fixture
 def hooked(tmp_path):
     """Yields a receiver, and a function that starts the server anew with these variables of webhooks."""

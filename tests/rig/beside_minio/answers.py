@@ -129,11 +129,11 @@ class Caller:
         reply.headers = {}  # MinIO's admin library reads none
         return self.note(what, reply)
 
-    def sts(self, what, **fields):
+    def sts(self, what, region="us-east-1", **fields):
         body = Signer.canonical_query({"Version": "2011-06-15", **fields}.items()).encode()
         return self.note(what, self.s3.request(
             "POST", headers={"Content-Type": "application/x-www-form-urlencoded"}, body=body,
-            signer=Signer(*self.keys, service="sts")))
+            signer=Signer(*self.keys, region, "sts")))
 
 
 def is_json(data):
