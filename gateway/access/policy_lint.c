@@ -9,16 +9,19 @@
 #include "base/check.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/access/s3_actions.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/minio_api.h"
 #include "gateway/http/request.h"
 #include "policy/action_keys.h"
 #include "policy/iam_check.h"
 #include "policy/iam_scope.h"
 #include "policy/pattern.h"
+#include "store/identity/minio_policy.h"
 #include "store/identity/principals.h"
 
 #define ACTIONS_MAX 512 /* there are about 400 rows */
@@ -367,4 +370,24 @@ void policy_lint_reply(struct request *r, const void *p, size_t len)
         reply_header_text(r, "x-godwit-warning", (const char *)text.data);
     }
     buf_free(&text);
+}
+
+int policy_lint_for_minio(const struct request *r,
+                          const struct json_node *policy, struct err *err)
+{
+    struct err found = {{0}};
+
+    if (r->store->options->minio_policies) {
+        return minio_policy_refuse_misspelt(policy, err);
+    }
+    if (minio_policy_refuse_misspelt(policy, &found) != 0) {
+        log_line(LOG_WARN, "a new policy has a name that may be misspelt",
+                 "err", found.text, "todo",
+                 dialect_is_minio(r)
+                     ? "correct it; to refuse such policies, add "
+                       "--minio-policies to GODWIT_OPTIONS"
+                     : "correct it, because a misspelt Deny denies nothing",
+                 NULL);
+    }
+    return 0;
 }

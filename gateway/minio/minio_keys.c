@@ -7,6 +7,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/policy_lint.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
@@ -150,7 +151,7 @@ static int take_policy(const struct minio_call *c, const char *field,
     }
     key_terms_set(&t->policy, (char *)rewritten.data);
     buf_free(&rewritten);
-    return rc;
+    return rc == 0 ? policy_lint_for_minio(c->r, policy, err) : rc;
 }
 
 static int take_label(const struct minio_call *c, const char *field,

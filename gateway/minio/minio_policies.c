@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "gateway/access/policy_lint.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
@@ -167,6 +168,9 @@ int minio_add_policy(struct minio_call *c, struct err *err)
     }
     if (rc == 0) {
         rc = minio_policy_rewrite(c->body, &v.rewritten, err);
+    }
+    if (rc == 0) {
+        rc = policy_lint_for_minio(c->r, c->body, err);
     }
     if (rc == 0) {
         rc = identities_change(c->r, &iam_policies, row, replace_versions, &v,

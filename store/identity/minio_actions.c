@@ -1,10 +1,14 @@
 #include "store/identity/minio_actions.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/json/json_tree.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "policy/pattern.h"
+#include "policy/s3_actions.h"
 
 #define ROW(name, by, scope, traits)        \
     {                                       \
@@ -157,4 +161,64 @@ bool minio_actions_cover(const struct json_node *actions, bool deny,
     return match_in_minio(actions, row->by) ||
            ((row->traits & (MINIO_IDLE_NAME | MINIO_INCIDENTAL)) == 0 &&
             any(actions, text_ieq, row->name));
+}
+
+/* ---- spelling ---- */
+
+/* MinIO's actions that no row has. A space follows each name. */
+static const char more_of_s3[] =
+    "ForceDeleteBucket GetObjectVersionForReplication HeadBucket "
+    "ListenBucketNotification ListenNotification PutObjectFanOut "
+    "ResetBucketReplicationState ";
+static const char of_admin[] =
+    "AddUserToGroup AttachUserOrGroupPolicy BandwidthMonitor CancelBatchJob "
+    "ConfigUpdate ConsoleLog CreatePolicy CreateServiceAccount CreateUser "
+    "DataUsageInfo Decommission DeletePolicy DeleteUser DescribeBatchJob "
+    "DisableGroup DisableUser EnableGroup EnableUser ExportBucketMetadata "
+    "ExportIAM ForceUnlock GenerateBatchJob GetBucketQuota GetBucketTarget "
+    "GetGroup GetPolicy GetUser Heal ImportBucketMetadata ImportIAM "
+    "InspectData KMSCreateKey KMSKeyStatus LicenseInfo ListBatchJobs "
+    "ListGroups ListServiceAccounts ListTemporaryAccounts ListTier "
+    "ListUserPolicies ListUsers OBDInfo Profiling Prometheus Rebalance "
+    "RemoveServiceAccount RemoveUserFromGroup ReplicationDiff ServerInfo "
+    "ServerTrace ServerUpdate ServiceFreeze ServiceRestart ServiceStop "
+    "SetBucketQuota SetBucketTarget SetTier SiteReplicationAdd "
+    "SiteReplicationDisable SiteReplicationInfo SiteReplicationOperation "
+    "SiteReplicationRemove SiteReplicationResync StartBatchJob StorageInfo "
+    "TopLocksInfo UpdatePolicyAssociation UpdateServiceAccount ";
+
+static bool matches_one_of(const char *pattern, const char *service,
+                           const char *names)
+{
+    char action[64];
+
+    for (; *names != '\0'; names = strchr(names, ' ') + 1) {
+        snprintf(action, sizeof action, "%s:%.*s", service,
+                 (int)strcspn(names, " "), names);
+        if (matches(pattern, action)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool minio_actions_exist(const char *action)
+{
+    /* The names within these services are not checked. */
+    for (const char *const *service =
+             STRINGS("kms:", "sts:", "iam:", "godwit:");
+         *service != NULL; service++) {
+        if (strncasecmp(action, *service, strlen(*service)) == 0) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (matches(action, rows[i].name) || matches(action, rows[i].by)) {
+            return true;
+        }
+    }
+    return (strncasecmp(action, "s3:", 3) == 0 &&
+            s3_action_is_known(action + 3)) ||
+           matches_one_of(action, "s3", more_of_s3) ||
+           matches_one_of(action, "admin", of_admin);
 }

@@ -52,4 +52,8 @@ const struct minio_action *minio_actions_row(size_t i);
 bool minio_actions_cover(const struct json_node *actions, bool deny,
                          const struct minio_action *row);
 
+/* Returns true if the @action of a statement, which may have wildcards, can
+ * mean something in MinIO, AWS's S3 or Godwit. */
+bool minio_actions_exist(const char *action);
+
 #endif

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "policy/action_keys.h"
 #include "policy/iam.h"
 #include "store/documents/minio_json.h"
 #include "store/identity/access_judge.h"
@@ -684,6 +685,46 @@ int minio_policy_refuse_principal(const struct json_node *policy,
         if (minio_json_member(s, "Principal") != NULL) {
             return refuse(err, "%s",
                           "Principal: is allowed only in bucket policies");
+        }
+    }
+    return 0;
+}
+
+static int refuse_misspelt_key(const struct json_node *conditions,
+                               struct err *err)
+{
+    for (const struct json_node *op = conditions->first; op != NULL;
+         op = op->next) {
+        for (const struct json_node *k = op->first;
+             k != NULL && k->name != NULL; k = k->next) {
+            enum action_key key = action_key_find(k->name);
+            if (key == KEY_UNKNOWN || key == KEY_OTHER_HEADER) {
+                return refuse(err, "Condition: the key \"%.80s\" is unknown",
+                              k->name);
+            }
+        }
+    }
+    return 0;
+}
+
+int minio_policy_refuse_misspelt(const struct json_node *policy,
+                                 struct err *err)
+{
+    const struct json_node *all = minio_json_member(policy, "Statement");
+
+    for (const struct json_node *s = json_tree_first(all); s != NULL;
+         s = json_tree_next(all, s)) {
+        const struct json_node *actions = list_of(s, "Action");
+        const struct json_node *conditions = minio_json_member(s, "Condition");
+
+        for (const struct json_node *a = json_tree_first(actions); a != NULL;
+             a = json_tree_next(actions, a)) {
+            if (!minio_actions_exist(a->text)) {
+                return refuse(err, "Action: \"%.80s\" is unknown", a->text);
+            }
+        }
+        if (conditions != NULL && refuse_misspelt_key(conditions, err) != 0) {
+            return ERR_BAD_INPUT;
         }
     }
     return 0;

@@ -45,6 +45,10 @@ int minio_policy_rewrite(const struct json_node *policy, struct buf *out,
  * restriction. */
 int minio_policy_refuse_principal(const struct json_node *policy,
                                   struct err *err);
+/* A translation ignores an action or condition key that does not exist, and
+ * MinIO refuses it. This returns ERR_BAD_INPUT with the first one. */
+int minio_policy_refuse_misspelt(const struct json_node *policy,
+                                 struct err *err);
 /* Translates the @policy of @bucket, which MinIO applies only to anonymous
  * requests. Appends nothing if it has no effect on these. */
 int minio_policy_of_bucket(const struct json_node *policy, const char *bucket,

@@ -5,6 +5,7 @@
  * PutPublicAccessBlock, PutBucketOwnershipControls and their Get and Delete.
  */
 
+#include "base/json/json_tree.h"
 #include "base/log.h"
 #include "gateway/access/policy_lint.h"
 #include "gateway/http/dialect.h"
@@ -15,6 +16,7 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
+#include "store/identity/minio_policy.h"
 #include "store/identity/minio_view.h"
 #include "store/store.h"
 
@@ -119,26 +121,78 @@ static int read_policy(const struct request *r, const struct meta_config *there,
     return text->len > 0 ? compile(r, there, text, out, err) : 0;
 }
 
-/* mc edits what it was shown, and writes all of it back. */
-static int keep_translations(const struct request *r,
-                             const struct meta_config *there, struct buf *text,
-                             struct iam_policy **policy, struct err *err)
+static void warn_of_denies(const struct request *r,
+                           const struct json_node *policy)
 {
-    struct buf merged = {0};
+    const struct json_node *all = json_tree_member(policy, "Statement");
+
+    for (const struct json_node *s = json_tree_first(all); s != NULL;
+         s = json_tree_next(all, s)) {
+        if (json_is_text(s, "Effect", "Deny")) {
+            log_line(LOG_WARN,
+                     "unlike in MinIO, a bucket policy's Deny binds users too, "
+                     "and covers versions only if it names their actions",
+                     "bucket", r->bucket, "todo",
+                     "for MinIO's meaning, add --minio-policies to "
+                     "GODWIT_OPTIONS and set the policy again",
+                     NULL);
+            return;
+        }
+    }
+}
+
+/* With --minio-policies, writes the translation of the valid policy @text to
+ * @out. Otherwise it only warns of what MinIO would read differently. */
+static int read_for_minio(const struct request *r, const struct buf *text,
+                          struct buf *out, struct err *err)
+{
+    struct json_tree *tree = NULL;
+    int rc = json_tree_read(text->data, text->len, &tree, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (r->store->options->minio_policies) {
+        rc = minio_policy_of_bucket(json_tree_root(tree), r->bucket, out, err);
+    } else {
+        warn_of_denies(r, json_tree_root(tree));
+    }
+    if (rc == 0) {
+        rc = policy_lint_for_minio(r, json_tree_root(tree), err);
+    }
+    json_tree_free(tree);
+    return rc;
+}
+
+/* Replaces @text and *@policy where they have MinIO's meaning: wholly with
+ * --minio-policies, and else in what mc was shown and now writes back. */
+static int translate(const struct request *r, const struct meta_config *there,
+                     struct buf *text, struct iam_policy **policy,
+                     struct err *err)
+{
+    bool wholly = r->store->options->minio_policies;
+    struct buf translated = {0};
     int rc = 0;
 
-    if (*policy != NULL && dialect_is_mc(r)) {
-        rc = minio_view_merge(r->bucket, there->value, there->len, text,
-                              &merged, err);
+    if (*policy == NULL) {
+        return 0;
     }
-    if (merged.len == 0) {
+    if (dialect_is_minio(r)) {
+        rc = read_for_minio(r, text, &translated, err);
+    }
+    if (rc == 0 && !wholly && dialect_is_mc(r)) {
+        rc = minio_view_merge(r->bucket, there->value, there->len, text,
+                              &translated, err);
+    }
+    if (rc != 0 || (!wholly && translated.len == 0)) {
+        buf_free(&translated);
         return rc;
     }
     buf_free(text);
-    *text = merged;
+    *text = translated;
     iam_free(*policy);
     *policy = NULL;
-    return compile(r, there, text, policy, err);
+    return text->len > 0 ? compile(r, there, text, policy, err) : 0;
 }
 
 void s3_put_bucket_policy(struct request *r)
@@ -154,7 +208,7 @@ void s3_put_bucket_policy(struct request *r)
         return;
     }
     if (read_policy(r, there, &text, &policy, &err) != 0 ||
-        keep_translations(r, there, &text, &policy, &err) != 0) {
+        translate(r, there, &text, &policy, &err) != 0) {
         reply_error(r, S3_MalformedPolicy, "%s", err.text);
     } else if (policy == NULL) {
         set_policy(r, "", 0);
@@ -228,7 +282,7 @@ void s3_get_bucket_policy(struct request *r)
         reply_error(r, S3_NoSuchBucketPolicy, NULL);
     } else {
         reply_json(r);
-        if (!dialect_is_mc(r) ||
+        if (!(dialect_is_mc(r) || r->store->options->minio_policies) ||
             !minio_view_show(r->bucket, c->value, c->len, &r->reply_body)) {
             buf_append(&r->reply_body, c->value, c->len);
         }

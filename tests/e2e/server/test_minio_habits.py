@@ -142,6 +142,41 @@ def test_what_godwit_lacks_is_refused_by_its_cause(store):
     assert (metrics.code, b"/-/metrics" in metrics.body) == ("NoSuchBucket", store.as_minio)
 
 
+def test_without_the_option_the_log_warns_of_what_minio_reads_otherwise(store):
+    Admin(store, *store.root.keys)("PUT", "add-canned-policy", scenes.policy(("s3:DeleteObjects", "app/*"), Effect="Deny"), name="slip")
+    store.root(None, "PUT", "blocked?policy", json.dumps(scenes.policy(("s3:DeleteObject", "blocked/*"), Effect="Deny", Principal="*")))
+    log = store.server.log(10000)
+    assert "s3:DeleteObjects" in log and ("Deny binds users too" in log) == store.as_minio
+
+
+@pytest.fixture(scope="module")
+def alike(tmp_path_factory):
+    top = tmp_path_factory.mktemp("alike")
+    server = Minio(top, top / "data", env=KEYS | {"GODWIT_OPTIONS": "--minio-policies"})
+    yield answers.Store(server.port, server.credentials)
+    server.close()
+
+
+def test_with_the_option_a_bucket_policy_has_minios_meaning(alike):
+    scenes.meanings_of_policies(alike)
+    assert [facts["answer"] for facts in alike.notes.values()] == ["refused"] * 4 + ["200", "403", "200", "403", "403", "403"]
+    shown = alike.root(None, "GET", "meant?policy").body
+    alike.root(None, "PUT", "meant?policy", shown)
+    assert alike.root(None, "GET", "meant?policy").body == shown and b"PrincipalType" not in shown
+
+
+@pytest.mark.parametrize("action, key, status", [
+    ("s3:Delete*", "aws:SourceIp", 200), ("s3:ForceDeleteBucket", "s3:x-amz-storage-class", 200), ("admin:ServerTrace", "aws:SourceIp", 200),
+    ("*", "aws:SourceIp", 200), ("kms:CreateKey", "aws:SourceIp", 200), ("s3:Delte*", "aws:SourceIp", 400),
+    ("s4:GetObject", "aws:SourceIp", 400), ("admin:CreateUsr", "aws:SourceIp", 400), ("s3:PutObject", "s3:x-amz-storage-clas", 400)])
+def test_with_the_option_only_misspelt_names_are_refused(alike, action, key, status):
+    root = Admin(alike, *alike.root.keys)
+    document = scenes.policy((action, "meant/*"), Effect="Deny", Condition={"StringEquals": {key: "x"}})
+    assert root.send("PUT", "add-canned-policy", document, name="spelt").status == status
+    if status == 400:
+        assert b"is unknown" in root.send("PUT", "add-service-account", {"policy": document}).body
+
+
 @pytest.fixture
 def hooked(tmp_path):
     """Yields a receiver, and a function that starts the server anew with these variables of webhooks."""

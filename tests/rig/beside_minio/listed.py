@@ -10,9 +10,9 @@ import dataclasses
 import re
 
 AWS = "as in AWS"
-PRIVATE = "it would open what is private"
-KEPT = "no request that succeeds is changed"
-CODE = "programs may test today's codes"
+PRIVATE = "for privacy"
+KEPT = "released results stay"
+CODE = "released codes stay"
 LACKING = "Godwit lacks it"
 
 
@@ -33,8 +33,14 @@ DIFFERENCES = [
     Difference("a user with the policy `readonly`", "reads objects whose names it knows",
                "**also lists** buckets and objects, and reads settings", "the built-in policies are Godwit's", """
         user lists with readonly: answer: 403 AccessDenied -> 200"""),
-    Difference("a policy of `mc anonymous`", "applies to anonymous callers", "applies to users too", AWS, """
-        * GETs /foreign/public: answer: 403 AccessDenied -> 200"""),
+    Difference("a bucket policy, by default", "applies to anonymous callers, and covers versions",
+               "applies to users too; **`?versionId=null` gets around a Deny**", AWS, """
+        * GETs /foreign/public: answer: 403 AccessDenied -> 200
+        root GETs /meant/hidden/a: answer: 200 -> 403
+        anonymous GETs /meant/a?versionId=null: answer: 200 -> 403
+        anonymous DELETEs /meant/keep/a?versionId=null: answer: 403 -> 204"""),
+    Difference("a misspelt Deny, by default", "fails", "**denies nothing**; the log warns", KEPT, """
+        root writes a misspelt *: answer: refused -> accepted"""),
     Difference("AssumeRole by a service account without a policy", "403", "gives a session", KEPT, """
         service assumes a role: answer: 403 AccessDenied -> 200"""),
     Difference("a key with a leading slash", "loses the slash", "keeps it, so `/a` and `a` are two objects", AWS, """
@@ -115,6 +121,7 @@ DIFFERENCES = [
         root makes the bucket minio: answer: 403 AllAccessDisabled -> 400 InvalidBucketName
         root sets an empty policy: answer: 411 MissingContentLength -> 400 MalformedPolicy
         root deletes without an MD5: answer: 500 InternalError -> 400 InvalidRequest
+        service sets the user's password: answer: 403 XMinioInvalidIAMCredentials -> 403 AccessDenied
         anonymous HEADs /: answer: 400 -> 403"""),
     Difference("`health/cluster?maintenance=true`", "412 from a single server", "404", CODE, """
         anonymous probes cluster?maintenance=true: answer: 412 -> 404"""),
@@ -124,11 +131,22 @@ DIFFERENCES = [
         service lists service accounts: answer: 200 -> 403 AccessDenied
         * reads the service account: member policy: present -> none
         root reads a key: member policy: present -> none"""),
-    Difference("`accountinfo`; a colon in a policy's name; rules for MinIO's own events, such as `s3:Replication:*`",
+    Difference("`accountinfo`; rules for MinIO's own events, such as `s3:Replication:*`",
                "succeeds", "is refused", LACKING, """
         * reads the account: answer: 200 -> 501 NotImplemented
-        root adds a policy with a colon: answer: 200 -> 400 InvalidArgument
         root subscribes to replication: answer: 200 -> 400 InvalidArgument"""),
+    Difference("a group's or policy's name beyond letters, digits and `_+=,.@-`, or differing only in case; an eleventh group; "
+               "a policy above 20 KiB with its translation; sessions above 12 hours; compressed snowball archives",
+               "succeeds", "is refused", LACKING, """
+        root adds a policy with a colon: answer: 200 -> 400 InvalidArgument
+        root names a group *: answer: 200 -> 4*
+        root joins an eleventh group: answer: 200 -> 4*
+        root adds a large policy: answer: 200 -> 4*
+        user assumes a role for a day: answer: 200 -> 400*
+        root puts a compressed archive: answer: 200 -> 4*"""),
+    Difference("a key with its own policy changes users; unsigned `x-amz-` headers except ACLs", "succeeds", "403", PRIVATE, """
+        service adds a user by its own policy: answer: 200 -> 403 AccessDenied
+        root links to an upload with unsigned tags: answer: 200 -> 403 AccessDenied"""),
     Difference("a webhook", "hears of reads, and of new tags as `s3:ObjectCreated:*`",
                "hears of no reads, and of tags only as `s3:ObjectTagging:*`", "the events are AWS's", """
         webhook hears a read: answer: 1 messages -> 0 messages

@@ -1,7 +1,10 @@
 """What mc, minio-js, minio-py, the AWS SDKs, tus servers and web pages send. Each scene runs once on each store."""
+import gzip
 import json
+import tarfile
 import time
 
+from rig.access.minio_admin import Admin
 from rig.beside_minio.answers import facts_of_document
 from rig.s3.s3http import checksum
 from rig.s3.sigv4 import UNSIGNED
@@ -366,6 +369,70 @@ def scripts_of_mc(s):
         admin("removes a user" + turn, "DELETE", "remove-user", accessKey="ann")
         admin("removes a group" + turn, "PUT", "update-group-members", {"group": "staff", "members": [], "isRemove": True})
         admin("removes a policy" + turn, "DELETE", "remove-canned-policy", name="script")
+
+
+@scene
+def meanings_of_policies(s):
+    """With --minio-policies, no answer here may differ."""
+    root, anonymous, everybody = s.root, s.anonymous, {"Principal": {"AWS": ["*"]}}
+    root(None, "PUT", "meant")
+    for key in "a", "keep/a", "hidden/a":
+        root(None, "PUT", f"meant/{key}", "x")
+
+    def bucket_policy(**condition):
+        allowed = policy(("s3:GetObject s3:DeleteObject s3:DeleteObjectVersion", "meant/*"), **everybody)
+        denied = policy(("s3:DeleteObject", "meant/keep/*"), ("s3:GetObject", "meant/hidden/*"), Effect="Deny",
+                        **everybody, **condition)
+        return json.dumps(allowed | {"Statement": allowed["Statement"] + denied["Statement"]})
+
+    misspelt = {"Condition": {"IpAddress": {"aws:SourceIpp": "192.0.2.0/24"}}}
+    replies = {"a misspelt key in a bucket policy": root.s3.request(
+        "PUT", "meant", query={"policy": ""}, body=bucket_policy(**misspelt).encode())}
+    for name, document in (("action", policy(("s3:DeleteObjects", "meant/*"), Effect="Deny")),
+                           ("key", policy(("s3:DeleteObject", "meant/*"), Effect="Deny", **misspelt)),
+                           ("admin action", {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": ["admin:CreateUsr"]}]})):
+        replies[f"a misspelt {name}"] = Admin(s, *root.keys).send("PUT", "add-canned-policy", document, name="misspelt")
+    for name, reply in replies.items():
+        s.note(f"root writes {name}", {"answer": "accepted" if reply.status < 300 else "refused"})
+    root(None, "PUT", "meant?policy", bucket_policy())
+    for caller, method, target in ((root, "GET", "hidden/a"), (anonymous, "GET", "hidden/a"), (anonymous, "GET", "a?versionId=null"),
+                                   (anonymous, "GET", "hidden/a?versionId=null"), (anonymous, "DELETE", "keep/a"),
+                                   (anonymous, "DELETE", "keep/a?versionId=null")):
+        reply = caller.s3.request(method, "meant", target.partition("?")[0], {"versionId": "null"} if "?" in target else {},
+                                  sign=caller is root)
+        s.note(f"{caller.name} {method}s /meant/{target}", {"answer": str(reply.status)})
+
+
+@scene
+def administration(s):
+    root, admin = s.root, s.root.admin
+    root(None, "PUT", "more")
+    user, service = add_user(s, "eve", "readwrite")
+    user.sts("assumes a role without a region", "", Action="AssumeRole")
+    user.sts("assumes a role for a day", Action="AssumeRole", DurationSeconds="86400")
+    for caller in service, user:
+        caller.admin("sets the user's password", "PUT", "add-user", {"secretKey": "another-secret", "status": "enabled"}, accessKey="eve")
+    user("signs with its old password", "GET", "more?location")
+    admin(None, "PUT", "add-canned-policy", Admin(s, *root.keys)("GET", "info-canned-policy", name="consoleAdmin"), name="copied")
+    deputy, _ = add_user(s, "deputy", "copied")
+    deputy.admin("administers by a copy of consoleAdmin", "GET", "user-info", accessKey="deputy")
+    keys = "making-key", "secret-of-key"
+    admin(None, "PUT", "add-service-account", {"accessKey": keys[0], "secretKey": keys[1], "policy": {
+        "Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["admin:CreateUser"]}]}})
+    s.caller("service", *keys).admin("adds a user by its own policy", "PUT", "add-user",
+                                     {"secretKey": "secret-of-made", "status": "enabled"}, accessKey="made")
+    for name in "Data Team", "büro", "Ops", "ops":
+        admin(f"names a group {name}", "PUT", "update-group-members", {"group": name, "members": ["eve"], "isRemove": False})
+    for n in range(1, 12):
+        admin("joins an eleventh group" if n == 11 else None, "PUT", "update-group-members",
+              {"group": f"g{n}", "members": ["deputy"], "isRemove": False})
+    admin("adds a large policy", "PUT", "add-canned-policy", policy((
+        "s3:GetObject s3:PutObject s3:ListBucket", " ".join(f"customer-{n} customer-{n}/*" for n in range(170)))), name="large")
+    root.link("links to an upload with an unsigned ACL", "PUT", "more/a", headers={"x-amz-acl": "public-read"}, body=b"x")
+    s.anonymous("gets what had an unsigned ACL", "GET", "more/a")
+    root.link("links to an upload with unsigned tags", "PUT", "more/a", headers={"x-amz-tagging": "k=v"}, body=b"x")
+    root("puts a compressed archive", "PUT", "more/a.tar", gzip.compress(tarfile.TarInfo("b").tobuf() + bytes(1024), mtime=0),
+         {"x-amz-meta-snowball-auto-extract": "true"})
 
 
 @scene
