@@ -406,7 +406,8 @@ int gather_make_room(struct cluster *c, const struct join_question *q,
             memcmp(s->fingerprint, fingerprint, sizeof fingerprint) == 0) {
             continue;
         }
-        rc = cluster_remove_server(c, s->id, CLUSTER_REMOVE_GONE, NULL, err);
+        rc = cluster_remove_server(c, s->id, CLUSTER_REMOVE_GONE, NULL, NULL,
+                                   err);
         if (rc != 0) {
             rc = err_wrap(err, ERR_UNAVAILABLE, "replace server %u", s->id);
         } else {

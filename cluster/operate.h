@@ -17,13 +17,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/buf.h"
+#include "base/err.h"
 #include "erasure/map_list.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "node/shard_store.h"
 
 struct cluster;
 struct command_actor;
-struct err;
 
 /* Finds a server by its id or name. */
 int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
@@ -43,21 +44,41 @@ enum cluster_remove {
     CLUSTER_REMOVE_EMPTY,
     /* Remove the server or drive even if it still holds shards. Those shards
      * are then rebuilt from the shards on other drives. The removal is refused
-     * if too few shards are left for the rebuild. A healthy server or drive can
-     * be removed in this way only if it is being drained. */
+     * if too few shards may be left for the rebuild. A healthy server or drive
+     * can be removed in this way only if it is being drained. */
     CLUSTER_REMOVE_GONE,
     /* Remove the server or drive even if too few shards are left to rebuild its
      * data. */
     CLUSTER_REMOVE_LOSING,
 };
 
+/* What a forced removal would make unreadable. */
+struct cluster_stakes {
+    uint32_t server;   /* to be removed; 0 for a drive */
+    struct buf drives; /* to be removed, each a u16 of wire.h */
+    struct buf groups; /* as from plan_drives_list_lost */
+    struct err why;    /* the refusal, if the groups hold anything */
+};
+
+/* Only a higher layer knows what placement groups hold. */
+struct cluster_proof {
+    /* Returns 0 only if the groups hold nothing, nor will an upload have shards
+     * for them on the drives. Otherwise it refuses with ERR_PRECONDITION. */
+    int (*is_harmless)(void *arg, const struct cluster_stakes *stakes,
+                       struct err *err);
+    void *arg;
+};
+
 /* These two functions remove a server or a drive from the cluster permanently.
- * If they return ERR_PRECONDITION, nothing has changed. */
+ * If @proof is NULL, every placement group counts as used. If they return
+ * ERR_PRECONDITION, nothing has changed. */
 int cluster_remove_server(struct cluster *c, uint32_t server,
                           enum cluster_remove how,
+                          const struct cluster_proof *proof,
                           const struct command_actor *by, struct err *err);
 int cluster_remove_drive(struct cluster *c, uint16_t drive,
                          enum cluster_remove how,
+                         const struct cluster_proof *proof,
                          const struct command_actor *by, struct err *err);
 
 /* Refuses a forced removal with ERR_PRECONDITION if @count, the number of

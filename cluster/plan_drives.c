@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "erasure/map_label.h"
@@ -133,6 +134,27 @@ void plan_drives_free(struct plan_drives *p)
     free(p->list);
     free(p->silent_ms);
     *p = (struct plan_drives){0};
+}
+
+unsigned plan_drives_list_lost(const struct plan_drives *p,
+                               const struct map_list *maps, struct buf *out)
+{
+    buf_clear(out);
+    for (unsigned i = 0; i < maps->count; i++) {
+        struct placement_map one = maps->maps[i];
+        if (map_survives(&one, p->list, p->count).groups_lost == 0) {
+            continue;
+        }
+        one.count = 1;
+        for (uint32_t g = 0; g < maps->maps[i].count; g++) {
+            uint32_t number = map_list_first(maps, i) + g;
+            one.groups = &maps->maps[i].groups[g];
+            if (map_survives(&one, p->list, p->count).groups_lost > 0) {
+                buf_append(out, &number, sizeof number);
+            }
+        }
+    }
+    return (unsigned)(out->len / sizeof(uint32_t));
 }
 
 void plan_drives_warn_of_drain(const char *name,

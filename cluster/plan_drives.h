@@ -16,6 +16,8 @@
 #include "erasure/map.h"
 #include "meta/tables/registry/meta_cluster.h"
 
+struct buf;
+struct map_list;
 struct peers;
 
 struct plan_drives {
@@ -33,6 +35,11 @@ void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
 /* Nobody has looked for a while: times of silence begin anew. */
 void plan_drives_forget(struct plan_drives *p);
 void plan_drives_free(struct plan_drives *p);
+
+/* Replaces @out with the uint32_t numbers, ascending, of the placement groups
+ * of @maps that these drives cannot read, and returns how many there are. */
+unsigned plan_drives_list_lost(const struct plan_drives *p,
+                               const struct map_list *maps, struct buf *out);
 
 /* Writes the warning for a drain of @name, or "" if it needs none. @homeless is
  * the number of slots that no other drive can take. */

@@ -4,7 +4,9 @@
  *
  * The layout looks complete as soon as its slots have moved off a lost drive,
  * but their shards may not be rebuilt yet. So before a forced removal, each
- * server is asked which slots it has not finished rebuilding.
+ * server is asked which slots it has not finished rebuilding. If placement
+ * groups would become unreadable, the removal needs a proof that they are
+ * unused. That comes last, so that it is fresh when the removal is proposed.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +14,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/wire.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/operate.h"
 #include "cluster/plan_drives.h"
@@ -28,6 +31,7 @@
 struct view {
     struct meta_registry r;
     struct map_list maps;
+    struct cluster_stakes stakes; /* of a forced removal */
 };
 
 static int view_open(struct cluster *c, struct view *v, struct err *err)
@@ -39,6 +43,8 @@ static int view_open(struct cluster *c, struct view *v, struct err *err)
 
 static void view_close(struct view *v)
 {
+    buf_free(&v->stakes.drives);
+    buf_free(&v->stakes.groups);
     map_list_free(&v->maps);
     meta_registry_free(&v->r);
 }
@@ -201,18 +207,19 @@ static int not_yet_known(struct err *err)
                    "answered yet: try again in a few seconds");
 }
 
-/* Of the layout's groups, how many could not be read without it? */
-static unsigned lost_without(struct cluster *c, const struct view *v,
+/* Lists and counts the groups of the layout that could not be read without
+ * @l. */
+static unsigned lost_without(struct cluster *c, struct view *v,
                              const struct leaver *l)
 {
     struct plan_drives now = {0};
-    struct map_survival s;
+    unsigned lost;
 
     plan_drives_look(&now, &v->r, c->drive_peers, 0, clock_mono_ms());
     set_state(&now, v, l, MAP_DRIVE_GONE);
-    s = map_list_survives(&v->maps, now.list, now.count);
+    lost = plan_drives_list_lost(&now, &v->maps, &v->stakes.groups);
     plan_drives_free(&now);
-    return s.groups_lost;
+    return lost;
 }
 
 int cluster_check_chunks_lost(uint64_t count, struct err *err)
@@ -228,48 +235,63 @@ int cluster_check_chunks_lost(uint64_t count, struct err *err)
     return 0;
 }
 
-/* The same by the shards, which are rebuilt later than the layout is whole.
- * @v's layout becomes that of the slots that have theirs. */
-static int check_rebuilt(struct cluster *c, struct view *v,
-                         const struct leaver *l, struct err *err)
-{
-    struct cluster_owed owed;
-    unsigned lost;
-
-    cluster_take_out_owed(c, &v->r, l->server, &v->maps, &owed);
-    lost = lost_without(c, v, l);
-    if (lost > 0) {
-        return err_set(err, ERR_PRECONDITION,
-                       "this removal would make %u of %u placement groups "
-                       "unreadable, because lost shards are still being found "
-                       "or rebuilt%s%.80s. Wait for the repair, bring the "
-                       "server or drive back, or use --accept-loss",
-                       lost, map_list_groups(&v->maps),
-                       owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
-    }
-    return cluster_check_chunks_lost(owed.chunks_lost, err);
-}
-
-/* Without it, can everything still be read? */
+/* Finds the stakes of the removal: by the layout, and then by the shards, which
+ * are rebuilt later than the layout is whole. @v's layout becomes that of the
+ * slots that have theirs. */
 static int check_loss(struct cluster *c, struct view *v, const struct leaver *l,
                       struct err *err)
 {
-    unsigned lost;
+    struct cluster_owed owed;
+    unsigned by_layout, lost;
 
     if (v->maps.count == 0) {
         return 0;
     }
-    lost = lost_without(c, v, l);
-    if (lost > 0 && cluster_is_starting(c)) {
+    by_layout = lost_without(c, v, l);
+    if (by_layout > 0 && cluster_is_starting(c)) {
         return not_yet_known(err);
     }
-    return lost == 0
-               ? check_rebuilt(c, v, l, err)
-               : err_set(err, ERR_PRECONDITION,
-                         "this removal would make %u of %u placement groups "
-                         "unreadable: bring other servers or drives back "
-                         "first, or use --accept-loss if those are lost too",
-                         lost, map_list_groups(&v->maps));
+    cluster_take_out_owed(c, &v->r, l->server, &v->maps, &owed);
+    lost = lost_without(c, v, l);
+    if (lost == 0) {
+        return cluster_check_chunks_lost(owed.chunks_lost, err);
+    }
+    if (by_layout > 0) {
+        err_set(&v->stakes.why, 0,
+                "this removal would make %u of %u placement groups "
+                "unreadable: bring other servers or drives back first, or use "
+                "--accept-loss if those are lost too",
+                by_layout, map_list_groups(&v->maps));
+    } else {
+        err_set(&v->stakes.why, 0,
+                "this removal would make %u of %u placement groups "
+                "unreadable, because lost shards are still being found or "
+                "rebuilt%s%.80s. Wait for the repair, bring the server or "
+                "drive back, or use --accept-loss",
+                lost, map_list_groups(&v->maps),
+                owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
+    }
+    return owed.chunks_lost > 0
+               ? err_set(err, ERR_PRECONDITION, "%s", v->stakes.why.text)
+               : 0;
+}
+
+static int check_stakes(struct view *v, const struct leaver *l,
+                        const struct cluster_proof *proof, struct err *err)
+{
+    if (v->stakes.groups.len == 0) {
+        return 0;
+    }
+    if (proof == NULL) {
+        return err_set(err, ERR_PRECONDITION, "%s", v->stakes.why.text);
+    }
+    v->stakes.server = l->server;
+    for (size_t i = 0; i < v->r.drive_count; i++) {
+        if (leaves(l, &v->r.drives[i])) {
+            put_u16(&v->stakes.drives, v->r.drives[i].id);
+        }
+    }
+    return proof->is_harmless(proof->arg, &v->stakes, err);
 }
 
 static bool is_draining(const struct view *v, uint32_t server)
@@ -328,6 +350,7 @@ static int judge(struct cluster *c, struct view *v, const struct leaver *l,
 
 int cluster_remove_drive(struct cluster *c, uint16_t drive,
                          enum cluster_remove how,
+                         const struct cluster_proof *proof,
                          const struct command_actor *by, struct err *err)
 {
     const struct leaver l = {.drive = drive};
@@ -342,6 +365,9 @@ int cluster_remove_drive(struct cluster *c, uint16_t drive,
     if (rc == 0 &&
         meta_registry_drive(&v.r, drive)->state != META_DRIVE_REMOVED) {
         rc = judge(c, &v, &l, how, err);
+    }
+    if (rc == 0) {
+        rc = check_stakes(&v, &l, proof, err);
     }
     if (rc == 0) {
         COMMAND(&command, DRIVE_STATE, .drive = drive,
@@ -389,8 +415,9 @@ static int release_vote(struct cluster *c, const struct view *v,
                        "%s: join or resume another one first",
                        command_refusal_text(COMMAND_REFUSED_LAST_META));
     }
+    /* With stakes, the removal may yet be refused, so nothing is drained. */
     if (!stays_to_vote(meta_registry_server(&v->r, server)) ||
-        !cluster_hears(c, server)) {
+        !cluster_hears(c, server) || v->stakes.groups.len > 0) {
         return await_successor(c, server, err);
     }
     rc = cluster_drain(c, server, 0, true, by, warning, err);
@@ -409,6 +436,7 @@ static int release_vote(struct cluster *c, const struct view *v,
  * when it is applied follows from their draining: no layout gives them any. */
 int cluster_remove_server(struct cluster *c, uint32_t server,
                           enum cluster_remove how,
+                          const struct cluster_proof *proof,
                           const struct command_actor *by, struct err *err)
 {
     const struct leaver l = {.server = server};
@@ -421,6 +449,9 @@ int cluster_remove_server(struct cluster *c, uint32_t server,
     }
     if (rc == 0) {
         rc = release_vote(c, &v, server, by, err);
+    }
+    if (rc == 0) {
+        rc = check_stakes(&v, &l, proof, err);
     }
     if (rc == 0) {
         COMMAND(&command, SERVER_REMOVE, .server = server, .force = true);

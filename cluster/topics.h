@@ -42,6 +42,8 @@
  *               paused, 3 may not run), then u8 1 if it leads the first
  *               partition, and the same for the others if each partition has
  *               the job
+ *   8 group use u16 id of each drive to be removed; answer: u8 1 if puts may
+ *               reach one of them, then u32 placement group of each open put
  *
  * Threads: any.
  */
@@ -66,6 +68,7 @@ enum topic_id {
     TOPIC_RECORD,
     TOPIC_PINS,
     TOPIC_JOB,
+    TOPIC_GROUP_USE,
     TOPICS
 };
 

@@ -27,6 +27,7 @@
 #include "store/keys/root_source.h"
 #include "store/logs/traffic.h"
 #include "store/open/folders.h"
+#include "store/repair/group_use.h"
 
 #define STOP_GRACE_MS 10000 /* for requests at hand */
 
@@ -97,6 +98,7 @@ static int open_http(struct gateway *g, struct err *err)
     topic_serve(g->store->cluster, &measured_topic, g->store);
     topic_serve(g->store->cluster, &pin_poll_topic, g->store);
     topic_serve(g->store->cluster, &job_request_topic, g->store);
+    topic_serve(g->store->cluster, &group_use_topic, g->store);
     admin_trace_open(g);
     rc = http_open(g, &g->http, err);
     if (rc != 0) {

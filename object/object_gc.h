@@ -44,6 +44,7 @@
 
 #include "node/shard_store.h"
 
+struct buf;
 struct err;
 struct manifest;
 struct object_store;
@@ -66,6 +67,11 @@ bool object_space_is_short(struct object_store *s, uint64_t reserve_bytes);
  * one upload). @hi and @lo are the two halves of the run's id (manifest.h). The
  * call does not block. */
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo);
+/* Appends the placement group of each open put to @out, as a u32 of wire.h. */
+void object_put_list_groups(struct object_store *s, struct buf *out);
+/* Returns true unless @drive has failed or is unreachable from here. A drive
+ * that is full or hangs may take a shard at any moment. */
+bool object_put_may_reach(struct object_store *s, uint16_t drive);
 
 /* The orphans of one drive. */
 struct object_orphans {

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/threads/pool.h"
+#include "base/wire.h"
 #include "crypto/digest.h"
 #include "erasure/spread.h"
 #include "node/peers.h"
@@ -182,6 +183,15 @@ bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo)
     }
     pthread_mutex_unlock(&s->mutex);
     return found;
+}
+
+void object_put_list_groups(struct object_store *s, struct buf *out)
+{
+    pthread_mutex_lock(&s->mutex);
+    LIST_EACH (node, &s->puts) {
+        put_u32(out, LIST_OF(node, struct object_put, node)->manifest.group);
+    }
+    pthread_mutex_unlock(&s->mutex);
 }
 
 /* Appends the struct chunk_ref of each chunk that is durable. The store's mutex

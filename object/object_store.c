@@ -12,6 +12,7 @@
 #include "base/threads/pool.h"
 #include "node/peers.h"
 #include "object/drive_pulse.h"
+#include "object/object_gc.h"
 #include "object/object_internal.h"
 #include "object/object_mend.h"
 #include "object/object_pins.h"
@@ -362,6 +363,11 @@ bool object_drive_is_well(struct object_store *s, uint16_t drive)
 {
     return peers_state(s->options.peers, drive) == PEER_UP &&
            !drive_is_hung(s->pulse, drive, PULSE_WRITE);
+}
+
+bool object_put_may_reach(struct object_store *s, uint16_t drive)
+{
+    return is_there(s, drive);
 }
 
 bool object_drive_answers(struct object_store *s, uint16_t drive,

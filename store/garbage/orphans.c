@@ -20,9 +20,7 @@
 #include "base/log.h"
 #include "base/monitor/metrics.h"
 #include "meta/meta.h"
-#include "meta/propose.h"
 #include "meta/tables/history/meta_timeline.h"
-#include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/meta_runs.h"
 #include "object/drives.h"
 #include "object/object_gc.h"
@@ -107,21 +105,10 @@ static bool may_delete(void *arg, const struct object_orphans *found)
     return permitted;
 }
 
-/* Commits a command that changes nothing in each partition. What had reached a
- * leader before it is then applied, or never will be. */
-static int flush_proposals(struct meta *meta)
-{
-    int rc = 0;
-
-    for (unsigned i = 0; i < meta_partitions(meta) && rc == 0; i++) {
-        rc = PROPOSE(meta_partition(meta, i), NULL, GARBAGE_DONE, 0);
-    }
-    return rc;
-}
-
 static void abandon(struct orphans *o, struct buf *runs)
 {
-    if (runs->len > 0 && flush_proposals(o->store->meta) == 0) {
+    if (runs->len > 0 &&
+        unknown_shards_flush_proposals(o->store->meta, NULL) == 0) {
         o->abandoned = *runs;
         *runs = (struct buf){0};
         qsort(o->abandoned.data, o->abandoned.len / sizeof(struct meta_run),

@@ -5,6 +5,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "meta/meta.h"
+#include "meta/propose.h"
+#include "meta/tables/objects/command_object.h"
 #include "object/drives.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
@@ -17,6 +20,16 @@ struct page {
     struct shard_info shards[PAGE];
     struct meta_run runs[PAGE];
 };
+
+int unknown_shards_flush_proposals(struct meta *meta, struct err *err)
+{
+    int rc = 0;
+
+    for (unsigned i = 0; i < meta_partitions(meta) && rc == 0; i++) {
+        rc = PROPOSE(meta_partition(meta, i), err, GARBAGE_DONE, 0);
+    }
+    return rc;
+}
 
 struct meta_run unknown_shards_run(const struct shard_key *key)
 {

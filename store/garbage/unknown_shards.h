@@ -14,6 +14,7 @@
 
 struct err;
 struct job;
+struct meta;
 struct shard_info;
 struct shard_key;
 struct store;
@@ -38,6 +39,9 @@ int unknown_shards_order(const void *a, const void *b);
  * answer, it fails, and *@written means nothing. */
 int unknown_shards_ask_writers(struct store *store, const struct meta_run *run,
                                bool *written);
+/* Commits a command that changes nothing in each partition. What had reached a
+ * leader before it is then applied, or never will be. */
+int unknown_shards_flush_proposals(struct meta *meta, struct err *err);
 
 /* Searches this server's @i-th drive. Returns ERR_IO if the drive is down or
  * was opened again meanwhile, and ERR_CLOSED if the job is stopped. A drive

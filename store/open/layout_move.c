@@ -13,6 +13,7 @@
 #include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/wire.h"
 #include "erasure/map_label.h"
 #include "erasure/map_space.h"
 #include "meta/tables/registry/meta_cluster.h"
@@ -134,7 +135,8 @@ static void take_out(struct map_list *maps, uint16_t id,
 }
 
 static unsigned groups_lost_without(const struct store *store, uint16_t id,
-                                    const struct object_owed *owed)
+                                    const struct object_owed *owed,
+                                    struct buf *groups)
 {
     struct plan_drives now = {0};
     struct map_list maps = {0};
@@ -143,7 +145,7 @@ static unsigned groups_lost_without(const struct store *store, uint16_t id,
     look(store, &now, 0);
     layout_read_local(store, &maps);
     take_out(&maps, id, owed);
-    lost = map_list_survives(&maps, now.list, now.count).groups_lost;
+    lost = plan_drives_list_lost(&now, &maps, groups);
     plan_drives_free(&now);
     map_list_free(&maps);
     return lost;
@@ -260,10 +262,13 @@ static int check_drained(const struct store *store, uint16_t id,
 
 /* As in a cluster, the shards count and not the layout: a disk that has
  * replaced another one works long before it has them. */
-static int check_loss(const struct store *store, uint16_t id, struct err *err)
+static int check_loss(const struct store *store, uint16_t id,
+                      const struct cluster_proof *proof, struct err *err)
 {
+    struct cluster_stakes stakes = {0};
     struct object_owed owed;
     unsigned lost;
+    int rc;
 
     object_owed_look(store->objects, &owed);
     /* People stop a server to pull a dead disk, and remove its drive right
@@ -271,20 +276,22 @@ static int check_loss(const struct store *store, uint16_t id, struct err *err)
     if (owed.unchecked && !drives_works(store->drives, id)) {
         owed.count = 0;
     }
-    lost = groups_lost_without(store, id, &owed);
+    lost = groups_lost_without(store, id, &owed, &stakes.groups);
     free(owed.slots);
-    if (lost > 0) {
-        return err_set(
-            err, ERR_PRECONDITION,
+    put_u16(&stakes.drives, id);
+    err_set(&stakes.why, 0,
             "%u placement groups are unreadable without it: bring drives back "
             "first, wait for repairs, or use --accept-loss",
             lost);
-    }
-    return cluster_check_chunks_lost(owed.chunks_lost, err);
+    rc = lost > 0 ? proof->is_harmless(proof->arg, &stakes, err) : 0;
+    buf_free(&stakes.drives);
+    buf_free(&stakes.groups);
+    return rc != 0 ? rc : cluster_check_chunks_lost(owed.chunks_lost, err);
 }
 
 static int check_removal(const struct store *store, uint16_t id,
-                         enum cluster_remove how, struct err *err)
+                         enum cluster_remove how,
+                         const struct cluster_proof *proof, struct err *err)
 {
     struct shard_store_stats drive;
 
@@ -299,7 +306,7 @@ static int check_removal(const struct store *store, uint16_t id,
                        "drive %u is healthy: run `godwit drive drain %u` first",
                        id, id);
     }
-    return how == CLUSTER_REMOVE_LOSING ? 0 : check_loss(store, id, err);
+    return how == CLUSTER_REMOVE_LOSING ? 0 : check_loss(store, id, proof, err);
 }
 
 static int save_removal(struct store *store, uint16_t id, struct err *err)
@@ -317,7 +324,8 @@ static int save_removal(struct store *store, uint16_t id, struct err *err)
 }
 
 int layout_remove_drive(struct store *store, uint16_t id,
-                        enum cluster_remove how, struct err *err)
+                        enum cluster_remove how,
+                        const struct cluster_proof *proof, struct err *err)
 {
     int rc = check_exists(store, id, err);
 
@@ -325,7 +333,7 @@ int layout_remove_drive(struct store *store, uint16_t id,
         return rc;
     }
     pthread_mutex_lock(&drive_change_mutex);
-    rc = check_removal(store, id, how, err);
+    rc = check_removal(store, id, how, proof, err);
     if (rc == 0) {
         rc = save_removal(store, id, err);
     }

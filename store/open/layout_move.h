@@ -38,7 +38,8 @@ int layout_drain_drive(struct store *store, uint16_t id, bool on,
 /* Gives up and closes a drive, until a disk works in its folder again. Returns
  * ERR_NOT_FOUND, or ERR_PRECONDITION if @how does not allow the removal. */
 int layout_remove_drive(struct store *store, uint16_t id,
-                        enum cluster_remove how, struct err *err);
+                        enum cluster_remove how,
+                        const struct cluster_proof *proof, struct err *err);
 /* Tells the drives, once they are open, which of them were removed or drained.
  */
 void layout_load_removals(struct store *store);

@@ -93,6 +93,33 @@ def test_a_loss_that_the_code_does_not_bear_can_be_accepted():
         accept_a_loss(three)
 
 
+def test_placement_groups_that_hold_nothing_do_not_keep_a_lost_server():
+    """Two servers cannot spare one under 4+2, but they can with three copies."""
+    def refusal():
+        done = first.cli("node", "rm", "2", "--force")
+        assert done.returncode == 1, done
+        return done.stderr
+
+    with Cluster(2, flags=["--drives", "3", "--segment-bytes", "9MiB"]) as c:
+        first, second = c.members
+        data = random.Random(1).randbytes(17 << 20)
+        for bucket in "bkt", "copies":
+            assert first.raw().request("PUT", bucket).status == 200
+        assert first.cli("bucket", "set", "copies", "--ec", "1+2").returncode == 0
+        assert first.raw().put("copies", "kept", data).status == 200
+        assert first.raw().put("bkt", "needs-both", data).status == 200
+        puts = sum(d["puts"] for d in second.status()["drives"])
+        with begin_put(first, "under-way", data):
+            until(lambda: sum(d["puts"] for d in second.status()["drives"]) > puts)
+            second.kill9()
+            until(lambda: "bring other servers or drives back" in refusal(), refusal)
+            assert first.raw().request("DELETE", "bkt", "needs-both").status == 204
+            until(lambda: "an upload to them is under way" in refusal(), refusal)
+        until(lambda: first.cli("node", "rm", "2", "--force").returncode == 0, refusal)
+        until(lambda: first.cli("status").returncode == 0, lambda: first.cli("status").stdout)
+        assert first.raw().get("copies", "kept").body == data
+
+
 def accept_a_loss(three):
     count = fill(three)
     whole(three, count)

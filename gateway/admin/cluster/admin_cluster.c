@@ -21,6 +21,7 @@
 #include "store/health/health.h"
 #include "store/health/survival_text.h"
 #include "store/open/layout_move.h"
+#include "store/repair/group_use.h"
 #include "store/store.h"
 
 #define HOUR_S 3600
@@ -351,9 +352,11 @@ static int act(struct request *r, uint32_t server, uint16_t drive,
     } else if (drain || strcmp(action, "resume") == 0) {
         rc = cluster_drain(c, server, drive, drain, &who, warning, err);
     } else if (strcmp(action, "remove") == 0) {
-        rc = server != 0
-                 ? cluster_remove_server(c, server, how_to_remove(r), &who, err)
-                 : cluster_remove_drive(c, drive, how_to_remove(r), &who, err);
+        const struct cluster_proof proof = {group_use_disprove, r->store};
+        rc = server != 0 ? cluster_remove_server(c, server, how_to_remove(r),
+                                                 &proof, &who, err)
+                         : cluster_remove_drive(c, drive, how_to_remove(r),
+                                                &proof, &who, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
                      "action: \"%s\" is not drain, resume, remove or forecast",
@@ -382,6 +385,7 @@ static int act_alone(struct request *r, const char *action, uint16_t drive,
                      struct err *err)
 {
     const struct drives *drives = r->store->drives;
+    const struct cluster_proof proof = {group_use_disprove, r->store};
     enum cluster_remove how = how_to_remove(r);
 
     if (strcmp(action, "remove") != 0) {
@@ -397,7 +401,8 @@ static int act_alone(struct request *r, const char *action, uint16_t drive,
                             "no such drive is being drained: drain it first, "
                             "or add --force if it is lost");
     }
-    return show_error(r, layout_remove_drive(r->store, drive, how, err), err);
+    return show_error(r, layout_remove_drive(r->store, drive, how, &proof, err),
+                      err);
 }
 
 /* What it needs of the server depends on the action. */

@@ -69,6 +69,18 @@ def test_without_a_spare_drive_only_a_removal_rebuilds(make):
     assert column(s, "state")[1] == "failed"
 
 
+def test_a_code_that_no_object_has_does_not_keep_a_lost_drive(make):
+    s, bodies = make(6, "1h")
+    assert s.raw().request("PUT", "bare").status == 200
+    s.cli("bucket", "set", "bare", "--ec", "6+0")
+    s.await_well()
+    s.cli("drive", "drain", "0")  # no other drive can take its slots
+    assert b"can still reach" in s.cli("drive", "rm", "0", "--force", check=False).stderr
+    lose(s, 0)
+    s.cli("drive", "rm", "0", "--force")
+    assert_has(s, bodies)
+
+
 def test_an_absent_drive_is_not_removed_while_an_empty_disk_makes_it_needed(make):
     def is_refused():
         return b"--accept-loss" in s.cli("drive", "rm", "1", "--force", check=False).stderr
