@@ -273,15 +273,30 @@ struct placement_group *map_list_flat(const struct map_list *l)
 
 /* ---- adding ---- */
 
+/* A code that is short of drives is accepted if it lowers nothing that the
+ * store promises with its own code, that of the map @first. */
+static bool is_no_weaker(const struct placement_map *first,
+                         const struct map_survival *s,
+                         const struct map_drive *drives, size_t count)
+{
+    struct map_survival own = map_survives(first, drives, count);
+
+    return s->drives > 0 && s->drives >= ec_policy_tolerates(first->policy) &&
+           s->nodes >= own.nodes && s->zones >= own.zones;
+}
+
 /* Does it keep what the policy is for? */
-static int judge(const struct placement_map *map,
+static int judge(const struct placement_map *first,
+                 const struct placement_map *map,
                  const struct map_drive *drives, size_t count, struct err *err)
 {
     struct map_survival s = map_survives(map, drives, count);
     char policy[EC_POLICY_TEXT_MAX], text[MAP_SURVIVES_MAX];
     unsigned wanted = ec_policy_tolerates(map->policy);
 
-    if (s.drives >= wanted) {
+    /* Labelled drives are counted against the code's shards (map_label.h). */
+    if (s.drives >= wanted || (map->zones.label[0] == '\0' &&
+                               is_no_weaker(first, &s, drives, count))) {
         return 0;
     }
     return err_set(
@@ -355,7 +370,7 @@ int map_list_add(struct map_list *l, struct ec_policy policy,
     if (rc != 0) {
         return rc;
     }
-    rc = judge(&map, drives, count, err);
+    rc = judge(&l->maps[0], &map, drives, count, err);
     if (rc != 0) {
         map_free(&map);
         return rc;

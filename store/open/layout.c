@@ -317,6 +317,40 @@ static int add_map(void *arg, struct map_list *l,
                : 0;
 }
 
+static bool shares_drives(const struct placement_map *map)
+{
+    for (uint32_t g = 0; g < map->count; g++) {
+        const uint16_t *slots = map->groups[g].slots;
+        for (unsigned a = 1; a < map_slots(map); a++) {
+            for (unsigned b = 0; b < a; b++) {
+                if (slots[a] == slots[b]) {
+                    return true;
+                }
+            }
+        }
+    }
+    return false;
+}
+
+void layout_warn_of_sharing(const struct store *store, struct ec_policy policy,
+                            uint32_t realm, char *out, size_t size)
+{
+    struct map_list maps = {0};
+    int i;
+
+    layout_read_local(store, &maps);
+    i = map_list_find(&maps, policy, realm);
+    if (i > 0 && ec_policy_tolerates(policy) > 0 &&
+        shares_drives(&maps.maps[i])) {
+        snprintf(out, size,
+                 "this erasure code needs %u drives to survive the loss of any "
+                 "%u; it survives fewer now, because some drives hold several "
+                 "shards of a chunk",
+                 map_slots(&maps.maps[i]), ec_policy_tolerates(policy));
+    }
+    map_list_free(&maps);
+}
+
 int layout_add_policy(struct store *store, struct ec_policy policy,
                       const struct store_policy *demands, bool look_only,
                       struct err *err)

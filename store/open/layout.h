@@ -57,6 +57,10 @@ int layout_edit(struct store *store, map_list_edit *edit, void *arg,
 int layout_add_policy(struct store *store, struct ec_policy policy,
                       const struct store_policy *demands, bool look_only,
                       struct err *err);
+/* Writes a warning to @out if @policy is not the store's own code, and a drive
+ * holds several shards of its chunks in @realm. Otherwise @out is untouched. */
+void layout_warn_of_sharing(const struct store *store, struct ec_policy policy,
+                            uint32_t realm, char *out, size_t size);
 /* Returns ERR_BAD_INPUT if --ec differs from @made, the erasure code that the
  * store was created with. */
 int layout_check_policy(const struct store *store, struct ec_policy made,

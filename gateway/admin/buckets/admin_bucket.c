@@ -9,6 +9,7 @@
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
+#include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
 #include "store/objects/bucket_rules.h"
@@ -141,9 +142,11 @@ static bool is_default(const char *text)
 }
 
 /* The layout gets groups of the policy, if the drives can hold it. */
-static int judge_policy(struct store *store, const struct meta_bucket *b,
+static int judge_policy(struct request *r, const struct meta_bucket *b,
                         const char *text, struct err *err)
 {
+    struct store *store = r->store;
+    char warning[ERR_TEXT_SIZE] = "";
     struct store_policy *demands = policy_of_bucket(b);
     struct ec_policy policy = store->policy;
     int rc = is_default(text) ? 0 : ec_policy_parse(text, &policy, err);
@@ -153,12 +156,20 @@ static int judge_policy(struct store *store, const struct meta_bucket *b,
     if (rc == 0) {
         rc = layout_add_policy(store, policy, demands, false, err);
     }
+    if (rc == 0) {
+        layout_warn_of_sharing(store, policy,
+                               demands != NULL ? demands->realm : 0, warning,
+                               sizeof warning);
+    }
+    if (warning[0] != '\0') {
+        notices_add(r, "%s", warning);
+    }
     store_policy_free(demands);
     return rc;
 }
 
 /* Checks both settings, which may be NULL, before either is stored. */
-static int judge_settings(struct store *store, const struct meta_bucket *b,
+static int judge_settings(struct request *r, const struct meta_bucket *b,
                           const char *compression, const char *ec,
                           struct err *err)
 {
@@ -172,8 +183,7 @@ static int judge_settings(struct store *store, const struct meta_bucket *b,
         bucket_compression_parse(compression, &compress, err) != 0) {
         return ERR_BAD_INPUT;
     }
-    return ec != NULL && judge_policy(store, b, ec, err) != 0 ? ERR_BAD_INPUT
-                                                              : 0;
+    return ec != NULL && judge_policy(r, b, ec, err) != 0 ? ERR_BAD_INPUT : 0;
 }
 
 static int propose_setting(struct request *r, const char *bucket,
@@ -194,7 +204,7 @@ int admin_bucket_set(struct request *r, struct err *err)
     struct meta_bucket bucket = {0};
     int rc = get_bucket(r, &bucket, err);
 
-    rc = rc == 0 ? judge_settings(r->store, &bucket, compression, ec, err) : rc;
+    rc = rc == 0 ? judge_settings(r, &bucket, compression, ec, err) : rc;
     /* Objects may have had any code since the last whole walk. */
     if (rc == 0 && ec != NULL) {
         rc = recode_again(r->store, &bucket, err);

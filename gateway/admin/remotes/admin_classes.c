@@ -270,6 +270,11 @@ static int prepare(struct store *store, struct storage_class *c,
                                       warning, err)
                  : layout_add_policy(store, c->policy, zones, false, err);
     }
+    if (rc == 0 && c->label[0] == '\0') {
+        layout_warn_of_sharing(store, c->policy,
+                               zones != NULL ? zones->realm : 0, warning,
+                               LABELS_WARNING_MAX);
+    }
     if (rc == ERR_NOT_FOUND && map_label_is_valid(c->zones)) {
         struct err zone = *err;
         err_set(err, rc,

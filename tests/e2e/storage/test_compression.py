@@ -239,6 +239,19 @@ def test_each_policy_bears_what_it_promises(six):
         six.start()
 
 
+def test_a_code_short_of_drives_is_taken_with_a_warning_if_it_is_no_weaker(six):
+    for command in ("bucket", "set", "bkt"), ("class", "add", "WIDE"):
+        assert b"needs 10 drives" in six.cli(*command, "--ec", "6+4").stderr
+    body = blob(3 * MIB)
+    six.client().put_object(Bucket="bkt", Key="wide", Body=body)
+    assert policies(six, "bkt", "wide") == {"6+4"}
+    six.stop()
+    for drive in 0, 1:
+        shutil.rmtree(six.drive(drive))
+    assert six.start().client().get_object(Bucket="bkt", Key="wide")["Body"].read() == body
+    assert b"needs" not in six.cli("bucket", "set", "bkt", "--ec", "3+3").stderr
+
+
 def test_what_the_drives_cannot_hold_is_refused_with_what_it_would_bear(six):
     done = six.cli("bucket", "set", "bkt", "--ec", "6+2+2", check=False)
     assert done.returncode != 0

@@ -233,6 +233,25 @@ static void what_the_drives_cannot_hold_is_refused(void **state)
     map_list_free(&l);
 }
 
+static void a_code_short_of_drives_is_accepted_if_it_is_no_weaker(void **state)
+{
+    const struct ec_policy wide = {6, 4, 0};
+    struct map_drive drives[FLEET_MAX];
+    size_t count = fleet(drives, 3, 2);
+    struct map_list l;
+
+    (void)state;
+    make_first(&l, drives, count);
+    /* Drives that are away do not lower the bar. */
+    drives[0].state = drives[2].state = MAP_DRIVE_GONE;
+    assert_int_equal(map_list_add(&l, wide, &anywhere, drives, count, NULL),
+                     ERR_PRECONDITION);
+    count = fleet(drives, 3, 2);
+    assert_int_equal(map_list_add(&l, wide, &anywhere, drives, count, NULL), 0);
+    assert_int_equal(map_survives(&l.maps[1], drives, count).drives, 2);
+    map_list_free(&l);
+}
+
 static const struct map_zones west = {.realm = 77, .count = 2, .ids = {1, 3}};
 
 static void is_within(const struct placement_map *m,
@@ -454,6 +473,7 @@ int main(void)
         cmocka_unit_test(each_condition_is_refused_by_name),
         cmocka_unit_test(groups_count_on_and_keep_their_numbers),
         cmocka_unit_test(what_the_drives_cannot_hold_is_refused),
+        cmocka_unit_test(a_code_short_of_drives_is_accepted_if_it_is_no_weaker),
         cmocka_unit_test(a_map_keeps_to_its_zones),
         cmocka_unit_test(two_sets_of_zones_have_not_one_number),
         cmocka_unit_test(the_maps_are_balanced_in_sum),
