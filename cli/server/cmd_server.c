@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/log_writer.h"
 #include "base/mem.h"
 #include "base/settings/config_slips.h"
 #include "base/settings/typed.h"
@@ -296,6 +297,7 @@ int cli_serve(int argc, char **argv, const struct minio_habits *minio)
         return 2;
     }
     log_set_level(level);
+    log_writer_start();
     raise_file_limit();
     sigemptyset(&ends);
     sigaddset(&ends, SIGINT);

@@ -7,6 +7,7 @@ away has been killed, so nothing is handed over first.
 import contextlib
 import itertools
 import json
+import os
 
 import pytest
 
@@ -139,3 +140,25 @@ def test_followers_that_are_cut_from_each_other_serve_each_others_uploads():
         eventually(lambda: "server-relayed" in one.cli("status").stdout, timeout=120)
         c.lab.heal()
         c.settle(120)
+
+
+def test_a_server_whose_standard_error_blocks_goes_on_and_counts_the_dropped_lines():
+    def has_counted():
+        with contextlib.suppress(BlockingIOError):
+            read.extend(os.read(pipe, 1 << 20))
+        return b"standard error was blocked" in read
+
+    with Cluster(1, flags=["--log-level", "debug"]) as c:
+        member, read = c.members[0], bytearray()
+        member.stop()
+        file, fifo = member.log_path, member.log_path + ".pipe"
+        os.mkfifo(fifo)
+        pipe = os.open(fifo, os.O_RDONLY | os.O_NONBLOCK)
+        member.log_path = fifo
+        member.spawn()
+        member.log_path = file
+        member.wait_ready()
+        for _ in range(1500):  # more than the pipe and the queue hold
+            assert member.raw().request("GET", "none", "k" * 1000, timeout=10).status == 404
+        eventually(has_counted)
+        os.close(pipe)
