@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/decimal.h"
+#include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
@@ -133,6 +134,21 @@ static int check_making(struct shard_store *s, struct err *err)
     return status;
 }
 
+/* Like check_making, but it creates a missing folder. It asks first, so that
+ * nothing is created below a mount point whose disk is away. */
+static int make_folder(struct shard_store *s, struct err *err)
+{
+    int asked = check_making(s, err), status;
+
+    if (asked != 0 && asked != ERR_NOT_FOUND) {
+        s->owes_folder = fs_lacks(s->path);
+        return asked;
+    }
+    s->owes_folder = false;
+    status = s->ops->make_dir(s->ops->data, s->path, err);
+    return status != 0 || asked == 0 ? status : check_making(s, err);
+}
+
 /* The cache of footers may be why a drive that was open has failed. */
 static int recover(struct shard_store *s, struct volume **out, bool *made,
                    struct err *err)
@@ -162,14 +178,10 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
     struct disk disk = {0};
     struct volume *v;
     bool made = false;
-    int status = 0, space;
+    int status =
+        first || s->owes_folder ? make_folder(s, err) : check_making(s, err);
+    int space;
 
-    if (first) {
-        status = s->ops->make_dir(s->ops->data, s->path, err);
-    }
-    if (status == 0) {
-        status = check_making(s, err);
-    }
     if (status == 0) {
         status = recover(s, &v, &made, err);
     }

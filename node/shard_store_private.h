@@ -150,6 +150,7 @@ struct shard_store {
     uint64_t copied_in_vain_ms; /* when compaction last found no room; or 0 */
     uint64_t choose_at_ms;      /* when compaction next looks at all segments */
     unsigned failed_opens;      /* in a row */
+    bool owes_folder;           /* may_make has refused to create it so far */
     uint32_t watched;           /* the next segment whose file is looked at */
     pthread_cond_t keeper_cond;
     pthread_cond_t quiet_cond; /* a busy flag fell, a ref went, a round ended */

@@ -8,6 +8,7 @@
 #include "base/files/fs.h"
 #include "base/files/text_file.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/monitor/alarm.h"
 #include "base/threads/latch.h"
 #include "base/threads/patience.h"
@@ -31,6 +32,7 @@
 #include "store/open/from_drives.h"
 #include "store/open/layout.h"
 #include "store/open/lost_files.h"
+#include "store/open/mounts.h"
 #include "store/open/open.h"
 #include "store/open/parts.h"
 #include "store/store.h"
@@ -43,19 +45,25 @@
 #define RETRY_MS 200
 #define SAY_AGAIN_MS 30000
 
-static int make_folder(const char *path, void *state, struct buf *out,
+static int make_folder(const char *path, void *data, struct buf *out,
                        struct err *err)
 {
-    (void)state;
+    int rc = mounts_judge(data, path, NULL, err);
+
     (void)out;
-    return fs_mkdirs(path, err);
+    return rc != 0 ? rc : fs_mkdirs(path, err);
 }
 
-static void weigh_drives(const struct drive_paths *p, uint32_t *weights)
+static void weigh_drives(const char *data, const struct drive_paths *p,
+                         uint32_t *weights)
 {
+    char *copy = mem_strdup(data); /* a call may write to its state */
+
     for (size_t i = 0; i < p->count; i++) {
-        patience_call(p->items[i], make_folder, NULL, 0, NULL, NULL);
+        patience_call(p->items[i], make_folder, copy, strlen(copy) + 1, NULL,
+                      NULL);
     }
+    free(copy);
     for (size_t i = 0; i < p->count; i++) {
         weights[i] = drives_weigh((const char *const *)p->items, p->count, i);
     }
@@ -172,7 +180,7 @@ static int enter_cluster(void *arg, const char *join, const char *token,
         rc = join == NULL ? check_founding(store, err) : 0;
     }
     if (rc == 0) {
-        weigh_drives(&p, co.weights);
+        weigh_drives(o->data, &p, co.weights);
         store->partitions = own ? store->partitions : (unsigned)o->partitions;
         rc = own || join != NULL || store_is_member(o)
                  ? 0

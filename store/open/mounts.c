@@ -116,9 +116,23 @@ static bool is_away(const char *line, const char *folder)
     return away;
 }
 
+/* Resolves @path or, if it is missing, the nearest folder above it. */
+static char *resolve_nearest(const char *path)
+{
+    char *part = mem_printf("%s%s", path[0] == '/' ? "" : "./", path);
+    char *found, *slash;
+
+    while ((found = realpath(part, NULL)) == NULL &&
+           (slash = strrchr(part, '/')) != NULL) {
+        *slash = '\0';
+    }
+    free(part);
+    return found;
+}
+
 int mounts_judge(void *data, const char *path, uint16_t *drive, struct err *err)
 {
-    char *folder = realpath(path, NULL), *line = NULL;
+    char *folder = resolve_nearest(path), *line = NULL;
     struct buf text = {0};
     int rc = load(data, &text, err);
 

@@ -20,7 +20,7 @@ struct err;
 /* Adds the current mount points of the folders @drives to DATA/mounts. */
 int mounts_note(const char *data, const char *const *drives, size_t count,
                 struct err *err);
-/* Checks whether the empty folder @path may be initialised as a drive. Returns
+/* Checks whether the empty or missing folder @path may become a drive. Returns
  * ERR_IO if its disk is not mounted. This is the callback may_make of
  * node/shard_store.h, and @data is the path of the store's data folder. */
 int mounts_judge(void *data, const char *path, uint16_t *drive,

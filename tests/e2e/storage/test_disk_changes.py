@@ -80,6 +80,22 @@ def unused(s):
 
 
 @both
+def test_nothing_is_created_below_a_mount_point_whose_disk_is_away(s, mount, clustered):
+    point = s.drives[0]
+    new_disk(mount, point)
+    s.drives[0] = f"{point}/godwit"
+    if clustered:
+        s.more += ["--cluster", f"127.0.0.1:{free_port()}"]
+    s.start().stop()
+    assert succeeds("umount", point)
+    s.start()
+    assert "nothing is mounted" in first_drive(s)["reason"]
+    assert os.listdir(point) == []
+    os.unlink(f"{s.data}/mounts")  # the operator does want a drive there
+    eventually(lambda: os.listdir(point) == ["godwit"])
+
+
+@both
 def test_an_enlarged_disk_gets_more_data(s, mount, clustered):
     bodies = start(s, mount, clustered, 60)
     enlarge(s.drives[0])
