@@ -96,9 +96,15 @@ static int posix_sync_dir(void *data, const char *dir, struct err *err)
 static int posix_space(void *data, const char *dir, uint64_t *free_bytes,
                        uint64_t *size_bytes, struct err *err)
 {
-    int status = full_if_read_only(fs_space(dir, free_bytes, size_bytes, err));
+    int status = fs_space(dir, free_bytes, size_bytes, err);
 
     (void)data;
+    if (status == ERR_READ_ONLY) {
+        return err_set(err, ERR_FULL,
+                       "%s: Read-only file system: remount it writable; until "
+                       "then it is listed as full",
+                       dir);
+    }
     return status == 0
                ? 0
                : err_wrap(err, status, "cannot get the free space of %s", dir);
