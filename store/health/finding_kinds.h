@@ -108,6 +108,11 @@ KIND(
     .is_private = true,
     .title = "An LDAP directory cannot be asked, so its people cannot sign in.",
     .todo = "check the directory, the network, and the provider's settings");
+KIND(root_credentials_differ, "root-credentials-differ", ADVICE, NO_CHECK,
+     .is_private = true, .title = "Root's credentials differ between servers.",
+     .todo =
+         "put the same key pairs into DATA/credentials or the environment of "
+         "every server, and reload or restart it");
 
 /* ---- drives and space ---- */
 

@@ -300,6 +300,26 @@ static void judge_frontend(const struct measured_server *s, struct findings *f)
     }
 }
 
+/* Each server accepts only its own, so a replaced secret may still work. */
+static void judge_credentials(const struct measured *m, struct findings *f)
+{
+    const struct measured_server *first = NULL;
+
+    for (size_t i = 0; i < m->server_count; i++) {
+        const struct measured_server *s = &m->servers[i];
+        if (s->state != RECORD_FRESH || s->record.root_keys_mark == 0) {
+            continue;
+        }
+        first = first != NULL ? first : s;
+        if (s->record.root_keys_mark != first->record.root_keys_mark) {
+            add(f, &root_credentials_differ, 0,
+                "servers %u and %u accept different key pairs for root",
+                first->id, s->id);
+            return;
+        }
+    }
+}
+
 static void judge_server(const struct measured_server *s,
                          const struct totals *t, struct findings *f)
 {
@@ -594,6 +614,7 @@ void findings_judge(const struct measured *m, struct findings *out)
     CHECK(m->server_count > 0);
     *out = (struct findings){0};
     judge_quorum(m, &t, out);
+    judge_credentials(m, out);
     for (size_t i = 0; i < m->server_count; i++) {
         judge_server(&m->servers[i], &t, out);
         judge_given_drives(m, &m->servers[i], out);

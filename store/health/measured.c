@@ -15,6 +15,7 @@
 #include "object/object_outage.h"
 #include "object/object_put.h"
 #include "store/events/event_sender.h"
+#include "store/identity/credentials.h"
 #include "store/keys/root_source.h"
 #include "store/mirror/mirror.h"
 #include "store/open/layout.h"
@@ -128,6 +129,7 @@ static void measure(struct store *store, struct server_record *r)
     if (!atomic_load(&store->ready)) {
         return;
     }
+    r->root_keys_mark = credentials_mark(store);
     /* A server without the role node opens none of its drives. */
     r->drives_given =
         MAX(store->options->drive.count, drives_count(store->drives));

@@ -62,6 +62,7 @@ void record_encode(const struct server_record *r, struct buf *out)
     LATER_NUMBERS(PUT_NUMBER)
     put_text(out, r->frontend.certificate.refusal.text);
     put_text(out, r->frontend.directory_outage.text);
+    put_u64(out, r->root_keys_mark);
 }
 
 static bool get_reason(struct wire_reader *in, struct err *out)
@@ -93,6 +94,9 @@ bool record_decode(const void *p, size_t len, struct server_record *out)
         LATER_NUMBERS(GET_NUMBER)
         valid = get_reason(&in, &r.frontend.certificate.refusal) &&
                 get_reason(&in, &r.frontend.directory_outage);
+    }
+    if (valid && in.left > 0) { /* a record of release 0.6.0 ends here */
+        r.root_keys_mark = get_u64(&in);
     }
     valid = valid && wire_ok(&in) && r.service.phase < PHASES &&
             r.key_source < KEY_SOURCES;

@@ -78,6 +78,8 @@ struct server_record {
     uint64_t drives_given; /* by the options, in use or not */
     /* Only leaders count these. */
     uint64_t slots_homeless, targets_failing, events_lost;
+    /* Equal on servers with the same root keys, and 0 if it is not known. */
+    uint64_t root_keys_mark;
 };
 
 void record_encode(const struct server_record *r, struct buf *out);

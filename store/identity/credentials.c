@@ -10,7 +10,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "base/wire.h"
 #include "client/credentials.h"
+#include "crypto/digest.h"
 #include "store/identity/access.h"
 #include "store/identity/credentials.h"
 
@@ -180,6 +182,22 @@ static int make(const char *data, struct root_credentials *out, struct err *err)
 
     credentials_generate(c);
     return credentials_save(data, c, 1, err);
+}
+
+uint64_t credentials_mark(struct store *store)
+{
+    struct credentials keys[ACCESS_ROOT_KEYS];
+    size_t count = access_root_keys(store->access, keys);
+    uint64_t mark = 1;
+
+    for (size_t i = 0; i < count; i++) {
+        uint8_t mac[32];
+        hmac_sha256(keys[i].secret_key, strlen(keys[i].secret_key),
+                    keys[i].access_key, strlen(keys[i].access_key), mac);
+        mark += load_u32(mac) >> 8;
+        credentials_free(&keys[i]);
+    }
+    return mark;
 }
 
 int credentials_load(struct store *store, struct err *err)

@@ -6,6 +6,7 @@
 #define GODWIT_STORE_CREDENTIALS_H
 
 #include <stddef.h>
+#include <stdint.h>
 
 struct credentials;
 struct err;
@@ -19,6 +20,10 @@ int credentials_check(const char *data, struct err *err);
 /* Reloads DATA/credentials. If the file is invalid, it logs that and keeps the
  * old keys. */
 void credentials_reload(struct store *store);
+/* Returns a number other than 0 by which servers compare root's key pairs,
+ * whatever their order. It is too short to confirm a guessed secret, but keep
+ * it among the servers. Any thread may call this. */
+uint64_t credentials_mark(struct store *store);
 /* Writes one or two key pairs, the newest first, to DATA/credentials. */
 int credentials_save(const char *data, const struct credentials *keys,
                      size_t count, struct err *err);

@@ -59,6 +59,15 @@ def test_who_joins_meanwhile_takes_both_pairs():
             second.stop()
             second.start()
 
+        def advice():
+            return [f["severity"] for f in first.status()["findings"]
+                    if f["name"] == "root-credentials-differ"]
+
+        by_file(second, (NEW[0], "another-secret-for-the-same-key"), OLD)
+        eventually(lambda: advice() == ["advice"])
+        by_file(second, OLD, NEW)
+        eventually(lambda: advice() == [])
+
 
 @pytest.mark.parametrize("tell", [by_environment, by_file])
 def test_root_keys_are_replaced_server_by_server(tell):

@@ -302,6 +302,18 @@ static void planning_and_tuning_are_only_advice(void **state)
         "");
 }
 
+static void root_keys_that_differ_are_advice(void **state)
+{
+    (void)state;
+    second->root_keys_mark = 7;
+    expect("", ""); /* the others run an older release */
+    servers[0].record.root_keys_mark = second->root_keys_mark = 7;
+    expect("", "");
+    servers[0].record.root_keys_mark = 7;
+    second->root_keys_mark = 8;
+    expect("advice root-credentials-differ 0;", "servers 1 and 2");
+}
+
 static void a_record_may_grow_but_not_end_early(void **state)
 {
     struct buf sent = {0}, again = {0};
@@ -313,8 +325,9 @@ static void a_record_may_grow_but_not_end_early(void **state)
     strcpy(second->data_folder.why.text, "it is full");
     record_encode(second, &sent);
     for (size_t len = 0; len < sent.len; len++) {
-        assert_int_equal(record_decode(sent.data, len, &read),
-                         len == len_of_0_5);
+        assert_int_equal(
+            record_decode(sent.data, len, &read),
+            len == len_of_0_5 || len == sent.len - sizeof(uint64_t));
     }
     buf_char(&sent, 'x');
     assert_true(record_decode(sent.data, sent.len, &read));
@@ -344,6 +357,7 @@ int main(void)
         TEST(an_outage_is_critical_while_it_lasts_and_affects_chunks),
         TEST(a_drive_that_is_not_in_use_is_advice),
         TEST(planning_and_tuning_are_only_advice),
+        TEST(root_keys_that_differ_are_advice),
         TEST(a_record_may_grow_but_not_end_early),
     };
 
