@@ -432,6 +432,7 @@ struct survival survival_evaluate(const struct survival_facts *f)
         s.obstacle = find_obstacle(f, &c, &s.objects);
     }
     if (s.is_uncertain) {
+        s.layout_spares_a_drive = f->maps->count > 0 && s.objects.drives > 0;
         s.objects = (struct map_survival){.groups_lost = f->groups_lost};
         return s;
     }

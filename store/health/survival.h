@@ -50,6 +50,9 @@ struct survival {
     bool catalogue_limits_disks;
     bool quorum_has_no_spare;
     bool key_needs_copy;
+    /* It is uncertain, but only missing shards could make the next lost drive
+     * lose data. */
+    bool layout_spares_a_drive;
 };
 
 struct survival survival_evaluate(const struct survival_facts *f);

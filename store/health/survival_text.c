@@ -36,6 +36,12 @@ void survival_text_summary(const struct survival *s, struct buf *out)
         buf_str(out, "nothing more: some objects are unreadable already");
         return;
     }
+    if (s->is_uncertain && s->layout_spares_a_drive) {
+        buf_str(
+            out,
+            "nothing for certain until all shards are checked and repaired");
+        return;
+    }
     if (s->is_uncertain) {
         buf_str(out,
                 "nothing for certain: the next drive that fails may lose data");

@@ -135,6 +135,8 @@ static void each_lost_drive_lowers_every_view(void **state)
 static void in_doubt_nothing_is_promised(void **state)
 {
     static const char nothing[] =
+        "nothing for certain until all shards are checked and repaired";
+    static const char at_risk[] =
         "nothing for certain: the next drive that fails may lose data";
     static const char zeros[] =
         "\"drives\":0,\"disks\":0,\"servers\":0,\"zones\":0";
@@ -149,8 +151,14 @@ static void in_doubt_nothing_is_promised(void **state)
     servers[2].answered = false;
     expect(nothing, STRINGS(zeros, "loses its quorum"));
     build(1, 6);
-    map_list_free(&maps);
+    facts.shards.chunks_queued = 1;
+    drives[0].flags = 0;
     expect(nothing, STRINGS(zeros));
+    drives[1].flags = 0;
+    expect(at_risk, STRINGS(zeros));
+    build(1, 6);
+    map_list_free(&maps);
+    expect(at_risk, STRINGS(zeros));
 }
 
 static void the_data_disk_needs_a_mirror_and_a_key(void **state)
