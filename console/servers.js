@@ -45,7 +45,7 @@ async function forecast(part, isDown) {
     isDown && survives(f.moved)] : survives(f.moved),
     isServer && others < VOTERS_SAFE && others < voters.length && h("b", { class: "warn" },
       others === 0 ? " No other server can hold the catalogue."
-        : ` With only ${some(others, "voting server")}, one failure stops the cluster.`)]],
+        : ` With only ${some(others, "server")} for the catalogue, one failure can stop the cluster.`)]],
     ["Disks and data folders", redundancy(s).advice]]);
 }
 
@@ -117,9 +117,9 @@ async function addServer(s) {
 }
 
 const addDrive = () => ask({ title: "Add a drive", body: [
-  h("p", {}, "Restart its server with one more --drive option at the end of the list:"),
+  h("p", {}, "Restart its server with one more --drive option:"),
   command("godwit server … --drive /mnt/new"),
-  hint("Keep the other drives in their order. Data moves to the new drive automatically."),
+  hint("Data moves to the new drive automatically."),
 ] });
 
 // ---- the map ----

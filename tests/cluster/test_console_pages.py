@@ -102,7 +102,8 @@ def test_what_the_cluster_survives_is_told_before_a_step(cluster, page, axe):
         "Now\nThe data survives the loss of any 2 drives or 1 server or 1 zone.\n"
         "If it stops\nAll objects can be read, but one more failed drive can lose data.\n"
         "After draining\nThe data survives the loss of any 2 drives, but not of a whole "
-        "server. With only 2 voting servers, one failure stops the cluster."), "the forecast")
+        "server. With only 2 servers for the catalogue, one failure can stop the cluster."),
+        "the forecast")
     assert not axe or page.judge_by(axe) == []
     page.until(lambda: told("Check impact drive 0", "If it fails\nThe data survives the loss "
                             "of any 1 drive, but not"), "the forecast of a drive")
