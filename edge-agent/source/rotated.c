@@ -278,6 +278,30 @@ bool log_file_is_copy(const struct log_file *a, const struct log_file *b)
     return same_contents(print_a, print_b);
 }
 
+bool log_file_was_named_before(const struct log_file *a,
+                               const struct log_file *b)
+{
+    struct stat x, y;
+
+    if (fstat(a->fd, &x) != 0 || fstat(b->fd, &y) != 0) {
+        return false;
+    }
+    return x.st_ctim.tv_sec != y.st_ctim.tv_sec
+               ? x.st_ctim.tv_sec < y.st_ctim.tv_sec
+               : x.st_ctim.tv_nsec < y.st_ctim.tv_nsec;
+}
+
+bool log_file_shares_head(const struct log_file *a, const struct log_file *b)
+{
+    char heads[2][HEAD_BYTES];
+    ssize_t n = log_file_read(a, heads[0], HEAD_BYTES, 0);
+    bool shares = n > 0 && log_file_read(b, heads[1], (size_t)n, 0) == n &&
+                  memcmp(heads[0], heads[1], (size_t)n) == 0;
+
+    mem_wipe(heads, sizeof heads);
+    return shares;
+}
+
 static bool has_print(const struct old_files *old, const uint8_t *print)
 {
     return old->prints.len > 0 &&
@@ -370,10 +394,18 @@ bool old_files_have(const struct old_files *old, const struct log_file *f)
 {
     uint8_t print[PRINT_BYTES];
 
-    fingerprint(f, print);
-    if (f->gzip == NULL) {
-        return has_print(old, print);
+    if (f->gzip != NULL) {
+        return old_files_have_like(old, f);
     }
+    fingerprint(f, print);
+    return has_print(old, print);
+}
+
+bool old_files_have_like(const struct old_files *old, const struct log_file *f)
+{
+    uint8_t print[PRINT_BYTES];
+
+    fingerprint(f, print);
     for (size_t at = 0; at + PRINT_BYTES <= old->prints.len;
          at += PRINT_BYTES) {
         if (same_contents(old->prints.data + at, print)) {

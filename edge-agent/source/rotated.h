@@ -41,6 +41,12 @@ ssize_t log_file_read(const struct log_file *f, void *out, size_t len,
 /* Returns true if both have the same size and the same first bytes. */
 bool log_file_is_copy(const struct log_file *a, const struct log_file *b);
 
+/* Returns true if @a was last written or renamed before @b was. */
+bool log_file_was_named_before(const struct log_file *a,
+                               const struct log_file *b);
+/* Returns true if @a is not empty, and @b begins with @a's first bytes. */
+bool log_file_shares_head(const struct log_file *a, const struct log_file *b);
+
 /* The numbers follow the whole name, as in app.log.1 and app.log-20261225. */
 #define ROTATED_SUFFIX 1
 
@@ -69,6 +75,8 @@ void old_files_renew(struct old_files *old, const char *log,
 /* Adds the open file @f, and saves the old files in the same way. */
 void old_files_add(struct old_files *old, const struct log_file *f);
 bool old_files_have(const struct old_files *old, const struct log_file *f);
+/* The same by its size and its first bytes alone, whatever its time. */
+bool old_files_have_like(const struct old_files *old, const struct log_file *f);
 /* Adds the rotated files that the agent cannot decompress, and whose last line
  * was written between the two times. Returns how many of them are new. */
 size_t old_files_skip_opaque(struct old_files *old, const char *log, char style,

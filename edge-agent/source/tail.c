@@ -6,8 +6,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/threads/loop.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/file_times.h"
@@ -19,6 +21,7 @@
 #include "edge-agent/source/tail_trail.h"
 
 #define COPY_NS ((uint64_t)60 * 1000000000) /* see holds_place */
+#define TICK_MS 20 /* by which a file's time may lag behind the clock */
 #define READ_BYTES (2 * LINES_TEXT_MAX)
 
 _Static_assert(TAIL_CHECK_BYTES + READ_BYTES <= GUNZIP_WINDOW_BYTES,
@@ -36,6 +39,8 @@ struct tail {
     struct tail_place stored; /* after the last line that is in the spool */
     struct tail_place before; /* the same before the latest object */
     struct tail_place left;   /* the end of the previous file */
+    uint64_t unrotated_ns;    /* when the log last had t->at; 0 if not seen */
+    uint64_t cut_inode; /* of the truncated log, while its copy is open; or 0 */
     struct tail_backlog backlog;
     struct old_files old;
     struct tail_trail *trail;
@@ -96,14 +101,18 @@ static void holds_place(void *arg, struct log_file *f, char style)
     struct search *s = arg;
     const struct tail_place *at = &s->tail->at;
     bool same = f->inode == at->inode;
+    uint64_t known_ns = larger_u64(at->changed_ns, s->tail->unrotated_ns);
+    /* The first copy since then is the rotation's; otherwise the last one. */
+    bool is_nearer =
+        s->best.changed_ns < known_ns
+            ? f->changed_ns > s->best.changed_ns
+            : f->changed_ns >= known_ns && f->changed_ns < s->best.changed_ns;
 
     if (f->gzip != NULL && old_files_have(&s->tail->old, f)) {
         return; /* This spares decoding it. */
     }
     if ((same || f->changed_ns + COPY_NS >= at->changed_ns) &&
-        (same || s->best.fd < 0 ||
-         (s->best.changed_ns < at->changed_ns && s->best.inode != at->inode &&
-          f->changed_ns > s->best.changed_ns)) &&
+        (same || s->best.fd < 0 || (s->best.inode != at->inode && is_nearer)) &&
         tail_place_is_in(at, f)) {
         s->tail->style = style;
         choose(s, f);
@@ -137,6 +146,32 @@ static bool is_previous_file(const struct tail *t, const struct log_file *f)
     return may_be && tail_place_is_in(&t->left, f);
 }
 
+/* Returns true if @f is a copy that somebody has made of the open file, or has
+ * unpacked from an old one. Contents alone cannot tell, since a program may
+ * write the same lines again. But a later file of the log is written after the
+ * open one was last seen as the log, and gets its rotated name after that one.
+ */
+static bool is_spare_copy(const struct tail *t, const struct log_file *f)
+{
+    bool was_there = f->changed_ns < t->unrotated_ns;
+    bool named_before;
+
+    if (t->file.fd < 0) {
+        return (was_there || t->at.offset == 0) &&
+               f->size >= TAIL_CHECK_BYTES && old_files_have_like(&t->old, f);
+    }
+    named_before = log_file_was_named_before(f, &t->file);
+    if (log_file_is_copy(f, &t->file)) {
+        return (was_there || named_before) && tail_place_is_in(&t->at, f);
+    }
+    /* Of an old file, only the size and the first bytes are known. Those may be
+     * a heading. Otherwise enough of them suffice, because an unpacked file is
+     * renamed together with the others. */
+    return old_files_have_like(&t->old, f) &&
+           (was_there || ((named_before || f->size >= TAIL_CHECK_BYTES) &&
+                          !log_file_shares_head(&t->file, f)));
+}
+
 static void learn_style(void *arg, struct log_file *f, char style)
 {
     struct tail *t = arg;
@@ -164,7 +199,7 @@ static void comes_next(void *arg, struct log_file *f, char style)
         (s->best.fd < 0 ||
          f->changed_ns - since < s->best.changed_ns - since) &&
         !is_open_file(t, f) && !old_files_have(&t->old, f) &&
-        !is_previous_file(t, f)) {
+        !is_previous_file(t, f) && (s->went_back || !is_spare_copy(t, f))) {
         choose(s, f);
     }
 }
@@ -247,6 +282,7 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
         t->at = (struct tail_place){.changed_ns = f->changed_ns,
                                     .marks = t->at.marks};
         t->begun = false;
+        t->unrotated_ns = t->cut_inode = 0;
         tail_backlog_set_current(&t->backlog, 0, 0);
     }
     t->at.inode = f->inode;
@@ -311,6 +347,7 @@ static void locate(struct tail *t)
     if (t->at.offset > 0 && (!holds || live.inode != t->at.inode)) {
         f = find_rotated(t, &live, holds_place);
         holds = holds || f.fd >= 0;
+        t->cut_inode = f.fd >= 0 && live.inode == t->at.inode ? live.inode : 0;
     }
     if (!holds && lines_account(t->lines)->is_recovering && resume(t)) {
         log_file_close(&live);
@@ -346,10 +383,14 @@ static void locate(struct tail *t)
 /* Returns the file after the open one, once its writer has moved on to it. */
 static struct log_file find_next(struct tail *t)
 {
+    uint64_t now_ms = clock_real_ms();
     struct log_file live = log_file_open(t->path), next;
 
     note_error(t, live.fd < 0 ? errno : 0);
     if (live.fd >= 0 && has_open_inode(t, &live)) {
+        if (live.changed_ns == t->at.changed_ns && now_ms > TICK_MS) {
+            t->unrotated_ns = (now_ms - TICK_MS) * 1000000;
+        }
         log_file_close(&live);
         return live;
     }
@@ -372,9 +413,36 @@ static void same_file(void *arg, struct log_file *f, char style)
     }
 }
 
-/* Returns true if @next is a copy that has replaced the open file, and has what
- * was read of it. A file that was rotated is not replaced, however alike the
- * two are. Until a line is complete, the beginning of that line decides. */
+/* Returns true if the open file can only be an early copy of @next, which began
+ * after the previous file and before the open one. */
+static bool is_original(const struct tail *t, const struct log_file *next)
+{
+    uint64_t born_ns = file_birth_ns(next->fd, "");
+
+    return t->left.born_ns != 0 && t->left.born_ns < born_ns &&
+           born_ns < t->at.born_ns;
+}
+
+/* After a truncation every rotated file is a copy, and their times prove
+ * nothing. Returns true if @next begins with all lines of the open copy, and
+ * these are more than a heading (tail_resume.h). */
+static bool is_later_copy(struct tail *t, const struct log_file *next)
+{
+    struct trail_match m;
+
+    if (t->cut_inode == 0 || next->inode == t->cut_inode ||
+        !tail_place_is_in(&t->at, next)) {
+        return false;
+    }
+    tail_trail_sync(t->trail);
+    m = tail_trail_match(t->trail, t->at.marks, next);
+    return m.offset == t->at.offset && m.different >= TAIL_RESUME_LINES_MIN;
+}
+
+/* Returns true if @next is the original of the open file, or a copy that has
+ * replaced it, and has what was read of it. A file that was rotated is not
+ * replaced, however alike the two are. Until a line is complete, the beginning
+ * of that line decides. */
 static bool replaces(struct tail *t, const struct log_file *next)
 {
     struct tail_place place = t->at;
@@ -392,6 +460,9 @@ static bool replaces(struct tail *t, const struct log_file *next)
     }
     if (!tail_place_is_in(&place, next)) {
         return false;
+    }
+    if (is_original(t, next)) {
+        return true;
     }
     rotated = find_rotated(t, next, same_file);
     gone = rotated.fd < 0;
@@ -603,7 +674,7 @@ static bool step(struct tail *t)
         return progress == READ_MORE;
     }
     next = find_next(t);
-    if (next.fd >= 0 && replaces(t, &next)) {
+    if (next.fd >= 0 && (replaces(t, &next) || is_later_copy(t, &next))) {
         go_to(t, &next, false);
         return true;
     }

@@ -6,6 +6,7 @@ Method: agents at a real store that opens what they seal.
 import json
 import logging.handlers
 import os
+import pathlib
 import re
 import select
 import shutil
@@ -145,8 +146,62 @@ def test_a_longer_copy_is_not_sent_again(make_device, tmp_path):
     replace("one\ntwo\nthree\n", "one", "two", "one", "two", "three")
 
 
-def rotate(log, pattern):
-    for number in range(5, -1, -1):
+def numbered(first, last):
+    return [f"line {n}" for n in range(first, last + 1)]
+
+
+def next_tick(folder):
+    """Waits until the file system gives a later time than to anything so far."""
+    probe = folder / "tick"
+    probe.touch()
+    then = probe.stat().st_mtime_ns
+    util.eventually(lambda: probe.touch() or probe.stat().st_mtime_ns > then, every=0.001)
+
+
+@pytest.mark.parametrize("stopped", (False, True))
+def test_copies_beside_a_log_are_not_sent_again(make_device, tmp_path, stopped):
+    """Each log has its own history, of one operation for each word."""
+    histories = {
+        "dated": "copy rename write",
+        "cut": "copy truncate write",
+        "grown": "copy write truncate write",
+        "unread": "rename write copy write rename write",
+        "newest": "rename write copy write",
+        "late": "truncate write truncate recopy write",
+        "unpacked": "unpack rename write",
+        "alike": "rename repeat rename repeat rename write",  # no copies, so all of it arrives
+    }
+    wanted = {name: numbered(1, 50) for name in histories}
+    for name in histories:
+        append(tmp_path / f"{name}.log.1", "an old line\n" * 50)
+        append(tmp_path / f"{name}.log", "\n".join(wanted[name]) + "\n")
+    d = make_device(*(f"--tail={name}={tmp_path}/{name}.log" for name in histories))
+    d.flush()
+    d.stop() if stopped else d.freeze()
+    for name, history in histories.items():
+        log = tmp_path / f"{name}.log"
+        for word in history.split():
+            next_tick(tmp_path)
+            if word in ("write", "repeat"):
+                first = len(wanted[name]) + 1 if word == "write" else 1
+                wanted[name] += numbered(first, first + 49)
+                append(log, "\n".join(wanted[name][-50:]) + "\n")
+            elif word in ("copy", "recopy"):
+                shutil.copy(log if word == "copy" else f"{log}.2", f"{log}-20200304")
+            elif word == "unpack":
+                pathlib.Path(f"{log}.1").write_text("an old line\n" * 50)
+            else:
+                rotate(log, log.name + ".{}", 0 if word == "rename" else 1)
+                if word == "truncate":
+                    shutil.copy(log, f"{log}.1")
+                log.write_text("")
+    d.start() if stopped else d.thaw()
+    d.flush()
+    assert {name: [line["line"] for line in stored(d, name)] for name in histories} == wanted
+
+
+def rotate(log, pattern, first=0):
+    for number in range(5, first - 1, -1):
         old = log.with_name(pattern.format(number)) if number else log
         if old.exists():
             old.rename(log.with_name(pattern.format(number + 1)))

@@ -48,6 +48,14 @@ def write_log(w, count):
     w.logs[0] += w.devices.items[-count:]
 
 
+@step(weight=1)
+def copy_log(w):
+    """An operator keeps a dated copy beside the log, and rotates it. The pause gives the two their own times."""
+    need(w.logs[0] and "power" not in w.subjects and not os.path.exists(f"{LOG}-20200304"))
+    w.shell.must(f"sh -c 'sleep 0.05; cp {LOG} {LOG}-20200304; sleep 0.05'")
+    rotate_log(w, "create", "none")
+
+
 def compress(w, number):
     if os.path.exists(f"{LOG}.{number}"):
         w.shell.must(f"gzip -1 {LOG}.{number}")
