@@ -1,18 +1,23 @@
 #include "edge-agent/source/line_stream.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "base/json/json_tree.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "edge-agent/intake/redact.h"
 
 #define READ_BYTES (8U * 1024)
 #define CLOSING_READS_MAX 64 /* more than a pipe or a socket usually holds */
 #define COUNT_DIGITS_MAX 9
+/* What a TCP sender's own kernel holds cannot be seen. Linux allows 4 MiB. */
+#define SENDER_BYTES_MAX (8U * 1024 * 1024)
 
 /* ---- framing ---- */
 
@@ -110,7 +115,11 @@ static bool take_lines(struct line_stream *s)
                : s->framing == FRAMING_SYSLOG
                    ? cut_message(s, p + at, s->bytes.len - at, &line)
                    : lines_cut(p + at, s->bytes.len - at, s->at_end, &line);
-        if (used == 0 || !(room = lines_room(s->lines, line.len))) {
+        if (used == 0) {
+            break;
+        }
+        room = lines_room(s->lines, line.len);
+        if (!room && !s->stopping) {
             break;
         }
         goes_on = line.split;
@@ -118,9 +127,15 @@ static bool take_lines(struct line_stream *s)
         s->in_line = goes_on;
         s->frame_left -= s->frame_left > 0 ? used : 0;
         s->has_lines = true;
-        s->take(s->lines, &line);
+        if (room) {
+            s->take(s->lines, &line);
+        } else {
+            lines_reject(s->lines,
+                         "the agent stopped while its spool was full");
+        }
         at += used;
     }
+    s->owed -= smaller_u64(s->owed, at);
     if (at == s->bytes.len) {
         buf_wipe(&s->bytes);
     } else {
@@ -199,18 +214,66 @@ void line_stream_open(struct line_stream *s, int fd)
     loop_add_fd(s->loop, &s->fd, EPOLLIN);
 }
 
-void line_stream_close(struct line_stream *s)
+bool line_stream_is_readable(int fd)
 {
+    struct pollfd p = {.fd = fd, .events = POLLIN};
+
+    return poll(&p, 1, 0) > 0;
+}
+
+/* The count ends the flush of a sender that never pauses. Its last byte stands
+ * for the end of the stream, which completes a line. */
+void line_stream_flush(struct line_stream *s)
+{
+    int arrived = 0;
+
     if (!s->open) {
         return;
     }
-    for (int i = 0; i < CLOSING_READS_MAX && take_lines(s) && read_more(s);) {
-        i++;
+    (void)ioctl(s->fd.fd, FIONREAD, &arrived);
+    s->owed = s->bytes.len + (uint64_t)arrived + 1 +
+              (s->framing == FRAMING_SYSLOG ? SENDER_BYTES_MAX : 0);
+}
+
+bool line_stream_is_behind(struct line_stream *s)
+{
+    if (!s->open || (!s->paused && !line_stream_is_readable(s->fd.fd))) {
+        s->owed = 0;
     }
-    s->at_end = true;
-    if (!take_lines(s)) {
+    return s->owed > 0;
+}
+
+bool line_stream_drain(struct line_stream *s)
+{
+    bool came;
+
+    if (!s->open) {
+        return false;
+    }
+    s->stopping = true;
+    came = read_more(s);
+    (void)take_lines(s);
+    if (s->at_end) {
+        release(s);
+    }
+    return came;
+}
+
+void line_stream_close(struct line_stream *s)
+{
+    int reads = 0;
+
+    while (reads < CLOSING_READS_MAX && line_stream_drain(s)) {
+        reads++;
+    }
+    if (!s->open) {
+        return;
+    }
+    if (reads == CLOSING_READS_MAX) {
         lines_reject(s->lines,
                      "the agent stopped before it had read all lines");
     }
+    s->at_end = true;
+    (void)take_lines(s);
     release(s);
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "edge-agent/intake/tally.h"
 #include "edge-agent/source/line_stream.h"
@@ -227,13 +228,28 @@ struct program *program_new(struct loop *loop, struct lines *lines,
     return p;
 }
 
+struct line_stream *program_output(struct program *p)
+{
+    return &p->output;
+}
+
+void program_stop(struct program *p)
+{
+    if (p->pid != 0) {
+        kill(-p->pid, SIGTERM);
+    }
+}
+
 void program_free(struct program *p)
 {
     if (p == NULL) {
         return;
     }
-    if (p->pid != 0) {
-        kill(-p->pid, SIGTERM);
+    if (p->output.open) {
+        log_line(LOG_WARN,
+                 "a command has not ended after SIGTERM; anything that it "
+                 "still prints is lost",
+                 "name", p->name, NULL);
     }
     line_stream_close(&p->output);
     loop_timer_clear(&p->timer);

@@ -12,6 +12,7 @@
 
 #include <stdint.h>
 
+struct line_stream;
 struct lines;
 struct loop;
 struct program;
@@ -27,7 +28,11 @@ struct program;
 struct program *program_new(struct loop *loop, struct lines *lines,
                             const char *name, const char *command,
                             uint64_t every_ms);
-/* Takes the output so far, and sends SIGTERM to the command. Accepts NULL. */
+/* Returns the output of the present run. It is not open between runs. */
+struct line_stream *program_output(struct program *p);
+/* Sends SIGTERM to the command. The caller then drains its output. */
+void program_stop(struct program *p);
+/* Call after program_stop. Takes the output so far. Accepts NULL. */
 void program_free(struct program *p);
 /* Returns why the last run failed, or NULL. A command that should run for ever
  * has recovered once it has written a line, or has run for

@@ -4,12 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/unspooled.h"
+#include "edge-agent/source/line_stream.h"
 #include "edge-agent/source/lines.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/source/program.h"
@@ -18,6 +20,7 @@
 #include "edge-agent/source/tail_place.h"
 
 #define SYSLOG "syslog"
+#define DRAIN_POLL_MS 10
 #define INTERVAL_MIN_MS 100
 #define INTERVAL_MAX_MS ((uint64_t)30 * 86400 * 1000)
 
@@ -187,10 +190,49 @@ int sources_new(struct loop *loop, struct intake *in, const char *data,
     return 0;
 }
 
+/* Returns false once every command has closed its output, and no socket has
+ * anything more. */
+static bool drain_some(struct sources *s)
+{
+    bool came = false, open = false;
+
+    for (size_t i = 0; i < s->count; i++) {
+        struct source *it = &s->items[i];
+        if (it->program != NULL) {
+            came |= line_stream_drain(program_output(it->program));
+            open |= program_output(it->program)->open;
+        } else if (it->syslog != NULL) {
+            came |= syslog_server_drain(it->syslog);
+        }
+    }
+    if (open && !came) {
+        clock_sleep_ms(DRAIN_POLL_MS);
+    }
+    return open || came;
+}
+
+/* A command may print what it has buffered only when it is told to end. */
+static void drain(struct sources *s)
+{
+    uint64_t until_ms = clock_mono_ms() + PROGRAM_GRACE_MS;
+
+    for (size_t i = 0; i < s->count; i++) {
+        if (s->items[i].program != NULL) {
+            program_stop(s->items[i].program);
+        }
+    }
+    while (drain_some(s) && clock_mono_ms() < until_ms) {
+    }
+}
+
 void sources_free(struct sources *s)
 {
+    if (s == NULL) {
+        return;
+    }
+    drain(s);
     /* Backwards, because the syslog servers share the lines of the first. */
-    for (size_t i = s != NULL ? s->count : 0; i-- > 0;) {
+    for (size_t i = s->count; i-- > 0;) {
         tail_free(s->items[i].tail);
         program_free(s->items[i].program);
         syslog_server_free(s->items[i].syslog);
@@ -202,17 +244,37 @@ void sources_free(struct sources *s)
 void sources_flush(struct sources *s)
 {
     for (size_t i = 0; i < s->count; i++) {
-        s->items[i].owes = s->items[i].lines != NULL;
-        if (s->items[i].tail != NULL) {
-            tail_flush(s->items[i].tail);
+        struct source *it = &s->items[i];
+        it->owes = it->lines != NULL;
+        if (it->tail != NULL) {
+            tail_flush(it->tail);
+        } else if (it->program != NULL) {
+            line_stream_flush(program_output(it->program));
+        } else {
+            syslog_server_flush(it->syslog);
         }
     }
 }
 
-static void collect(struct source *it, struct unspooled_debt *debt)
+/* The first syslog server answers for all, because it has their lines. */
+static bool is_behind(const struct sources *s, const struct source *it)
 {
-    bool behind = it->tail != NULL && tail_is_behind(it->tail);
+    if (it->tail != NULL) {
+        return tail_is_behind(it->tail);
+    }
+    if (it->program != NULL) {
+        return line_stream_is_behind(program_output(it->program));
+    }
+    for (size_t i = 0; i < s->count && s->items[i].syslog != NULL; i++) {
+        if (syslog_server_is_behind(s->items[i].syslog)) {
+            return true;
+        }
+    }
+    return false;
+}
 
+static void collect(struct source *it, bool behind, struct unspooled_debt *debt)
+{
     if (!behind || lines_blocked(it->lines)) {
         lines_flush(it->lines);
     }
@@ -230,7 +292,7 @@ void sources_collect(struct sources *s, struct unspooled_debt *debt)
     for (size_t i = 0; i < s->count; i++) {
         struct source *it = &s->items[i];
         if (it->owes) {
-            collect(it, debt);
+            collect(it, is_behind(s, it), debt);
         }
         if (it->tail != NULL && tail_hides_lines(it->tail)) {
             debt->stuck =

@@ -25,10 +25,11 @@ struct unspooled_debt;
 int sources_new(struct loop *loop, struct intake *in, const char *data,
                 const char *place, const struct sources_config *c,
                 struct sources **out, struct err *err);
-/* Stores what was collected, and ends the commands. Accepts NULL. */
+/* Ends the commands, and stores what was collected, with what the commands and
+ * the senders still give within PROGRAM_GRACE_MS. Accepts NULL. */
 void sources_free(struct sources *s);
 
-/* Begins a flush: logs are read up to their present end. */
+/* Begins a flush: logs, pipes and sockets are read up to their present end. */
 void sources_flush(struct sources *s);
 /* Stores the lines that the flush is waiting for, and adds what is left to
  * @debt. */

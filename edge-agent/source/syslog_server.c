@@ -24,7 +24,15 @@
 #define SCHEME_LEN (sizeof "udp://" - 1)
 #define DATAGRAMS_AT_ONCE 256 /* then other work has its turn */
 #define RETRY_MS 2000
-#define CLOSING_ROUNDS_MAX 16
+/* For bursts of datagrams. The kernel grants at most net.core.rmem_max. */
+#define RECEIVE_BYTES (1024 * 1024)
+/* More calls of serve than a socket's queue can need. */
+#define QUEUED_ROUNDS_MAX (2 * SYSLOG_CONNECTIONS_MAX)
+/* From linux/sock_diag.h and asm-generic/socket.h, which musl lacks. */
+#define MEMINFO_DROPS 8
+#ifndef SO_MEMINFO
+#define SO_MEMINFO 55
+#endif
 #define CROWDED "too many connections: syslog takes at most 64"
 _Static_assert(SYSLOG_CONNECTIONS_MAX == 64, "CROWDED names the limit");
 #define FLAGS (SOCK_NONBLOCK | SOCK_CLOEXEC)
@@ -40,6 +48,8 @@ struct syslog_server {
     ino_t inode; /* of the socket file; 0 if there is none */
     struct list_node connections;
     size_t connection_count;
+    unsigned owed_rounds; /* a flush waits for at most so many calls of serve */
+    uint32_t drops;       /* of the kernel, as far as they are counted */
 };
 
 struct connection {
@@ -83,6 +93,24 @@ static void take_message(struct lines *lines, const struct line *line)
     buf_wipe(&members);
 }
 
+/* The kernel drops a datagram only while others wait, so a call after each
+ * round of reads misses none. */
+static void count_drops(struct syslog_server *s)
+{
+    uint32_t info[MEMINFO_DROPS + 1];
+    socklen_t len = sizeof info;
+
+    if (getsockopt(s->fd.fd, SOL_SOCKET, SO_MEMINFO, info, &len) != 0 ||
+        len != sizeof info) {
+        return;
+    }
+    for (; s->drops != info[MEMINFO_DROPS]; s->drops++) {
+        lines_reject(s->lines,
+                     "the kernel dropped a syslog datagram; use TCP, or raise "
+                     "net.core.rmem_max");
+    }
+}
+
 /* Returns true if more datagrams may be waiting. */
 static bool receive(struct syslog_server *s)
 {
@@ -107,6 +135,7 @@ static bool receive(struct syslog_server *s)
         }
     }
     mem_wipe(bytes, used);
+    count_drops(s);
     return n >= 0;
 }
 
@@ -151,12 +180,18 @@ static bool accept_one(struct syslog_server *s)
     list_push(&s->connections, &c->node);
     s->connection_count++;
     line_stream_open(&c->stream, fd);
+    if (s->owed_rounds > 0) {
+        line_stream_flush(&c->stream);
+    }
     return true;
 }
 
 static bool serve(struct syslog_server *s)
 {
-    return s->tcp ? accept_one(s) : receive(s);
+    bool more = s->tcp ? accept_one(s) : receive(s);
+
+    s->owed_rounds -= s->owed_rounds > 0;
+    return more;
 }
 
 static void on_readable(struct loop_fd *f, uint32_t events)
@@ -204,7 +239,7 @@ static int bind_url(struct syslog_server *s, const char *url, bool remote,
     struct sockaddr_storage a;
     socklen_t len;
     bool loopback = false;
-    int one = 1;
+    int one = 1, room = RECEIVE_BYTES;
     int code = address_is_loopback(url + SCHEME_LEN, &loopback, err);
 
     if (code == 0 && !loopback && !remote) {
@@ -225,6 +260,8 @@ static int bind_url(struct syslog_server *s, const char *url, bool remote,
     }
     if (s->tcp) {
         setsockopt(s->fd.fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+    } else {
+        setsockopt(s->fd.fd, SOL_SOCKET, SO_RCVBUF, &room, sizeof room);
     }
     if (bind(s->fd.fd, (struct sockaddr *)&a, len) != 0 ||
         getsockname(s->fd.fd, (struct sockaddr *)&a, &len) != 0 ||
@@ -318,10 +355,47 @@ void syslog_server_outages(const struct syslog_server *s, struct outages *out)
     }
 }
 
+void syslog_server_flush(struct syslog_server *s)
+{
+    s->owed_rounds = QUEUED_ROUNDS_MAX;
+    LIST_EACH (node, &s->connections) {
+        line_stream_flush(&LIST_OF(node, struct connection, node)->stream);
+    }
+}
+
+bool syslog_server_is_behind(struct syslog_server *s)
+{
+    if (!line_stream_is_readable(s->fd.fd)) {
+        s->owed_rounds = 0;
+    }
+    LIST_EACH (node, &s->connections) {
+        struct connection *c = LIST_OF(node, struct connection, node);
+        if (line_stream_is_behind(&c->stream)) {
+            return true;
+        }
+    }
+    return s->owed_rounds > 0;
+}
+
+bool syslog_server_drain(struct syslog_server *s)
+{
+    bool came = false;
+
+    LIST_EACH_SAFE (node, &s->connections) {
+        struct connection *c = LIST_OF(node, struct connection, node);
+        came |= line_stream_drain(&c->stream);
+        if (!c->stream.open) {
+            connection_free(c);
+        }
+    }
+    return (s->fd.fd >= 0 && serve(s)) || came;
+}
+
 static void close_socket(struct syslog_server *s)
 {
-    for (int i = 0; i < CLOSING_ROUNDS_MAX && serve(s);) {
-        i++;
+    if (line_stream_is_readable(s->fd.fd)) {
+        lines_reject(s->lines,
+                     "the agent stopped before it had read all lines");
     }
     LIST_EACH_SAFE (node, &s->connections) {
         connection_free(LIST_OF(node, struct connection, node));

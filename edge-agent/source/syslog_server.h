@@ -3,7 +3,8 @@
  * A message becomes a JSON object with "facility", "severity", and those of
  * "timestamp", "host", "app", "procid", "msgid", "data" and "message" that it
  * has. While the spool is full, TCP senders wait; datagrams are dropped and
- * counted, because a program must not hang on its log.
+ * counted, because a program must not hang on its log. So are those that the
+ * kernel drops in a burst, which it tells since Linux 4.12.
  *
  * Source: RFC 5424, RFC 3164, RFC 5426 (UDP), RFC 6587 (TCP).
  * Threads: the agent's loop.
@@ -28,7 +29,11 @@ struct syslog_server;
 int syslog_server_new(struct loop *loop, struct lines *lines, const char *data,
                       const char *address, bool remote,
                       struct syslog_server **out, struct err *err);
-/* Takes what has arrived, and closes everything. Accepts NULL. */
+/* These three are like their namesakes in line_stream.h. */
+void syslog_server_flush(struct syslog_server *s);
+bool syslog_server_is_behind(struct syslog_server *s);
+bool syslog_server_drain(struct syslog_server *s);
+/* Call after draining. Closes everything. Accepts NULL. */
 void syslog_server_free(struct syslog_server *s);
 /* Adds the server if no new sender can reach it. */
 void syslog_server_outages(const struct syslog_server *s, struct outages *out);

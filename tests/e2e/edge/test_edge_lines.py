@@ -323,6 +323,60 @@ def test_syslog_as_real_senders_write_it(make_device, tmp_path):
     python.close()
 
 
+def syslog_address(device):
+    return "127.0.0.1", int(re.findall(r'for syslog".*port=(\d+)', device.text())[-1])
+
+
+def test_datagrams_that_the_kernel_drops_are_counted(make_device):
+    d = make_device("--syslog", "udp://127.0.0.1:0")
+    d.freeze()
+    with socket.socket(type=socket.SOCK_DGRAM) as s:
+        address = syslog_address(d)
+        for n in range(6000):
+            s.sendto(b"<13>line %d" % n, address)
+    d.thaw()
+    d.flush()
+    lost = d.status().get("lost_messages", 0)
+    assert lost > 0 and len(stored(d, "syslog")) + lost == 6000
+
+
+@pytest.mark.parametrize("end", ("flush", "stop"))
+def test_a_flush_or_a_stop_takes_all_that_tcp_senders_have_written(make_device, end):
+    d = make_device("--syslog", "tcp://127.0.0.1:0")
+    for count in [1] * 40 + [8000]:
+        with socket.create_connection(syslog_address(d)) as s:
+            s.sendall(b"<13>%s\n" % (b"x" * 90) * count)
+    if end == "stop":
+        d.stop()
+        d.start()
+    d.flush()
+    d.kill()  # Nothing more may arrive.
+    d.flags = []
+    d.start()
+    assert len(stored(d, "syslog")) == 8040
+
+
+def test_a_stop_takes_what_commands_print_when_they_are_told_to_end(make_device):
+    script = "trap 'sleep 0.2; seq 15000; printf last; exit' TERM; echo up; sleep 600 & wait"
+    d = make_device("--command", f"a={script}", "--command", f"b={script}")
+    wait_for(d, "a", 1), wait_for(d, "b", 1)
+    d.stop()
+    d.flags = []
+    d.start()
+    for name in "ab":
+        assert [line["line"] for line in stored(d, name)] == ["up", *map(str, range(1, 15001)), "last"]
+
+
+def test_a_stop_with_a_full_spool_counts_each_line(make_device):
+    d = make_device("--command", "c=trap 'seq 500; exit' TERM; echo up; sleep 600 & wait", "--lines-count", "1",
+                    "--max-objects", "2", "--hours", util.distant_hours())
+    wait_for(d, "c", 1)
+    d.stop()
+    d.flags = []
+    d.start()
+    assert len(stored(d, "c")) + d.status().get("lost_messages", 0) == 501
+
+
 def test_lines_keep_their_bytes(make_device, tmp_path):
     log = tmp_path / "app.log"
     d = make_device("--tail", f"f={log}", "--command", r"c@1h=printf '\344%%\n'")
