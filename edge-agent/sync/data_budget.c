@@ -50,10 +50,24 @@ static uint64_t left_of_both(const struct edge_data_budget *b,
 struct data_allowance data_budget_allows(const struct edge_data_budget *b,
                                          const struct data_used *used)
 {
+    return data_budget_allows_before(b, used, 0);
+}
+
+bool data_budget_will_fit(const struct edge_data_budget *b, uint64_t bytes)
+{
+    const struct data_used nothing = {0};
+
+    return bytes <= left_of_both(b, &nothing, b->reserved) / 4 * 3;
+}
+
+struct data_allowance data_budget_allows_before(
+    const struct edge_data_budget *b, const struct data_used *used,
+    uint64_t wanted)
+{
     uint64_t for_all = left_of_both(b, used, b->reserved);
     uint64_t in_total = left_of_both(b, used, 0);
 
-    if (for_all > 0) {
+    if (for_all > 0 && for_all >= wanted) {
         return (struct data_allowance){0, for_all};
     }
     return (struct data_allowance){

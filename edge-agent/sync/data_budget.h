@@ -25,6 +25,14 @@ struct data_allowance {
 };
 struct data_allowance data_budget_allows(const struct edge_data_budget *b,
                                          const struct data_used *used);
+/* The same while an ordinary request of @wanted bytes is next. The reserve
+ * begins as soon as that request would reach into it. */
+struct data_allowance data_budget_allows_before(
+    const struct edge_data_budget *b, const struct data_used *used,
+    uint64_t wanted);
+/* Returns true if a new day or month will have room for a request of @bytes,
+ * beside the reports. */
+bool data_budget_will_fit(const struct edge_data_budget *b, uint64_t bytes);
 
 /* Returns how many bytes an update may use now. It gets only the first half of
  * each budget, so that it cannot crowd out the objects that come later. */

@@ -815,6 +815,7 @@ void sync_set_rules(struct sync *s, const struct sync_rules *r)
     }
     s->hours = r->hours;
     s->budget = r->budget;
+    s->wanted_bytes = 0;
     s->report_ms = s->reports.every_ms = r->report_ms;
     s->reports.idle_ms = r->idle_report_ms;
     metered_set(&s->metered, r->metered_file);

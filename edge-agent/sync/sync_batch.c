@@ -286,15 +286,19 @@ static uint32_t small_max(const struct sync *s)
                : SMALL_MAX;
 }
 
-/* ERR_LIMIT: it is not for a batch; ERR_FULL: for the next one. */
+/* ERR_LIMIT: it is not for a batch; ERR_FULL: for a later one. */
 static int judge_size(const struct flight *f, size_t bytes,
                       const struct index_entry *e)
 {
     uint32_t size = e->stored_size;
-    const struct sync *s = f->sync;
+    struct sync *s = f->sync;
 
     if (size > small_max(s) || size > sync_reference_allowance(s, e->id)) {
         return ERR_LIMIT;
+    }
+    if (sync_traffic_invades(s, e->id, bytes + size)) {
+        return f->count > 0 || sync_traffic_defer(s, size) ? ERR_FULL
+                                                           : ERR_LIMIT;
     }
     return sync_is_slow(s) && f->count > 0 && bytes + size > s->request_max
                ? ERR_FULL

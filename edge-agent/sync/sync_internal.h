@@ -121,6 +121,7 @@ struct sync {
     uint8_t metered_priority, metered_min; /* when it costs; now */
     struct edge_data_budget budget;
     struct data_allowance allowance;
+    uint64_t wanted_bytes; /* of the request that waits for more budget, or 0 */
     uint64_t traffic, traffic_saved; /* since the start; at the last save */
     uint64_t report_ms; /* between reports, while the budget lasts */
     void (*on_settings)(void *arg, const struct buf *json);
@@ -291,6 +292,12 @@ bool sync_gateway_judge(struct sync *s, size_t gateway, bool down);
 void sync_traffic_note(struct sync *s);
 /* Returns @max, or less if the data budget has less room for a request. */
 size_t sync_request_max(const struct sync *s, size_t max);
+/* Returns true if a request of @bytes that ends with the object @id would spend
+ * a reserve that is not meant for it. */
+bool sync_traffic_invades(const struct sync *s, uint64_t id, uint64_t bytes);
+/* Call for such a request. Returns true if it is to wait for a new budget, and
+ * false if even that would be too small. */
+bool sync_traffic_defer(struct sync *s, uint64_t bytes);
 /* Writes members of the status. */
 void sync_traffic_put(const struct sync *s, struct json_writer *w);
 

@@ -498,6 +498,10 @@ static bool go_on(struct flight *f, struct err *err, int *code)
 
     for (int i = 0; i < SKIPS_AT_ONCE; i++) {
         char hex[2 * PRIM_MD5 + 1];
+        if (sync_traffic_invades(s, l->id, part_size(s)) &&
+            sync_traffic_defer(s, part_size(s))) {
+            return false;
+        }
         sync_upload_pass_numbers(l, part_size(s));
         l->want = part_size(s);
         *code = l->id == FILE_ID ? fill_from_file(s, err) : fill(s, err);

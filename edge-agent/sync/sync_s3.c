@@ -295,7 +295,8 @@ static void fill(struct flight *f, uint8_t priority_min, char **bucket)
         if (e == NULL) {
             break;
         }
-        if (!add_member(f, id, bucket)) {
+        if (sync_traffic_invades(s, id, f->body.len + e->stored_size) ||
+            !add_member(f, id, bucket)) {
             sync_plan_put_back(&s->plan, id);
             break;
         }
@@ -357,6 +358,11 @@ bool sync_s3_start(struct flight *f, uint8_t priority_min, uint64_t *large)
         } else {
             sync_plan_put_back(&s->plan, id);
         }
+        return false;
+    }
+    if (sync_traffic_invades(s, id, e->stored_size) &&
+        sync_traffic_defer(s, e->stored_size)) {
+        sync_plan_put_back(&s->plan, id);
         return false;
     }
     buf_clear(&f->body);

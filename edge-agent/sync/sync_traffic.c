@@ -2,8 +2,10 @@
  * to the data budget (data_budget.h). */
 #include "base/json/json_write.h"
 #include "base/log.h"
+#include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_listen.h"
+#include "edge-agent/sync/sync_reference.h"
 
 static void count(struct sync *s)
 {
@@ -28,7 +30,11 @@ void sync_traffic_note(struct sync *s)
     uint8_t before = s->allowance.priority_min;
 
     count(s);
-    s->allowance = data_budget_allows(&s->budget, &s->memory.data);
+    s->allowance =
+        data_budget_allows_before(&s->budget, &s->memory.data, s->wanted_bytes);
+    if (s->allowance.priority_min == 0) {
+        s->wanted_bytes = 0;
+    }
     if (s->allowance.priority_min > before) {
         log_line(LOG_WARN,
                  s->allowance.priority_min == DATA_BUDGET_USED_UP
@@ -56,6 +62,35 @@ size_t sync_request_max(const struct sync *s, size_t max)
                                                           : SYNC_REQUEST_MIN;
 
     return list_empty(&s->waiters) && left < max ? (size_t)left : max;
+}
+
+bool sync_traffic_invades(const struct sync *s, uint64_t id, uint64_t bytes)
+{
+    const struct spool_reference *r;
+    const struct index_entry *e;
+    uint8_t class_id;
+
+    if (s->budget.reserved == 0 || s->allowance.priority_min > 0 ||
+        bytes <= sync_reference_request_max(s, id, (size_t)bytes)) {
+        return false;
+    }
+    r = spool_reference_find(s->spool, id);
+    e = spool_index_get(spool_held(s->spool), id);
+    class_id = r != NULL ? r->class_id : e != NULL ? e->class_id : INTAKE_CLASS;
+    return s->plan.order.priority[class_id] < s->budget.priority;
+}
+
+bool sync_traffic_defer(struct sync *s, uint64_t bytes)
+{
+    if (!data_budget_will_fit(&s->budget, bytes)) {
+        return false;
+    }
+    s->wanted_bytes = bytes;
+    sync_traffic_note(s);
+    if (s->allowance.priority_min > s->priority_min) {
+        s->priority_min = s->allowance.priority_min;
+    }
+    return true;
 }
 
 void sync_traffic_put(const struct sync *s, struct json_writer *w)

@@ -463,6 +463,16 @@ def test_wrong_sources_are_refused(tmp_path, flags, reason):
     assert out.returncode == 2 and reason in out.stderr
 
 
+@pytest.mark.parametrize("budget", ("1MiB", "200KiB"))
+def test_an_ordinary_object_leaves_the_reserve_alone(make_device, budget):
+    d = make_device("--data-day", budget)
+    for i in range(6):
+        d.give(f"picture{i}", util.blob(210 * KIB, i))
+    assert util.eventually(lambda: d.status().get("data_budget"), timeout=120) == "reserve"
+    d.give("alarm", b"!", x_godwit_class="9")
+    util.eventually(lambda: "alarm" in d.versions(), timeout=120)
+
+
 def test_the_end_of_the_data_budget_is_for_alarms(make_device, tmp_path):
     d = make_device()
     month = time.gmtime().tm_mon

@@ -66,6 +66,17 @@ def read(store, agent, key):
     return agent.opened(o["Body"].read()), o
 
 
+@pytest.mark.parametrize("budget, size, flags", [("1MiB", 210 * KIB, ()), ("1MiB", 210 * KIB, ("--snowball",)),
+                                                 ("9MiB", 12 * MIB, ())])
+def test_an_ordinary_object_leaves_the_reserve_alone(make, store, budget, size, flags):
+    agent = make("--data-day", budget, *flags)
+    for i in range(6 if size < MIB else 1):
+        agent.give(f"picture{i}", os.urandom(size))
+    assert util.eventually(lambda: agent.status().get("data_budget"), timeout=120) == "reserve"
+    agent.give("alarm", b"!", x_godwit_class="9")
+    util.eventually(lambda: "alarm" in versions(store, agent.bucket), timeout=120)
+
+
 @pytest.mark.parametrize("flags", [(), ("--snowball",)])
 def test_all_arrives_as_it_was(make, store, flags):
     agent = make(*flags)
