@@ -61,6 +61,10 @@ int uplink_url_parse(const char *text, bool insecure, struct uplink_url *out,
     const char *at =
         tls || text_starts(text, "http://") ? strstr(text, "//") + 2 : NULL;
 
+    if (strchr(text, '@') != NULL) { /* a password must not be printed */
+        return err_set(err, ERR_BAD_INPUT,
+                       "the URL must not contain a user or a password");
+    }
     if (at == NULL || !split(at, strlen(at) - text_ends(at, "/"), &u)) {
         return err_set(err, ERR_BAD_INPUT,
                        "\"%s\": a URL is https://HOST[:PORT]", text);

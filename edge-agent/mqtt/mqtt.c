@@ -791,6 +791,11 @@ static int parse_url(struct mqtt *m, const struct agent_config *c,
     char *http;
     int code;
 
+    if (strchr(c->mqtt, '@') != NULL) { /* a password must not be printed */
+        return err_set(err, ERR_BAD_INPUT,
+                       "--mqtt: give the user and the password in "
+                       "--mqtt-login-file, not in the URL");
+    }
     if (!tls && !text_starts(c->mqtt, "mqtt://")) {
         return err_set(
             err, ERR_BAD_INPUT,

@@ -463,6 +463,14 @@ def test_wrong_sources_are_refused(tmp_path, flags, reason):
     assert out.returncode == 2 and reason in out.stderr
 
 
+@pytest.mark.parametrize("flags", [("--mqtt", "mqtt://me:secret@127.0.0.1:1"), ("--mqtt", "tcp://me:secret@127.0.0.1:1"),
+                                   ("--gateway", "https://me:secret@127.0.0.1:1", "--code", "x")])
+def test_a_password_in_an_address_is_not_printed(tmp_path, flags):
+    words = ["enroll"] if "--code" in flags else ["run", "--recipient", AGE, "--bucket", "sensors", "--mqtt-topic", "t"]
+    out = subprocess.run([EDGE, *words, "--data", tmp_path, *flags], capture_output=True, text=True, timeout=60)
+    assert out.returncode == 2 and "password" in out.stderr and "secret" not in out.stderr
+
+
 @pytest.mark.parametrize("budget", ("1MiB", "200KiB"))
 def test_an_ordinary_object_leaves_the_reserve_alone(make_device, budget):
     d = make_device("--data-day", budget)
