@@ -228,6 +228,20 @@ static int cmd_enroll(const struct agent_config *c, char **args,
     return code;
 }
 
+/* A wildcard that matches two files looks like a file and its name. */
+static void note_wildcard(char **args, const struct stat *first)
+{
+    struct stat st;
+
+    if (args[1] != NULL && stat(args[1], &st) == 0 && S_ISREG(st.st_mode) &&
+        st.st_ino != first->st_ino) {
+        fprintf(stderr,
+                "godwit-edge: put stores one file: %s is only the name for %s, "
+                "and the file of that name is not stored\n",
+                args[1], args[0]);
+    }
+}
+
 /* @args[2] has its options as lines of a request's head. */
 static int cmd_put(const struct agent_config *c, char **args, struct err *err)
 {
@@ -250,6 +264,7 @@ static int cmd_put(const struct agent_config *c, char **args, struct err *err)
                        "-T -",
                        args[0]);
     }
+    note_wildcard(args, &st);
     /* A file in /proc claims no size, and one in /sys that of a page. */
     a.body_len = st.st_size > sysconf(_SC_PAGESIZE) ? (uint64_t)st.st_size : 0;
     code = a.body_len == 0 ? fs_read(args[0], SIZELESS_MAX, &a.start, err) : 0;

@@ -471,6 +471,15 @@ def test_a_password_in_an_address_is_not_printed(tmp_path, flags):
     assert out.returncode == 2 and "password" in out.stderr and "secret" not in out.stderr
 
 
+def test_put_says_when_its_name_is_another_file(make_device, tmp_path):
+    d = make_device()
+    for name in "a.jpg", "b.jpg":
+        append(tmp_path / name, name)
+    for name, warns in ("b.jpg", True), ("a.jpg", False), ("c.jpg", False):
+        out = subprocess.run([EDGE, "put", "--data", d.data, "a.jpg", name], cwd=tmp_path, capture_output=True, text=True)
+        assert out.returncode == 0 and ("put stores one file" in out.stderr) == warns
+
+
 @pytest.mark.parametrize("budget", ("1MiB", "200KiB"))
 def test_an_ordinary_object_leaves_the_reserve_alone(make_device, budget):
     d = make_device("--data-day", budget)
