@@ -205,7 +205,8 @@ static int decide(const struct strays *s, enum backlog_fate fate,
         return err_set(err, ERR_PRECONDITION,
                        "this device holds %llu objects outside %.80s, and the "
                        "cluster would refuse them. Repeat the command with the "
-                       "same code. Add --backlog move to deliver them to the "
+                       "same code, which no other device can use now. Add "
+                       "--backlog move to deliver them to the "
                        "new prefix, or --backlog drop to discard them",
                        s->count, s->to);
     }

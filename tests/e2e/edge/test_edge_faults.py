@@ -138,6 +138,7 @@ def test_a_clone_that_is_enrolled_anew_keeps_its_objects(make_device):
     out = enroll(d, code)
     assert out.returncode == 1
     assert f"holds 2 objects outside sensors/{d.name}/" in out.stderr
+    assert "no other device can use" in out.stderr
     assert enroll(d, code, "--backlog", "keep").returncode == 2
     assert enroll(d, code, "--backlog", "move").returncode == 0
     d.start()
