@@ -56,6 +56,11 @@ bool readings_name_parse(const char *name, struct readings_name *out)
     return true;
 }
 
+bool readings_name_has_agent_id(const char *name)
+{
+    return strspn(strrchr(name, '-') + 1, "0123456789") >= NUMBER_DIGITS;
+}
+
 bool readings_name_parse_message(const char *name, struct readings_name *out)
 {
     const char *slash = strrchr(name, '/');

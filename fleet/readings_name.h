@@ -34,8 +34,11 @@ char *readings_name_make(const char *stem, uint64_t first_ms, uint64_t last_ms,
                          uint64_t number, uint64_t tag);
 /* Returns false unless @name is such a name, of any release. */
 bool readings_name_parse(const char *name, struct readings_name *out);
-/* The same for an MQTT message that was not gathered: TOPIC/TIME-NUMBER. Its
- * stem is the topic, without the slash. */
+/* Returns false if the ID of @name, which readings_name_parse has accepted, is
+ * shorter than any that an agent has made. */
+bool readings_name_has_agent_id(const char *name);
+/* Parses the name of an MQTT message that was not gathered: TOPIC/TIME-NUMBER.
+ * Its stem is the topic, without the slash. */
 bool readings_name_parse_message(const char *name, struct readings_name *out);
 
 #endif

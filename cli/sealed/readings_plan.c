@@ -32,6 +32,9 @@ struct sighting {
 };
 
 struct listing {
+    struct s3_client *client;
+    char *asked_stem; /* the latest for which shows_rule has asked the store */
+    bool asked_is_rule; /* the answer */
     struct readings_plan plan;
     struct readings_plan singles; /* only its objects, which are candidates */
     struct readings_stems stems;
@@ -208,6 +211,48 @@ static bool is_sealed(const struct readings_source *s, const char *key)
     return sealed;
 }
 
+/* Returns false if a device has delivered @key without gathering it. Another
+ * store may have lost all metadata, so an object without any may be gathered.
+ */
+static bool may_be_gathered(struct s3_client *c, const char *bucket,
+                            const char *key)
+{
+    struct s3_info info;
+    struct err err = {{0}};
+    bool may_be;
+
+    if (s3_client_head_object(c, bucket, key, &info, &err) != 0) {
+        return true;
+    }
+    may_be =
+        http_response_header(&info.response, "x-amz-meta-godwit-device") ==
+            NULL ||
+        http_response_header(&info.response, "x-amz-meta-readings") != NULL;
+    s3_info_free(&info);
+    return may_be;
+}
+
+/* Returns true if the object shows that a gather rule covers its stem. Other
+ * programs name their files as release 0.3.0 did, so the store is asked about
+ * one such object of each stem. */
+static bool shows_rule(struct listing *l, const char *bucket, const char *key,
+                       const char *name, const struct readings_name *n)
+{
+    if (n->end_ms != 0) {
+        return true;
+    }
+    if (!readings_name_has_agent_id(name)) {
+        return false;
+    }
+    if (l->asked_stem == NULL || strlen(l->asked_stem) != n->stem_len ||
+        !text_starts(name, l->asked_stem)) {
+        free(l->asked_stem);
+        l->asked_stem = mem_strndup(name, n->stem_len);
+        l->asked_is_rule = may_be_gathered(l->client, bucket, key);
+    }
+    return l->asked_is_rule;
+}
+
 static void take(struct listing *l, const struct readings_source *s,
                  const struct s3_object *listed)
 {
@@ -224,12 +269,14 @@ static void take(struct listing *l, const struct readings_source *s,
     }
     if (readings_name_parse(name, &n)) {
         bool old = n.end_ms == 0;
-        see(l, (struct sighting){mem_strndup(name, n.stem_len),
-                                 old ? UINT64_MAX : n.time_ms, true, old});
+        if (shows_rule(l, s->bucket, listed->key, name, &n)) {
+            see(l, (struct sighting){mem_strndup(name, n.stem_len),
+                                     old ? UINT64_MAX : n.time_ms, true, old});
+            readings_stems_add(&l->stems, name, &n, listed->time_ms);
+        }
         if (is_selected(s, &n, listed->time_ms)) {
             add(p, listed, name, &n, READINGS_LINES);
         }
-        readings_stems_add(&l->stems, name, &n, listed->time_ms);
     } else {
         take_single(l, s, listed, name);
         p->others++;
@@ -404,9 +451,10 @@ static void group(struct readings_plan *p)
 int readings_plan_make(struct s3_client *c, const struct readings_source *s,
                        struct readings_plan *out, struct err *err)
 {
-    struct listing l = {0};
+    struct listing l = {.client = c};
     int rc = list(c, s, &l, err);
 
+    free(l.asked_stem);
     find_strays(&l);
     if (l.plan.count > 0) {
         drop_repeats(&l.plan);

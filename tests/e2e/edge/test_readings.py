@@ -508,6 +508,15 @@ def test_an_object_beside_old_names_is_reported(place, store):
     assert place.values() == [1, 1]
 
 
+def test_files_that_are_named_like_old_readings_raise_no_alarm(store, tmp_path, make_device):
+    d = make_device(seal="cluster")
+    for name in "a/20200304T090000Z-0001.jsonl", "b/20200304T090000Z-1583312400.jsonl":
+        d.give(name, gathered(1).encode())
+        d.give(name[:2] + "picture.jpg", b"\xff" * 9000)
+    d.flush()
+    assert [row["value"] for row in Place(store, tmp_path, d.key("")).printed()] == [1, 1]
+
+
 # Printing.
 
 def test_printing_keeps_to_the_period_and_the_conditions(place):
