@@ -578,6 +578,31 @@ static void report_misfits(const struct readings_row *row)
     buf_free(&names);
 }
 
+/* A prefix such as dev4 also selects dev42. */
+static void report_neighbour(const struct run *run)
+{
+    const char *prefix = run->job->source.prefix, *neighbour = NULL;
+    size_t len = prefix != NULL ? strlen(prefix) : 0;
+    bool is_folder = false;
+
+    if (len == 0 || prefix[len - 1] == '/') {
+        return;
+    }
+    for (size_t i = 0; i < run->plan.count; i++) {
+        const char *key = run->plan.objects[i].key;
+        if (text_starts(key, prefix) && key[len] == '/') {
+            is_folder = true;
+        } else {
+            neighbour = key;
+        }
+    }
+    if (is_folder && neighbour != NULL) {
+        say("the prefix %s also selects objects such as %s; end it with a "
+            "slash for that folder alone",
+            prefix, neighbour);
+    }
+}
+
 /* Says where the store's objects cannot show what the user has meant. */
 static void report_doubts(const struct run *run)
 {
@@ -657,6 +682,7 @@ static void report(const struct run *run)
             p->ungathered, plural(p->ungathered), p->first_ungathered);
     }
     report_doubts(run);
+    report_neighbour(run);
     if (run->plan.count == 0 && job->source.names != NULL) {
         say("omit --names unless the devices seal their objects' names");
     }

@@ -517,6 +517,14 @@ def test_files_that_are_named_like_old_readings_raise_no_alarm(store, tmp_path, 
     assert [row["value"] for row in Place(store, tmp_path, d.key("")).printed()] == [1, 1]
 
 
+def test_a_prefix_that_also_selects_a_neighbour_is_pointed_out(place, store, tmp_path):
+    place.put(gathered(1), stem="dev4/")
+    short = Place(store, tmp_path, place.prefix + "dev4")
+    assert "also selects" not in short.update()
+    place.put(gathered(2), stem="dev42/")
+    assert f"also selects objects such as {place.prefix}dev42/" in short.update()
+
+
 # Printing.
 
 def test_printing_keeps_to_the_period_and_the_conditions(place):
