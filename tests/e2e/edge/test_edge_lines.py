@@ -463,7 +463,8 @@ def test_wrong_sources_are_refused(tmp_path, flags, reason):
     assert out.returncode == 2 and reason in out.stderr
 
 
-@pytest.mark.parametrize("flags", [("--mqtt", "mqtt://me:secret@127.0.0.1:1"), ("--mqtt", "tcp://me:secret@127.0.0.1:1"),
+@pytest.mark.parametrize("flags", [("--mqtt", "mqtt://me:secret@127.0.0.1:1"),
+                                   ("--mqtt", "tcp://me:secret@127.0.0.1:1"),
                                    ("--gateway", "https://me:secret@127.0.0.1:1", "--code", "x")])
 def test_a_password_in_an_address_is_not_printed(tmp_path, flags):
     words = ["enroll"] if "--code" in flags else ["run", "--recipient", AGE, "--bucket", "sensors", "--mqtt-topic", "t"]
@@ -476,7 +477,8 @@ def test_put_says_when_its_name_is_another_file(make_device, tmp_path):
     for name in "a.jpg", "b.jpg":
         append(tmp_path / name, name)
     for name, warns in ("b.jpg", True), ("a.jpg", False), ("c.jpg", False):
-        out = subprocess.run([EDGE, "put", "--data", d.data, "a.jpg", name], cwd=tmp_path, capture_output=True, text=True)
+        out = subprocess.run([EDGE, "put", "--data", d.data, "a.jpg", name], cwd=tmp_path,
+                             capture_output=True, text=True)
         assert out.returncode == 0 and ("put stores one file" in out.stderr) == warns
 
 
