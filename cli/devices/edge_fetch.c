@@ -51,9 +51,15 @@ static int check_options(const struct edge_options *o, const char *device,
                        "--since is required, such as --since 14:02 or --since "
                        "\"10m ago\"");
     }
-    if (o->id != NULL && (o->since != NULL || o->until != NULL ||
-                          (o->prefix != NULL && !lists_objects(o)) ||
-                          o->urgent || o->uncertain || o->again)) {
+    if (o->id != NULL && o->prefix != NULL && !lists_objects(o)) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "--id: a request cannot be changed, so --prefix needs --objects or "
+            "--playlist; "
+            "to see one camera's gaps, make a request with its --prefix");
+    }
+    if (o->id != NULL && (o->since != NULL || o->until != NULL || o->urgent ||
+                          o->uncertain || o->again)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--id: a request cannot be changed; make another one");
     }
@@ -72,6 +78,13 @@ static int create(const struct edge_options *o, const char *device,
 
     if (rc != 0) {
         return rc;
+    }
+    /* A name may contain a star, so this is no error. */
+    if (o->prefix != NULL && strchr(o->prefix, '*') != NULL) {
+        fputs(
+            "warning: a request's --prefix is no pattern, so it finds only "
+            "names that contain the * itself\n",
+            stderr);
     }
     w = json_write_start(&body);
     cli_write_texts(

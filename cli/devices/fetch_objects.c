@@ -349,6 +349,14 @@ static int search_device(struct search *s, const struct json_node *device,
             err, ERR_BAD_INPUT,
             "the device seals its names, so --names FILE is required");
     }
+    if (s->wants_playlist && answer_is(device, "settings.format?", "cluster")) {
+        fputs(
+            "warning: the device has --seal cluster, so no proxy serves its "
+            "clips. The links play only if --proxy "
+            "is the store's own address, and the file of --playlist has a key "
+            "of the store\n",
+            stderr);
+    }
     rc = plain_name(s, s->prefix, &s->plain_prefix, err);
     if (rc != 0) {
         return rc;
@@ -360,7 +368,8 @@ static int search_device(struct search *s, const struct json_node *device,
     if (rc == 0 && s->present < s->delivered) {
         fprintf(stderr,
                 "warning: %s: found %llu of %llu delivered objects. If the "
-                "others were deleted, a new fetch with --again brings back "
+                "others were deleted, or lie where the device delivered before "
+                "a move, a new fetch with --again brings back "
                 "those that the device still holds\n",
                 s->device, (unsigned long long)s->present,
                 (unsigned long long)s->delivered);

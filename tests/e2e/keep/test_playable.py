@@ -128,6 +128,23 @@ def test_a_playlist_that_could_not_play_is_refused_by_its_cause(store, make_devi
         assert refused.returncode and cause in refused.stderr and not refused.stdout
 
 
+def test_clips_that_the_store_can_read_play_from_the_store(store, make_device, tmp_path):
+    d = keep(make_device(seal="cluster"))
+    d.give("cam/a.ts", b"clip", x_godwit_duration="1ms")
+    request = fetch(d)
+    request.done()
+    said = listed(store, request, "--playlist", f"{store.data}/credentials", "--proxy", d.url)
+    assert "no proxy serves its clips" in said.stderr
+    assert util.run(util.need("curl"), "-s", "--cacert", store.tls_ca, said.stdout.split()[-2]).stdout == "clip"
+
+
+def test_a_prefix_that_cannot_do_what_it_seems_to_is_explained(store, make_device):
+    d = keep(make_device())
+    said = run_godwit("edge", "fetch", d.name, "--since", "1h", "--prefix", "cam/*", "--data", store.data)
+    assert said.returncode == 0 and "is no pattern" in said.stderr
+    assert "make a request with its --prefix" in listed(store, fetch(d), "--prefix", "cam/a").stderr
+
+
 @pytest.mark.parametrize("option, value", [("--start", "14:02"), ("--duration", "10\r\nHost: x")])
 def test_put_names_the_option_that_it_cannot_read(make_device, option, value):
     refused = make_device().command("put", __file__, option, value)
