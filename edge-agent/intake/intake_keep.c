@@ -19,6 +19,7 @@
 #define HEADROOM_MS 5000
 /* A camera has sent a finished clip within this time. */
 #define UPLOAD_MS 60000
+#define HANDOVER_MS 5000 /* and a recorder on the device within this */
 
 /* ---- life ---- */
 
@@ -231,7 +232,10 @@ static void decide_time(struct keeping *k, const struct keeping_put *put,
     if (d->kind != DURATION_OF_LINES && !e->is_init) {
         t = clip_time_decide(t, keeping_claim(k, put, o));
     }
-    e->is_exact = t.is_exact;
+    /* A power cut may have kept the file's time, and lost its last bytes. */
+    e->is_exact =
+        t.is_exact && (d->observed.epoch == 0 ||
+                       shift_of(ring_timebase(k->ring), &d->observed) == 0);
     e->is_declared =
         t.begin_ms != e->stamp.begin_ms || t.end_ms != e->stamp.end_ms;
     e->declared_begin_ms = t.begin_ms;
@@ -459,10 +463,18 @@ void intake_arrival_end(struct intake_arrival *a)
     }
 }
 
-void intake_set_watcher(struct intake *in, intake_watcher may_bring, void *arg)
+void intake_set_watcher(struct intake *in, intake_watcher may_bring,
+                        intake_securer secure, void *arg)
 {
     in->keeping.may_bring = may_bring;
+    in->keeping.secure = secure;
     in->keeping.watcher = arg;
+}
+
+bool intake_secure_clips(struct intake *in)
+{
+    return in->keeping.secure == NULL ||
+           in->keeping.secure(in->keeping.watcher);
 }
 
 /* @name may be only the beginning of the object's name. */
@@ -518,16 +530,22 @@ bool intake_may_arrive(struct intake *in, const char *prefix, int64_t until_ms)
            is_expected(&(struct intake_query){in, prefix, -1, until_ms});
 }
 
-uint64_t intake_upload_delay_ms(const struct intake *in, const char *prefix)
+uint64_t intake_upload_delay_ms(const struct intake *in, const char *prefix,
+                                bool covered)
 {
     uint64_t delay_ms = 0;
 
     for (size_t i = 0; i < in->keeping.rule_count; i++) {
         const struct edge_keep *rule = &in->keeping.rules[i];
 
-        if (rule->has_other_clock && (text_starts(prefix, rule->prefix) ||
-                                      text_starts(rule->prefix, prefix))) {
+        if (!text_starts(prefix, rule->prefix) &&
+            !text_starts(rule->prefix, prefix)) {
+            continue;
+        }
+        if (rule->has_other_clock) {
             delay_ms = larger_u64(delay_ms, rule->length_ms + UPLOAD_MS);
+        } else if (!covered && rule->length_ms > 0) {
+            delay_ms = larger_u64(delay_ms, rule->length_ms + HANDOVER_MS);
         }
     }
     return delay_ms;

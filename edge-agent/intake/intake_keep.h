@@ -84,7 +84,13 @@ struct intake_query {
 
 /* A source that finds its arrivals only when it is asked. */
 typedef bool (*intake_watcher)(void *arg, const struct intake_query *query);
-void intake_set_watcher(struct intake *in, intake_watcher may_bring, void *arg);
+/* It syncs what recorders have written for it. False: the disk has failed. */
+typedef bool (*intake_securer)(void *arg);
+void intake_set_watcher(struct intake *in, intake_watcher may_bring,
+                        intake_securer secure, void *arg);
+/* Makes the clips durable that are not stored yet, as far as they are written.
+ * Returns false if that has failed. */
+bool intake_secure_clips(struct intake *in);
 bool intake_query_covers(const struct intake_query *q,
                          const struct intake_arrival *a);
 
@@ -94,8 +100,10 @@ bool intake_query_covers(const struct intake_query *q,
  * next one of a series that is not overdue. Ask again every second or so. */
 bool intake_may_arrive(struct intake *in, const char *prefix, int64_t until_ms);
 /* Returns how long after a moment its clip may come under @prefix without any
- * sign before. That happens if another machine records it. */
-uint64_t intake_upload_delay_ms(const struct intake *in, const char *prefix);
+ * sign before. That happens if another machine records it, or if a recorder
+ * writes it only at its end and the moment is not yet @covered by any clip. */
+uint64_t intake_upload_delay_ms(const struct intake *in, const char *prefix,
+                                bool covered);
 /* Returns true if an object of the rule is under way or expected. */
 bool intake_is_recording(struct intake *in, unsigned rule);
 

@@ -38,6 +38,7 @@ struct keeping {
     struct list_node waiting;  /* waiters, each with the id of its object */
     struct list_node arrivals; /* struct intake_arrival */
     intake_watcher may_bring;  /* or NULL */
+    intake_securer secure;     /* likewise */
     void *watcher;
     size_t round_objects;
     uint64_t round_bytes, taken;

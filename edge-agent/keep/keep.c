@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/rng.h"
@@ -23,6 +24,8 @@
 #define SAVE_MS 10000   /* for changes that a start can work out again */
 #define STARTUP_MS 2000 /* The sources find their backlog in this time. */
 #define IDLE_TICK_MS 10000
+#define SECURE_MS \
+    2000 /* between two syncs of the clips in a trigger's period */
 
 struct dated keep_now(const struct keep *k)
 {
@@ -65,6 +68,43 @@ void keep_remove_request(struct keep *k, size_t index)
         k->requests[index] = k->requests[index + 1];
     }
     k->dirty = true;
+}
+
+void keep_retire_request(struct keep *k, size_t index)
+{
+    const struct keep_request *r = k->requests[index];
+
+    if (r->trigger && !keep_is_extra_time(r)) {
+        free(k->ended[KEEP_ENDED_MAX - 1]);
+        for (size_t i = KEEP_ENDED_MAX - 1; i > 0; i--) {
+            k->ended[i] = k->ended[i - 1];
+        }
+        k->ended[0] = mem_dup(r, sizeof *r);
+        k->ended[0]->covered = NULL;
+        k->ended[0]->stage = KEEP_DONE; /* also if it is given up early */
+        k->ended[0]->end_sent = true;
+    }
+    keep_remove_request(k, index);
+}
+
+/* The marks of a closed trigger are in the ring, so only its report is lost.
+ * The latest goes, because it is often a consequence of an earlier one. */
+static bool forget_a_trigger(struct keep *k)
+{
+    for (size_t i = k->count; i-- > 0;) {
+        const struct keep_request *r = k->requests[i];
+
+        if (r->trigger && keep_is_closed(r) && keep_is_surveyed(r) &&
+            !r->announced) {
+            log_line(LOG_WARN,
+                     "too many triggers wait, so the store will get the clips "
+                     "of this one but not list it",
+                     "reason", r->reason, NULL);
+            keep_retire_request(k, i);
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool has_room(const struct keep *k, bool trigger)
@@ -194,8 +234,10 @@ static bool awaits_clips(const struct keep_request *r, int64_t end_ms,
                          uint64_t now_ms)
 {
     struct intake *in = r->keep->intake;
+    bool covered =
+        r->tally.latest_ms >= keep_survey_period(keep_survey_dates(r)).to_ms;
     uint64_t delay_ms =
-        r->trigger ? intake_upload_delay_ms(in, r->order.prefix) : 0;
+        r->trigger ? intake_upload_delay_ms(in, r->order.prefix, covered) : 0;
 
     return end_ms + (int64_t)delay_ms >= (int64_t)now_ms ||
            intake_may_arrive(in, r->order.prefix, end_ms);
@@ -206,8 +248,13 @@ static void close_if_over(struct keep_request *r, uint64_t now_ms)
     struct keep *k = r->keep;
     int64_t end_ms = 0;
 
-    if (keep_is_closed(r) || !find_end(r, &end_ms) ||
-        end_ms >= (int64_t)now_ms ||
+    if (keep_is_closed(r) || !find_end(r, &end_ms)) {
+        return;
+    }
+    if (r->trigger && end_ms > k->secure_until_ms) {
+        k->secure_until_ms = end_ms;
+    }
+    if (end_ms >= (int64_t)now_ms ||
         (now_ms < k->started_ms + STARTUP_MS && !k->flush_counted)) {
         return;
     }
@@ -268,6 +315,13 @@ static void follow_clocks(struct keep *k, uint64_t now_ms)
                 now_ms - k->saved_ms >= HOUR_MS / 6;
 }
 
+/* The kernel would keep a recorder's last half minute in memory. */
+static bool secure_clips(struct keep *k)
+{
+    k->secured_ms = (int64_t)clock_elapsed_ms();
+    return intake_secure_clips(k->intake);
+}
+
 static void on_timer(struct loop_timer *timer)
 {
     struct keep *k = LIST_OF(timer, struct keep, timer);
@@ -278,6 +332,10 @@ static void on_timer(struct loop_timer *timer)
     k->timer_ms = 0;
     follow_clocks(k, now_ms);
     more = keep_refresh(k, KEEP_SLICE_MS);
+    if (k->secured_ms < k->secure_until_ms &&
+        (int64_t)now_ms >= k->secured_ms + SECURE_MS) {
+        (void)secure_clips(k); /* Nobody waits for an answer. */
+    }
     keep_queue_renew(k);
     keep_queue_withdraw(k);
     if ((now_ms >= k->fill_due_ms || sync_is_flushing(k->sync)) &&
@@ -358,6 +416,9 @@ static bool take_order(struct keep *k, const struct keep_order *order,
         r->order.again = false;
         restart_walk(r);
         return true;
+    }
+    if (k->count == KEEP_TRACKED_MAX) {
+        (void)forget_a_trigger(k);
     }
     if (!has_room(k, false)) {
         *no_room = true;
@@ -482,22 +543,6 @@ static int extend(struct keep_request *r, const struct stamp *period,
     return must_save ? protect(r->keep, err) : 0;
 }
 
-/* The marks of a closed trigger are in the ring, so only its report is lost.
- * The latest goes, because it is often a consequence of an earlier one. */
-static bool forget_a_trigger(struct keep *k)
-{
-    for (size_t i = k->count; i-- > 0;) {
-        const struct keep_request *r = k->requests[i];
-
-        if (r->trigger && keep_is_closed(r) && keep_is_surveyed(r) &&
-            !r->announced) {
-            keep_remove_request(k, i);
-            return true;
-        }
-    }
-    return false;
-}
-
 /* An event in the past is found by the clock that the device had then. */
 static struct stamp period_of(struct timebase *times, const struct trigger *t)
 {
@@ -615,10 +660,67 @@ int keep_trigger(struct keep *k, const struct trigger *given,
         return err_set(err, ERR_BUSY, "too many different triggers are open");
     }
     *out = (struct trigger_answer){r->order.id, warning_of(r)};
+    if (!secure_clips(k)) {
+        out->warning =
+            "a clip that is being recorded is not safe, because its disk has "
+            "failed";
+    }
     if (code == 0 && t.since_ms == 0 && t.waited_ms > 0) {
         add_extra_time(k, &t, period);
     }
     return code;
+}
+
+/* Returns the trigger that @e belongs to, an unfinished one if possible. */
+static struct keep_request *find_owner(struct keep *k,
+                                       const struct ring_entry *e)
+{
+    struct keep_request *owner = NULL;
+
+    for (size_t i = 0; i < k->count; i++) {
+        struct keep_request *r = k->requests[i];
+
+        if (r->trigger && !keep_is_extra_time(r) &&
+            (owner == NULL || keep_is_finished(owner)) &&
+            keep_survey_includes(r, e)) {
+            owner = r;
+        }
+    }
+    for (size_t i = 0; owner == NULL && i < KEEP_ENDED_MAX; i++) {
+        if (k->ended[i] != NULL && keep_survey_includes(k->ended[i], e)) {
+            owner = k->ended[i];
+        }
+    }
+    return owner;
+}
+
+/* Some recorders give no sign of a clip before its end, so its trigger may be
+ * over by then. If the cluster has heard that, it goes on under a new id. */
+static void resume_trigger_of(struct keep *k, const struct ring_entry *e)
+{
+    struct keep_request *r = find_owner(k, e);
+    struct trigger t = TRIGGER_DEFAULT;
+    struct stamp period, sequel;
+
+    if (r == NULL || !keep_is_finished(r)) {
+        return;
+    }
+    k->must_save = true;
+    if (!r->end_sent) {
+        restart_walk(r);
+        return;
+    }
+    t.urgent = r->order.urgent;
+    memcpy(t.prefix, r->order.prefix, sizeof t.prefix);
+    memcpy(t.reason, r->reason, sizeof t.reason);
+    period = r->period; /* Making room may free @r. */
+    sequel = r->sequel;
+    r = add_trigger(k, &t, &period);
+    if (r == NULL) {
+        k->triggers_refused++;
+        return;
+    }
+    r->sequel = sequel;
 }
 
 /* ---- life ---- */
@@ -656,6 +758,7 @@ static void on_arrival(void *arg, const struct ring_entry *entry)
     struct keep *k = arg;
 
     if (!keep_eraser_intercept(k->eraser, entry)) {
+        resume_trigger_of(k, entry);
         keep_survey_arrived(k, entry);
     }
 }
@@ -694,6 +797,9 @@ void keep_free(struct keep *k)
     spool_reference_attach(k->spool, NULL);
     while (k->count > 0) {
         keep_remove_request(k, k->count - 1);
+    }
+    for (size_t i = 0; i < KEEP_ENDED_MAX; i++) {
+        free(k->ended[i]);
     }
     free(k->references.items);
     keep_eraser_free(k->eraser);

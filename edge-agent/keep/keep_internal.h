@@ -23,14 +23,17 @@
 #include "fleet/keep_state.h"
 
 /* Each of these takes 3 kB. Beyond them a trigger's objects are delivered
- * without a report of its own. */
-#define KEEP_TRIGGERS_MAX 64
+ * without a report of its own. The cluster's history has no more either. */
+#define KEEP_TRIGGERS_MAX 100
+/* So many of the triggers whose end the cluster knows still take late clips. */
+#define KEEP_ENDED_MAX 8
 /* The cluster waits for the end of a trigger that it has heard of, so only the
  * others can make room. */
 #define KEEP_ANNOUNCED_MAX 32
 /* A restored cluster may have forgotten as many as it has open. */
 #define KEEP_FETCHES_MAX (KEEP_ORDERS_MAX + KEEP_REQUESTS_MAX)
-#define KEEP_TRACKED_MAX (KEEP_TRIGGERS_MAX + KEEP_FETCHES_MAX)
+/* Earlier releases read no more from the file. Triggers give way to fetches. */
+#define KEEP_TRACKED_MAX 160
 /* References that are urgent or not, and limited or not, wait for different
  * things. So each kind has its own places, enough for a batch of readings. */
 #define KEEP_QUEUES 4
@@ -170,6 +173,9 @@ struct keep {
 
     struct keep_request *requests[KEEP_TRACKED_MAX]; /* the oldest first */
     size_t count;
+    struct keep_request *ended[KEEP_ENDED_MAX]; /* the latest first, or NULL */
+    /* Clips under way were last synced then, and are until a trigger's end. */
+    int64_t secured_ms, secure_until_ms;
     struct keep_history *histories; /* the one last used first */
     size_t history_count;
     struct keep_era era;
@@ -181,7 +187,7 @@ struct keep {
 
     struct spool_references references;
     struct keep_queue queues[KEEP_QUEUES];
-    bool feed_failed;
+    bool feed_failed, is_read_only; /* the second says why */
     uint64_t fill_due_ms;
     uint64_t substitute_ms; /* the last date that an undated object got */
     uint64_t fetch_limit;
@@ -202,6 +208,8 @@ struct keep {
 void keep_schedule(struct keep *k, uint64_t ms);
 struct keep_request *keep_add_request(struct keep *k);
 void keep_remove_request(struct keep *k, size_t index);
+/* Removes a request that needs no more reports. */
+void keep_retire_request(struct keep *k, size_t index);
 /* Cancels all extra time of triggers. Returns false if there is none left that
  * holds space. */
 bool keep_give_way(struct keep *k);
@@ -229,6 +237,8 @@ int keep_file_save(struct keep *k, struct err *err);
 struct dated keep_survey_dates(const struct keep_request *r);
 /* Returns an empty period if the dates are unknown. */
 struct period keep_survey_period(struct dated d);
+/* Returns true if @e belongs to the request, even if that is finished. */
+bool keep_survey_includes(struct keep_request *r, const struct ring_entry *e);
 /* Goes on with the request's walk, or begins one, until @deadline_ms. */
 void keep_survey_step(struct keep_request *r, uint64_t deadline_ms);
 /* Gives *@e the state that the requests call for. It is the ring's observer. */

@@ -469,6 +469,7 @@ void keep_queue_fill(struct keep *k, uint64_t deadline_ms)
     struct spool_references *list = &k->references;
     uint64_t flush_objects = k->flush_objects;
     size_t first = list->count;
+    int code;
 
     k->feed_failed = false;
     for (size_t queue = 0; queue < KEEP_QUEUES; queue++) {
@@ -479,7 +480,9 @@ void keep_queue_fill(struct keep *k, uint64_t deadline_ms)
     if (list->count == first) {
         return;
     }
-    if (number(k, first) != 0) {
+    code = number(k, first);
+    k->is_read_only = code == ERR_READ_ONLY;
+    if (code != 0) {
         list->count = first;
         memset(k->queues, 0, sizeof k->queues);
         k->flush_objects = flush_objects;

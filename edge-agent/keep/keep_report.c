@@ -34,6 +34,10 @@ static const char *waiting_reason(const struct keep_request *r)
     if (keep_is_finished(r)) {
         return "";
     }
+    if (k->feed_failed && k->is_read_only) {
+        return "the device's disk is read-only; run its agent on a writable "
+               "copy of its data folder";
+    }
     if (r->tally.incomplete || k->feed_failed) {
         return "the device's disk has failed";
     }
@@ -383,7 +387,7 @@ void keep_acknowledged(struct keep *k)
         r->reported_ms = now_ms;
         r->acknowledged_crc = r->sent_crc;
         if (r->end_sent) {
-            keep_remove_request(k, i);
+            keep_retire_request(k, i);
         }
     }
     if (triggers) {

@@ -56,7 +56,8 @@ static struct dated credited_dates(const struct keep *k,
 static struct period credited_period(const struct keep *k,
                                      const struct ring_entry *e)
 {
-    if (e->is_init) {
+    /* A power cut leaves the clip empty that was being recorded. */
+    if (e->is_init || e->plain_size == 0) {
         return (struct period){0};
     }
     return keep_survey_period(credited_dates(k, e));
@@ -135,6 +136,13 @@ static enum keep_match match(struct keep_request *r, const struct ring_entry *e)
         keep_is_finished(r) ? KEEP_OUTSIDE : match_time(r, &recorded);
 
     return m != KEEP_OUTSIDE && match_name(r, e) ? m : KEEP_OUTSIDE;
+}
+
+bool keep_survey_includes(struct keep_request *r, const struct ring_entry *e)
+{
+    const struct stamp recorded = ring_recorded(e);
+
+    return match_time(r, &recorded) == KEEP_INSIDE && match_name(r, e);
 }
 
 /* ---- marking ---- */

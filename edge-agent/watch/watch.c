@@ -122,6 +122,7 @@ static void on_found(void *arg, unsigned root, const char *name,
     watch_inventory_found(w->inventory, root, name, st);
     watch_writing_note(w->keep.writing, watch_tree_dir(w->tree, root), name, st,
                        event);
+    watch_keep_note(&w->keep, root, name, watch_spare_is_temporary(name));
     if (watch_spare_name(name, st, &stored) ||
         watch_spare_log(w->followed, st)) {
         return;
@@ -172,6 +173,7 @@ static void on_created(void *arg, unsigned root, const char *name)
     struct watch *w = arg;
 
     watch_writing_created(w->keep.writing, watch_tree_dir(w->tree, root), name);
+    watch_keep_note(&w->keep, root, name, true);
 }
 
 static void on_scan_begins(void *arg)
@@ -725,11 +727,14 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->taken = c->watch_leave ? watch_taken_new(c->data) : NULL;
     intake_on_settling(in, watch_settle, w);
     w->reuse = watch_reuse_new(c, in);
-    w->keep = (struct watch_keep){
-        in,      w->place,  w->names,
-        w->tree, &w->queue, watch_writing_new(loop, in, c->data),
-        0};
-    intake_set_watcher(in, watch_keep_may_bring, &w->keep);
+    w->keep =
+        (struct watch_keep){.intake = in,
+                            .place = w->place,
+                            .names = w->names,
+                            .tree = w->tree,
+                            .queue = &w->queue,
+                            .writing = watch_writing_new(loop, in, c->data)};
+    intake_set_watcher(in, watch_keep_may_bring, watch_keep_secure, &w->keep);
     w->old_keys = -1;
     w->run = mem_alloc(READ_SIZE);
     list_init(&w->queue.files);
@@ -831,7 +836,8 @@ void watch_free(struct watch *w)
     if (w->old_keys >= 0) {
         close(w->old_keys);
     }
-    intake_set_watcher(w->intake, NULL, NULL);
+    intake_set_watcher(w->intake, NULL, NULL, NULL);
+    watch_keep_close(&w->keep);
     watch_writing_free(w->keep.writing);
     watch_reuse_free(w->reuse);
     watch_tree_free(w->tree);

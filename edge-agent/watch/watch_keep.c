@@ -1,5 +1,6 @@
 #include "edge-agent/watch/watch_keep.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -7,13 +8,76 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/units.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_lease.h"
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_queue.h"
+#include "edge-agent/watch/watch_spare.h"
 #include "edge-agent/watch/watch_tree.h"
 #include "edge-agent/watch/watch_writing.h"
+
+/* A temporary file that is written for longer is no clip, and must not hold up
+ * requests for ever. */
+#define CLIP_MAX_MS ((int64_t)HOUR_MS)
+#define PAUSE_MAX_MS 10000 /* of a recorder that is not seen to hold its file \
+                            */
+
+/* ---- files that are begun ---- */
+
+static void forget_begun(struct watch_keep *k, size_t index)
+{
+    free(k->begun[index].name);
+    memmove(k->begun + index, k->begun + index + 1,
+            (--k->begun_count - index) * sizeof k->begun[0]);
+}
+
+/* Returns -1, and forgets the file, if it is gone. */
+static int open_begun(struct watch_keep *k, size_t index)
+{
+    int fd = watch_file_open(watch_tree_dir(k->tree, k->begun[index].root),
+                             k->begun[index].name);
+
+    if (fd < 0) {
+        forget_begun(k, index);
+    }
+    return fd;
+}
+
+void watch_keep_note(struct watch_keep *k, unsigned root, const char *name,
+                     bool is_begun)
+{
+    for (size_t i = k->begun_count; i-- > 0;) {
+        if (k->begun[i].root == root && strcmp(k->begun[i].name, name) == 0) {
+            forget_begun(k, i);
+        }
+    }
+    if (!is_begun || !ring_in_use(intake_ring(k->intake))) {
+        return;
+    }
+    for (size_t i = k->begun_count; k->begun_count == WATCH_BEGUN_MAX;) {
+        int fd = open_begun(k, --i);
+
+        if (fd >= 0) {
+            close(fd);
+        }
+        if (fd >= 0 && i == 0) {
+            forget_begun(k, 0);
+        }
+    }
+    k->begun[k->begun_count++] = (struct begun_file){root, mem_strdup(name)};
+}
+
+void watch_keep_close(struct watch_keep *k)
+{
+    while (k->begun_count > 0) {
+        forget_begun(k, 0);
+    }
+}
+
+/* ---- files for the ring ---- */
 
 static char *key_of(const struct watch_keep *k, unsigned root, const char *name,
                     const struct stat *st)
@@ -101,6 +165,27 @@ static bool may_bring(const struct watch_keep *k, const struct watched *f,
     return covers;
 }
 
+/* Returns true if the file is being recorded under a temporary name. */
+static bool may_be_renamed(struct watch_keep *k, size_t index,
+                           const struct intake_query *query)
+{
+    struct watched f = {.root = k->begun[index].root,
+                        .name = k->begun[index].name};
+    int fd = watch_spare_is_temporary(f.name) ? open_begun(k, index) : -1;
+    bool is_written;
+
+    if (fd < 0) {
+        return false;
+    }
+    is_written = fstat(fd, &f.seen) == 0 &&
+                 (clock_real_ms() - file_modified_ms(&f.seen) < PAUSE_MAX_MS ||
+                  watch_lease_probe(fd, &f.seen) == WATCH_WRITER_OPEN);
+    close(fd);
+    return is_written &&
+           begun_ms(k, &f) > (int64_t)clock_elapsed_ms() - CLIP_MAX_MS &&
+           may_bring(k, &f, query);
+}
+
 bool watch_keep_may_bring(void *arg, const struct intake_query *query)
 {
     struct watch_keep *k = arg;
@@ -118,5 +203,53 @@ bool watch_keep_may_bring(void *arg, const struct intake_query *query)
             return true;
         }
     }
+    for (size_t i = k->begun_count; i-- > 0;) {
+        if (may_be_renamed(k, i, query)) {
+            return true;
+        }
+    }
     return false;
+}
+
+/* Takes @fd. It is no failure if that is gone, or cannot be synced at all. */
+static bool sync_and_close(int fd)
+{
+    bool is_safe;
+
+    if (fd < 0) {
+        return true;
+    }
+    is_safe = fsync(fd) == 0 || errno == EINVAL || errno == EROFS;
+    close(fd);
+    return is_safe;
+}
+
+static bool secure(const struct watch_keep *k, unsigned root, const char *name)
+{
+    const char *dir = watch_tree_dir(k->tree, root), *last = NULL;
+
+    return sync_and_close(watch_file_open(dir, name)) &&
+           sync_and_close(watch_file_folder(dir, name, &last));
+}
+
+bool watch_keep_secure(void *arg)
+{
+    const struct watch_keep *k = arg;
+    bool is_safe = true;
+
+    for (size_t i = 0; i < k->begun_count; i++) {
+        if (watch_keep_covers(k, k->begun[i].root, k->begun[i].name,
+                              &(struct stat){0})) {
+            is_safe &= secure(k, k->begun[i].root, k->begun[i].name);
+        }
+    }
+    LIST_EACH (node, &k->queue->files) {
+        const struct watched *f = LIST_OF(node, struct watched, node);
+        if (f->state != WATCHED_STORED &&
+            clock_mono_ms() - f->changed_ms < FILE_WRITEBACK_MS &&
+            watch_keep_covers(k, f->root, f->name, &f->seen)) {
+            is_safe &= secure(k, f->root, f->name);
+        }
+    }
+    return is_safe;
 }

@@ -8,6 +8,7 @@
 #define GODWIT_EDGE_WATCH_KEEP_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct intake_duration;
@@ -15,7 +16,9 @@ struct intake_query;
 struct stat;
 struct watched;
 
-/* All but the time are borrowed from the watch. */
+#define WATCH_BEGUN_MAX 64 /* a file for each camera; the oldest gives way */
+
+/* The pointers are borrowed from the watch, but for the names. */
 struct watch_keep {
     struct intake *intake;
     const char *place;
@@ -24,7 +27,19 @@ struct watch_keep {
     const struct watch_queue *queue;
     struct watch_writing *writing;
     int64_t scanned_ms; /* when it last had the folders read; since the boot */
+    /* Files that the queue may lack, because they have not been closed yet or
+     * have a temporary name. The oldest is first. */
+    size_t begun_count;
+    struct begun_file {
+        unsigned root;
+        char *name;
+    } begun[WATCH_BEGUN_MAX];
 };
+
+void watch_keep_close(struct watch_keep *k);
+/* Notes whether a recorder may be writing the file, unseen by the queue. */
+void watch_keep_note(struct watch_keep *k, unsigned root, const char *name,
+                     bool is_begun);
 
 /* Returns true if a rule keeps the file @name below folder number @root. */
 bool watch_keep_covers(const struct watch_keep *k, unsigned root,
@@ -34,5 +49,7 @@ struct intake_duration watch_keep_duration(const struct watch_keep *k,
                                            const struct watched *f);
 /* This is an intake_watcher, whose @arg is a struct watch_keep. */
 bool watch_keep_may_bring(void *arg, const struct intake_query *query);
+/* This is its intake_securer. */
+bool watch_keep_secure(void *arg);
 
 #endif

@@ -11,6 +11,12 @@
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_tree.h"
 
+bool watch_spare_is_temporary(const char *name)
+{
+    return text_ends(name, ".tmp") || text_ends(name, ".part") ||
+           whole_file_is_part(name);
+}
+
 bool watch_spare_name(const char *name, const struct stat *st, bool *delivered)
 {
     const char *last = name_last(name);
@@ -18,8 +24,7 @@ bool watch_spare_name(const char *name, const struct stat *st, bool *delivered)
     if (last[0] == '.') {
         return watch_file_was(last, st, delivered) == NULL;
     }
-    return text_ends(last, ".tmp") || text_ends(last, ".part") ||
-           whole_file_is_part(last);
+    return watch_spare_is_temporary(last);
 }
 
 bool watch_spare_log(const struct config_list *followed, const struct stat *st)

@@ -13,6 +13,8 @@ struct err;
 struct stat;
 struct watch_tree;
 
+/* Returns true if a writer will give the file another name when it is whole. */
+bool watch_spare_is_temporary(const char *name);
 /* Returns true if the name is that of a hidden or unfinished file. A file that
  * the agent has hidden is not spared, and sets *@delivered (watch_file_was). */
 bool watch_spare_name(const char *name, const struct stat *st, bool *delivered);

@@ -15,7 +15,9 @@ from rig.edge import boots, card, edge_at_store
 from rig.edge.boots import new_boot, restart
 from rig.edge.edge_at_store import offline
 from rig.edge.edge_mqtt import Broker
+from rig.edge.edge_policy import give
 from rig.edge.fetching import fetch, keep, now_ms, record, trigger
+from rig.edge.shutdown import stop_writing
 from rig.edge.skip_clock import SkipClock
 
 store = edge_at_store.store
@@ -69,8 +71,71 @@ def test_the_clip_that_a_power_cut_ended_keeps_its_date_when_the_clock_falls_bac
     period = {"since_ms": since_ms, "until_ms": now_ms()}
     restart(d, flags, new_boot(tmp_path, "second", -DAY_S))
     util.eventually(lambda: not (tmp_path / "in/cam/a").exists())
-    fetch(d, **period).done()
+    assert fetch(d, **period).done()["estimated"], "the cut may have taken its last bytes"
     d.proper({"cam/a": b"clip of the crash"})
+
+
+def test_a_trigger_saves_the_clips_that_are_not_stored_yet_through_a_power_cut(make_device, make_card):
+    disk = make_card(commit_s=300)
+    d, _ = watcher(make_device, disk.path / "in")
+    with begin_clip(d, disk.path / "in/cam/open") as file, open(disk.path / "in/cam/next.part", "wb", 0) as part:
+        file.write(b" of the crash")
+        part.write(b"unnamed")
+        (disk.path / "in/cam/closed").write_bytes(b"closed")
+        assert d.status() and d.status()  # The loop has turned once in between, and has seen the new files.
+        asked = trigger(d, "before=1m&after=0s")
+        d.freeze()
+        stop_writing(disk.path)
+    disk.cut_power(d)
+    (disk.path / "in/cam/next.part").rename(disk.path / "in/cam/next")
+    d.start()
+    asked.until(lambda p: p["delivered_objects"] == 3)
+    d.proper({"cam/open": b"clip of the crash", "cam/next": b"unnamed", "cam/closed": b"closed"})
+    d.stop()
+
+
+def test_an_empty_clip_arrives_and_covers_no_time(make_device):
+    d = keep(make_device())
+    d.give("cam/a", b"", x_godwit_duration="10s")
+    answer = fetch(d).done()
+    assert (answer["delivered_objects"], answer["delivered"]) == (1, [])
+
+
+def test_a_trigger_waits_for_a_clip_with_a_temporary_name(make_device, tmp_path):
+    d, _ = watcher(make_device, tmp_path / "in")
+    with begin_clip(d, tmp_path / "in/cam/a.part") as file:
+        asked = trigger(d, "before=1m&after=0s")
+        trigger(d, "before=1m&after=0s&prefix=cam/other").done()
+        assert asked.until(bool)["state"] != "done"
+        file.write(b" of the crash")
+    (tmp_path / "in/cam/a.part").rename(tmp_path / "in/cam/a")
+    assert asked.until(lambda p: p["delivered_objects"])["delivered"]
+    d.proper({"cam/a": b"clip of the crash"})
+
+
+def test_a_trigger_waits_for_a_first_clip_of_declared_length(make_device):
+    d = make_device()
+    give(d, {"keep": [{"prefix": "cam/", "size": "64MiB", "length": "10m"}, {"prefix": "log/", "size": "4MiB"}]})
+    asked = trigger(d, "before=1m&after=0s&prefix=cam/")
+    trigger(d, "before=1m&after=0s&prefix=log/").done()
+    d.give("cam/a", b"clip")
+    assert asked.done()["delivered_objects"] == 1
+
+
+@pytest.mark.parametrize("heard", [True, False], ids=["the store has heard of its end", "offline"])
+def test_a_clip_that_gave_no_sign_is_saved_after_the_end_of_its_trigger(make_device, no_link, heard):
+    d = keep(make_device())
+    restart(d, [] if heard else no_link)
+    asked = trigger(d, "before=1m&after=0s")
+    if heard:
+        asked.done()
+    util.eventually(lambda: d.status()["triggers_open"] == 0)
+    d.give("cam/late", b"clip", x_godwit_duration="10m")
+    d.give("cam/next", b"dull", x_godwit_duration="1ms")
+    assert heard or d.status()["asked_objects"] == 1
+    restart(d)
+    d.flush()
+    d.proper({"cam/late": b"clip"})
 
 
 def test_uncertain_finds_a_boot_whose_clock_looked_right_and_was_not(make_device, tmp_path, no_link):

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from rig import util
-from rig.edge import boots, edge_at_store
+from rig.edge import boots, card, edge_at_store
 from rig.edge.boots import new_boot, restart
 from rig.edge.edge_agent import Unix, enroll
 from rig.edge.edge_at_store import offline
@@ -17,6 +17,7 @@ from rig.edge.skip_clock import SkipClock
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
+make_card = card.make_card
 no_link = boots.no_link
 
 
@@ -53,18 +54,40 @@ def test_a_metered_link_carries_only_what_is_urgent(make_device, tmp_path):
     d.proper(patient | urgent)
 
 
-def test_more_triggers_than_the_table_holds_all_save_their_clips(make_device, tmp_path, no_link):
+def test_more_triggers_than_the_table_holds_all_save_their_clips(store, make_device, tmp_path, no_link):
     d, clock, clips = keep(make_device()), SkipClock(tmp_path), {}
     restart(d, no_link, clock.command([]))
-    for event in range(70):
+    for event in range(103):
         clips |= record(d, f"cam/event{event}-", 10)
         trigger(d, "before=1m&after=0s")
         clock.skip(120)
         record(d, f"cam/dull{event}-", 10)
         clock.skip(120)
-    assert (d.status()["asked_objects"], d.status()["triggers_refused"]) == (70, 0)
+    assert (d.status()["asked_objects"], d.status()["triggers_refused"]) == (103, 0)
+    assert d.text().count("too many triggers wait") == 3
     restart(d, wrapper=clock.command([]))
     d.flush()
+    d.proper(clips)
+    util.eventually(lambda: len(json.loads(store.raw().request("GET", path="/-/devices/fetches", query={"device": d.name}).body)["fetches"]) == 100)
+
+
+def test_a_read_only_card_names_the_way_to_its_clips(make_device, make_card, tmp_path):
+    disk = make_card()
+    disk.hold_agent(tmp_path)
+    d = keep(make_device())
+    clips = record(d, "cam/", 10)
+    d.stop()
+    card.system("mount", "-o", "remount,ro", disk.path)
+    d.flags = ["--socket", str(tmp_path / "socket")]
+    d.start(wait=False)
+    asked = fetch(d)
+    asked.until(lambda p: "writable copy of its data folder" in p["waiting_reason"])
+    d.stop()
+    (tmp_path / "data").unlink()
+    card.system("cp", "-a", disk.path / "agent", tmp_path / "data")
+    d.flags = []
+    d.start()
+    asked.done()
     d.proper(clips)
 
 

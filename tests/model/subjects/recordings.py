@@ -279,6 +279,30 @@ def trigger_drives(w, drives, camera, after):
                            began_ms + 1000 * after, took_ms, is_trigger=True))
 
 
+@step(weight=4, camera=("front", "rear"))
+def trigger_in_unseen_clip(w, camera):
+    """As with HLS, nothing shows the clip before its end."""
+    def has_arrived():
+        for fault in faults_of_arrivals(w):
+            w.report(fault)
+        return w.recordings.drives[-1][0].arrived
+
+    need(not w.troubles and holders(w) and fit(w, clips(w), TRIGGERED_SHARE / 2))
+    folder, content = watched_name(w, camera, ""), w.ledger.content(2000)
+    began_ms = now_ms()
+    record_slowly(w, 0.5)
+    fired_ms = now_ms()
+    reply = w.devices.send("POST", "-/trigger", {"before": "100ms", "after": "0s", "prefix": folder})
+    add_request(w, Request(json.loads(reply.body)["id"], folder, fired_ms - 100, fired_ms, now_ms() - fired_ms, is_trigger=True))
+    record_slowly(w, 3)
+    w.shell.write("card/recording", content)
+    name, ended_ms = f"{folder}at{began_ms / 1000:.3f}.ts", now_ms()
+    w.shell.must(f"mv card/recording card/camera/{name}")
+    await_watched(w, name, content, began_ms, ended_ms, is_awaited=False)
+    if not wait_for(has_arrived):
+        raise Fault(Rule.KEPT, "a trigger misses the clip in which it fired", name, ends_history=True)
+
+
 @step("edge fetch", weight=5, which=("newest", "oldest"))
 def cancel_fetch(w, which):
     requests = need([each for each in open_requests(w) if not (each.is_trigger or each.is_cancelled or each.may_fail)])
