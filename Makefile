@@ -159,6 +159,8 @@ STATIC_SOURCES := musl mbedtls libzstd zlib
 # Nothing in the agent unwinds its stack, and a debugger can follow the frame pointers.
 STATIC_CFLAGS := -O2 -ffunction-sections -fdata-sections \
     -fno-asynchronous-unwind-tables -fno-unwind-tables
+# These do the bookkeeping of requests, where size matters more than speed.
+$(patsubst %,$(STATIC)/obj/edge-agent/keep/%.o,keep keep_file keep_report): ALL_CFLAGS += -Os
 .PHONY: edge-static edge-static-test edge-bounds deps-cross
 edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godwit-edge (ARCH=x86_64|arm64|armhf)
 	$(if $(GNU_$(ARCH)),,$(error ARCH=$(ARCH): must be x86_64, arm64 or armhf))
