@@ -1,7 +1,7 @@
 // Downloads several objects and folders as one ZIP archive.
 
 import { isReachable, pathOf, send } from "./api.js";
-import { ask, command, h, say, transfer } from "./dom.js";
+import { ask, command, h, para, say, transfer } from "./dom.js";
 import { count, quoted, size, some } from "./format.js";
 import { pages } from "./listing.js";
 import { Zip, ZIP_BYTES_MAX, ZIP_FILES_MAX } from "./zip.js";
@@ -63,7 +63,7 @@ export async function downloadArchive(bucket, prefix, folders, chosen) {
     const objects = await expand(bucket, folders, chosen, job.signal);
     if (isTooMuch(objects)) {
       ask({ title: "This is too much for one archive", body: [
-        h("p", {}, `An archive can hold ${count(ZIP_FILES_MAX)} files and ${
+        para(`An archive can hold ${count(ZIP_FILES_MAX)} files and ${
           size(ZIP_BYTES_MAX)}. Select less, or use the command line:`),
         command(`godwit cp -r ${quoted(`s3://${bucket}/${only}`)} .`)] });
       return;

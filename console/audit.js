@@ -21,8 +21,8 @@ async function settings(s) {
     field("Requests to record", choice("level", LEVELS, s.level)),
     field("Object names", choice("keys",
       [["plain", "Plain"], ["hashed", "Hashed"]], s.keys)),
-    field("Days to keep", h("input", { name: "days", type: "number", min: 0,
-      step: "any", value: s.keep_ms / DAY_MS }), "0 keeps entries forever."),
+    field("Days to keep", { name: "days", type: "number", min: 0,
+      step: "any", value: s.keep_ms / DAY_MS }, "0 keeps entries forever."),
   ], act: async ({ level, keys, days }) => {
     await unchanged(s, admin("GET", "audit", { state: "" }), ["level", "keys", "keep_ms"]);
     await admin("POST", "audit", { level, keys, keep_ms: Math.round(days * DAY_MS) });
@@ -54,11 +54,11 @@ function row(e, root) {
   const [name, kind] = actor(e, root);
   return [time(e.time_ms || e.clock_ms),
     [h("b", { title: e.user }, name),
-      h("small", {}, " ", [kind, e.address].filter(Boolean).join(", "))],
+      aside(" ", [kind, e.address].filter(Boolean).join(", "))],
     h("span", { title: e.operation }, action(e)),
     [[e.bucket, e.key].filter(Boolean).join("/"),
-      details(e, root) && h("small", {}, ` ${details(e, root)}`)],
-    [outcome(e), e.rule && h("small", {}, ` ${e.rule}`)]];
+      details(e, root) && aside(` ${details(e, root)}`)],
+    [outcome(e), e.rule && aside(` ${e.rule}`)]];
 }
 
 export async function show(_, signal) {
@@ -116,6 +116,6 @@ export async function show(_, signal) {
     hint(`The newest entry has the number ${count(s.number)}. The log records ${
       LEVELS.find(([l]) => l === s.level)[1].toLowerCase()}, and keeps entries ${
       s.keep_ms ? `for ${some(Math.ceil(s.keep_ms / DAY_MS), "day")}` : "forever"}.`),
-    verdict, body, h("div", { class: "more" }, older),
+    verdict, body, div("more", older),
   ] };
 }

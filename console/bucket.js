@@ -3,8 +3,8 @@
 import { admin, adminMaybe, all, may, parseXml, s3, setting, settingNotices, text, unchanged, xml,
   xmlText } from "./api.js";
 import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
-import { ask, badge, button, card, changed, choice, Declined, facts, field, h, hint, notice,
-  pageOf, panel, say, small, table, told, warnings } from "./dom.js";
+import { ask, badge, button, card, changed, choice, Declined, div, facts, field, h, hint, notice,
+  pageOf, panel, para, say, small, table, told, warnings } from "./dom.js";
 import { some, span } from "./format.js";
 import { notifications } from "./notify.js";
 import { bucketPolicy } from "./policy.js";
@@ -37,14 +37,14 @@ async function versioning(bucket) {
   const on = now === "Enabled";
   const verb = on ? "Suspend" : "Enable";
   const turn = async () => change({ title: `${verb} versioning?`, verb,
-    body: [h("p", {}, on ? "Existing versions stay. New uploads are no longer kept when they are " +
+    body: [para(on ? "Existing versions stay. New uploads are no longer kept when they are " +
       "overwritten or deleted." : "Overwritten and deleted objects will be kept as old versions."),
     !now && warnings(await settingNotices({ versioning: "" }))],
     act: () => put(bucket, "versioning", xml("VersioningConfiguration",
       xmlText("Status", on ? "Suspended" : "Enabled"))) });
 
   return panel("Versioning", small(verb, "versioning", turn),
-    h("p", {}, badge(on ? "good" : "off", now || "Off")),
+    para(badge(on ? "good" : "off", now || "Off")),
     hint(on ? "Overwritten and deleted objects can be restored."
       : "Without versioning, overwritten or deleted objects cannot be restored."));
 }
@@ -64,17 +64,17 @@ async function lock(bucket, isSet) {
         xmlText("Mode", mode), xmlText(unit, period)))));
   };
   const edit = async () => change({ title: "Object Lock and default retention", act: save, body: [
-    !config && [h("p", {}, "Saving enables Object Lock, which needs versioning."),
+    !config && [para("Saving enables Object Lock, which needs versioning."),
       warnings(await settingNotices({ "object-lock": "" }))],
-    h("p", {}, "New versions cannot be deleted during this period. Existing versions keep ",
+    para("New versions cannot be deleted during this period. Existing versions keep ",
       "their retention."),
-    h("div", { class: "pair" },
-      field("Period", h("input", { name: "period", type: "number", min: 1, value: now(unit) }),
+    div("pair",
+      field("Period", { name: "period", type: "number", min: 1, value: now(unit) },
         "Leave it empty for no default."), field("Unit", choice("unit", ["Days", "Years"], unit))),
     modeField("mode", now("Mode"))] });
 
   return panel("Object Lock", small("Edit", "Object Lock", edit),
-    h("p", {}, config ? badge("good", "Enabled") : badge("off", "Off")),
+    para(config ? badge("good", "Enabled") : badge("off", "Off")),
     hint(!config ? "Object Lock protects versions from deletion for a retention period."
       : now(unit) ? `New versions are retained for ${some(Number(now(unit)),
         unit.slice(0, -1).toLowerCase())} in ${now("Mode").toLowerCase()} mode.`
@@ -91,7 +91,7 @@ async function encryption(bucket, isSet) {
   const [cipher, key] = [text(by, "SSEAlgorithm"), text(by, "KMSMasterKeyID")];
   const edit = () => change({ title: "Default encryption", body: [
     field("Encryption", choice("how", CIPHERS, cipher), "Existing objects are not changed."),
-    field("Master key", h("input", { name: "name", value: key, placeholder: "s3" }),
+    field("Master key", { name: "name", value: key, placeholder: "s3" },
       "Only for SSE-KMS.")],
   act: async ({ how, name }) => {
     await unchanged(loaded, setting(bucket, "encryption"));
@@ -103,7 +103,7 @@ async function encryption(bucket, isSet) {
   } });
 
   return panel("Default encryption", small("Edit", "default encryption", edit),
-    h("p", {}, cipher ? badge("good", cipher === "AES256" ? "SSE-S3" : `SSE-KMS, key ${key || "s3"}`)
+    para(cipher ? badge("good", cipher === "AES256" ? "SSE-S3" : `SSE-KMS, key ${key || "s3"}`)
       : badge("off", "Off")),
     hint("This applies to uploads that do not ask for encryption themselves."));
 }
@@ -111,12 +111,12 @@ async function encryption(bucket, isSet) {
 function storage(bucket, b) {
   const r = b.recoding;
   const edit = () => change({ title: "Storage", body: [
-    field("Erasure code", h("input", { name: "ec", value: b.ec_set ? b.ec : "" }),
+    field("Erasure code", { name: "ec", value: b.ec_set ? b.ec : "" },
       "4+2 means four data shards and two parity shards, and 1+2 means three copies. " +
       "Leave it empty for the default."),
     field("Compression", choice("compression", ["default", "zstd", "off"],
       b.compression_set && b.compression)),
-    h("p", {}, "Existing objects are rewritten in the background.")],
+    para("Existing objects are rewritten in the background.")],
   act: async ({ ec, compression }) => {
     await unchanged(b, admin("GET", "buckets", { bucket }),
       ["ec", "ec_set", "compression", "compression_set"]);
@@ -129,19 +129,16 @@ function storage(bucket, b) {
       some(r.objects, "object")} are done${r.eta_s ? `, about ${span(r.eta_s)} left` : ""}` : ""}.`));
 }
 
-/**
- * @param {string} bucket
- * @param {NonNullable<Parameters<typeof usageOf>[0]>} usage
- */
+/** @param {string} bucket @param {NonNullable<Parameters<typeof usageOf>[0]>} usage */
 function limits(bucket, usage) {
   const [objects, bytes] = usageOf(usage);
   const edit = () => change({ title: "Limits", body: [
-    h("p", {}, "Uploads that would exceed a limit are refused. Nothing is deleted. Leave a ",
+    para("Uploads that would exceed a limit are refused. Nothing is deleted. Leave a ",
       "field empty for no limit."),
-    field("Size (GiB)", h("input", { name: "gib", type: "number", min: 0, step: "any",
-      value: usage.max_bytes / GIB || "" })),
-    field("Objects", h("input", { name: "objects", type: "number", min: 0,
-      value: usage.max_objects || "" }))],
+    field("Size (GiB)", { name: "gib", type: "number", min: 0, step: "any",
+      value: usage.max_bytes / GIB || "" }),
+    field("Objects", { name: "objects", type: "number", min: 0,
+      value: usage.max_objects || "" })],
   act: async (form) => {
     await unchanged(usage, (await visibleBuckets({ bucket }))[0]?.usage, ["max_bytes", "max_objects"]);
     await admin("POST", "limits",
@@ -159,7 +156,7 @@ const policy = async (bucket, isSet) => bucketPolicy(bucket, await setting(bucke
 /** @param {string} bucket @param {{ public_policy: boolean, public_acl: boolean }} seen */
 function publicNotice(bucket, { public_policy, public_acl }) {
   const close = () => change({ title: "Make the ACL private?", verb: "Make it private",
-    body: h("p", {}, "This removes all grants of the bucket's ACL, including those to users."),
+    body: para("This removes all grants of the bucket's ACL, including those to users."),
     act: () => s3("PUT", bucket, undefined, { query: { acl: "" },
       headers: { "x-amz-acl": "private" } }) }).catch(told);
 
@@ -215,6 +212,6 @@ export async function show([bucket], signal) {
       button("Delete bucket", () => remove(bucket))),
     seen && publicNotice(bucket, seen),
     seen?.usage && limits(bucket, seen.usage),
-    h("div", { class: "tiles wide" }, tiles), lists,
+    div("tiles wide", tiles), lists,
   ] };
 }

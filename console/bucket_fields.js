@@ -1,7 +1,7 @@
 // Fields in which buckets are chosen from a list. A bucket that the user may not see is typed.
 
 import { visibleBuckets } from "./buckets.js";
-import { choice, field, h } from "./dom.js";
+import { choice, div, field, h } from "./dom.js";
 
 const OTHER = "/"; // no bucket has this name
 
@@ -57,7 +57,7 @@ export async function bucketsField(now = []) {
 
   update();
   return h("fieldset", { class: "stack tight", oninput: update }, h("legend", {}, "Buckets"),
-    h("div", { class: "few" }, boxes.map((box) => h("label", { class: "check" }, box,
+    div("few", boxes.map((box) => h("label", { class: "check" }, box,
       h("span", {}, box.value === "*" ? "All buckets, also future ones" : box.value)))),
     field("Other buckets", others,
       "Optional: names that are not listed, or patterns such as logs-*, separated by commas."), all);

@@ -1,8 +1,8 @@
 // The buckets that the user can use, and the header that the pages of one bucket share.
 
 import { admin, may, s3, settingNotices } from "./api.js";
-import { ask, badge, button, check, crumbs, empty, field, h, head, icon, pageOf, small,
-  sure, warnings } from "./dom.js";
+import { ask, badge, button, check, crumbs, empty, field, h, head, icon, pageOf, para, small, sure,
+  warnings } from "./dom.js";
 import { count, size, time } from "./format.js";
 import { filtered } from "./pages.js";
 
@@ -25,8 +25,8 @@ async function make() {
   const name = await ask({
     title: "Create a bucket", verb: "Create",
     body: [
-      field("Name", h("input", { name: "name", required: true, minlength: 3,
-        maxlength: 63, autocapitalize: "off" }),
+      field("Name", { name: "name", required: true, minlength: 3,
+        maxlength: 63, autocapitalize: "off" },
       "Use 3 to 63 lower-case letters, digits, dots and hyphens."),
       locking, warned,
     ],
@@ -44,7 +44,7 @@ async function make() {
 }
 
 const open = () => ask({ title: "Open a bucket", verb: "Open",
-  body: field("Name", h("input", { name: "name", required: true, autocapitalize: "off" }),
+  body: field("Name", { name: "name", required: true, autocapitalize: "off" },
     "If you have access to only one folder, enter bucket/folder."),
   act: ({ name }) => {
     const [bucket, ...folders] = name.trim().replace(/^s3:\/\//, "").split("/").filter(Boolean);
@@ -88,7 +88,7 @@ export async function show(_, signal) {
       buckets.length > 0
         ? filtered("Buckets", [["Name"], ["Access"], ["Objects", "number"], ["Size", "number"],
           ["Created", "side"], ["", "do"]], buckets.map(row))
-        : empty("No buckets yet", h("p", {}, "Create a bucket here or with any S3 client. If ",
+        : empty("No buckets yet", para("Create a bucket here or with any S3 client. If ",
           "someone has shared a folder with you, open it by name.")),
     ],
   };

@@ -2,7 +2,8 @@
 
 import { pathOf, send } from "./api.js";
 import { tabs } from "./buckets.js";
-import { button, card, empty, h, hint, pageOf, small, table, told } from "./dom.js";
+import { aside, button, card, div, empty, h, hint, pageOf, para, small, table,
+  told } from "./dom.js";
 import { count, end, kept, size, some } from "./format.js";
 
 const PAGES = 10; // of a thousand versions, before somebody says to go on
@@ -18,7 +19,7 @@ const startOf = (ms, date) => {
   return +new Date(d.getFullYear(), d.getMonth(), date ?? d.getDate());
 };
 const sum = (list) => list.length > 0 && [count(list.length),
-  h("small", {}, ` (${size(list.reduce((n, v) => n + v.bytes, 0))})`)];
+  aside(` (${size(list.reduce((n, v) => n + v.bytes, 0))})`)];
 
 // A page of versions, each with what keeps it and what ends it: docs/reference/S3.md.
 export const calendar = async (bucket, prefix, token, signal) =>
@@ -56,7 +57,7 @@ function grid(first, days, open) {
 export async function show([bucket, prefix = ""], signal) {
   const [days, months] = [new Map(), new Map()];
   const [now, held] = [[], []];
-  const body = h("div", { class: "two-thirds" });
+  const body = div("two-thirds");
   const names = h("div", { class: "stack", tabindex: "-1" });
   const far = h("p", { class: "hint", role: "status" });
   const on = button("Continue", async () => {
@@ -84,13 +85,13 @@ export async function show([bucket, prefix = ""], signal) {
   function draw() {
     const list = [...months.keys()].sort((a, b) => a - b);
     chosen ??= list.find((at) => at >= startOf(Date.now(), 1)) ?? list[0];
-    body.replaceChildren(h("div", { class: "stack" }, chosen === undefined
-      ? empty("Nothing is scheduled", h("p", {}, "No retention ends in this bucket, and no policy or ",
+    body.replaceChildren(div("stack", chosen === undefined
+      ? empty("Nothing is scheduled", para("No retention ends in this bucket, and no policy or ",
         "lifecycle rule deletes anything."))
       : h("section", { class: "card" }, grid(chosen, days, openDay),
         hint(h("span", { class: "key one" }, "retention ends "),
           h("span", { class: "key two" }, "deleted by a rule"))), names),
-    h("div", { class: "stack" },
+    div("stack",
       tile("Legal hold", held, "These versions are kept until the hold is removed."),
       tile("Not protected", now, "These versions can be deleted at any time."),
       list.length > 0 && table("Months", [["Month"],
@@ -131,6 +132,6 @@ export async function show([bucket, prefix = ""], signal) {
     } });
   await look();
   return { title: `Calendar of ${bucket}`, content: [
-    tabs(bucket, "Calendar"), h("div", { class: "search" }, find),
-    h("div", { class: "more" }, far, on), body] };
+    tabs(bucket, "Calendar"), div("search", find),
+    div("more", far, on), body] };
 }

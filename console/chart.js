@@ -1,6 +1,6 @@
 // A few lines over the steps of a history, drawn from left to right.
 
-import { h, svg } from "./dom.js";
+import { div, h, para, svg } from "./dom.js";
 
 const WIDTH = 300, HEIGHT = 84;
 
@@ -40,9 +40,9 @@ export function chart({ title, show, axis, shades, lines }) {
     .map((run) => `M${x(run[0])} 0V${HEIGHT}h${x(run.length)}V0Z`).join("");
 
   return h("figure", { class: "card chart" },
-    h("figcaption", {}, h("h3", {}, title), h("p", {}, lines.map(({ name, kind, total }) =>
+    h("figcaption", {}, h("h3", {}, title), para(lines.map(({ name, kind, total }) =>
       h("span", { class: `key ${kind}` }, name, " ", h("b", {}, total))))),
-    h("div", { class: "plot" }, h("span", { class: "top" }, max > 0 && show(max)),
+    div("plot", h("span", { class: "top" }, max > 0 && show(max)),
       svg("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, "aria-hidden": "true",
         preserveAspectRatio: "none" },
       Object.entries(shades).map(([kind, marks]) =>

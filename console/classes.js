@@ -1,7 +1,7 @@
 // The storage classes that keep objects at a remote, for the page Replication.
 
 import { admin, may } from "./api.js";
-import { badge, h, table } from "./dom.js";
+import { aside, badge, h, table } from "./dom.js";
 import { size, some } from "./format.js";
 
 /**
@@ -13,12 +13,12 @@ import { size, some } from "./format.js";
 function state(c) {
   if (c.missing > 0) return badge("bad", `${some(c.missing, "object")} missing`);
   const trouble = c.read_trouble || c.trouble;
-  return trouble ? [badge("bad", "failing"), h("small", {}, ` ${trouble}`)]
+  return trouble ? [badge("bad", "failing"), aside(` ${trouble}`)]
     : badge(c.state === "open" ? "good" : "warn", c.state);
 }
 
 /** @param {StorageClass} c */
-const row = (c) => [[h("b", {}, c.name), h("small", {}, ` in ${c.remote}/${c.bucket}`)],
+const row = (c) => [[h("b", {}, c.name), aside(` in ${c.remote}/${c.bucket}`)],
   state(c), size(c.bytes)];
 
 /** @param {AbortSignal} signal */

@@ -5,7 +5,7 @@ import { admin, dryRun } from "./api.js";
 import { tabs } from "./buckets.js";
 import { calendar } from "./calendar.js";
 import { difference, editor, parseJson } from "./document.js";
-import { card, choice, facts, field, h, hint, row, table, warnings } from "./dom.js";
+import { card, choice, div, facts, field, h, hint, row, table, warnings } from "./dom.js";
 import { count, end, kept, period, size, some, time } from "./format.js";
 import { modeField } from "./retention.js";
 
@@ -28,7 +28,7 @@ const FIELDS = [
   ["privacy.key", "Required master key", "Any"],
 ];
 
-const fields = (rule) => [h("div", { class: "pair" }, FIELDS.map(([path, label, example]) => {
+const fields = (rule) => [div("pair", FIELDS.map(([path, label, example]) => {
   if (path === MODE) return null;
   const now = String(path.split(".").reduce((o, name) => o?.[name], rule) ?? "");
   return field(label, Array.isArray(example) ? choice(path, [["", "Not set"], ...example], now)
@@ -81,12 +81,7 @@ facts([["Versions checked", count(d.versions)],
   d.elsewhere > 0 && ["Moved to other zones", some(d.elsewhere, "version")],
   d.unsealed > 0 && ["Not encrypted as required", some(d.unsealed, "version")]])];
 
-/**
- * @param {string} bucket
- * @param {object[]} rules
- * @param {object[]} before
- * @param {string} body
- */
+/** @param {string} bucket @param {object[]} rules @param {object[]} before @param {string} body */
 async function review(bucket, rules, before, body) {
   const changes = difference(rules, before, describe);
   if (!body) {

@@ -1,7 +1,7 @@
 // What a device has delivered: its newest objects, and plots of the numbers in them.
 
 import { isReachable, pathOf, send } from "./api.js";
-import { card, h, hint, pageOf, svg, table } from "./dom.js";
+import { aside, card, div, h, hint, pageOf, svg, table } from "./dom.js";
 import { size, some, time } from "./format.js";
 import { newest, PARTIAL } from "./listing.js";
 
@@ -88,10 +88,10 @@ function plot([name, points]) {
   return h("figure", { class: "card chart" },
     h("figcaption", {}, h("h3", {}, name), h("p", {},
       h("span", {}, "latest ", h("b", {}, String(latest))), h("span", {}, `${low} to ${high}`))),
-    h("div", { class: "plot" }, svg("svg", { viewBox: "0 0 300 84", "aria-hidden": "true",
+    div("plot", svg("svg", { viewBox: "0 0 300 84", "aria-hidden": "true",
       preserveAspectRatio: "none" }, svg("path", { class: "line one",
       d: `M${line}${points.length === 1 ? "m-3 0h6" : "h0"}` }))),
-    h("small", {}, `${some(points.length, "reading")}, ${time(first)} to ${time(last)}`));
+    aside(`${some(points.length, "reading")}, ${time(first)} to ${time(last)}`));
 }
 
 /** @param {any} d @param {AbortSignal} signal */
@@ -105,7 +105,7 @@ async function plots(d, signal) {
   const series = seriesOf(results.flatMap((r) => r.status === "fulfilled" ? r.value : []),
     d.settings.prefix);
 
-  return [series.length > 0 && h("div", { class: "tiles" }, series.slice(0, PLOTS_MAX).map(plot)),
+  return [series.length > 0 && div("tiles", series.slice(0, PLOTS_MAX).map(plot)),
     hint(series.length > 0
       ? `From the ${some(read.length, "newest object")} with readings, by the device's clock.`
       : "No numeric readings that you may read were found.",
@@ -122,7 +122,7 @@ export function recentReadings(d, signal) {
     return card("Recent readings", hint("This device seals its objects for their owner, so the ",
       "console cannot read or plot them."));
   }
-  const body = h("div", { class: "stack tight" }, hint("Reading the newest objects…"));
+  const body = div("stack tight", hint("Reading the newest objects…"));
   plots(d, signal).then((nodes) => body.replaceChildren(...nodes.filter(Boolean)),
     (error) => body.replaceChildren(h("p", { class: "wrong" }, error.message)));
   return [h("h2", {}, "Recent readings"), body];

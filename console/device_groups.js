@@ -3,8 +3,8 @@
 import { admin, stored } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
-import { ask, button, card, changed, check, choice, command, crumbs, empty, facts, field,
-  h, head, pageOf, sure, warn } from "./dom.js";
+import { ask, button, card, changed, check, choice, command, crumbs, div, empty, facts, field, h,
+  head, pageOf, para, sure, warn } from "./dom.js";
 import { count, size, time } from "./format.js";
 import { filtered } from "./pages.js";
 import { groupParcelCard } from "./parcels.js";
@@ -21,10 +21,10 @@ const storedPolicy = async (/** @type {string} */ name) =>
 
 /** @param {string} below what the prefix means */
 export const termFields = async (below) => [
-  field("Name", h("input", { name: "name", required: true }),
+  field("Name", { name: "name", required: true },
     "Use letters, digits, dots, hyphens and underscores."),
   await bucketField(),
-  field("Prefix", h("input", { name: "prefix" }), `${below} Default: NAME/.`),
+  field("Prefix", { name: "prefix" }, `${below} Default: NAME/.`),
   field("Who can read the objects", choice("seal", [
     ["end-to-end", "Only the holders of the public keys below"],
     ["cluster", "Users with access to the bucket"]])),
@@ -62,8 +62,8 @@ const create = async () => ask({ title: "Create a group", verb: "Create",
 /** @param {string} name */
 async function code(name) {
   const made = await ask({ title: `Add devices to ${name}`, verb: "Create the code", body: [
-    field("How many devices may use the code", h("input", { name: "limit", type: "number",
-      min: 1, value: 1, required: true }), "The new code cancels the group's previous one."),
+    field("How many devices may use the code", { name: "limit", type: "number",
+      min: 1, value: 1, required: true }, "The new code cancels the group's previous one."),
     field("Expires after", choice("expires_ms",
       [[36e5, "1 hour"], [864e5, "1 day"], [7 * 864e5, "7 days"]])), gatherField()],
   act: async ({ gather, ...form }) => {
@@ -73,7 +73,7 @@ async function code(name) {
   } });
   if (!made) return;
   await ask({ title: `Enrol devices in ${name}`, body: [
-    h("p", {}, "Run this on each device. The code is shown only now, and expires ",
+    para("Run this on each device. The code is shown only now, and expires ",
       `${time(made.expires_ms)}.`),
     command(`godwit-edge enroll --gateway ${location.origin} --code ${made.code}`)] });
   changed();
@@ -89,7 +89,7 @@ const one = (g, now, parcel) => ({ title: g.name, content: [
     () => admin("DELETE", "devices/groups", { name: g.name }), "#/device-groups")),
   // The code of a group with sealed names carries a key, which the console never has.
   !g.defaults.names && button("Add devices", () => code(g.name), "primary")),
-  h("div", { class: "tiles" },
+  div("tiles",
     card("Devices", h("p", { class: "big" }, count(g.devices)),
       facts([["Overdue", count(g.overdue)], ["Not delivered yet", size(g.backlog_bytes)]], "counts"),
       h("a", { href: pageOf("device-search", `group:${g.name}`) }, "Show the devices")),
@@ -119,6 +119,6 @@ export async function show([name], signal) {
     groups.map((g) => ({ name: g.name, cells: [
       h("a", { class: "main", href: pageOf("device-groups", g.name) }, g.name), count(g.devices),
       count(g.overdue), size(g.backlog_bytes), `${g.defaults.bucket}/${g.defaults.prefix}`] })))
-      : empty("No groups yet", h("p", {}, "The devices of a group share their settings, ",
+      : empty("No groups yet", para("The devices of a group share their settings, ",
         "an enrolment code and a policy."))] };
 }

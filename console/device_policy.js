@@ -66,7 +66,7 @@ function valueOf(words, kind) {
  * Fields that change `target` as the user types.
  * @param {any} target @param {Field[]} fields @param {string} [above] the path of `target`
  */
-const inputs = (target, fields, above = "") => h("div", { class: "pair" },
+const inputs = (target, fields, above = "") => div("pair",
   fields.map(([path, label, kind]) => {
     const name = (above + path).replaceAll(".", "-");
     const value = [at(target, path) ?? []].flat().join("\n");
@@ -84,10 +84,10 @@ const inputs = (target, fields, above = "") => h("div", { class: "pair" },
 /** @param {any} draft @param {string} title @param {Field[]} fields @param {string} advice */
 function ruleList(draft, title, fields, advice) {
   const kind = title.toLowerCase();
-  const box = h("div", { class: "stack tight" });
+  const box = div("stack tight");
   const draw = (/** @type {any[]} */ rules) => box.replaceChildren(
     ...rules.flatMap((rule, i) => [
-      h("div", { class: "head" }, h("h3", {}, `${title} rule ${i + 1}`),
+      div("head", h("h3", {}, `${title} rule ${i + 1}`),
         small("Remove", `${kind} rule ${i + 1}`, () => set(rules.filter((r) => r !== rule)))),
       inputs(rule, fields, `${kind}.${i}.`)]),
     rules.length > 0 ? hint(advice) : "",
@@ -164,7 +164,7 @@ export function policyCard(whose, policy, effect, reread) {
 }
 
 export const gatherField = () => field("Gather readings below (optional)",
-  h("input", { name: "gather", placeholder: "such as temp/" }),
+  { name: "gather", placeholder: "such as temp/" },
   "Readings below this prefix, which follows the device's own, become one object an hour.");
 
 /**

@@ -4,8 +4,8 @@ import { admin, adminMaybe } from "./api.js";
 import { newestObjects, recentReadings } from "./device_data.js";
 import { allGroups, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
-import { ask, badge, button, card, changed, choice, command, crumbs, Declined, empty, facts,
-  field, h, head, hint, notice, pageOf, sure, table, told } from "./dom.js";
+import { aside, ask, badge, button, card, changed, choice, command, crumbs, Declined, div, empty,
+  facts, field, h, head, hint, notice, pageOf, para, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { adminAll, ROWS } from "./pages.js";
 import { parcelCard } from "./parcels.js";
@@ -80,7 +80,7 @@ async function enroll() {
   });
   if (!made) return;
   await ask({ title: `Enrol ${made.name}`, body: [
-    h("p", {}, "Run this on the device. The code is shown only now, works once, and ",
+    para("Run this on the device. The code is shown only now, works once, and ",
       `expires ${time(made.expires_ms)}.`),
     command(`godwit-edge enroll --gateway ${location.origin} --code ${made.code}`)] });
   changed();
@@ -139,10 +139,10 @@ async function one(name, signal) {
       title: "This device has never reported.",
       advice: "Check that “godwit-edge run” is running on it. “godwit-edge status” on the " +
         "device shows why it cannot reach the cluster." }),
-    h("div", { class: "tiles" },
+    div("tiles",
       d.report && card("Not delivered yet",
         h("p", { class: "big" }, count(r.backlog_objects ?? 0),
-          h("small", {}, ` ${r.backlog_objects === 1 ? "object" : "objects"}, ${
+          aside(` ${r.backlog_objects === 1 ? "object" : "objects"}, ${
             size(r.backlog_bytes ?? 0)}`)),
         facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
           ["Delivered", count(r.delivered ?? 0)],
@@ -233,8 +233,8 @@ export async function search([words = ""], signal) {
 
   return { title: "Devices", content: [
     head("Devices", button("Add a device", enroll, "primary")), tabs("Devices"),
-    devices.length > 0 ? [h("div", { class: "search" }, which, find), h("div", {}, more, body)]
-      : empty("No devices yet", h("p", {}, "Devices run ", h("code", {}, "godwit-edge"),
+    devices.length > 0 ? [div("search", which, find), h("div", {}, more, body)]
+      : empty("No devices yet", para("Devices run ", h("code", {}, "godwit-edge"),
         ", which encrypts objects, keeps them through power cuts and days offline, ",
         "and delivers each exactly once.")),
   ] };

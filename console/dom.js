@@ -26,6 +26,9 @@ export const h = (tag, props, ...children) =>
   fill(document.createElement(tag), props, children);
 export const svg = (tag, props, ...children) =>
   fill(document.createElementNS(SVG, tag), props, children);
+export const div = (kind, ...children) => h("div", { class: kind }, children);
+export const para = (...words) => h("p", {}, words);
+export const aside = (...words) => h("small", {}, words);
 
 const ICONS = {
   overview: "M2 9h3l2-6 3 11 2-5h3",
@@ -95,9 +98,9 @@ export function redraw(parent, nodes) {
  * @param {{ level: string, title: string, advice: unknown, todo?: string, topic?: string }} finding
  */
 export const notice = ({ level, title, advice, todo, topic }, tag = "h2") =>
-  h("section", { class: `health ${level}` }, topic && h("small", {}, topic),
-    h(tag, {}, title), h("p", {}, advice),
-    todo && h("p", {}, h("b", {}, "What to do: "),
+  h("section", { class: `health ${level}` }, topic && aside(topic),
+    h(tag, {}, title), para(advice),
+    todo && para(h("b", {}, "What to do: "),
       todo.split("`").map((part, i) => i % 2 ? h("code", {}, part) : part)));
 
 // Look now, and again and again while the page is shown and seen. Who cannot look any more
@@ -189,7 +192,7 @@ export function transfer(title) {
   const stop = new AbortController();
   const bar = h("progress", { max: 1, value: 0, "aria-label": title });
   const state = h("small", {});
-  const line = h("div", { class: "transfer" }, h("span", {}, title), bar, state,
+  const line = div("transfer", h("span", {}, title), bar, state,
     small("Stop", title, () => stop.abort()));
 
   transfers.append(line);
@@ -214,11 +217,11 @@ export function command(line) {
     say("Copied to the clipboard.");
   }, "small");
   const code = h("code", { tabindex: "0" }, line);
-  return h("div", { class: "command" }, code, copy);
+  return div("command", code, copy);
 }
 
 export const empty = (title, ...more) =>
-  h("div", { class: "empty" }, h("h2", {}, title), ...more);
+  div("empty", h("h2", {}, title), ...more);
 
 // From the top down to this page: [name, href] each; the last has no href.
 export const crumbs = (...places) =>
@@ -244,7 +247,7 @@ export const table = (label, columns, rows) =>
         h("td", { class: columns[i][1], "data-title": columns[i][0] }, cell)))))));
 
 export const head = (title, ...more) =>
-  h("div", { class: "head" }, h("h1", {}, title), more);
+  div("head", h("h1", {}, title), more);
 /**
  * A card with buttons beside its title.
  * @param {string} title
@@ -252,7 +255,7 @@ export const head = (title, ...more) =>
  * @param {...unknown} more
  */
 export const panel = (title, actions, ...more) =>
-  h("section", { class: "card" }, h("div", { class: "head" }, h("h2", {}, title), actions), more);
+  h("section", { class: "card" }, div("head", h("h2", {}, title), actions), more);
 export const card = (title, ...more) =>
   h("section", { class: "card" }, h("h2", {}, title), more);
 export const hint = (...words) => h("p", { class: "hint" }, words);
@@ -260,10 +263,10 @@ export const facts = (rows, kind = "") =>
   h("dl", { class: `facts ${kind}` }, rows.filter(Boolean).map(([name, value]) =>
     h("div", {}, h("dt", {}, name), h("dd", {}, value))));
 
-/** @param {string} label @param {HTMLElement} input @param {string} [hint] */
+/** @param {string} label @param {object} input or its attributes @param {string} [hint] */
 export const field = (label, input, hint) =>
-  h("label", { class: "field" }, h("span", {}, label), input,
-    hint && h("small", {}, hint));
+  h("label", { class: "field" }, h("span", {}, label),
+    input.constructor === Object ? h("input", input) : input, hint && aside(hint));
 
 /** @param {string} name @param {string} label @param {boolean} [checked] */
 export const check = (name, label, checked) => h("label", { class: "check" },
@@ -298,7 +301,7 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
     const go = h("button", { class: danger ? "danger" : "primary" }, verb);
     const form = h("form", { method: "dialog" },
       h("h2", {}, title), body, wrong, h("div", { class: "said", role: "status" }),
-      h("div", { class: "actions" },
+      div("actions",
         button(act ? "Cancel" : "Close", () => dialog.close()),
         instead && button(instead, () => {
           result = instead;
@@ -331,7 +334,7 @@ export function ask({ title, body, act, verb = "Save", danger = false, wide = fa
 // Asks "Delete ann?" before it acts. Then it opens the page @to, or draws this one again.
 export async function sure(verb, what, words, act, to = location.hash, notices = []) {
   if (await ask({ title: `${verb} ${what}?`, verb, danger: true,
-    body: [h("p", {}, words), warnings(notices)], act })) {
+    body: [para(words), warnings(notices)], act })) {
     say(`${verb}d ${what}.`);
     if (location.hash === to) changed();
     else location.hash = to;

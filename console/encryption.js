@@ -1,8 +1,8 @@
 // Master keys encrypt the key of each encrypted object, and the root key encrypts them.
 
 import { admin, over } from "./api.js";
-import { ask, badge, button, changed, command, facts, field, h, head, hint, panel, small, sure,
-  table, told } from "./dom.js";
+import { ask, badge, button, changed, command, facts, field, h, head, hint, panel, para, small,
+  sure, table, told } from "./dom.js";
 import { some, time } from "./format.js";
 
 /**
@@ -15,7 +15,7 @@ import { some, time } from "./format.js";
 const post = (query) => admin("POST", "master-keys", query);
 
 const make = () => ask({ title: "Create a master key", verb: "Create",
-  body: field("Name", h("input", { name: "name", required: true, maxlength: 128 }),
+  body: field("Name", { name: "name", required: true, maxlength: 128 },
     "Use letters, digits and the characters - _ . / Buckets and uploads refer to this name."),
   act: (/** @type {{ name: string }} */ { name }) => post({ name, create: "" }).then(changed) });
 
@@ -29,7 +29,7 @@ const disable = (name) => sure("Disable", name,
   () => post({ name, disable: "" }));
 
 const changeRoot = () => ask({ title: "Replace the root key?", verb: "Replace",
-  body: h("p", {}, "All servers must be running. Objects are not rewritten. All sessions and ",
+  body: para("All servers must be running. Objects are not rewritten. All sessions and ",
     "the mirror's history end. Earlier backups of the catalogue need the old key."),
   act: () => post({ root: "" }).then(() =>
     over("The root key was replaced. Copy the new key to a safe place, and make a backup.")) });

@@ -2,7 +2,7 @@
 
 import { admin, dryRun, send } from "./api.js";
 import { bucketField } from "./bucket_fields.js";
-import { ask, badge, button, changed, choice, empty, facts, field, h, head, hint, live,
+import { aside, ask, badge, button, changed, choice, empty, facts, field, h, head, hint, live, para,
   redraw, say, small, table, told, warn, warnings } from "./dom.js";
 import { count, size, some, time } from "./format.js";
 import { adminAll, ROWS, showMore } from "./pages.js";
@@ -39,9 +39,9 @@ async function begin(bucket) {
         ["device", "All objects of a device"],
         ["subject", "All objects about a person, by metadata"]])),
       field("Name, prefix, device, or field=value",
-        h("input", { name: "value", required: true }),
+        { name: "value", required: true },
         "For a person, the value is enough if the bucket's data policy names the field."),
-      field("Reason", h("input", { name: "reason" }), "The reason appears in the receipt."),
+      field("Reason", { name: "reason" }, "The reason appears in the receipt."),
     ],
     act: async ({ bucket: b, by, value, reason }) => {
       const [name, ...rest] = value.split("=");
@@ -57,9 +57,9 @@ async function begin(bucket) {
     ? `, and the matching recordings on ${some(found.keeping_devices, "device")}` : "";
   const gone = await ask({
     title: `Erase ${some(found.versions, "version")}${kept}?`, verb: "Erase permanently", danger: true,
-    body: [h("p", {}, "In the bucket ", h("b", {}, all.bucket), ":"), named(found),
+    body: [para("In the bucket ", h("b", {}, all.bucket), ":"), named(found),
       warnings(found.notices),
-      h("p", {}, "The keys of encrypted objects are destroyed, so that nobody can read them ",
+      para("The keys of encrypted objects are destroyed, so that nobody can read them ",
       "again, wherever their bytes are. Other objects are wiped from the drives. Copies of an object in ",
       "this store must be erased as well. Earlier backups of ",
       "the catalogue are not changed."),
@@ -87,7 +87,7 @@ async function leftBy(id, query) {
 async function showLeft(id) {
   const lines = await leftBy(id, { left: "all", replicas: "" }) ?? ["Upgrade this server first."];
   await ask({ title: `What erasure ${id} has left`, body: lines.length > 0
-    ? lines.map((line) => h("p", {}, line)) : hint("Nothing is known beyond what its state says.") });
+    ? lines.map((line) => para(line)) : hint("Nothing is known beyond what its state says.") });
 }
 
 async function receipt(id) {
@@ -98,7 +98,7 @@ async function receipt(id) {
   const url = URL.createObjectURL(new Blob([words], { type: "application/jose" }));
 
   await ask({ title: `Receipt of erasure ${id}`, body: [
-    h("p", {}, "The store has signed this receipt. You can check it on any machine with ",
+    para("The store has signed this receipt. You can check it on any machine with ",
       h("code", {}, "godwit receipt verify"), "."),
     h("pre", { tabindex: "0" },
       JSON.stringify(JSON.parse(new TextDecoder().decode(bytes)), null, 2)),
@@ -107,16 +107,16 @@ async function receipt(id) {
 }
 
 const cancel = (id) => ask({ title: `Cancel erasure ${id}?`, verb: "Cancel the erasure",
-  body: h("p", {}, "Objects that are already erased stay erased."),
+  body: para("Objects that are already erased stay erased."),
   act: () => admin("DELETE", "erasures", { id }).then(changed) });
 
 const state = (e) => [badge(LEVELS[e.state], e.state),
-  e.state === "blocked" && h("small", {}, ` ${count(e.held)} on legal hold, ${
+  e.state === "blocked" && aside(` ${count(e.held)} on legal hold, ${
     count(e.retained)} under retention${e.until_ms ? ` until ${time(e.until_ms)}` : ""}`),
-  e.shared > 0 && h("small", {}, ` Copies still used the data of ${some(e.shared, "version")}${
+  e.shared > 0 && aside(` Copies still used the data of ${some(e.shared, "version")}${
     e.shared === e.shared_then_erased ? ", but were erased too, unless it was stored twice" : ""}.`),
   e.state === "done" && !e.clean &&
-    h("small", {}, e.aside ? ` To finish, delete the old catalogue ${e.aside}.`
+    aside(e.aside ? ` To finish, delete the old catalogue ${e.aside}.`
       : e.waiting ? ` The drives are not yet wiped (${e.waiting}).`
         : ` Traces are still being removed from ${some(e.unclean.length, "server")}.`)];
 
@@ -124,8 +124,8 @@ const isOpen = (e) => ["running", "blocked"].includes(e.state);
 const list = (erasures) => table("Erasures", [["Number", "number"], ["Objects", "long"],
   ["State"], ["Versions", "number"], ["Requested", "side"], ["", "do"]],
 erasures.reverse().map((e) => [e.id,
-  [`${e.bucket}: ${subject(e)}`, e.reason && h("small", {}, ` ${e.reason}`)],
-  state(e), count(e.versions), [time(e.created_ms), h("small", {}, ` ${e.by}`)],
+  [`${e.bucket}: ${subject(e)}`, e.reason && aside(` ${e.reason}`)],
+  state(e), count(e.versions), [time(e.created_ms), aside(` ${e.by}`)],
   [small("Check", `what ${e.id} has left`, () => showLeft(e.id).catch(told)),
     e.state === "done" && e.clean
     ? small("Receipt", `of ${e.id}`, () => receipt(e.id).catch(told))
@@ -143,7 +143,7 @@ export async function show([bucket], signal) {
     const shown = all.filter((e, i) => i >= all.length - most || isOpen(e));
     redraw(body, [all.length > 0 ? h("div", {}, list(shown),
       showMore(shown.length, all.length, () => { most *= 2; look().catch(told); }))
-      : empty("No erasures yet", h("p", {}, "When a person asks for deletion of their data, ",
+      : empty("No erasures yet", para("When a person asks for deletion of their data, ",
         "erase all versions of their objects here. A signed receipt lists what ",
         "was erased."))]);
   }

@@ -2,7 +2,7 @@
 // bucket sends there, its settings say.
 
 import { admin, stored, unchanged } from "./api.js";
-import { ask, badge, button, changed, empty, facts, field, h, head, hint, live, redraw,
+import { aside, ask, badge, button, changed, empty, facts, field, h, head, hint, live, para, redraw,
   small, sure, table } from "./dom.js";
 import { ago, count, some } from "./format.js";
 
@@ -10,25 +10,25 @@ async function set(t = {}) {
   const made = await ask({
     title: t.name ? `Edit ${t.name}` : "Add a target", verb: t.name ? "Save" : "Add",
     body: [
-      !t.name && field("Name", h("input", { name: "name", required: true, maxlength: 64,
-        pattern: "[A-Za-z0-9_\\-]+" }),
+      !t.name && field("Name", { name: "name", required: true, maxlength: 64,
+        pattern: "[A-Za-z0-9_\\-]+" },
       "Use letters, digits, hyphens and underscores. Buckets refer to the target by this name."),
-      field("URL", h("input", { name: "url", required: true, spellcheck: "false",
-        value: t.url ?? "", placeholder: "https://HOST/PATH" }),
+      field("URL", { name: "url", required: true, spellcheck: "false",
+        value: t.url ?? "", placeholder: "https://HOST/PATH" },
       "An HTTP endpoint that returns 2xx once it has stored the event, or a broker: " +
         "kafka://HOST/TOPIC, amqp://HOST?routing-key=QUEUE, mqtt://HOST/TOPIC, " +
         "nats://HOST/SUBJECT, redis://HOST?stream=NAME or " +
         "postgres://USER@HOST/DATABASE?table=NAME. Add +tls to a broker's scheme for TLS."),
-      field("Secret", h("input", { name: "secret", minlength: 16, maxlength: 256,
-        autocomplete: "off" }),
+      field("Secret", { name: "secret", minlength: 16, maxlength: 256,
+        autocomplete: "off" },
       "For an HTTP endpoint: the store signs events with it. " +
         `Leave it empty to ${t.name ? "keep it" : "generate one"}.`),
-      field("Password", h("input", { name: "password", type: "password", maxlength: 1024,
-        autocomplete: "new-password" }),
+      field("Password", { name: "password", type: "password", maxlength: 1024,
+        autocomplete: "new-password" },
       `For a broker. It is never shown again.${t.name
         ? " Leave it empty to keep it for the same user and hosts." : ""}`),
-      field("Queue length", h("input", { name: "room", type: "number", min: 1,
-        max: 10000000, value: t.room ?? 100000 }),
+      field("Queue length", { name: "room", type: "number", min: 1,
+        max: 10000000, value: t.room ?? 100000 },
       "When the queue is full, further events are lost and counted."),
     ],
     act: async ({ name = t.name, url, secret, password, room }) => {
@@ -40,7 +40,7 @@ async function set(t = {}) {
   if (!made) return;
   if (made.secret) {
     await ask({ title: `Secret of ${made.name}`, body: [
-      h("p", {}, "The secret is shown only now. With it the target can verify that a ",
+      para("The secret is shown only now. With it the target can verify that a ",
         "message comes from this store."), facts([["Secret", h("code", {}, made.secret)]])] });
   }
   changed();
@@ -51,9 +51,9 @@ const remove = (name) => sure("Remove", name,
   () => admin("DELETE", "events", { name }));
 
 const row = (t) => [
-  [h("b", {}, t.name), h("small", {}, ` ${t.url}`)],
+  [h("b", {}, t.name), aside(` ${t.url}`)],
   [t.trouble ? badge("bad", "failing") : badge("good", t.sent ? "ok" : "ready"),
-    t.trouble && h("small", {}, ` ${t.trouble}, ${ago(t.trouble_ms, Date.now())}`),
+    t.trouble && aside(` ${t.trouble}, ${ago(t.trouble_ms, Date.now())}`),
     t.refused > 0 && h("small", { class: "wrong" }, ` ${some(t.refused, "event")} refused`),
     t.lost > 0 && h("small", { class: "wrong" }, ` ${some(t.lost, "event")} lost`)],
   count(t.waiting), count(t.sent),
@@ -67,7 +67,7 @@ export async function show(_, signal) {
     redraw(body, [targets.length > 0 ? table("Targets", [["Target", "long"],
       ["State", "long"], ["Queued", "number"], ["Sent", "number side"],
       ["", "do"]], targets.map(row))
-      : empty("No targets yet", h("p", {}, "A target is an HTTP endpoint or a message broker ",
+      : empty("No targets yet", para("A target is an HTTP endpoint or a message broker ",
         "that gets events when objects are created or deleted. ",
         "Events are queued while it is down."))]);
   }

@@ -1,7 +1,8 @@
 // Requests and triggers for kept recordings: how far they are, and what they brought.
 
 import { admin, adminMaybe, may, who } from "./api.js";
-import { ask, badge, command, facts, h, hint, pageOf, small, table, told } from "./dom.js";
+import { aside, ask, badge, command, div, facts, h, hint, pageOf, para, small, table,
+  told } from "./dom.js";
 import { count, size, some, span, time } from "./format.js";
 import { newest, PARTIAL } from "./listing.js";
 import { periodText } from "./moments.js";
@@ -36,7 +37,7 @@ function progressOf(p) {
     p.error, isOpen(p) && p.waiting_reason, p.gaps_under && `A part is not there below ${p.gaps_under}`,
     p.estimated && "A part of the delivered time is an estimate",
     p.uncertain_objects && `${some(p.uncertain_objects, "undated object")} may belong to it`,
-  ].filter(Boolean).map((words) => h("div", {}, h("small", {}, words)))];
+  ].filter(Boolean).map((words) => h("div", {}, aside(words)))];
 }
 
 /** @param {string} title @param {Period[]} periods */
@@ -77,7 +78,7 @@ async function objectsOf(f, name, signal) {
 async function details(f, signal) {
   const [own] = f.devices;
   const { devices, next } = own ? f : await admin("GET", "devices/fetches", { id: f.id }, { signal });
-  const objects = h("div", { class: "stack tight" });
+  const objects = div("stack tight");
 
   if (own?.delivered_objects > 0) {
     objectsOf(f, own.name, signal).then((nodes) => objects.append(...nodes.filter(Boolean)),
@@ -91,7 +92,7 @@ async function details(f, signal) {
 
 /** @param {any} f */
 const cancel = (f) => ask({ title: "Cancel this request?", verb: "Cancel the request", danger: true,
-  body: h("p", {}, f.group && `This applies to every device of the group ${f.group}. `,
+  body: para(f.group && `This applies to every device of the group ${f.group}. `,
     "What was delivered stays. New recordings may overwrite the rest."),
   act: () => admin("DELETE", "devices/fetches", { id: f.id }) });
 
@@ -106,7 +107,7 @@ const mayCancel = (f) => !f.trigger && isOpen(partOf(f)) && (may("AdminFetchCanc
 export const fetchTable = (fetches, { reveal, refresh, signal }) => table("Requests and triggers",
   [["Period"], ["By", "origin"], ["State"], ["Delivered", "origin"], ["", "do"]], fetches.map((f) => [
     [h("b", {}, f.until_ms ? periodText([f.since_ms, f.until_ms]) : "Unknown date"),
-      h("div", {}, h("small", {}, [f.until_ms && span((f.until_ms - f.since_ms) / 1000), f.prefix,
+      h("div", {}, aside([f.until_ms && span((f.until_ms - f.since_ms) / 1000), f.prefix,
         f.urgent && "urgent", f.group && `group ${f.group}`].filter(Boolean).join(" · ")))],
     f.trigger ? h("span", { class: "key trigger" }, "Trigger", f.reason && `: ${f.reason}`) : f.by,
     stateOf(partOf(f)), progressOf(partOf(f)),

@@ -1,15 +1,15 @@
 // Access keys, with which users and programs sign their requests.
 
 import { admin, adminMaybe, may } from "./api.js";
-import { ask, button, changed, choice, command, empty, field, h, head, hint, pageOf,
-  small, sure, table } from "./dom.js";
+import { ask, button, changed, choice, command, empty, field, h, head, hint, pageOf, para, small,
+  sure, table } from "./dom.js";
 import { time } from "./format.js";
 import { filtered } from "./pages.js";
 import { nameOf } from "./users.js";
 
 export const showKey = (made) => ask({ title: `Access key for ${nameOf(made.name).name}`, body: [
   made.name_warning && h("p", { class: "warn" }, `Note that ${made.name_warning}.`),
-  h("p", {}, "Copy the secret key now. It is not shown again."),
+  para("Copy the secret key now. It is not shown again."),
   h("h3", {}, "Access key"), command(made.access_key),
   h("h3", {}, "Secret key"), command(made.secret_key)] });
 
@@ -74,7 +74,7 @@ export const keyTable = (keys, query) =>
 const ownKeys = (keys) => [
   hint("Your own keys have your permissions. They stop working when you lose access, or 30 days after ",
     "you last signed in through OpenID Connect."),
-  h("p", {}, button("Create a key for yourself", () => addKeyFor(null))),
+  para(button("Create a key for yourself", () => addKeyFor(null))),
   keys.length > 0 && keyTable(keys, OWN)];
 
 export async function show(_, signal) {
@@ -103,7 +103,7 @@ export async function show(_, signal) {
       "not listed here. Keys that encrypt objects are under ",
       h("a", { href: "#/encryption" }, "Encryption"), "."),
     rows.length > 0 ? filtered("Access keys", [COLUMNS[0], ["User"], ...COLUMNS.slice(1)], rows)
-      : empty("No access keys yet", h("p", {}, h("a", { href: "#/users" }, "Create a user"),
+      : empty("No access keys yet", para(h("a", { href: "#/users" }, "Create a user"),
         " to get one.")),
     own && [h("h2", {}, "Your keys"), ownKeys(own.keys)],
   ] };

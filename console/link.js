@@ -2,7 +2,7 @@
 
 import { admin, adminMaybe, may, s3, text, unchanged, xml, xmlText } from "./api.js";
 import { bucketField, nameField, namesOf } from "./bucket_fields.js";
-import { ask, changed, check, choice, Declined, field, h, say, warn } from "./dom.js";
+import { ask, changed, check, choice, Declined, div, field, h, say, warn } from "./dom.js";
 
 /** @typedef {Record<string, string>} Form @typedef {[string, () => Promise<unknown>]} Step */
 
@@ -84,7 +84,7 @@ const targetField = async (remote) => nameField({ label: "Bucket at the remote",
 /** @param {string[]} remotes @param {string[]} linked buckets, whose rules must stay */
 export async function addLink(remotes, linked) {
   const remote = choice("remote", remotes);
-  const target = h("div", { class: "stack tight" });
+  const target = div("stack tight");
   const fill = async () => {
     const name = remote.value;
     target.replaceChildren(field("Bucket at the remote",
@@ -97,7 +97,7 @@ export async function addLink(remotes, linked) {
   fill();
   const done = await ask({ title: "Link a bucket", verb: "Review", body: [
     await bucketField("", linked), field("Remote", remote), target,
-    field("Prefix", h("input", { name: "prefix" }), "Optional: only names that start with it."),
+    field("Prefix", { name: "prefix" }, "Optional: only names that start with it."),
     check("removals", "Also replicate the permanent deletion of versions"),
     check("both", "Replicate in both directions, with permanent deletions. The remote must be " +
       "a Godwit that has this store as a remote.")],

@@ -1,7 +1,7 @@
 // The frame around all pages: signing in, the menu, and which page is shown.
 
 import { endSession, loadPermissions, may, signOut, whenOver, who } from "./api.js";
-import { button, h, icon, tray } from "./dom.js";
+import { button, div, h, icon, para, tray } from "./dom.js";
 import { finishSignIn, reasonOf, showSignIn } from "./signin.js";
 import { trouble } from "./trouble.js";
 import * as audit from "./audit.js";
@@ -133,7 +133,7 @@ async function frame() {
       h("a", { class: "brand", href: `#/${home()}` },
         h("img", { src: "/-/console/icon.svg", alt: "" }), "Godwit"),
       nav,
-      h("div", { class: "me" },
+      div("me",
         h("span", { class: "name", title: "Signed in" }, who().name),
         h("button", { type: "button", class: "quiet", onclick: turnTheme,
           "aria-label": "Switch theme", title: "Switch theme" },
@@ -180,7 +180,7 @@ async function show() {
     const { title, advice } = trouble(error);
     document.title = `${title} · Godwit`;
     main.replaceChildren(h("div", { class: "empty", role: "alert" },
-      h("h1", {}, title), h("p", {}, advice), button("Try again", show)));
+      h("h1", {}, title), para(advice), button("Try again", show)));
   }
   main.removeAttribute("aria-busy");
   // What had the focus may have gone.

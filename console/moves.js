@@ -1,7 +1,7 @@
 // The buckets that are being moved in, for the page Replication.
 
 import { admin, may } from "./api.js";
-import { badge, h, table } from "./dom.js";
+import { aside, badge, h, table } from "./dom.js";
 import { count, size } from "./format.js";
 
 /**
@@ -15,8 +15,8 @@ function row(m) {
   const pass = m.last.done_ms ? m.last : m.pass;
   const trouble = m.read_trouble || m.pass.trouble || pass.problems || m.fetched.problems;
   const note = trouble.split("\n")[0] || (m.state === "ready" ? "for godwit move cutover" : "");
-  return [[h("b", {}, m.bucket), h("small", {}, ` from ${m.remote}`)],
-    [badge(trouble ? "bad" : m.last.done_ms ? "good" : "warn", m.state), h("small", {}, ` ${note}`)],
+  return [[h("b", {}, m.bucket), aside(` from ${m.remote}`)],
+    [badge(trouble ? "bad" : m.last.done_ms ? "good" : "warn", m.state), aside(` ${note}`)],
     count(pass.versions), size(m.away_bytes)];
 }
 

@@ -31,8 +31,8 @@ export async function notifications(bucket) {
   const raw = rules.map((rule) => rule.outerHTML);
   const add = () => ask({ title: "Add an event notification", verb: "Add", body: [
     field("When an object is", choice("event", KINDS)),
-    field("Prefix", h("input", { name: "prefix" }), "Optional: only names that start with it."),
-    field("Suffix", h("input", { name: "suffix" }), "Optional: only names that end with it."),
+    field("Prefix", { name: "prefix" }, "Optional: only names that start with it."),
+    field("Suffix", { name: "suffix" }, "Optional: only names that end with it."),
     field("Target", known ? choice("target", known.targets.map((t) => t.name))
       : h("input", { name: "target", required: true }))],
   act: (form) => save([...raw, written(form)]).then(changed) });

@@ -2,8 +2,8 @@
 
 import { adminMaybe, all, deleteObjects, isReachable, linkTo, may, pathOf, s3, secondsLeft,
   send, text, unchanged, xml, xmlText } from "./api.js";
-import { ask, badge, button, card, changed, choice, command, empty, facts, field, h, hint,
-  pageOf, panel, small, sure, table, told } from "./dom.js";
+import { ask, badge, button, card, changed, choice, command, div, empty, facts, field, h, hint,
+  pageOf, panel, para, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
 import { path } from "./objects.js";
 import { adminAll } from "./pages.js";
@@ -27,7 +27,7 @@ async function share(bucket, key, versionId) {
     .filter(([s]) => s < most);
   const seconds = await ask({
     title: "Share a link", verb: "Create the link",
-    body: [h("p", {}, "Anyone who has the link can read this object, and nothing ",
+    body: [para("Anyone who has the link can read this object, and nothing ",
       "else, until the link expires or you sign out."),
     field("Expires after", choice("seconds",
       [...choices, [most - 1, `${span(most)}, when your session ends`]]))],
@@ -106,11 +106,11 @@ function lock(bucket, key, query, { headers }) {
   const hold = () => s3("PUT", bucket, key, { query: { "legal-hold": "", ...query },
     body: xml("LegalHold", xmlText("Status", on ? "OFF" : "ON")) }).then(changed);
   const release = async () => ask({ title: "Remove the legal hold?", verb: "Remove", danger: true,
-    body: h("p", {}, await afterHold(bucket, key)), act: hold });
+    body: para(await afterHold(bucket, key)), act: hold });
   const retain = () => ask({
     title: "Retention", body: [
-      field("Protected until", h("input", { type: "date", name: "day", required: true,
-        value: until.slice(0, 10) })),
+      field("Protected until", { type: "date", name: "day", required: true,
+        value: until.slice(0, 10) }),
       modeField("mode", headers.get("x-amz-object-lock-mode"))],
     act: async ({ day, mode }) => {
       await s3("PUT", bucket, key, { query: { retention: "", ...query },
@@ -124,7 +124,7 @@ function lock(bucket, key, query, { headers }) {
       ? `${time(until)} (${headers.get("x-amz-object-lock-mode").toLowerCase()})`
       : "None"],
     ["Legal hold", on ? "On" : "Off"]]),
-  h("div", { class: "actions" }, button("Set retention…", retain, "small"),
+  div("actions", button("Set retention…", retain, "small"),
     button(on ? "Remove legal hold" : "Set legal hold",
       () => (on ? release() : hold()).catch(told), "small")));
 }
@@ -183,8 +183,8 @@ async function place(bucket, key) {
   const shards = where.chunks.flatMap((c) => c.shards.map((s) => ({ ...s, chunk: c })));
   return card("Storage",
     where.kept === "catalogue"
-      ? h("p", {}, "This object is small, so it is stored in the catalogue.")
-      : [h("p", {}, where.shards_lost > 0
+      ? para("This object is small, so it is stored in the catalogue.")
+      : [para(where.shards_lost > 0
         ? badge("warn", `${some(where.shards_lost, "shard")} missing`)
         : badge("good", `${some(shards.length, "shard")}, all in place`),
       where.truncated && ` Only the first ${where.chunks.length} chunks were checked.`),
@@ -198,7 +198,7 @@ async function place(bucket, key) {
 
 function unreachable(bucket, key) {
   return empty("Browsers cannot open this name",
-    h("p", {}, "It has “.” or “..” between slashes, which browsers remove. Use the ",
+    para("It has “.” or “..” between slashes, which browsers remove. Use the ",
       "command line:"),
     command(`godwit cat ${quoted(`s3://${bucket}/${key}`)}`),
     button("Delete", () => remove(bucket, key), "danger"));
@@ -234,14 +234,14 @@ export async function show([bucket, key, versionId], signal) {
 
   return { title: name, content: [
     title[0],
-    h("div", { class: "head" }, title[1],
+    div("head", title[1],
       button("Share", () => share(bucket, key, versionId)),
       button("Delete", () => remove(bucket, key, versionId)),
       button("Download", () => download(bucket, key, versionId), "primary")),
-    h("div", { class: "two-thirds" },
-      h("div", { class: "stack" },
+    div("two-thirds",
+      div("stack",
         card("Preview", inside), older, where),
-      h("div", { class: "stack" }, details(head), tagged,
+      div("stack", details(head), tagged,
         lock(bucket, key, query, head))),
   ] };
 }

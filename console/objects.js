@@ -3,8 +3,8 @@
 import { deleteObjects, isReachable, s3 } from "./api.js";
 import { downloadArchive } from "./archive.js";
 import { tabs } from "./buckets.js";
-import { ask, button, changed, choice, crumbs, empty, field, h, hint, icon, pageOf, say, table,
-  told } from "./dom.js";
+import { ask, button, changed, choice, crumbs, div, empty, field, h, hint, icon, pageOf, para, say,
+  table, told } from "./dom.js";
 import { size, some, time } from "./format.js";
 import { list, newestPage, pages, SEARCHES, sorted } from "./listing.js";
 import { firstNames, undoNote } from "./undo.js";
@@ -52,7 +52,7 @@ async function store({ bucket, prefix }, files) {
 
 /** @param {Place} place */
 const newFolder = ({ bucket, prefix }) => ask({ title: "Create a folder", verb: "Create",
-  body: field("Name", h("input", { name: "name", required: true, maxlength: 255 }),
+  body: field("Name", { name: "name", required: true, maxlength: 255 },
     "S3 stores a folder as an empty object whose name ends with a slash."),
   act: async ({ name }) => {
     const folder = name.trim().replace(/^\/+|\/+$/g, "");
@@ -94,7 +94,7 @@ async function remove(bucket, folders, keys) {
   const done = await ask({ title: `Delete ${what}?`, verb: "Delete", danger: true,
     body: [folders.length > 0 &&
       h("p", { class: "warn" }, "Everything in a folder is deleted, too."),
-    h("p", {}, undoNote(bucket)), firstNames([...folders, ...keys]), progress],
+    para(undoNote(bucket)), firstNames([...folders, ...keys]), progress],
     act: () => running = deleteAll(bucket, folders, keys, (n) => {
       progress.textContent = `${some(n, "object")} deleted so far.`;
     }, stop.signal) });
@@ -156,7 +156,7 @@ function listing({ bucket, prefix, deleted }, { folders, objects }, selected, or
     actions.forEach((action) => { action.disabled = count === 0; });
   }
   update();
-  return [!deleted && h("div", { class: "selection" },
+  return [!deleted && div("selection",
     h("label", { class: "check" }, every, label), actions),
   table("Objects", deleted ? [["Name"], ["Deleted", "side"]]
     : [["Select", "pick"], sortable(order, "Name"), sortable(order, "Size", "number"),
@@ -211,7 +211,7 @@ const nothing = ({ prefix, deleted }, words, { next, note }) => next || note
     : deleted ? empty("No deleted objects", h("p", {},
       "If the bucket has versioning, deleted objects appear here and can be restored."))
       : empty(prefix ? "This folder is empty" : "No objects yet",
-        h("p", {}, "Drop files or folders here to upload them."));
+        para("Drop files or folders here to upload them."));
 
 // ---- the page ----
 
@@ -235,7 +235,7 @@ export const showDeleted = (place, signal) => show(place, signal, true);
 
 export async function show([bucket, prefix = ""], signal, deleted = false) {
   const place = { bucket, prefix, deleted, signal };
-  const body = h("div", { class: "stack tight" });
+  const body = div("stack tight");
   const more = h("div", { class: "more", role: "status" });
   const mode = choice("search", [["contains", "Name contains"], ["prefix", "Name starts with"],
     ...deleted ? [] : [["expression", "Expression"]]], "contains", "Kind of search");
@@ -295,10 +295,10 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
 
   return {
     title: prefix ? `${bucket}/${prefix}` : bucket,
-    content: [prefix ? [path(bucket, prefix), h("div", { class: "head" },
+    content: [prefix ? [path(bucket, prefix), div("head",
       h("h1", {}, deleted && "Deleted in ", prefix.split("/").at(-2) || "(no name)"), tools)]
       : tabs(bucket, deleted ? "Deleted" : "Objects", tools),
-    h("div", { class: "search wide" }, mode, find, !deleted && order), note,
+    div("search wide", mode, find, !deleted && order), note,
     deleted ? h("div", {}, body, more) : dropZone(place, body, more)],
   };
 }

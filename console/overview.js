@@ -1,7 +1,8 @@
 // The overview: health and redundancy, then capacity, repair, traffic and jobs.
 
 import { admin } from "./api.js";
-import { badge, card, choice, facts, h, hint, live, notice, redraw, told } from "./dom.js";
+import { aside, badge, card, choice, div, facts, h, hint, live, notice, para, redraw,
+  told } from "./dom.js";
 import { count, size, some, span } from "./format.js";
 import { drivesOf, hasParity, notices, redundancy, sentence } from "./health.js";
 import { traffic } from "./traffic.js";
@@ -14,7 +15,7 @@ import { traffic } from "./traffic.js";
  */
 export function condition(s, tag) {
   const [health, ...more] = notices(s);
-  return [h("div", { class: "tiles wide" }, notice({ ...health, topic: "Health" }, tag),
+  return [div("tiles wide", notice({ ...health, topic: "Health" }, tag),
     notice({ ...redundancy(s), topic: "Redundancy" })), ...more.map((found) => notice(found))];
 }
 
@@ -25,7 +26,7 @@ function capacity(s) {
   const share = used / (used + free || 1);
 
   return card("Capacity",
-    h("p", { class: "big" }, size(free), h("small", {}, " free")),
+    h("p", { class: "big" }, size(free), aside(" free")),
     h("progress", { max: 1, value: share, class: share > 0.85 ? "full" : "",
       "aria-label": `${Math.round(share * 100)}% used` }),
     hint(`${size(used)} used on `,
@@ -37,7 +38,7 @@ function capacity(s) {
 const contents = (s) =>
   card("Contents",
     h("p", { class: "big" }, count(s.catalogue.objects),
-      h("small", {}, s.catalogue.objects === 1 ? " object" : " objects")),
+      aside(s.catalogue.objects === 1 ? " object" : " objects")),
     hint("Stored in ",
       h("a", { href: "#/buckets" }, some(s.catalogue.buckets, "bucket")),
       s.catalogue.uploads > 0 &&
@@ -54,15 +55,15 @@ function repair(s) {
       `This server has ${some(s.object.repairs_waiting, "shard")} to rebuild.`,
   ].filter(Boolean);
 
-  if (work.length > 0) return card("Repair", work.map((words) => h("p", {}, words)));
+  if (work.length > 0) return card("Repair", work.map((words) => para(words)));
   if (!hasParity(s)) {
     return card("Repair", h("p", { class: "big" }, "No parity"),
       hint("Damage is detected, but objects without parity cannot be rebuilt."));
   }
   if (s.redundancy && s.redundancy.state !== "complete") {
-    return card("Repair", h("p", {}, sentence(s.redundancy.says)));
+    return card("Repair", para(sentence(s.redundancy.says)));
   }
-  return card("Repair", h("p", { class: "big" }, "Nothing", h("small", {}, " to do")),
+  return card("Repair", h("p", { class: "big" }, "Nothing", aside(" to do")),
     hint(s.object.shards_repaired > 0
       ? `${some(s.object.shards_repaired, "shard")} rebuilt since this server started.`
       : "Lost and damaged shards are rebuilt from parity automatically."));
@@ -79,7 +80,7 @@ function jobs(s) {
 
 const start = (s) => s.catalogue.buckets === 0 && s.ready &&
   card("First steps",
-    h("p", {}, "There are no buckets yet. ",
+    para("There are no buckets yet. ",
       h("a", { href: "#/buckets" }, "Create the first one"), "."));
 
 const limits = (s) => s.limit_warnings?.length > 0 && notice({
@@ -94,15 +95,15 @@ const parts = (s) => [
   condition(s, "h1"),
   limits(s),
   start(s),
-  h("div", { class: "tiles" }, capacity(s), contents(s), repair(s)),
+  div("tiles", capacity(s), contents(s), repair(s)),
 ];
 
 const PERIODS = [["hour", "Last hour"], ["day", "Last day"], ["week", "Last week"]];
 
 export async function show(_, signal) {
-  const top = h("div", { class: "stack" });
-  const charts = h("div", { class: "stack tight" });
-  const bottom = h("div", { class: "stack" });
+  const top = div("stack");
+  const charts = div("stack tight");
+  const bottom = div("stack");
   const period = choice("period", PERIODS, "hour", "Period of the charts");
 
   async function look() {
@@ -117,5 +118,5 @@ export async function show(_, signal) {
   period.addEventListener("change", () => look().catch((error) => signal.aborted || told(error)));
   await live(look, signal);
   return { title: "Overview",
-    content: [top, h("div", { class: "head" }, h("h2", {}, "Traffic"), period), charts, bottom] };
+    content: [top, div("head", h("h2", {}, "Traffic"), period), charts, bottom] };
 }

@@ -1,7 +1,7 @@
 // Lists that are longer than one answer or one screen.
 
 import { admin } from "./api.js";
-import { button, empty, h, hint, table } from "./dom.js";
+import { button, div, empty, h, hint, table } from "./dom.js";
 import { count } from "./format.js";
 
 const PAGE = 1000;
@@ -22,7 +22,7 @@ export async function adminAll(route, list, key, query, signal) {
 }
 
 /** @param {number} shown @param {number} total @param {() => void} more */
-export const showMore = (shown, total, more) => shown < total && h("div", { class: "more" },
+export const showMore = (shown, total, more) => shown < total && div("more",
   hint(`${count(shown)} of ${count(total)}`), button("Show more", more));
 
 /**
@@ -40,5 +40,5 @@ export function filtered(label, columns, rows) {
   const find = h("input", { type: "search", placeholder: `Search ${label.toLowerCase()}`,
     "aria-label": `Search ${label.toLowerCase()}`, oninput: () => draw() });
   draw();
-  return [h("div", { class: "search" }, find), body];
+  return [div("search", find), body];
 }

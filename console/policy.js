@@ -212,11 +212,11 @@ async function fields(old, bucket) {
   const now = formOf(old ?? { Action: LEVELS["List and download objects"] });
   return [
     field("Effect", choice("effect", ["Allow", "Deny"], now.effect)),
-    bucket && field("Users", h("input", { name: "users", required: true, value: now.users }),
+    bucket && field("Users", { name: "users", required: true, value: now.users },
       "User names or ARNs, separated by commas. * means anyone, even without signing in."),
     field("Actions", choice("level", Object.keys(LEVELS), now.level)),
     !bucket && await bucketsField(namesIn(now.buckets)),
-    field("Prefix", h("input", { name: "prefix", value: now.prefix }),
+    field("Prefix", { name: "prefix", value: now.prefix },
       "Optional: limits the permission to names that start with it, such as reports/. " +
       "A Deny does not hide them from listings of the folders above.")];
 }

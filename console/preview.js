@@ -3,7 +3,7 @@
 // PDF files get a type that is set here.
 
 import { linkTo, pathOf, secondsLeft, send } from "./api.js";
-import { command, h, hint } from "./dom.js";
+import { command, h, hint, para } from "./dom.js";
 import { quoted, size } from "./format.js";
 
 const TEXT_MAX = 256 << 10;
@@ -71,7 +71,7 @@ function player(tag, key, src) {
  */
 const sealed = (bucket, key, versionId) => [
   h("h3", {}, "This object is sealed."),
-  h("p", {}, "Only the holder of a recipient's private key can read it. The console never asks ",
+  para("Only the holder of a recipient's private key can read it. The console never asks ",
     "for that key. ", versionId ? "Download this version, and open the file where the key is:"
       : "Open the object where the key is:"),
   command(versionId ? "godwit open --identity owner.key --output opened FILE"

@@ -117,8 +117,8 @@ class Page {
   until = h("input", { name: "until", placeholder: "now" });
   prefix = choice("prefix", [["", "Everything"]]);
   summary = h("p", { role: "status" });
-  aboveLanes = h("div", { class: "selection" });
-  list = h("div", { class: "stack tight" });
+  aboveLanes = div("selection");
+  list = div("stack tight");
 
   /** @param {Target} target @param {AbortSignal} signal */
   constructor(target, signal) {
@@ -153,7 +153,7 @@ class Page {
     timeline.lanes = group ? devices.map(memberLane) : deviceLanes(devices[0]);
     timeline.whole = extentOf(devices);
     timeline.draw();
-    redraw(this.aboveLanes, [!group && h("small", {}, `${devices[0].name}: ${reportNote(devices[0])}`),
+    redraw(this.aboveLanes, [!group && aside(`${devices[0].name}: ${reportNote(devices[0])}`),
       this.cursors.length > 0 &&
         button("Previous devices", () => this.turnTo(this.cursors.slice(0, -1)), "small"),
       this.more && button("Next devices",
@@ -239,11 +239,11 @@ class Page {
     };
     const form = h("form", { class: "card fetch", autocomplete: "off", onsubmit: submit,
       onchange: () => this.understand() }, h("h2", {}, "Fetch a period"),
-    h("div", { class: "pair" }, field("From", this.since), field("To", this.until),
+    div("pair", field("From", this.since), field("To", this.until),
       field("Recordings", this.prefix)),
     h("fieldset", {}, check("urgent", "Urgent: ignore budgets, hours and metered links"),
       check("uncertain", "Include objects of unknown date")),
-    h("div", { class: "head" }, go, this.summary));
+    div("head", go, this.summary));
     return form;
   }
 }
@@ -258,9 +258,9 @@ async function show(target, path, signal) {
   await live(() => page.read(), signal);
   return { title: `Recordings of ${name}`, content: [
     crumbs(["Devices", "#/devices"], ...path, ["Recordings"]), head(`Recordings of ${name}`),
-    panel("Timeline", [caption, buttons], page.aboveLanes, plot, h("div", { class: "legend" },
+    panel("Timeline", [caption, buttons], page.aboveLanes, plot, div("legend",
       Object.entries(KINDS).map(([kind, words]) => h("small", { class: `key ${kind}` }, words)),
-      h("small", {}, "Drag to choose a period. Arrow keys move it, with Shift its end; + and − zoom."))),
+      aside("Drag to choose a period. Arrow keys move it, with Shift its end; + and − zoom."))),
     may("AdminFetch") && page.form(), h("h2", {}, "Requests and triggers"), page.list] };
 }
 

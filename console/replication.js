@@ -2,8 +2,8 @@
 
 import { admin, may, pathOf, send, stored, unchanged } from "./api.js";
 import { namesOf } from "./bucket_fields.js";
-import { ask, badge, button, changed, empty, field, h, head, hint, live, redraw, say, small, sure,
-  table, told } from "./dom.js";
+import { aside, ask, badge, button, changed, div, empty, field, h, head, hint, live, para, redraw,
+  say, small, sure, table, told } from "./dom.js";
 import { ago, count, size, some, time } from "./format.js";
 import { classes } from "./classes.js";
 import { addLink, startCheck } from "./link.js";
@@ -36,7 +36,7 @@ async function set(r = {}) {
       field("CA certificate", h("textarea", { name: "ca", rows: "3", class: "short" }),
         `In PEM form. Leave it empty to ${r.ca?.length ? "keep the remote's CA"
           : "trust the system's CAs"}.`),
-      h("p", {}, "A store other than Godwit or MinIO gives replicas its own version ids ",
+      para("A store other than Godwit or MinIO gives replicas its own version ids ",
         "and times."),
     ],
     act: async (/** @type {Remote} */ given) => {
@@ -56,9 +56,9 @@ const remove = (name) => sure("Remove", name,
 
 /** @param {Link} l */
 function state(l) {
-  if (l.forbidden) return [badge("bad", "paused"), h("small", {}, ` ${l.forbidden}`)];
+  if (l.forbidden) return [badge("bad", "paused"), aside(` ${l.forbidden}`)];
   if (l.failed > 0) {
-    return [badge("bad", "failing"), h("small", {}, ` ${some(l.failed, "change")}: ${l.trouble}`)];
+    return [badge("bad", "failing"), aside(` ${some(l.failed, "change")}: ${l.trouble}`)];
   }
   if (l.disabled) return badge("warn", "all rules are disabled");
   if (l.paused) return badge("warn", "outside its hours");
@@ -69,7 +69,7 @@ function state(l) {
 
 /** @param {Check | undefined} c */
 function checked(c) {
-  if (c?.trouble) return [badge("bad", "stuck"), h("small", {}, ` ${c.trouble}`)];
+  if (c?.trouble) return [badge("bad", "stuck"), aside(` ${c.trouble}`)];
   if (c && c.state !== "idle") return badge("warn", "running");
   if (!c?.ended_ms) return "not yet";
   const left = c.different + c.withheld + c.lost;
@@ -77,13 +77,13 @@ function checked(c) {
     : c.superseded > 0 ? badge("warn", `${count(c.superseded)} superseded`)
     : c.hidden > 0 ? badge("warn", `${count(c.hidden)} hidden`)
     : c.pending + c.uncompared > 0 ? badge("warn", "partial") : badge("good", "ok"),
-  h("small", {}, ` ${time(c.ended_ms)}`)];
+  aside(` ${time(c.ended_ms)}`)];
 }
 
 /** @param {Link} l */
 async function unlink(l) {
   const reply = await ask({ title: `Unlink ${l.bucket}?`, verb: "Unlink", danger: true,
-    body: h("p", {}, `Replication ends${l.both ? " in both directions" : ""}, and the changes `,
+    body: para(`Replication ends${l.both ? " in both directions" : ""}, and the changes `,
       "that are still queued are never sent. No object is deleted."),
     act: () => send("DELETE", pathOf(l.bucket), { query: { replication: "" } }) });
   if (!reply) return;
@@ -94,7 +94,7 @@ async function unlink(l) {
 
 /** @param {Link} l @param {boolean} managed by a site group */
 const linkRow = (l, managed) => [[h("b", {}, l.bucket),
-  h("small", {}, ` to ${l.both ? "and from " : ""}${l.remote}/${l.target}`)],
+  aside(` to ${l.both ? "and from " : ""}${l.remote}/${l.target}`)],
 state(l), checked(l.check), count(l.owed), size(l.owed_bytes),
 [may("AdminLinkCheck") && small("Check", l.bucket, () => startCheck(l.bucket).then(changed, told)),
   !managed && small("Unlink", l.bucket, () => unlink(l))]];
@@ -113,7 +113,7 @@ const groupState = (site, others) => h("p", {},
 
 /** @param {string[]} _ @param {AbortSignal} signal */
 export async function show(_, signal) {
-  const body = h("div", { class: "stack" });
+  const body = div("stack");
 
   const read = () => Promise.all(
     ["links", "remotes"].map((path) => admin("GET", path, {}, { signal })));
@@ -127,14 +127,14 @@ export async function show(_, signal) {
     const site = others > 0 && await admin("GET", "site", { alone: "true" }, { signal })
       .catch(() => null); // a policy may allow the links but not this
     redraw(body, remotes.length === 0
-      ? [empty("No remotes yet", h("p", {}, "A remote is another S3 store that gets a copy of ",
+      ? [empty("No remotes yet", para("A remote is another S3 store that gets a copy of ",
         "every change in a bucket. Add one, and then link a bucket to it."))]
-      : [...await moves(signal), h("div", { class: "head" }, h("h2", {}, "Linked buckets"),
+      : [...await moves(signal), div("head", h("h2", {}, "Linked buckets"),
         others === 0 && button("Link a bucket", link)),
         links.length > 0 ? table("Linked buckets", [["Bucket", "long"], ["State", "long"],
           ["Last check", "long"], ["Queued", "number"], ["Size", "number side"], ["", "do"]],
         links.map((/** @type {Link} */ l) => linkRow(l, others > 0)))
-          : h("p", {}, "No bucket is linked yet."),
+          : para("No bucket is linked yet."),
         ...site ? [groupState(site, others)] : [],
         ...await classes(signal), h("h2", {}, "Remotes"),
         table("Remotes", [["Name", "long"], ["URL", "long"], ["", "do"]], remotes.map(remoteRow))]);

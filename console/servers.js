@@ -2,8 +2,8 @@
 // each of them.
 
 import { admin, adminMaybe } from "./api.js";
-import { ask, badge, button, changed, check, command, facts, h, head, hint, live, redraw,
-  say, small, table, told } from "./dom.js";
+import { aside, ask, badge, button, changed, check, command, div, facts, h, head, hint, live, para,
+  redraw, say, small, table, told } from "./dom.js";
 import { count, size, some, span, time } from "./format.js";
 import { drivesOf, redundancy, silent } from "./health.js";
 import { condition } from "./overview.js";
@@ -70,7 +70,7 @@ const impact = async (part) => ask({ title: `What happens without ${part.name}?`
 
 /** @param {Part} part */
 const drain = async (part) => ask({ title: `Drain ${part.name}?`, verb: "Drain",
-  body: [h("p", {}, "Its data moves to other drives while reads and writes continue. When it ",
+  body: [para("Its data moves to other drives while reads and writes continue. When it ",
     "is empty, you can remove it. You can cancel at any time."), await forecast(part, false)],
   act: () => act(part, "drain", `Started to drain ${part.name}.`) }).then(report);
 
@@ -78,7 +78,7 @@ const drain = async (part) => ask({ title: `Drain ${part.name}?`, verb: "Drain",
 async function remove(part, isDown) {
   const lost = check("force", "It is lost for good. Rebuild its data from parity, if there is any.");
   report(await ask({ title: `Remove ${part.name}?`, verb: "Remove", danger: true,
-    body: [h("p", {}, "This cannot be undone. ", isDown
+    body: [para("This cannot be undone. ", isDown
       ? "The cluster refuses the removal if objects would be lost." : "It must be empty first."),
     await forecast(part, isDown), isDown && lost],
     act: ({ force }) => act(part, "remove", `Removed ${part.name}.`, force && { force: true }) }));
@@ -104,7 +104,7 @@ async function addServer(s) {
     note: "made in the console" });
 
   await ask({ title: "Add a server", body: [
-    h("p", {}, "Run this on the new machine. HOST is the address at which the other servers ",
+    para("Run this on the new machine. HOST is the address at which the other servers ",
       "reach it. A zone is a group of servers that can fail together, such as a rack."),
     command("godwit server --data /srv/godwit --listen HOST:9000 " +
       (secure ? "--tls auto " : "") +
@@ -117,7 +117,7 @@ async function addServer(s) {
 }
 
 const addDrive = () => ask({ title: "Add a drive", body: [
-  h("p", {}, "Restart its server with one more --drive option:"),
+  para("Restart its server with one more --drive option:"),
   command("godwit server … --drive /mnt/new"),
   hint("Data moves to the new drive automatically."),
 ] });
@@ -131,7 +131,7 @@ const drive = (d) => h("li", { class: `drive ${LEVELS[d.state] ?? "bad"}` },
   h("progress", { max: 1, value: fullness(d).toFixed(3),
     class: fullness(d) > 0.85 ? "full" : "",
     "aria-label": `Drive ${d.id}: ${d.state}, ${Math.round(100 * fullness(d))}% full` }),
-  h("small", {}, d.state === "up" ? size(d.used_bytes) : STATES[d.state] ?? d.state));
+  aside(d.state === "up" ? size(d.used_bytes) : STATES[d.state] ?? d.state));
 
 function server(x, s) {
   const isDown = silent(s).includes(x);
@@ -139,11 +139,11 @@ function server(x, s) {
     : x.state === "draining" ? badge("warn", "draining") : badge("good", "up");
 
   return h("article", { class: isDown ? "card down" : "card" },
-    h("div", { class: "head" }, h("h3", {}, x.name), state),
+    div("head", h("h3", {}, x.name), state),
     hint(`Server ${x.id} · ${x.address} · `, x.id === s.catalogue.leader ? "leader"
       : x.catalogue === "votes" ? "voter" : "non-voter"),
     h("ul", { class: "drives" }, s.cluster.drives.filter((d) => d.server === x.id).map(drive)),
-    h("div", { class: "actions" },
+    div("actions",
       actions({ kind: "server", id: x.id, name: x.name }, x.state === "draining", isDown)));
 }
 
@@ -160,18 +160,18 @@ function drives(s) {
     ["Free", "number"], ["Shards", "number"], ["", "do"]];
 
   return table("Drives", columns, drivesOf(s).map((d) => [h("b", {}, `Drive\u00a0${d.id}`),
-    [names.get(d.server), paths.has(d.id) && h("small", {}, ` ${paths.get(d.id)}`),
-      labels.has(d.id) && h("small", {}, ` (${labels.get(d.id)})`)],
+    [names.get(d.server), paths.has(d.id) && aside(` ${paths.get(d.id)}`),
+      labels.has(d.id) && aside(` (${labels.get(d.id)})`)],
     [badge(LEVELS[d.state] ?? "bad", STATES[d.state] ?? d.state),
-      d.reason && d.state !== "silent" && h("small", {}, ` ${d.reason}`)],
+      d.reason && d.state !== "silent" && aside(` ${d.reason}`)],
     ...d.state === "silent" ? ["", "", ""]
       : [size(d.used_bytes), size(d.free_bytes), count(d.shards)],
     s.cluster && d.state !== "silent" && actions({ kind: "drive", id: d.id,
       name: `drive ${d.id}` }, d.draining, d.state === "failed")]));
 }
 
-const moving = ({ layout: l }) => l.moves_left > 0 && h("div", { class: "card" },
-  h("p", {}, `Data is moving to other drives: ${some(l.moves_left, "move")} left${
+const moving = ({ layout: l }) => l.moves_left > 0 && div("card",
+  para(`Data is moving to other drives: ${some(l.moves_left, "move")} left${
     l.eta_s > 0 ? `, about ${span(l.eta_s)}` : ""}.`),
   h("progress", { max: l.moves_left + l.moves_made, value: l.moves_made, "aria-label": "Moved" }));
 
@@ -191,12 +191,12 @@ async function tokens(signal) {
 
 // ---- the page ----
 
-const alone = () => h("div", { class: "card" }, h("h2", {}, "Single server"),
-  h("p", {}, "To let other servers join, restart this one with a cluster address:"),
+const alone = () => div("card", h("h2", {}, "Single server"),
+  para("To let other servers join, restart this one with a cluster address:"),
   command("godwit server … --cluster HOST:9100"));
 
 export async function show(_, signal) {
-  const body = h("div", { class: "stack" });
+  const body = div("stack");
   let s;
 
   async function look() {
@@ -204,7 +204,7 @@ export async function show(_, signal) {
     redraw(body, [
       ...condition(s),
       s.cluster ? moving(s.cluster) : alone(),
-      s.cluster && h("div", { class: "zones" }, map(s)),
+      s.cluster && div("zones", map(s)),
       drives(s),
     ].filter(Boolean));
   }

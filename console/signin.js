@@ -3,7 +3,7 @@
 // finish it.
 
 import { failed, reach, signIn, signInAsPerson } from "./api.js";
-import { button, choice, field, h, hint } from "./dom.js";
+import { button, choice, div, field, h, hint } from "./dom.js";
 import { hex, sha256 } from "./sha256.js";
 import { trouble } from "./trouble.js";
 
@@ -144,8 +144,8 @@ export function showSignIn(done, why) {
   document.title = "Sign in · Godwit";
   document.body.className = "signing-in";
   document.body.replaceChildren(h("main", {},
-    h("div", { class: "brand" }, h("img", { src: `${PAGE}/icon.svg`, alt: "" }), "Godwit"),
-    h("div", { class: "card" }, h("h1", {}, "Sign in"), wrong, keys,
+    div("brand", h("img", { src: `${PAGE}/icon.svg`, alt: "" }), "Godwit"),
+    div("card", h("h1", {}, "Sign in"), wrong, keys,
       hint("The root user's keys are in the server's environment, or in the file ",
         h("code", {}, "credentials"), " in its data folder. Your secret key is ",
         "not stored: the console uses temporary credentials."),

@@ -1,6 +1,6 @@
 // Lanes of periods over one axis of time, on which the user chooses a period.
 
-import { h, redraw, svg } from "./dom.js";
+import { aside, div, h, redraw, svg } from "./dom.js";
 import { offsetAt, periodText, stamp } from "./moments.js";
 
 /** @typedef {import("./moments.js").Period} Period */
@@ -50,8 +50,8 @@ function ticks(view, pixels) {
 }
 
 /** @param {Period} view @param {Lane} lane */
-const laneOf = (view, { title, note, marks }) => h("div", { class: "lane" },
-  h("div", {}, h("b", {}, title), " ", h("small", {}, note)),
+const laneOf = (view, { title, note, marks }) => div("lane",
+  h("div", {}, h("b", {}, title), " ", aside(note)),
   svg("svg", { "aria-hidden": "true" }, Object.entries(KINDS).map(([kind, name]) =>
     marks.filter((m) => m.kind === kind).map((m) => bar(view, m.period, kind,
       svg("title", {}, `${name}: ${periodText(m.period)}`, m.note && ` (${m.note})`))))));
@@ -75,7 +75,7 @@ export class Timeline {
     this.caption = h("small", {});
     this.plot = h("div", { class: "timeline", tabindex: "0", role: "group",
       "aria-label": "Timeline", onpointerdown: this.drag.bind(this), onkeydown: this.key.bind(this) });
-    this.buttons = h("div", { class: "actions" },
+    this.buttons = div("actions",
       tool("←", "Earlier", () => this.pan(-0.5)), tool("→", "Later", () => this.pan(0.5)),
       tool("+", "Zoom in", () => this.zoom(1 / 3)), tool("−", "Zoom out", () => this.zoom(3)),
       tool("All", "All recordings", () => this.look(null)));

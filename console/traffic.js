@@ -1,7 +1,7 @@
 // The charts of the cluster's traffic, from the history in /-/status.
 
 import { chart } from "./chart.js";
-import { h, hint } from "./dom.js";
+import { div, h, hint } from "./dom.js";
 import { count, size, span } from "./format.js";
 
 /**
@@ -43,7 +43,7 @@ function charts({ begin_ms: begin, step_ms: step, steps, total }) {
 
 /** @param {History} history */
 export const traffic = (history) => [
-  h("div", { class: "tiles" }, charts(history)),
+  div("tiles", charts(history)),
   hint(h("span", { class: "key none" }, "No record"),
     h("span", { class: "key part" }, "A server's share is missing")),
   ...history.silent.map(({ name, why }) =>

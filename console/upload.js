@@ -3,7 +3,7 @@
 
 import { all, failed, parseXml, pathOf, prepare, s3, send, text, xml, xmlText, ApiError }
   from "./api.js";
-import { ask, h, say, transfer } from "./dom.js";
+import { ask, para, say, transfer } from "./dom.js";
 import { size, some } from "./format.js";
 import { exists } from "./listing.js";
 import { firstNames, undoNote } from "./undo.js";
@@ -204,9 +204,9 @@ export async function agreed(bucket, prefix, files) {
   const fresh = files.filter(([name]) => !taken.has(name));
   const answer = await ask({ title: `Replace ${some(taken.size, "object")}?`,
     verb: "Replace", danger: true, instead: fresh.length > 0 ? SKIP : undefined, act: () => true,
-    body: [h("p", {}, isSure ? `Already in ${bucket}/${prefix}:`
+    body: [para(isSure ? `Already in ${bucket}/${prefix}:`
       : `These may exist in ${bucket}/${prefix}, which could not be checked:`),
-    firstNames([...taken].sort()), h("p", {}, undoNote(bucket))] });
+    firstNames([...taken].sort()), para(undoNote(bucket))] });
 
   if (!answer) return [];
   return answer === SKIP ? fresh : files;

@@ -30,7 +30,7 @@ export function nameOf(full) {
 }
 
 export const nameField = () =>
-  field("Name", h("input", { name: "name", required: true, maxlength: 64, autocomplete: "off" }));
+  field("Name", { name: "name", required: true, maxlength: 64, autocomplete: "off" });
 
 /**
  * The server would only warn of a namesake, when it is too late.
