@@ -2,7 +2,7 @@
 // raw document one click away, and a review of the consequences before anything is saved.
 
 import { unchanged } from "./api.js";
-import { ask, button, changed, Declined, h, hint, panel, say, small, table, told } from
+import { ask, button, changed, Declined, h, hint, panel, say, small, table, told, warnings } from
   "./dom.js";
 
 /** @typedef {Record<string, string>} Form */
@@ -41,8 +41,11 @@ export function editor(kind, current) {
    * If the user declines, the form that called this stays open.
    * @param {string} document
    */
-  async function commit(document) {
+  async function commit(document, prefix = "") {
     const review = await kind.review(kind.read(document), rules, document);
+    if (/^(\/|s3:\/)/.test(prefix) || syntax === "XML" && prefix.includes("*")) {
+      review.body.push(warnings([`only names that begin with exactly “${prefix}” match`]));
+    }
     if (!await ask({ title: "Save these changes?", verb: "Save", ...review,
       act: () => unchanged(current, kind.reread()).then(() => kind.save(document)) })) throw new Declined();
     return true;
@@ -63,7 +66,7 @@ export function editor(kind, current) {
         const form = await kind.resolve?.(typed) ?? typed;
         const made = /** @type {Rule[]} */ ([kind.build(form, old)].flat());
         return commit(kind.write(old ? rules.flatMap((r) => r === old ? made : [r])
-          : [...rules, ...made]));
+          : [...rules, ...made]), form.prefix);
       } }).then(report);
   };
   const remove = (/** @type {Rule} */ rule) =>

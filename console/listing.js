@@ -6,7 +6,8 @@ import { count } from "./format.js";
 /**
  * @typedef {{ key: string, size: number, modified: string }} Entry
  * @typedef {Entry & { meta: any }} Found
- * @typedef {{ folders: string[], objects: Entry[], next?: string, note?: string }} Page
+ * @typedef {{ folders: string[], objects: Entry[], next?: string, note?: string,
+ *   notices?: string[] }} Page
  * @typedef {{ bucket: string, prefix: string, deleted?: boolean, most?: number,
  *   signal?: AbortSignal }} Place
  */
@@ -77,6 +78,7 @@ async function gather(read, after, enough = PAGE) {
     found.folders.push(...page.folders ?? []); // an expression finds no folders
     found.objects.push(...page.objects);
     found.next = page.next;
+    found.note ??= page.notices && `Warning: ${page.notices}.`;
   }
   return found;
 }

@@ -39,10 +39,16 @@ async function share(bucket, key, versionId) {
   }
 }
 
-const remove = (bucket, key, versionId) => sure("Delete",
+// Throws if the key, or its version "null", is no longer the one that @head describes.
+const stamp = ({ headers }) =>
+  ["x-amz-version-id", "etag", "last-modified"].map((name) => headers.get(name));
+const still = (bucket, key, query, head) =>
+  unchanged(stamp(head), send("HEAD", pathOf(bucket, key), { query }).then(stamp));
+
+const remove = (bucket, key, versionId, check) => sure("Delete",
   versionId ? `this version of ${key}` : key,
   versionId ? h("span", { class: "wrong" }, "This cannot be undone.") : undoNote(bucket),
-  () => deleteObjects(bucket, [[key, versionId]]),
+  async () => (await check?.(), deleteObjects(bucket, [[key, versionId]])),
   versionId ? undefined : pageOf("objects", bucket, key.slice(0, key.lastIndexOf("/") + 1)));
 
 // ---- parts of the page ----
@@ -64,7 +70,7 @@ function details(head) {
   ]));
 }
 
-async function tags(bucket, key, query) {
+async function tags(bucket, key, query, check) {
   const read = async () => all(all(await s3("GET", bucket, key, { query: { tagging: "", ...query } }),
     "TagSet")[0], "Tag").map((t) => [text(t, "Key"), text(t, "Value")]);
   const list = await read();
@@ -74,6 +80,7 @@ async function tags(bucket, key, query) {
         list.map((t) => t.join("=")).join("\n"))),
     act: async (form) => {
       const lines = form.tags.split(/\r?\n/).filter((l) => l.trim());
+      await check();
       await unchanged(list, read());
       await s3("PUT", bucket, key, { query: { tagging: "", ...query },
         body: xml("Tagging", xml("TagSet", ...lines.map((line) => {
@@ -100,11 +107,14 @@ async function afterHold(bucket, key) {
 }
 
 // Of versions only; whether the bucket has a lock, the server says when asked.
-function lock(bucket, key, query, { headers }) {
+function lock(bucket, key, { headers }, check) {
+  const versionId = headers.get("x-amz-version-id");
+  const put = (what, body) => s3("PUT", bucket, key, { query: { [what]: "", versionId }, body })
+    .then(() => check().then(changed,
+      () => { location.hash = pageOf("object", bucket, key, versionId); }));
   const until = headers.get("x-amz-object-lock-retain-until-date") ?? "";
   const on = headers.get("x-amz-object-lock-legal-hold") === "ON";
-  const hold = () => s3("PUT", bucket, key, { query: { "legal-hold": "", ...query },
-    body: xml("LegalHold", xmlText("Status", on ? "OFF" : "ON")) }).then(changed);
+  const hold = () => put("legal-hold", xml("LegalHold", xmlText("Status", on ? "OFF" : "ON")));
   const release = async () => ask({ title: "Remove the legal hold?", verb: "Remove", danger: true,
     body: para(await afterHold(bucket, key)), act: hold });
   const retain = () => ask({
@@ -112,15 +122,11 @@ function lock(bucket, key, query, { headers }) {
       field("Protected until", { type: "date", name: "day", required: true,
         value: until.slice(0, 10) }),
       modeField("mode", headers.get("x-amz-object-lock-mode"))],
-    act: async ({ day, mode }) => {
-      await s3("PUT", bucket, key, { query: { retention: "", ...query },
-        body: xml("Retention", xmlText("Mode", mode),
-          xmlText("RetainUntilDate", `${day}T00:00:00Z`)) });
-      changed();
-    },
+    act: ({ day, mode }) => put("retention", xml("Retention", xmlText("Mode", mode),
+      xmlText("RetainUntilDate", `${day}T00:00:00Z`))),
   });
 
-  return headers.has("x-amz-version-id") && card("Object Lock", facts([["Retention", until
+  return versionId && card("Object Lock", facts([["Retention", until
       ? `${time(until)} (${headers.get("x-amz-object-lock-mode").toLowerCase()})`
       : "None"],
     ["Legal hold", on ? "On" : "Off"]]),
@@ -172,7 +178,8 @@ async function versions(bucket, key, shown, after) {
         [!marker && act("Download", () => download(bucket, key, id)),
           latest === marker && act("Restore", () => (marker ? undelete(bucket, key)
             : copyUp(bucket, key, id)).then(changed, told)),
-          act("Delete", () => remove(bucket, key, id))],
+          act("Delete", () => remove(bucket, key, id, () => id === "null" && unchanged(true,
+            versionsOf(bucket, key, after).then((now) => now.some((n) => n.isEqualNode(node))))))],
       ];
     })), list.length === 100 && older];
 }
@@ -225,9 +232,10 @@ export async function show([bucket, key, versionId], signal) {
     return { title: name, content: [...title, hint("This object is deleted."), head.old] };
   }
   const bytes = Number(head.headers.get("content-length"));
+  const check = () => still(bucket, key, query, head);
   const [inside, tagged, older, where] = await Promise.all([
     preview(bucket, key, query, bytes, signal).catch((error) => hint(error.message)),
-    part(tags(bucket, key, query)),
+    part(tags(bucket, key, query, check)),
     part(versions(bucket, key, versionId)),
     part(place(bucket, key)),
   ]);
@@ -236,12 +244,12 @@ export async function show([bucket, key, versionId], signal) {
     title[0],
     div("head", title[1],
       button("Share", () => share(bucket, key, versionId)),
-      button("Delete", () => remove(bucket, key, versionId)),
+      button("Delete", () => remove(bucket, key, versionId, check)),
       button("Download", () => download(bucket, key, versionId), "primary")),
     div("two-thirds",
       div("stack",
         card("Preview", inside), older, where),
       div("stack", details(head), tagged,
-        lock(bucket, key, query, head))),
+        lock(bucket, key, head, check))),
   ] };
 }

@@ -214,7 +214,8 @@ async function fields(old, bucket) {
     field("Effect", choice("effect", ["Allow", "Deny"], now.effect)),
     bucket && field("Users", { name: "users", required: true, value: now.users },
       "User names or ARNs, separated by commas. * means anyone, even without signing in."),
-    field("Actions", choice("level", Object.keys(LEVELS), now.level)),
+    field("Actions", choice("level", Object.keys(LEVELS), now.level),
+      "Choices that list also cover old and deleted versions."),
     !bucket && await bucketsField(namesIn(now.buckets)),
     field("Prefix", { name: "prefix", value: now.prefix },
       "Optional: limits the permission to names that start with it, such as reports/. " +

@@ -188,7 +188,7 @@ export const lifecycle = (bucket, isSet) => xmlEditor(bucket, isSet, "lifecycle"
       field("Delete objects after (days)", number("days", r.days),
         "Counted from the upload. With versioning, the object becomes an old version."),
       field("Delete old versions after (days)", number("versions", r.old),
-        "Counted from the day on which the version was replaced."),
+        "Counted from the creation of the next newer version."),
       field("Abort unfinished uploads after (days)", number("uploads", r.uploads)),
       check("enabled", "Enabled", r.enabled)];
     },

@@ -3,6 +3,7 @@
 Method: a setting is made, its page is opened, the setting is changed behind it, and the form is saved.
 """
 import json
+from datetime import date
 
 import pytest
 
@@ -154,3 +155,61 @@ def test_a_remote_and_a_link(page, store):
         assert b"theirs" in store.cli("link", "ls").stdout
     finally:
         far.close()
+
+
+def test_a_lock_is_set_and_lifted_on_the_version_shown(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="evidence", ObjectLockEnabledForBucket=True)
+
+    def overwritten(key, **more):
+        """Opens the page of a version, and writes a newer one. Returns a function that gets a field of both."""
+        ids = [s3.put_object(Bucket="evidence", Key=key, Body=b"shown", **more)["VersionId"]]
+        page.go(f"#/object/evidence/{key}")
+        page.sees(ids[0])
+        ids.append(s3.put_object(Bucket="evidence", Key=key, Body=b"newer", **more)["VersionId"])
+        return lambda name: [s3.head_object(Bucket="evidence", Key=key, VersionId=v).get(name) for v in ids]
+
+    both = overwritten("set")
+    page.press("Set legal hold")
+    page.sees("Remove legal hold")
+    assert both("ObjectLockLegalHoldStatus") == ["ON", None]
+
+    both = overwritten("lifted", ObjectLockLegalHoldStatus="ON")
+    page.press("Remove legal hold")
+    page.press("Remove", "dialog button")
+    page.sees("Set legal hold")
+    assert both("ObjectLockLegalHoldStatus") == ["OFF", "ON"]
+
+    both = overwritten("retained")
+    page.press("Set retention…")
+    page.run("document.querySelector('[name=day]').value = arguments[0]", f"{date.today().year + 2}-01-01")
+    page.press("Save")
+    page.sees("(governance)")
+    assert both("ObjectLockMode") == ["GOVERNANCE", None]
+
+
+def test_an_object_that_was_replaced_is_neither_tagged_nor_deleted(page, store):
+    s3 = store.client()
+    store.cli("bucket", "add", "replaced", "--versioning", "on")
+    s3.put_object(Bucket="replaced", Key="k", Body=b"numbered")
+    s3.put_bucket_versioning(Bucket="replaced", VersioningConfiguration={"Status": "Suspended"})
+    s3.put_object(Bucket="replaced", Key="k", Body=b"shown")
+    page.go("#/object/replaced/k")
+    s3.put_object(Bucket="replaced", Key="k", Body=b"newer")
+    refuses(page, "Edit tags", "Save")
+    for button in ".head > button.destroys", "td button.destroys":  # the object, and its version "null"
+        page.find(button).click()
+        page.press("Delete", "dialog button")
+        refuses(page)
+    assert store.raw().get("replaced", "k").body == b"newer"
+
+
+def test_a_prefix_that_looks_like_a_path_or_a_pattern_gets_a_warning(page, store):
+    store.cli("mb", "s3://slips")
+    page.go("#/bucket/slips")
+    for noun, fields in ("lifecycle rule", {"prefix": "logs/*", "days": "3"}), ("permission", {"prefix": "/a/", "users": "*"}):
+        page.press(f"Add {noun}")
+        page.fill(**fields)
+        page.press("Review")
+        page.sees(f"begin with exactly “{fields['prefix']}”")
+        page.run("document.querySelectorAll('dialog').forEach((d) => d.close())")
