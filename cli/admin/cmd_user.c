@@ -56,7 +56,8 @@ static const struct config_row user_table[] = {
              "policy: attach these managed or ready-made policies, separated "
              "by commas."),
     CLI_TEXT("detach", detach, "NAMES",
-             "policy: detach these policies, separated by commas."),
+             "policy: detach these policies, separated by commas. Only the "
+             "last --detach counts."),
     CLI_FLAG("clear", clear,
              "policy: remove the policy that --policy has set."),
     CLI_ADMIN_ROWS(struct options),

@@ -93,6 +93,31 @@ static void put_other(struct buf *list, const char *what, const char *name)
     buf_printf(list, "%s%s %s", list->len > 0 ? ", " : "", what, name);
 }
 
+/* Names all policies of @record but its own, which it removes from @record. */
+static void put_rest(struct iam_record *record, struct buf *list)
+{
+    for (size_t i = 0; i < record->attached.count; i++) {
+        put_other(list, "the attached policy",
+                  name_last(record->attached.entries[i].name));
+    }
+    iam_list_remove(&record->policies, USER_POLICIES_OWN);
+    for (size_t i = 0; i < record->policies.count; i++) {
+        put_other(list, "the inline policy", record->policies.entries[i].name);
+    }
+}
+
+void user_policies_put_others_of_group(struct request *r, const char *row,
+                                       struct buf *list)
+{
+    struct meta_user group = {.policy = NULL};
+    struct iam_record record = {.path = ""};
+
+    identities_read(r, &iam_groups, row, &group, &record, NULL);
+    put_rest(&record, list);
+    iam_record_free(&record);
+    meta_user_free(&group);
+}
+
 void user_policies_put_others(struct request *r, const char *row,
                               struct buf *list)
 {
@@ -103,14 +128,7 @@ void user_policies_put_others(struct request *r, const char *row,
     if (!user_row_is_account(row)) {
         identities_read(r, &iam_users, row, &user, &record, NULL);
     }
-    for (size_t i = 0; i < record.attached.count; i++) {
-        put_other(list, "the attached policy",
-                  name_last(record.attached.entries[i].name));
-    }
-    iam_list_remove(&record.policies, USER_POLICIES_OWN);
-    for (size_t i = 0; i < record.policies.count; i++) {
-        put_other(list, "the inline policy", record.policies.entries[i].name);
-    }
+    put_rest(&record, list);
     meta_groups_of(r->store->meta, row, false, &groups, &count, NULL);
     for (size_t i = 0; i < count; i++) {
         if (groups[i].policy != NULL) {

@@ -31,5 +31,8 @@ int user_policies_detach(const char *list, struct iam_record *record,
  * @row has besides its own. */
 void user_policies_put_others(struct request *r, const char *row,
                               struct buf *list);
+/* The same for the group @row, which is within an account. */
+void user_policies_put_others_of_group(struct request *r, const char *row,
+                                       struct buf *list);
 
 #endif

@@ -141,6 +141,18 @@ static int check_meant(struct request *r, const char *name)
     return 0;
 }
 
+static void warn_of_other_policies(struct request *r, const char *row)
+{
+    struct buf others = {0};
+
+    user_policies_put_others_of_group(r, row, &others);
+    if (others.len > 0) {
+        notices_add(r, "the group %s also has %.*s", row, (int)others.len,
+                    (char *)others.data);
+    }
+    buf_free(&others);
+}
+
 static int put_in_account(struct request *r, const char *name, bool create,
                           struct err *err)
 {
@@ -166,6 +178,8 @@ static int put_in_account(struct request *r, const char *name, bool create,
     }
     if (rc == 0 && create) {
         identities_warn_of_group(r, row);
+    } else if (rc == 0) {
+        warn_of_other_policies(r, row);
     }
     iam_record_free(&record);
     free(policy);

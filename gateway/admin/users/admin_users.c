@@ -511,6 +511,12 @@ static int update_user(struct request *r, struct asked *a, struct err *err)
     if (others.len > 0) {
         json_write_textf(r->json, "warning", "%s also has %.*s", row,
                          (int)others.len, (char *)others.data);
+    } else if (rc == 0 && a->kind[0] == '\0' && a->policy[0] == '\0' &&
+               user_row_is_account(row)) {
+        json_write_textf(r->json, "warning",
+                         "without a policy, %s can create buckets and has full "
+                         "access to them",
+                         row);
     }
     buf_free(&others);
     return rc;

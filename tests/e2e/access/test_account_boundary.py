@@ -337,6 +337,25 @@ def test_a_link_says_that_it_ends_with_its_session(store, root):
         "AWS_SESSION_TOKEN": keys["SessionToken"]}).stderr
 
 
+def test_group_policy_names_what_stays_in_force(store, root):
+    def policy(*flags):
+        return store.cli("group", "policy", "/narrowed", *flags).stderr.decode()
+
+    store.cli("group", "add", "/narrowed")
+    assert policy("--policy", "readwrite") == ""
+    root.iam.attach_group_policy(GroupName="narrowed", PolicyArn="arn:aws:iam::aws:policy/AmazonS3FullAccess")
+    root.iam.put_group_policy(GroupName="narrowed", PolicyName="extra", PolicyDocument=json.dumps({
+        "Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "*"}]}))
+    for flags in ["--policy", "readonly"], ["--clear"]:
+        assert policy(*flags) == ("warning: the group /narrowed also has the attached policy AmazonS3FullAccess, "
+                                  "the inline policy extra\n")
+
+
+def test_clearing_an_accounts_policy_says_what_it_gains(store):
+    store.cli("user", "add", "freed", "--policy", "readonly")
+    assert b"can create buckets" in store.cli("user", "policy", "freed", "--clear").stderr
+
+
 def test_user_policy_names_what_stays_in_force_and_detaches(store):
     def policy(*flags, name="/demoted", **more):
         return store.cli("user", "policy", name, *flags, **more).stderr.decode()
