@@ -328,13 +328,19 @@ static int judge(struct snowball *s, const struct tar_member *m, char **out,
     return 0;
 }
 
+/* "tar -C DIR ." lists DIR itself, for which there is no key. */
+static bool is_top(const char *path)
+{
+    return path[strspn(path, "./")] == '\0' && strstr(path, "..") == NULL;
+}
+
 static int take_member(struct snowball *s, const struct tar_member *m,
                        bool *replied, struct err *err)
 {
     struct item *item = &s->items[s->count];
     int rc;
 
-    if (m->type == TAR_FOLDER && s->ignore_dirs) {
+    if (m->type == TAR_FOLDER && (s->ignore_dirs || is_top(m->path))) {
         return 0;
     }
     rc = judge(s, m, &item->key, err);

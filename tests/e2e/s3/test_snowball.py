@@ -243,3 +243,13 @@ def test_members_are_sealed_with_the_clients_key(store, bucket):
             "Body"].read() == body
         with pytest.raises(ClientError):
             store.boto.get_object(Bucket=bucket, Key=name)
+
+
+@pytest.mark.parametrize("top", [".", "/"])
+def test_the_archives_own_folder_is_no_object(store, bucket, top):
+    """tar -C DIR . writes such a member."""
+    folder = tarfile.TarInfo(top)
+    folder.type = tarfile.DIRTYPE
+    reply = put(store, bucket, tar_of([("./a", b"1")], more=[folder]))
+    assert reply["ResponseMetadata"]["HTTPHeaders"]["x-godwit-skipped"] == "0"
+    assert keys(store, bucket) == ["a"]
