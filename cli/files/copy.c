@@ -193,8 +193,8 @@ static int copy_down(const struct copy *c, const struct copy_pair *i,
     }
     return rc == ERR_EXISTS && o.only_new
                ? refuse_spelling(i,
-                                 "a file or folder of this name has appeared "
-                                 "meanwhile, or ",
+                                 "a file, or the folder of other objects, has "
+                                 "got this name meanwhile, or ",
                                  err)
                : rc;
 }
@@ -816,6 +816,7 @@ static int copy_prefix(struct tree *t, const char *stored, struct err *err)
     int rc;
 
     b.where = c->o->where;
+    b.moves = c->o->move;
     c->progress = progress_new(b.bucket, 0, c->o->quiet);
     rc = objects_each_page(&b, stored, copy_page, t, err);
     if (rc == 0 && t->listed == 0) {
@@ -829,9 +830,7 @@ static int copy_prefix(struct tree *t, const char *stored, struct err *err)
 /* @s with a '/' at its end, unless it is empty. */
 char *copy_as_folder(const char *s)
 {
-    size_t len = strlen(s);
-
-    return mem_printf("%s%s", s, len == 0 || s[len - 1] == '/' ? "" : "/");
+    return mem_printf("%s%s", s, *s == '\0' || text_ends(s, "/") ? "" : "/");
 }
 
 int copy_recursive(struct copy *c, const char *from, const char *to,

@@ -54,6 +54,20 @@ bool objects_is_mark(const struct s3_object *o)
 
 /* ---- listing ---- */
 
+/* A move must not remove an object that --where may have meant to spare. */
+static int check_certain(const struct json_node *page, struct err *err)
+{
+    ANSWER_EACH (item, page, "objects") {
+        if (answer_bool(item, "uncertain?")) {
+            return err_set(err, ERR_DENIED,
+                           "%s: not moved, and the move stops: --where asks "
+                           "for tags or metadata that you may not read",
+                           answer_text(item, "key"));
+        }
+    }
+    return 0;
+}
+
 /* Like s3_client_list_objects, for the objects that match --where. */
 static int find_objects(const struct objects *b, const struct s3_list *l,
                         struct s3_page *out, struct err *err)
@@ -68,6 +82,8 @@ static int find_objects(const struct objects *b, const struct s3_list *l,
     if (rc == 0 && a.root == NULL) {
         rc = err_set(err, ERR_UNSUPPORTED,
                      "--where: this store cannot find objects");
+    } else if (rc == 0 && b->moves) {
+        rc = check_certain(a.root, err);
     }
     if (rc == 0) {
         const char *next = answer_text(a.root, "next?");

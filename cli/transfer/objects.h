@@ -15,6 +15,7 @@ struct objects {
     struct s3_client *client;
     const char *bucket;
     const char *where;     /* an expression of godwit find, or NULL for all */
+    bool moves;            /* a listing fails at an uncertain match of @where */
     const char *delimiter; /* "/" lists folder by folder; or NULL */
     const struct seal_names *names; /* NULL: keys are not sealed */
     struct outcome *outcome;        /* for the functions that remove */

@@ -540,3 +540,30 @@ bool find_expr_holds(const struct find_expr *e, const struct find_object *o)
     CHECK(e->root != NULL);
     return holds(e->root, o);
 }
+
+/* A comparison with a hidden field is neither surely true nor surely false. */
+static bool surely_is(bool value, const struct node *n,
+                      const struct find_object *o, find_hidden_fn *is_hidden)
+{
+    if (n->kind == COMPARE) {
+        return (n->field < FIND_TYPE || !is_hidden(o->arg, n->field)) &&
+               compare(n, o) == value;
+    }
+    if (n->kind == NOT) {
+        return surely_is(!value, n->a, o, is_hidden);
+    }
+    if ((n->kind == AND) == value) {
+        return surely_is(value, n->a, o, is_hidden) &&
+               surely_is(value, n->b, o, is_hidden);
+    }
+    return surely_is(value, n->a, o, is_hidden) ||
+           surely_is(value, n->b, o, is_hidden);
+}
+
+bool find_expr_surely_holds(const struct find_expr *e,
+                            const struct find_object *o,
+                            find_hidden_fn *is_hidden)
+{
+    CHECK(e->root != NULL);
+    return surely_is(true, e->root, o, is_hidden);
+}

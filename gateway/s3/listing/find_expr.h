@@ -58,4 +58,11 @@ struct find_object {
 };
 bool find_expr_holds(const struct find_expr *e, const struct find_object *o);
 
+/* Gets the @arg of the object, and FIND_TYPE, FIND_TAG or FIND_META. */
+typedef bool find_hidden_fn(void *arg, enum find_field field);
+/* Returns true if @e holds for @o whatever its hidden fields may contain. */
+bool find_expr_surely_holds(const struct find_expr *e,
+                            const struct find_object *o,
+                            find_hidden_fn *is_hidden);
+
 #endif

@@ -7,6 +7,7 @@
  *
  * s3:ListBucket shows what listings do. Type and metadata of an object need the
  * right to read it, its tags that to read them: without, it has none here.
+ * A match that rests on such a lack is marked as "uncertain".
  */
 #include <stdlib.h>
 #include <string.h>
@@ -97,6 +98,19 @@ static const char *text_of(void *arg, enum find_field field, const char *name)
     return row->value;
 }
 
+/* Whether the object has tags must not matter, or the answer would tell it. */
+static bool is_hidden(void *arg, enum find_field field)
+{
+    struct row *row = arg;
+
+    if (field != FIND_TAG) {
+        return !is_readable(row);
+    }
+    return tags_of(row)->count == 0 &&
+           !s3_listed_allowed(row->request, "s3:GetObjectTagging",
+                              row->entry->name, &row->object);
+}
+
 /* ---- what is shown ---- */
 
 static bool put_meta(void *arg, const char *name, const char *value)
@@ -107,7 +121,7 @@ static bool put_meta(void *arg, const char *name, const char *value)
     return true;
 }
 
-static void show(struct row *row, struct json_writer *w)
+static void show(struct row *row, bool certain, struct json_writer *w)
 {
     const struct meta_list_entry *e = row->entry;
     const struct s3_tags *tags = tags_of(row);
@@ -118,6 +132,9 @@ static void show(struct row *row, struct json_writer *w)
     json_write_u64(w, "size", e->size_bytes);
     json_write_text(w, "modified", text_iso8601(e->modified_ms, when));
     json_write_text(w, "etag", e->etag);
+    if (!certain) {
+        json_write_bool(w, "uncertain", true);
+    }
     if (is_readable(row)) {
         type = type_of(row);
         json_write_text(w, "type", type);
@@ -147,7 +164,8 @@ struct search {
     uint64_t looked; /* rows */
     uint64_t found;
     struct json_writer json;
-    bool done; /* the bucket has no more */
+    bool uncertain; /* some match is */
+    bool done;      /* the bucket has no more */
 };
 
 static void judge(struct search *s, const struct meta_list_entry *e)
@@ -164,7 +182,9 @@ static void judge(struct search *s, const struct meta_list_entry *e)
     s->looked++;
     if (find_expr_holds(s->expr, &o)) {
         struct json_writer line = json_write_line(&s->json);
-        show(&row, &line);
+        bool certain = find_expr_surely_holds(s->expr, &o, is_hidden);
+        show(&row, certain, &line);
+        s->uncertain |= !certain;
         s->found++;
     }
     s3_tags_free(&row.tags);
@@ -238,6 +258,13 @@ void s3_find_objects(struct request *r)
         token = s3_token(s.after);
         json_write_text(&s.json, "next", token);
         free(token);
+    }
+    if (s.uncertain) {
+        json_write_array(&s.json, "notices");
+        json_write_text(&s.json, NULL,
+                        "some objects match only because tags, types or "
+                        "metadata that you may not read count as absent");
+        json_write_end(&s.json);
     }
     json_write_u64(&s.json, "looked", s.looked);
     reply_json_finish(r, 200, &s.json);

@@ -122,3 +122,29 @@ def test_the_command_line_finds(store, photos):
     assert [json.loads(line)["key"]
             for line in godwit("--json", "--limit", "2", "photos",
                                "size >= 0")] == [CAT, "album/dog.jpg"]
+
+
+def test_a_match_that_rests_on_what_is_hidden_is_marked_and_not_moved(store, tmp_path):
+    alice = store.client(*KEYS["alice"])
+    alice.create_bucket(Bucket="inbox")
+    alice.put_object(Bucket="inbox", Key="kept", Body=b"x", Tagging="keep=yes")
+    alice.put_object(Bucket="inbox", Key="plain", Body=b"x")
+    alice.put_bucket_policy(Bucket="inbox", Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Principal": "*", "Action": ["s3:ListBucket", "s3:GetObject", "s3:DeleteObject"],
+         "Resource": ["arn:aws:s3:::inbox", "arn:aws:s3:::inbox/*"]}]}))
+
+    def marks(expression, user="bob"):
+        return [o.get("uncertain", False) for o in find(store, "inbox", expression, user)["objects"]]
+
+    def as_bob(*args):
+        env = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), KEYS["bob"]))
+        return store.cli(*args, env=env, check=False, text=True)
+
+    assert marks("not tag.keep") == [True, True]  # the mark must not tell which object has tags
+    assert marks("not (tag.keep and size = 1)") == marks("size = 1 and not tag.keep") == [True, True]
+    assert marks("not tag.keep or size = 1") == marks("not meta.keep") == [False, False]
+    assert marks("not tag.keep", "alice") == [False]
+    assert "may not read" in as_bob("find", "s3://inbox", "not tag.keep").stderr
+    done = as_bob("mv", "-r", "--where", "not tag.keep", "s3://inbox", f"{tmp_path}/out/")
+    assert done.returncode == 1 and "kept: not moved" in done.stderr
+    assert keys(find(store, "inbox", "size = 1")) == ["kept", "plain"]
