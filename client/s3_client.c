@@ -27,6 +27,8 @@
 #define ATTEMPTS 4
 #define WAIT_FIRST_MS 100
 #define WAIT_MAX_MS 5000
+#define TURN_WAIT_MAX_MS 2000 /* a rate limit's allowance is for one second */
+#define TURN_WAITS_MAX 120    /* without progress: about three minutes */
 #define SIGN_BODY_MAX ((uint64_t)1 << 20) /* plain HTTP: SHA-256 up to here */
 #define PIECE ((size_t)256 << 10)
 #define MESSAGE_MAX ERR_TEXT_SIZE /* of an error document */
@@ -249,6 +251,8 @@ static int read_answer(const struct s3_client *c, struct s3_call *k,
 
     k->status = r->status;
     k->verdict = o.verdict;
+    k->over_limit = r->status == 503 && s3_trial_offer(r) == REMOTE_GODWIT &&
+                    http_response_header(r, "retry-after") != NULL;
     k->checksums = k->checksums && may_refuse_checksums(r, &o);
     if (k->peer != NULL) {
         *k->peer = peer_of(r);
@@ -773,6 +777,33 @@ bool s3_again(struct s3_client *c, const struct s3_call *k, int rc,
     return again;
 }
 
+/* How long a request has waited for a rate limit. */
+struct turn {
+    unsigned waits;    /* since the client last got a request through */
+    unsigned admitted; /* the client's count at that time */
+};
+
+/* Returns true, after a pause, if @k is over a limit and is to be sent again.
+ */
+static bool wait_for_turn(struct s3_client *c, const struct s3_call *k,
+                          struct turn *t)
+{
+    unsigned admitted = atomic_load(&c->admitted);
+
+    if (!k->over_limit || c->attempts_max == 1) {
+        return false;
+    }
+    if (admitted != t->admitted) {
+        /* The pauses stay long, because others compete for the allowance. */
+        *t = (struct turn){t->waits < ATTEMPTS ? t->waits : ATTEMPTS, admitted};
+    }
+    if (t->waits == TURN_WAITS_MAX) {
+        return false;
+    }
+    clock_sleep_ms(rng_pause_ms(t->waits++, WAIT_FIRST_MS, TURN_WAIT_MAX_MS));
+    return true;
+}
+
 /* A deletion gets a 204, and a change by the admin API gets JSON. */
 static bool expects_document(const struct s3_call *k)
 {
@@ -791,6 +822,7 @@ int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
     struct s3_body held = {0};
     int rc = hold_small(k, &held, err);
     struct outgoing o = {.body = k->body};
+    struct turn turn = {0};
 
     k->expected.document = k->sink == NULL && expects_document(k);
     strcpy(h.sha256, EMPTY_SHA256);
@@ -798,8 +830,9 @@ int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
         rc = digest_body(c, k, &h, err);
         k->expected.crc64nvme = h.crc;
     }
-    for (unsigned tried = 0; rc == 0; tried++) {
+    for (unsigned tried = 0; rc == 0;) {
         k->status = 0;
+        k->over_limit = false;
         k->verdict = S3_VERDICT_DONE;
         rc = (c->guard != NULL ? guarded_attempt : attempt)(c, k, &h, &o, r,
                                                             err);
@@ -807,15 +840,21 @@ int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
             http_response_free(r);
         }
         if (rc == 0) {
+            atomic_fetch_add(&c->admitted, 1);
             break;
         }
         take_back(&o);
+        if (wait_for_turn(c, k, &turn)) {
+            rc = 0;
+            continue;
+        }
         if (k->status != 0 && k->checksums) {
             h.plain = true;
             rc = k->body != NULL ? digest_body(c, k, &h, err) : 0;
+            tried++;
             continue;
         }
-        if (k->once || !s3_again(c, k, rc, tried)) {
+        if (k->once || !s3_again(c, k, rc, tried++)) {
             break;
         }
         rc = 0;

@@ -16,7 +16,9 @@
  * (base/s3/s3_answer.h); or the request is idempotent and got no answer. The
  * client makes up to attempts_max attempts, and the pauses between them have
  * jitter. A conditional write is retried only if it certainly was not executed.
- * An interrupted read resumes with If-Match.
+ * An interrupted read resumes with If-Match. A refusal by Godwit's rate limit
+ * is not counted as an attempt, unless attempts_max is 1: the request waits for
+ * its turn, until minutes pass in which the client gets no request through.
  *
  * An S3 error becomes an ERR_* code (s3_client_error) and a message such as
  * "NoSuchKey: The specified key does not exist."

@@ -29,6 +29,7 @@ struct s3_client {
     void *guard_arg;
     bool (*may_change)(void *arg, struct err *why);
     void *may_change_arg;
+    atomic_uint admitted;     /* counts the requests that have succeeded */
     atomic_bool no_checksums; /* the store takes only requests without them */
     atomic_bool interop;      /* it lists versions as S3 does only on request */
     atomic_bool soft_deletes; /* see s3_abilities_may_soft_delete */
@@ -60,6 +61,7 @@ struct s3_call {
     /* s3_call sets these by the last answer; both are 0 if there was none. */
     int status;
     enum s3_verdict verdict;
+    bool over_limit; /* a rate limit refused the attempt before it began */
     bool checksums;  /* the attempt has such headers, which may be at fault */
     bool is_virtual; /* the attempt has the bucket's name in the host name */
 };

@@ -48,6 +48,8 @@ bool pace_request(struct request *r)
         reply_error(r, S3_SlowDown,
                     "The bucket or its account has reached its limit of "
                     "requests per second.");
+        /* This tells a limit from other 503s, also in the answer to a HEAD. */
+        reply_header(r, "Retry-After", "1");
     }
     return admitted;
 }

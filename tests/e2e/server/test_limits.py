@@ -199,6 +199,15 @@ def test_too_many_requests_are_told_to_slow_down(store, name):
     eventually(lambda: raw.get(name, "k").code == "NoSuchKey")
 
 
+def test_the_command_line_waits_for_its_turn(store, name, tmp_path):
+    for i in range(32):
+        (tmp_path / str(i)).write_text("x")
+    limit(store, f"s3://{name}", "--requests", "8/s")
+    eventually(lambda: store.raw().get(name, "k").code == "SlowDown", every=0)
+    store.cli("sync", "--parallel", "32", str(tmp_path), f"s3://{name}")
+    assert usage(store, name)["objects"] == 32
+
+
 @pytest.mark.parametrize("size, count", [(3 * MIB // 2, 1), (4000, 6)],
                          ids=["large", "small"])
 def test_bytes_are_slowed_and_arrive_whole(store, size, count):
