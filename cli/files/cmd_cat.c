@@ -151,6 +151,10 @@ static int cat(const struct options *o, struct s3_client *c, const char *name,
                             : get(o, c, &g, err);
     }
     free(sealed);
+    if (rc == ERR_RANGE) {
+        err_wrap(err, rc, "the object has no byte at offset %llu",
+                 (unsigned long long)o->offset);
+    }
     if (rc != 0) {
         err_wrap(err, rc, "%s", name);
     }

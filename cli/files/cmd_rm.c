@@ -298,7 +298,10 @@ static int run(int argc, char **argv)
     }
     o.outcome = (struct outcome){
         .command = &cli_rm, .json = o.common.json, .dry_run = o.dry_run};
-    rc = filter_check(&o.filter, &err);
+    /* Only the version "null" is one that several keys can have. */
+    rc = rest > 1 && o.version != NULL && strcmp(o.version, "null") != 0
+             ? objects_check_version(o.version, false, &err)
+             : filter_check(&o.filter, &err);
     rc = rc != 0 ? rc : cli_open(&o.common, &c, &err);
     if (rc != 0) {
         code = outcome_failed(&o.outcome, rc, &err);

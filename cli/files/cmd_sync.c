@@ -292,7 +292,8 @@ static bool is_shadowed(const struct sync *s, const struct sync_entry *e)
     copied = f.size == e->file.size && file_equals(path, &s->target, e);
     if (!copied) {
         err_set(&err, ERR_DENIED,
-                "s3://%s/%s%s: not deleted: the disk takes this name for that "
+                "s3://%s/%s%s: not deleted: a file of this name has appeared "
+                "meanwhile, or the disk takes this name for that "
                 "of a different file; if the object is obsolete, use godwit rm",
                 s->target.place->bucket, s->target.root, e->name);
         outcome_failed(s->c->outcome, ERR_DENIED, &err);

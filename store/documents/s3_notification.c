@@ -21,6 +21,8 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 
+#define UNSUPPORTED "The event '%.80s' is not supported for notifications"
+#define FOR_MC UNSUPPORTED "; with mc, give --event put,delete"
 #define MINIO_ARN "arn:minio:sqs:"
 #define REPEAT_CHILDREN_MAX 40 /* bounds the work of comparing events */
 
@@ -99,9 +101,7 @@ static enum s3_error take_events(const struct s3_node *n, bool takes_reads,
         }
         set = event_set(name);
         if (set == 0 && !(takes_reads && is_of_reads(name))) {
-            return refuse(
-                err, "The event '%.80s' is not supported for notifications",
-                name);
+            return refuse(err, is_of_reads(name) ? FOR_MC : UNSUPPORTED, name);
         }
         rule->events |= set;
         xml_text(doc, "Event", name);
