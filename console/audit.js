@@ -2,8 +2,8 @@
 
 import { admin, send, unchanged } from "./api.js";
 import { action, actor, details } from "./audit_words.js";
-import { ask, badge, button, changed, choice, empty, field, h, head, hint, table, told } from
-  "./dom.js";
+import { aside, ask, badge, button, changed, choice, div, empty, field, h, head, hint, table,
+  told } from "./dom.js";
 import { count, some, time } from "./format.js";
 
 const PAGE = 200;

@@ -3,8 +3,8 @@
 
 import { admin, send, unchanged } from "./api.js";
 import { parseJson } from "./document.js";
-import { ask, button, changed, choice, Declined, facts, field, h, hint, panel, say, small, warn } from
-  "./dom.js";
+import { ask, button, changed, choice, Declined, div, facts, field, h, hint, panel, say, small,
+  warn } from "./dom.js";
 import { period } from "./format.js";
 
 /** @typedef {[path: string, label: string, kind?: string | string[]]} Field */

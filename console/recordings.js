@@ -1,8 +1,8 @@
 // What a device or a group keeps, and the form that fetches a period of it.
 
 import { admin, adminMaybe, may, now } from "./api.js";
-import { button, check, choice, crumbs, field, h, head, hint, live, pageOf, panel, redraw, say, told }
-  from "./dom.js";
+import { aside, button, check, choice, crumbs, div, field, h, head, hint, live, pageOf, panel,
+  redraw, say, told } from "./dom.js";
 import { fetchTable, isOpen, partOf } from "./fetches.js";
 import { ago, size, some, span } from "./format.js";
 import { parsePeriod, periodText, stamp } from "./moments.js";
