@@ -130,6 +130,24 @@ static int choose_root(const struct stopped *s, struct root_keys *roots,
     return rc;
 }
 
+/* If the backup's key was copied over the present one, only the drives still
+ * have the key that undoing the restore needs. It goes back in front. */
+static void regain_present_root(const struct store *store,
+                                struct root_keys *own)
+{
+    struct root_keys saved;
+
+    from_drives_keys(store, &saved);
+    if (saved.count > 0 && !root_keys_has(own, saved.key[0]) &&
+        saved.count + own->count < ROOT_KEYS_MAX) {
+        for (size_t i = 0; i < own->count; i++) {
+            root_keys_add(&saved, own->key[i]);
+        }
+        *own = saved;
+    }
+    mem_wipe(&saved, sizeof saved);
+}
+
 /* The store must open what came from the backup: the key of that day stands
  * behind the one that is there, as in a change of them (root_change.h). */
 static int keep_root(const struct stopped *s, const struct root_keys *used,
@@ -141,6 +159,7 @@ static int keep_root(const struct stopped *s, const struct root_keys *used,
 
     if (rc == 0) {
         size_t before = own.count;
+        regain_present_root(s->store, &own);
         for (size_t i = 0; i < used->count; i++) {
             root_keys_add(&own, used->key[i]);
         }

@@ -273,6 +273,28 @@ int from_drives_beside(const struct store *store, struct meta_rebuild *r,
     return rc;
 }
 
+void from_drives_keys(const struct store *store, struct root_keys *out)
+{
+    struct drive_paths own = drive_paths_known(store);
+    struct mirror_reader *found = NULL;
+    struct root_keys shared = {.count = 0};
+    struct buf files = {0};
+
+    out->count = 0;
+    if (find_mirrors(&own, &no_others, &found, NULL) == 0 &&
+        memcmp(mirror_reader_server(found)->cluster, store->cluster_id,
+               sizeof store->cluster_id) == 0) {
+        mirror_reader_add_keys(found, &shared);
+        if (mirror_reader_unlock(found, &shared, &files, NULL) == 0) {
+            data_files_keys(&files, out);
+        }
+    }
+    mirror_reader_free(found);
+    drive_paths_free(&own);
+    buf_wipe(&files);
+    mem_wipe(&shared, sizeof shared);
+}
+
 void from_drives_look(struct store *store, const struct config_list *others,
                       const struct prospect_rival *rivals, struct sight *out)
 {

@@ -12,6 +12,7 @@ struct config_list;
 struct err;
 struct meta_rebuild;
 struct prospect_rival;
+struct root_keys;
 struct sight;
 struct store;
 
@@ -27,6 +28,10 @@ int from_drives_rebuild(struct store *store, bool known,
  * drives have one of that store. */
 int from_drives_beside(const struct store *store, struct meta_rebuild *r,
                        struct err *err);
+
+/* Gets the root keys that the drives have saved for @store, the newest first.
+ * There may be none. The caller wipes them. */
+void from_drives_keys(const struct store *store, struct root_keys *out);
 
 /* Fills in what store_sight (stopped.h) finds on the drives, without the lock.
  */

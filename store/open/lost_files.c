@@ -50,6 +50,11 @@ int lost_files_root_key(struct store *store, int status, struct err *err)
         shared.count = 0;
         read_files(store, &shared, &files);
         data_files_keys(&files, &keys);
+        /* After a restore is undone, the saved files are not this catalogue's.
+         */
+        for (size_t i = 0; i < shared.count && files.len > 0; i++) {
+            root_keys_add(&keys, shared.key[i]);
+        }
         master_keys_use(store, &keys);
         /* A single server tries the keys on its catalogue. A member has none
          * yet, but its file holds no key at all, and other servers can give it

@@ -6,6 +6,7 @@ may."""
 import base64
 import json
 import os
+import pathlib
 import shutil
 
 import pytest
@@ -142,6 +143,23 @@ def test_the_newer_root_key_outlives_a_restore(store):
     store.start().cli("kms", "root", "rotate")
     let_jobs_run(store)
     store.stop()
+    undo_restore(store.data)
+    assert_has(store.start(), new)
+
+
+def test_the_newer_root_key_returns_if_the_old_one_was_copied_over_it(store):
+    path = pathlib.Path(store.data, "master.key")
+    back_up(store)
+    old_key = path.read_text()
+    store.cli("kms", "root", "rotate")
+    new = fill(store, "new", headers=SSE)
+    eventually(lambda: "on disk: none" in store.cli("kms", "root").stdout.decode())
+    store.stop()
+    new_key = path.read_text()
+    path.write_text(old_key)
+    restore(store, "--force")
+    assert path.read_text() == new_key + old_key
+    store.start().stop()
     undo_restore(store.data)
     assert_has(store.start(), new)
 
