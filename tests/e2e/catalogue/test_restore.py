@@ -164,6 +164,12 @@ def test_the_newer_root_key_returns_if_the_old_one_was_copied_over_it(store):
     assert_has(store.start(), new)
 
 
+def test_a_restore_that_is_told_to_write_elsewhere_is_refused(store, tmp):
+    back_up(store)
+    restore(store, "--force", "--output", tmp + "/elsewhere", ok=False)
+    assert asides(store.data) == []
+
+
 def test_a_rotation_after_a_restore_makes_a_key_that_no_backup_has(store):
     def keys():
         with open(store.data + "/master.key") as file:
