@@ -4,11 +4,14 @@
 
 #include "base/json/json_tree.h"
 #include "base/mem.h"
+#include "erasure/map_list.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/narrow.h"
 #include "meta/tables/buckets/command_record.h"
 #include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/replication/destinations.h"
+#include "meta/tables/users/command_user.h"
 #include "policy/kept_locks.h"
 
 /* Runs @insert in @to for each row of @select, which it frees. */
@@ -87,14 +90,14 @@ static int carry_object_lock(struct meta_db *later, struct step *s,
 }
 
 static int carry_rules(struct meta_db *later, struct step *s, uint64_t bucket,
-                       uint64_t *count)
+                       uint64_t namesake, uint64_t *count)
 {
     const enum meta_config_kind kind = META_CONFIG_STORE_POLICY;
     struct buf now = {0}, then = {0}, merged = {0}, added = {0};
     int rc = meta_config_append(later, bucket, kind, &now, s->err);
 
     if (rc == 0) {
-        rc = meta_config_append(s->db, bucket, kind, &then, s->err);
+        rc = meta_config_append(s->db, namesake, kind, &then, s->err);
     }
     buf_str(&then, ""); /* without a policy, the tree has no root */
     if (rc == 0 && now.len > 0) {
@@ -117,11 +120,11 @@ static int carry_rules(struct meta_db *later, struct step *s, uint64_t bucket,
 static int carry_locks_of(struct meta_db *later, struct step *s,
                           uint64_t bucket, uint64_t *count)
 {
-    uint64_t namesake = 0;
+    uint64_t namesake = 0; /* it differs from a bucket that was made anew */
     int rc = step_bucket(s, &s->c->bucket, &namesake);
     bool was_locked = (s->bucket_flags & BUCKET_LOCKED) != 0;
 
-    if (rc != 0 || namesake != bucket) {
+    if (rc != 0 || s->status == ERR_NO_BUCKET) {
         return rc;
     }
     if (!was_locked) {
@@ -130,7 +133,7 @@ static int carry_locks_of(struct meta_db *later, struct step *s,
     if (rc != 0) {
         return rc;
     }
-    return carry_rules(later, s, bucket, count);
+    return carry_rules(later, s, bucket, namesake, count);
 }
 
 int carry_bucket_locks(struct survivor *later, struct survivor *made,
@@ -149,6 +152,170 @@ int carry_bucket_locks(struct survivor *later, struct survivor *made,
         q.status = carry_locks_of(&later->db, &s, column_u64(q.row, 1), count);
     }
     return query_close(&q);
+}
+
+static int narrow_setting(struct meta_db *later, uint64_t bucket,
+                          struct step *s, uint64_t namesake,
+                          enum meta_config_kind kind, narrow_f *narrow)
+{
+    struct buf now = {0}, then = {0}, both = {0};
+    int rc = meta_config_append(later, bucket, kind, &now, s->err);
+
+    if (rc == 0) {
+        rc = meta_config_append(s->db, namesake, kind, &then, s->err);
+    }
+    if (rc == 0 && !bytes_same(bytes_of_buf(&then), bytes_of_buf(&now))) {
+        narrow(bytes_of_buf(&then), bytes_of_buf(&now), &both);
+        rc = version_config_put(s, namesake, kind, both.data, both.len);
+    }
+    buf_free(&now);
+    buf_free(&then);
+    buf_free(&both);
+    return rc;
+}
+
+static int narrow_access(struct meta_db *later, uint64_t bucket, struct step *s,
+                         uint64_t namesake)
+{
+    static const struct {
+        enum meta_config_kind kind;
+        narrow_f *narrow;
+    } settings[] = {{META_CONFIG_POLICY, narrow_policy},
+                    {META_CONFIG_ACL, narrow_bucket_acl},
+                    {META_CONFIG_PUBLIC_ACCESS, narrow_public_access}};
+    int rc = 0;
+
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0] && rc == 0;
+         i++) {
+        rc = narrow_setting(later, bucket, s, namesake, settings[i].kind,
+                            settings[i].narrow);
+    }
+    return rc;
+}
+
+/* @row has the later bucket's id, its name and its owner. */
+static int carry_namesake(struct meta_db *later, struct step *s,
+                          sqlite3_stmt *row, uint64_t *count,
+                          uint64_t *disowned)
+{
+    const uint64_t bucket = column_u64(row, 0);
+    const struct command_bytes owner = column_bytes(row, 2);
+    uint64_t namesake = 0;
+    int rc = step_bucket(s, &s->c->bucket, &namesake);
+
+    if (rc != 0 || s->status == ERR_NO_BUCKET || namesake == bucket ||
+        !(s->bucket_flags & BUCKET_LOCKED)) {
+        return rc;
+    }
+    ++*count;
+    rc = step_run(s, SQL("UPDATE bucket SET owner = ?3"
+                         " WHERE id = ?1 AND owner NOT IN (?2, ?3)",
+                         U64(namesake), TEXT(owner), STRING(META_ROOT_USER)));
+    if (rc != 0) {
+        return rc;
+    }
+    *disowned += (uint64_t)sqlite3_changes(s->db->sqlite);
+    return narrow_access(later, bucket, s, namesake);
+}
+
+int carry_namesakes(struct survivor *later, struct survivor *made,
+                    uint64_t *count, uint64_t *disowned, struct err *err)
+{
+    struct query q =
+        sql_open(&later->db, err,
+                 SQL("SELECT id, name, owner FROM bucket WHERE flags & ?1",
+                     U64(BUCKET_LOCKED)));
+
+    while (query_next(&q)) {
+        const struct command c = {.type = COMMAND_BUCKET_CONFIG,
+                                  .bucket = column_bytes(q.row, 1)};
+        struct step s = {
+            .a = &made->apply, .db = &made->db, .c = &c, .err = err};
+        q.status = carry_namesake(&later->db, &s, q.row, count, disowned);
+    }
+    return query_close(&q);
+}
+
+static int read_layout(struct meta_db *db, uint64_t *epoch,
+                       struct map_list *out, struct err *err)
+{
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT epoch, content FROM layout ORDER BY epoch DESC LIMIT 1"));
+
+    if (query_next(&q)) {
+        const struct command_bytes stored = column_bytes(q.row, 1);
+        *epoch = column_u64(q.row, 0);
+        q.status = map_list_decode(stored.p, stored.len, out, err);
+    }
+    return query_close(&q);
+}
+
+/* Returns true if @longer has the groups of @shorter in their places, and its
+ * further groups use no other drives. Labels are a setting, so there are none.
+ */
+static bool only_adds_groups(const struct map_list *shorter,
+                             const struct map_list *longer)
+{
+    const uint32_t had = map_list_groups(shorter),
+                   has = map_list_groups(longer);
+    struct placement_group *then, *now;
+    bool *used, fits = true;
+
+    if (had == 0 || had > has ||
+        shorter->label_count + longer->label_count > 0) {
+        return false;
+    }
+    then = map_list_flat(shorter);
+    now = map_list_flat(longer);
+    used = mem_calloc((size_t)UINT16_MAX + 1, sizeof *used);
+    for (uint32_t i = 0; i < has && fits; i++) {
+        const struct ec_policy code = now[i].policy;
+        fits = i >= had || ec_policy_same(then[i].policy, code);
+        for (unsigned slot = 0; fits && slot < (unsigned)code.k + code.m;
+             slot++) {
+            const uint16_t drive = now[i].slots[slot];
+            fits = i < had ? then[i].slots[slot] == drive : used[drive];
+            used[drive] = true;
+        }
+    }
+    free(used);
+    free(now);
+    free(then);
+    return fits;
+}
+
+static int take_layout(struct survivor *later, struct survivor *made,
+                       struct err *err)
+{
+    int rc = sql_run(&made->db, err, SQL("DELETE FROM layout"));
+
+    if (rc != 0) {
+        return rc;
+    }
+    return survivor_join(&later->db, "SELECT 0, * FROM layout", &made->db,
+                         "INSERT INTO layout VALUES (?1, ?2)", NULL, NULL, err);
+}
+
+int carry_layout(struct survivor *later, struct survivor *made, bool *moved,
+                 struct err *err)
+{
+    struct map_list then = {0}, now = {0};
+    uint64_t then_epoch = 0, now_epoch = 0;
+    int rc = read_layout(&made->db, &then_epoch, &then, err);
+
+    if (rc == 0) {
+        rc = read_layout(&later->db, &now_epoch, &now, err);
+    }
+    if (rc == 0 && now_epoch > then_epoch && only_adds_groups(&then, &now)) {
+        rc = take_layout(later, made, err);
+    } else if (rc == 0 && now_epoch != then_epoch) {
+        /* The layout may come from a catalogue that is later than this one. */
+        *moved = *moved || !only_adds_groups(&now, &then);
+    }
+    map_list_free(&then);
+    map_list_free(&now);
+    return rc;
 }
 
 static int read_destinations(struct meta_db *db, uint64_t bucket,

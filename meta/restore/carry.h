@@ -25,6 +25,15 @@ int carry_buckets(struct survivor *later, struct survivor *made,
  * minimums to each bucket's policy. Counts those policies in *@count. */
 int carry_bucket_locks(struct survivor *later, struct survivor *made,
                        uint64_t *count, struct err *err);
+/* A locked bucket that was deleted and made anew gets the versions of both. So
+ * it keeps only the access that both allow, and goes to root if their owners
+ * differ. Counts such buckets in *@count, and the latter in *@disowned. */
+int carry_namesakes(struct survivor *later, struct survivor *made,
+                    uint64_t *count, uint64_t *disowned, struct err *err);
+/* Takes the later layout if it only adds erasure codes on the same drives, so
+ * that later versions can be read. Sets *@moved if it differs otherwise. */
+int carry_layout(struct survivor *later, struct survivor *made, bool *moved,
+                 struct err *err);
 /* Adds the destinations to which buckets have replicated since, because
  * receipts must name them. */
 int carry_destinations(struct survivor *later, struct survivor *made,

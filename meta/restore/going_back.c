@@ -271,20 +271,6 @@ static int find_collected(struct meta_db *later, struct meta_db *made,
     return rc;
 }
 
-static int find_moved(struct going_back *g, struct meta_db *later,
-                      struct meta_db *made, struct err *err)
-{
-    const struct sql epoch = SQL("SELECT max(epoch) FROM layout");
-    uint64_t then = 0, now = 0;
-    int rc = sql_number(made, err, &then, epoch);
-
-    if (rc == 0) {
-        rc = sql_number(later, err, &now, epoch);
-    }
-    g->moved = g->moved || then != now;
-    return rc;
-}
-
 /* ---- one later catalogue ---- */
 
 struct visit {
@@ -333,6 +319,11 @@ static int carry_over(struct going_back *g, enum adding adding,
         rc = carry_bucket_locks(later, made,
                                 partition == 0 ? &g->policies : &shadows, err);
     }
+    if (rc == 0 && adds && partition == 0) {
+        uint64_t count = 0;
+        rc = carry_namesakes(later, made, &count, &g->disowned, err);
+        g->namesakes = count > g->namesakes ? count : g->namesakes;
+    }
     if (rc == 0 && adds && keeps(g, CHANGE_MASTER_KEY)) {
         rc = carry_master_keys(later, made, &g->keyless, err);
     }
@@ -375,7 +366,7 @@ static int compare(struct going_back *g, struct visit *v, unsigned partition,
         rc = meta_apply_begin(&made->apply, err);
     }
     if (rc == 0 && has_locks) {
-        rc = find_moved(g, &later->db, &made->db, err);
+        rc = carry_layout(later, made, &g->moved, err);
     }
     if (rc == 0 && has_locks && g->is_choice) {
         rc = find_obstacles(g, v, continues, later, made, err);
@@ -456,6 +447,12 @@ void going_back_print(const struct going_back *g, struct buf *out)
         out,
         "Later buckets that stay, because they have Object Lock or a policy",
         g->buckets);
+    print_count(out,
+                "Buckets that were made anew with Object Lock, and allow only "
+                "what both the old and the new one did",
+                g->namesakes);
+    print_count(out, "Those that go to root, because they had two owners",
+                g->disowned);
     print_count(out, "Policies that keep a later hold or minimum", g->policies);
     print_count(out, "Versions that stay erased", g->erased);
     if (g->unlocked > 0) {

@@ -25,7 +25,8 @@ struct going_back {
     bool is_choice;
     bool cut_short; /* the source may lack changes from before the moment */
     /* The results, which start zeroed: */
-    uint64_t added, buckets; /* later ones that were carried over */
+    uint64_t added, buckets;      /* later ones that were carried over */
+    uint64_t namesakes, disowned; /* as in carry_namesakes */
     uint64_t erased;   /* versions of the earlier state that stay erased */
     bool keyless;      /* later master keys could not be carried over */
     uint64_t carried;  /* versions that got a later lock */
@@ -35,7 +36,7 @@ struct going_back {
     uint64_t erasure;  /* the number of one that would be undone, or 0 */
     bool compared;     /* a catalogue continues the earlier state, and shows: */
     uint64_t collected; /* runs of the earlier state that were deleted since */
-    bool moved;         /* the layout has changed since */
+    bool moved;         /* shards may be on other drives now */
     /* Private: */
     uint64_t steps, partial;
     bool was_refused;

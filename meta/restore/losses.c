@@ -32,12 +32,15 @@ struct loss_kind {
 #define VERSIONS(columns, where)                   \
     "SELECT " columns " FROM version WHERE " where \
     " UNION ALL SELECT " columns " FROM history WHERE " where
-#define SAME_VERSION "bucket = ?1 AND key = ?2 AND seq = ?3"
+/* A version may have been carried into an earlier bucket of the same name. */
+#define BUCKET_NAME "(SELECT name FROM bucket b WHERE b.id = bucket)"
+#define VERSION_KEYS BUCKET_NAME ", key, seq"
+#define SAME_VERSION                                                           \
+    "bucket = (SELECT b.id FROM bucket b WHERE b.name = ?1) AND key = ?2 AND " \
+    "seq = ?3"
 #define NO_VERSION(where) \
     NONE("(" VERSIONS("1", SAME_VERSION " AND " where) ")")
-#define VERSION_NAME                                                         \
-    "(SELECT name FROM bucket b WHERE b.id = bucket) || '/' || CAST(key AS " \
-    "TEXT)"
+#define VERSION_NAME BUCKET_NAME " || '/' || CAST(key AS TEXT)"
 /* Where the data of a version lies. Kind 2 is COMMAND_MANIFEST. */
 #define MANIFESTS                                                             \
     "coalesce((SELECT content FROM body b WHERE b.id = body AND kind = 2),"   \
@@ -154,25 +157,24 @@ static const struct loss_kind kinds[] = {
      "SELECT name, name, number FROM device WHERE state = 1",
      NONE("device WHERE name = ?1 AND number = ?2")},
     {"versions whose lock, retention or legal hold is lost", OF_NEWER, true,
-     VERSIONS(VERSION_NAME ", bucket, key, seq, lock, retain, flags",
+     VERSIONS(VERSION_NAME ", " VERSION_KEYS ", lock, retain, flags",
               "lock <> 0 OR flags & 4 OR flags >> 16"),
      NO_VERSION("lock >= ?4 AND retain >= ?5 AND flags & 4 >= ?6 & 4"
                 " AND flags >> 16 >= ?6 >> 16")},
     {"versions that get their old storage class, ACL or tags back", OF_NEWER,
      true,
-     VERSIONS(VERSION_NAME ", bucket, key, seq, modified, attrs, tags", "true"),
+     VERSIONS(VERSION_NAME ", " VERSION_KEYS ", modified, attrs, tags", "true"),
      VERSIONS("1", SAME_VERSION " AND modified = ?4"
                                 " AND (attrs <> ?5 OR tags <> ?6)")},
     {"versions whose data has moved, and may be unreadable", OF_NEWER, true,
-     VERSIONS(VERSION_NAME ", bucket, key, seq, modified, " MANIFESTS, "true"),
+     VERSIONS(VERSION_NAME ", " VERSION_KEYS ", modified, " MANIFESTS, "true"),
      VERSIONS("1", SAME_VERSION " AND modified = ?4 AND " MANIFESTS " <> ?5")},
     {"new versions that are lost", OF_NEWER, true,
-     VERSIONS("NULL, bucket, key, seq, modified", "true"),
+     VERSIONS("NULL, " VERSION_KEYS ", modified", "true"),
      NO_VERSION("modified = ?4")},
     {"deleted or overwritten versions that are listed again", OF_BACKUP, true,
-     VERSIONS("NULL, bucket, key, seq, modified, flags, name,"
-              " (SELECT name FROM bucket b WHERE b.id = bucket), "
-              "body, " VERSION_NAME,
+     VERSIONS("NULL, " VERSION_KEYS ", modified, flags, name, " BUCKET_NAME
+              ", body, " VERSION_NAME,
               "true"),
      NO_VERSION("modified = ?4")},
 };

@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+from rig.access.users import KEYS
 from rig.server import free_port, run_godwit
 from rig.storage.following import moment
 from rig.storage.mirrored import Mirrored, await_one_base
@@ -104,6 +105,74 @@ def test_later_protected_versions_keep_their_shared_chunk(make):
     s.verify()
     assert_has(s.start(), {key: bodies[key] for key in ("k3", "k4")}, "locked")
     assert [v[0] for v in versions(s3, "locked")] == ["k3", "k4"]
+
+
+def back_up(s):
+    s.cli("catalogue", "backup", "--output", f"{s.data}.backup")
+
+
+def restore(s, *source):
+    s.stop()
+    said = run_godwit("catalogue", "restore", "--data", s.data, "--force", "--yes",
+                      *(source or ("--from", f"{s.data}.backup")))
+    assert said.returncode == 0, said
+    return said.stdout
+
+
+@pytest.mark.parametrize("partitions, was_locked", [("1", False), ("3", False), ("1", True)])
+def test_a_bucket_that_was_made_anew_keeps_its_locks_and_stays_private(make, partitions, was_locked):
+    s = make("--partitions", partitions)
+    s3 = s.client()
+    s3.create_bucket(Bucket="twice", ObjectLockEnabledForBucket=was_locked)
+    s.cli("bucket", "set", "twice", "--public-read", "on")
+    bodies = fill(s, "old", 1, bucket="twice")
+    back_up(s)
+    for key, version, *_ in versions(s3, "twice"):
+        s3.delete_object(Bucket="twice", Key=key, VersionId=version)
+    s3.delete_bucket(Bucket="twice")
+    s3.create_bucket(Bucket="twice", ObjectLockEnabledForBucket=True)
+    bodies["record"] = blob(200_000, "record")
+    version = s3.put_object(Bucket="twice", Key="record", Body=bodies["record"],
+                            ServerSideEncryption="AES256", **FAR)["VersionId"]
+    said = restore(s)
+    assert "the old and the new one did: 1\n" in said and "lost" not in said, said
+    assert_has(s.start(), bodies, "twice")
+    assert json.loads(s.cli("bucket", "show", "twice", "--json").stdout)["public_read"] == "off"
+    with pytest.raises(s3.exceptions.ClientError, match="AccessDenied"):
+        s3.delete_object(Bucket="twice", Key="record", VersionId=version)
+
+
+def test_a_bucket_that_had_two_owners_goes_to_root(make):
+    s = make("--partitions", "1")
+    for name, (key, secret) in KEYS.items():
+        s.cli("user", "add", name, "--access-key", key, "--secret-key", secret)
+    alice, bob = s.client(*KEYS["alice"]), s.client(*KEYS["bob"])
+    alice.create_bucket(Bucket="twice")
+    back_up(s)
+    alice.delete_bucket(Bucket="twice")
+    bob.create_bucket(Bucket="twice", ObjectLockEnabledForBucket=True)
+    bob.put_object(Bucket="twice", Key="record", Body=b"private", **FAR)
+    assert "they had two owners: 1\n" in restore(s)
+    assert_has(s.start(), {"record": b"private"}, "twice")
+    with pytest.raises(alice.exceptions.ClientError, match="AccessDenied"):
+        alice.get_object(Bucket="twice", Key="record")
+
+
+@pytest.mark.parametrize("to_moment", [False, True])
+def test_a_new_erasure_code_is_no_change_of_the_drives(make, to_moment):
+    s = make("--partitions", "1")
+    s3 = s.client()
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    bodies = fill(s, "k", 1)
+    back_up(s)
+    await_one_base(s)
+    before = moment()
+    for bucket in "bkt", "locked":
+        s.cli("bucket", "set", bucket, "--ec", "5+1")
+    s3.put_object(Bucket="locked", Key="record", Body=blob(200_000), **FAR)
+    restore(s, *(("--until", before) if to_moment else ()))
+    assert_has(s.start(), bodies)
+    assert_has(s, {"record": blob(200_000)}, "locked")
 
 
 def test_later_erasures_stay_done(make, tmp_path):

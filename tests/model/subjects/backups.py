@@ -231,6 +231,27 @@ def restore(w, which):
     restore_to(w, files[{"newest": -1, "oldest": 0, "middle": len(files) // 2}[which]])
 
 
+@step("catalogue restore", changes=["*"], weight=0.3)
+def restore_remade_bucket(w):
+    """Only the bucket that takes the name after the backup has Object Lock."""
+    need(not w.troubles and "sites" not in w.subjects)
+    name = w.ledger.name("remade")
+    w.store.make_bucket(name)
+    backup(w)
+    point = w.backups.files.pop()
+    w.store.send("DELETE", name)
+    w.store.make_bucket(name, "locked")
+    w.store.send("PUT", f"{name}/record", headers={"x-amz-object-lock-legal-hold": "ON"}, body="record")
+    restore_to(w, point)
+    if w.store.get(f"{name}/record").body != b"record":
+        raise Fault(Rule.FINAL, "a restore drops a locked version of a bucket that was made anew", name,
+                    ends_history=True)
+    w.store.send("PUT", f"{name}/record", {"legal-hold": ""}, body="<LegalHold><Status>OFF</Status></LegalHold>")
+    for _, version in w.store.listing(name):
+        w.store.send("DELETE", f"{name}/record", {"versionId": version})
+    w.store.send("DELETE", name)
+
+
 @step("catalogue restore", changes=["*"], weight=1.5)
 def restore_to_time(w):
     """An erasure ends the mirror's history, and a later rule's lock is a reason to refuse."""
