@@ -236,6 +236,34 @@ int carry_namesakes(struct survivor *later, struct survivor *made,
     return query_close(&q);
 }
 
+int carry_founding(struct survivor *later, struct survivor *made,
+                   struct err *err)
+{
+    /* The server and its drives are in use again (state 0), as they were. */
+    static const char *const tables[][2] = {
+        {"SELECT 0, * FROM cluster",
+         "INSERT INTO cluster VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)"},
+        {"SELECT 0, z.* FROM zone z JOIN server s ON zone = z.id AND s.id = 1",
+         "INSERT INTO zone VALUES (?1, ?2)"},
+        {"SELECT 0, * FROM server WHERE id = 1",
+         "INSERT INTO server VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, ?8, ?9, ?10,"
+         " ?11)"},
+        {"SELECT 0, d.* FROM drive d JOIN cluster ON added = created"
+         " WHERE server = 1",
+         "INSERT INTO drive VALUES (?1, ?2, ?3, 0, ?5, ?6)"}};
+    bool has = false;
+    int rc = sql_has(&made->db, err, &has, SQL("SELECT 1 FROM cluster"));
+
+    if (has) {
+        return rc;
+    }
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0] && rc == 0; i++) {
+        rc = survivor_join(&later->db, tables[i][0], &made->db, tables[i][1],
+                           NULL, NULL, err);
+    }
+    return rc;
+}
+
 static int read_layout(struct meta_db *db, uint64_t *epoch,
                        struct map_list *out, struct err *err)
 {

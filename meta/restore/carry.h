@@ -30,6 +30,10 @@ int carry_bucket_locks(struct survivor *later, struct survivor *made,
  * differ. Counts such buckets in *@count, and the latter in *@disowned. */
 int carry_namesakes(struct survivor *later, struct survivor *made,
                     uint64_t *count, uint64_t *disowned, struct err *err);
+/* Gives a state from before the cluster the registry that the cluster began
+ * with: server 1 and its first drives. Does nothing if it has a registry. */
+int carry_founding(struct survivor *later, struct survivor *made,
+                   struct err *err);
 /* Takes the later layout if it only adds erasure codes on the same drives, so
  * that later versions can be read. Sets *@moved if it differs otherwise. */
 int carry_layout(struct survivor *later, struct survivor *made, bool *moved,

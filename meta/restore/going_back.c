@@ -365,6 +365,9 @@ static int compare(struct going_back *g, struct visit *v, unsigned partition,
     if (sqlite3_get_autocommit(made->db.sqlite)) {
         rc = meta_apply_begin(&made->apply, err);
     }
+    if (rc == 0 && partition == 0 && g->is_member) {
+        rc = carry_founding(later, made, err);
+    }
     if (rc == 0 && has_locks) {
         rc = carry_layout(later, made, &g->moved, err);
     }

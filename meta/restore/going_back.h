@@ -23,6 +23,7 @@ struct going_back {
     const char *made; /* the folder of the earlier state, which may change */
     unsigned partitions;
     bool is_choice;
+    bool is_member; /* of a cluster, which the earlier state may predate */
     bool cut_short; /* the source may lack changes from before the moment */
     /* The results, which start zeroed: */
     uint64_t added, buckets;      /* later ones that were carried over */

@@ -44,6 +44,8 @@
 /* Folders with these names never become the catalogue. */
 #define DRY_RUN_END ".dry-run"
 #define NEWEST_END ".newest"
+/* The address of a server whose catalogue has no registry. */
+#define ALONE "self"
 
 /* ---- the log on top of a database ---- */
 
@@ -115,18 +117,22 @@ static int forget_revision(struct meta_db *db, struct err *err)
         SQL("DELETE FROM bucket_config WHERE bucket = 0 AND kind = 0"));
 }
 
-/* Checks that the first partition is this server's, and gets its address. */
+/* Checks that the first partition is this server's, and gets its address. A
+ * state without a registry is server 1's, from before it founded the cluster.
+ * It gets the registry from a later catalogue, or else at the next start. */
 static int check_owner(const struct meta_rebuild *r, struct meta_db *db,
                        char **address, struct err *err)
 {
     struct query q;
 
     if (!r->member) {
-        *address = mem_strdup("self");
+        *address = mem_strdup(ALONE);
         return check_no_registry(db, err);
     }
     q = sql_open(db, err,
-                 SQL("SELECT address FROM server WHERE id = ?1 AND state <> ?2",
+                 SQL("SELECT address FROM server WHERE id = ?1 AND state <> ?2"
+                     " UNION ALL SELECT '" ALONE "' WHERE ?1 = 1"
+                     " AND NOT EXISTS (SELECT 1 FROM cluster)",
                      U64(r->server), U64(META_SERVER_REMOVED)));
     if (query_expect(&q, ERR_PRECONDITION,
                      "server %u is not a cluster member according to this "
@@ -594,7 +600,8 @@ static bool is_own(const struct survey *s, const char *dir)
 }
 
 /* A member that was down at the moment has either not returned, or may have got
- * a whole copy in place of the entries that it missed. */
+ * a whole copy in place of the entries that it missed. Before the cluster was
+ * founded, there was nothing to miss. */
 static bool is_cut_short(const struct meta_rebuild *r, const struct making *m,
                          const struct making *newest)
 {
@@ -604,7 +611,8 @@ static bool is_cut_short(const struct meta_rebuild *r, const struct making *m,
         any = any || m->passed[i];
         gap = gap || (!m->passed[i] && newest->applied[i] > m->applied[i]);
     }
-    return r->source->may_lag && (gap || !any);
+    return r->source->may_lag && strcmp(m->address, ALONE) != 0 &&
+           (gap || !any);
 }
 
 /* The survey reports the catalogues here that cannot be read. */
@@ -706,7 +714,7 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
 {
     struct newest *n = mem_alloc(sizeof *n);
     bool back = r->until_ms != 0;
-    struct going_back g = {.is_choice = back};
+    struct going_back g = {.is_choice = back, .is_member = r->member};
     int rc = back ? fill_newest(r, n, err) : 0;
 
     if (!back && r->mirror != NULL) {

@@ -53,7 +53,8 @@ struct meta_rebuild {
     /* This server's id, which is 1 on a standalone server. */
     uint32_t server;
     /* Set this if the server belongs to a cluster. The rebuild then fails
-     * unless the catalogue lists this server. */
+     * unless the catalogue lists this server, or predates the cluster that this
+     * server has founded. */
     bool member;
     /* The path of a backup, or NULL to rebuild from the catalogue in @dir. */
     const char *from;

@@ -8,8 +8,8 @@ import pytest
 from rig.access.users import KEYS
 from rig.server import free_port, run_godwit
 from rig.storage.following import moment
-from rig.storage.mirrored import Mirrored, await_one_base
-from rig.storage.mistakes import asides, assert_has, fill
+from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base
+from rig.storage.mistakes import asides, assert_has, fill, status
 from rig.together import put_together
 from rig.util import blob, eventually
 
@@ -173,6 +173,27 @@ def test_a_new_erasure_code_is_no_change_of_the_drives(make, to_moment):
     restore(s, *(("--until", before) if to_moment else ()))
     assert_has(s.start(), bodies)
     assert_has(s, {"record": blob(200_000)}, "locked")
+
+
+@pytest.mark.parametrize("source", ["backup", "moment", "backup alone"])
+def test_a_state_from_before_the_cluster_is_restored(make, source):
+    s = make("--partitions", "1" if source == "moment" else "2", *(NO_MIRROR if source == "backup alone" else ()))
+    bodies = fill(s, "k", 1)
+    back_up(s)
+    if source == "moment":
+        await_one_base(s)
+    before = moment()
+    s.more += ["--cluster", f"127.0.0.1:{free_port()}"]
+    s.restart()
+    s.cli("rm", "s3://bkt/k0")
+    s.stop()
+    if source == "backup alone":
+        shutil.rmtree(f"{s.data}/meta")
+    restore(s, *(("--until", before) if source == "moment" else ()))
+    assert_has(s.start(), bodies | fill(s, "more", 1))
+    s.resume()
+    cluster = status(s)["cluster"]
+    assert len(cluster["servers"]) == 1 and len(cluster["drives"]) == len(s.drives)
 
 
 def test_later_erasures_stay_done(make, tmp_path):

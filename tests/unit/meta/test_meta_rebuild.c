@@ -355,7 +355,8 @@ static void what_does_not_fit_is_refused_and_changes_nothing(void **state)
     assert_int_equal(meta_rebuild(&r, &err), ERR_MISMATCH);
     assert_non_null(strstr(err.text, "a different cluster"));
     r = order(w, w->file, true);
-    r.member = true; /* it has no registry, so not this server either */
+    r.member = true;
+    r.server = 2; /* a catalogue without a registry is the founder's */
     assert_int_equal(meta_rebuild(&r, &err), ERR_PRECONDITION);
     assert_int_equal(fs_read(w->file, 1 << 24, &all, NULL), 0);
     fs_write(w->file, all.data, all.len - 1, 0600, NULL);
