@@ -172,6 +172,17 @@ struct object_put *object_put_open_as(struct object_store *s,
     return p;
 }
 
+struct object_put *object_put_open_failed(struct object_store *s, int status,
+                                          const struct err *cause)
+{
+    struct object_put *p = object_put_open(s);
+
+    CHECK(status != 0);
+    p->status = status;
+    p->err = *cause;
+    return p;
+}
+
 bool object_put_in_flight(struct object_store *s, uint64_t hi, uint64_t lo)
 {
     bool found = false;

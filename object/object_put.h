@@ -54,6 +54,9 @@ struct object_put_how {
 
 struct object_put *object_put_open_as(struct object_store *s,
                                       const struct object_put_how *how);
+/* Opens a put that stores nothing. Its writes fail with @status and @cause. */
+struct object_put *object_put_open_failed(struct object_store *s, int status,
+                                          const struct err *cause);
 
 /* Erasure-codes one chunk of @bytes bytes (1..GEOMETRY_CHUNK_MAX), and sends
  * its shards to the drives. The call returns once the chunk is queued, so if

@@ -121,8 +121,8 @@ bool bucket_rules_known(struct store *store, const char *bucket,
     return known;
 }
 
-void bucket_rules_get(struct store *store, const char *bucket,
-                      struct bucket_rule *out)
+int bucket_rules_get(struct store *store, const char *bucket,
+                     struct bucket_rule *out, struct err *err)
 {
     struct place *place = place_of(store->rules, bucket);
     struct meta_bucket b = {0};
@@ -131,9 +131,12 @@ void bucket_rules_get(struct store *store, const char *bucket,
     int rc;
 
     if (bucket_rules_known(store, bucket, out)) {
-        return;
+        return 0;
     }
-    rc = meta_bucket_get(store->meta, bucket, &b, NULL);
+    rc = meta_bucket_get(store->meta, bucket, &b, err);
+    if (rc != 0 && rc != ERR_NO_BUCKET) {
+        return err_wrap(err, rc, "reading where the bucket's data belongs");
+    }
     bucket_rule_of(store, &b, out);
     meta_bucket_free(&b);
     if (rc == 0 && strlen(bucket) <= META_BUCKET_MAX) {
@@ -144,6 +147,7 @@ void bucket_rules_get(struct store *store, const char *bucket,
         place->rule = *out;
         pthread_mutex_unlock(&store->rules->mutex);
     }
+    return 0;
 }
 
 void bucket_rules_forget(struct store *store, const char *bucket)
@@ -160,8 +164,12 @@ struct object_put *bucket_put_open(struct store *store, const char *bucket,
 {
     struct bucket_rule rule;
     struct object_put_how how = {0};
+    struct err err = {{0}};
+    int rc = bucket_rules_get(store, bucket, &rule, &err);
 
-    bucket_rules_get(store, bucket, &rule);
+    if (rc != 0) {
+        return object_put_open_failed(store->objects, rc, &err);
+    }
     how.compress = rule.compress && !sealed;
     how.policy = rule.policy;
     how.realm = rule.realm;

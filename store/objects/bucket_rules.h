@@ -53,9 +53,10 @@ void bucket_rule_of(const struct store *store, const struct meta_bucket *bucket,
                     struct bucket_rule *out);
 /* Gets the storage rule of @bucket. If the bucket does not exist, the result is
  * the default rule. That is harmless, because the catalogue will refuse any put
- * to that bucket. */
-void bucket_rules_get(struct store *store, const char *bucket,
-                      struct bucket_rule *out);
+ * to that bucket. Fails if the catalogue cannot be read, because the default
+ * rule would then put shards outside the bucket's zones. */
+int bucket_rules_get(struct store *store, const char *bucket,
+                     struct bucket_rule *out, struct err *err);
 /* Like bucket_rules_get, but never reads the catalogue. Returns false if the
  * rule is not in the cache. */
 bool bucket_rules_known(struct store *store, const char *bucket,
@@ -76,7 +77,7 @@ bool bucket_still_has(struct store *store, const struct meta_bucket *bucket,
 
 /* Starts a write that uses the storage rule of @bucket. Pass true for @sealed
  * if the data is encrypted. Such data is not compressed, because it would not
- * shrink. */
+ * shrink. If the rule cannot be read, the first write returns that error. */
 struct object_put *bucket_put_open(struct store *store, const char *bucket,
                                    bool sealed);
 

@@ -273,14 +273,13 @@ static void on_turn(struct bundle_body *body, int status, const struct err *err)
     p->then->done(p->then, status);
 }
 
-/* False: the bucket's rules are to be read, and the caller is no worker. */
+/* False: the bucket's rules are unknown. Only a worker may read them. */
 static bool choose_kind(struct store_put *p, bool works)
 {
     struct bucket_rule rule;
 
-    if (works) {
-        bucket_rules_get(p->store, p->bucket, &rule);
-    } else if (!bucket_rules_known(p->store, p->bucket, &rule)) {
+    if (works ? bucket_rules_get(p->store, p->bucket, &rule, NULL) != 0
+              : !bucket_rules_known(p->store, p->bucket, &rule)) {
         return false;
     }
     p->body.kind = (struct bundle_kind){
@@ -298,16 +297,14 @@ bool store_put_commit_then(struct store_put *p, uint64_t bytes,
     bool shares = p->held != NULL || (p->put == NULL && p->key != NULL &&
                                       bundle_wanted(p->store, bytes));
 
-    if (!shares) {
+    /* Alone, the bytes follow the rules with which the put was opened. */
+    if (!shares || !choose_kind(p, works)) {
         if (works) {
             then->done(then, store_put_commit(p, bytes, content, err));
         }
         return works;
     }
     CHECK(p->added == bytes);
-    if (!choose_kind(p, works)) {
-        return false;
-    }
     p->content = content;
     p->err = err;
     p->then = then;

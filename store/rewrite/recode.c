@@ -526,8 +526,8 @@ static bool is_rule_current(const struct recode *r, const struct pass *p)
 {
     struct bucket_rule now;
 
-    bucket_rules_get(r->store, p->bucket, &now);
-    return ec_policy_same(now.policy, p->rule->policy) &&
+    return bucket_rules_get(r->store, p->bucket, &now, NULL) == 0 &&
+           ec_policy_same(now.policy, p->rule->policy) &&
            now.compress == p->rule->compress && now.realm == p->rule->realm &&
            now.recodes == p->rule->recodes;
 }

@@ -326,7 +326,9 @@ static bool has_other_code(const struct object_copy *c)
     struct bucket_rule rule;
     bool other = false;
 
-    bucket_rules_get(store, c->request->bucket, &rule);
+    if (bucket_rules_get(store, c->request->bucket, &rule, NULL) != 0) {
+        return true;
+    }
     for (uint32_t i = 0; i < run_count(o) && !other; i++) {
         struct meta_part run = {0};
         struct manifest m;
@@ -352,9 +354,9 @@ static bool needs_own_code(const struct object_copy *c)
         (c->source.object.manifest == NULL && c->source.object.parts == 0)) {
         return false;
     }
-    bucket_rules_get(r->store, c->source.bucket, &from);
-    bucket_rules_get(r->store, r->bucket, &to);
-    return !ec_policy_same(from.policy, to.policy) || c->other_code;
+    return bucket_rules_get(r->store, c->source.bucket, &from, NULL) != 0 ||
+           bucket_rules_get(r->store, r->bucket, &to, NULL) != 0 ||
+           !ec_policy_same(from.policy, to.policy) || c->other_code;
 }
 
 /* Has the job recode look at a shared copy that has another code. Within a

@@ -79,8 +79,11 @@ static int copy_run(const struct away_fetch *f, const struct meta_part *from,
     const struct store_put_how how = {
         .bucket = f->bucket, .sse = sse, .as = &as};
     struct bucket_rule rule;
+    int rc = bucket_rules_get(f->store, f->bucket, &rule, err);
 
-    bucket_rules_get(f->store, f->bucket, &rule);
+    if (rc != 0) {
+        return rc;
+    }
     as = (struct object_put_how){.compress = rule.compress && sse == NULL,
                                  .policy = rule.policy,
                                  .realm = rule.realm};

@@ -101,19 +101,23 @@ int class_mark(struct store *store, const char *bucket, const char *key,
 
 /* ---- the new place of one run ---- */
 
-/* Returns how to store bytes in the class @c, or by the bucket's own rules. */
-static struct object_put_how how_for(const struct class_move *m,
-                                     const struct storage_class *c)
+/* Gets how to store bytes in the class @c, or by the bucket's own rules. */
+static int how_for(const struct class_move *m, const struct storage_class *c,
+                   struct object_put_how *out, struct err *err)
 {
     struct bucket_rule rule;
+    int rc = bucket_rules_get(m->store, m->bucket, &rule, err);
 
-    bucket_rules_get(m->store, m->bucket, &rule);
-    return (struct object_put_how){
+    if (rc != 0) {
+        return rc;
+    }
+    *out = (struct object_put_how){
         .compress =
             rule.compress &&
             sse_kind_of(m->object->attrs, m->object->attrs_len) == SSE_NONE,
         .policy = c != NULL ? c->policy : rule.policy,
         .realm = c != NULL ? c->realm : rule.realm};
+    return 0;
 }
 
 static bool is_stored_as(const struct class_move *m, const struct step *s,
@@ -159,9 +163,9 @@ static int move_run(const struct class_move *m, struct step *s, struct err *err)
                          meta_partition_of(m->store->meta, m->bucket, m->key),
                          &s->run, 1, m->pace, &s->manifest, err);
     }
-    as = how_for(m, to);
-    if (is_stored_as(m, s, &as)) {
-        return 0;
+    rc = how_for(m, to, &as, err);
+    if (rc != 0 || is_stored_as(m, s, &as)) {
+        return rc;
     }
     rc = copy_to_drives(m, s, &as, &content, err);
     if (rc == 0) {
@@ -173,11 +177,15 @@ static int move_run(const struct class_move *m, struct step *s, struct err *err)
 static int restore_run(const struct class_move *m, struct step *s,
                        struct err *err)
 {
-    struct object_put_how as = how_for(m, NULL);
+    struct object_put_how as;
     struct meta_content content;
     struct meta_away with = s->away;
-    int rc = copy_to_drives(m, s, &as, &content, err);
+    int rc = how_for(m, NULL, &as, err);
 
+    if (rc != 0) {
+        return rc;
+    }
+    rc = copy_to_drives(m, s, &as, &content, err);
     if (rc == 0) {
         away_spend(m->store, with.place, with.bytes);
         with.copy =

@@ -269,14 +269,17 @@ static int try_write(const struct move_page *p, uint64_t blocks,
     struct object_put_how as = {.compress = false};
     const struct store_put_how how = {
         .bucket = p->bucket, .size_bytes = blocks * PROBE_BYTES, .as = &as};
-    void *zeroes = mem_calloc(1, PROBE_BYTES);
+    void *zeroes;
     struct meta_content content;
     struct bucket_rule rule;
     struct store_put *put;
-    int rc = 0;
+    int rc = bucket_rules_get(p->store, p->bucket, &rule, err);
 
     CHECK(blocks > 0);
-    bucket_rules_get(p->store, p->bucket, &rule);
+    if (rc != 0) {
+        return rc;
+    }
+    zeroes = mem_calloc(1, PROBE_BYTES);
     as.policy = rule.policy;
     as.realm = rule.realm;
     put = store_put_open(p->store, &how);

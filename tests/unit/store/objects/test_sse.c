@@ -19,6 +19,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "meta/db/meta_db.h"
+#include "meta/read/meta_internal.h"
 #include "meta/tables/objects/command_object.h"
 #include "store/documents/s3_attrs.h"
 #include "store/keys/master_keys.h"
@@ -259,6 +261,51 @@ static void a_client_s_key_is_not_the_store_s(void **state)
     meta_object_free(&o);
 }
 
+static int hide_settings(void *arg, int action, const char *table,
+                         const char *column, const char *database,
+                         const char *trigger)
+{
+    (void)arg, (void)column, (void)database, (void)trigger;
+    return action == SQLITE_READ && strcmp(table, "bucket_config") == 0
+               ? SQLITE_DENY
+               : SQLITE_OK;
+}
+
+/* This thread always gets the same connection. */
+static void let_reads_fail(const struct place *p, bool fails)
+{
+    struct meta_db *db;
+
+    assert_int_equal(meta_read_begin(p->store.meta, &db, NULL), 0);
+    sqlite3_set_authorizer(db->sqlite, fails ? hide_settings : NULL, NULL);
+    meta_read_end(p->store.meta, db);
+}
+
+/* The bucket might be confined to some zones, so no default will do. */
+static void nothing_is_written_while_the_rules_are_unknown(void **state)
+{
+    static const uint8_t bytes[2 * META_INLINE_MAX];
+    const struct store_put_how how = {.bucket = "b",
+                                      .size_bytes = sizeof bytes};
+    struct place *p = *state;
+    struct meta_content content;
+    struct err err = {{0}};
+    struct store_put *put;
+    int rc;
+
+    bucket_rules_forget(&p->store, "b");
+    let_reads_fail(p, true);
+    put = store_put_open(&p->store, &how);
+    let_reads_fail(p, false);
+    rc = store_put_write(put, bytes, sizeof bytes, &err);
+    if (rc == 0) {
+        rc = store_put_commit(put, sizeof bytes, &content, &err);
+    }
+    store_put_close(put, false);
+    assert_int_not_equal(rc, 0);
+    assert_non_null(strstr(err.text, "where the bucket's data belongs"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +313,7 @@ int main(void)
         cmocka_unit_test(another_key_reads_nothing),
         cmocka_unit_test(another_master_key_opens_no_data_key),
         cmocka_unit_test(a_client_s_key_is_not_the_store_s),
+        cmocka_unit_test(nothing_is_written_while_the_rules_are_unknown),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);
