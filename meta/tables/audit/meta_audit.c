@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/audit/command_audit.h"
 
 #define CHECKPOINTS \
     "SELECT number, clock, server, hash, key, signature FROM audit_checkpoint"
@@ -98,16 +99,59 @@ int meta_audit_checkpoints(struct meta *m, uint64_t from, size_t max,
     return QUERY_ROWS(q, point_row, NULL, out, count);
 }
 
-int meta_audit_before(struct meta *m, uint64_t clock_ms, uint64_t *number,
+/* Entries are only roughly in the order of their times, because servers and
+ * partitions hand them in by batches. So many older ones in a row end a search
+ * for newer ones. */
+#define OLDER_IN_A_ROW_MAX (4 * META_AUDIT_BATCH_MAX)
+
+/* Lowers *@last until no entry up to it has a time of @since_ms or later. */
+static int pass_newer(struct meta *m, uint64_t since_ms, uint64_t *last,
                       struct err *err)
 {
-    struct query q =
+    struct query q = meta_query(
+        m, err,
+        SQL("SELECT content FROM audit WHERE number <= ?1 ORDER BY number DESC",
+            U64(*last)));
+
+    for (int older = 0; older < OLDER_IN_A_ROW_MAX && query_next(&q); older++) {
+        struct command_bytes entry = column_bytes(q.row, 0);
+        struct audit_entry e;
+
+        if (audit_entry_read(entry.p, entry.len, &e, NULL) == 0 &&
+            e.time_ms >= since_ms) {
+            *last = e.number - 1;
+            older = 0;
+        }
+    }
+    return query_close(&q);
+}
+
+/* A checkpoint has the cluster's time, which moves in steps. So it can look
+ * older than the entries that it covers, and serves only as a first guess. */
+int meta_audit_before(struct meta *m, uint64_t since_ms, uint64_t *number,
+                      struct err *err)
+{
+    uint64_t last = 0;
+    int rc = query_number(
         meta_query(m, err,
                    SQL("SELECT number FROM audit_checkpoint WHERE clock < ?1"
                        " ORDER BY number DESC LIMIT 1",
-                       U64(clock_ms)));
+                       U64(since_ms))),
+        &last);
 
-    return query_number(q, number);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = pass_newer(m, since_ms, &last, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return query_number(
+        meta_query(m, err,
+                   SQL("SELECT number FROM audit_checkpoint WHERE number <= ?1"
+                       " ORDER BY number DESC LIMIT 1",
+                       U64(last))),
+        number);
 }
 
 /* ---- is it whole ---- */

@@ -44,9 +44,9 @@ int meta_audit_list(struct meta *m, uint64_t after, size_t max,
 int meta_audit_checkpoints(struct meta *m, uint64_t from, size_t max,
                            struct audit_checkpoint **out, size_t *count,
                            struct err *err);
-/* Gets the entry number of the last checkpoint before @clock_ms, or 0 if there
- * is none. Every entry written at or after @clock_ms has a higher number. */
-int meta_audit_before(struct meta *m, uint64_t clock_ms, uint64_t *number,
+/* Gets the entry number of the last checkpoint before @since_ms, or 0 if there
+ * is none. Every entry written at or after @since_ms has a higher number. */
+int meta_audit_before(struct meta *m, uint64_t since_ms, uint64_t *number,
                       struct err *err);
 
 #endif

@@ -134,6 +134,14 @@ def export_audit_log(w, who):
     exported = [row for row in map(json.loads, pathlib.Path(path).read_text().splitlines()) if row["type"] == "entry"]
     if missing := w.audit.seen.items() - hashes(exported).items():
         raise Fault(Rule.KEPT, "an export lacks entries of the audit log", sorted(missing))
+    search_by_time(w, exported[-1])
+
+
+def search_by_time(w, entry):
+    """The export has just signed @entry, with a time that may be older than the entry's own."""
+    since = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(shown_ms(entry) // 1000)) + f".{shown_ms(entry) % 1000:03}Z"
+    if entry not in map(json.loads, w.store.ask(f"audit ls --json --since {since}", quiet=False).out.splitlines()):
+        raise Fault(Rule.TRUE, "a search by time skips an entry of the audit log", entry["number"])
 
 
 def find_entries(w, log):
