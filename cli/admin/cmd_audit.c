@@ -19,6 +19,7 @@
 
 #define PATH "/-/audit"
 #define FOLLOW_US 1000000
+#define HASHED_KEY_LEN (sizeof "sha256:" - 1 + 2 * AUDIT_HASH)
 
 struct options {
     struct cli_options common;
@@ -101,6 +102,26 @@ static const struct json_node *parse_line(struct answer *a, const char *line,
     buf_append(&a->text, line, len);
     answer_parse(a);
     return a->root;
+}
+
+/* --keys is a setting for new entries, and hashes no stored one. Whoever gives
+ * it to ls or export must not get a plain key. */
+static int check_keys(const struct options *o, const struct json_node *entry,
+                      struct err *err)
+{
+    const char *key = answer_text(entry, "key");
+    bool is_hashed =
+        strlen(key) == HASHED_KEY_LEN && text_starts(key, "sha256:");
+
+    if (o->keys == NULL || strcmp(o->keys, "plain") == 0 || key[0] == '\0' ||
+        is_hashed) {
+        return 0;
+    }
+    return err_set(
+        err, ERR_BAD_INPUT,
+        "--keys: entry %llu has a plain key; only `godwit audit level --keys "
+        "hashed` hashes keys, and only those of new entries",
+        answer_u64(entry, "number"));
 }
 
 /* ---- ls ---- */
@@ -247,6 +268,10 @@ static int list(const struct options *o, struct err *err)
             if (!is_asked(o, json, t.bucket, other, p.since)) {
                 continue;
             }
+            rc = check_keys(o, json, err);
+            if (rc != 0) {
+                break;
+            }
             if (o->common.json) {
                 answer_print_raw(json);
             } else {
@@ -309,7 +334,12 @@ static int each_line(const struct options *o,
             const struct json_node *j = parse_line(&text, line, len);
             uint64_t number = answer_u64(j, "number?");
             bool point = answer_at(j, "signature?") != NULL;
-            rc = fn(arg, line, len, err);
+            if (answer_at(j, "kind?") != NULL) {
+                rc = check_keys(o, j, err);
+            }
+            if (rc == 0) {
+                rc = fn(arg, line, len, err);
+            }
             p.after = number > p.after ? number : p.after;
             done = point && number >= end;
         }
@@ -362,7 +392,8 @@ static int check_line(void *arg, const char *line, size_t len, struct err *err)
 
 static int check_file(struct audit_check *c, const char *path, struct err *err)
 {
-    FILE *f = fopen(path, "r");
+    bool is_input = strcmp(path, "-") == 0 && access(path, F_OK) != 0;
+    FILE *f = is_input ? stdin : fopen(path, "r");
     char *line = NULL;
     size_t room = 0;
     ssize_t n;
@@ -538,6 +569,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
         rc = strcmp(word, "-") == 0 ? each_line(o, write_line, stdout, err)
                                     : export(o, word, err);
     } else if (strcmp(argv[1], "verify") == 0) {
+        free(o->keys); /* it shows no keys */
+        o->keys = NULL;
         rc = verify(o, word, err);
     } else if (strcmp(argv[1], "level") == 0) {
         rc = rest == 1 && o->keys == NULL && o->keep == NULL
@@ -557,7 +590,8 @@ static const struct cli_verb verbs[] = {
     {"export FILE", "Write the log to FILE, or with - to standard output."},
     {"verify [FILE]",
      "Detect entries that were removed, changed or moved. It reads the log in "
-     "the store, or a FILE made by export. Anyone with the root key could sign "
+     "the store, or a FILE made by export (- is standard input). Anyone with "
+     "the root key could sign "
      "a different log, so keep exports elsewhere and compare them."},
     {"level [none|denied|writes|all]",
      "Show or set which requests the log records. \"none\" records no "

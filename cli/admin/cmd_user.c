@@ -29,19 +29,20 @@ struct options {
     bool clear, own;
 };
 
-#define KEY_ROWS                                                              \
-    CLI_TEXT("access-key", access_key, "KEY",                                 \
-             "add: use this access key instead of a random one."),            \
-        CLI_TEXT("secret-key", secret_key, "KEY",                             \
-                 "add: the secret key for --access-key. Other users of this " \
-                 "machine can see it while the command runs."),               \
-        CLI_TEXT("secret-key-file", secret_key_file, "FILE",                  \
-                 "add: read the secret key from FILE.")
+#define KEY_ROWS(verbs)                                                    \
+    CLI_TEXT("access-key", access_key, "KEY",                              \
+             verbs ": use this access key instead of a random one."),      \
+        CLI_TEXT("secret-key", secret_key, "KEY",                          \
+                 verbs                                                     \
+                 ": the secret key for --access-key. Other users of this " \
+                 "machine can see it while the command runs."),            \
+        CLI_TEXT("secret-key-file", secret_key_file, "FILE",               \
+                 verbs ": read the secret key from FILE.")
 
 #define KEY_NAMES CLI_OTHER_NAMES("secret-file", "secret-key-file")
 
 static const struct config_row user_table[] = {
-    KEY_ROWS,
+    KEY_ROWS("add"),
     CLI_TEXT(
         "policy", policy, "FILE",
         "add, policy: an IAM policy in JSON, or " READY_POLICY_NAMES
@@ -65,7 +66,7 @@ static const struct config_row user_table[] = {
 };
 
 static const struct config_row account_table[] = {
-    KEY_ROWS,
+    KEY_ROWS("add"),
     CLI_TEXT("policy", policy, "FILE",
              "add: an IAM policy in JSON, or " READY_POLICY_NAMES
              ". It restricts the account and its users, and grants nothing. "
@@ -76,7 +77,7 @@ static const struct config_row account_table[] = {
 };
 
 static const struct config_row key_table[] = {
-    KEY_ROWS,
+    KEY_ROWS("add, rotate"),
     CLI_TEXT("policy", policy, "FILE",
              "add: an IAM policy in JSON, or " READY_POLICY_NAMES
              ". The key may do only what both this policy and the user's "

@@ -17,6 +17,7 @@
 #include "cli/frame/help.h"
 #include "cli/frame/syntax.h"
 #include "cli/frame/verbs.h"
+#include "cli/frame/warnings.h"
 #include "client/credentials.h"
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
@@ -208,6 +209,7 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
               int rest_min, int rest_max, int *rest, int *code)
 {
     bool ended = false; /* by "--": then all that is left are names */
+    struct buf warnings = {0};
     struct err err = {{0}};
 
     if (cli_wants_help(argc, argv)) {
@@ -225,6 +227,8 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
                                    : "--recursive");
         }
     }
+    /* Reading the options removes them from @argv. */
+    syntax_warnings(c, argv + 1, argc - 1, &warnings);
     config_init(c->table, options);
     if (cli_flags(c, options, argc, argv, rest, &err) != 0 ||
         (!ended && check_strays(c, argv, *rest, &err) != 0) ||
@@ -236,8 +240,11 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
                 *rest < rest_min ? "few" : "many");
         help_print_forms(stderr, c);
     } else {
+        warnings_show_lines(&warnings);
+        buf_free(&warnings);
         return true;
     }
+    buf_free(&warnings);
     fprintf(stderr, "Try: godwit %s --help\n", c->name);
     config_free(c->table, options);
     *code = CLI_USAGE;

@@ -172,3 +172,63 @@ char *syntax_verbs_of(const struct config_row *option)
     buf_char(&verbs, '\0');
     return (char *)verbs.data;
 }
+
+/* Returns the option that "--NAME", "--no-NAME" or "--NAME=VALUE" sets. */
+static const struct config_row *option_of(const struct cli_command *c,
+                                          const char *word)
+{
+    const struct config_row *option;
+    char *name;
+
+    if (!text_starts(word, "--")) {
+        return NULL;
+    }
+    word += strlen("--");
+    name = mem_strndup(word, strcspn(word, "="));
+    option = cli_option(c, name);
+    if (option == NULL && text_starts(name, "no-")) {
+        option = cli_option(c, name + strlen("no-"));
+    }
+    free(name);
+    return option;
+}
+
+static void warn_of_option(const struct cli_command *c,
+                           const struct cli_verb *v,
+                           const struct config_row *option, struct buf *lines)
+{
+    char name[SYNTAX_NAME_SIZE];
+    char *meaning = syntax_meaning(c, v, option);
+    char *verbs = syntax_verbs_of(option);
+
+    if (meaning == NULL) {
+        buf_printf(lines, "--%s is not an option of %s%s%s%s%s\n", option->key,
+                   c->name, v != NULL ? " " : "",
+                   v != NULL ? syntax_verb_name(v, name) : "",
+                   verbs[0] != '\0' ? "; it belongs to " : "", verbs);
+    }
+    free(verbs);
+    free(meaning);
+}
+
+void syntax_warnings(const struct cli_command *c, char *const *words, int count,
+                     struct buf *lines)
+{
+    const struct cli_verb *v;
+
+    if (c->verbs == NULL) {
+        return;
+    }
+    v = syntax_find_verb(c, words, count);
+    if (v == NULL && c->usage == NULL) {
+        return; /* the command says what is wrong with its verb */
+    }
+    for (int i = 0; i < count && strcmp(words[i], "--") != 0; i++) {
+        const struct config_row *option = option_of(c, words[i]);
+
+        if (option != NULL) {
+            warn_of_option(c, v, option, lines);
+        }
+        i += takes_next_word(c, words[i]);
+    }
+}

@@ -1,7 +1,8 @@
 /* syntax.h: a command's verbs, and the options that belong to each.
  *
- * The help, the man page, completion and the reference all ask here. The parser
- * does not: a verb accepts the options of the others, as scripts may rely on.
+ * The help, the man page, completion and the reference all ask here. A verb
+ * accepts the options of the others, as scripts may rely on, but with a
+ * warning.
  *
  * In a command with verbs, an option's help has a line for each meaning, which
  * begins with the verbs that it holds for:
@@ -20,6 +21,8 @@
 #include <stdbool.h>
 
 #include "cli/frame/cli.h"
+
+struct buf;
 
 #define SYNTAX_NAME_SIZE 32
 
@@ -53,5 +56,10 @@ char *syntax_meaning(const struct cli_command *c, const struct cli_verb *v,
 /* Returns the verbs that the help of @option names, such as "add, set", or "".
  * The caller frees them. */
 char *syntax_verbs_of(const struct config_row *option);
+
+/* Appends a line for each option among the @count @words after the command's
+ * name that means nothing with the verb that they select. */
+void syntax_warnings(const struct cli_command *c, char *const *words, int count,
+                     struct buf *lines);
 
 #endif
