@@ -25,6 +25,7 @@
 #include "store/identity/credentials.h"
 #include "store/jobs/job_request.h"
 #include "store/keys/root_source.h"
+#include "store/logs/audit.h"
 #include "store/logs/traffic.h"
 #include "store/open/folders.h"
 #include "store/repair/group_use.h"
@@ -178,7 +179,9 @@ void gateway_reload(struct gateway *g)
     log_line(LOG_INFO, "reloading certificates and the root user's access keys",
              "https", gateway_is_https(g) ? "yes" : "no", NULL);
     tls_cert_look_now();
-    credentials_reload(g->store);
+    if (credentials_reload(g->store)) {
+        audit_add_root_keys(g->store);
+    }
 }
 
 bool gateway_is_serving(const struct gateway *g)

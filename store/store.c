@@ -176,6 +176,9 @@ static void open_for_requests(struct store *store)
     }
     store->ready_ms = clock_mono_ms();
     atomic_store(&store->ready, true);
+    if (credentials_are_replaced(store)) {
+        audit_add_root_keys(store);
+    }
 }
 
 static void *opener_main(void *arg)

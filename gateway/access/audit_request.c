@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "gateway/http/request.h"
 #include "meta/tables/audit/command_audit.h"
 #include "policy/store_policy.h"
@@ -147,6 +148,14 @@ static uint64_t version_of(const struct request *r)
     return text != NULL && version_id_parse(text, &which, &why) ? which : 0;
 }
 
+/* The admin API names a bucket by a parameter. */
+static const char *bucket_of(const struct request *r)
+{
+    return text_starts(s3_operation(r->op)->name, "Admin")
+               ? request_param(r, "bucket")
+               : r->bucket;
+}
+
 void audit_reply(struct request *r)
 {
     struct audit *a = r->store->audit;
@@ -173,7 +182,7 @@ void audit_reply(struct request *r)
     e.version = version_of(r);
     audit_set_text(&e, AUDIT_TEXT_OPERATION, s3_operation(r->op)->name);
     set_who(r, &e, begin);
-    set_key(r, &e, r->bucket, r->key, hashed);
+    set_key(r, &e, r->key != NULL ? r->bucket : bucket_of(r), r->key, hashed);
     hides_key = r->key != NULL && audit_hashes_keys(a);
     add(r, e, e.denied && !hides_key ? r->err.text : "");
 }

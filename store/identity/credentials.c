@@ -225,8 +225,37 @@ int credentials_check(const char *data, struct err *err)
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-void credentials_reload(struct store *store)
+/* A server does not remember the keys of its last run, but root's account is
+ * named after its first key. */
+bool credentials_are_replaced(struct store *store)
 {
+    struct root_credentials c = {.count = 0};
+    bool replaced;
+
+    c.count = access_root_keys(store->access, c.keys);
+    replaced = c.count > 1 ||
+               (c.count == 1 && !store->made_credentials &&
+                strcmp(c.keys[0].access_key, access_root_name(store)) != 0);
+    drop(&c);
+    return replaced;
+}
+
+static bool are_in_use(struct store *store, const struct root_credentials *c)
+{
+    struct root_credentials now = {.count = 0};
+    bool same = access_root_keys(store->access, now.keys) == c->count;
+
+    for (size_t i = 0; same && i < c->count; i++) {
+        same = strcmp(now.keys[i].access_key, c->keys[i].access_key) == 0 &&
+               strcmp(now.keys[i].secret_key, c->keys[i].secret_key) == 0;
+    }
+    drop(&now);
+    return same;
+}
+
+bool credentials_reload(struct store *store)
+{
+    bool changed = false;
     struct root_credentials c = {.count = 0};
     struct err err = {{0}};
 
@@ -236,10 +265,12 @@ void credentials_reload(struct store *store)
                  "current ones",
                  "%s", err.text);
     } else {
+        changed = !are_in_use(store, &c);
         access_set_root(store->access, c.keys, c.count);
         log_line(LOG_INFO, "loaded the root user's access keys", "valid",
                  c.count > 1 ? "both the new key and the previous key" : "one",
                  NULL);
     }
     drop(&c);
+    return changed;
 }

@@ -5,6 +5,7 @@
 #ifndef GODWIT_STORE_CREDENTIALS_H
 #define GODWIT_STORE_CREDENTIALS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -18,8 +19,11 @@ int credentials_load(struct store *store, struct err *err);
 /* Returns the error that credentials_load would, and creates nothing. */
 int credentials_check(const char *data, struct err *err);
 /* Reloads DATA/credentials. If the file is invalid, it logs that and keeps the
- * old keys. */
-void credentials_reload(struct store *store);
+ * old keys. Returns true if the keys have changed. */
+bool credentials_reload(struct store *store);
+/* Returns true unless root has just the access key with which the store began.
+ * The store must be ready. */
+bool credentials_are_replaced(struct store *store);
 /* Returns a number other than 0 by which servers compare root's key pairs,
  * whatever their order. It is too short to confirm a guessed secret, but keep
  * it among the servers. Any thread may call this. */

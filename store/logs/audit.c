@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/monitor/metrics.h"
 #include "base/wire.h"
+#include "client/credentials.h"
 #include "cluster/cluster.h"
 #include "crypto/jws.h"
 #include "crypto/prim.h"
@@ -22,6 +23,7 @@
 #include "meta/tables/audit/command_audit.h"
 #include "meta/tables/audit/meta_audit.h"
 #include "meta/tables/users/meta_user.h"
+#include "store/identity/access.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/master_keys.h"
 #include "store/logs/log_pressure.h"
@@ -143,6 +145,26 @@ void audit_add(struct audit *a, const struct audit_entry *e, bool stranger)
     }
     pthread_mutex_unlock(&a->mutex);
     metric_add(fits ? a->entries : a->dropped, 1);
+}
+
+void audit_add_root_keys(struct store *store)
+{
+    struct audit_entry e = {.kind = AUDIT_CHANGE,
+                            .server = audit_server(store),
+                            .time_ms = clock_real_ms()};
+    struct credentials keys[ACCESS_ROOT_KEYS];
+    size_t count = access_root_keys(store->access, keys);
+    struct buf detail = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        buf_printf(&detail, "%s=%s", i == 0 ? "access_key" : " previous",
+                   keys[i].access_key);
+        credentials_free(&keys[i]);
+    }
+    audit_set_text(&e, AUDIT_TEXT_OPERATION, "ROOT_CREDENTIALS_LOADED");
+    audit_set_bytes(&e, AUDIT_TEXT_DETAIL, detail.data, detail.len);
+    audit_add(store->audit, &e, false);
+    buf_free(&detail);
 }
 
 uint64_t audit_delay_ms(const struct audit *a)

@@ -41,6 +41,9 @@ void audit_free(struct audit *a); /* accepts NULL */
 /* Adds the entry @e, which records an access decision, to the audit log. Pass
  * true for @stranger if the request had no valid access key. */
 void audit_add(struct audit *a, const struct audit_entry *e, bool stranger);
+/* Adds an entry that names the access keys which this server accepts for root.
+ */
+void audit_add_root_keys(struct store *store);
 /* Returns how long to delay the reply to a request that is logged. */
 uint64_t audit_delay_ms(const struct audit *a);
 /* Returns the number that identifies this server in audit log entries. */
