@@ -154,6 +154,15 @@ const struct store_rule *store_policy_recode(const struct store_policy *p,
     return first;
 }
 
+static bool is_surplus(const struct store_care *c,
+                       const struct store_version *v)
+{
+    size_t uncounted = v->is_marker ? 0 : v->newer_markers;
+
+    return !v->is_latest && c->versions_by != NULL &&
+           v->newer >= c->versions + uncounted;
+}
+
 void store_policy_judge(const struct store_policy *p,
                         const struct store_version *v, uint64_t now_ms,
                         struct store_verdict *out)
@@ -176,7 +185,7 @@ void store_policy_judge(const struct store_policy *p,
         out->at_end = c.at_end;
         out->ended_by = c.maximum_by;
     }
-    if (!v->is_latest && c.versions_by != NULL && v->newer >= c.versions &&
+    if (is_surplus(&c, v) &&
         (out->ends_ms == 0 || v->since_ms < out->ends_ms)) {
         out->ends_ms = v->since_ms;
         out->at_end = STORE_END_DELETE;
@@ -291,6 +300,33 @@ const struct store_rule *store_policy_closed(const struct store_policy *p,
         }
     }
     return NULL;
+}
+
+/* Like locks, no key below a prefix is protected less than the prefix. */
+bool store_policy_opens_more(const struct store_rule *rule,
+                             const struct store_policy *old,
+                             const struct store_policy *new)
+{
+    const char *prefix = rule->prefix;
+
+    if (rule->openers.count == 0) {
+        return false;
+    }
+    if (store_policy_closed(new, prefix, false, NULL) == NULL) {
+        return true;
+    }
+    for (size_t i = 0; i < new->count; i++) {
+        const struct store_words *users = &new->rules[i].openers;
+        for (size_t k = 0; k < users->count; k++) {
+            if (store_policy_closed(old, prefix, false, users->items[k]) !=
+                    NULL &&
+                store_policy_closed(new, prefix, false, users->items[k]) ==
+                    NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 bool store_policy_seals(const struct store_policy *p, const char *key,

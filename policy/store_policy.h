@@ -213,6 +213,9 @@ struct store_version {
     /* For a noncurrent version, the number of newer noncurrent versions. */
     size_t newer;
     uint64_t since_ms; /* when a noncurrent version was replaced */
+    /* How many of @newer are delete markers. They take the place of no version
+     * with data among those that a rule keeps. */
+    size_t newer_markers;
 };
 enum store_kept { STORE_KEPT_NOT, STORE_KEPT_HOLD, STORE_KEPT_RETENTION };
 /* What the policy decides for an object version: whether it must be kept, when
@@ -278,6 +281,11 @@ const struct store_rule *store_policy_readable(const struct store_policy *p,
 const struct store_rule *store_policy_closed(const struct store_policy *p,
                                              const char *key, bool below,
                                              const char *user);
+/* Returns true if @new, which may be NULL, lets somebody decrypt the keys below
+ * the prefix of @rule whom its policy @old does not. */
+bool store_policy_opens_more(const struct store_rule *rule,
+                             const struct store_policy *old,
+                             const struct store_policy *new);
 /* Returns true if the server must encrypt an upload of @key even though the
  * client did not ask for encryption. *@master is then the master key to use, or
  * NULL for the default key.

@@ -134,10 +134,14 @@ static int see(const struct policy_walk *w, struct policy_place *at,
     struct object_facts facts;
     int rc = 0;
 
-    at->newer = e->is_latest ? 0 : at->newer;
+    if (e->is_latest) {
+        at->newer = at->newer_markers = 0;
+    }
     v.newer = at->newer;
+    v.newer_markers = at->newer_markers;
     v.since_ms = at->since_ms;
     at->newer += !e->is_latest;
+    at->newer_markers += !e->is_latest && e->is_marker;
     at->since_ms = e->modified_ms;
     store_policy_judge(w->policy, &v, w->now_ms, &seen.verdict);
     if (w->part != NULL) {

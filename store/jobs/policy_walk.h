@@ -41,7 +41,8 @@ struct policy_place {
     uint64_t version;
     /* How many noncurrent versions of @key the walk has visited so far. */
     size_t newer;
-    uint64_t since_ms; /* creation time of the last version seen */
+    uint64_t since_ms;    /* creation time of the last version seen */
+    size_t newer_markers; /* the delete markers among @newer */
 };
 
 struct policy_walk {

@@ -111,10 +111,12 @@ static bool is_page(void *arg)
 
 /* ---- where it goes on ---- */
 
+/* Markers are named only if there are some, as older servers know none. */
 static void put_next(struct json_writer *w, const struct policy_place *p)
 {
-    char *text = mem_printf("%" PRIu64 " %zu %" PRIu64 " %s", p->version,
-                            p->newer, p->since_ms, p->key);
+    char *text = mem_printf(
+        "%" PRIu64 " %zu %" PRIu64 "%s%.0zu %s", p->version, p->newer,
+        p->since_ms, p->newer_markers > 0 ? "+" : "", p->newer_markers, p->key);
     char *token = s3_token(text);
 
     json_write_text(w, "next", token);
@@ -132,6 +134,12 @@ static bool read_place(struct request *r, struct policy_place *p)
     if (text != NULL) {
         sscanf(text, "%" SCNu64 " %zu %" SCNu64 "%n", &p->version, &p->newer,
                &p->since_ms, &key);
+    }
+    if (key > 0 && text[key] == '+') {
+        char *end;
+
+        p->newer_markers = strtoul(text + key + 1, &end, 10);
+        key = (int)(end - text);
     }
     if (key > 0 && text[key] == ' ') {
         p->key = mem_strdup(text + key + 1);

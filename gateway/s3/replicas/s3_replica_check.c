@@ -53,18 +53,21 @@ void s3_replica_fate(struct request *r, struct command_more *more)
                               .modified_ms = more->replica.modified_ms};
     enum meta_fate fate = META_FATE_PRESENT;
     struct err err = {{0}};
-    uint64_t newer, marker;
+    uint64_t newer, newer_markers, marker;
     int rc;
 
     if (!is_upgraded(r) ||
         !request_param_u64(r, "since", 0, 0, REPLICA_TIME_MAX, &v.since_ms) ||
         !request_param_u64(r, "newer", 0, 0, UINT32_MAX, &newer) ||
+        !request_param_u64(r, "newer-markers", 0, 0, UINT32_MAX,
+                           &newer_markers) ||
         !request_param_u64(r, "marker", 0, 0, 1, &marker)) {
         return;
     }
     v.is_marker = marker != 0;
     v.is_latest = v.since_ms == 0;
     v.newer = (size_t)(newer - (newer > 0));
+    v.newer_markers = (size_t)newer_markers;
     q.version = &v;
     q.wants_proof = request_param(r, "proof") != NULL;
     if (request_param(r, "since") != NULL && r->target != NULL) {

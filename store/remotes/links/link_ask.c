@@ -176,6 +176,8 @@ int link_ask_fate(struct link_comparison *c, const struct meta_object *o,
                            DECIMAL(place != NULL ? place->since_ms : 0),
                            "newer",
                            DECIMAL(place != NULL ? place->newer : 0),
+                           "newer-markers",
+                           DECIMAL(place != NULL ? place->markers : 0),
                            "marker",
                            o->is_marker ? "1" : "0",
                            NULL};

@@ -265,16 +265,27 @@ struct link_place link_pairs_place(const struct link_pairs *p, size_t i)
     const struct meta_list_entry *e = &p->here.entries[i];
     struct link_place place = {.since_ms = i > 0 ? e[-1].modified_ms : 0,
                                .newer = i};
+    uint64_t newest_ms = i > 0 ? p->here.entries[0].modified_ms : 0;
+    bool newest_is_marker = i > 0 && p->here.entries[0].is_marker;
 
+    for (size_t j = 0; j < i; j++) {
+        place.markers += p->here.entries[j].is_marker;
+    }
     for (size_t j = 0; j < p->there.count; j++) {
         uint64_t time_ms = p->there.items[j].time_ms;
         if (!p->taken[j] && time_ms > e->modified_ms) {
             place.newer++;
+            place.markers += p->there.items[j].is_marker;
+            if (time_ms > newest_ms) {
+                newest_ms = time_ms;
+                newest_is_marker = p->there.items[j].is_marker;
+            }
             if (place.since_ms == 0 || time_ms < place.since_ms) {
                 place.since_ms = time_ms;
             }
         }
     }
+    place.markers -= newest_is_marker;
     return place;
 }
 

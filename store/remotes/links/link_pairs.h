@@ -54,6 +54,7 @@ bool link_pairs_serves_older(const struct link_pairs *p);
 struct link_place {
     uint64_t since_ms; /* when a newer one was written; 0: it is the newest */
     size_t newer;      /* how many newer ones there are, at most */
+    size_t markers; /* the delete markers among them, apart from the newest */
 };
 struct link_place link_pairs_place(const struct link_pairs *p, size_t i);
 /* Returns true if the remote's lifecycle @rules may have removed the version @e

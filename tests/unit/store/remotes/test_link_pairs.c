@@ -54,7 +54,7 @@ static bool has_expired(struct s3_lifecycle_rule rule, uint64_t replaced,
 
     rule.enabled = true;
     return link_may_have_expired(&rules, &e, NULL,
-                                 (struct link_place){replaced * DAY, newer},
+                                 (struct link_place){replaced * DAY, newer, 0},
                                  true, today * DAY);
 }
 
