@@ -76,6 +76,10 @@ static const struct loss_kind kinds[] = {
     {"buckets whose policy loses a hold or a minimum, until you apply it again",
      OF_NEWER, false, "SELECT name, name, id FROM bucket",
      "SELECT ?2 FROM bucket WHERE name = ?1"},
+    {"buckets whose may_open admits more users, until you apply the policy "
+     "again",
+     OF_NEWER, false, "SELECT name, name, id FROM bucket",
+     "SELECT ?2 FROM bucket WHERE name = ?1"},
     {"users that get their old policy back", OF_BACKUP, false,
      "SELECT name, name, policy FROM user",
      "SELECT 1 FROM user WHERE name = ?1 AND policy <> ?2"},
@@ -182,7 +186,12 @@ static const struct loss_kind kinds[] = {
 _Static_assert(sizeof kinds / sizeof kinds[0] == LOSS_KINDS, "a sum for each");
 
 /* Their rows above. */
-enum { KEYS_KIND = 1, RULES_KIND, LISTED_AGAIN_KIND = LOSS_KINDS - 1 };
+enum {
+    KEYS_KIND = 1,
+    RULES_KIND,
+    OPENERS_KIND,
+    LISTED_AGAIN_KIND = LOSS_KINDS - 1
+};
 
 #define UNCHANGED "unchanged versions that become unreadable, because "
 static const char *const unreadable_kinds[UNREADABLE_CAUSES] = {
@@ -272,7 +281,7 @@ static bool add_key(void *arg, sqlite3_stmt *row)
     return same || add_row(arg, row);
 }
 
-/* Counts a bucket unless its old policy is known to lock as much. */
+/* Counts a bucket unless its old policy is known to protect as much. */
 static bool add_rules(void *arg, sqlite3_stmt *row)
 {
     const struct sum *s = arg;
@@ -282,7 +291,9 @@ static bool add_rules(void *arg, sqlite3_stmt *row)
                  stored_lock_policy(s->backup, bucket, &then, NULL) != 0;
 
     for (size_t i = 0; !loses && now != NULL && i < now->count; i++) {
-        loses = store_policy_ends_lock(&now->rules[i], then);
+        loses = s->kind == OPENERS_KIND
+                    ? store_policy_opens_more(&now->rules[i], now, then)
+                    : store_policy_ends_lock(&now->rules[i], then);
     }
     return !loses || add_row(arg, row);
 }
@@ -333,6 +344,7 @@ static bool add_loss(void *arg, sqlite3_stmt *row)
         case KEYS_KIND:
             return add_key(arg, row);
         case RULES_KIND:
+        case OPENERS_KIND:
             return add_rules(arg, row);
         case LISTED_AGAIN_KIND:
             return add_unless_erased(arg, row);
