@@ -2312,6 +2312,7 @@ components:
         mode: {enum: [none, governance, compliance]}
         at_end: {enum: [delete, erase]}
         own_lock: {type: object, required: [hold, compliance_ms, governance_ms], description: Its locks without those of rules}
+        lifecycle: {type: object, required: [rule, ends_ms, at_end], description: "With key: a lifecycle rule that will hide or delete it earlier"}
     Nothing: {type: object}
     NameWarning: {type: string, description: "Any answer about a named user or group has this member if that name has two meanings"}
     Ended: {type: string, description: "The settings of devices that the change has ended, if any"}

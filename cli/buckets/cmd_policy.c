@@ -50,6 +50,8 @@ static void print_end(const struct json_node *v)
 static void print_version(const struct json_node *v)
 {
     bool kept = !answer_is(v, "kept", ""), ends = answer_u64(v, "ends_ms") > 0;
+    const struct json_node *lifecycle = answer_at(v, "lifecycle?");
+    bool hidden = lifecycle != NULL && answer_is(lifecycle, "at_end", "hide");
 
     answer_print(v, "  {key}  version {version}");
     fputs(answer_bool(v, "marker")   ? " (a delete marker)"
@@ -60,7 +62,15 @@ static void print_version(const struct json_node *v)
     if (kept) {
         print_kept(v);
     }
-    if (ends) {
+    if (lifecycle != NULL) {
+        printf("      %s ", hidden ? "hidden by a delete marker" : "deleted");
+        answer_print(lifecycle,
+                     answer_u64(lifecycle, "ends_ms") > clock_real_ms()
+                         ? "after {ends_ms:time}"
+                         : "at the next lifecycle run");
+        answer_print(lifecycle, ", by lifecycle rule {rule}\n");
+    }
+    if (ends && (lifecycle == NULL || hidden)) {
         print_end(v);
     }
     answer_print_set(v, "      not sealed as rule {unsealed_by} requires\n");
@@ -70,7 +80,8 @@ static void print_version(const struct json_node *v)
     answer_print_if(
         v, "elsewhere",
         "      stored outside the allowed zones, and will be moved\n");
-    if (!kept && !ends && answer_is(v, "unsealed_by", "")) {
+    if (!kept && !ends && lifecycle == NULL &&
+        answer_is(v, "unsealed_by", "")) {
         printf("      not retained, and never expires\n");
     }
 }
@@ -84,16 +95,22 @@ static void print_versions(const struct json_node *json)
 
 static const char *kind_of_version(const struct json_node *v)
 {
-    return !answer_is(v, "kept", "")      ? "protected versions"
-           : answer_u64(v, "ends_ms") > 0 ? "versions that expire"
-                                          : "other versions";
+    return !answer_is(v, "kept", "") ? "protected versions"
+           : answer_u64(v, "ends_ms") > 0 || answer_at(v, "lifecycle?") != NULL
+               ? "versions that expire"
+               : "other versions";
 }
 
 static void print_explained(const struct json_node *json)
 {
-    printf(answer_list(json, "rules")->count > 0
-               ? "rules:"
-               : "no rule applies to this object");
+    bool has_lifecycle = false;
+
+    ANSWER_EACH (v, json, "listed") {
+        has_lifecycle |= answer_at(v, "lifecycle?") != NULL;
+    }
+    printf(answer_list(json, "rules")->count > 0 ? "rules:"
+           : has_lifecycle ? "only lifecycle rules apply to this object"
+                           : "no rule applies to this object");
     ANSWER_EACH (r, json, "rules") {
         answer_print(r, answer_is(r, "sealing", "none")
                             ? " {name}"

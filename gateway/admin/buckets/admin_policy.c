@@ -28,6 +28,7 @@
 #include "policy/kept_locks.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
+#include "store/expiry/version_end.h"
 #include "store/jobs/key_slice.h"
 #include "store/jobs/policy_walk.h"
 #include "store/keys/master_keys.h"
@@ -67,11 +68,34 @@ struct report {
     size_t listed;
     char *last; /* key of the last that was listed */
     bool full;  /* and more are to be */
+    const char *bucket;
+    struct s3_lifecycle lifecycle; /* read only if there is a @key */
+    bool is_versioned;
 };
 
-static void version_json(struct json_writer *w, const struct policy_seen *seen,
-                         uint64_t now_ms)
+/* Says what a lifecycle rule does to the version before the policy ends it. */
+static void lifecycle_json(const struct report *p,
+                           const struct policy_seen *seen,
+                           const struct version_end *end)
 {
+    struct json_writer *w = p->request->json;
+    bool hides =
+        seen->entry->is_latest && !seen->entry->is_marker && p->is_versioned;
+
+    if (end->by_rule_ms >= end->by_policy_ms) {
+        return;
+    }
+    json_write_object(w, "lifecycle");
+    json_write_text(w, "rule", end->rule->id);
+    json_write_u64(w, "ends_ms", end->by_rule_ms);
+    json_write_text(w, "at_end", hides ? "hide" : "delete");
+    json_write_end(w);
+}
+
+static void version_json(const struct report *p, const struct policy_seen *seen,
+                         const struct version_end *end)
+{
+    struct json_writer *w = p->request->json;
     static const char *const kept[] = {"", "hold", "retention"};
     const struct meta_list_entry *e = seen->entry;
     const struct store_verdict *v = &seen->verdict;
@@ -94,7 +118,7 @@ static void version_json(struct json_writer *w, const struct policy_seen *seen,
     json_write_u64(w, "ends_ms", v->ends_ms);
     json_write_text(w, "at_end", store_end_text(v->at_end));
     json_write_text(w, "ended_by", name_of(v->ended_by));
-    json_write_bool(w, "due", policy_is_due(seen, now_ms));
+    json_write_bool(w, "due", policy_is_due(seen, p->now_ms));
     json_write_bool(w, "elsewhere", seen->elsewhere);
     json_write_text(w, "recode", code);
     json_write_u64(w, "recode_ms", v->recode_ms);
@@ -105,6 +129,7 @@ static void version_json(struct json_writer *w, const struct policy_seen *seen,
     json_write_u64(w, "compliance_ms", seen->version->own.compliance_ms);
     json_write_u64(w, "governance_ms", seen->version->own.governance_ms);
     json_write_end(w);
+    lifecycle_json(p, seen, end);
     json_write_end(w);
 }
 
@@ -136,8 +161,15 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     p->recoded += seen->verdict.recoded_by != NULL &&
                   seen->verdict.recode_ms <= p->now_ms;
     if (told && !p->full) {
+        struct version_end end;
+        int rc = version_end(p->request->store, p->bucket, &p->lifecycle,
+                             p->is_versioned, seen, &end, err);
+
+        if (rc != 0) {
+            return rc;
+        }
         p->listed++;
-        version_json(p->request->json, seen, p->now_ms);
+        version_json(p, seen, &end);
         free(p->last);
         p->last = mem_strdup(seen->entry->name);
     }
@@ -152,8 +184,8 @@ static bool has_enough(void *arg)
 }
 
 /* The members "listed" and, when it is of all, where more is and the counts. */
-static int report_json(struct report *p, const char *bucket,
-                       const struct store_policy *policy, struct err *err)
+static int report_json(struct report *p, const struct store_policy *policy,
+                       struct err *err)
 {
     struct json_writer *w = p->request->json;
     const char *after = p->after != NULL ? p->after : p->slice.after, *cut;
@@ -164,7 +196,7 @@ static int report_json(struct report *p, const char *bucket,
     json_write_array(w, "listed");
     rc = policy_walk(
         &(struct policy_walk){.store = p->request->store,
-                              .bucket = bucket,
+                              .bucket = p->bucket,
                               .prefix = p->key != NULL ? p->key : "",
                               .exact = p->key != NULL,
                               .policy = policy,
@@ -222,13 +254,22 @@ static int explain(struct request *r, const struct meta_bucket *bucket,
                    const char *key, struct err *err)
 {
     struct store_policy *policy = policy_of_bucket(bucket);
+    const struct meta_config *rules = &bucket->config[META_CONFIG_LIFECYCLE];
     struct report p = {
-        .request = r, .key = key, .now_ms = meta_clock_ms(r->store->meta)};
+        .request = r,
+        .key = key,
+        .now_ms = meta_clock_ms(r->store->meta),
+        .bucket = bucket->name,
+        .is_versioned = bucket->config[META_CONFIG_VERSIONING].len > 0};
     int rc;
 
+    if (rules->value != NULL) {
+        s3_lifecycle_read(rules->value, rules->len, &p.lifecycle, NULL);
+    }
     json_write_text(r->json, "key", key);
     put_needs(r->json, policy, key);
-    rc = report_json(&p, bucket->name, policy, err);
+    rc = report_json(&p, policy, err);
+    s3_lifecycle_free(&p.lifecycle);
     store_policy_free(policy);
     return rc;
 }
@@ -428,6 +469,7 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     const struct meta_config *lock = &bucket->config[META_CONFIG_OBJECT_LOCK];
     struct store_policy *old;
     struct report p = {.request = r,
+                       .bucket = bucket->name,
                        .after = request_param(r, "after"),
                        .now_ms = meta_clock_ms(r->store->meta)};
 
@@ -446,7 +488,7 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     }
     put_outside(r, policy);
     put_refused(r, bucket, policy);
-    return report_json(&p, bucket->name, policy, err);
+    return report_json(&p, policy, err);
 }
 
 static bool can_keep_link(const struct request *r)

@@ -4,6 +4,7 @@
 
 #include "base/json/json_tree.h"
 #include "base/text.h"
+#include "base/units.h"
 #include "gateway/access/s3_access.h"
 #include "gateway/admin/buckets/redact_warnings.h"
 #include "gateway/http/notices.h"
@@ -13,6 +14,7 @@
 #include "meta/tables/users/user_row.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
+#include "store/documents/s3_lifecycle.h"
 #include "store/documents/s3_replication.h"
 #include "store/identity/access.h"
 #include "store/identity/user_names.h"
@@ -34,27 +36,6 @@ static void say_end(const char *what, const struct store_rule *rule,
     buf_str(lines, ", prefix ");
     json_write_quoted(lines, rule->prefix);
     buf_printf(lines, "; %s\n", effect);
-}
-
-/* Like locks, no key below a prefix is protected less than the prefix. */
-static bool opens_to_more(const char *prefix, const struct store_policy *old,
-                          const struct store_policy *new)
-{
-    if (store_policy_closed(new, prefix, false, NULL) == NULL) {
-        return true;
-    }
-    for (size_t i = 0; i < new->count; i++) {
-        const struct store_words *users = &new->rules[i].openers;
-        for (size_t k = 0; k < users->count; k++) {
-            if (store_policy_closed(old, prefix, false, users->items[k]) !=
-                    NULL &&
-                store_policy_closed(new, prefix, false, users->items[k]) ==
-                    NULL) {
-                return true;
-            }
-        }
-    }
-    return false;
 }
 
 static bool keeps_sealing(const struct store_rule *rule,
@@ -100,7 +81,7 @@ static void say_widened(const struct store_policy *old,
     }
     for (size_t i = 0; i < old->count; i++) {
         const struct store_rule *rule = &old->rules[i];
-        if (rule->openers.count > 0 && opens_to_more(rule->prefix, old, new)) {
+        if (store_policy_opens_more(rule, old, new)) {
             say_end("ends or widens may_open", rule,
                     "more users may read the objects", lines);
         }
@@ -165,6 +146,105 @@ static void say_rule(const struct store_rule *rule, struct buf *lines)
     }
 }
 
+/* ---- rules that overlap ---- */
+
+/* An empty list allows everything. */
+static bool share_no_word(const struct store_words *a,
+                          const struct store_words *b)
+{
+    for (size_t i = 0; i < a->count; i++) {
+        for (size_t k = 0; k < b->count; k++) {
+            if (strcmp(a->items[i], b->items[k]) == 0) {
+                return false;
+            }
+        }
+    }
+    return a->count > 0 && b->count > 0;
+}
+
+static bool share_no_recipient(const struct store_rule *a,
+                               const struct store_rule *b)
+{
+    for (size_t i = 0; i < a->recipient_count; i++) {
+        for (size_t k = 0; k < b->recipient_count; k++) {
+            if (memcmp(a->recipients[i], b->recipients[k], OBJECT_RECIPIENT) ==
+                0) {
+                return false;
+            }
+        }
+    }
+    return a->recipient_count > 0 && b->recipient_count > 0;
+}
+
+/* Returns what goes wrong where both rules apply, or NULL. */
+static const char *conflict_of(const struct store_rule *a,
+                               const struct store_rule *b)
+{
+    if (a->key != NULL && b->key != NULL && strcmp(a->key, b->key) != 0) {
+        return "demand different keys, so every upload is refused";
+    }
+    if (share_no_recipient(a, b)) {
+        return "have no recipient in common, so every upload is refused";
+    }
+    if (share_no_word(&a->purposes, &b->purposes)) {
+        return "have no purpose in common, so every upload is refused";
+    }
+    if (share_no_word(&a->openers, &b->openers)) {
+        return "have no user of may_open in common, so nobody can read";
+    }
+    return NULL;
+}
+
+/* Names one conflict for each rule, so that the warnings stay few. */
+static void say_conflict(const struct store_policy *p,
+                         const struct store_rule *rule, struct buf *lines)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const struct store_rule *wider = &p->rules[i];
+        const char *conflict = conflict_of(wider, rule);
+        bool is_said = wider > rule && strcmp(wider->prefix, rule->prefix) == 0;
+
+        if (conflict != NULL && !is_said &&
+            text_starts(rule->prefix, wider->prefix)) {
+            buf_str(lines, "the rules ");
+            json_write_quoted(lines, wider->name);
+            buf_str(lines, " and ");
+            json_write_quoted(lines, rule->name);
+            buf_printf(lines, " %s below the prefix ", conflict);
+            json_write_quoted(lines, rule->prefix);
+            buf_char(lines, '\n');
+            return;
+        }
+    }
+}
+
+static void say_overridden(const struct store_rule *rule, const char *field,
+                           const struct store_rule *by, struct buf *lines)
+{
+    buf_printf(lines, "\"%s\" of the rule ", field);
+    json_write_quoted(lines, rule->name);
+    buf_str(lines, " has no effect, because the rule ");
+    json_write_quoted(lines, by->name);
+    buf_str(
+        lines,
+        " removes the same objects earlier; to keep them, narrow its prefix\n");
+}
+
+static void say_overlaps(const struct store_policy *p,
+                         const struct store_rule *rule, struct buf *lines)
+{
+    struct store_care all;
+
+    store_policy_care(p, rule->prefix, strlen(rule->prefix), &all);
+    if (all.maximum_ms < rule->maximum_ms) {
+        say_overridden(rule, "maximum", all.maximum_by, lines);
+    }
+    if (rule->versions_said && all.versions < rule->versions) {
+        say_overridden(rule, "versions", all.versions_by, lines);
+    }
+    say_conflict(p, rule, lines);
+}
+
 void policy_warnings(const struct store_policy *old,
                      const struct store_policy *new, struct buf *lines)
 {
@@ -176,6 +256,7 @@ void policy_warnings(const struct store_policy *old,
     }
     for (size_t i = 0; i < new->count; i++) {
         say_rule(&new->rules[i], lines);
+        say_overlaps(new, &new->rules[i], lines);
     }
     if (new->redact != NULL) {
         struct json_tree *names = json_tree_of(new->redact);
@@ -340,6 +421,66 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
     }
 }
 
+/* A hold or a minimum turns versioning on by itself. */
+static void check_versioning(const struct meta_bucket *bucket,
+                             const struct store_policy *new, struct buf *lines)
+{
+    const struct meta_config *c = &bucket->config[META_CONFIG_VERSIONING];
+
+    if ((c->len > 0 && c->value[0] == META_VERSIONING_ENABLED) ||
+        store_policy_locks(new)) {
+        return;
+    }
+    for (size_t i = 0; i < new->count; i++) {
+        if (new->rules[i].versions_said &&new->rules[i].versions > 0) {
+            buf_printf(lines,
+                       "versioning is off, so an overwrite keeps no older "
+                       "version, whatever \"versions\" says; turn it on with "
+                       "godwit bucket set %s --versioning on\n",
+                       bucket->name);
+            return;
+        }
+    }
+}
+
+static bool expires_earlier(const struct s3_lifecycle_rule *l,
+                            const struct store_rule *rule)
+{
+    const char *prefix = l->prefix != NULL ? l->prefix : "";
+
+    return l->enabled && l->days > 0 &&
+           (uint64_t)l->days * DAY_MS < rule->maximum_ms &&
+           (text_starts(prefix, rule->prefix) ||
+            text_starts(rule->prefix, prefix));
+}
+
+static void check_lifecycle(const struct meta_bucket *bucket,
+                            const struct store_policy *new, struct buf *lines)
+{
+    const struct meta_config *c = &bucket->config[META_CONFIG_LIFECYCLE];
+    struct s3_lifecycle l = {0};
+
+    if (c->value == NULL ||
+        s3_lifecycle_read(c->value, c->len, &l, NULL) != S3_OK) {
+        return;
+    }
+    for (size_t i = 0; i < new->count; i++) {
+        size_t k = 0;
+
+        while (k < l.count && !expires_earlier(&l.rules[k], &new->rules[i])) {
+            k++;
+        }
+        if (k < l.count) {
+            buf_str(lines, "the lifecycle rule ");
+            json_write_quoted(lines, l.rules[k].id);
+            buf_str(lines, " expires objects before the maximum of the rule ");
+            json_write_quoted(lines, new->rules[i].name);
+            buf_char(lines, '\n');
+        }
+    }
+    s3_lifecycle_free(&l);
+}
+
 void policy_notices_declared(struct request *r,
                              const struct meta_bucket *bucket,
                              const struct store_policy *new)
@@ -375,6 +516,13 @@ void policy_notices(struct request *r, const struct meta_bucket *bucket,
         for (size_t k = 0; k < new->rules[i].openers.count; k++) {
             check_opener(r, new->rules[i].openers.items[k], &lines);
         }
+    }
+    /* The file of godwit apply may be about to change these two settings. */
+    if (new != NULL) {
+        check_versioning(bucket, new, &lines);
+    }
+    if (new != NULL && reads_old) {
+        check_lifecycle(bucket, new, &lines);
     }
     notices_take_lines(r, &lines);
     if (new != NULL) {
