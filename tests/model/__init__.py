@@ -15,5 +15,5 @@
     subjects/      the steps and checks
     commands.py    the commands that no step draws, and why
     expected.py    the faults that are known, and not yet mended
-    histories/     what CI replays, except those in slow/
+    histories/     what CI replays, except those in slow/; its stores/ has those with a second store
 """

@@ -22,7 +22,7 @@ from rig.util import same_clock
 
 HERE = pathlib.Path(__file__).parent
 HISTORIES = [*sorted(HERE.glob("histories/*.txt")),
-             *(pytest.param(path, marks=pytest.mark.slow) for path in sorted(HERE.glob("histories/slow/*.txt")))]
+             *(pytest.param(path, marks=pytest.mark.slow) for path in sorted(HERE.glob("histories/slow/**/*.txt")))]
 
 
 def search(*arguments):
