@@ -222,6 +222,19 @@ static void warn_of_locks(const struct cli_options *o, const char *bucket,
     answer_free(&a);
 }
 
+static int remove_policy(const struct cli_options *o,
+                         const struct cli_target *t, struct err *err)
+{
+    if (t->key[0] != '\0') {
+        return err_set(err, ERR_BAD_INPUT,
+                       "%s/%s: rm takes only a bucket, and removes its whole "
+                       "policy; to end one rule, apply the policy without it",
+                       t->bucket, t->key);
+    }
+    warn_of_locks(o, t->bucket, NULL);
+    return cli_show(o, "DELETE", PATH, STRINGS("bucket", t->bucket), NULL, err);
+}
+
 /* @verb is "show", "explain" or "rm". */
 static int with_target(const struct cli_options *o, const char *verb,
                        const char *name, struct err *err)
@@ -238,9 +251,7 @@ static int with_target(const struct cli_options *o, const char *verb,
         rc = cli_show(o, "GET", PATH, STRINGS("bucket", t.bucket, "key", t.key),
                       print_explained, err);
     } else if (strcmp(verb, "rm") == 0) {
-        warn_of_locks(o, t.bucket, NULL);
-        rc =
-            cli_show(o, "DELETE", PATH, STRINGS("bucket", t.bucket), NULL, err);
+        rc = remove_policy(o, &t, err);
     } else {
         rc = show(o, t.bucket, err);
     }

@@ -175,3 +175,14 @@ def test_a_restore_that_widens_may_open_says_so(make_server, tmp):
     done = said(s, "catalogue", "restore", "--data", s.data, "--from", f"{tmp}/backup", "--force", "--dry-run")
     line, = (line for line in (done.stdout + done.stderr).splitlines() if "may_open" in line)
     assert "narrowed" in line and "widened" not in line
+
+
+def test_a_folder_does_not_stand_for_its_buckets_whole_policy(server, s3, bucket, tmp):
+    said(server, "policy", "apply", policy(tmp, bucket, *(
+        {"name": name, "prefix": f"{name}/", "retention": {"maximum": "30d"}} for name in ("gate", "yard"))))
+    for target in f"s3://{bucket}/gate/", f"{bucket}/gate":
+        refused = said(server, "policy", "rm", target, check=False)
+        assert refused.returncode == 2 and "whole policy" in refused.stderr
+        assert "yard/" in said(server, "policy", "show", bucket).stdout
+    said(server, "policy", "rm", f"s3://{bucket}/")
+    assert "yard/" not in said(server, "policy", "show", bucket, check=False).stdout
