@@ -581,9 +581,15 @@ bool s3_drops_acl(struct request *r, const struct access_bucket *b,
     enum audit_rule rule = r->rule; /* that of the operation itself */
     bool drops;
 
-    if (!dialect_is_minio(r) || !r->store->options->ignore_public_acls ||
-        !s3_grants_public(r) ||
+    if (!dialect_is_minio(r) ||
         (b != NULL && (b->block & ACCESS_BLOCK_ACLS) != 0)) {
+        return false;
+    }
+    if (r->store->options->minio_policies && r->user == NULL &&
+        e->key != NULL) {
+        return true; /* in MinIO, only the bucket's policy opens an upload */
+    }
+    if (!r->store->options->ignore_public_acls || !s3_grants_public(r)) {
         return false;
     }
     drops = (b != NULL && b->ownership == ACCESS_OWNER_ENFORCED) ||

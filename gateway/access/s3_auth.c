@@ -24,6 +24,8 @@
 #include "store/identity/session.h"
 
 #define EVERYWHERE "us-east-1" /* the region of what has none */
+#define EMPTY_SHA256 \
+    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 static enum s3_error error_of(enum sigv4_status status, bool presigned)
 {
@@ -44,6 +46,17 @@ static enum s3_error error_of(enum sigv4_status status, bool presigned)
     }
 }
 
+/* MinIO takes a signature without x-amz-content-sha256, as curl 7 sends it, for
+ * that of an empty body. Returns true if @r is to be read in this way. */
+static bool lacks_hash(const struct request *r)
+{
+    const char *authorization = request_header(r, "authorization");
+
+    return dialect_is_minio(r) && authorization != NULL &&
+           strstr(authorization, "/s3/aws4_request") != NULL &&
+           request_header(r, "x-amz-content-sha256") == NULL;
+}
+
 static bool refuse(struct request *r, enum sigv4_status status,
                    const struct err *err)
 {
@@ -52,6 +65,9 @@ static bool refuse(struct request *r, enum sigv4_status status,
                     request_param(r, "AWSAccessKeyId") != NULL;
     enum s3_error e = error_of(status, r->auth.presigned || in_query);
 
+    if (status == SIGV4_MISMATCH && lacks_hash(r) && r->content_length > 0) {
+        status = SIGV4_BAD_PAYLOAD; /* it may have signed its body's hash */
+    }
     if (status == SIGV4_ANONYMOUS || status == SIGV4_MISMATCH) {
         reply_error(r, e, NULL);
     } else if (in_query && request_header(r, "authorization") != NULL) {
@@ -482,15 +498,50 @@ static void drop_unsigned_acl(struct request *r)
     r->header_count = kept;
 }
 
+/* Proxies pass on an application's own token, which MinIO ignores. */
+static void drop_bearer(struct request *r)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < r->header_count; i++) {
+        if (!text_ieq(r->headers[i].name, "authorization") ||
+            !text_starts(r->headers[i].value, "Bearer ")) {
+            r->headers[kept++] = r->headers[i];
+        }
+    }
+    r->header_count = kept;
+}
+
+/* Only an object or a part may then have a body, which is unsigned. */
+static bool authenticate_without_hash(struct request *r,
+                                      struct sigv4_request *s)
+{
+    struct err err = {{0}};
+    bool uploads =
+        strcmp(r->method, "PUT") == 0 && r->key != NULL &&
+        (r->param_count == 0 || request_param(r, "uploadId") != NULL);
+
+    s->body_sha256 = EMPTY_SHA256;
+    return verify(r, s, sigv4_parse(s, &r->auth, &err), &err) &&
+           (!uploads || take_payload(r));
+}
+
 bool s3_authenticate(struct request *r)
 {
-    struct sigv4_request s = signed_part(r);
+    struct sigv4_request s;
     struct err err = {{0}};
     enum sigv4_status status;
     bool ours = is_administration(r);
 
+    if (!ours && dialect_is_minio(r)) {
+        drop_bearer(r);
+    }
+    s = signed_part(r);
     if (!ours && sigv2_is(&s)) {
         return authenticate_v2(r, &s);
+    }
+    if (!ours && lacks_hash(r)) {
+        return authenticate_without_hash(r, &s);
     }
     status = sigv4_parse(&s, &r->auth, &err);
     if (status == SIGV4_ANONYMOUS && !ours) {

@@ -14,6 +14,7 @@
 #include "gateway/http/request.h"
 #include "gateway/minio/minio_call.h"
 #include "store/documents/s3_names.h"
+#include "store/events/minio_hooks.h"
 #include "store/health/health.h"
 #include "store/store.h"
 
@@ -163,6 +164,23 @@ int minio_usage_info(struct minio_call *c, struct err *err)
 
 /* ---- servers and drives ---- */
 
+/* Scripts look here for the ARNs that they give to `mc event add`. */
+static void put_webhooks(struct json_writer *w, const struct store *store)
+{
+    const struct minio_habits *m = &store->options->minio;
+    const char *region = store->options->region != NULL ? store->region : "";
+
+    if (m->hook_count == 0) {
+        return;
+    }
+    json_write_array(w, "sqsARN");
+    for (size_t i = 0; i < m->hook_count; i++) {
+        json_write_textf(w, NULL, "arn:minio:sqs:%s:%s:webhook", region,
+                         m->hooks[i].name);
+    }
+    json_write_end(w);
+}
+
 /* It reads this server's copy, so that it also answers without a majority. */
 int minio_info(struct minio_call *c, struct err *err)
 {
@@ -179,6 +197,7 @@ int minio_info(struct minio_call *c, struct err *err)
     json_write_text(w, "mode",
                     json_is_true(s.root, "ready") ? "online" : "offline");
     json_write_text(w, "region", c->r->store->region);
+    put_webhooks(w, c->r->store);
     put_count(w, "buckets", u.bucket_count);
     put_count(w, "objects", total(&u, META_COUNT_OBJECTS));
     put_count(w, "versions", total(&u, META_COUNT_VERSIONS));

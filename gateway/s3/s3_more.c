@@ -4,8 +4,10 @@
 
 #include "base/err.h"
 #include "base/text.h"
+#include "gateway/access/s3_access.h"
 #include "gateway/access/s3_context.h"
 #include "gateway/access/s3_effect.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/replicas/s3_replica.h"
 #include "store/documents/s3_tags.h"
@@ -148,6 +150,20 @@ void s3_more_state(struct request *r, enum command_type type,
 
 /* ---- to headers ---- */
 
+/* AWS and MinIO show a lock only to callers who have the @action that reads it.
+ * Links and migrations learn of locks from these headers, and their keys have
+ * never needed that action. So under Godwit's own name only anonymous callers
+ * need it, and a link's key never does. */
+static bool shows_lock(struct request *r, const char *action,
+                       const struct meta_object *o)
+{
+    const char *key = r->key != NULL ? r->key : "";
+
+    return (r->user != NULL && !dialect_is_minio(r)) ||
+           s3_listed_allowed_with(r, action, key, o, &r->values) ||
+           s3_listed_allowed(r, "s3:ReplicateObject", key, o);
+}
+
 void s3_more_reply(struct request *r, const struct meta_object *o)
 {
     char date[TEXT_TIME_MAX];
@@ -159,11 +175,12 @@ void s3_more_reply(struct request *r, const struct meta_object *o)
     if (count > 0) {
         reply_header(r, "x-amz-tagging-count", "%u", count);
     }
-    if (o->lock != META_LOCK_NONE) {
+    if (o->lock != META_LOCK_NONE &&
+        shows_lock(r, "s3:GetObjectRetention", o)) {
         reply_header(r, LOCK_MODE, "%s", s3_lock_mode_text(o->lock));
         reply_header(r, LOCK_UNTIL, "%s", text_iso8601(o->retain_ms, date));
     }
-    if (o->hold_said) {
+    if (o->hold_said && shows_lock(r, "s3:GetObjectLegalHold", o)) {
         reply_header(r, LOCK_HOLD, "%s", o->hold ? "ON" : "OFF");
     }
 }

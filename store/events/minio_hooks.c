@@ -30,6 +30,7 @@
 #define ENABLE PREFIX "ENABLE"
 #define UNUSABLE "a webhook cannot be used"
 #define SECRET_BYTES 24
+#define NO_TYPE "binary/octet-stream"
 #define USER_META "x-amz-meta-"
 
 /* ---- variables ---- */
@@ -302,10 +303,12 @@ static void put_metadata(struct json_writer *w, struct store *store,
         !o.is_marker && strlen(o.etag) == e->etag.len &&
         memcmp(o.etag, e->etag.p, e->etag.len) == 0) {
         char *type = s3_attrs_get(o.attrs, o.attrs_len, "content-type");
-        json_write_text(w, "contentType",
-                        type != NULL ? type : "binary/octet-stream");
+        json_write_text(w, "contentType", type != NULL ? type : NO_TYPE);
         json_write_object(w, "userMetadata");
         s3_attrs_each(o.attrs, o.attrs_len, put_attribute, w);
+        if (type == NULL) {
+            json_write_text(w, "content-type", NO_TYPE);
+        }
         json_write_end(w);
         free(type);
     }
@@ -329,11 +332,23 @@ static void put_object(struct json_writer *w, struct store *store,
     json_write_end(w);
 }
 
+/* The row of a user in root's account has a slash before the user's name. */
+static void put_principal(struct json_writer *w, const struct event *e)
+{
+    struct command_bytes name = e->user;
+
+    if (name.len > 0 && name.p[0] == '/') {
+        name.p++;
+        name.len--;
+    }
+    event_put_text(w, "principalId", &name);
+}
+
 static void put_identity(struct json_writer *w, const char *name,
                          const struct event *e)
 {
     json_write_object(w, name);
-    event_put_text(w, "principalId", &e->user);
+    put_principal(w, e);
     json_write_end(w);
 }
 
@@ -342,7 +357,7 @@ static void put_request(struct json_writer *w, const struct event *e,
 {
     put_identity(w, "userIdentity", e);
     json_write_object(w, "requestParameters");
-    event_put_text(w, "principalId", &e->user);
+    put_principal(w, e);
     json_write_text(w, "region", region);
     event_put_text(w, "sourceIPAddress", &e->address);
     json_write_end(w);

@@ -9,11 +9,13 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
+#include "store/identity/minio_policy.h"
 #include "store/identity/person.h"
 #include "store/identity/sign_out.h"
 #include "store/keys/master_keys.h"
@@ -135,16 +137,43 @@ static void name_person(struct session *s)
     buf_free(&words);
 }
 
-static int open_token(const uint8_t root[ROOT_KEY], const char *token,
-                      struct session **out, struct err *err)
+/* A token has no room for a translation, so it holds the policy as it was
+ * written. */
+static int read_policy(const struct store *store, struct session *s,
+                       struct err *err)
+{
+    const struct session_claims *c = &s->claims;
+    struct json_tree *tree = NULL;
+    struct buf text = {0};
+    int rc;
+
+    if (!store->options->minio_policies) {
+        return iam_read(IAM_IDENTITY, NULL, c->policy, c->policy_len,
+                        &s->policy, err);
+    }
+    rc = json_tree_read(c->policy, c->policy_len, &tree, err);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = minio_policy_rewrite(json_tree_root(tree), &text, err);
+    json_tree_free(tree);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = iam_read(IAM_IDENTITY, NULL, text.data, text.len, &s->policy, err);
+    buf_free(&text);
+    return rc;
+}
+
+static int open_token(const struct store *store, const uint8_t root[ROOT_KEY],
+                      const char *token, struct session **out, struct err *err)
 {
     struct session *s = mem_alloc(sizeof *s);
     int rc = session_token_open(root, token, s->id, &s->claims, err);
 
     atomic_store(&s->counted.refs, 1);
     if (rc == 0 && s->claims.policy_len > 0) {
-        rc = iam_read(IAM_IDENTITY, NULL, s->claims.policy,
-                      s->claims.policy_len, &s->policy, err);
+        rc = read_policy(store, s, err);
     }
     if (rc == 0) {
         rc = session_read_context(&s->claims, &s->context, err);
@@ -181,8 +210,9 @@ int session_find(struct store *store, const char *token, struct session **out,
     }
     pthread_mutex_unlock(&store->sessions->mutex);
     if (s == NULL) {
-        rc = master_keys_root(store, root) ? open_token(root, token, &s, err)
-                                           : no_root(err);
+        rc = master_keys_root(store, root)
+                 ? open_token(store, root, token, &s, err)
+                 : no_root(err);
         mem_wipe(root, sizeof root);
         if (rc != 0) {
             return rc;

@@ -5,9 +5,11 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json/json_tree.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/policy_lint.h"
 #include "gateway/access/s3_auth.h"
 #include "gateway/access/sts/iam_role.h"
 #include "gateway/access/sts/sts_form.h"
@@ -19,10 +21,12 @@
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
 #include "store/identity/key_terms.h"
+#include "store/identity/minio_policy.h"
 #include "store/identity/person.h"
 #include "store/identity/session.h"
 #include "store/identity/sign_out.h"
 #include "store/identity/web_token.h"
+#include "store/store.h"
 
 #define WEB_ASKER "-" /* in the place of an access key */
 #define END_TRIES 8   /* when sign-outs of one user race */
@@ -93,12 +97,38 @@ static void put_role(struct buf *b, const struct access_user *u,
 
 /* ---- the actions ---- */
 
+/* With --minio-policies, session_find will translate the policy. */
+static int check_for_minio(const struct request *r, const struct sts_form *f,
+                           struct err *err)
+{
+    struct json_tree *tree = NULL;
+    struct buf translation = {0};
+    int rc = json_tree_read(f->policy, f->policy_len, &tree, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = minio_policy_rewrite(json_tree_root(tree), &translation, err);
+    if (rc == 0) {
+        rc = policy_lint_for_minio(r, json_tree_root(tree), err);
+    }
+    buf_free(&translation);
+    json_tree_free(tree);
+    return rc;
+}
+
 static bool check_policy(struct request *r, const struct sts_form *f)
 {
     struct err err = {{0}};
+    int rc;
 
-    return f->policy_len == 0 ||
-           iam_check(IAM_IDENTITY, f->policy, f->policy_len, &err) == 0 ||
+    if (f->policy_len == 0) {
+        return true;
+    }
+    rc = r->store->options->minio_policies
+             ? check_for_minio(r, f, &err)
+             : iam_check(IAM_IDENTITY, f->policy, f->policy_len, &err);
+    return rc == 0 ||
            reply_refuse(r, S3_MalformedPolicyDocument, "Policy: %s", err.text);
 }
 

@@ -6,10 +6,13 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/own_keys.h"
 #include "gateway/gateway_internal.h"
+#include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
+#include "meta/tables/keys/command_secret.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/user_row.h"
 #include "store/identity/credentials.h"
@@ -52,8 +55,34 @@ static bool is_key(const char *s, size_t min, size_t max)
     return len >= min && len <= max;
 }
 
-static int check_secret(const char *secret_key, struct err *err)
+/* MinIO also takes spaces, and letters beyond ASCII. */
+static int check_passphrase(const char *secret_key, struct err *err)
 {
+    size_t len = strlen(secret_key);
+    bool good = len >= META_SECRET_KEY_MIN && len <= META_SECRET_KEY_MAX;
+
+    if (text_starts(secret_key, META_SECRET_PREFIX)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "secret key: must not begin with \"" META_SECRET_PREFIX
+                       "\", which marks stored secrets");
+    }
+    for (size_t i = 0; i < len; i++) {
+        good = good && (unsigned char)secret_key[i] >= ' ' &&
+               secret_key[i] != 0x7f;
+    }
+    return good ? 0
+                : err_set(err, ERR_BAD_INPUT,
+                          "secret key: must have %d to %d bytes, without "
+                          "control characters",
+                          META_SECRET_KEY_MIN, META_SECRET_KEY_MAX);
+}
+
+static int check_secret(const struct request *r, const char *secret_key,
+                        struct err *err)
+{
+    if (secret_key[0] != '\0' && dialect_is_minio(r)) {
+        return check_passphrase(secret_key, err);
+    }
     return secret_key[0] == '\0' ||
                    is_key(secret_key, META_SECRET_KEY_MIN, META_SECRET_KEY_MAX)
                ? 0
@@ -88,7 +117,7 @@ int user_keys_check(struct request *r, const char *access_key,
                        "access key: " SESSION_KEY_PREFIX
                        " is reserved as the prefix of temporary access keys");
     }
-    if (check_secret(secret_key, err) != 0) {
+    if (check_secret(r, secret_key, err) != 0) {
         return ERR_BAD_INPUT;
     }
     rc = meta_key_get(r->store->meta, access_key, &row, err);
@@ -390,7 +419,7 @@ int user_keys_change(struct request *r, const struct user_key *key,
     int rc = check_terms(r, row->user, &key->terms, &terms, err);
 
     if (rc == 0) {
-        rc = check_secret(secret_key, err);
+        rc = check_secret(r, secret_key, err);
     }
     if (rc == 0 && secret_key[0] != '\0' &&
         (rc = site_guard_key(r->store, row->access_key, err)) != 0) {

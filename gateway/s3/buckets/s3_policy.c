@@ -16,7 +16,7 @@
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
 #include "store/identity/access.h"
-#include "store/identity/minio_policy.h"
+#include "store/identity/minio_original.h"
 #include "store/identity/minio_view.h"
 #include "store/store.h"
 
@@ -153,7 +153,7 @@ static int read_for_minio(const struct request *r, const struct buf *text,
         return rc;
     }
     if (r->store->options->minio_policies) {
-        rc = minio_policy_of_bucket(json_tree_root(tree), r->bucket, out, err);
+        rc = minio_original_keep(json_tree_root(tree), r->bucket, out, err);
     } else {
         warn_of_denies(r, json_tree_root(tree));
     }
@@ -267,6 +267,19 @@ static void show_status(struct request *r, const struct meta_config *c)
     iam_free(policy);
 }
 
+/* Returns false if the caller is to see the policy @c as it is stored. */
+static bool show_untranslated(struct request *r, const struct meta_config *c)
+{
+    bool wholly = r->store->options->minio_policies;
+
+    if (wholly &&
+        minio_original_show(r->bucket, c->value, c->len, &r->reply_body)) {
+        return true;
+    }
+    return (wholly || dialect_is_mc(r)) &&
+           minio_view_show(r->bucket, c->value, c->len, &r->reply_body);
+}
+
 /* It also answers GetBucketPolicyStatus. */
 void s3_get_bucket_policy(struct request *r)
 {
@@ -282,8 +295,7 @@ void s3_get_bucket_policy(struct request *r)
         reply_error(r, S3_NoSuchBucketPolicy, NULL);
     } else {
         reply_json(r);
-        if (!(dialect_is_mc(r) || r->store->options->minio_policies) ||
-            !minio_view_show(r->bucket, c->value, c->len, &r->reply_body)) {
+        if (!show_untranslated(r, c)) {
             buf_append(&r->reply_body, c->value, c->len);
         }
     }

@@ -3,7 +3,9 @@ MinIO's variables get MinIO's messages. Under its own name, Godwit keeps AWS's a
 
 Method: tests/interop/beside_minio.py compares these answers with a real MinIO's.
 """
+import hashlib
 import json
+import time
 
 import pytest
 
@@ -11,6 +13,8 @@ from rig.access.minio_admin import Admin
 from rig.as_minio import KEYS, Minio
 from rig.beside_minio import answers, scenes
 from rig.events.receiver import Receiver
+from rig.s3.s3http import S3
+from rig.s3.sigv4 import amz_date
 from rig.server import Server
 from rig.util import eventually
 
@@ -149,6 +153,62 @@ def test_without_the_option_the_log_warns_of_what_minio_reads_otherwise(store):
     assert "s3:DeleteObjects" in log and ("Deny binds users too" in log) == store.as_minio
 
 
+def session_of(store, document):
+    """Returns a function like a caller, for a session of root with this policy."""
+    reply = store.root.sts(None, Action="AssumeRole", Policy=json.dumps(document))
+    access, secret, token = (reply.xml.findtext(".//{*}" + name) for name in ("AccessKeyId", "SecretAccessKey", "SessionToken"))
+    caller = store.caller("session", access, secret)
+    return lambda what, method, target, **headers: caller(what, method, target, headers=headers | {"x-amz-security-token": token})
+
+
+def test_a_lock_is_shown_to_those_who_may_read_it(store):
+    store.root(None, "PUT", "court", headers={"x-amz-bucket-object-lock-enabled": "true"})
+    store.root(None, "PUT", "court/a", "x", {"x-amz-object-lock-legal-hold": "ON", "x-amz-object-lock-mode": "GOVERNANCE",
+                                             "x-amz-object-lock-retain-until-date": "2999-01-01T00:00:00Z"})
+    store.root(None, "PUT", "court?policy", json.dumps(scenes.policy(("s3:GetObject", "court/*"), Principal="*")))
+    hold, retention = {"legal-hold"}, {"mode", "retain-until-date"}
+
+    def shown(caller):
+        return [{name.removeprefix("x-amz-object-lock-") for name in caller(None, method, "court/a").headers if "object-lock" in name}
+                for method in ("GET", "HEAD")]
+
+    assert shown(store.anonymous) == [set()] * 2
+    assert shown(store.root) == [hold | retention] * 2
+    for action, parts in (("GetObject", set()), ("GetObjectLegalHold", hold), ("GetObjectRetention", retention),
+                          ("Get*", hold | retention), ("ReplicateObject", hold | retention)):
+        user = session_of(store, scenes.policy((f"s3:GetObject s3:{action}", "court/*")))
+        assert shown(user) == [parts if store.as_minio else hold | retention] * 2, action
+
+
+def test_a_bearer_token_of_an_application_is_ignored(store):
+    replies = [store.anonymous.s3.get(bucket, "a", headers={"Authorization": "Bearer abc"}, sign=False) for bucket in ("web", "app")]
+    assert [reply.status for reply in replies] == ([200, 403] if store.as_minio else [400, 400])
+
+
+def test_a_signature_without_the_header_of_the_hash_is_that_of_an_empty_body(store):
+    def send(method, path, body=b"", hashed=b"", query=(), secret=store.root.keys[1]):
+        s3, date = S3("127.0.0.1", store.port, store.root.keys[0], secret), amz_date(time.time())
+        headers = [("Host", s3.netloc), ("x-amz-date", date)]
+        signature = s3.signer.signature(method, path, query, headers, ["host", "x-amz-date"], hashlib.sha256(hashed).hexdigest(), date)
+        reply = s3.request(method, path=path, query=query, body=body, sign=False, headers={
+            "x-amz-date": date, "Authorization": f"AWS4-HMAC-SHA256 Credential={store.root.keys[0]}/{s3.signer.scope(date)}, "
+                                                 f"SignedHeaders=host;x-amz-date, Signature={signature}"})
+        return reply.code if reply.status >= 300 else reply.body
+
+    got = [send("PUT", "/app/curl", b"sent"), send("GET", "/app/curl"), send("GET", "/app/curl", secret="another-secret"),
+           send("PUT", "/app/curl", b"sent", b"sent"), send("PUT", "/app", b"{}", query=[("policy", "")]), send("DELETE", "/app/curl")]
+    assert got == ([b"", b"sent", "SignatureDoesNotMatch", "InvalidRequest", "XAmzContentSHA256Mismatch", b""]
+                   if store.as_minio else ["InvalidRequest"] * 6)
+
+
+@pytest.mark.parametrize("secret, fits", [("correct horse battery", True), ("grüne Wiese", True), ("two\nlines here", False),
+                                          ("encrypted at rest", False)])
+def test_a_secret_may_be_a_phrase(store, secret, fits):
+    reply = Admin(store, *store.root.keys).send("PUT", "add-user", {"secretKey": secret, "status": "enabled"}, accessKey="poet")
+    assert reply.status == (200 if fits and store.as_minio else 400)
+    assert store.caller("poet", "poet", secret).s3.get("web", "a").status == (200 if reply.status == 200 else 403)
+
+
 @pytest.fixture(scope="module")
 def alike(tmp_path_factory):
     top = tmp_path_factory.mktemp("alike")
@@ -163,6 +223,56 @@ def test_with_the_option_a_bucket_policy_has_minios_meaning(alike):
     shown = alike.root(None, "GET", "meant?policy").body
     alike.root(None, "PUT", "meant?policy", shown)
     assert alike.root(None, "GET", "meant?policy").body == shown and b"PrincipalType" not in shown
+
+
+def test_with_the_option_a_bucket_policy_is_edited_by_its_statements(alike):
+    root, everybody = alike.root, {"Principal": {"AWS": ["*"]}}
+    root(None, "PUT", "edited")
+    for name in "abc":
+        root(None, "PUT", f"edited/{name}/x", "x")
+    document = scenes.policy(*(("s3:GetObject", f"edited/{name}/*") for name in "cab"), **everybody) | {"Id": "mine"}
+    document["Statement"][1]["Sid"] = "Leaves"
+    document["Statement"][2]["Condition"] = {"IpAddress": {"aws:SourceIp": ["127.0.0.0/8"]}}
+    terse = json.dumps(document, indent=2).replace('"AWS": [\n          "*"\n        ]', '"AWS": "*"')
+    root(None, "PUT", "edited?policy", terse)
+    shown = json.loads(root(None, "GET", "edited?policy").body)
+    assert shown == document and '"AWS": "*"' in terse
+    shown["Statement"] = [statement for statement in shown["Statement"] if statement.get("Sid") != "Leaves"]
+    root(None, "PUT", "edited?policy", json.dumps(shown))
+    assert [root.s3.get("edited", f"{name}/x", sign=False).status for name in "abc"] == [403, 200, 200]
+
+    large = scenes.policy(*(("s3:GetObject", f"edited/{n}/*") for n in range(150)), **everybody)
+    assert b"together exceed" in root("is too large", "PUT", "edited?policy", json.dumps(large)).body
+    assert json.loads(root(None, "GET", "edited?policy").body) == shown
+
+
+def test_with_the_option_a_session_policy_has_minios_meaning(alike):
+    root = alike.root
+    root(None, "PUT", "lent")
+    root(None, "PUT", "lent/secret/a", "x")
+    document = scenes.policy(("s3:GetObject s3:PutObject s3:DeleteObject s3:DeleteObjectVersion s3:ListBucket",
+                              "lent/* " + " ".join(f"other-{n}/*" for n in range(50))))  # its translation would not fit a token
+    document["Statement"] += scenes.policy(("s3:GetObject s3:DeleteObject", "lent/secret/*"), Effect="Deny")["Statement"]
+    session = session_of(alike, document)
+    assert [session(f"{method} {target}", method, target, **more).status for method, target, more in (
+        ("GET", "lent/secret/a?versionId=null", {}), ("DELETE", "lent/secret/a?versionId=null", {}), ("GET", "lent", {}),
+        ("PUT", "lent/b", {"x-amz-tagging": "a=b"}), ("GET", "lent/b?versionId=null", {}))] == [403, 403, 200, 200, 200]
+    misspelt = json.dumps(scenes.policy(("s3:DeleteObjects", "lent/*"), Effect="Deny"))
+    assert root.sts("misspells", Action="AssumeRole", Policy=misspelt).status == 400
+
+
+def test_with_the_option_an_anonymous_upload_cannot_publish_itself(alike):
+    root, anonymous = alike.root, alike.anonymous
+    root(None, "PUT", "drop")
+    root(None, "PUT", "drop?policy", json.dumps(scenes.policy(("s3:PutObject", "drop/*"), Principal="*")))
+    anonymous(None, "PUT", "drop/put", "x", PUBLIC)
+    anonymous(None, "PUT", "drop/granted", "x", {"x-amz-grant-read": 'uri="http://acs.amazonaws.com/groups/global/AllUsers"'})
+    anonymous.form(None, "drop", {"key": "form", "acl": "public-read"})
+    upload = anonymous(None, "POST", "drop/parts?uploads", headers=PUBLIC).xml.findtext("{*}UploadId")
+    part = anonymous(None, "PUT", f"drop/parts?partNumber=1&uploadId={upload}", "x")
+    anonymous(None, "POST", f"drop/parts?uploadId={upload}", scenes.completion((1, part.headers["etag"])))
+    for key in "put", "granted", "form", "parts":
+        assert [root.s3.get("drop", key, sign=sign).status for sign in (True, False)] == [200, 403], key
 
 
 @pytest.mark.parametrize("action, key, status", [
@@ -209,6 +319,20 @@ def targets(server):
 def heard(receiver, count):
     receiver.wait(lambda: len(receiver.messages) >= count)
     return [(path, headers["Authorization"], json.loads(body)) for _, path, headers, body in receiver.messages]
+
+
+def test_a_webhook_is_listed_and_hears_the_name_of_the_user(hooked):
+    receiver, start = hooked
+    server = start(ENABLE_PRIMARY="on", ENDPOINT_PRIMARY="URL/")
+    s = answers.Store(server.port, server.credentials)
+    assert subscribe(server, "PRIMARY") == 200
+    for caller in scenes.add_user(s, "ann", "readwrite"):
+        caller(None, "PUT", f"app/{caller.name}", "x")
+    for _, _, message in heard(receiver, 2):
+        [record] = message["Records"]
+        assert record["userIdentity"]["principalId"] == record["requestParameters"]["principalId"] == "ann"
+        assert record["s3"]["object"]["userMetadata"] == {"content-type": "binary/octet-stream"}
+    assert Admin(s, *s.root.keys)("GET", "info")["sqsARN"] == ["arn:minio:sqs::PRIMARY:webhook"]
 
 
 def test_a_webhook_follows_its_variables_and_gets_minios_messages(hooked):

@@ -27,7 +27,8 @@ class Difference:
 
 DIFFERENCES = [
     Difference("an upload with `x-amz-acl: public-read`", "stays private",
-               "**is public**, and the log warns at most once an hour. It needs the right to set ACLs", AWS, """
+               "**is public**, and the log warns at most once an hour. "
+               "Users need the right to set ACLs; **by default, anonymous uploaders do not**", AWS, """
         anonymous gets an object with a public ACL: answer: 403 AccessDenied -> 200
         * puts with the acl public-read: answer: 200 -> 403 AccessDenied"""),
     Difference("a user with the policy `readonly`", "reads objects whose names it knows",
@@ -135,8 +136,8 @@ DIFFERENCES = [
                "succeeds", "is refused", LACKING, """
         * reads the account: answer: 200 -> 501 NotImplemented
         root subscribes to replication: answer: 200 -> 400 InvalidArgument"""),
-    Difference("a group's or policy's name beyond letters, digits and `_+=,.@-`, or differing only in case; an eleventh group; "
-               "a policy above 20 KiB with its translation; sessions above 12 hours; compressed snowball archives",
+    Difference("a user's, group's or policy's name beyond letters, digits and `_+=,.@-`, or differing only in case; "
+               "an eleventh group; a policy above 20 KiB with its translation; sessions above 12 hours; compressed snowball archives",
                "succeeds", "is refused", LACKING, """
         root adds a policy with a colon: answer: 200 -> 400 InvalidArgument
         root names a group *: answer: 200 -> 4*
