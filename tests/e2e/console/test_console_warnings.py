@@ -193,7 +193,7 @@ CHANGES = {
     "keys": ("key-rm key-add key-expiring key-rotate", 1),
     "link": ("link-add+link-narrow+link-unlocked+link-two-warnings link-check", 3),
     "notify": ("", 1),
-    "object": ("object-rm", 8),
+    "object": ("object-rm", 9),
     "objects": ("folder-rm", 4),
     "recordings": ("", 1),  # test_console_recordings.py compares it
     "replication": ("remote-rm link-rm remote-add+remote-narrow", 0),
