@@ -119,3 +119,22 @@ bool minio_original_show(const char *bucket, const void *stored, size_t len,
     json_tree_free(tree);
     return has;
 }
+
+bool minio_original_is_translation(const void *text, size_t len)
+{
+    struct json_tree *tree = NULL;
+    const struct json_node *all;
+    bool is = true;
+
+    if (json_tree_read(text, len, &tree, NULL) != 0) {
+        return false;
+    }
+    all = json_tree_member(json_tree_root(tree), "Statement");
+    for (const struct json_node *s = json_tree_first(all); is && s != NULL;
+         s = json_tree_next(all, s)) {
+        is = json_is_text(s, "Condition.StringEquals.aws:PrincipalType",
+                          "Anonymous");
+    }
+    json_tree_free(tree);
+    return is;
+}

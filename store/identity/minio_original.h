@@ -27,4 +27,8 @@ int minio_original_keep(const struct json_node *policy, const char *bucket,
 bool minio_original_show(const char *bucket, const void *stored, size_t len,
                          struct buf *out);
 
+/* Returns true if the valid policy @text is a translation already, as a
+ * migration sends it. No policy that can be translated looks like one. */
+bool minio_original_is_translation(const void *text, size_t len);
+
 #endif

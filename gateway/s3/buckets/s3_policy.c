@@ -174,7 +174,8 @@ static int translate(const struct request *r, const struct meta_config *there,
     struct buf translated = {0};
     int rc = 0;
 
-    if (*policy == NULL) {
+    if (*policy == NULL ||
+        (wholly && minio_original_is_translation(text->data, text->len))) {
         return 0;
     }
     if (dialect_is_minio(r)) {

@@ -3,6 +3,7 @@ MinIO's variables get MinIO's messages. Under its own name, Godwit keeps AWS's a
 
 Method: tests/interop/beside_minio.py compares these answers with a real MinIO's.
 """
+import contextlib
 import hashlib
 import json
 import time
@@ -13,6 +14,8 @@ from rig.access.minio_admin import Admin
 from rig.as_minio import KEYS, Minio
 from rig.beside_minio import answers, scenes
 from rig.events.receiver import Receiver
+from rig.remotes.moving import Move
+from rig.remotes.old_store import OldStore
 from rig.s3.s3http import S3
 from rig.s3.sigv4 import amz_date
 from rig.server import Server
@@ -244,6 +247,20 @@ def test_with_the_option_a_bucket_policy_is_edited_by_its_statements(alike):
     large = scenes.policy(*(("s3:GetObject", f"edited/{n}/*") for n in range(150)), **everybody)
     assert b"together exceed" in root("is too large", "PUT", "edited?policy", json.dumps(large)).body
     assert json.loads(root(None, "GET", "edited?policy").body) == shown
+
+
+def test_with_the_option_a_migration_brings_the_bucket_policy(tmp_path):
+    document = scenes.policy(("s3:GetObject", "photos/*"), ("s3:GetObject", "photos/secret"), Principal="*")
+    document["Statement"][1]["Effect"] = "Deny"
+    with contextlib.closing(OldStore()) as old, contextlib.closing(
+            Minio(tmp_path, tmp_path / "data", env=KEYS | {"GODWIT_OPTIONS": "--minio-policies"})) as new:
+        new.data = str(tmp_path / "data" / ".godwit")
+        old.documents["policy"] = json.dumps(document)
+        for key in "open", "secret":
+            old.put(key, b"x")
+        Move(new, old.endpoint, old.credentials, tmp_path).look()
+        assert [new.raw().get("photos", key, sign=False).status for key in ("open", "secret")] == [200, 403]
+        assert new.raw().get("photos", "secret").status == 200
 
 
 def test_with_the_option_a_session_policy_has_minios_meaning(alike):
