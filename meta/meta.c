@@ -239,6 +239,15 @@ static int check_agreement(struct meta *m, struct err *err)
                        m->dir, (unsigned long long)raft_store_last(m->store),
                        (unsigned long long)applied);
     }
+    /* The first entry is written before the first term. A member gets a lost
+     * log from the others, but a single server would wait for ever. */
+    if (m->net == NULL && raft_store_last(m->store) == 0 &&
+        raft_store_saved(m->store)->term > 0) {
+        return err_set(err, ERR_CORRUPT,
+                       "%s: the database and its log are missing: run \"godwit "
+                       "catalogue restore\" with --from-drives or a backup",
+                       m->dir);
+    }
     return 0;
 }
 

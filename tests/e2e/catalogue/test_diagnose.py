@@ -311,6 +311,18 @@ def test_a_drive_that_is_replaced_under_the_server_is_marked_as_its_own(s):
     eventually(lambda: os.path.exists(home), timeout=45)
 
 
+def test_a_start_without_the_database_and_its_log_is_refused(s):
+    bodies = fill(s, "k", 2)
+    s.stop()
+    for path in glob.glob(glob.escape(s.data) + "/meta/*log*"):
+        os.unlink(path)
+    for _ in range(2):  # the first start leaves an empty database
+        done = subprocess.run(s.command(), capture_output=True, timeout=30, env=environment())
+        assert done.returncode == 1 and b"catalogue restore" in done.stderr
+    assert "catalogue restore" in heal(s)
+    assert_has(s, bodies)
+
+
 def test_a_damaged_file_is_not_called_sound(s):
     s.stop()
     os.truncate(s.data + "/meta/vote", 0)
