@@ -116,23 +116,36 @@ static bool is_away(const char *line, const char *folder)
     return away;
 }
 
-/* Resolves @path or, if it is missing, the nearest folder above it. */
-static char *resolve_nearest(const char *path)
+/* Like realpath, but the names that are missing are kept, because a mount point
+ * may have gone with its disk. */
+static char *resolve(const char *path)
 {
-    char *part = mem_printf("%s%s", path[0] == '/' ? "" : "./", path);
-    char *found, *slash;
+    char *whole = mem_printf("%s%s", path[0] == '/' ? "/." : "./", path);
+    char *part = mem_strdup(whole), *found, *slash;
+    struct buf out = {0};
 
     while ((found = realpath(part, NULL)) == NULL &&
            (slash = strrchr(part, '/')) != NULL) {
         *slash = '\0';
     }
+    if (found != NULL) {
+        buf_str(&out, strcmp(found, "/") != 0 ? found : "");
+        for (const char *at = whole + strlen(part); *at != '\0'; at++) {
+            if (at[0] != '/' || at[1] != '/') {
+                buf_char(&out, *at);
+            }
+        }
+        buf_char(&out, '\0');
+    }
+    free(found);
     free(part);
-    return found;
+    free(whole);
+    return (char *)out.data;
 }
 
 int mounts_judge(void *data, const char *path, uint16_t *drive, struct err *err)
 {
-    char *folder = resolve_nearest(path), *line = NULL;
+    char *folder = resolve(path), *line = NULL;
     struct buf text = {0};
     int rc = load(data, &text, err);
 

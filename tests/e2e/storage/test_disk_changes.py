@@ -96,6 +96,20 @@ def test_nothing_is_created_below_a_mount_point_whose_disk_is_away(s, mount, clu
 
 
 @both
+def test_a_mount_point_that_has_gone_with_its_disk_is_not_created(s, mount, clustered):
+    bodies = start(s, mount, clustered, 2)
+    s.stop()
+    assert succeeds("umount", s.drives[0])
+    os.rmdir(s.drives[0])
+    s.start()
+    assert "nothing is mounted" in first_drive(s)["reason"]
+    assert not os.path.exists(s.drives[0])
+    assert_has(s, bodies)
+    new_disk(mount, s.drives[0])
+    eventually(lambda: first_drive(s)["state"] == "up")
+
+
+@both
 def test_an_enlarged_disk_gets_more_data(s, mount, clustered):
     bodies = start(s, mount, clustered, 60)
     enlarge(s.drives[0])
