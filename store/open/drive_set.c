@@ -385,6 +385,30 @@ int drive_set_arrange(struct store *store, struct err *err)
     return rc;
 }
 
+char *drive_set_removal_path(const char *data, size_t drive)
+{
+    return mem_printf("%s/removed-drive-%zu", data, drive);
+}
+
+static bool was_removed(const char *data, size_t drive)
+{
+    char *path = drive_set_removal_path(data, drive);
+    bool removed = access(path, F_OK) == 0;
+
+    free(path);
+    return removed;
+}
+
+int drive_set_judge_alone(void *data, const char *path, uint16_t *drive,
+                          struct err *err)
+{
+    if (was_removed(data, *drive) && fs_lacks(path)) {
+        return err_set(err, ERR_IO,
+                       "the drive was removed, and its folder is gone");
+    }
+    return mounts_judge(data, path, drive, err);
+}
+
 int drive_set_check_empty(const struct store *store, size_t had, size_t max,
                           struct err *err)
 {
@@ -397,8 +421,9 @@ int drive_set_check_empty(const struct store *store, size_t had, size_t max,
     for (size_t i = 0; i < p.count && i < had; i++) {
         struct drive_peek drive;
         drives_peek(p.items[i], &drive, NULL);
-        /* Where a disk is known to be missing, no new drive is made. */
-        if (drive.is_empty &&
+        /* Nothing is expected of a removed drive. Where a disk is known to be
+         * missing, no new drive is made. */
+        if (drive.is_empty && !was_removed(o->data, i) &&
             mounts_judge(o->data, p.items[i], NULL, NULL) == 0) {
             first = empty++ == 0 ? p.items[i] : first;
         }

@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct cluster_held;
 struct err;
@@ -50,6 +51,14 @@ bool drive_set_has_catalogue(const char *data);
 bool drive_set_is_bare(const struct store *store);
 /* Gets the drives that the folders hold, in the order of drive_paths. */
 void drive_set_held(const struct store *store, struct cluster_held *out);
+
+/* Returns the path of the file that marks a single server's @drive as removed.
+ * The caller frees it. */
+char *drive_set_removal_path(const char *data, size_t drive);
+/* Like mounts_judge, for a single server. It also refuses to create the folder
+ * of a removed drive. Any thread may call these two. */
+int drive_set_judge_alone(void *data, const char *path, uint16_t *drive,
+                          struct err *err);
 
 /* These checks change no file, and return ERR_PRECONDITION with advice. */
 

@@ -20,6 +20,7 @@
 #include "object/drives.h"
 #include "object/object_mend.h"
 #include "object/object_move.h"
+#include "store/open/drive_set.h"
 #include "store/open/layout.h"
 #include "store/store.h"
 
@@ -36,15 +37,10 @@ static char *drain_path(const struct store *store, size_t drive)
     return mem_printf("%s/draining-drive-%zu", store->options->data, drive);
 }
 
-static char *removal_path(const struct store *store, size_t drive)
-{
-    return mem_printf("%s/removed-drive-%zu", store->options->data, drive);
-}
-
 static void follow_removals(struct store *store)
 {
     for (size_t i = 0; i < drives_count(store->drives); i++) {
-        char *path = removal_path(store, i);
+        char *path = drive_set_removal_path(store->options->data, i);
         bool was = drives_removed(store->drives, i);
         if (was && drives_works(store->drives, i)) {
             unlink(path);
@@ -311,7 +307,7 @@ static int check_removal(const struct store *store, uint16_t id,
 
 static int save_removal(struct store *store, uint16_t id, struct err *err)
 {
-    char *path = removal_path(store, id);
+    char *path = drive_set_removal_path(store->options->data, id);
     int rc = fs_write(path, "", 0, 0600, err);
 
     free(path);

@@ -233,6 +233,9 @@ int parts_open_drives(struct store *store, const uint16_t *ids, bool ask,
     struct shard_store_options shared = parts_drive_options(store);
     int rc = ids == NULL ? layout_check_drives(store, p.count, err) : 0;
 
+    if (ids == NULL) {
+        shared.may_make = drive_set_judge_alone;
+    }
     if (rc == 0) {
         rc = drives_open((const char *const *)p.items, ids, p.count, ask,
                          &shared, &store->drives, err);

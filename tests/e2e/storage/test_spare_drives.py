@@ -102,3 +102,22 @@ def test_an_absent_drive_is_not_removed_while_an_empty_disk_makes_it_needed(make
     os.rename(s.drive(1) + ".away", s.drive(1))
     eventually(lambda: s.cli("drive", "rm", "0", "--force", check=False).returncode == 0, timeout=60)
     assert_has(s, bodies)
+
+
+def test_removed_drives_whose_folders_are_gone_stay_removed(make):
+    s, bodies = make(9, "1h")
+    gone = (0, 4, 8)  # more than the code can spare
+    for i in gone:
+        s.cli("drive", "drain", str(i))
+    eventually(lambda: not any(column(s, "shards")[i] for i in gone), timeout=60, what="the drain")
+    for i in gone:
+        eventually(lambda: s.cli("drive", "rm", str(i), check=False).returncode == 0)
+    s.stop()
+    for i in gone:
+        shutil.rmtree(s.drive(i))
+    s.start().await_well()
+    assert column(s, "state") == ["removed" if i in gone else "up" for i in range(9)]
+    assert not any(os.path.exists(s.drive(i)) for i in gone)
+    assert_has(s, bodies)
+    os.mkdir(s.drive(0))
+    eventually(lambda: column(s, "shards")[0] > 0, timeout=60, what="a share for the new disk")
