@@ -35,6 +35,10 @@ int cluster_find_server(struct cluster *c, const char *text, uint32_t *out,
         if (servers[i].id == id || strcmp(servers[i].name, text) == 0) {
             *out = servers[i].id;
         }
+        /* The id wins over a name, so that every server can be addressed. */
+        if (servers[i].id == id && servers[i].state != META_SERVER_REMOVED) {
+            break;
+        }
     }
     free(servers);
     return *out != 0
