@@ -3,7 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/err.h"
+#include "base/rng.h"
 #include "base/wire.h"
 #include "cluster/cluster.h"
 #include "cluster/topics.h"
@@ -13,6 +15,8 @@
 #include "store/store.h"
 
 #define ASK_MS 2000 /* the answers come from memory */
+#define LOGS_WAIT_MS 10000
+#define LOGS_LOOK_MS 20
 
 struct question {
     uint32_t asker;
@@ -174,21 +178,28 @@ static int conclude(const struct job_kind *kind, unsigned partitions,
                    "%s needs the leader, which has not answered", kind->name);
 }
 
-static int ask_all(struct store *store, const struct job_kind *kind,
-                   const struct question *q, bool *done, struct err *err)
+static void send_question(struct store *store, const struct job_kind *kind,
+                          const struct question *q, struct topic_answers *out)
 {
     struct buf question = {0};
-    struct topic_answers all;
-    int rc;
 
     put_u32(&question, q->asker);
     put_u64(&question, q->id);
     put_u8(&question, q->starts);
     put_text(&question, kind->name);
-    topic_ask(store->cluster, &job_request_topic, store, &question, &all);
+    topic_ask(store->cluster, &job_request_topic, store, &question, out);
+    buf_free(&question);
+}
+
+static int ask_all(struct store *store, const struct job_kind *kind,
+                   const struct question *q, bool *done, struct err *err)
+{
+    struct topic_answers all;
+    int rc;
+
+    send_question(store, kind, q, &all);
     rc = conclude(kind, partitions_of(store, kind), &all, done, err);
     topic_answers_free(&all);
-    buf_free(&question);
     return rc;
 }
 
@@ -203,4 +214,58 @@ int job_request_ask(struct store *store, const struct job_kind *kind,
     }
     q.starts = true;
     return ask_all(store, kind, &q, done, err);
+}
+
+/* Returns the outcome at the server in whose name @q is asked. */
+static enum job_outcome ask_for(struct store *store,
+                                const struct job_kind *kind,
+                                const struct question *q)
+{
+    enum job_outcome outcome = JOB_DONE;
+    struct topic_answers all;
+
+    send_question(store, kind, q, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.items[i].server == q->asker && all.items[i].status == 0) {
+            outcome = decode(&all.items[i].bytes).outcome;
+        }
+    }
+    topic_answers_free(&all);
+    return outcome;
+}
+
+static int await_round_at(struct store *store, const struct job_kind *kind,
+                          uint32_t server, struct err *err)
+{
+    const struct question q = {
+        .asker = server, .id = rng_u64(), .starts = true};
+    uint64_t end_ms = clock_mono_ms() + LOGS_WAIT_MS;
+    enum job_outcome outcome;
+
+    while ((outcome = ask_for(store, kind, &q)) == JOB_PENDING) {
+        if (clock_mono_ms() >= end_ms || atomic_load(&store->leaving)) {
+            return err_set(err, ERR_UNAVAILABLE,
+                           "server %u is still writing its logs: try again",
+                           server);
+        }
+        clock_sleep_ms(LOGS_LOOK_MS);
+    }
+    return outcome == JOB_DONE
+               ? 0
+               : refuse(kind, &(struct topic_answer){.server = server}, outcome,
+                        err);
+}
+
+int job_request_logs(struct store *store, uint32_t server, struct err *err)
+{
+    int rc;
+
+    if (!cluster_hears(store->cluster, server)) {
+        return 0;
+    }
+    rc = await_round_at(store, &audit_job, server, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return await_round_at(store, &access_log_job, server, err);
 }

@@ -37,4 +37,11 @@ extern const struct topic job_request_topic;
 int job_request_ask(struct store *store, const struct job_kind *kind,
                     uint64_t id, bool *done, struct err *err);
 
+/* Has @server write out its buffered access-log lines and audit entries, and
+ * waits for that. Call it before that server is removed, because afterwards it
+ * can write nothing. A server that cannot be asked is skipped. Returns
+ * ERR_PRECONDITION if it has paused a log, and ERR_UNAVAILABLE if it is still
+ * writing after some seconds. */
+int job_request_logs(struct store *store, uint32_t server, struct err *err);
+
 #endif

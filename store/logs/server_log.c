@@ -518,27 +518,33 @@ static void show_alarm(struct server_logs *l)
     }
 }
 
-/* Ends the wait of the logs that are still gathering lines. */
-static void make_all_ready(struct server_logs *l)
+/* Ends the wait of all logs, and returns their number. */
+static size_t make_all_ready(struct server_logs *l)
 {
-    struct list_node *gathering = &l->queues[QUEUE_GATHERING];
+    size_t count;
 
     pthread_mutex_lock(&l->mutex);
-    while (!list_empty(gathering)) {
-        requeue(l, LIST_OF(gathering->next, struct open_log, in_queue),
-                QUEUE_READY);
+    for (size_t i = 0; i < QUEUES; i++) {
+        while (i != QUEUE_READY && !list_empty(&l->queues[i])) {
+            requeue(l, LIST_OF(l->queues[i].next, struct open_log, in_queue),
+                    QUEUE_READY);
+        }
     }
+    count = l->healthy.logs;
     pthread_mutex_unlock(&l->mutex);
+    return count;
 }
 
 static uint64_t logs_round(void *state)
 {
     struct server_logs *l = state;
     uint64_t until_ms = clock_mono_ms() + ROUND_MS;
+    size_t owed = job_is_requested(l->job) ? make_all_ready(l) : 0;
     bool more = true;
 
-    if (job_is_requested(l->job)) {
-        make_all_ready(l);
+    /* Whoever asked for this round relies on it, however long it takes. */
+    for (; owed > 0 && job_goes_on(l->job); owed--) {
+        deliver_one(l, false);
     }
     while (more && clock_mono_ms() < until_ms) {
         more = deliver_one(l, false);

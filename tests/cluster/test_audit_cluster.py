@@ -91,3 +91,28 @@ def test_changes_of_the_cluster_have_who_made_them():
             ("SERVER_STATE", "server=2 state=up", ACCESS),
             ("DRIVE_STATE", f"drive={drive} state=draining", ACCESS),
             ("DRIVE_STATE", f"drive={drive} state=up", ACCESS)]
+
+
+def test_a_server_writes_out_its_logs_before_it_is_removed():
+    with Cluster(2, flags=["--log-interval", "1h"]) as c:
+        stays, leaves = c.members
+        raw = leaves.raw()
+        for name in ("watched", "lines"):
+            assert raw.request("PUT", name).status == 200
+        assert raw.request("PUT", "watched", query={"logging": ""}, body=(
+            b"<BucketLoggingStatus><LoggingEnabled><TargetBucket>lines</TargetBucket>"
+            b"<TargetPrefix>log/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>")).status == 200
+        assert stays.cli("node", "drain", "2").returncode == 0
+        assert stays.cli("cluster", "rebalance").returncode == 0
+        assert leaves.cli("job", "pause", "access-log").returncode == 0
+        assert "access-log is paused on server 2" in stays.cli("node", "rm", "2").stderr
+        assert leaves.cli("job", "resume", "access-log").returncode == 0
+
+        assert raw.request("GET", "watched", "last-words", sign=False).status == 403
+        raw.request("HEAD", "lines")  # a request is logged after its answer
+        done = stays.cli("node", "rm", "2")
+        assert done.returncode == 0, done.stderr
+        leaves.stop()
+        raw = stays.raw()
+        assert any(b"last-words" in raw.get("lines", key).body for key in raw.list_keys("lines"))
+        assert "last-words" in audit(stays, "ls")

@@ -390,3 +390,13 @@ def test_rebalance_waits_until_nothing_is_to_move(three):
         member.kill9()
     until(lambda: "no leader" in
           three.members[0].cli("cluster", "rebalance").stderr)
+
+
+def test_a_name_hides_no_other_servers_id():
+    with Cluster(2, start=False) as c:
+        first, second = c.members
+        second.more += ["--name", "1"]
+        c.start()
+        done = first.cli("node", "drain", "1")
+        assert "the server with that name has the id 2" in done.stderr
+        assert [s["state"] for s in first.status()["cluster"]["servers"]] == ["draining", "in"]

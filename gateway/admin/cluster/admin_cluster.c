@@ -1,4 +1,5 @@
 /* What is asked of a cluster below /-/: how it is, tokens, servers, drives. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,6 +21,7 @@
 #include "object/object_mend.h"
 #include "store/health/health.h"
 #include "store/health/survival_text.h"
+#include "store/jobs/job_request.h"
 #include "store/open/layout_move.h"
 #include "store/repair/group_use.h"
 #include "store/store.h"
@@ -335,6 +337,43 @@ static int forecast(struct request *r, uint32_t server, uint16_t drive,
     return rc;
 }
 
+static int remove_server(struct request *r, uint32_t server,
+                         const struct cluster_proof *proof,
+                         const struct command_actor *who, struct err *err)
+{
+    enum cluster_remove how = how_to_remove(r);
+    int rc = job_request_logs(r->store, server, err);
+
+    if (rc != 0 && how == CLUSTER_REMOVE_EMPTY) {
+        return rc;
+    }
+    return cluster_remove_server(r->store->cluster, server, how, proof, who,
+                                 err);
+}
+
+/* Adds to @warning if ?server, which was taken for the id of @server, is also
+ * the name of another one. */
+static void warn_of_namesake(struct request *r, uint32_t server,
+                             char warning[CLUSTER_WARNING_MAX])
+{
+    const char *text = request_param_text(r, "server");
+    struct meta_registry registry = {0};
+    size_t at = strlen(warning);
+
+    meta_registry_local(r->store->meta, &registry, NULL);
+    for (size_t i = 0; i < registry.server_count; i++) {
+        const struct meta_server *s = &registry.servers[i];
+        if (s->id != server && s->state != META_SERVER_REMOVED &&
+            strcmp(s->name, text) == 0) {
+            snprintf(warning + at, CLUSTER_WARNING_MAX - at,
+                     "%s%u was taken as an id; the server with that name has "
+                     "the id %u",
+                     at > 0 ? "; " : "", server, s->id);
+        }
+    }
+    meta_registry_free(&registry);
+}
+
 /* Does what ?action says to the server @server or, if that is 0, to @drive. */
 static int act(struct request *r, uint32_t server, uint16_t drive,
                struct err *err)
@@ -353,14 +392,16 @@ static int act(struct request *r, uint32_t server, uint16_t drive,
         rc = cluster_drain(c, server, drive, drain, &who, warning, err);
     } else if (strcmp(action, "remove") == 0) {
         const struct cluster_proof proof = {group_use_disprove, r->store};
-        rc = server != 0 ? cluster_remove_server(c, server, how_to_remove(r),
-                                                 &proof, &who, err)
+        rc = server != 0 ? remove_server(r, server, &proof, &who, err)
                          : cluster_remove_drive(c, drive, how_to_remove(r),
                                                 &proof, &who, err);
     } else {
         rc = err_set(err, ERR_BAD_INPUT,
                      "action: \"%s\" is not drain, resume, remove or forecast",
                      action);
+    }
+    if (rc == 0 && server != 0) {
+        warn_of_namesake(r, server, warning);
     }
     admin_warn(r, warning);
     return rc;
