@@ -122,7 +122,7 @@ def test_a_drive_whose_disk_is_not_mounted_is_away(disk, tmp, make_server):
     assert row()["state"] == "failed", row()
     assert f"nothing is mounted at {folder} any more" in row()["reason"]
     check(s.client())
-    assert os.listdir(drives[2]) == []
+    assert os.listdir(folder) == []
     s.stop()
     assert mount()
     s.start()
