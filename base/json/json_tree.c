@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/json/json_content.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -20,7 +21,7 @@ struct reader {
     const char *p;
     size_t at, len;
     size_t nodes_max;
-    bool lax;
+    bool lax, is_content;
     struct json_tree *tree;
     struct link {
         size_t first, next;
@@ -124,6 +125,9 @@ static bool read_u(struct reader *r)
         }
         r->at = after;
         c = '?';
+    }
+    if (c == 0 && r->is_content) {
+        c = 0x2400; /* JSON_CONTENT_NUL */
     }
     if (c == 0 && !r->lax) {
         return fail(r, "NUL in a string");
@@ -365,9 +369,13 @@ static bool read_value(struct reader *r, size_t node, unsigned depth)
 
 static int read_document(struct reader *r, struct json_tree **out)
 {
-    struct json_tree *t = r->tree = mem_alloc(sizeof *t);
+    struct json_tree *t;
     size_t root;
 
+    if (!r->lax && !text_utf8(r->p, r->len)) {
+        return err_set(r->err, ERR_BAD_INPUT, "JSON: not UTF-8");
+    }
+    t = r->tree = mem_alloc(sizeof *t);
     t->text = mem_alloc(r->len + 2); /* a bare number has no quotes */
     if (new_node(r, &root) && read_value(r, root, 0)) {
         blanks(r);
@@ -404,9 +412,18 @@ int json_tree_read_large(const void *p, size_t len, size_t nodes_max,
 {
     struct reader r = {.p = p, .len = len, .nodes_max = nodes_max, .err = err};
 
-    if (!text_utf8(p, len)) {
-        return err_set(err, ERR_BAD_INPUT, "JSON: not UTF-8");
-    }
+    return read_document(&r, out);
+}
+
+int json_content_read(const void *p, size_t len, size_t nodes_max,
+                      struct json_tree **out, struct err *err)
+{
+    struct reader r = {.p = p,
+                       .len = len,
+                       .nodes_max = nodes_max,
+                       .is_content = true,
+                       .err = err};
+
     return read_document(&r, out);
 }
 

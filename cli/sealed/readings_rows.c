@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/json/json_tree.h"
+#include "base/json/json_content.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/settings/config.h"
@@ -174,7 +174,7 @@ static int take_line(struct reading r, const struct reading_origin *origin,
 
     /* An agent's line has a few more values than the reading in it. */
     if (len > JSON_TREE_BYTES_MAX ||
-        json_tree_read_large(line, len, 2 * JSON_TREE_NODES_MAX, &tree, NULL) !=
+        json_content_read(line, len, 2 * JSON_TREE_NODES_MAX, &tree, NULL) !=
             0) {
         tree = wrap(line, len, &wrapped);
     }

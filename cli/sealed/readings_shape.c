@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/json/json_tree.h"
+#include "base/json/json_content.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -177,10 +177,11 @@ static int pass_records(const struct readings_shape *s, const struct reading *r,
         struct reading row = *r;
         struct buf json = {0};
         struct json_writer w = json_write_start(&json);
-        struct json_tree *tree;
+        struct json_tree *tree = NULL;
         resolve(record, base, &row.time_ms, &w);
         json_write_finish(&w);
-        tree = json_tree_of((const char *)json.data);
+        (void)json_content_read(json.data, json.len, JSON_TREE_LAX_NODES_MAX,
+                                &tree, NULL);
         CHECK(tree != NULL);
         row.members = NULL;
         row.count = 0;

@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "base/array.h"
-#include "base/json/json_tree.h"
+#include "base/json/json_content.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -248,8 +248,8 @@ static bool put_value(const char *text, struct buf *out)
     struct json_tree *tree;
 
     text += text_starts(text, BYTE_ORDER_MARK) ? strlen(BYTE_ORDER_MARK) : 0;
-    if (json_tree_read_large(text, strlen(text), JSON_TREE_NODES_MAX, &tree,
-                             NULL) != 0) {
+    if (json_content_read(text, strlen(text), JSON_TREE_NODES_MAX, &tree,
+                          NULL) != 0) {
         return false;
     }
     json_tree_free(tree);

@@ -6,7 +6,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/json/json_tree.h"
+#include "base/json/json_content.h"
 #include "base/settings/config.h"
 
 /* ---- over a document that was read: it is well-formed ---- */
@@ -28,12 +28,11 @@ struct path {
     size_t len;
 };
 
-/* Returns a name that continues @path with @member and the byte @next. */
-static const char *find_name(const struct path *path, const char *member,
-                             char next)
+/* Returns a name that continues @path with @len bytes of @member and the byte
+ * @next. */
+static const char *find_part(const struct path *path, const char *member,
+                             size_t len, char next)
 {
-    size_t len = strlen(member);
-
     for (size_t i = 0; i < path->names->count; i++) {
         const char *name = path->names->items[i];
 
@@ -46,19 +45,40 @@ static const char *find_name(const struct path *path, const char *member,
     return NULL;
 }
 
+/* Follows @member and the byte @next. To many programs a name ends at its first
+ * NUL, so that much of it counts too. */
+static struct path follow(struct path path, const char *member, char next)
+{
+    const char *nul = strstr(member, JSON_CONTENT_NUL);
+    size_t len = strlen(member);
+    const char *name = find_part(&path, member, len, next);
+
+    if (name == NULL && nul != NULL) {
+        len = (size_t)(nul - member);
+        name = find_part(&path, member, len, next);
+    }
+    return (struct path){path.names, name, path.len + len + 1};
+}
+
 static bool is_named(const struct path *path, const struct json_node *item)
 {
-    return item->name != NULL && find_name(path, item->name, '\0') != NULL;
+    return item->name != NULL && follow(*path, item->name, '\0').text != NULL;
 }
 
 /* The result has no text if no name leads into @item. */
 static struct path enter(struct path path, const struct json_node *item)
 {
-    if (item->name != NULL) {
-        path.text = find_name(&path, item->name, '.');
-        path.len += strlen(item->name) + 1;
+    return item->name != NULL ? follow(path, item->name, '.') : path;
+}
+
+static int parse(const void *p, size_t len, struct json_tree **out,
+                 struct err *err)
+{
+    if (len > JSON_TREE_BYTES_MAX) {
+        return err_set(err, ERR_LIMIT, "JSON: over %d bytes",
+                       JSON_TREE_BYTES_MAX);
     }
-    return path;
+    return json_content_read(p, len, JSON_TREE_NODES_MAX, out, err);
 }
 
 static bool has_named(const struct json_node *n, struct path path)
@@ -105,7 +125,7 @@ int redact_json(const void *json, size_t len, const struct config_list *names,
     struct json_tree *tree = NULL;
     const struct path top = {names, "", 0};
     const struct json_node *root;
-    int code = json_tree_read(json, len, &tree, err);
+    int code = parse(json, len, &tree, err);
 
     if (code != 0) {
         return err_wrap(err, code, "the object cannot be redacted");
@@ -131,7 +151,7 @@ struct json_tree *redact_parse(const struct buf *text)
     struct json_tree *tree = NULL;
 
     if (text->len > mark) {
-        (void)json_tree_read(text->data + mark, text->len - mark, &tree, NULL);
+        (void)parse(text->data + mark, text->len - mark, &tree, NULL);
     }
     return tree;
 }

@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "base/buf.h"
-#include "base/json/json_tree.h"
+#include "base/json/json_content.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake_internal.h"
@@ -25,7 +25,8 @@ static const char *why_hidden(const struct intake_rules *rules,
     }
     /* HTTP would lose the spaces. */
     return len == 0 || len > SUBJECT_VALUE_MAX || n->text[0] == ' ' ||
-                   n->text[len - 1] == ' ' || !metadata_value_ok(n->text)
+                   n->text[len - 1] == ' ' || !metadata_value_ok(n->text) ||
+                   strstr(n->text, JSON_CONTENT_NUL) != NULL
                ? "the member's value cannot be metadata"
                : NULL;
 }

@@ -175,6 +175,23 @@ def test_the_table_has_exactly_what_a_device_sent(make_device, store, tmp_path, 
         assert files == {path: path.read_bytes() for path in place.folder.iterdir()}
 
 
+def test_an_escaped_nul_is_json_and_shortens_nothing(make_device, store, tmp_path):
+    log, kept = tmp_path / "app.log", {"kwh": 5, "serial": "A\0B"}
+    log.touch()
+    d = make_device("--tail", f"app={log}", seal="cluster")
+    give(d, {"redact": {"json": ["gps"]}, "gather": [{"prefix": "t/", "wait": "24h"}]})
+    reading = json.dumps({**kept, "gps": 1, "gps\0": 2})
+    log.write_text(reading + "\n")
+    d.give("t/meter", reading.encode())
+    d.give("t/pack", json.dumps([{"n": "a\0b", "vs": "c\0d"}]).encode())
+    d.flush()
+    place = Place(store, tmp_path, d.key(""))
+    assert members(place.printed("--where", "kwh=5")) == [kept] * 2
+    assert place.printed("--where", "serial=A") == []
+    table = place.run("--senml", "--format", "csv").stdout.decode()
+    assert [table.count(text) for text in ("A␀B", "a␀b", "c␀d")] == [2, 1, 1]
+
+
 def test_the_erasure_of_a_key_says_that_its_line_remains(make_device, store):
     d = make_device()
     give(d, {"gather": [{"prefix": "t/", "wait": "24h"}]})
