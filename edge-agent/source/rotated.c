@@ -23,6 +23,7 @@
 #define PRINT_BYTES 20
 #define OLD_BYTES_MAX (PRINT_BYTES << 20)
 #define GZIP_SUFFIX ".gz"
+#define GZIP_EMPTY_BYTES 20
 #define DATE_BYTES_MIN 8 /* 20261225 */
 #define LISTINGS_MAX 3   /* of a folder that keeps changing */
 
@@ -42,10 +43,12 @@ static const struct {
     uint64_t empty_bytes; /* the size of a file that holds nothing */
 } opaque_formats[] = {{".zst", 13}, {".xz", 32}, {".bz2", 14}, {".lz4", 15}};
 
+enum kind { READABLE, OPAQUE, DENIED };
+
 struct visitor {
     void (*fn)(void *arg, struct log_file *f, char style);
     void *arg;
-    bool opaque; /* It wants the opaque files instead of the others. */
+    enum kind wants;
 };
 
 bool log_file_stat(struct log_file *f)
@@ -134,24 +137,61 @@ static char rotated_style(const char *name, const char *base)
                : 0;
 }
 
-/* Opens @name if it is a rotated file of the log @base whose compression has
- * ended. Until then, the original is still there. */
+/* The same for a compressed file, or 0 until its compression has ended and the
+ * original is gone. */
+static char compressed_style(int folder, const char *name, const char *base)
+{
+    char *original = mem_strndup(name, (size_t)(strrchr(name, '.') - name));
+    char style = rotated_style(original, base);
+
+    if (style != 0 && faccessat(folder, original, F_OK, 0) == 0) {
+        style = 0;
+    }
+    free(original);
+    return style;
+}
+
+/* Opens @name if it is a compressed rotated file of the log @base. */
 static struct log_file open_compressed(int folder, const char *name,
                                        const char *base, char *style)
 {
-    char *original = mem_strndup(name, (size_t)(strrchr(name, '.') - name));
     struct log_file f = {.fd = -1};
 
-    *style = rotated_style(original, base);
-    if (*style != 0 && faccessat(folder, original, F_OK, 0) != 0) {
+    *style = compressed_style(folder, name, base);
+    if (*style != 0) {
         f = open_in(folder, name, O_NOFOLLOW);
     }
-    free(original);
     if (f.fd >= 0 && text_ends(name, GZIP_SUFFIX)) {
         f.gzip = gunzip_new(f.fd);
         (void)log_file_stat(&f); /* It has just succeeded. */
     }
     return f;
+}
+
+/* Returns the size of an empty file whose name ends in @suffix, or 0 if that is
+ * not the suffix of a compressed file. */
+static uint64_t empty_bytes_of(const char *suffix)
+{
+    for (size_t i = 0; i < sizeof opaque_formats / sizeof *opaque_formats;
+         i++) {
+        if (strcmp(suffix, opaque_formats[i].suffix) == 0) {
+            return opaque_formats[i].empty_bytes;
+        }
+    }
+    return strcmp(suffix, GZIP_SUFFIX) == 0 ? GZIP_EMPTY_BYTES : 0;
+}
+
+/* Returns true if the compressor gave @f the time of the original. */
+static bool has_original_time(const struct log_file *f)
+{
+    uint64_t born_ms = file_birth_ms(f->fd, "");
+    struct stat st;
+
+    if (fstat(f->fd, &st) != 0) {
+        return false;
+    }
+    return born_ms != 0 ? file_modified_ms(&st) < born_ms
+                        : st.st_mtime < st.st_ctime;
 }
 
 /* Opens @name if it is an opaque rotated file that holds something. */
@@ -171,6 +211,37 @@ static struct log_file open_opaque(int folder, const char *name,
     return (struct log_file){.fd = -1};
 }
 
+/* Returns a handle that cannot be read, if @name is a rotated file that holds
+ * something and that the agent fails to open. */
+static struct log_file open_denied(int folder, const char *name,
+                                   const char *base, char *style)
+{
+    const char *dot = strrchr(name, '.');
+    uint64_t empty_bytes = 0;
+    struct log_file f = {.fd = -1};
+
+    if (*style == 0 && dot != NULL) {
+        empty_bytes = empty_bytes_of(dot);
+    }
+    if (empty_bytes > 0) {
+        *style = compressed_style(folder, name, base);
+    }
+    if (*style == 0) {
+        return f;
+    }
+    f = open_in(folder, name, O_NOFOLLOW);
+    if (f.fd >= 0 || errno == ENOENT) {
+        log_file_close(&f);
+        return f;
+    }
+    f = open_in(folder, name, O_NOFOLLOW | O_PATH);
+    /* Only the time of the original says when its lines were written. */
+    if (f.size <= empty_bytes || (empty_bytes > 0 && !has_original_time(&f))) {
+        log_file_close(&f);
+    }
+    return f;
+}
+
 /* Links are not followed: whoever can write to the folder must not choose what
  * is uploaded. */
 static void each_in(DIR *dir, const char *base, uint64_t inode,
@@ -180,7 +251,9 @@ static void each_in(DIR *dir, const char *base, uint64_t inode,
     for (struct dirent *e; (e = readdir(dir)) != NULL;) {
         char style = rotated_style(e->d_name, base);
         struct log_file f = {.fd = -1};
-        if (v->opaque) {
+        if (v->wants == DENIED) {
+            f = open_denied(dirfd(dir), e->d_name, base, &style);
+        } else if (v->wants == OPAQUE) {
             f = open_opaque(dirfd(dir), e->d_name, base, &style);
         } else if (style == 0 && text_ends(e->d_name, GZIP_SUFFIX)) {
             f = open_compressed(dirfd(dir), e->d_name, base, &style);
@@ -201,17 +274,19 @@ static uint64_t folder_changed_ns(DIR *dir)
     return fstat(dirfd(dir), &st) == 0 ? file_modified_ns(&st) : 0;
 }
 
-/* A listing can miss a file that is renamed or compressed meanwhile. */
-static void each_beside(const char *path, uint64_t inode,
+/* A listing can miss a file that is renamed or compressed meanwhile. Returns
+ * false if the folder may not be listed. */
+static bool each_beside(const char *path, uint64_t inode,
                         const struct visitor *v)
 {
     const char *base = strrchr(path, '/') + 1;
     char *folder = mem_strndup(path, (size_t)(base - path));
     DIR *dir = opendir(folder);
+    bool is_denied = dir == NULL && errno == EACCES;
 
     free(folder);
     if (dir == NULL) {
-        return;
+        return !is_denied;
     }
     for (int i = 0; i < LISTINGS_MAX; i++) {
         uint64_t before_ns = folder_changed_ns(dir);
@@ -221,24 +296,26 @@ static void each_beside(const char *path, uint64_t inode,
         }
     }
     closedir(dir);
+    return true;
 }
 
-static void visit(const char *path, uint64_t inode, const struct visitor *v)
+static bool visit(const char *path, uint64_t inode, const struct visitor *v)
 {
     char *real = realpath(path, NULL), byte;
+    bool listed = each_beside(path, inode, v);
 
-    each_beside(path, inode, v);
     if (real != NULL && readlink(path, &byte, 1) > 0) {
-        each_beside(real, inode, v);
+        listed &= each_beside(real, inode, v);
     }
     free(real);
+    return listed;
 }
 
 void rotated_each(const char *path, uint64_t inode,
                   void (*fn)(void *arg, struct log_file *f, char style),
                   void *arg)
 {
-    visit(path, inode, &(struct visitor){fn, arg, false});
+    visit(path, inode, &(struct visitor){fn, arg, READABLE});
 }
 
 /* ---- old files ---- */
@@ -376,7 +453,8 @@ void old_files_renew(struct old_files *old, const char *log,
     buf_clear(&old->prints);
     buf_append(&old->prints, covers_gzip, PRINT_BYTES);
     rotated_each(log, 0, add, &r);
-    visit(log, 0, &(struct visitor){add, &r, true});
+    visit(log, 0, &(struct visitor){add, &r, OPAQUE});
+    visit(log, 0, &(struct visitor){add, &r, DENIED});
     save(old);
 }
 
@@ -415,19 +493,6 @@ bool old_files_have_like(const struct old_files *old, const struct log_file *f)
     return false;
 }
 
-/* Returns true if the compressor gave @f the time of the original. */
-static bool has_original_time(const struct log_file *f)
-{
-    uint64_t born_ms = file_birth_ms(f->fd, "");
-    struct stat st;
-
-    if (fstat(f->fd, &st) != 0) {
-        return false;
-    }
-    return born_ms != 0 ? file_modified_ms(&st) < born_ms
-                        : st.st_mtime < st.st_ctime;
-}
-
 static bool has_time(const struct old_files *old, uint64_t changed_ns)
 {
     for (size_t at = 0; at + PRINT_BYTES <= old->prints.len;
@@ -463,8 +528,43 @@ size_t old_files_skip_opaque(struct old_files *old, const char *log, char style,
 {
     struct skipping s = {old, style, after_ns, before_ns, 0};
 
-    visit(log, 0, &(struct visitor){skip, &s, true});
+    visit(log, 0, &(struct visitor){skip, &s, OPAQUE});
     return s.count;
+}
+
+static void learn_denied_style(void *arg, struct log_file *f, char style)
+{
+    struct denied_search *s = arg;
+
+    if (f->inode == s->inode) {
+        s->style = style;
+    }
+}
+
+static void count_denied(void *arg, struct log_file *f, char style)
+{
+    struct denied_search *s = arg;
+    bool is_read = f->inode == s->inode && (s->is_open || f->size == s->offset);
+
+    if (is_read || (style != ROTATED_SUFFIX && style != s->style) ||
+        f->changed_ns <= s->after_ns || f->changed_ns > s->until_ns ||
+        has_time(s->old, f->changed_ns)) {
+        return;
+    }
+    if (s->expects_copy && f->size == s->offset) {
+        s->expects_copy = false;
+    } else {
+        s->count++;
+    }
+    if (s->skips) {
+        old_files_add(s->old, f);
+    }
+}
+
+bool rotated_count_denied(const char *log, struct denied_search *s)
+{
+    visit(log, 0, &(struct visitor){learn_denied_style, s, DENIED});
+    return visit(log, 0, &(struct visitor){count_denied, s, DENIED});
 }
 
 void old_files_free(struct old_files *old)

@@ -83,4 +83,19 @@ size_t old_files_skip_opaque(struct old_files *old, const char *log, char style,
                              uint64_t after_ns, uint64_t before_ns);
 void old_files_free(struct old_files *old);
 
+/* A search for rotated files with unread lines that the agent cannot open. */
+struct denied_search {
+    struct old_files *old;
+    char style;
+    uint64_t inode, offset;      /* of the place that was reached */
+    bool is_open;                /* the place's file is, and so can be read */
+    uint64_t after_ns, until_ns; /* the last line was written between these */
+    bool skips;                  /* the files are added to the old ones */
+    bool expects_copy;           /* of the place's file, which was truncated */
+    size_t count;
+};
+
+/* Sets s->count. Returns false if a folder of @log may not be listed. */
+bool rotated_count_denied(const char *log, struct denied_search *s);
+
 #endif

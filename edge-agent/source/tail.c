@@ -40,6 +40,7 @@ struct tail {
     struct tail_place before; /* the same before the latest object */
     struct tail_place left;   /* the end of the previous file */
     uint64_t unrotated_ns;    /* when the log last had t->at; 0 if not seen */
+    uint64_t started_ns;
     uint64_t cut_inode; /* of the truncated log, while its copy is open; or 0 */
     struct tail_backlog backlog;
     struct old_files old;
@@ -231,13 +232,54 @@ static void count_missing_files(struct tail *t)
     tail_backlog_clear(&t->backlog);
 }
 
-/* Counts the files between t->at and @next that cannot be decompressed. */
-static void count_opaque_files(struct tail *t, const struct log_file *next,
+/* Returns how many files after t->at have lines that the agent may not read. */
+static size_t count_denied_files(struct tail *t, const struct log_file *live,
+                                 uint64_t until_ns, bool skips)
+{
+    struct denied_search s = {
+        .old = &t->old,
+        .style = t->style,
+        .inode = t->at.inode,
+        .offset = t->at.offset,
+        .is_open = t->file.fd >= 0,
+        .after_ns = t->at.changed_ns != 0 ? t->at.changed_ns : t->started_ns,
+        .until_ns = until_ns,
+        .skips = skips,
+        .expects_copy = t->file.fd < 0 && live->inode == t->at.inode};
+
+    if (!rotated_count_denied(t->path, &s) && !s.is_open && s.offset > 0) {
+        log_line(
+            LOG_WARN,
+            "cannot list a followed file's folder; rotated lines may be lost",
+            "path", t->path, NULL);
+        account_doubt(lines_account(t->lines));
+    }
+    return s.count;
+}
+
+/* Waiting for the right to read them would hold up all later lines. */
+static void lose_denied_files(struct tail *t, const struct log_file *live,
+                              uint64_t until_ns)
+{
+    size_t count = count_denied_files(t, live, until_ns, true);
+
+    if (count > 0) {
+        log_line(LOG_WARN, "cannot open a rotated file; check its rights",
+                 "path", t->path, NULL);
+    }
+    /* The known rest of the file of t->at is counted already. */
+    for (size_t i = t->file.fd < 0 && t->unread > 0; i < count; i++) {
+        lose_file(t, 0);
+        t->skipped++;
+    }
+}
+
+/* Counts the files after t->at that cannot be decompressed. */
+static void count_opaque_files(struct tail *t, uint64_t until_ns,
                                const struct log_file *live)
 {
-    size_t count = old_files_skip_opaque(
-        &t->old, t->path, t->style, t->at.changed_ns,
-        next->inode == live->inode ? UINT64_MAX : next->changed_ns);
+    size_t count = old_files_skip_opaque(&t->old, t->path, t->style,
+                                         t->at.changed_ns, until_ns);
     /* The first may be the file of t->at. Its known rest is counted already,
      * and copytruncate gives it a new time even without new lines. */
     bool spares_first =
@@ -254,12 +296,16 @@ static void count_opaque_files(struct tail *t, const struct log_file *next,
 static void go_to(struct tail *t, const struct log_file *f, bool from_start)
 {
     struct log_file live = log_file_open(t->path);
+    uint64_t until_ns = f->inode == live.inode ? UINT64_MAX : f->changed_ns;
 
     if (t->file.gzip != NULL && gunzip_is_damaged(t->file.gzip)) {
         lose_file(t, 0);
     }
     if (from_start && t->at.changed_ns != 0) {
-        count_opaque_files(t, f, &live);
+        count_opaque_files(t, until_ns, &live);
+    }
+    if (from_start) {
+        lose_denied_files(t, &live, until_ns);
     }
     unlist_open_file(t);
     tail_backlog_remove(&t->backlog, f);
@@ -385,9 +431,10 @@ static struct log_file find_next(struct tail *t)
 {
     uint64_t now_ms = clock_real_ms();
     struct log_file live = log_file_open(t->path), next;
+    int error = live.fd < 0 ? errno : 0;
 
-    note_error(t, live.fd < 0 ? errno : 0);
     if (live.fd >= 0 && has_open_inode(t, &live)) {
+        note_error(t, 0);
         if (live.changed_ns == t->at.changed_ns && now_ms > TICK_MS) {
             t->unrotated_ns = (now_ms - TICK_MS) * 1000000;
         }
@@ -396,6 +443,12 @@ static struct log_file find_next(struct tail *t)
     }
     rotated_each(t->path, 0, learn_style, t);
     next = find_rotated(t, &live, comes_next);
+    /* Until the log goes on, the rights of such a file can still be mended. */
+    if (next.fd < 0 && live.size == 0 &&
+        count_denied_files(t, &live, UINT64_MAX, false) > 0) {
+        error = EACCES;
+    }
+    note_error(t, error);
     if (next.fd >= 0 || live.size == 0) {
         log_file_close(&live);
         return next;
@@ -780,6 +833,7 @@ struct tail *tail_new(const struct lines_options *o, struct lines *lines,
     t->name = mem_strdup(name);
     t->path = mem_strdup(path);
     t->file.fd = -1;
+    t->started_ns = clock_real_ms() * 1000000;
     tail_place_load(data, name, o->intake, &t->stored);
     t->trail = tail_trail_new(t->data, name);
     t->at = t->taken = t->stored;

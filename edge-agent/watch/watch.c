@@ -342,7 +342,8 @@ static bool delete_step(struct watched *f, int dir, const char *last,
     } else if ((aside || errno == ENAMETOOLONG || errno == ENOSPC ||
                 errno == EDQUOT) &&
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
-        watch_reuse_note(f->watch->reuse, f, account_of(f));
+        watch_reuse_note(f->watch->reuse, &f->watch->names[f->root], f,
+                         account_of(f));
         return true;
     } else {
         f->stuck = WATCH_CANNOT_DELETE;
@@ -695,6 +696,11 @@ static int add_folder(struct watch *w, const char *data, const char *text,
         return code;
     }
     w->names[count] = name;
+    if (!name.shared &&
+        watch_name_owns(w->names, count + 1, count, name.below)) {
+        watch_reuse_check_folder(w->reuse, &name,
+                                 watch_tree_dir(w->tree, count));
+    }
     watch_accounts_add(&w->accounts, dir);
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -16,6 +17,7 @@
 #include "edge-agent/watch/watch_queue.h"
 
 #define HASH_BYTES 8
+#define HALF_BYTES (HASH_BYTES / 2)
 /* That is over an hour at one file a second. */
 #define LATEST_BYTES_MAX (4000 * HASH_BYTES)
 #define FIRST_BYTES_MAX 4096 /* one block */
@@ -58,6 +60,12 @@ static void push(struct buf *list, size_t bytes_max, const uint8_t *hash)
     buf_append(list, hash, HASH_BYTES);
 }
 
+/* A failure costs only advice. */
+static void save(const struct watch_reuse *r)
+{
+    (void)small_file_save(&format, r->config->data, r->path, &r->first, NULL);
+}
+
 /* The 1st, 2nd, 4th, 8th ... name is saved. That takes few writes, and also
  * catches a recorder whose new files come after a backlog. */
 static void remember(struct watch_reuse *r, const uint8_t *hash)
@@ -66,9 +74,7 @@ static void remember(struct watch_reuse *r, const uint8_t *hash)
     r->count++;
     if ((r->count & (r->count - 1)) == 0) {
         push(&r->first, FIRST_BYTES_MAX, hash);
-        /* A failure costs only advice. */
-        (void)small_file_save(&format, r->config->data, r->path, &r->first,
-                              NULL);
+        save(r);
     }
 }
 
@@ -95,20 +101,59 @@ void watch_reuse_free(struct watch_reuse *r)
     free(r);
 }
 
-void watch_reuse_note(struct watch_reuse *r, const struct watched *f,
-                      struct account *account)
+static void digest(const struct watch_reuse *r, const char *folder,
+                   const char *separator, const char *path,
+                   uint8_t out[PRIM_SHA256])
 {
-    const struct agent_config *c = r->config;
+    char *text = mem_printf("%s/%s\n%s%s%s", r->config->bucket,
+                            r->config->prefix, folder, separator, path);
+
+    prim_sha256(text, strlen(text), out);
+    free(text);
+}
+
+void watch_reuse_check_folder(struct watch_reuse *r,
+                              const struct watch_name *name, const char *dir)
+{
+    uint8_t entry[HALF_BYTES + PRIM_SHA256], *known = NULL;
+
+    digest(r, name->below, "", "", entry);
+    digest(r, dir, "", "", entry + HALF_BYTES);
+    for (size_t at = 0; at < r->first.len; at += HASH_BYTES) {
+        if (memcmp(r->first.data + at, entry, HALF_BYTES) == 0) {
+            known = r->first.data + at;
+        }
+    }
+    if (known == NULL) {
+        push(&r->first, FIRST_BYTES_MAX, entry);
+    } else if (memcmp(known, entry, HASH_BYTES) != 0) {
+        log_line(LOG_WARN,
+                 "a watched folder now has another's keys, and may replace its "
+                 "objects; use --watch NAME=DIR",
+                 "path", dir, NULL);
+        memcpy(known, entry, HASH_BYTES);
+    } else {
+        return;
+    }
+    /* Otherwise it is saved with the first file's name. */
+    if (r->config->watch_leave) {
+        save(r);
+    }
+}
+
+void watch_reuse_note(struct watch_reuse *r, const struct watch_name *name,
+                      const struct watched *f, struct account *account)
+{
     char *path = watch_file_own_name(f->name, &f->seen);
 
     if (!is_meant_to_replace(r, name_last(path))) {
-        char *text = mem_printf("%s/%s\n%s\n%s", c->bucket, c->prefix,
-                                c->watch.items[f->root], path);
-        uint8_t hash[PRIM_SHA256];
+        uint8_t hash[PRIM_SHA256], former[PRIM_SHA256];
 
-        prim_sha256(text, strlen(text), hash);
-        free(text);
-        if (contains(&r->first, hash) || contains(&r->latest, hash)) {
+        digest(r, name->below, "", path, hash);
+        /* Release 0.6.0 saved the folder instead of its name. */
+        digest(r, r->config->watch.items[f->root], "\n", path, former);
+        if (contains(&r->first, hash) || contains(&r->first, former) ||
+            contains(&r->latest, hash)) {
             intake_replaced_file(r->intake, account, path);
         } else {
             remember(r, hash);

@@ -5,6 +5,9 @@
  * Only a few early names of each start are written to DATA/watch-names.
  *
  * That file holds up to 512 SHA-256 digests, cut to 8 bytes, the oldest first.
+ * They are of keys, because another folder may come to use the same ones. One
+ * entry for each folder has 4 bytes for its keys' beginning, and 4 for its
+ * path.
  *
  * Threads: the agent's loop.
  */
@@ -14,6 +17,7 @@
 struct account;
 struct agent_config;
 struct intake;
+struct watch_name;
 struct watch_reuse;
 struct watched;
 
@@ -21,9 +25,12 @@ struct watched;
 struct watch_reuse *watch_reuse_new(const struct agent_config *c,
                                     struct intake *in);
 void watch_reuse_free(struct watch_reuse *r);
+/* Call at the start. Warns if the keys of the folder @dir were another's. */
+void watch_reuse_check_folder(struct watch_reuse *r,
+                              const struct watch_name *name, const char *dir);
 /* Call when the stored file @f has been deleted. That happens once, however
  * often the file was extended and delivered. */
-void watch_reuse_note(struct watch_reuse *r, const struct watched *f,
-                      struct account *account);
+void watch_reuse_note(struct watch_reuse *r, const struct watch_name *name,
+                      const struct watched *f, struct account *account);
 
 #endif

@@ -13,7 +13,7 @@ import zlib
 import pytest
 
 from rig.edge import edge_agent, edge_at_store
-from rig.edge.accounts import append, fill_spool, finding, flush, lines_of, record
+from rig.edge.accounts import append, fill_spool, finding, flush, lines_of, record, restart_without_privileges
 from rig.util import distant_hours, eventually, run
 
 store = edge_at_store.store
@@ -185,6 +185,90 @@ def test_an_xz_rotation_is_lost_only_with_unread_lines(make_device, tmp_path, ro
         flush(d)
         assert d.status().get("lost_logs", 0) == lost
         d.stop()
+
+
+def follow_without_privileges(make_device, tmp_path):
+    log = tmp_path / "logs/app.log"
+    log.parent.mkdir()
+    append(log, "one")
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    restart_without_privileges(d)
+    flush(d)
+    return d, log
+
+
+def rotate_and_lock(rotate, log, name, packs=False):
+    rotated = log.with_name(name)
+    rotate(log, rotated)
+    log.write_text("")
+    rotated.chmod(0)
+    if packs:
+        rotated.chmod(0o600)
+        run("gzip", str(rotated))
+        log.with_name(name + ".gz").chmod(0)
+
+
+@pytest.mark.parametrize("rotate, name, packs", [
+    (os.rename, "app.log.{}", False), (os.rename, "app.log.{}", True), (os.rename, "app.{}.log", False),
+    (shutil.copy, "app.log.{}", False)])
+def test_a_locked_rotation_is_lost_only_with_unread_lines(make_device, tmp_path, rotate, name, packs):
+    d, log = follow_without_privileges(make_device, tmp_path)
+    for day, (unread, lost) in enumerate([([], 0), (["missed"], 1), ([], 1)], 1):
+        d.stop()
+        append(log, *unread)
+        rotate_and_lock(rotate, log, name.format(day), packs)
+        append(log, f"day {day}")
+        d.start()
+        flush(d)
+        assert d.status().get("lost_logs", 0) == lost
+    assert lines_of(d) == ["one", "day 1", "day 2", "day 3"]
+
+
+@pytest.mark.parametrize("mended", (False, True))
+def test_a_log_that_was_never_readable_is_not_passed_in_silence(make_device, tmp_path, mended):
+    d, log = follow_without_privileges(make_device, tmp_path)
+    d.freeze()
+    log.rename(f"{log}.2")
+    append(log, "two")
+    rotate_and_lock(os.rename, log, "app.log.1")
+    d.thaw()
+    assert d.command("flush").returncode != 0
+    if mended:
+        os.chmod(f"{log}.1", 0o600)
+    append(log, "three")
+    eventually(lambda: d.command("flush").returncode == 0)
+    assert lines_of(d) == ["one", *["two"] * mended, "three"]
+    assert d.status().get("lost_logs", 0) == (not mended)
+
+
+def test_a_rotation_in_a_folder_that_cannot_be_listed_is_a_possible_loss(make_device, tmp_path):
+    d, log = follow_without_privileges(make_device, tmp_path)
+    d.stop()
+    log.rename(f"{log}.1")
+    append(log, "two")
+    log.parent.chmod(0o300)
+    d.start()
+    flush(d)
+    log.parent.chmod(0o700)
+    assert d.status()["possible_losses"] == 1 and "cannot list a followed file's folder" in d.text()
+
+
+@pytest.mark.parametrize("option", ("--watch-subfolders", "--watch-leave"))
+def test_folders_that_swap_their_keys_are_noticed(make_agent, tmp_path, option):
+    front, back = tmp_path / "front", tmp_path / "back"
+    front.mkdir()
+    back.mkdir()
+    record(front / "1.jpg")
+    a = make_agent(option, f"--watch={front}", f"--watch={back}")
+    eventually(lambda: a.status()["watch_taken"] == 1 and (option == "--watch-leave" or not os.listdir(front)))
+    for flags, warns in (a.flags, False), ([option, f"--watch={back}", f"--watch={front}"], True):
+        a.stop()
+        a.flags = flags
+        a.start()
+        assert ("now has another's keys" in a.text()) == warns
+    if option != "--watch-leave":
+        record(back / "1.jpg")
+        eventually(lambda: a.status().get("replaced_files") == 1)
 
 
 def test_a_reused_name_brings_advice_unless_it_is_intended(make_device, store, tmp_path):

@@ -16,9 +16,10 @@ import pytest
 
 from rig.cut_line import CutLine
 from rig.edge import edge_agent, edge_device
+from rig.edge.accounts import restart_without_privileges
 from rig.edge.edge_mqtt import Broker
 from rig.server import run_godwit
-from rig.util import MIB, eventually, need
+from rig.util import MIB, eventually
 
 make_agent = edge_agent.make_agent
 LONG_AGO = 1_600_000_000  # 2020-09-13T12:26:40Z
@@ -103,15 +104,6 @@ def set_policy(device, policy):
 def findings(store):
     said = store.cli("status", "--json", "--ca", store.tls_ca, check=False, text=True).stdout
     return {f["name"]: f["severity"] for f in json.loads(said)["findings"] if f["name"].startswith("device-")}
-
-
-def restart_without_privileges(device):
-    """Makes the modes of files count for an agent of root too."""
-    if os.geteuid() == 0:
-        plain = device.arguments()
-        device.arguments = lambda: [need("setpriv"), "--bounding-set=-dac_override,-dac_read_search", *plain]
-    device.stop()
-    device.start()
 
 
 def stored_lines(device, source):

@@ -2,6 +2,8 @@
 import json
 import os
 
+from rig.util import need
+
 TERMS = "stored", "waiting", "absent", "dropped", "lost"
 
 
@@ -53,6 +55,15 @@ def record(path, size=100):
     path.with_name(".new").write_bytes(body)
     path.with_name(".new").rename(path)
     return body
+
+
+def restart_without_privileges(device):
+    """Makes the modes of files count for an agent of root too."""
+    if os.geteuid() == 0:
+        plain = device.arguments()
+        device.arguments = lambda: [need("setpriv"), "--bounding-set=-dac_override,-dac_read_search", *plain]
+    device.stop()
+    device.start()
 
 
 def fill_spool(device):
