@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "cli/files/copy_command.h"
 #include "cli/frame/progress.h"
+#include "gateway/s3/listing/find_expr.h"
 
 struct options {
     struct copy_command c;
@@ -232,12 +233,32 @@ static char *place_among(const struct copy *c, const char *from, const char *to)
     return place;
 }
 
+/* The store tells what is wrong with an expression. */
+static bool tests_key(const char *where)
+{
+    struct find_expr *e;
+    bool tests;
+
+    if (where == NULL ||
+        find_expr_read(where, 0, &e, &(struct err){{0}}) != 0) {
+        return false;
+    }
+    tests = find_expr_tests_key(e);
+    find_expr_free(e);
+    return tests;
+}
+
 /* Do the options fit what is copied? */
 static int check(const struct options *o, const struct copy *c, struct err *err)
 {
     if (c->o->where != NULL && (!o->recursive || c->direction == COPY_UP)) {
         return err_set(err, ERR_BAD_INPUT,
                        "--where: works only with -r, from a store");
+    }
+    if (o->c.names != NULL && tests_key(c->o->where)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--where: the store cannot test the key of a sealed "
+                       "name; choose names with --exclude and --include");
     }
     if (c->o->subject != NULL &&
         (!o->recursive || c->direction != COPY_DOWN || c->o->where != NULL)) {

@@ -188,7 +188,7 @@ static void print_version(const struct options *o, const struct s3_version *v)
     printf("%s  %12s  %c %-16s  ", cli_time(v->time_ms, when),
            v->is_marker ? "DELETED" : cli_size(v->size, o->human, size),
            v->is_latest ? '*' : ' ', v->version);
-    cli_print_line("", v->key);
+    print_key(o, v->key, 0);
 }
 
 static int print_versions(void *arg, const struct s3_versions *page,
@@ -206,6 +206,21 @@ static int print_versions(void *arg, const struct s3_versions *page,
     return 0;
 }
 
+/* With sealed names, @prefix may also be a whole key. */
+static int list_versions(const struct objects *b, const char *prefix,
+                         struct totals *t, struct err *err)
+{
+    char *stored = NULL;
+    int rc = objects_stored_key(b->names, prefix, &stored, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = objects_each_version_page(b, stored, print_versions, t, err);
+    free(stored);
+    return rc;
+}
+
 static int list_prefix(struct s3_client *c, const struct options *o,
                        struct cli_target target, struct totals *t,
                        struct err *err)
@@ -214,8 +229,7 @@ static int list_prefix(struct s3_client *c, const struct options *o,
                               .bucket = target.bucket,
                               .delimiter = o->recursive ? NULL : "/",
                               .names = o->names != NULL ? &o->names_key : NULL};
-    int rc = o->versions ? objects_each_version_page(&b, target.key,
-                                                     print_versions, t, err)
+    int rc = o->versions ? list_versions(&b, target.key, t, err)
                          : list_keys(&b, target.key, t, err);
     char *folder =
         t->lines == 0 ? objects_folder_instead(target.key, rc) : NULL;

@@ -567,3 +567,13 @@ bool find_expr_surely_holds(const struct find_expr *e,
     CHECK(e->root != NULL);
     return surely_is(true, e->root, o, is_hidden);
 }
+
+bool find_expr_tests_key(const struct find_expr *e)
+{
+    for (size_t i = 0; i < e->count; i++) {
+        if (e->nodes[i].kind == COMPARE && e->nodes[i].field == FIND_KEY) {
+            return true;
+        }
+    }
+    return false;
+}

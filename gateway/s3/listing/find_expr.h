@@ -45,6 +45,7 @@ void find_expr_free(struct find_expr *e);
 
 /* Every key that it can hold for begins so; "" for any. Borrowed from @e. */
 const char *find_expr_prefix(const struct find_expr *e);
+bool find_expr_tests_key(const struct find_expr *e);
 
 struct find_object {
     const char *key;
