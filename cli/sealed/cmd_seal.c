@@ -1,6 +1,9 @@
 /* godwit seal, godwit open: files that only their recipients read. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -95,6 +98,37 @@ static int check_output(bool json, const char *output, const char *to,
                          "--json: the bytes would go to standard output too; "
                          "give --output FILE")
                : 0;
+}
+
+static char unfinished[PATH_MAX];
+
+static void remove_unfinished(int number)
+{
+    unlink(unfinished);
+    raise(number); /* Its default action is back. */
+}
+
+/* Nothing resumes the part file, so a signal must not leave it behind. */
+static int open_output(const char *path, struct whole_file *out,
+                       struct err *err)
+{
+    static const int signals[] = {SIGHUP, SIGINT, SIGTERM};
+    const struct sigaction once = {.sa_handler = remove_unfinished,
+                                   .sa_flags = (int)SA_RESETHAND};
+    int rc = whole_file_open(path, out, err);
+
+    if (rc != 0 || out->part == NULL) {
+        return rc;
+    }
+    snprintf(unfinished, sizeof unfinished, "%s", out->part);
+    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
+        struct sigaction now;
+        if (sigaction(signals[i], NULL, &now) == 0 &&
+            now.sa_handler == SIG_DFL) {
+            sigaction(signals[i], &once, NULL);
+        }
+    }
+    return 0;
 }
 
 /* Up to STEP bytes; 0 at the end. */
@@ -260,7 +294,7 @@ static int act_seal(void *options, int rest, char **argv, struct err *err)
         rc = open_input(path, &in, err);
     }
     if (rc == 0) {
-        rc = whole_file_open(to, &out, err);
+        rc = open_output(to, &out, err);
         if (rc == 0) {
             s->to = &out;
             s->pack = o->compress ? squeeze_new(false, seal_step, s) : NULL;
@@ -340,7 +374,7 @@ static int open_file(const struct unseal_identities *identities,
     if (rc != 0) {
         return rc;
     }
-    rc = whole_file_open(to, &out, err);
+    rc = open_output(to, &out, err);
     if (rc == 0) {
         u = unseal_new(identities, whole_file_write, &out);
         rc = open_bytes(u, in, armored, err);

@@ -3,6 +3,7 @@ nobody else. Method: godwit identity, seal, open, cp and cat against a running
 server; age and a reader of docs/internals/SEAL.md in Python as second opinions."""
 import os
 import shutil
+import signal
 import stat
 import subprocess
 
@@ -274,3 +275,15 @@ def test_wrong_questions_are_answered(tmp, key):
         assert why in godwit(*args, status=2).stderr
     assert b"No such file" in godwit("open", "x.age", "--identity",
                                      "/nowhere/key", status=1).stderr
+
+
+def test_a_signal_leaves_no_part_of_the_plaintext(tmp, key):
+    sealed = godwit("seal", "-r", key[1], "--output", "-", "-", stdin=blob(2 * MIB)).stdout
+    with subprocess.Popen([GODWIT, "open", "--identity", key[0], "--output", os.path.join(tmp, "plain"), "-"],
+                          stdin=subprocess.PIPE) as opening:
+        opening.stdin.write(sealed[:-1])  # That is more than a pipe holds, so the work has begun.
+        opening.stdin.flush()
+        assert any(name.endswith(".godwit-part") for name in os.listdir(tmp))
+        opening.terminate()
+        assert opening.wait() == -signal.SIGTERM
+    assert not any(name.startswith("plain") for name in os.listdir(tmp))
