@@ -339,23 +339,6 @@ def test_an_opened_file_is_fetched_again_after_an_edit_but_not_after_a_chmod(t, 
     assert [json.loads(line)["copied"] for line in done.stdout.splitlines()] == [1, 0, 0, 1, 1]
 
 
-def test_versions_and_where_heed_sealed_names(t):
-    key = t.tmp / "key"
-    t.server.cli("identity", "create", "--output", str(key))
-    t.server.cli("bucket", "set", t.bucket, "--versioning", "on")
-    t.write("a.jpg")
-    for _ in range(2):
-        t.run("cp", "-r", "--names", key, t.dir, f"{t.url}/p")
-    for place in "", "p/", "p/a.jpg":
-        listing = t.server.cli("ls", "--versions", "--names", str(key), f"{t.url}/{place}", text=True).stdout
-        assert [line.split()[-1] for line in listing.splitlines()] == ["p/a.jpg"] * 2
-    move = "mv", "-r", "--names", key, f"{t.url}/p", t.tmp / "out", "--where"
-    t.fails(2, "--exclude and --include", *move, 'size > 0 and not KEY like "*.jpg"')
-    assert len(t.keys()) == 1
-    t.run(*move, 'size > 0 or tag.key = "key"')
-    assert t.keys() == []
-
-
 def test_sync_opens_sealed_objects_and_names(t):
     key = t.tmp / "key"
     recipient = t.server.cli("identity", "create", "--output", str(key)).stdout.decode().strip()

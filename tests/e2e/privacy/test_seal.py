@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 from rig.edge import seal_reference
+from rig.s3.site import Site
 from rig.server import GODWIT
 from rig.terminal import UNATTENDED, on_terminal
 from rig.util import MIB, blob
@@ -287,3 +288,21 @@ def test_a_signal_leaves_no_part_of_the_plaintext(tmp, key):
         opening.terminate()
         assert opening.wait() == -signal.SIGTERM
     assert not any(name.startswith("plain") for name in os.listdir(tmp))
+
+
+def test_versions_and_where_heed_sealed_names(server, bucket, tmp):
+    t = Site(server, bucket, tmp)
+    key = t.tmp / "key"
+    t.server.cli("identity", "create", "--output", str(key))
+    t.server.cli("bucket", "set", t.bucket, "--versioning", "on")
+    t.write("a.jpg")
+    for _ in range(2):
+        t.run("cp", "-r", "--names", key, t.dir, f"{t.url}/p")
+    for place in "", "p/", "p/a.jpg":
+        listing = t.server.cli("ls", "--versions", "--names", str(key), f"{t.url}/{place}", text=True).stdout
+        assert [line.split()[-1] for line in listing.splitlines()] == ["p/a.jpg"] * 2
+    move = "mv", "-r", "--names", key, f"{t.url}/p", t.tmp / "out", "--where"
+    t.fails(2, "--exclude and --include", *move, 'size > 0 and not KEY like "*.jpg"')
+    assert len(t.keys()) == 1
+    t.run(*move, 'size > 0 or tag.key = "key"')
+    assert t.keys() == []
