@@ -7,6 +7,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/outcome.h"
 #include "cli/frame/parallel.h"
+#include "cli/frame/slips.h"
 #include "cli/transfer/buckets.h"
 #include "cli/transfer/filter.h"
 #include "cli/transfer/objects.h"
@@ -244,7 +245,7 @@ static int act(void *options, int rest, char **argv, struct err *err)
                                         o->dry_run};
     struct cli_target *targets = mem_calloc((size_t)rest, sizeof *targets);
     struct s3_client *c = NULL;
-    int rc = 0;
+    int rc = slips_check_removed(argv + 1, rest, err);
 
     if (o->versions && !o->force) {
         rc = err_set(err, ERR_BAD_INPUT, "--versions: works only with --force");

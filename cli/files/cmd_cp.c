@@ -398,6 +398,10 @@ static int run(int argc, char **argv)
                                         &err);
     }
     rc = rc != 0 ? rc : copy_command_open(c, argv + 1, rest, &err);
+    /* The whole line is checked before anything is replaced or removed. */
+    for (int i = 1; rc == 0 && i < rest; i++) {
+        rc = copy_command_run(c, argv[i], argv[rest], NULL, NULL, &err);
+    }
     if (rc != 0) {
         code = outcome_failed(&c->outcome, rc, &err);
     }

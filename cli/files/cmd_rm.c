@@ -9,6 +9,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "cli/frame/outcome.h"
+#include "cli/frame/slips.h"
 #include "cli/transfer/buckets.h"
 #include "cli/transfer/filter.h"
 #include "cli/transfer/objects.h"
@@ -73,7 +74,12 @@ static int remove_one(const struct options *o, const struct objects *b,
     if (o->version != NULL) {
         rc = must_exist || o->dry_run ? check_version(o, b, key, err) : 0;
     } else if (must_exist) {
-        rc = s3_client_head_object(b->client, b->bucket, key, NULL, err);
+        rc = objects_find(b, key, err);
+        if (rc == ERR_DENIED) {
+            return err_wrap(err, rc,
+                            "cannot tell whether it exists, which --force "
+                            "does not ask");
+        }
     }
     if (rc == 0 && !o->dry_run) {
         rc = s3_client_delete_version(b->client, b->bucket, key, o->version,
@@ -91,19 +97,14 @@ static int remove_one(const struct options *o, const struct objects *b,
 static int remove_namesake(const struct options *o, const struct objects *b,
                            const char *key, bool *hidden, struct err *err)
 {
-    bool any, exists;
     int rc;
 
     if (!filter_selects(&o->filter, name_last(key))) {
         return 0;
     }
-    rc = s3_client_head_object(b->client, b->bucket, key, NULL, err);
-    exists = rc == 0;
-    if (rc == ERR_DENIED) {
-        rc = objects_peek(b, key, &any, &exists, err);
-        *hidden = rc == ERR_DENIED;
-    }
-    if (exists) {
+    rc = objects_find(b, key, err);
+    *hidden = rc == ERR_DENIED;
+    if (rc == 0) {
         rc = remove_one(o, b, key, false, err);
     }
     return rc == ERR_NO_KEY || *hidden ? 0 : rc;
@@ -272,14 +273,46 @@ static int remove_name(struct options *o, struct s3_client *c, const char *name,
     if (rc != 0) {
         return rc;
     }
-    rc = check_asked(o, &t, name, err);
-    rc = rc != 0 ? rc : filter_check_below(&o->filter, name, err);
-    if (rc == 0 && !may_remove(o, name)) {
+    if (!may_remove(o, name)) {
         rc = err_set(err, ERR_DENIED, "%s: not removed", name);
-    } else if (rc == 0) {
+    } else {
         rc = remove_target(o, c, &t, name, err);
     }
     cli_target_free(&t);
+    return rc;
+}
+
+static int check_name(const struct options *o, const char *name,
+                      struct err *err)
+{
+    struct cli_target t;
+    int rc = cli_target(name, false, &t, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = check_asked(o, &t, name, err);
+    cli_target_free(&t);
+    return rc != 0 ? rc : filter_check_below(&o->filter, name, err);
+}
+
+/* The whole line is checked before anything is removed. */
+static int check_line(const struct options *o, char *const *names, int count,
+                      struct err *err)
+{
+    int rc = slips_check_removed(names, count, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* Only the version "null" is one that several keys can have. */
+    if (count > 1 && o->version != NULL && strcmp(o->version, "null") != 0) {
+        return objects_check_version(o->version, false, err);
+    }
+    rc = filter_check(&o->filter, err);
+    for (int i = 0; rc == 0 && i < count; i++) {
+        rc = check_name(o, names[i], err);
+    }
     return rc;
 }
 
@@ -298,10 +331,7 @@ static int run(int argc, char **argv)
     }
     o.outcome = (struct outcome){
         .command = &cli_rm, .json = o.common.json, .dry_run = o.dry_run};
-    /* Only the version "null" is one that several keys can have. */
-    rc = rest > 1 && o.version != NULL && strcmp(o.version, "null") != 0
-             ? objects_check_version(o.version, false, &err)
-             : filter_check(&o.filter, &err);
+    rc = check_line(&o, argv + 1, rest, &err);
     rc = rc != 0 ? rc : cli_open(&o.common, &c, &err);
     if (rc != 0) {
         code = outcome_failed(&o.outcome, rc, &err);

@@ -324,7 +324,7 @@ int copy_command_run(struct copy_command *o, const char *from, const char *to,
     c.to.bucket = target.bucket;
     c.given_len = strlen(to);
     rc = rc != 0 ? rc : check(o, &c, err);
-    if (rc == 0) {
+    if (rc == 0 && fn != NULL) {
         rc = copy_init(&c, err);
         rc = rc != 0 ? rc : fn(arg, &c, from_name, to_name, err);
         copy_close(&c);

@@ -97,7 +97,7 @@ void copy_command_close(struct copy_command *o,
                         const struct cli_command *command);
 
 /* Prepares the copy from @from to @to, and calls @fn with the path or key of
- * each. */
+ * each. Without @fn, it only checks that the names and the options fit. */
 int copy_command_run(struct copy_command *o, const char *from, const char *to,
                      int (*fn)(void *arg, struct copy *c, const char *from,
                                const char *to, struct err *err),

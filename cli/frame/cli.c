@@ -15,6 +15,7 @@
 #include "base/settings/spelling.h"
 #include "base/text.h"
 #include "cli/frame/help.h"
+#include "cli/frame/slips.h"
 #include "cli/frame/syntax.h"
 #include "cli/frame/verbs.h"
 #include "cli/frame/warnings.h"
@@ -230,7 +231,8 @@ bool cli_args(const struct cli_command *c, void *options, int argc, char **argv,
     /* Reading the options removes them from @argv. */
     syntax_warnings(c, argv + 1, argc - 1, &warnings);
     config_init(c->table, options);
-    if (cli_flags(c, options, argc, argv, rest, &err) != 0 ||
+    if (slips_check_options(c, argv + 1, argc - 1, &err) != 0 ||
+        cli_flags(c, options, argc, argv, rest, &err) != 0 ||
         (!ended && check_strays(c, argv, *rest, &err) != 0) ||
         respell(c, argv + 1, *rest, &err) != 0 ||
         (*rest > 0 && check_contradictions(c, options, argv[1], &err) != 0)) {

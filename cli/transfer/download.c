@@ -290,7 +290,8 @@ static int on_pass(void *arg, const void *p, size_t len, struct err *err)
 
 static int download_in_one_pass(const struct download_options *o,
                                 const char *bucket, const char *key,
-                                const char *path, struct err *err)
+                                const char *path, bool only_new,
+                                struct err *err)
 {
     struct pass pass = {.progress = o->progress};
     struct s3_get g = {.bucket = bucket,
@@ -303,7 +304,7 @@ static int download_in_one_pass(const struct download_options *o,
     if (rc != 0) {
         return rc;
     }
-    pass.out.only_new = o->only_new;
+    pass.out.only_new = only_new;
     if (o->identities != NULL) {
         pass.unseal = unseal_new(o->identities, whole_file_write, &pass.out);
     }
@@ -331,10 +332,11 @@ int download_file(const struct download_options *o, const char *bucket,
     struct job j = {
         .o = o, .bucket = bucket, .key = key, .path = path, .fd = -1};
     struct stat there;
+    bool only_new;
     int rc;
 
     if (strcmp(path, "-") == 0) {
-        return download_in_one_pass(o, bucket, key, path, err);
+        return download_in_one_pass(o, bucket, key, path, false, err);
     }
     if (o->no_clobber && stat(path, &there) == 0) {
         return S_ISDIR(there.st_mode)
@@ -348,8 +350,10 @@ int download_file(const struct download_options *o, const char *bucket,
     if (rc == 0 && S_ISDIR(there.st_mode)) {
         return err_set(err, ERR_IO, "%s: is a folder", path);
     }
+    /* Another program may create the file during the download. */
+    only_new = o->only_new || (o->no_clobber && rc != 0);
     if (o->identities != NULL || special_is(path)) {
-        return download_in_one_pass(o, bucket, key, path, err);
+        return download_in_one_pass(o, bucket, key, path, only_new, err);
     }
     rc = fetch(&j, err);
     if (rc == 0) {
@@ -365,7 +369,7 @@ int download_file(const struct download_options *o, const char *bucket,
         unlink(j.part_path);
     }
     if (rc == 0 &&
-        (rc = whole_file_rename(j.part_path, path, o->only_new, err)) != 0) {
+        (rc = whole_file_rename(j.part_path, path, only_new, err)) != 0) {
         unlink(j.part_path);
     }
     /* Bytes that are wrong or of an old object are of no use to a next run. */

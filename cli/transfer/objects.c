@@ -173,6 +173,26 @@ int objects_peek(const struct objects *b, const char *prefix, bool *any,
     return rc;
 }
 
+int objects_find(const struct objects *b, const char *key, struct err *err)
+{
+    int refusal = s3_client_head_object(b->client, b->bucket, key, NULL, err);
+    struct err why = {{0}};
+    bool any, itself;
+    int rc;
+
+    if (refusal != ERR_DENIED && refusal != ERR_BAD_INPUT) {
+        return refusal;
+    }
+    rc = objects_peek(b, key, &any, &itself, &why);
+    if (rc == ERR_DENIED || rc == ERR_BAD_INPUT) {
+        return refusal;
+    }
+    if (rc != 0) {
+        return err_set(err, rc, "%s", why.text);
+    }
+    return itself ? 0 : err_set(err, ERR_NO_KEY, "no such key");
+}
+
 /* ---- removing ---- */
 
 /* The keys of one DeleteObjects request. */

@@ -46,6 +46,9 @@ char *objects_folder_instead(const char *prefix, int rc);
  * with the key @prefix. */
 int objects_peek(const struct objects *b, const char *prefix, bool *any,
                  bool *itself, struct err *err);
+/* Returns 0 if there is an object @key, and ERR_NO_KEY if there is none. If the
+ * object may not be read, or needs an SSE-C key, the listing tells. */
+int objects_find(const struct objects *b, const char *key, struct err *err);
 
 /* Checks the value of --version-id, which may be NULL. @single says whether the
  * command reads exactly one object. */

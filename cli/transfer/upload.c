@@ -21,7 +21,9 @@
 #include "base/units.h"
 #include "cli/frame/parallel.h"
 #include "cli/frame/progress.h"
+#include "cli/transfer/objects.h"
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 #include "crypto/digest.h"
 
 #define PIECE ((size_t)256 << 10)
@@ -471,17 +473,30 @@ int upload_bytes(const struct upload_options *o, const void *p, size_t len,
     return put_single(o, body, bucket, key, err);
 }
 
+/* Another store may ignore If-None-Match in a copy or an upload in parts. */
+static bool obeys_conditions(const struct objects *b)
+{
+    struct s3_peer peer = {.offer = REMOTE_PLAIN};
+
+    (void)s3_client_greet(b->client, b->bucket, &peer, NULL);
+    return peer.offer == REMOTE_GODWIT;
+}
+
 int upload_refuse_clobber(const struct upload_options *o, const char *bucket,
                           const char *key, struct err *err)
 {
+    const struct objects b = {.client = o->client, .bucket = bucket};
     int rc;
 
     if (!o->no_clobber) {
         return 0;
     }
-    rc = s3_client_head_object(o->client, bucket, key, NULL, err);
+    rc = objects_find(&b, key, err);
     if (rc == 0) {
         return err_set(err, ERR_PRECONDITION, "already exists");
+    }
+    if (rc == ERR_DENIED && obeys_conditions(&b)) {
+        return 0; /* the write itself is refused if the name is taken */
     }
     return rc == ERR_NO_KEY ? 0 : rc;
 }
