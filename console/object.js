@@ -123,7 +123,7 @@ function lock(bucket, key, { headers }, check) {
         value: until.slice(0, 10) }),
       modeField("mode", headers.get("x-amz-object-lock-mode"))],
     act: ({ day, mode }) => put("retention", xml("Retention", xmlText("Mode", mode),
-      xmlText("RetainUntilDate", `${day}T00:00:00Z`))),
+      xmlText("RetainUntilDate", until.startsWith(day) ? until : `${day}T00:00:00Z`))),
   });
 
   return versionId && card("Object Lock", facts([["Retention", until
@@ -155,6 +155,16 @@ async function undelete(bucket, key) {
 const copyUp = (bucket, key, id) => s3("PUT", bucket, key, { headers: {
   "x-amz-copy-source": `${pathOf(bucket, key)}?versionId=${id}` } });
 
+// Unless versioning is enabled, the copy takes the place of the version "null".
+async function restore(bucket, key, id) {
+  const state = await s3("GET", bucket, undefined, { query: { versioning: "" } })
+    .then((answer) => text(answer, "Status"), () => "");
+  const copy = () => copyUp(bucket, key, id);
+  return state === "Enabled" ? copy().then(changed) : sure("Restore", `this version of ${key}`,
+    `${state ? "Versioning is suspended, so" : "If versioning is suspended,"} this destroys any ` +
+    "version that was written without versioning, even the current one.", copy);
+}
+
 async function versions(bucket, key, shown, after) {
   const list = await versionsOf(bucket, key, after);
   const older = button("Show older versions", () =>
@@ -176,8 +186,8 @@ async function versions(bucket, key, shown, after) {
           : latest ? badge("good", "Current")
             : id === shown ? badge("warn", "Shown here") : "Old version",
         [!marker && act("Download", () => download(bucket, key, id)),
-          latest === marker && act("Restore", () => (marker ? undelete(bucket, key)
-            : copyUp(bucket, key, id)).then(changed, told)),
+          latest === marker && act("Restore", () => (marker ? undelete(bucket, key).then(changed)
+            : restore(bucket, key, id)).catch(told)),
           act("Delete", () => remove(bucket, key, id, () => id === "null" && unchanged(true,
             versionsOf(bucket, key, after).then((now) => now.some((n) => n.isEqualNode(node))))))],
       ];

@@ -172,9 +172,22 @@ function build({ effect, users, level, buckets, prefix }, old, bucket) {
   const opens = effect === "Allow" && Principal === "*";
   const ownSid = old?.Sid === ANY_OWNER ? undefined : old?.Sid;
   const Sid = ownSid ?? (opens ? ANY_OWNER : undefined);
-  return statements(level, bucket ? [bucket] : namesIn(buckets), prefix).map((s, i) =>
+  const literal = prefix.replace(/[*?]/g, "${$&}");
+  return statements(level, bucket ? [bucket] : namesIn(buckets), literal).map((s, i) =>
     ({ Sid: i === 0 ? Sid : undefined, ...s, Effect: effect, Principal,
       Action: actionsFor(effect, s.Action) }));
+}
+
+/**
+ * A final * is surely meant as a wildcard, and older policies cannot escape one.
+ * @param {Form} form @param {string} policy
+ */
+function checked(form, policy) {
+  if (form.prefix.endsWith("*")) throw new Error("Leave out the * at the end of the prefix.");
+  if (/[*?]/.test(form.prefix) && policy && JSON.parse(policy).Version !== "2012-10-17") {
+    throw new Error("A prefix with * or ? needs a policy of Version 2012-10-17.");
+  }
+  return form;
 }
 
 /**
@@ -187,7 +200,7 @@ function formOf(s) {
   return { effect: s.Effect, level: levelOf(s) ?? "",
     users: principals(s.Principal).join(", "),
     buckets: paths.flatMap((path) => path ? [path[1]] : []).join(", "),
-    prefix: paths.find(Boolean)?.[2] ?? "" };
+    prefix: paths.find(Boolean)?.[2].replace(/\$\{([*?])}/g, "$1") ?? "" };
 }
 
 /**
@@ -219,7 +232,7 @@ async function fields(old, bucket) {
     !bucket && await bucketsField(namesIn(now.buckets)),
     field("Prefix", { name: "prefix", value: now.prefix },
       "Optional: limits the permission to names that start with it, such as reports/. " +
-      "A Deny does not hide them from listings of the folders above.")];
+      "It has no wildcards. A Deny does not hide them from listings of the folders above.")];
 }
 
 // ---- editors ----
@@ -252,7 +265,7 @@ export const bucketPolicy = (bucket, current, save) => editor({ ...jsonOf(curren
   title: "Bucket policy", reread: () => setting(bucket, "policy"),
   about: "The bucket policy gives other users or the public access to this bucket.",
   columns: [["Users"], ...COLUMNS], cells: (s) => [who(s), ...cells(s)],
-  fields: (old) => fields(old, bucket), build: (form, old) => build(form, old, bucket),
+  fields: (old) => fields(old, bucket), build: (form, old) => build(checked(form, current), old, bucket),
   resolve: (form) => resolve(form, bucket),
   review: async (rules, before) => {
     const denials = onlyIn(before, rules, describe).filter((s) => s.Effect === "Deny");
@@ -281,7 +294,8 @@ export const identityPolicy = (list, holder, about, save, fallback) => editor({
     return now && policiesOf(now).own;
   },
   none: "None is set here. Groups and other policies can give permissions too.",
-  fields: (old) => fields(old), build: (form, old) => build(form, old),
+  fields: (old) => fields(old),
+  build: (form, old) => build(checked(form, policiesOf(holder).own), old),
   review: (rules, before) => ({ body: [difference(rules, before, describe),
     fallback && (rules.length === 0) !== (before.length === 0) && h("p", { class: "warn" },
       rules.length === 0 ? `Without a policy, they can ${fallback}.`

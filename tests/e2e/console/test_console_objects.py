@@ -15,6 +15,7 @@ from selenium.webdriver.common.keys import Keys
 
 from rig.console import console_fixtures
 from rig.console.console_fixtures import names_shown, put_many
+from rig.s3.raw_requests import get
 
 axe = console_fixtures.axe  # a fixture
 store = console_fixtures.store  # a fixture
@@ -120,6 +121,49 @@ def test_what_was_deleted_comes_back_and_so_does_an_older_version(page, store):
     page.go("#/deleted/kept2")
     page.press("a/")
     page.sees("No deleted objects")
+
+
+def test_a_restore_asks_before_it_destroys_a_version(page, store):
+    s3, where = store.client(), {"Bucket": "paused", "Key": "a.txt"}
+    s3.create_bucket(Bucket="paused")
+    for state in "Enabled", "Suspended":
+        s3.put_bucket_versioning(Bucket="paused", VersioningConfiguration={"Status": state})
+        s3.put_object(**where, Body=state.encode())
+    page.go("#/object/paused/a.txt")
+    page.find("tr:last-child [aria-label^=Restore]").click()
+    page.sees("Versioning is suspended, so this destroys")
+    assert s3.get_object(**where)["Body"].read() == b"Suspended"
+    page.press("Restore")
+    page.sees("Enabled", "pre")
+
+
+def test_a_prefix_of_a_permission_has_no_wildcards(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="asked")
+    for key in "a?b*/f", "axb*/f", "a?bc/f":
+        s3.put_object(Bucket="asked", Key=key, Body=b"")
+    page.go("#/bucket/asked")
+    page.press("Add permission")
+    page.fill(users="*", prefix="a/*")
+    page.press("Review")
+    page.sees("Leave out the *")
+    page.fill(prefix="a?b*/")
+    page.press("Review")
+    page.press("Make it public")
+    page.sees("This bucket is public.")
+    for name, status in ("a%3Fb%2A/", 200), ("axb%2A/", 403), ("a%3Fbc/", 403):
+        assert get(store, f"/asked/{name}f").status == get(store, f"/asked?prefix={name}").status == status
+
+
+def test_a_retention_that_is_saved_unchanged_keeps_its_time(page, store):
+    s3, where = store.client(), {"Bucket": "retained", "Key": "a"}
+    s3.create_bucket(Bucket="retained", ObjectLockEnabledForBucket=True)
+    s3.put_object(**where, Body=b"", ObjectLockMode="GOVERNANCE", ObjectLockRetainUntilDate="2099-01-01T12:00:00Z")
+    page.go("#/object/retained/a")
+    page.press("Set retention…")
+    page.press("Save")
+    page.settled()
+    assert s3.get_object_retention(**where)["Retention"]["RetainUntilDate"].hour == 12
 
 
 def test_a_picture_is_shown_and_downloaded(page, store, tmp):
