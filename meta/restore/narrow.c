@@ -296,6 +296,45 @@ void narrow_policy(struct command_bytes then, struct command_bytes now,
     json_tree_free(b);
 }
 
+/* Returns true if each statement of @parts that has the effect of @denying is
+ * covered by one of @wholes. The version decides what a variable means. */
+static bool are_covered(const struct json_node *parts, bool denying,
+                        const struct json_node *wholes)
+{
+    EACH_ITEM (part, parts) {
+        const struct json_node *statements = json_at(part, "Statement");
+        if (statements == NULL) {
+            return false;
+        }
+        EACH_ITEM (s, statements) {
+            bool has_variable = memchr(s->raw, '$', s->raw_len) != NULL;
+            bool covered = denies(s) != denying;
+            EACH_ITEM (whole, wholes) {
+                covered |=
+                    is_covered(s, json_at(whole, "Statement")) &&
+                    (!has_variable || is_same(json_at(part, "Version"),
+                                              json_at(whole, "Version")));
+            }
+            if (!covered) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+bool narrow_is_within(const struct buf *a, const struct buf *b)
+{
+    struct json_tree *x = parse(bytes_of_buf(a)), *y = parse(bytes_of_buf(b));
+    bool within = x != NULL && y != NULL &&
+                  are_covered(json_tree_root(x), false, json_tree_root(y)) &&
+                  are_covered(json_tree_root(y), true, json_tree_root(x));
+
+    json_tree_free(x);
+    json_tree_free(y);
+    return within;
+}
+
 /* ---- public access blocks, as s3_public_access_judge writes them ---- */
 
 static bool has_flag(struct command_bytes block, const char *flag)

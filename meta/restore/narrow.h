@@ -27,4 +27,8 @@ narrow_f narrow_bucket_acl;
 narrow_f narrow_object_acl;
 narrow_f narrow_provider;
 
+/* Returns true if the policies @a together are known to allow no more than the
+ * policies @b, whatever other policies apply. Both are JSON arrays. */
+bool narrow_is_within(const struct buf *a, const struct buf *b);
+
 #endif

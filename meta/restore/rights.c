@@ -3,9 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/text.h"
+#include "meta/restore/narrow.h"
+
+#define OF_AWS "arn:aws:iam::aws:policy/"
 
 /* store/identity/iam_record.h describes the records and their rows' names. */
 static const struct site_item *find_policy(const struct site_item *holder,
@@ -86,29 +91,138 @@ bool rights_may_deny(const struct site_item *holder,
     return denies;
 }
 
+/* ---- comparing ---- */
+
+/* One of the two states of a user, group or managed policy. */
+struct side {
+    const struct site_item *item;
+    const struct site_items *all;
+    struct json_tree *record;
+    struct buf own; /* a JSON array of the policies that only this side has */
+};
+
+static void add_own(struct side *s, const char *document)
+{
+    buf_printf(&s->own, "%s%s", s->own.len > 1 ? "," : "", document);
+}
+
+/* Returns the version in effect of a managed policy, or NULL. */
+static const char *in_effect(const struct json_tree *record)
+{
+    const struct json_node *root = json_tree_root(record);
+    const char *version = json_text_or(json_at(root, "about"), "default", "");
+
+    for (const struct json_node *n = first_of(record, "policies"); n != NULL;
+         n = n->next) {
+        if (strcmp(n->name, version) == 0) {
+            return n->text;
+        }
+    }
+    return NULL;
+}
+
+/* Returns false if the policy's document is not known. */
+static bool add_attached(struct side *s, const char *arn)
+{
+    struct json_tree *policy =
+        json_tree_of(site_text(find_policy(s->item, arn, s->all)));
+    const char *document = text_starts(arn, OF_AWS) ? NULL : in_effect(policy);
+    const bool known = document != NULL;
+
+    if (known) {
+        add_own(s, document);
+    }
+    json_tree_free(policy);
+    return known;
+}
+
+static void add_inline(struct side *s, const struct side *other)
+{
+    for (const struct json_node *n = first_of(s->record, "policies"); n != NULL;
+         n = n->next) {
+        if (!has_entry(other->record, "policies", n)) {
+            add_own(s, n->text);
+        }
+    }
+}
+
+/* A detached policy must be unchanged, or attaching it again could give rights
+ * that the holder never had. AWS's policies are not known here, but none
+ * denies. */
+static bool collect_of_holder(struct side *then, struct side *now)
+{
+    add_inline(then, now);
+    add_inline(now, then);
+    for (const struct json_node *n = first_of(now->record, "attached");
+         n != NULL; n = n->next) {
+        if (!has_entry(then->record, "attached", n) &&
+            !text_starts(n->name, OF_AWS) && !add_attached(now, n->name)) {
+            return false;
+        }
+    }
+    for (const struct json_node *n = first_of(then->record, "attached");
+         n != NULL; n = n->next) {
+        if (has_entry(now->record, "attached", n)) {
+            continue;
+        }
+        if (strcmp(site_text(find_policy(then->item, n->name, then->all)),
+                   site_text(find_policy(now->item, n->name, now->all))) != 0 ||
+            !add_attached(then, n->name)) {
+            return false;
+        }
+    }
+    return has_all(then->record, "inactive", now->record) &&
+           has_all(then->record, "about", now->record) &&
+           has_all(now->record, "about", then->record);
+}
+
+/* Returns false if the two differ in more than can be compared. */
+static bool collect(struct side *then, struct side *now)
+{
+    const char *path = json_text_or(json_tree_root(then->record), "path", NULL);
+    const char *old = site_text(then->item), *new = site_text(now->item);
+
+    if (path != NULL) {
+        if (!json_is_text(json_tree_root(now->record), "path", path)) {
+            return false;
+        }
+        if (strstr(site_subject(then->item), "/policy:") == NULL) {
+            return collect_of_holder(then, now);
+        }
+        old = in_effect(then->record);
+        new = in_effect(now->record);
+    }
+    /* An account without a policy has an owner's rights. */
+    if (old == NULL || new == NULL || old[0] == '\0' || new[0] == '\0' ||
+        strcmp(old, new) == 0) {
+        return false;
+    }
+    add_own(then, old);
+    add_own(now, new);
+    return true;
+}
+
 bool rights_only_grow(const struct site_item *earlier,
+                      const struct site_items *all_then,
                       const struct site_item *later,
                       const struct site_items *all)
 {
-    struct json_tree *then = json_tree_of(site_text(earlier));
-    struct json_tree *now = json_tree_of(site_text(later));
-    const char *path = json_text_or(json_tree_root(then), "path", NULL);
-    bool grows =
-        path != NULL && json_is_text(json_tree_root(now), "path", path) &&
-        has_all(now, "policies", then) && has_all(now, "attached", then) &&
-        has_all(then, "inactive", now) && has_all(then, "about", now) &&
-        has_all(now, "about", then);
+    struct side then = {.item = earlier,
+                        .all = all_then,
+                        .record = json_tree_of(site_text(earlier))};
+    struct side now = {
+        .item = later, .all = all, .record = json_tree_of(site_text(later))};
+    bool grows;
 
-    for (const struct json_node *n = first_of(now, "policies");
-         n != NULL && grows; n = n->next) {
-        grows = has_entry(then, "policies", n) || !may_deny(n->text);
-    }
-    for (const struct json_node *n = first_of(now, "attached");
-         n != NULL && grows; n = n->next) {
-        grows = has_entry(then, "attached", n) ||
-                !may_deny(site_text(find_policy(later, n->name, all)));
-    }
-    json_tree_free(then);
-    json_tree_free(now);
+    buf_char(&then.own, '[');
+    buf_char(&now.own, '[');
+    grows = collect(&then, &now);
+    buf_char(&then.own, ']');
+    buf_char(&now.own, ']');
+    grows = grows && narrow_is_within(&then.own, &now.own);
+    json_tree_free(then.record);
+    json_tree_free(now.record);
+    buf_free(&then.own);
+    buf_free(&now.own);
     return grows;
 }

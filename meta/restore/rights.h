@@ -16,9 +16,10 @@ void rights_attached(const struct site_item *holder,
 /* Returns true if a policy of @holder may have a statement that denies. */
 bool rights_may_deny(const struct site_item *holder,
                      const struct site_items *all);
-/* Returns true if the IAM record @later is @earlier with more policies, none of
- * which denies. */
+/* Returns true if @later allows all that @earlier did, and differs from it only
+ * in its policies. @all_then is the list that has @earlier. */
 bool rights_only_grow(const struct site_item *earlier,
+                      const struct site_items *all_then,
                       const struct site_item *later,
                       const struct site_items *all);
 

@@ -90,6 +90,44 @@ def test_what_is_carried_over_gives_nobody_a_new_right(make_server, tmp_path):
     assert [answer(s, keys_of(name)) for name in effects] + [own] == [DENIED] * 4
 
 
+def test_edits_of_policies_are_undone_only_if_they_grant_more(make_server, tmp_path):
+    def policy(action, effect="Allow"):
+        return json.dumps({"Version": "2012-10-17", "Statement": {"Effect": effect, "Action": action, "Resource": "*"}})
+
+    def put(name, *statement):
+        users.put_user_policy(UserName=name, PolicyName="p", PolicyDocument=policy(*statement))
+
+    s = make_server()
+    users = iam(s)
+    s.client().create_bucket(Bucket="bkt")
+    less, more = "s3:PutObject", ["s3:Put*", "s3:ListBucket"]
+    edits = {"wider": (less, more), "narrower": (more, less), "other": ("s3:ListBucket", less)}
+    names = ["/pardoned", "/promoted", "/demoted", "account", *(f"/{kind}{name}" for name in edits for kind in "im")]
+    for name in names:
+        add_user(s, name, granted=name in ("/pardoned", "/demoted"))
+    arns = {}
+    for name, (then, _) in edits.items():
+        put("i" + name, then)
+        arns[name] = users.create_policy(PolicyName=name, PolicyDocument=policy(then))["Policy"]["Arn"]
+        users.attach_user_policy(UserName="m" + name, PolicyArn=arns[name])
+    put("pardoned", "s3:List*", "Deny")
+    s.cli("user", "policy", "/promoted", "--attach", "writeonly")
+    s.cli("user", "policy", "account", "--policy", "writeonly")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+
+    for name, (_, now) in edits.items():
+        put("i" + name, now)
+        users.create_policy_version(PolicyArn=arns[name], PolicyDocument=policy(now), SetAsDefault=True)
+    users.delete_user_policy(UserName="pardoned", PolicyName="p")
+    for name, then, now in ("/promoted", "writeonly", "readwrite"), ("/demoted", "readwrite", "writeonly"):
+        s.cli("user", "policy", name, "--detach", then)
+        s.cli("user", "policy", name, "--attach", now)
+    s.cli("user", "policy", "account", "--policy", "readwrite")
+    restore(s, tmp_path / "backup")
+    assert {name: answer(s, keys_of(name)) for name in names} == dict.fromkeys(names, DENIED)
+    assert answer(s, keys_of("account"), "PUT", "own") == DENIED
+
+
 def test_a_revoked_device_stays_revoked(tmp_path):
     with tls_server() as s:
         s.client().create_bucket(Bucket="bkt")
