@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <openssl/evp.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -168,8 +169,8 @@ static int overwrite(int fd, struct err *err)
     return 0;
 }
 
-int root_keys_save(const char *path, const struct root_keys *keys,
-                   struct err *err)
+static int replace_file(const char *path, const struct root_keys *keys,
+                        struct err *err)
 {
     int old = open(path, O_WRONLY | O_CLOEXEC);
     struct buf text = {0};
@@ -189,5 +190,40 @@ int root_keys_save(const char *path, const struct root_keys *keys,
         rc = rc == 0 ? overwrite(old, err) : rc;
         close(old);
     }
+    return rc;
+}
+
+static bool holds_exactly(const char *path, const struct root_keys *keys)
+{
+    struct root_keys found = {.count = 0};
+    bool same = root_keys_load(path, NULL, &found, NULL) == 0 &&
+                found.count == keys->count &&
+                mem_diff(found.key, keys->key, keys->count * ROOT_KEY) == 0;
+
+    mem_wipe(&found, sizeof found);
+    return same;
+}
+
+/* A link says on which disk the operator wants the key. A missing target may be
+ * on a disk that is not mounted, and one that is right may be read-only. */
+int root_keys_save(const char *path, const struct root_keys *keys,
+                   struct err *err)
+{
+    struct stat st;
+    char *target;
+    int rc;
+
+    if (lstat(path, &st) != 0 || !S_ISLNK(st.st_mode)) {
+        return replace_file(path, keys, err);
+    }
+    target = realpath(path, NULL);
+    if (target == NULL) {
+        return err_set(err, ERR_PRECONDITION,
+                       "%s: the target of this symbolic link cannot be found; "
+                       "mount its disk, or remove the link",
+                       path);
+    }
+    rc = holds_exactly(target, keys) ? 0 : replace_file(target, keys, err);
+    free(target);
     return rc;
 }

@@ -222,11 +222,31 @@ static int ask_backup(const struct options *o, struct meta_backup_info *info,
     return rc;
 }
 
+static void note_key_option(const struct options *o, bool was_running)
+{
+    if (o->master_key == NULL && o->master_key_passphrase == NULL &&
+        o->master_key_command == NULL) {
+        return;
+    }
+    if (was_running) {
+        fputs(
+            "note: the key that you gave was not used, because a running "
+            "server encrypts the backup with its own root key\n",
+            stderr);
+    } else if (o->master_key != NULL && strcmp(o->master_key, "none") == 0) {
+        fputs(
+            "warning: the backup is not encrypted, so anyone who has the file "
+            "can read its names and small objects\n",
+            stderr);
+    }
+}
+
 static int backup(const struct options *o, struct err *err)
 {
     const struct server_options server = of_server(o);
     struct meta_backup_info info = {.format = 0};
     int rc = need(o->output, "--output FILE", err);
+    bool is_running;
 
     if (rc == 0 && (strcmp(o->output, "-") == 0 || cli_is_remote(o->output))) {
         return err_set(err, ERR_BAD_INPUT, "--output: must be a local file");
@@ -235,7 +255,8 @@ static int backup(const struct options *o, struct err *err)
         stage_begin("writing the backup");
         rc = store_catalogue_backup(&server, o->output, &info, err);
     }
-    if (rc == ERR_LOCKED || (rc == 0 && o->common.data == NULL)) {
+    is_running = rc == ERR_LOCKED || (rc == 0 && o->common.data == NULL);
+    if (is_running) {
         rc = ask_backup(o, &info, err);
     }
     stage_end();
@@ -243,6 +264,7 @@ static int backup(const struct options *o, struct err *err)
         struct result r;
         struct json_writer *w = result_start(&r, STRINGS("file", o->output));
 
+        note_key_option(o, is_running);
         json_write_u64(w, "applied", info.applied);
         json_write_u64(w, "bytes", info.size_bytes);
         result_finish(&r, o->common.json);

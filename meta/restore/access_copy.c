@@ -11,6 +11,7 @@
 #include "meta/read/meta_internal.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/keys/meta_retired.h"
 
 /* Each enrolment has a new number, so an item's name has that too. */
 static int read_devices(struct survivor *s, enum meta_device_state state,
@@ -25,6 +26,16 @@ static int read_devices(struct survivor *s, enum meta_device_state state,
         site_items_add(out, (const char *)sqlite3_column_text(q.row, 0));
     }
     return query_close(&q);
+}
+
+static int read_rotation(struct survivor *s, struct access_copy *out,
+                         struct err *err)
+{
+    struct query q =
+        sql_open(&s->db, err, SQL("SELECT entry, changed FROM root_key"));
+    int rc = QUERY_ROW(q, NULL, TO(out->rotation_entry), TO(out->rotation_ms));
+
+    return rc != 0 ? rc : meta_retired_read(&s->db, &out->retired_ms, err);
 }
 
 int access_copy_read(struct survivor *s, struct access_copy *out,
@@ -45,6 +56,9 @@ int access_copy_read(struct survivor *s, struct access_copy *out,
     rc = query_close(&q);
     if (rc == 0) {
         rc = sql_has(&s->db, err, &out->encrypts, SQL("SELECT 1 FROM secrets"));
+    }
+    if (rc == 0) {
+        rc = read_rotation(s, out, err);
     }
     if (rc == 0) {
         rc = meta_site_read(&s->db, &out->stored, &out->present, err);

@@ -25,6 +25,8 @@ struct access_copy {
     bool descends; /* from the new catalogue */
     struct site_items present, stored;
     struct site_items devices, revoked_devices; /* named "NUMBER\nNAME" */
+    /* Its last rotation of the root key, and meta_retired.h; 0 if none. */
+    uint64_t rotation_entry, rotation_ms, retired_ms;
     bool encrypts; /* its secrets, with these master keys: */
     struct meta_master_key *masters;
     size_t master_count;

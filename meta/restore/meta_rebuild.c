@@ -29,6 +29,7 @@
 #include "meta/meta_groups.h"
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/backup_root.h"
 #include "meta/restore/first_log.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/lost_revocations.h"
@@ -819,8 +820,8 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
 }
 
 static int backup_one(const char *dir, const struct meta_backup_info *who,
-                      bool log, const uint8_t *root, struct meta_backup **out,
-                      struct err *err)
+                      bool log, struct backup_root *root,
+                      struct meta_backup **out, struct err *err)
 {
     char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
     char *full = mem_printf("%s/backup.db", dir);
@@ -840,7 +841,14 @@ static int backup_one(const char *dir, const struct meta_backup_info *who,
         rc = meta_db_open(&in, log ? full : db, META_DB_READER, err);
     }
     if (rc == 0) {
-        rc = meta_backup_open(&in, temp, who, root, NULL, out, err);
+        if (root != NULL && who->partition == 0) {
+            rc = backup_root_choose(root, &in, err);
+        }
+        if (rc == 0) {
+            rc = meta_backup_open(&in, temp, who,
+                                  root != NULL ? root->chosen : NULL, NULL, out,
+                                  err);
+        }
         meta_db_close(&in);
     }
     db_files_remove(full);
@@ -851,7 +859,7 @@ static int backup_one(const char *dir, const struct meta_backup_info *who,
 }
 
 int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
-                        unsigned partitions, bool log, const uint8_t *root,
+                        unsigned partitions, bool log, struct backup_root *root,
                         struct meta_backup **out, struct err *err)
 {
     struct meta_backup *first = NULL, *b = NULL;

@@ -20,6 +20,7 @@
 #include "meta/backup/meta_backup.h"
 #include "meta/tables/keys/command_secret.h"
 
+struct backup_root;
 struct buf;
 struct err;
 struct meta_master_key;
@@ -140,9 +141,10 @@ int meta_find_aside(const char *dir, char **aside, struct err *err);
 /* Like meta_backup_open, but backs up all @partitions of a stopped server's
  * catalogue in @dir. With @log, the backup also includes the log entries that
  * were not yet applied. Set @log only if this server is the only voter, because
- * otherwise those entries might be uncommitted. */
+ * otherwise those entries might be uncommitted. Without @root, the backup is
+ * not encrypted. */
 int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
-                        unsigned partitions, bool log, const uint8_t *root,
+                        unsigned partitions, bool log, struct backup_root *root,
                         struct meta_backup **out, struct err *err);
 
 #endif

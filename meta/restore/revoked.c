@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
 #include "base/names.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
@@ -22,6 +24,7 @@
 #include "meta/restore/rights.h"
 #include "meta/restore/survivor.h"
 #include "meta/restore/withdrawn.h"
+#include "meta/tables/keys/meta_retired.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
 
@@ -642,6 +645,34 @@ static int revoke_devices(struct carrying *c)
     return rc;
 }
 
+/* ---- the root key ---- */
+
+/* A restore cannot keep a rotation, because it may lack the later key. Log
+ * indexes grow across restores, so a higher one is a later rotation. */
+static int keep_root_retired(struct carrying *c, struct buf *report)
+{
+    uint64_t retired_ms = c->base.retired_ms;
+
+    for (size_t i = 0; i < c->from->count; i++) {
+        const struct access_copy *copy = &c->from->copies[i];
+        if (copy->rotation_entry > c->base.rotation_entry) {
+            retired_ms = larger_u64(retired_ms, copy->rotation_ms);
+        } else if (copy->rotation_entry == c->base.rotation_entry) {
+            retired_ms = larger_u64(retired_ms, copy->retired_ms);
+        }
+    }
+    if (retired_ms == 0) {
+        return 0;
+    }
+    buf_str(report,
+            "This brings back a root key that was replaced, and new backups "
+            "will be encrypted with it. After you resume, run godwit kms root "
+            "rotate again.\n");
+    /* A time in the future would end new sessions too. */
+    return meta_retired_write(
+        c->step.db, smaller_u64(retired_ms, clock_real_ms()), c->step.err);
+}
+
 /* ---- all of it ---- */
 
 static int merge_ledgers(struct carrying *c)
@@ -738,6 +769,9 @@ static int carry_into(const struct survivors *r, struct survivor *made,
     if (rc == 0) {
         rc = restore_keeps(mode_of(r), CHANGE_REVOCATION) ? carry_all(&c)
                                                           : revive_all(&c);
+    }
+    if (rc == 0) {
+        rc = keep_root_retired(&c, report);
     }
     if (rc == 0) {
         rc = meta_apply_commit(&made->apply, err);

@@ -8,9 +8,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/units.h"
+#include "meta/tables/keys/meta_retired.h"
 #include "store/identity/person.h"
 #include "store/identity/session.h"
 #include "store/identity/web_token.h"
+#include "store/store.h"
 
 #define KEPT_HOURS 2 /* the hour itself, and one for clocks that differ */
 #define SIGNED_OUT "signed_out_ms"
@@ -162,6 +164,19 @@ int sign_out_command(const struct store *store, const struct session *s,
     return rc;
 }
 
+/* A rotation ends all sessions, even if a restore brings the old key back. */
+static int check_rotation(const struct store *store, const struct session *s,
+                          struct err *err)
+{
+    uint64_t retired_ms;
+    int rc = meta_retired_ms(store->meta, &retired_ms, err);
+
+    if (rc != 0 || s->claims.made_ms >= retired_ms) {
+        return rc;
+    }
+    return err_set(err, ERR_NOT_FOUND, "the session was ended");
+}
+
 int sign_out_check(const struct store *store, const struct session *s,
                    struct err *err)
 {
@@ -176,7 +191,7 @@ int sign_out_check(const struct store *store, const struct session *s,
         rc = check_person(store, hash, s->claims.made_ms, err);
     }
     record_row_free(&list);
-    return rc;
+    return rc != 0 ? rc : check_rotation(store, s, err);
 }
 
 bool sign_out_is_over(const char *row_name, uint64_t now_ms)

@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -18,13 +19,15 @@
 /* Runs of the command take turns, because a token may have only one session. */
 static pthread_mutex_t command_mutex = PTHREAD_MUTEX_INITIALIZER;
 
-/* The result of the first run, under that mutex. It belongs to the process,
- * because a start or a restore works with several struct store. */
+/* The result of the first run, or of reading a pipe, under that mutex. It
+ * belongs to the process, because a start or a restore works with several
+ * struct store. */
 static struct {
     bool has_run;
     int status;
     struct err err;
     struct root_keys keys;
+    uint8_t salt[ROOT_SALT];
 } first;
 
 int root_source_check(const struct server_options *o, struct err *err)
@@ -83,14 +86,52 @@ char *root_source_text(const struct store *store)
                                          : root_source_own(store);
 }
 
-static int run_once(const char *text, struct root_keys *out, struct err *err)
+static int read_file(const struct store *store, struct root_keys *out,
+                     struct err *err)
 {
-    const struct key_command command = {.text = text, .notice_ms = NOTICE_MS};
+    const struct server_options *o = store->options;
+    char *own;
     int rc;
 
+    if (o->master_key_passphrase != NULL) {
+        return root_keys_load(o->master_key_passphrase, store->cluster_id, out,
+                              err);
+    }
+    own = root_source_own(store);
+    rc = root_keys_load(own != NULL ? own : o->master_key, NULL, out, err);
+    free(own);
+    return rc;
+}
+
+/* A pipe or a terminal gives its content only once. */
+static bool is_stream(const char *path)
+{
+    struct stat st;
+
+    return path != NULL && stat(path, &st) == 0 && !S_ISREG(st.st_mode);
+}
+
+int root_source_read(const struct store *store, struct root_keys *out,
+                     struct err *err)
+{
+    const struct server_options *o = store->options;
+    const struct key_command command = {.text = o->master_key_command,
+                                        .notice_ms = NOTICE_MS};
+    int rc;
+
+    if (command.text == NULL && !is_stream(o->master_key) &&
+        !is_stream(o->master_key_passphrase)) {
+        return read_file(store, out, err);
+    }
     pthread_mutex_lock(&command_mutex);
-    if (!first.has_run) {
-        first.status = key_command_run(&command, &first.keys, &first.err);
+    /* A passphrase gives another key for each store. */
+    if (!first.has_run ||
+        (o->master_key_passphrase != NULL &&
+         memcmp(first.salt, store->cluster_id, ROOT_SALT) != 0)) {
+        first.status = command.text != NULL
+                           ? key_command_run(&command, &first.keys, &first.err)
+                           : read_file(store, &first.keys, &first.err);
+        memcpy(first.salt, store->cluster_id, ROOT_SALT);
         first.has_run = true;
     }
     rc = first.status;
@@ -100,25 +141,6 @@ static int run_once(const char *text, struct root_keys *out, struct err *err)
         err_set(err, rc, "%s", first.err.text);
     }
     pthread_mutex_unlock(&command_mutex);
-    return rc;
-}
-
-int root_source_read(const struct store *store, struct root_keys *out,
-                     struct err *err)
-{
-    const struct server_options *o = store->options;
-    char *own = root_source_own(store);
-    int rc;
-
-    if (o->master_key_command != NULL) {
-        rc = run_once(o->master_key_command, out, err);
-    } else if (o->master_key_passphrase != NULL) {
-        rc = root_keys_load(o->master_key_passphrase, store->cluster_id, out,
-                            err);
-    } else {
-        rc = root_keys_load(own != NULL ? own : o->master_key, NULL, out, err);
-    }
-    free(own);
     return rc;
 }
 
@@ -141,7 +163,7 @@ int root_source_read_again(const struct store *store, struct root_keys *out,
     int rc;
 
     if (command.text == NULL) {
-        return root_source_read(store, out, err);
+        return read_file(store, out, err);
     }
     pthread_mutex_lock(&command_mutex);
     rc = key_command_run(&command, out, err);

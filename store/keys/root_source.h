@@ -38,8 +38,9 @@ char *root_source_text(const struct store *store);
 
 /* Reads the root keys for a start, or for work on a stopped server. A command
  * may ask a person, so it has no time limit, and runs only once: further calls
- * in this process get the same result. Returns ERR_NOT_FOUND for a missing
- * file, or an error of root_keys_load or key_command_run. */
+ * in this process get the same result, as they do for a pipe. Returns
+ * ERR_NOT_FOUND for a missing file, or an error of root_keys_load or
+ * key_command_run. */
 int root_source_read(const struct store *store, struct root_keys *out,
                      struct err *err);
 /* Wipes the result that root_source_read has kept. */

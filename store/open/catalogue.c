@@ -16,11 +16,13 @@
 #include "fleet/edge_policy.h"
 #include "fleet/readings_name.h"
 #include "meta/command/partition.h"
+#include "meta/restore/backup_root.h"
 #include "meta/restore/meta_rebuild.h"
 #include "object/drives.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/identity/accounts.h"
+#include "store/keys/master_keys.h"
 #include "store/keys/root_source.h"
 #include "store/keys/secret.h"
 #include "store/open/drive_set.h"
@@ -112,20 +114,44 @@ static int read_roots(const struct stopped *s, struct root_keys *out,
     return rc;
 }
 
-/* Of several the catalogue knows which one wraps, and it is not open. */
-static int choose_root(const struct stopped *s, struct root_keys *roots,
+static bool wraps(const uint8_t *root, const struct meta_master_key *master)
+{
+    struct root_keys one = {.count = 0};
+    uint8_t derived[MASTER_KEY];
+    bool opens;
+
+    root_keys_add(&one, root);
+    opens = master_key_derive_row(&one, master, "", derived);
+    mem_wipe(derived, sizeof derived);
+    mem_wipe(&one, sizeof one);
+    return opens;
+}
+
+static int open_backup(const struct stopped *s, struct meta_backup **out,
                        struct err *err)
 {
+    struct meta_backup_info who = {.server = s->server != 0 ? s->server : 1};
     char *source = root_source_text(s->store);
-    int rc = read_roots(s, roots, err);
+    struct root_keys roots;
+    struct backup_root root = {
+        .given = &roots, .source = source, .wraps = wraps};
+    int rc = read_roots(s, &roots, err);
 
-    if (rc == 0 && roots->count != 1 && !root_source_is_none(s->store)) {
+    if (rc == 0 && roots.count == 0 && !root_source_is_none(s->store)) {
         rc = err_set(err, ERR_PRECONDITION,
-                     "%s: found %s root key, but encrypting the backup needs "
-                     "exactly one; pass the key's file with --master-key, or "
-                     "use --master-key none",
-                     source, roots->count == 0 ? "no" : "more than one");
+                     "%s: found no root key, but encrypting the backup needs "
+                     "it; pass the key's file with --master-key, or use "
+                     "--master-key none for a backup that anyone can read",
+                     source);
     }
+    if (rc == 0) {
+        memcpy(who.cluster, s->store->cluster_id, sizeof who.cluster);
+        /* Of one of several it is not known which entries were committed. */
+        rc = meta_rebuild_backup(s->dir, &who, s->store->partitions,
+                                 s->server == 0, roots.count > 0 ? &root : NULL,
+                                 out, err);
+    }
+    mem_wipe(&roots, sizeof roots);
     free(source);
     return rc;
 }
@@ -173,24 +199,13 @@ static int keep_root(const struct stopped *s, const struct root_keys *used,
 int store_catalogue_backup(const struct server_options *o, const char *output,
                            struct meta_backup_info *info, struct err *err)
 {
-    struct meta_backup_info who = {0};
-    struct root_keys roots = {.count = 0};
     struct meta_backup *b = NULL;
     struct stopped s;
     int rc = enter(&s, o, false, err);
 
     if (rc == 0) {
-        rc = choose_root(&s, &roots, err);
+        rc = open_backup(&s, &b, err);
     }
-    if (rc == 0) {
-        memcpy(who.cluster, s.store->cluster_id, sizeof who.cluster);
-        who.server = s.server != 0 ? s.server : 1;
-        /* Of one of several it is not known which entries were committed. */
-        rc =
-            meta_rebuild_backup(s.dir, &who, s.store->partitions, s.server == 0,
-                                roots.count > 0 ? roots.key[0] : NULL, &b, err);
-    }
-    mem_wipe(&roots, sizeof roots);
     if (rc == 0) {
         rc = meta_backup_save(b, output, err);
     }
