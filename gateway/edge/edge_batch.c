@@ -298,25 +298,30 @@ static int store(struct batch *b, const struct batch_object *o,
 }
 
 /* A repeated delivery replaces nothing. If the device renamed it, its number
- * would have two objects, as if the device had been copied. */
+ * would have two objects, as if the device had been copied. Returns ERR_EXISTS,
+ * and sets *@status, if the object is not to be stored. */
 static int check_name(const struct batch *b, const struct batch_object *o,
                       const char *bucket, const struct buf *attrs,
-                      struct err *err)
+                      enum batch_status *status, struct err *err)
 {
     const struct command_more delivery = {.device = b->r->user->device,
                                           .sequence = o->sequence,
                                           .floor = b->floor};
     struct meta *m = b->r->store->meta;
     bool repeated = false;
-    int rc = kept_names_check(m, bucket, o->key, attrs->data, attrs->len, err);
+    enum kept_name name;
+    int rc = kept_names_check(b->r->store, bucket, o->key, attrs->data,
+                              attrs->len, &name, err);
 
-    if (rc != ERR_EXISTS) {
+    if (rc != 0 || name == KEPT_NAME_FREE) {
         return rc;
     }
     rc = meta_delivered(m, bucket, o->key, &delivery, &repeated, err);
     if (rc != 0 || repeated) {
         return rc;
     }
+    /* A repeat under a new number would tell the device that it was copied. */
+    *status = name == KEPT_NAME_STORED ? BATCH_STORED : BATCH_NAME_TAKEN;
     return ERR_EXISTS;
 }
 
@@ -333,9 +338,10 @@ static int prepare_put(struct batch *b, const struct batch_object *o,
         buf_free(&attrs);
         return ERR_BAD_INPUT;
     }
-    rc = o->pair_count == 0 ? 0 : check_name(b, o, bucket, &attrs, err);
+    rc = o->pair_count == 0
+             ? 0
+             : check_name(b, o, bucket, &attrs, &item->status, err);
     if (rc != 0) {
-        item->status = rc == ERR_EXISTS ? BATCH_NAME_TAKEN : BATCH_RETRY;
         buf_free(&attrs);
         return rc;
     }

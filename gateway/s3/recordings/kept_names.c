@@ -10,6 +10,7 @@
 #include "policy/metadata.h"
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
+#include "store/objects/readable.h"
 #include "store/store.h"
 
 #define RECORDED METADATA_HEADER KEEP_RECORDED
@@ -26,37 +27,60 @@ static bool differs(const struct meta_object *o, const void *attrs,
     return !same;
 }
 
-int kept_names_check(struct meta *m, const char *bucket, const char *key,
-                     const void *attrs, size_t attrs_len, struct err *err)
+/* While a drive is silent, the bytes may still be there. */
+static int judge_same(struct store *store, const struct meta_object *o,
+                      enum kept_name *out, struct err *err)
+{
+    bool silent = false;
+    int rc = readable_check(store, o, UINT64_MAX, false, &silent, err);
+
+    if (rc == 0 || silent) {
+        *out = KEPT_NAME_STORED;
+        return 0;
+    }
+    return rc == ERR_UNAVAILABLE || rc == ERR_CORRUPT ? 0 : rc;
+}
+
+int kept_names_check(struct store *store, const char *bucket, const char *key,
+                     const void *attrs, size_t attrs_len, enum kept_name *out,
+                     struct err *err)
 {
     struct meta_object o = {0};
-    bool taken;
     int rc;
 
+    *out = KEPT_NAME_FREE;
     if (!s3_attrs_has(attrs, attrs_len, RECORDED, NULL)) {
         return 0;
     }
-    rc = meta_object_get(m, bucket, key, false, &o, err);
+    rc = meta_object_get(store->meta, bucket, key, true, &o, err);
     if (rc != 0) {
         return rc == ERR_NO_KEY ? 0 : rc;
     }
-    taken = !o.is_marker && (differs(&o, attrs, attrs_len, RECORDED) ||
-                             differs(&o, attrs, attrs_len, DEVICE_TIME));
+    if (differs(&o, attrs, attrs_len, RECORDED) ||
+        differs(&o, attrs, attrs_len, DEVICE_TIME)) {
+        *out = KEPT_NAME_TAKEN;
+    } else {
+        rc = judge_same(store, &o, out, err);
+    }
     meta_object_free(&o);
-    return taken ? ERR_EXISTS : 0;
+    return rc;
 }
 
-bool kept_names_admit(struct request *r, const void *attrs, size_t attrs_len)
+bool kept_names_admit(struct request *r, const void *attrs, size_t attrs_len,
+                      bool *is_stored)
 {
+    enum kept_name name = KEPT_NAME_FREE;
     struct err err = {{0}};
-    int rc;
+    int rc = 0;
 
-    if (r->user == NULL || r->user->device == 0) {
-        return true;
+    if (r->user != NULL && r->user->device != 0) {
+        rc = kept_names_check(r->store, r->bucket, r->key, attrs, attrs_len,
+                              &name, &err);
     }
-    rc = kept_names_check(r->store->meta, r->bucket, r->key, attrs, attrs_len,
-                          &err);
-    if (rc != ERR_EXISTS) {
+    if (is_stored != NULL) {
+        *is_stored = name == KEPT_NAME_STORED;
+    }
+    if (name != KEPT_NAME_TAKEN) {
         return request_ok(r, rc, &err);
     }
     reply_error(r, S3_PreconditionFailed, "another object has this name");

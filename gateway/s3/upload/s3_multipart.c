@@ -138,7 +138,7 @@ void s3_create_upload(struct request *r)
     if (!kept_headers_from(r, &attrs) || !s3_more_from(r, &more) ||
         !edge_open_check_announced(r, &attrs) ||
         !device_erasures_admit_object(r, attrs.data, attrs.len) ||
-        !kept_names_admit(r, attrs.data, attrs.len) ||
+        !kept_names_admit(r, attrs.data, attrs.len, NULL) ||
         !s3_reseal_upload_begin(r, &attrs) ||
         !choose_checksum(r, &attrs, &algorithm, &type) ||
         !s3_minio_upload_begin(r, &attrs) || !s3_sse_new(r, &sse)) {
@@ -472,9 +472,8 @@ static void reply_again(struct completion *c, const struct err *gone)
     meta_object_free(&o);
 }
 
-/* It came before, by another upload or by this one; one that is still there is
- * not needed. */
-static void reply_delivered(struct completion *c)
+/* Aborts an upload whose object is there already, and reports a success. */
+static void reply_needless(struct completion *c)
 {
     struct request *r = c->request;
     char etag[META_ETAG_MAX + 1] = "";
@@ -482,7 +481,28 @@ static void reply_delivered(struct completion *c)
     request_abort_upload(r, r->key, c->id, NULL);
     wanted_etag(c, etag);
     reply_completed(r, META_VERSION_NULL, etag, DIGEST_MD5, NULL, NULL);
-    edge_reply_repeated(r);
+}
+
+/* It came before, by another upload or by this one. */
+static void reply_delivered(struct completion *c)
+{
+    reply_needless(c);
+    edge_reply_repeated(c->request);
+}
+
+/* Returns false after a reply, if a kept object's key holds it or another. */
+static bool needs_storing(struct completion *c)
+{
+    bool is_stored;
+
+    if (!kept_names_admit(c->request, c->upload.attrs, c->upload.attrs_len,
+                          &is_stored)) {
+        return false;
+    }
+    if (is_stored) {
+        reply_needless(c);
+    }
+    return !is_stored;
 }
 
 /* Was it delivered? Asked first: the upload that did it is gone. True: a reply
@@ -792,8 +812,7 @@ static bool read_wanted(struct completion *c)
                                     c->upload.attrs_len) &&
            device_erasures_admit_object(r, c->upload.attrs,
                                         c->upload.attrs_len) &&
-           kept_names_admit(r, c->upload.attrs, c->upload.attrs_len) &&
-           in_order(c);
+           needs_storing(c) && in_order(c);
 }
 
 void s3_complete_upload(struct request *r)

@@ -86,6 +86,21 @@ def test_deleted_clips_come_again_once_and_only_on_demand(store, make_device):
     assert {name: d.read(name)[0] for name in clips} == clips
 
 
+def test_clips_that_are_still_in_the_bucket_stay_as_they_are(store, make_device):
+    d = keep(make_device())
+    clips = record(d, "cam/", 10, 1500000, 20, 1500000)
+    fetch(d).done()
+    places = [{"Bucket": "sensors", "Key": d.key(name)} for name in clips]
+    for place in places[:2]:
+        store.boto.put_object_tagging(**place, Tagging={"TagSet": [{"Key": "case", "Value": "7"}]})
+    for place in places[2:]:
+        store.boto.put_object(**place, Body=b"edited", Metadata=store.boto.head_object(**place)["Metadata"])
+    versions = d.versions()
+    assert fetch(d, again=True).done()["delivered_objects"] == 4
+    assert d.versions() == versions
+    assert "Uploads" not in store.boto.list_multipart_uploads(Bucket="sensors", Prefix=d.key(""))
+
+
 def test_a_request_that_was_cancelled_unheard_has_delivered_nothing(make_device):
     d = keep(make_device())
     clips = record(d, "cam/", 10)

@@ -3,15 +3,17 @@
 Method: real agents at a real store.
 """
 import contextlib
+import pathlib
 import re
 
 import pytest
 
 from rig import util
-from rig.edge import edge_at_store, edge_device
+from rig.edge import edge_agent, edge_at_store, edge_device
 from rig.edge.edge_device import REPEATED, STORED, Item
 from rig.edge.edge_policy import give
 from rig.edge.fetching import fetch, keep, now_ms, record
+from rig.storage.drive_contents import segments
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -54,6 +56,23 @@ def test_what_a_restore_has_lost_can_be_fetched_again(store, make_device, tmp_pa
         assert asked.done()["delivered_objects"] == 2
         d.proper(clips)
         d.stop()
+
+
+def test_a_clip_whose_data_is_lost_is_replaced(tmp_path):
+    with edge_device.tls_server() as own:
+        edge_agent.versioned_bucket(own)
+        d = edge_agent.Device(tmp_path, own)
+        try:
+            clips = record(keep(d), "cam/", 300000, 1500000)
+            fetch(d).done()
+            own.stop()
+            for path in segments(pathlib.Path(own.data, "drives")):
+                pathlib.Path(path).unlink()
+            own.start()
+            fetch(d, again=True).done()
+            assert {name: d.read(name)[0] for name in clips} == clips
+        finally:
+            d.kill()
 
 
 def test_one_camera_does_not_hide_the_gap_of_another(store, make_device):
