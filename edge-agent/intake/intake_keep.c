@@ -500,7 +500,9 @@ bool intake_query_covers(const struct intake_query *q,
         .kind = a->exact ? DURATION_OF_LINES : DURATION_AT_LEAST};
 
     return at > 0 && is_asked_about(q, clue.name, clue.name_len) &&
-           series_begin(&keeping_memory(k)->series, &clue) <= q->until_ms;
+           (series_begin(&keeping_memory(k)->series, &clue) <= q->until_ms ||
+            (!a->exact &&
+             keeping_is_named_by(k, clue.name, clue.name_len, q->until_ms)));
 }
 
 static bool is_expected(const struct intake_query *q)

@@ -73,6 +73,10 @@ int keeping_put(struct intake *in, const struct keeping_put *put,
 struct clip_claim keeping_claim(struct keeping *k,
                                 const struct keeping_put *put,
                                 const struct ring_object *o);
+/* Returns true if @name, which a rule covers, declares a start at or before
+ * @until_ms of this boot. */
+bool keeping_is_named_by(struct keeping *k, const char *name, size_t len,
+                         int64_t until_ms);
 /* Checks an object of @size before older ones give way to it. One whose end is
  * not @known may take only half of the space. ERR_LIMIT, ERR_FULL. */
 int keeping_check_size(struct intake *in, int rule, uint64_t size, bool known,

@@ -60,43 +60,71 @@ static bool is_playlist(const struct ring_object *o)
            memcmp(o->key + o->key_len - len, ".m3u8", len) == 0;
 }
 
-struct clip_claim keeping_claim(struct keeping *k,
-                                const struct keeping_put *put,
-                                const struct ring_object *o)
+/* Finds the start of the clip @o, at whose end the device's clock showed
+ * @clock_ms. Its name tells it, unless a header has set *@start_ms. */
+static struct clip_claim find_start(struct keeping *k,
+                                    const struct ring_object *o,
+                                    uint64_t clock_ms, uint64_t *start_ms)
 {
     struct timebase *times = ring_timebase(k->ring);
     const struct edge_keep *rule = rule_of(k, o->entry.rule);
     const struct dated own = timebase_date(times, &o->entry.stamp);
-    uint64_t clock_ms =
-        put->object.time_ms != 0 ? put->object.time_ms : clock_real_ms();
-    uint64_t start_ms = put->duration.start_ms;
-    struct clip_claim c = {.length_ms =
-                               (int64_t)(put->duration.kind == DURATION_DECLARED
-                                             ? put->duration.ms
-                                             : rule->length_ms)};
+    struct clip_claim c = {.start = CLIP_START_NONE};
 
-    if (start_ms == 0 && rule->start[0] != '\0') {
+    if (*start_ms == 0 && rule->start[0] != '\0') {
         char *name = mem_strndup(o->key + o->name_at, o->key_len - o->name_at);
 
-        start_ms = name_time_read(
+        *start_ms = name_time_read(
             rule->start, rule->zone, name,
             rule->has_other_clock ? (uint64_t)own.end_ms : clock_ms);
         mem_wipe(name, strlen(name));
         free(name);
     }
-    if (start_ms != 0 && !rule->has_other_clock) {
+    if (*start_ms != 0 && !rule->has_other_clock) {
         c.start = CLIP_START_SURE;
         c.start_ms =
-            locate_by_own_clock(times, &o->entry.stamp, clock_ms, start_ms);
-    } else if (start_ms != 0 && own.certainty != TIME_UNKNOWN) {
+            locate_by_own_clock(times, &o->entry.stamp, clock_ms, *start_ms);
+    } else if (*start_ms != 0 && own.certainty != TIME_UNKNOWN) {
         c.start = own.certainty == TIME_CONFIRMED ? CLIP_START_SURE
                                                   : CLIP_START_UNSURE;
-        c.start_ms = o->entry.stamp.end_ms - (own.end_ms - (int64_t)start_ms);
+        c.start_ms = o->entry.stamp.end_ms - (own.end_ms - (int64_t)*start_ms);
     }
+    return c;
+}
+
+struct clip_claim keeping_claim(struct keeping *k,
+                                const struct keeping_put *put,
+                                const struct ring_object *o)
+{
+    const struct edge_keep *rule = rule_of(k, o->entry.rule);
+    uint64_t clock_ms =
+        put->object.time_ms != 0 ? put->object.time_ms : clock_real_ms();
+    uint64_t start_ms = put->duration.start_ms;
+    struct clip_claim c = find_start(k, o, clock_ms, &start_ms);
+
+    c.length_ms =
+        (int64_t)(put->duration.kind == DURATION_DECLARED ? put->duration.ms
+                                                          : rule->length_ms);
     if ((start_ms != 0 || rule->start[0] != '\0') && !is_playlist(o) &&
         !clip_start_is_usable(
             (struct clip_time){.end_ms = o->entry.stamp.end_ms}, c)) {
         warn_of_start(k, rule);
     }
     return c;
+}
+
+bool keeping_is_named_by(struct keeping *k, const char *name, size_t len,
+                         int64_t until_ms)
+{
+    const struct ring_object o = {
+        .entry = {.rule = (uint8_t)ring_match(k->ring, name, len),
+                  .stamp = timebase_now(ring_timebase(k->ring))},
+        .key = name,
+        .key_len = (uint16_t)len};
+    uint64_t start_ms = 0;
+    const struct clip_claim c = find_start(k, &o, clock_real_ms(), &start_ms);
+
+    return c.start_ms <= until_ms &&
+           clip_start_is_usable(
+               (struct clip_time){.end_ms = o.entry.stamp.end_ms}, c);
 }

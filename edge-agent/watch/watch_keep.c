@@ -22,8 +22,9 @@
 /* A temporary file that is written for longer is no clip, and must not hold up
  * requests for ever. */
 #define CLIP_MAX_MS ((int64_t)HOUR_MS)
-#define PAUSE_MAX_MS 10000 /* of a recorder that is not seen to hold its file \
-                            */
+#define PAUSE_MAX_MS                                         \
+    10000 /* of a recorder that is not seen to hold its file \
+           */
 
 /* ---- files that are begun ---- */
 
@@ -190,6 +191,7 @@ bool watch_keep_may_bring(void *arg, const struct intake_query *query)
 {
     struct watch_keep *k = arg;
     int64_t now_ms = (int64_t)clock_elapsed_ms();
+    bool is_held_up = false;
 
     /* Only a scan finds a file that is still being written. */
     if (k->scanned_ms <= query->until_ms && query->until_ms < now_ms) {
@@ -202,13 +204,16 @@ bool watch_keep_may_bring(void *arg, const struct intake_query *query)
             may_bring(k, f, query)) {
             return true;
         }
+        is_held_up |= watched_is_blocked(f);
     }
     for (size_t i = k->begun_count; i-- > 0;) {
         if (may_be_renamed(k, i, query)) {
             return true;
         }
     }
-    return false;
+    /* Nothing is known of the files that wait for an entry, so a request waits
+     * for them. If they are held up, the kept ones get entries anyway. */
+    return query->rule < 0 && k->queue->beyond.objects > 0 && !is_held_up;
 }
 
 /* Takes @fd. It is no failure if that is gone, or cannot be synced at all. */

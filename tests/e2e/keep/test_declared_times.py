@@ -84,6 +84,23 @@ def test_a_trigger_waits_for_the_late_clip_that_ends_its_period(make_device, beg
     d.proper(clips)
 
 
+@pytest.mark.parametrize("earlier_files", [0, 1100])
+def test_a_request_waits_for_a_watched_file_whose_name_is_in_its_period(make_device, tmp_path, begin_s, earlier_files):
+    """The agent has entries for only 1,024 files."""
+    (tmp_path / "in").mkdir()
+    d = declare(make_device("--watch", str(tmp_path / "in")))
+    d.stop()
+    for n in range(earlier_files):
+        (tmp_path / "in" / name_at(begin_s + 1000 + n)).write_bytes(b"later")
+    with open(tmp_path / "in" / name_at(begin_s), "wb", buffering=0) as copy:
+        copy.write(b"clip")
+        asked = fetch(d, since_ms=(begin_s + 2) * 1000, until_ms=(begin_s + 8) * 1000)
+        d.start()
+        # Its period is earlier, and its end shows that the agent has judged the first request too.
+        fetch_seconds(d, begin_s - 900, begin_s - 800)
+    assert asked.done()["delivered_objects"] == 1
+
+
 def test_a_name_without_a_time_is_kept_with_a_warning(make_device):
     d = declare(make_device())
     d.give("yard.ts", b"x")
