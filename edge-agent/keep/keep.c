@@ -24,6 +24,7 @@
 #define SAVE_MS 10000   /* for changes that a start can work out again */
 #define STARTUP_MS 2000 /* The sources find their backlog in this time. */
 #define IDLE_TICK_MS 10000
+#define LOGGED_REASONS_MAX 16 /* A stuck sensor must not fill the log. */
 #define SECURE_MS \
     2000 /* between two syncs of the clips in a trigger's period */
 
@@ -512,11 +513,18 @@ static int64_t rest_of(struct timebase *times, const struct stamp *period)
 }
 
 static int extend(struct keep_request *r, const struct stamp *period,
-                  struct err *err)
+                  const char *reason, struct err *err)
 {
     int64_t rest_ms = rest_of(ring_timebase(r->keep->ring), period);
     bool must_save = keep_is_closed(r) || r->keep->save_failed;
 
+    must_save |= trigger_add_reason(r->reason, reason);
+    if (strstr(r->reason, reason) == NULL &&
+        r->logged_reasons < LOGGED_REASONS_MAX) {
+        r->logged_reasons++;
+        log_line(LOG_WARN, "a merged trigger has no room for a reason",
+                 "reason", reason, NULL);
+    }
     r->fired_ms = clock_elapsed_ms();
     if (keep_is_closed(r) || period->begin_ms < r->period.begin_ms) {
         restart_walk(r);
@@ -652,7 +660,7 @@ int keep_trigger(struct keep *k, const struct trigger *given,
     k->triggers++;
     r = find_overlapping(k, &t, &period);
     if (r != NULL) {
-        code = extend(r, &period, err);
+        code = extend(r, &period, t.reason, err);
     } else if ((r = add_trigger(k, &t, &period)) != NULL) {
         code = protect(k, err);
     } else {

@@ -1,5 +1,6 @@
 #include "edge-agent/keep/trigger.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -56,8 +57,8 @@ static int set_time(uint64_t *out, const char *name, const char *value,
     if ((!read_seconds(value, &ms) && !text_parse_rfc3339(value, &ms)) ||
         ms == 0) {
         return err_set(err, ERR_BAD_INPUT,
-                       "%s: must be a time with its zone, such as "
-                       "2026-11-23T14:02:00Z, or seconds since 1970",
+                       "%s: must be a time with its zone, in the form "
+                       "2026-11-23T14:02:00.5Z, or seconds since 1970",
                        name);
     }
     *out = ms;
@@ -239,4 +240,24 @@ int trigger_finish(struct trigger *t, uint64_t now_ms, struct err *err)
         t->after_ms = is_moment ? AFTER_MS : 0;
     }
     return 0;
+}
+
+bool trigger_add_reason(char reasons[KEEP_REASON_MAX + 1], const char *more)
+{
+    char list[KEEP_REASON_MAX + 5], item[sizeof list];
+    size_t len = strlen(reasons), room = KEEP_REASON_MAX - len;
+
+    snprintf(list, sizeof list, "; %s; ", reasons);
+    snprintf(item, sizeof item, "; %s; ", more);
+    if (*more == '\0' || strstr(list, item) != NULL) {
+        return false;
+    }
+    if (len > 0 && strlen(more) + strlen("; ") > room) {
+        more = "...";
+        if (strstr(list, "; ...; ") != NULL || strlen("; ...") > room) {
+            return false;
+        }
+    }
+    snprintf(reasons + len, room + 1, "%s%s", len > 0 ? "; " : "", more);
+    return true;
 }

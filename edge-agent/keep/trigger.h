@@ -37,5 +37,8 @@ void trigger_write(struct json_writer *w, const struct trigger *t);
  * defaults: a minute before and 30 seconds after a moment, and nothing around a
  * period. */
 int trigger_finish(struct trigger *t, uint64_t now_ms, struct err *err);
+/* Adds @more to the @reasons of merged triggers, unless it is one of them.
+ * Returns true if they have changed. The first that has no room adds "...". */
+bool trigger_add_reason(char reasons[KEEP_REASON_MAX + 1], const char *more);
 
 #endif

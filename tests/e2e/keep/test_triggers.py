@@ -59,6 +59,18 @@ def test_an_endless_trigger_fills_half_and_writes_little(make_device):
     assert d.versions().keys() >= set(list(clips)[:4])
 
 
+def test_merged_triggers_keep_each_reason_once(make_device):
+    d = keep(make_device())
+    offline(d)
+    reasons = "", "airbags", "airbag", "", "airbags", "x" * 120, "y" * 120, "door"
+    asked = [trigger(d, "after=1h&reason=" + reason) for reason in reasons][-1]
+    assert "y" * 120 in d.text()
+    d.kill()
+    d.flags = []
+    d.start()
+    asked.until(lambda _: asked.request["reason"] == "airbags; airbag; ...; door")
+
+
 def test_a_flush_delivers_more_than_the_queue_holds(make_device):
     d = keep(make_device())
     offline(d)
