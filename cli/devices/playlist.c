@@ -1,5 +1,6 @@
 #include "cli/devices/playlist.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,6 +14,9 @@
 /* Names have whole seconds, so neighbours overlap. */
 #define NAME_ERROR_MS 1500
 #define LENGTH_MIN_MS 100 /* stands for the length of a clip that has none */
+/* A recorder begins all its streams within this time. */
+#define TOGETHER_MS 10000
+#define DIGITS "0123456789"
 
 enum kind { NO_VIDEO, TRANSPORT_STREAM, FRAGMENT, COMPLETE };
 
@@ -73,7 +77,91 @@ static size_t likeness(const char *init, const char *key)
     return len + 1;
 }
 
-/* Of two with the same likeness, it is the last one before the clip. One that
+static const char *name_of(const char *key)
+{
+    return key + init_segment_folder_len(key, strlen(key));
+}
+
+/* What follows "init" in a name, such as "stream0" in init-stream0.m4s. */
+struct label {
+    const char *text;
+    size_t len;
+};
+
+/* It ends before a time or a counter, which has more than two digits. */
+static struct label label_of(const struct playlist_clip *init)
+{
+    struct label l = {strstr(name_of(init->key), "init"), 0};
+
+    l.text = l.text != NULL ? l.text + strlen("init") : "";
+    l.text += strspn(l.text, "-_");
+    while (strchr(".~", l.text[l.len]) == NULL &&
+           strspn(l.text + l.len, DIGITS) <= 2) {
+        l.len++;
+    }
+    while (l.len > 0 && strchr("-_", l.text[l.len - 1]) != NULL) {
+        l.len--;
+    }
+    return l;
+}
+
+/* Returns true if they belong to two streams of one run of a recorder. */
+static bool are_siblings(const struct playlist_clip *a,
+                         const struct playlist_clip *b)
+{
+    struct label left, right;
+
+    if (a->taken_ms > b->taken_ms + TOGETHER_MS ||
+        b->taken_ms > a->taken_ms + TOGETHER_MS) {
+        return false;
+    }
+    left = label_of(a);
+    right = label_of(b);
+    return left.len != right.len ||
+           memcmp(left.text, right.text, left.len) != 0;
+}
+
+static bool has_sibling(const struct playlist *p,
+                        const struct playlist_clip *init)
+{
+    for (size_t i = 0; i < p->init_count; i++) {
+        if (are_siblings(init, &p->inits[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns 0 unless the name in @key has the label of @init. It is more for an
+ * earlier place, because a segment's counter comes last, and then for a longer
+ * label. A bare number may count a recorder's runs instead of its streams. */
+static uint64_t label_fit(const struct playlist *p,
+                          const struct playlist_clip *init, const char *key)
+{
+    const struct label l = label_of(init);
+    const char *name = name_of(key), *end = strrchr(name, '.');
+
+    for (const char *at = name; l.len > 0 && at < end; at++) {
+        if (strncmp(at, l.text, l.len) == 0 &&
+            (at == name || !isdigit((unsigned char)at[-1]))) {
+            return strspn(l.text, DIGITS) < l.len || has_sibling(p, init)
+                       ? (uint64_t)(end - at) << 16 | l.len
+                       : 0;
+        }
+    }
+    return 0;
+}
+
+/* Returns how well the names fit, or 0 if @init cannot be the one of @key. */
+static uint64_t fit(const struct playlist *p, const struct playlist_clip *init,
+                    const char *key)
+{
+    uint64_t like = likeness(init->key, key);
+
+    return like > 0 ? like << 32 | label_fit(p, init, key) : 0;
+}
+
+/* Of two that fit equally, it is the last one before the clip. One that
  * was written together with its first segment may have been taken after it. */
 static bool is_closer(const struct playlist_clip *init,
                       const struct playlist_clip *other, uint64_t clip_ms)
@@ -88,12 +176,12 @@ const struct playlist_clip *playlist_init_of(const struct playlist *p,
                                              const struct playlist_clip *clip)
 {
     const struct playlist_clip *best = NULL;
-    size_t most = 0;
+    uint64_t most = 0;
 
     for (size_t i = 0; playlist_needs_init(clip->key) && i < p->init_count;
          i++) {
         const struct playlist_clip *init = &p->inits[i];
-        size_t like = likeness(init->key, clip->key);
+        uint64_t like = fit(p, init, clip->key);
 
         if (like > most || (like == most && best != NULL &&
                             is_closer(init, best, clip->taken_ms))) {
@@ -102,6 +190,36 @@ const struct playlist_clip *playlist_init_of(const struct playlist *p,
         }
     }
     return best;
+}
+
+/* Returns true if @init is for "stream1", say, and @key names another stream.
+ */
+static bool names_other_stream(const struct playlist_clip *init,
+                               const char *key)
+{
+    const struct label l = label_of(init);
+    size_t word_len = strcspn(l.text, DIGITS);
+    const char *name = name_of(key);
+    const char *at = word_len > 0 && word_len < l.len
+                         ? memmem(name, strlen(name), l.text, word_len)
+                         : NULL;
+    size_t digits = at != NULL ? strspn(at + word_len, DIGITS) : 0;
+
+    return digits > 0 && digits <= 2 && strncmp(at, l.text, l.len) != 0;
+}
+
+static bool is_init_in_doubt(const struct playlist *p,
+                             const struct playlist_clip *c)
+{
+    const struct playlist_clip *init = playlist_init_of(p, c);
+
+    for (size_t i = 0; init != NULL && i < p->init_count; i++) {
+        if (are_siblings(init, &p->inits[i]) &&
+            fit(p, &p->inits[i], c->key) == fit(p, init, c->key)) {
+            return true;
+        }
+    }
+    return init != NULL && names_other_stream(init, c->key);
 }
 
 static uint64_t length_ms(const struct playlist_clip *c)
@@ -119,11 +237,17 @@ const char *playlist_warning(const struct playlist *p)
         if (kind_in(p, i) == NO_VIDEO) {
             continue;
         }
+        if (is_init_in_doubt(p, c)) {
+            return "the initialization segment may be that of another stream. "
+                   "If the right one was deleted, fetch with --again; "
+                   "otherwise give each stream a folder of its own";
+        }
         if (last != NULL &&
             c->begin_ms + larger_u64(length_ms(c) / 2, NAME_ERROR_MS) <
                 last->end_ms) {
             return "some clips cover the same time; if they are of several "
-                   "cameras, choose one with --prefix";
+                   "cameras, choose one with --prefix, and if a name with ~ is "
+                   "a copy, delete it";
         }
         if (last != NULL &&
             playlist_init_of(p, c) != playlist_init_of(p, last)) {

@@ -91,6 +91,30 @@ def test_each_run_of_a_recorder_comes_with_its_own_init_and_no_other_camera_does
     assert both.stdout.count("#EXT-X-MAP") == 2 and "was restarted" in both.stderr
 
 
+@pytest.mark.parametrize("init, segment, is_clear", [("init-stream{}.m4s", "chunk-stream{}-00001.m4s", True),
+                                                     ("init_{}.mp4", "out_{}_1.m4s", True),
+                                                     ("init-{}x.mp4", "{}y.m4s", False)])
+def test_streams_in_one_folder_get_their_own_init_or_a_warning(store, make_device, tmp_path, init, segment, is_clear):
+    d, streams = keep(make_device()), (0, 1, 10)
+    (tmp_path / "keys").write_text(KEYS)
+    for n in streams:
+        d.give("cam/" + init.format(n), b"\0\0\0\10moov")
+    for n in streams:
+        d.give("cam/" + segment.format(n), b"frames", x_godwit_duration="1ms")
+    request = fetch(d)
+    request.done()
+
+    def play(n):
+        return listed(store, request, "--playlist", tmp_path / "keys", "--prefix", "cam/" + segment.format(n))
+    for n in streams:
+        said = play(n)
+        assert ("another stream" not in said.stderr) == is_clear
+        assert not is_clear or f"/{init.format(n)}?" in said.stdout
+    if "stream" in init:
+        store.boto.delete_object(Bucket="sensors", Key=d.key("cam/" + init.format(0)))
+        assert "another stream" in play(0).stderr
+
+
 def test_an_init_outlives_the_clips_around_it_and_comes_with_a_trigger(make_device, tmp_path, begin_s):
     d = keep(make_device(), "4MiB")
     film(d, tmp_path / "film", "m4s", begin_s)
