@@ -191,14 +191,24 @@ static uint64_t date_of(const struct reading *r, struct name_zone zone,
 uint64_t name_time_read(const char *pattern, struct name_zone zone,
                         const char *name, uint64_t limit_ms)
 {
+    uint64_t first_ms = 0;
+
     for (const char *at = name; *at != '\0'; at++) {
         struct reading r = {{0}};
         uint64_t ms;
 
-        if (take(at, pattern, &r) != NULL &&
-            (ms = date_of(&r, zone, limit_ms)) != 0) {
+        if (take(at, pattern, &r) == NULL ||
+            (ms = date_of(&r, zone, limit_ms)) == 0) {
+            continue;
+        }
+        if (ms <= limit_ms && limit_ms - ms <= NAME_TIME_AGE_MAX_MS) {
             return ms;
         }
+        first_ms = first_ms != 0 ? first_ms : ms;
+        /* The tail of a number that was no time is none either. */
+        while (isdigit((unsigned char)at[0]) && isdigit((unsigned char)at[1])) {
+            at++;
+        }
     }
-    return 0;
+    return first_ms;
 }

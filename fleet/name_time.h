@@ -23,12 +23,16 @@ struct name_zone {
     int32_t east_s; /* of UTC */
 };
 
+#define NAME_TIME_AGE_MAX_MS ((uint64_t)366 * 24 * 60 * 60 * 1000)
+
 /* Returns NULL, or what is wrong with @pattern. */
 const char *name_time_check(const char *pattern);
 /* Takes "local", "UTC", or an offset such as "+02:00". */
 bool name_zone_parse(const char *text, struct name_zone *out);
 /* Returns the time in ms since 1970, or 0 if @name has none. Of a local hour
- * that comes twice, it takes the later one unless that is after @limit_ms. */
+ * that comes twice, it takes the later one unless that is after @limit_ms. A
+ * serial number may look like a time, so one from the year before @limit_ms is
+ * preferred. */
 uint64_t name_time_read(const char *pattern, struct name_zone zone,
                         const char *name, uint64_t limit_ms);
 

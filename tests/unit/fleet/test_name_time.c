@@ -67,10 +67,25 @@ static void an_hour_that_comes_twice_is_the_latest_that_has_come(void **state)
     assert_int_equal(local("2026-03-29 02:30", UINT64_MAX), 0);
 }
 
+static void a_serial_number_does_not_hide_the_time(void **state)
+{
+    const struct name_zone utc = {.is_fixed = true};
+
+    (void)state;
+    assert_int_equal(
+        name_time_read("%s", utc, "1555500001-1795442520.ts", AT_14_02),
+        AT_14_02);
+    assert_int_equal(name_time_read("%s", utc, "1555500001.ts", AT_14_02),
+                     1555500001000);
+    assert_int_equal(name_time_read("%s", utc, "91795442520.ts", AT_14_02),
+                     9179544252000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_give_their_times),
+        cmocka_unit_test(a_serial_number_does_not_hide_the_time),
         cmocka_unit_test(an_hour_that_comes_twice_is_the_latest_that_has_come),
     };
 
