@@ -23,6 +23,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_more.h"
 #include "meta/command/command_decode.h"
+#include "store/identity/access.h"
 
 #define NOW 1795000000000 /* 2026-11-18 */
 
@@ -199,8 +200,10 @@ static void an_object_tells_of_its_tags_and_locks(void **state)
                             .lock = META_LOCK_COMPLIANCE,
                             .retain_ms = 1798761600000,
                             .hold_said = true};
+    struct access_user signer = {0};
 
     (void)state;
+    r->user = &signer; /* an anonymous caller needs a right to see locks */
     s3_more_reply(r, &o);
     assert_true(has_header(r, "x-amz-tagging-count", "2"));
     assert_true(has_header(r, MODE, "COMPLIANCE"));
