@@ -25,8 +25,8 @@
 #define STARTUP_MS 2000 /* The sources find their backlog in this time. */
 #define IDLE_TICK_MS 10000
 #define LOGGED_REASONS_MAX 16 /* A stuck sensor must not fill the log. */
-#define SECURE_MS \
-    2000 /* between two syncs of the clips in a trigger's period */
+/* Between two syncs of the clips in a trigger's period. */
+#define SECURE_MS 2000
 
 struct dated keep_now(const struct keep *k)
 {

@@ -22,9 +22,8 @@
 /* A temporary file that is written for longer is no clip, and must not hold up
  * requests for ever. */
 #define CLIP_MAX_MS ((int64_t)HOUR_MS)
-#define PAUSE_MAX_MS                                         \
-    10000 /* of a recorder that is not seen to hold its file \
-           */
+/* The longest pause of a recorder that is not seen to hold its file. */
+#define PAUSE_MAX_MS 10000
 
 /* ---- files that are begun ---- */
 
