@@ -176,3 +176,11 @@ def preload(library):
 def error_field(reply, name):
     match = re.search(f"<{name}>([^<]*)</{name}>".encode(), reply.body)
     return match.group(1).decode() if match else None
+
+
+def next_tick(folder):
+    """Waits until the file system gives a later time than to anything so far."""
+    probe = folder / "tick"
+    probe.touch()
+    then = probe.stat().st_mtime_ns
+    eventually(lambda: probe.touch() or probe.stat().st_mtime_ns > then, every=0.001)

@@ -150,14 +150,6 @@ def numbered(first, last):
     return [f"line {n}" for n in range(first, last + 1)]
 
 
-def next_tick(folder):
-    """Waits until the file system gives a later time than to anything so far."""
-    probe = folder / "tick"
-    probe.touch()
-    then = probe.stat().st_mtime_ns
-    util.eventually(lambda: probe.touch() or probe.stat().st_mtime_ns > then, every=0.001)
-
-
 @pytest.mark.parametrize("stopped", (False, True))
 def test_copies_beside_a_log_are_not_sent_again(make_device, tmp_path, stopped):
     """Each log has its own history, of one operation for each word."""
@@ -181,7 +173,7 @@ def test_copies_beside_a_log_are_not_sent_again(make_device, tmp_path, stopped):
     for name, history in histories.items():
         log = tmp_path / f"{name}.log"
         for word in history.split():
-            next_tick(tmp_path)
+            util.next_tick(tmp_path)
             if word in ("write", "repeat"):
                 first = len(wanted[name]) + 1 if word == "write" else 1
                 wanted[name] += numbered(first, first + 49)

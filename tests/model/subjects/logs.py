@@ -5,7 +5,7 @@ import shlex
 
 from model.rules import Fault, Rule, Scope, begin, need, step, wait_for
 from model.subjects.devices import flush, is_held_back, may_be_full, need_space_for
-from rig.util import MIB
+from rig.util import MIB, next_tick
 
 SCOPE = Scope(requires="devices")
 LOG = "log/app.log"
@@ -50,9 +50,11 @@ def write_log(w, count):
 
 @step(weight=1)
 def copy_log(w):
-    """An operator keeps a dated copy beside the log, and rotates it. The pause gives the two their own times."""
+    """An operator keeps a dated copy beside the log, and rotates it. Only file times tell a copy, as SOURCES.md says."""
     need(w.logs[0] and "power" not in w.subjects and not os.path.exists(f"{LOG}-20200304"))
-    w.shell.must(f"sh -c 'sleep 0.05; cp {LOG} {LOG}-20200304; sleep 0.05'")
+    next_tick(pathlib.Path())
+    w.shell.must(f"cp {LOG} {LOG}-20200304")
+    next_tick(pathlib.Path())
     rotate_log(w, "create", "none")
 
 
