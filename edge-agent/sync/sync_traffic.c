@@ -87,8 +87,12 @@ bool sync_traffic_defer(struct sync *s, uint64_t bytes)
     }
     s->wanted_bytes = bytes;
     sync_traffic_note(s);
-    if (s->allowance.priority_min > s->priority_min) {
-        s->priority_min = s->allowance.priority_min;
+    /* The other flights of this round must heed the reserve too. */
+    if (s->allowance.priority_min > s->metered_min) {
+        s->metered_min = s->allowance.priority_min;
+    }
+    if (s->metered_min > s->priority_min) {
+        s->priority_min = s->metered_min;
     }
     return true;
 }
