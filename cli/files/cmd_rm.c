@@ -293,7 +293,10 @@ static int check_name(const struct options *o, const char *name,
     }
     rc = check_asked(o, &t, name, err);
     cli_target_free(&t);
-    return rc != 0 ? rc : filter_check_below(&o->filter, name, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return filter_check_below(&o->filter, name, err);
 }
 
 /* The whole line is checked before anything is removed. */

@@ -64,20 +64,25 @@ size_t sync_request_max(const struct sync *s, size_t max)
     return list_empty(&s->waiters) && left < max ? (size_t)left : max;
 }
 
+static uint8_t class_of(const struct sync *s, uint64_t id)
+{
+    const struct spool_reference *r = spool_reference_find(s->spool, id);
+    const struct index_entry *e;
+
+    if (r != NULL) {
+        return r->class_id;
+    }
+    e = spool_index_get(spool_held(s->spool), id);
+    return e != NULL ? e->class_id : INTAKE_CLASS;
+}
+
 bool sync_traffic_invades(const struct sync *s, uint64_t id, uint64_t bytes)
 {
-    const struct spool_reference *r;
-    const struct index_entry *e;
-    uint8_t class_id;
-
     if (s->budget.reserved == 0 || s->allowance.priority_min > 0 ||
         bytes <= sync_reference_request_max(s, id, (size_t)bytes)) {
         return false;
     }
-    r = spool_reference_find(s->spool, id);
-    e = spool_index_get(spool_held(s->spool), id);
-    class_id = r != NULL ? r->class_id : e != NULL ? e->class_id : INTAKE_CLASS;
-    return s->plan.order.priority[class_id] < s->budget.priority;
+    return s->plan.order.priority[class_of(s, id)] < s->budget.priority;
 }
 
 bool sync_traffic_defer(struct sync *s, uint64_t bytes)

@@ -151,7 +151,10 @@ static int take_policy(const struct minio_call *c, const char *field,
     }
     key_terms_set(&t->policy, (char *)rewritten.data);
     buf_free(&rewritten);
-    return rc == 0 ? policy_lint_for_minio(c->r, policy, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return policy_lint_for_minio(c->r, policy, err);
 }
 
 static int take_label(const struct minio_call *c, const char *field,

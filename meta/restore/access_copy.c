@@ -35,7 +35,10 @@ static int read_rotation(struct survivor *s, struct access_copy *out,
         sql_open(&s->db, err, SQL("SELECT entry, changed FROM root_key"));
     int rc = QUERY_ROW(q, NULL, TO(out->rotation_entry), TO(out->rotation_ms));
 
-    return rc != 0 ? rc : meta_retired_read(&s->db, &out->retired_ms, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return meta_retired_read(&s->db, &out->retired_ms, err);
 }
 
 int access_copy_read(struct survivor *s, struct access_copy *out,

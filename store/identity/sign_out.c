@@ -191,7 +191,10 @@ int sign_out_check(const struct store *store, const struct session *s,
         rc = check_person(store, hash, s->claims.made_ms, err);
     }
     record_row_free(&list);
-    return rc != 0 ? rc : check_rotation(store, s, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return check_rotation(store, s, err);
 }
 
 bool sign_out_is_over(const char *row_name, uint64_t now_ms)

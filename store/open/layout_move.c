@@ -282,7 +282,10 @@ static int check_loss(const struct store *store, uint16_t id,
     rc = lost > 0 ? proof->is_harmless(proof->arg, &stakes, err) : 0;
     buf_free(&stakes.drives);
     buf_free(&stakes.groups);
-    return rc != 0 ? rc : cluster_check_chunks_lost(owed.chunks_lost, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return cluster_check_chunks_lost(owed.chunks_lost, err);
 }
 
 static int check_removal(const struct store *store, uint16_t id,

@@ -51,7 +51,10 @@ static int make_folder(const char *path, void *data, struct buf *out,
     int rc = mounts_judge(data, path, NULL, err);
 
     (void)out;
-    return rc != 0 ? rc : fs_mkdirs(path, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return fs_mkdirs(path, err);
 }
 
 static void weigh_drives(const char *data, const struct drive_paths *p,

@@ -204,7 +204,9 @@ int admin_bucket_set(struct request *r, struct err *err)
     struct meta_bucket bucket = {0};
     int rc = get_bucket(r, &bucket, err);
 
-    rc = rc == 0 ? judge_settings(r, &bucket, compression, ec, err) : rc;
+    if (rc == 0) {
+        rc = judge_settings(r, &bucket, compression, ec, err);
+    }
     /* Objects may have had any code since the last whole walk. */
     if (rc == 0 && ec != NULL) {
         rc = recode_again(r->store, &bucket, err);
