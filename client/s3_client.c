@@ -31,11 +31,8 @@
 #define TURN_WAITS_MAX 120    /* without progress: about three minutes */
 #define SIGN_BODY_MAX ((uint64_t)1 << 20) /* plain HTTP: SHA-256 up to here */
 #define PIECE ((size_t)256 << 10)
-#define MESSAGE_MAX ERR_TEXT_SIZE /* of an error document */
-#define UNSIGNED "UNSIGNED-PAYLOAD"
+#define MESSAGE_MAX ERR_TEXT_SIZE     /* of an error document */
 #define JOIN_MAX ((uint64_t)32 << 10) /* sent from memory, with the head */
-#define EMPTY_SHA256 \
-    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 int s3_client_new(const struct s3_client_options *options,
                   struct s3_client **out, struct err *err)
@@ -435,7 +432,7 @@ static int digest_body(const struct s3_client *c, const struct s3_call *k,
     if (sign) {
         text_hex(out, 32, h->sha256);
     } else {
-        strcpy(h->sha256, UNSIGNED);
+        strcpy(h->sha256, SIGV4_UNSIGNED);
     }
     digest_final(&md5, out);
     text_base64(out, 16, h->md5);
@@ -825,7 +822,7 @@ int s3_call(struct s3_client *c, struct s3_call *k, struct http_response *r,
     struct turn turn = {0};
 
     k->expected.document = k->sink == NULL && expects_document(k);
-    strcpy(h.sha256, EMPTY_SHA256);
+    strcpy(h.sha256, SIGV4_EMPTY_SHA256);
     if (rc == 0 && k->body != NULL) {
         rc = digest_body(c, k, &h, err);
         k->expected.crc64nvme = h.crc;

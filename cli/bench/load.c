@@ -27,6 +27,7 @@
 #include "client/http_endpoint.h"
 #include "client/tls_socket.h"
 #include "crypto/digest.h"
+#include "crypto/requests/sigv4.h"
 
 #define HEAD_MAX 8192                  /* a small object comes in one recv */
 #define JOIN_MAX ((uint64_t)128 << 10) /* bodies that go with their head */
@@ -34,8 +35,6 @@
 #define EVENTS 256
 #define TICK_MS 100
 #define FAILURES_MAX 100 /* connections lost in a row: give up */
-#define EMPTY_SHA256 \
-    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 enum kind { PUT, GET, LIST, DELETE, KINDS };
 
@@ -153,8 +152,8 @@ static void make_templates(struct loader *l, uint64_t now_ms)
         load_request_init(&l->templates[k], &o->identity, methods[k],
                           k == LIST ? bucket : path, k != LIST,
                           k == LIST ? "list-type=2&max-keys=1000" : "",
-                          k == PUT ? l->load->payload : EMPTY_SHA256, o->size,
-                          now_ms);
+                          k == PUT ? l->load->payload : SIGV4_EMPTY_SHA256,
+                          o->size, now_ms);
     }
     free(path);
     free(bucket);
@@ -647,7 +646,7 @@ static int make_body(struct load *load, struct err *err)
     load->body_file =
         o->size < LOAD_BODY_FILE_MAX ? o->size : LOAD_BODY_FILE_MAX;
     load->body_file = load->body_file == 0 ? 1 : load->body_file;
-    strcpy(load->payload, "UNSIGNED-PAYLOAD");
+    strcpy(load->payload, SIGV4_UNSIGNED);
     load->body_fd = memfd_create("godwit-bench", MFD_CLOEXEC);
     if (load->body_fd < 0 ||
         ftruncate(load->body_fd, (off_t)load->body_file) != 0) {

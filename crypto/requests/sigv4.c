@@ -17,9 +17,6 @@
 #include "crypto/requests/hmac_key.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
-#define UNSIGNED "UNSIGNED-PAYLOAD"
-#define EMPTY_SHA256 \
-    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 #define CREDENTIAL_MAX \
     (SIGV4_ACCESS_KEY_MAX + sizeof((struct sigv4_auth *)0)->region + 64)
 
@@ -148,7 +145,7 @@ enum sigv4_status sigv4_parse_payload(const char *text, struct sigv4_auth *a,
         const char *text;
         enum sigv4_payload payload;
     } rows[] = {
-        {UNSIGNED, SIGV4_PAYLOAD_UNSIGNED},
+        {SIGV4_UNSIGNED, SIGV4_PAYLOAD_UNSIGNED},
         {"STREAMING-AWS4-HMAC-SHA256-PAYLOAD", SIGV4_PAYLOAD_CHUNKED},
         {"STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER",
          SIGV4_PAYLOAD_CHUNKED_TRAILER},
@@ -170,7 +167,7 @@ enum sigv4_status sigv4_parse_payload(const char *text, struct sigv4_auth *a,
         err_set(err, 0,
                 "x-amz-content-sha256 must be %s, a STREAMING-* value, or a "
                 "SHA-256 in hex",
-                UNSIGNED);
+                SIGV4_UNSIGNED);
         return SIGV4_BAD_PAYLOAD;
     }
     a->payload = SIGV4_PAYLOAD_SHA256;
@@ -376,7 +373,7 @@ static enum sigv4_status parse_query_payload(const struct query *q,
         return sigv4_parse_payload(text, a, err);
     }
     if (header == NULL) {
-        return sigv4_parse_payload(UNSIGNED, a, err);
+        return sigv4_parse_payload(SIGV4_UNSIGNED, a, err);
     }
     s = sigv4_parse_payload(header, a, err);
     if (s != SIGV4_OK || is_signed(a->signed_headers, "x-amz-content-sha256")) {
@@ -615,9 +612,9 @@ enum sigv4_status sigv4_verify(const struct sigv4_request *r,
     if (s != SIGV4_OK) {
         return s;
     }
-    canonical_hash(r, auth->signed_headers,
-                   auth->payload_not_signed ? UNSIGNED : auth->payload_text,
-                   hash);
+    canonical_hash(
+        r, auth->signed_headers,
+        auth->payload_not_signed ? SIGV4_UNSIGNED : auth->payload_text, hash);
     sign_hash(signing_key, time, auth->date, auth->region, auth->service, hash,
               want);
     if (mem_diff(want, auth->signature, SIGV4_SIGNATURE_HEX) != 0) {
@@ -759,7 +756,7 @@ void sigv4_chunk_signature(const struct sigv4_auth *auth,
                            const uint8_t chunk_sha256[32])
 {
     chain(auth, signing_key, "AWS4-HMAC-SHA256-PAYLOAD", previous,
-          EMPTY_SHA256 "\n", chunk_sha256);
+          SIGV4_EMPTY_SHA256 "\n", chunk_sha256);
 }
 
 void sigv4_trailer_signature(const struct sigv4_auth *auth,
@@ -855,7 +852,7 @@ void sigv4_presign(const struct sigv4_request *r, const char *access_key,
                date, region, time, (unsigned long long)expires_s);
     q.query = (const char *)query.data;
     sigv4_signing_key(secret, date, region, "s3", key);
-    canonical_hash(&q, "host", UNSIGNED, hash);
+    canonical_hash(&q, "host", SIGV4_UNSIGNED, hash);
     sign_hash(key, time, date, region, "s3", hash, signature);
     buf_append(out, query.data, query.len);
     buf_printf(out, "&X-Amz-Signature=%s", signature);

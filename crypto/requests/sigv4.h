@@ -25,6 +25,10 @@ struct err;
 #define SIGV4_EXPIRES_MAX_S 604800 /* seven days */
 #define SIGV4_ACCESS_KEY_MAX 128
 #define SIGV4_SIGNATURE_HEX 64
+/* What is signed in the place of a body that is not signed, or is empty. */
+#define SIGV4_UNSIGNED "UNSIGNED-PAYLOAD"
+#define SIGV4_EMPTY_SHA256 \
+    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 /* The maximum length of the SignedHeaders list, in bytes. A request has at most
  * 8 KiB of headers. Each name in the list appears a second time as the name of
  * a header, so the list can take up at most half of those 8 KiB. */

@@ -24,8 +24,6 @@
 #include "store/identity/session.h"
 
 #define EVERYWHERE "us-east-1" /* the region of what has none */
-#define EMPTY_SHA256 \
-    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
 static enum s3_error error_of(enum sigv4_status status, bool presigned)
 {
@@ -385,7 +383,7 @@ static bool take_payload(struct request *r)
                        strcasestr(encoding, "aws-chunked") != NULL &&
                        request_header(r, "x-amz-decoded-content-length") != NULL
                    ? "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
-                   : "UNSIGNED-PAYLOAD";
+                   : SIGV4_UNSIGNED;
     }
     if (sigv4_parse_payload(text, &r->auth, &err) != SIGV4_OK) {
         return reply_refuse(r, S3_InvalidArgument, "%s", err.text);
@@ -466,9 +464,12 @@ static struct sigv4_request signed_part(const struct request *r)
                                   .regionless = r->op == S3_OP_MinioAdmin};
 }
 
-static bool is_unsigned_acl(const struct request *r, const char *name)
+/* MinIO ignores an upload's ACL, so web pages send one that the link does not
+ * sign. Without it, the upload is exactly what the signer has allowed. */
+static bool is_unsigned_acl(const struct request *r,
+                            const struct sigv4_header *h)
 {
-    const char *at = r->auth.signed_headers;
+    const char *at = r->auth.signed_headers, *name = h->name;
     size_t len = strlen(name);
 
     if (!text_ieq(name, "x-amz-acl") &&
@@ -484,28 +485,22 @@ static bool is_unsigned_acl(const struct request *r, const char *name)
     return true;
 }
 
-/* MinIO ignores an upload's ACL, so web pages send one that the link does not
- * sign. Without it, the upload is exactly what the signer has allowed. */
-static void drop_unsigned_acl(struct request *r)
+/* Proxies pass on an application's own token, which MinIO ignores. */
+static bool is_bearer(const struct request *r, const struct sigv4_header *h)
 {
-    size_t kept = 0;
-
-    for (size_t i = 0; i < r->header_count; i++) {
-        if (!is_unsigned_acl(r, r->headers[i].name)) {
-            r->headers[kept++] = r->headers[i];
-        }
-    }
-    r->header_count = kept;
+    (void)r;
+    return text_ieq(h->name, "authorization") &&
+           text_starts(h->value, "Bearer ");
 }
 
-/* Proxies pass on an application's own token, which MinIO ignores. */
-static void drop_bearer(struct request *r)
+static void drop_headers(struct request *r,
+                         bool (*is_dropped)(const struct request *r,
+                                            const struct sigv4_header *h))
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < r->header_count; i++) {
-        if (!text_ieq(r->headers[i].name, "authorization") ||
-            !text_starts(r->headers[i].value, "Bearer ")) {
+        if (!is_dropped(r, &r->headers[i])) {
             r->headers[kept++] = r->headers[i];
         }
     }
@@ -521,7 +516,7 @@ static bool authenticate_without_hash(struct request *r,
         strcmp(r->method, "PUT") == 0 && r->key != NULL &&
         (r->param_count == 0 || request_param(r, "uploadId") != NULL);
 
-    s->body_sha256 = EMPTY_SHA256;
+    s->body_sha256 = SIGV4_EMPTY_SHA256;
     return verify(r, s, sigv4_parse(s, &r->auth, &err), &err) &&
            (!uploads || take_payload(r));
 }
@@ -534,7 +529,7 @@ bool s3_authenticate(struct request *r)
     bool ours = is_administration(r);
 
     if (!ours && dialect_is_minio(r)) {
-        drop_bearer(r);
+        drop_headers(r, is_bearer);
     }
     s = signed_part(r);
     if (!ours && sigv2_is(&s)) {
@@ -550,7 +545,7 @@ bool s3_authenticate(struct request *r)
     }
     if (status == SIGV4_OK && r->auth.presigned && dialect_is_minio(r) &&
         request_param(r, "acl") == NULL && r->key != NULL) {
-        drop_unsigned_acl(r);
+        drop_headers(r, is_unsigned_acl);
         s.header_count = r->header_count;
     }
     return verify(r, &s, status, &err);

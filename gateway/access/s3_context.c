@@ -64,7 +64,7 @@ static void add_signature(struct context *c, const struct request *r)
                             : "REST-HEADER");
     add(c, KEY_CONTENT_SHA256, "s3:x-amz-content-sha256",
         signs_body && r->auth.payload_text[0] != '\0' ? r->auth.payload_text
-                                                      : "UNSIGNED-PAYLOAD");
+                                                      : SIGV4_UNSIGNED);
     if ((c->asks & action_key_bit(KEY_SIGNATURE_AGE)) != 0 &&
         (r->auth.presigned || (form && !r->by_version_2))) {
         snprintf(

@@ -401,9 +401,6 @@ static bool lists_at_unknown_host(const struct request *r)
 
 static bool check_bodyless(struct request *r)
 {
-    static const char empty_sha256[] =
-        "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
-
     if (r->content_length > 0) {
         if (r->content_length > REQUEST_DOCUMENT_MAX) {
             return reply_refuse(r, S3_InvalidRequest,
@@ -412,7 +409,7 @@ static bool check_bodyless(struct request *r)
         return true; /* drained; S3 ignores it too */
     }
     if (r->auth.payload == SIGV4_PAYLOAD_SHA256 &&
-        strcmp(r->auth.payload_text, empty_sha256) != 0) {
+        strcmp(r->auth.payload_text, SIGV4_EMPTY_SHA256) != 0) {
         return reply_refuse(r, S3_XAmzContentSHA256Mismatch, NULL);
     }
     return true;
