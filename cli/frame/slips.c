@@ -9,6 +9,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/syntax.h"
 
 /* Word processors and web pages put these in the place of "-" and "--". */
 static const char *const long_dashes[] = {
@@ -24,20 +25,6 @@ static const char *after_dashes(const char *word)
         }
     }
     return word;
-}
-
-/* @text is what follows the dashes, and may have "no-" and a value. */
-static const struct config_row *option_of(const struct cli_command *c,
-                                          const char *text)
-{
-    char *name = mem_strndup(text, strcspn(text, "="));
-    const struct config_row *row = cli_option(c, name);
-
-    if (row == NULL && text_starts(name, "no-")) {
-        row = cli_option(c, name + strlen("no-"));
-    }
-    free(name);
-    return row;
 }
 
 /* Elsewhere such a word may name a user or a drive, or is one too many. */
@@ -73,11 +60,12 @@ int slips_check_options(const struct cli_command *c, char *const *words,
             continue;
         }
         if (text_starts(word, "--")) {
-            open = strchr(word, '=') == NULL ? option_of(c, word + 2) : NULL;
+            open =
+                strchr(word, '=') == NULL ? syntax_option(c, word + 2) : NULL;
             continue;
         }
         if (name != word && !is_file(word) &&
-            (option_of(c, name) != NULL || strcmp(name, "r") == 0)) {
+            (syntax_option(c, name) != NULL || strcmp(name, "r") == 0)) {
             return err_set(err, ERR_BAD_INPUT,
                            "%s begins with a long dash: did you mean %s%s?",
                            word, name[1] == '\0' ? "-" : "--", name);

@@ -173,24 +173,17 @@ char *syntax_verbs_of(const struct config_row *option)
     return (char *)verbs.data;
 }
 
-/* Returns the option that "--NAME", "--no-NAME" or "--NAME=VALUE" sets. */
-static const struct config_row *option_of(const struct cli_command *c,
-                                          const char *word)
+const struct config_row *syntax_option(const struct cli_command *c,
+                                       const char *text)
 {
-    const struct config_row *option;
-    char *name;
+    char *name = mem_strndup(text, strcspn(text, "="));
+    const struct config_row *row = cli_option(c, name);
 
-    if (!text_starts(word, "--")) {
-        return NULL;
-    }
-    word += strlen("--");
-    name = mem_strndup(word, strcspn(word, "="));
-    option = cli_option(c, name);
-    if (option == NULL && text_starts(name, "no-")) {
-        option = cli_option(c, name + strlen("no-"));
+    if (row == NULL && text_starts(name, "no-")) {
+        row = cli_option(c, name + strlen("no-"));
     }
     free(name);
-    return option;
+    return row;
 }
 
 static void warn_of_option(const struct cli_command *c,
@@ -224,7 +217,8 @@ void syntax_warnings(const struct cli_command *c, char *const *words, int count,
         return; /* the command says what is wrong with its verb */
     }
     for (int i = 0; i < count && strcmp(words[i], "--") != 0; i++) {
-        const struct config_row *option = option_of(c, words[i]);
+        const struct config_row *option =
+            text_starts(words[i], "--") ? syntax_option(c, words[i] + 2) : NULL;
 
         if (option != NULL) {
             warn_of_option(c, v, option, lines);

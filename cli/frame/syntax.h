@@ -44,6 +44,11 @@ char *syntax_verb_name(const struct cli_verb *v, char out[SYNTAX_NAME_SIZE]);
 const struct cli_verb *syntax_find_verb(const struct cli_command *c,
                                         char *const *words, int count);
 
+/* Returns the option that "NAME", "no-NAME" or "NAME=VALUE" sets after its
+ * dashes, or NULL. */
+const struct config_row *syntax_option(const struct cli_command *c,
+                                       const char *text);
+
 /* Returns true for --json, --data and the options that find the server, unless
  * the command gives them a meaning of its own. */
 bool syntax_is_common(const struct config_row *option);
