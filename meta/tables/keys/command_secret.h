@@ -20,7 +20,7 @@ struct site_item;
 struct wire_reader;
 
 #define META_FORMAT_SECRETS 9
-/* It has a space, which no secret key may have. */
+/* No secret key may begin with this. */
 #define META_SECRET_PREFIX "encrypted "
 /* Enough for the encrypted form of META_EVENT_SECRET_MAX bytes. */
 #define META_STORED_SECRET_MAX 400
