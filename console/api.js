@@ -297,6 +297,11 @@ export async function setting(bucket, what, isSet) {
       error.status === 404 && error.code !== "NoSuchBucket" ? "" : Promise.reject(error));
 }
 
+// "Enabled", "Suspended" or "".
+/** @param {string} bucket */
+export const versioningOf = async (bucket) =>
+  text(await s3("GET", bucket, undefined, { query: { versioning: "" } }), "Status");
+
 /** The item @name of a list, as it is now. @param {string} route @param {string} name */
 export const stored = async (route, name, list = route) =>
   (await admin("GET", route))[list].find((item) => item.name === name);

@@ -157,7 +157,7 @@ async function one(name, signal) {
         `${count(r.set_aside_objects)}: ${r.set_aside_reason}`]]),
       r.source_error && facts([["Sources that are down", r.source_error]])),
       card("Device", facts([
-        ["Last seen", `${ago(d.seen_ms, now)}`], ["Enrolled", time(d.enrolled_ms)],
+        ["Last seen", ago(d.seen_ms, now)], ["Enrolled", time(d.enrolled_ms)],
         d.seen_ms > 0 && ["Next report due by", time(d.seen_ms + d.overdue_after_ms)],
         d.settings.group && ["Group", groupLink(d)],
         r.data_month >= 0 && ["Traffic this month", size(r.data_month)],

@@ -46,7 +46,7 @@ export function editor(kind, current) {
     if (/^(\/|s3:\/)/.test(prefix) || syntax === "XML" && prefix.includes("*")) {
       review.body.push(warnings([`only names that begin with exactly “${prefix}” match`]));
     }
-    if (!await ask({ title: "Save these changes?", verb: "Save", ...review,
+    if (!await ask({ title: "Save these changes?", ...review,
       act: () => unchanged(current, kind.reread()).then(() => kind.save(document)) })) throw new Declined();
     return true;
   }

@@ -153,7 +153,7 @@ export const tray = h("section", { class: "tray", "aria-label": "Messages" }, tr
 export function say(message, level = "good", outlastsDialog = false) {
   const inside = outlastsDialog ? null : [...document.querySelectorAll("dialog[open] .said")].pop();
   const place = inside ?? messages;
-  const line = h("div", { class: `message ${level}` }, h("span", {}, message),
+  const line = div(`message ${level}`, h("span", {}, message),
     level === "bad" && button("Dismiss", () => line.remove(), "small"));
   place.querySelectorAll(`.message.${level}`).forEach((old) => old.remove());
   place.append(line);

@@ -24,7 +24,7 @@ function named({ names, versions, held, retained }) {
   const left = versions + held + retained - names.length;
   return names.length === 0 ? h("p", { class: "warn" }, "No stored object matches.")
     : [h("ul", { class: "names few", tabindex: "0", "aria-label": "Versions to erase" },
-      names.map((v) => h("li", {}, h("b", {}, v.key), h("small", {},
+      names.map((v) => h("li", {}, h("b", {}, v.key), aside(
         ` ${v.delete_marker ? "delete marker" : size(v.bytes)}, ${time(v.modified_ms)}`,
         v.postponed && ", postponed")))),
     left > 0 && hint(`These are the first ${names.length}; ${count(left)} more will be erased.`)];

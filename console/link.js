@@ -1,6 +1,6 @@
 // Links a bucket to a remote: the versioning on both sides, the rule, and a first check.
 
-import { admin, adminMaybe, may, s3, text, unchanged, xml, xmlText } from "./api.js";
+import { admin, adminMaybe, may, s3, unchanged, versioningOf, xml, xmlText } from "./api.js";
 import { bucketField, nameField, namesOf } from "./bucket_fields.js";
 import { ask, changed, check, choice, Declined, div, field, h, say, warn } from "./dom.js";
 
@@ -33,7 +33,7 @@ async function steps(form) {
   const there = `${remote}/${target}`;
   const put = (/** @type {string} */ what, /** @type {string} */ body, headers = {}) =>
     s3("PUT", bucket, undefined, { query: { [what]: "" }, body, headers });
-  const versioning = await s3("GET", bucket, undefined, { query: { versioning: "" } });
+  const versioning = await versioningOf(bucket);
   const lock = (await adminMaybe("AdminBucket", "buckets", { bucket }))
     ?.configured.includes("object-lock");
 
@@ -41,7 +41,7 @@ async function steps(form) {
     may("AdminRemoteBucket") && [`Create ${there}${lock ? " with Object Lock" : ""} unless it ` +
       "exists, and enable its versioning.",
     () => admin("POST", "remotes/bucket", { name: remote, bucket: target, lock })],
-    text(versioning, "Status") !== "Enabled" && [`Enable versioning in ${bucket}. Overwritten ` +
+    versioning !== "Enabled" && [`Enable versioning in ${bucket}. Overwritten ` +
       "and deleted objects then stay as old versions, which take up space.",
     () => put("versioning", status("VersioningConfiguration"))],
     [`Replicate the existing and future objects of ${bucket}${

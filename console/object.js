@@ -1,7 +1,7 @@
 // One object: its content, details, versions, and where it is stored.
 
-import { adminMaybe, all, deleteObjects, isReachable, linkTo, may, pathOf, s3, secondsLeft,
-  send, text, unchanged, xml, xmlText } from "./api.js";
+import { adminMaybe, all, deleteObjects, isReachable, linkTo, may, pathOf, s3, secondsLeft, send,
+  text, unchanged, versioningOf, xml, xmlText } from "./api.js";
 import { ask, badge, button, card, changed, choice, command, div, empty, facts, field, h, hint,
   pageOf, panel, para, small, sure, table, told } from "./dom.js";
 import { quoted, size, some, span, time } from "./format.js";
@@ -157,8 +157,7 @@ const copyUp = (bucket, key, id) => s3("PUT", bucket, key, { headers: {
 
 // Unless versioning is enabled, the copy takes the place of the version "null".
 async function restore(bucket, key, id) {
-  const state = await s3("GET", bucket, undefined, { query: { versioning: "" } })
-    .then((answer) => text(answer, "Status"), () => "");
+  const state = await versioningOf(bucket).catch(() => "");
   const copy = () => copyUp(bucket, key, id);
   return state === "Enabled" ? copy().then(changed) : sure("Restore", `this version of ${key}`,
     `${state ? "Versioning is suspended, so" : "If versioning is suspended,"} this destroys any ` +

@@ -208,7 +208,7 @@ function dropZone(place, ...content) {
 const nothing = ({ prefix, deleted }, words, { next, note }) => next || note
   ? empty("Nothing found so far")
   : words ? empty("No matches")
-    : deleted ? empty("No deleted objects", h("p", {},
+    : deleted ? empty("No deleted objects", para(
       "If the bucket has versioning, deleted objects appear here and can be restored."))
       : empty(prefix ? "This folder is empty" : "No objects yet",
         para("Drop files or folders here to upload them."));

@@ -100,7 +100,7 @@ const cells = (s) => [badge(s.Effect === "Deny" ? "bad" : "good", s.Effect), wha
 export const isOfAccount = (name) => name.includes("/");
 
 /** @param {{ name: string, policy: string }} holder */
-export function policiesOf({ name, policy }) {
+function policiesOf({ name, policy }) {
   if (!isOfAccount(name)) return { own: policy, inline: {}, attached: [] };
   const record = JSON.parse(policy);
   const { default: own = "", ...inline } = record.policies ?? {};

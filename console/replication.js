@@ -22,7 +22,7 @@ import { moves } from "./moves.js";
 /** @param {Remote} r */
 async function set(r = {}) {
   /** @param {string} name @param {object} more */
-  const input = (name, more) => h("input", { name, required: true, value: r[name] ?? "", ...more });
+  const input = (name, more) => ({ name, required: true, value: r[name] ?? "", ...more });
   const saved = await ask({
     title: r.name ? `Edit ${r.name}` : "Add a remote", verb: r.name ? "Save" : "Add",
     body: [
@@ -63,7 +63,7 @@ function state(l) {
   if (l.disabled) return badge("warn", "all rules are disabled");
   if (l.paused) return badge("warn", "outside its hours");
   if (l.existing === "walking") return badge("warn", "copying existing objects");
-  return l.owed > 0 ? [badge("warn", "sending"), h("small", {},
+  return l.owed > 0 ? [badge("warn", "sending"), aside(
     ` oldest change: ${ago(l.oldest_ms, Date.now())}`)] : badge("good", "up to date");
 }
 
@@ -106,7 +106,7 @@ const remoteRow = (r) => [h("b", {}, r.name), r.url,
 const isSite = (r) => r.access_key.startsWith("GODWITSITE");
 
 /** @param {{owed: number, trouble: string}} site @param {number} others */
-const groupState = (site, others) => h("p", {},
+const groupState = (site, others) => para(
   `This cluster shares its users, buckets and settings with ${some(others, "other site")}. `,
   site.trouble ? [badge("bad", "failing"), ` ${site.trouble}. `] : "",
   "To compare the sites, run ", h("code", {}, "godwit site ls"), ".");

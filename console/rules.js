@@ -170,7 +170,7 @@ function buildLifecycle({ prefix, days, versions, uploads, enabled }, old) {
 }
 
 /** @param {string} name @param {string} value @param {number} [min] */
-const number = (name, value, min = 1) => h("input", { name, value, type: "number", min });
+const number = (name, value, min = 1) => ({ name, value, type: "number", min });
 
 /** @param {string} bucket @param {boolean} isSet */
 export const lifecycle = (bucket, isSet) => xmlEditor(bucket, isSet, "lifecycle",

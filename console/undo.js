@@ -1,6 +1,6 @@
 // What a dialog says before objects are deleted or replaced.
 
-import { s3, text } from "./api.js";
+import { versioningOf } from "./api.js";
 import { h } from "./dom.js";
 
 const NAMES_SHOWN = 8;
@@ -21,8 +21,8 @@ const OUTCOMES = {
  */
 export function undoNote(bucket) {
   const note = h("span", { role: "status" }, "This can be undone only if the bucket has versioning.");
-  s3("GET", bucket, undefined, { query: { versioning: "" } }).then((answer) => {
-    [note.className, note.textContent] = OUTCOMES[text(answer, "Status")];
+  versioningOf(bucket).then((state) => {
+    [note.className, note.textContent] = OUTCOMES[state];
   }, () => {});
   return note;
 }

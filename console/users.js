@@ -2,8 +2,8 @@
 
 import { admin, adminMaybe } from "./api.js";
 import { bucketsField, namesIn } from "./bucket_fields.js";
-import { ask, button, choice, crumbs, empty, field, h, head, hint, icon,
-  pageOf, panel, small, sure, told } from "./dom.js";
+import { ask, button, choice, crumbs, empty, field, h, head, hint, icon, pageOf, panel, para, small,
+  sure, told } from "./dom.js";
 import { some, time } from "./format.js";
 import * as groups from "./groups.js";
 import { addKey, keyTable, showKey } from "./keys.js";
@@ -159,7 +159,7 @@ export async function show([name], signal) {
     rows.length > 0
       ? filtered("Users and groups", [["Name"], ["Type"], ["Permissions", "long"], ["Membership"],
         ["Account", "side"]], rows)
-      : empty("No users besides root", h("p", {},
+      : empty("No users besides root", para(
         "Create a user for each program and person, with only the permissions that they need.")),
   ] };
 }
