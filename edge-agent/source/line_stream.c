@@ -16,6 +16,7 @@
 #define READ_BYTES (8U * 1024)
 #define CLOSING_READS_MAX 64 /* more than a pipe or a socket usually holds */
 #define COUNT_DIGITS_MAX 9
+#define JSON_UNQUOTED "{}[]:,\"+-.0123456789Eaeflnrstu"
 /* What a TCP sender's own kernel holds cannot be seen. Linux allows 4 MiB. */
 #define SENDER_BYTES_MAX (8U * 1024 * 1024)
 
@@ -72,6 +73,33 @@ static size_t cut_message(struct line_stream *s, const char *p, size_t len,
                                              : 0;
 }
 
+/* Returns true if the first line that is not blank is complete, and is not the
+ * beginning of a JSON value that goes on in the next. */
+static bool begins_with_plain_line(const char *p, size_t len)
+{
+    bool begun = false, is_json = true, in_string = false;
+    int depth = 0;
+
+    for (size_t i = redact_mark_len(p, len); i < len; i++) {
+        char c = p[i];
+
+        if (c == '\n' && begun) {
+            return !is_json || in_string || depth == 0;
+        }
+        if (in_string) {
+            i += c == '\\' && i + 1 < len && p[i + 1] != '\n';
+            in_string = c != '"';
+        } else if (strchr(" \t\r\n", c) == NULL) {
+            is_json &= strchr(depth > 0 ? JSON_UNQUOTED : "{[", c) != NULL &&
+                       (depth > 0 || !begun);
+            depth += (c == '{' || c == '[') - (c == '}' || c == ']');
+            in_string = c == '"';
+            begun = true;
+        }
+    }
+    return false;
+}
+
 /* Decides whether the stream is one JSON value. Returns false if more bytes are
  * needed for that. */
 static bool settle_document(struct line_stream *s)
@@ -82,7 +110,9 @@ static bool settle_document(struct line_stream *s)
     if (s->bytes.len > LINES_TEXT_MAX) {
         s->in_document = (*p == '{' || *p == '[') && p[1] == '\n';
     } else if (!s->at_end) {
-        return false;
+        if (!begins_with_plain_line(p, s->bytes.len)) {
+            return false;
+        }
     } else if ((tree = redact_parse(&s->bytes)) != NULL) {
         json_tree_free(tree);
         for (size_t i = 0; i + 1 < s->bytes.len; i++) {

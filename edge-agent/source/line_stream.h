@@ -17,7 +17,8 @@
 
 enum line_framing {
     FRAMING_LINES,
-    /* The same, but if the whole stream is one JSON value, that is one line. */
+    /* The same, but if the whole stream is one JSON value, that is one line. So
+     * a stream whose first line leaves a value open is taken at its end. */
     FRAMING_DOCUMENT,
     /* Lines, messages that end in NUL, or "LENGTH SP MESSAGE" (RFC 6587). */
     FRAMING_SYSLOG,

@@ -394,6 +394,23 @@ def test_commands_run_for_ever_or_on_a_timer(make_device):
     assert re.search(r'a command failed.*tick.*exit status 3', d.text())
 
 
+def test_a_run_gives_its_lines_before_it_ends(make_device, tmp_path):
+    """Only the beginning of a JSON value waits for the rest."""
+    firsts = {"text": "21.5", "object": '{"a":"[\\"{"}', "tagged": "[ 1.5] eth0 {", "unpaired": "[warning", "open": '{"a":['}
+    for name, line in firsts.items():
+        append(tmp_path / name, "\n" + line + "\n")
+    d = make_device(*(f"--command={name}@1h=trap 'echo 1]}}; exit' TERM; cat {tmp_path}/{name}; "
+                      f"touch {tmp_path}/{name}.printed; sleep 600 & wait" for name in firsts))
+    util.eventually(lambda: len(list(tmp_path.glob("*.printed"))) == len(firsts))
+    d.flush()
+    assert {name: stored(d, name) for name in firsts} == {
+        **{name: [{"line": line}] for name, line in firsts.items()}, "object": [{"a": '["{'}], "open": []}
+    d.stop()
+    d.flags = []
+    d.start()
+    assert stored(d, "open") == [{"a": [1]}]
+
+
 def test_a_killed_agent_leaves_no_command_behind(make_device, tmp_path):
     os.mkfifo(tmp_path / "held")
     held = os.open(tmp_path / "held", os.O_RDONLY | os.O_NONBLOCK)
