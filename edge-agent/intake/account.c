@@ -401,13 +401,17 @@ struct account *account_open(struct losses *totals, enum source_kind kind,
     return a;
 }
 
+bool account_was_sudden(const struct account *a)
+{
+    return a->start == ACCOUNT_KILLED || a->start == ACCOUNT_CUT;
+}
+
 void account_close(struct account *a)
 {
-    bool was_sudden = a->start == ACCOUNT_KILLED || a->start == ACCOUNT_CUT;
     bool was_remounted =
         a->start == ACCOUNT_REBOOTED || a->start == ACCOUNT_CUT;
 
-    a->now.running = a->is_recovering && was_sudden;
+    a->now.running = a->is_recovering && account_was_sudden(a);
     a->now.mount += a->is_recovering && was_remounted;
     a->now.exposed = false;
     save(a, a->unsynced || a->cover_ms > clock_mono_ms());

@@ -108,6 +108,8 @@ struct account {
  * kill, its waiting and held items are still those of the previous run. */
 struct account *account_open(struct losses *totals, enum source_kind kind,
                              const char *name, uint64_t mount);
+/* Returns true if the previous run has ended in a kill or a power cut. */
+bool account_was_sudden(const struct account *a);
 /* Saves it as that of a clean stop. */
 void account_close(struct account *a);
 

@@ -341,8 +341,10 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
 static bool resume(struct tail *t)
 {
     struct account *account = lines_account(t->lines);
-    const struct tail_resume search = {t->trail, &t->old, t->at,
-                                       account->start == ACCOUNT_RESTARTED};
+    const struct tail_resume search = {
+        t->trail, &t->old, t->at,
+        account->is_recovering && account_was_sudden(account),
+        account->is_recovering ? account->previous_ms * 1000000 : UINT64_MAX};
     struct tail_place place = {0};
     bool is_short = false;
     struct log_file f = tail_resume_find(&search, t->path, &place, &is_short);
@@ -865,6 +867,9 @@ void tail_free(struct tail *t)
     }
     lines_discard(t->lines); /* the next start reads the others again */
     loop_timer_clear(&t->timer);
+    if (t->file.fd >= 0) {
+        (void)fdatasync(t->file.fd); /* else a cut could now repeat its lines */
+    }
     log_file_close(&t->file);
     tail_backlog_close(&t->backlog);
     old_files_free(&t->old);

@@ -16,17 +16,26 @@ struct search {
     struct trail_match match;
 };
 
+/* Returns true if @f can be an earlier file of the log that is back as it was
+ * left, on its card. */
+static bool may_have_returned(const struct tail_resume *r,
+                              const struct log_file *f,
+                              const struct trail_match *m)
+{
+    uint64_t born_ns = file_birth_ns(f->fd, "");
+    bool is_saved = f->inode == r->saved.inode && born_ns == r->saved.born_ns;
+
+    return !m->is_short && !is_saved && born_ns <= r->known_until_ns;
+}
+
 static void consider(struct search *s, struct log_file *f, bool is_rotated)
 {
     const struct tail_resume *r = s->resume;
-    struct trail_match m;
+    struct trail_match m = tail_trail_match(r->trail, r->saved.marks, f);
 
-    if (r->is_intact && f->inode == r->saved.inode &&
-        (r->saved.born_ns == 0 ||
-         r->saved.born_ns == file_birth_ns(f->fd, ""))) {
+    if (!r->was_sudden && !may_have_returned(r, f, &m)) {
         return;
     }
-    m = tail_trail_match(r->trail, r->saved.marks, f);
     /* A rotated file grows no more, so it hides nothing if it has no more. */
     if (m.marks > s->match.marks && (m.different >= TAIL_RESUME_LINES_MIN ||
                                      (is_rotated && m.offset == f->size))) {

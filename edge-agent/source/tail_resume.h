@@ -1,9 +1,9 @@
 /* tail_resume.h: decides where to go on in a log that no longer has the place
  * at which the previous run has stopped.
  *
- * A log that has only lost its end begins with lines that were read. One that
- * was truncated may do so too, if it has a heading, so a few lines do not
- * count.
+ * A log that has only lost its end begins with lines that were read. A new one
+ * may do so too, if it has a heading. So only a sudden stop is taken to shorten
+ * a log, and even then a few lines do not count. A clean stop syncs the log.
  *
  * Threads: the agent's loop.
  */
@@ -21,8 +21,8 @@ struct tail_resume {
     struct tail_trail *trail;
     const struct old_files *old;
     struct tail_place saved;
-    /* Only a program can have shortened the saved place's own file. */
-    bool is_intact;
+    bool was_sudden;         /* the previous run's end */
+    uint64_t known_until_ns; /* a file that was born later has not been read */
 };
 
 /* Returns the file of the log @path with the latest lines that were read, and

@@ -27,8 +27,7 @@ void watch_accounts_add(struct watch_accounts *a, const char *dir)
 bool watch_accounts_were_interrupted(const struct watch_accounts *a)
 {
     for (unsigned i = 0; i < a->count; i++) {
-        if (a->of[i]->start == ACCOUNT_KILLED ||
-            a->of[i]->start == ACCOUNT_CUT) {
+        if (account_was_sudden(a->of[i])) {
             return true;
         }
     }

@@ -4,6 +4,7 @@ Method: real agents at one store. Files are changed by hand while the agent is o
 import os
 import shutil
 import socket
+import tempfile
 
 import pytest
 
@@ -12,7 +13,7 @@ from rig.edge import edge_at_store
 from rig.edge.accounts import account, append, body_of, fill_spool, finding, flush, lines_of, record, terms
 from rig.edge.edge_mqtt import Broker
 from rig.edge.edge_policy import give
-from rig.util import distant_hours, eventually
+from rig.util import distant_hours, eventually, next_tick
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -46,7 +47,7 @@ def test_a_log_that_is_copied_back_goes_on_at_its_first_new_line(make_device, tm
     append(log, *old)
     d = make_device(f"--tail=app={log}", seal="cluster")
     flush(d)
-    d.stop()
+    d.kill()
     replace(log, text_of(old[:40]) + rest + text_of(new))
     d.start()
     assert "may have lost its last data" in flush(d)
@@ -117,6 +118,25 @@ def test_a_truncated_log_is_read_anew_with_its_heading(make_device, tmp_path, ho
     if how != "run":
         d.start()
     assert flush(d) == "" and lines_of(d) == old + old[:kept] + ["new"]
+
+
+@pytest.mark.parametrize("how", ("deleted", "moved", "truncated"))
+def test_a_new_log_arrives_whole_after_a_clean_stop_however_it_begins(make_device, tmp_path, how):
+    """The third log has only lines of the second, and the last begins with all of the first."""
+    log, banner, wanted = tmp_path / "app.log", numbered("banner", 40), []
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    for lines in banner + ["first"], banner + ["second"], banner[:20], ["other"], banner + ["first", "last"]:
+        d.stop()
+        for _ in range(2):  # The times of files lag behind the agent's clock by up to a tick.
+            next_tick(tmp_path)
+        if how == "deleted":
+            log.unlink(missing_ok=True)
+        elif how == "moved" and wanted:
+            log.rename(tempfile.mkdtemp(dir=tmp_path) + "/app.log")
+        log.write_bytes(text_of(lines))
+        wanted += lines
+        d.start()
+        assert flush(d) == "" and lines_of(d) == wanted
 
 
 def test_a_log_of_equal_lines_is_not_taken_for_a_copy(make_device, tmp_path):
@@ -258,8 +278,9 @@ def test_the_logs_of_two_cards_that_take_turns_arrive_once(make_device, make_car
         if stopped:
             d.stop()
         card = both[turn % 2]
-        wanted += numbered(f"turn {turn}", count)
-        append(card.path / "app.log", *wanted[-count:])
+        lines = numbered("banner", 5) * (turn < 2) + numbered(f"turn {turn}", count)
+        append(card.path / "app.log", *lines)
+        wanted += lines
         (tmp_path / "next").symlink_to(card.path)
         (tmp_path / "next").rename(slot)
         if stopped:

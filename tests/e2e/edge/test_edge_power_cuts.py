@@ -171,3 +171,17 @@ def test_a_log_goes_on_after_the_lines_that_a_cut_has_left(make_device, make_car
         d.start()
     flush(d)
     assert sorted(lines_of(d)) == sorted(wanted)
+
+
+def test_a_cut_after_a_clean_stop_takes_no_stored_line_from_a_log(make_device, make_card):
+    card = make_card(commit_s=600)
+    log, wanted = card.path / "app.log", [f"line {n}" for n in range(20)]
+    append(log, *wanted[:10])
+    cards.system("sync", log)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    append(log, *wanted[10:])
+    flush(d)
+    d.stop()
+    card.cut_power(d)
+    d.start()
+    assert flush(d) == "" and lines_of(d) == wanted

@@ -54,7 +54,8 @@ class Card:
 
     def cut_power(self, agent):
         """The agent is stopped first, because it must not act on the errors of a dead disk."""
-        agent.freeze()
+        if agent.process.poll() is None:
+            agent.freeze()
         stop_writing(self.mounts[0])
         agent.kill()
         self.take_out()
