@@ -9,6 +9,7 @@ from rig.util import MIB, next_tick
 
 SCOPE = Scope(requires="devices")
 LOG = "log/app.log"
+BANNER_LINES = 4
 LINE_BYTES = {3: 50, 600: 8000}  # by the number of lines; the second fills a small spool
 
 
@@ -36,6 +37,20 @@ def run_hanging_command(w):
     flush(w)  # Unlike a log, a command does not give its lines again after a kill.
 
 
+@step(weight=0.5)
+def run_slow_command(w):
+    """The command prints a line and goes on measuring. Its later runs print nothing."""
+    device = w.devices
+    need(not w.troubles and not may_be_full(w) and "--command" not in device.options)
+    name = w.ledger.name("line")
+    script = f"[ -e probed ] && exit; echo {name}; touch probed; tail -f /dev/null & trap 'exit 0' TERM; wait"
+    device.restart_with("--command " + shlex.quote(f"probe@1h={script}"))  # drawn
+    if not wait_for(lambda: os.path.exists("probed")):
+        raise Fault(Rule.CALM, "a command does not run", device.log(), ends_history=True)
+    device.add("line", name, len(name))
+    flush(w)
+
+
 @step(weight=6, count=(3, 3, 600))
 def write_log(w, count):
     size = LINE_BYTES[count]
@@ -56,6 +71,24 @@ def copy_log(w):
     w.shell.must(f"cp {LOG} {LOG}-20200304")
     next_tick(pathlib.Path())
     rotate_log(w, "create", "none")
+
+
+@step(weight=2)
+def begin_log_anew(w):
+    """The log is gone after a clean stop, as from a RAM disk. The next one has the same banner, which must count."""
+    device = w.devices
+    need(not w.troubles and not may_be_full(w))
+    need_space_for(w, 6 * LINE_BYTES[3])
+    flush(w)
+    for _ in range(2):
+        device.stop()
+        next_tick(pathlib.Path())
+        w.shell.must(f"sh -c 'rm {LOG}; seq -f banner%g {BANNER_LINES} > {LOG}'")
+        device.fed["line"] += BANNER_LINES
+        w.logs[0] = []
+        write_log(w, 3)
+        device.start()
+        flush(w)
 
 
 def compress(w, number):
