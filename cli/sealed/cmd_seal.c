@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -115,10 +116,17 @@ static int open_output(const char *path, struct whole_file *out,
     static const int signals[] = {SIGHUP, SIGINT, SIGTERM};
     const struct sigaction once = {.sa_handler = remove_unfinished,
                                    .sa_flags = (int)SA_RESETHAND};
+    struct stat st;
     int rc = whole_file_open(path, out, err);
 
     if (rc != 0 || out->part == NULL) {
         return rc;
+    }
+    if (lstat(path, &st) == 0 && S_ISLNK(st.st_mode)) {
+        fputs(
+            "warning: the output is a link; a file replaces it, and its target "
+            "stays as it is\n",
+            stderr);
     }
     snprintf(unfinished, sizeof unfinished, "%s", out->part);
     for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {

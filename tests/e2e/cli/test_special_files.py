@@ -89,6 +89,17 @@ def test_a_link_to_a_closed_descriptor_stays(server, url, tmp_path):
     assert (tmp_path / "closed").is_symlink()
 
 
+def test_seal_and_open_say_that_they_replace_a_link_to_a_file(tmp_path):
+    (tmp_path / "text").write_bytes(TEXT)
+    recipient = run_godwit("identity", "add", "--output", f"{tmp_path}/identity").stdout.strip()
+    for words, output in (["seal", "-r", recipient, "text"], "sealed"), (["open", "--identity", "identity", "sealed"], "latest"):
+        (tmp_path / output).symlink_to("text")
+        for is_link in True, False:
+            done = subprocess.run([GODWIT, *words, "--output", output], cwd=tmp_path, capture_output=True, check=True)
+            assert (b"is a link" in done.stderr) == is_link
+    assert (tmp_path / "latest").read_bytes() == (tmp_path / "text").read_bytes() == TEXT
+
+
 def in_shell(server, folder, line):
     access, secret = server.credentials
     return subprocess.run(["sh", "-c", f'"$0" {line}', GODWIT], cwd=folder, capture_output=True,
