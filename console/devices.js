@@ -20,7 +20,7 @@ function state(d, now) {
   }
   if (!d.seen_ms) return ["warn", "never seen"];
   if (r.damaged > 0) return ["bad", `lost ${some(r.damaged, "object")} to damage`];
-  if (r.shed > 0) return ["bad", `dropped ${some(r.shed, "object")}`];
+  if (r.shed > 0) return ["bad", `${r.lost_files ? "lost or " : ""}dropped ${some(r.shed, "object")}`];
   if (d.overdue) return ["warn", "offline for longer than usual"];
   if (r.delivery_error) return ["warn", "cannot deliver"];
   if (d.policy_state === "foreign") return ["warn", "follows an unknown policy"];
@@ -31,8 +31,7 @@ function state(d, now) {
   if (r.settings_ignored > 0) return ["warn", "ignores changed settings"];
   if (r.update === "failed") return ["warn", `update to ${r.update_version} failed`];
   if (r.parcel === "failed") return ["warn", "parcel failed"];
-  if (r.data_budget) return ["warn", r.data_budget === "reserve" ? "data budget nearly used up"
-    : "data budget used up"];
+  if (r.data_budget) return ["warn", `data budget ${r.data_budget === "reserve" ? "nearly " : ""}used up`];
   if (r.rejected > 0) return ["warn", `rejected ${some(r.rejected, "object")}`];
   if (r.unredacted > 0) return ["warn", `${some(r.unredacted, "object")} not redacted`];
   if (Math.abs(r.skew_ms ?? 0) > 300000) return ["warn", "wrong clock"];
@@ -122,6 +121,7 @@ async function one(name, signal) {
   const { devices: [d], now_ms: now } = await get(name, signal);
   const r = d.report ?? {};
   const rules = d.settings.policy;
+  const { hours } = policyOf(d);
   // Recordings outlast their rule. An older server does not know the route.
   const keeps = rules && (rules.keeps ||
     (await adminMaybe("AdminKept", "devices/kept", { name }, signal).catch(() => null))?.rules.length > 0);
@@ -141,17 +141,16 @@ async function one(name, signal) {
         "device shows why it cannot reach the cluster." }),
     div("tiles",
       d.report && card("Not delivered yet",
-        h("p", { class: "big" }, count(r.backlog_objects ?? 0),
-          aside(` ${r.backlog_objects === 1 ? "object" : "objects"}, ${
-            size(r.backlog_bytes ?? 0)}`)),
+        h("p", { class: "big" }, count(r.backlog_objects),
+          aside(` object${r.backlog_objects === 1 ? "" : "s"}, ${size(r.backlog_bytes ?? 0)}`)),
         facts([r.oldest_ms > 0 && ["Oldest", ago(r.oldest_ms, now)],
-          ["Delivered", count(r.delivered ?? 0)],
-          ["Files waiting in watched folders", count(r.watch_waiting ?? 0)]], "counts")),
+          hours && ["Hours (UTC)", hours], ["Delivered", count(r.delivered)],
+          ["Files waiting in watched folders", count(r.watch_waiting)]], "counts")),
       d.report && card("Problems", facts([
-        ["Rejected by the device", count(r.rejected ?? 0)],
-        ["Refused by the cluster", count(r.refused ?? 0)], ["Dropped", count(r.shed ?? 0)],
-        ["Lost to damage", count(r.damaged ?? 0)],
-        ["Encrypted without redaction", count(r.unredacted ?? 0)]], "counts"),
+        ["Rejected by the device", count(r.rejected)],
+        ["Refused by the cluster", count(r.refused)], ["Lost or dropped", count(r.shed)],
+        ["Lost to damage", count(r.damaged)],
+        ["Encrypted without redaction", count(r.unredacted)]], "counts"),
       r.delivery_error && facts([["Cannot deliver", r.delivery_error]]),
       r.set_aside_objects > 0 && facts([["Refused and set aside",
         `${count(r.set_aside_objects)}: ${r.set_aside_reason}`]]),

@@ -12,7 +12,7 @@ export function size(bytes) {
   return `${unit === 0 || n >= 100 ? Math.round(n) : n.toFixed(1)} ${UNITS[unit]}`;
 }
 
-export const count = (n) => Number(n).toLocaleString("en");
+export const count = (n = 0) => Number(n).toLocaleString("en");
 export const some = (n, one, many = `${one}s`) =>
   `${count(n)} ${n === 1 ? one : many}`;
 

@@ -543,12 +543,12 @@ def test_a_device_gets_a_code(page, store):
     page.sees("revoked", ".badge")
 
 
-def test_what_devices_say_of_themselves_is_shown(axe):
+def test_what_devices_say_of_themselves_is_shown(axe, tmp_path):
     with browser_module.own_network(), tls_server() as s:
         s.client().create_bucket(Bucket="sensors")
         report = {"backlog_objects": 7, "backlog_bytes": 3 << 20, "oldest_ms": 1700000000000,
                   "flash_bytes": 5 << 30, "delivered": 9000, "version": "0.1.0"}
-        gate = {"skew_ms": 12, "shed": 3, "rejected": 4001, "unredacted": 4002,
+        gate = {"skew_ms": 12, "shed": 3, "lost_files": 1, "rejected": 4001, "unredacted": 4002,
                 "watch_waiting": 4003, "sources_down": 1, "source_error": "tail app: No such file"}
         for name, more in {"buoy": {"skew_ms": -400000}, "gate": gate,
                            "lamp": {"skew_ms": 0}}.items():
@@ -556,6 +556,8 @@ def test_what_devices_say_of_themselves_is_shown(axe):
             status, _ = device.ask("POST", "report", json.dumps({**report, **more}))
             device.close()
             assert status == 204
+        (tmp_path / "policy").write_text('{"hours": "22-6"}')
+        s.cli("edge", "policy", "gate", "--set", str(tmp_path / "policy"), "--ca", s.tls_ca)
         page = browser_module.Browser(s.endpoint)
         try:
             page.sign_in(*s.credentials)
@@ -563,13 +565,14 @@ def test_what_devices_say_of_themselves_is_shown(axe):
             assert page.look_at("devices", "tls", axe) == []
             page.sees("3 devices; 21 objects not delivered yet")
             shown = page.text("table")
-            for words in ("wrong clock", "6 min ahead", "dropped 3 objects", "ok", "3.0 MiB",
+            for words in ("wrong clock", "6 min ahead", "lost or dropped 3 objects", "ok", "3.0 MiB",
                           "5.0 GiB"):
                 assert words in shown, words
             assert re.search(r"just now|\d (s|min) ago", shown)
             assert page.look_at("devices/gate", "tls", axe) == []
             for words in "9,000", "4,001", "4,002", "4,003", "Lost to damage", "tail app: No such":
                 page.sees(words)
+            assert "22-6" in page.text(".tiles")
             assert page.complaints() == []
         finally:
             page.close()

@@ -156,6 +156,8 @@ STORE_ACTIONS = [
            "edge policy --group @ show", 1),
     action("device-gather", DEVICE + "; edge policy @ --set rate", "edge enroll @ --bucket @ --seal cluster --gather t/", "devices",
            ["Add a device", {**TERMS, "gather": "t/"}, "Create the code", "Replace its rights", 412, "Close"], "edge policy @ show", 0),
+    action("device-gather-pattern", DEVICE + "; edge policy @ --set rate", "edge enroll @ --bucket @ --seal cluster --gather t/#", "devices",
+           ["Add a device", {**TERMS, "gather": "t/#"}, "Create the code", "Replace its rights", 412, "Close"], "edge policy @ show", 1),
     action("fleet-gather", FLEET + "; edge policy --group @ --set rate", "edge enroll --group @ --uses 1 --gather t/#", "device-groups/@",
            ["Add devices", {"gather": "t/#"}, "Create the code", "Close"], "edge policy --group @ show", 1),
     action("drive-drain", "ls", "drive drain 1", "servers", ["Drain… drive 1", "Drain"], DRIVES, 0),
