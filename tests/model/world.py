@@ -103,7 +103,7 @@ class World:
         return next(zone for place, zone in enumerate(SHARED_ZONES)
                     if self.zones.count(zone) <= SHARED_ZONES[:place].count(zone))
 
-    def add_server(self):
+    def add_server(self, **options):
         server = Server(self.shell, self.ledger.name("server"))
         if self.is_cluster:
             server.options |= {"cluster": f"127.0.0.1:{free_port()}", "name": server.name, "zone": self.zone_for(server)}
@@ -111,6 +111,7 @@ class World:
             server.options["drives"] = self.drives_of_next_server
         if self.setting["partitions"] > 1:
             server.options["partitions"] = self.setting["partitions"]  # drawn
+        server.options |= options
         for prepare in self.hooks("prepare"):
             prepare(self, server)
         server.start(self.invitation() if self.servers else "")

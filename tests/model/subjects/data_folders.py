@@ -4,7 +4,7 @@ import shutil
 
 from model.machines import RESERVE_BYTES, succeeded
 from model.promise import Loss
-from model.rules import Scope, begin, need, observe, prepare, step, wait_for
+from model.rules import Fault, Rule, Scope, begin, need, observe, prepare, step, wait_for
 from model.subjects.backups import hardware, restore_mirrors, stored_root_key
 from model.subjects.servers import NUMBERS, ROLES, VOTERS, pick, pick_by_role
 from model.world import Trouble
@@ -55,6 +55,19 @@ def snapshot_catalogue(w, server):
     w.shell.must(f"cp -a {server.data}/meta {path}")
     server.start()
     w.data_folders = server, path, (hardware(w), stored_root_key(server))
+
+
+@step("catalogue restore", weight=0.7)
+def delete_files_named_log(w):
+    """The operator means to free space, but the pattern matches catalogue.db too."""
+    need(not w.is_cluster and not w.troubles)
+    server = w.store
+    server.stop()
+    w.shell.must(f"sh -c 'rm {server.data}/meta/*log*'")
+    server.launch()
+    if not wait_for(lambda: not server.runs or server.is_ready()):
+        raise Fault(Rule.CALM, "a server without its catalogue neither serves nor exits", server.log(), ends_history=True)
+    restore_mirrors(w)
 
 
 @step(weight=3)

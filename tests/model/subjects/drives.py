@@ -132,6 +132,25 @@ def boot_with_read_only_disk(w, drive):
     server.launch()
 
 
+def restart_without_folder(w, server, path):
+    """The disk is unmounted and its mount point is gone, so whatever appears there is on the system's disk."""
+    server.stop()
+    w.shell.must(f"umount {path}")
+    w.shell.must(f"rmdir {path}")
+    server.start()
+    if os.path.exists(path):
+        raise Fault(Rule.KEPT, "a drive without its disk is created on the system's disk", path, ends_history=True)
+
+
+@step(weight=0.7, drive=NUMBERS)
+def boot_without_mount_point(w, drive):
+    """An automounter removes the mount point of an absent disk."""
+    server, path = pick(w, drive)
+    need(not w.failures and w.promise.drives and len(server.drives) > 1)
+    restart_without_folder(w, server, path)
+    fail(w, "lost", server, path, lambda: attach(w, path))
+
+
 def replace_rotten_disk(w, server, path, was_noticed):
     if was_noticed and w.is_cluster:
         server.order(f"drive drain {id_of(server, path)}")
@@ -219,6 +238,22 @@ def retire_drive(w, drive):
     server.drives.remove(path)
     if not wait_for(lambda: w.shell.run(f"umount {path}").ok):
         raise Fault(Rule.CALM, "a removed drive cannot be unmounted", path)
+
+
+@step("drive drain", "drive rm", weight=0.5, drive=NUMBERS)
+def retire_drive_of_single_server(w, drive):
+    """The server restarts without the disk. Later, a new disk takes that place."""
+    server, path = pick(w, drive)
+    need(not w.is_cluster and not w.failures and not w.drives.load and len(server.drives) > SHARDS)
+    number = id_of(server, path)
+    server.order(f"drive drain {number}")
+    if not wait_for(lambda: server.order(f"drive rm {number}", may_fail=True).ok):
+        raise Fault(Rule.CALM, "a drained drive cannot be removed", w.shell.orders[-1][2].said, ends_history=True)
+    restart_without_folder(w, server, path)
+    w.shell.must(f"umount --lazy {disk_of(path)}")
+    new_disk(w, path)
+    if not wait_for(lambda: not is_out_of_service(server, path)):
+        raise Fault(Rule.CALM, "a new disk is not taken into service", path, ends_history=True)
 
 
 @step("drive drain", "drive resume", "drive label", "drive unlabel", weight=0.5, drive=NUMBERS, what=("label", "drain"))

@@ -1,12 +1,12 @@
 """Servers that are lost, replaced, added, retired and given new addresses."""
 import shlex
 
-from model.machines import refusal
+from model.machines import ANONYMOUS, refusal, succeeded
 from model.promise import Loss
 from model.rules import Fault, Rule, Scope, need, soon, step, wait_for
 from model.subjects.backups import remove_old_catalogues
-from model.subjects.views import diagnose
-from model.world import Trouble
+from model.subjects.views import diagnose, metric, readable_versions
+from model.world import Trouble, drive_folders
 from rig.ports import free_port
 
 SCOPE = Scope(requires="views", excused={"servers with servers=single": "Only a cluster has members."})
@@ -87,6 +87,29 @@ def replace_lost_server(w):
     w.store.order("cluster rebalance")
 
 
+@step("node rm", weight=1, in_outage=True)
+def remove_lost_server_at_once(w):
+    """No rebuild is awaited. What counts is whether objects need the server, and not whether the layout does."""
+    def has_lost_data():
+        return metric(w.store.get("-/metrics", keys=ANONYMOUS).body.decode(), "godwit_chunks_lost") > 0
+
+    def remove():
+        return w.store.order(f"node rm {lost.name} --force", may_fail=True).ok
+
+    name = need([name for name in w.troubles if name.startswith("down")])[0]
+    lost = w.troubles[name].server
+    need(len(w.troubles) == 1 and takes_new_zones(w) and not is_loaded(w))
+    need(succeeded(w.store.get("")) and all(map(w.store.serves, readable_versions(w))))
+    if not wait_for(lambda: remove() or has_lost_data()):
+        raise Fault(Rule.CALM, "a lost server that no object needs cannot be removed", w.shell.orders[-1][2].said,
+                    ends_history=True)
+    if w.shell.orders[-1][2].ok:
+        w.servers.remove(lost)
+        del w.troubles[name]
+        w.add_server()
+        w.store.order("cluster rebalance")
+
+
 @step("token add", "cluster rebalance", weight=1.5)
 def add_server(w):
     need(len(set(w.zones)) < VOTERS and not w.troubles and takes_new_zones(w))
@@ -107,12 +130,9 @@ def withdraw_invitation(w, by):
         w.report(Fault(Rule.TRUE, "a revoked token is still listed", listed))
 
 
-@step("node drain", "node rm", weight=1.5, server=NUMBERS)
-def retire_server(w, server):
-    server = pick(w, server)
-    need(len(w.servers) > 1 and not w.troubles and not is_loaded(w))
+def retire(w, server, called):
     try:
-        for command in f"node drain {server.name}", "cluster rebalance", f"node rm {server.name}":
+        for command in f"node drain {called}", "cluster rebalance", f"node rm {called}":
             w.store.order(command)
     except Fault as fault:
         fault.ends_history = True
@@ -121,6 +141,63 @@ def retire_server(w, server):
         w.report(Fault(Rule.ADVICE, "diagnose does not say that a server was removed", diagnose(w, server)["says"]))
     w.servers.remove(server)
     server.stop()
+
+
+@step("node drain", "node rm", weight=1.5, server=NUMBERS)
+def retire_server(w, server):
+    server = pick(w, server)
+    need(len(w.servers) > 1 and not w.troubles and not is_loaded(w))
+    retire(w, server, server.name)
+
+
+@step("node drain", "node rm", weight=0.4, server=NUMBERS)
+def retire_server_with_log_lines(w, server):
+    """The server has answered a request whose line of the access log is not delivered yet."""
+    server = pick(w, server)
+    need(len(w.servers) > 1 and not w.troubles and not is_loaded(w) and "sites" not in w.subjects)
+    watched, lines = w.ledger.name("watched"), w.ledger.name("lines")
+    for bucket in watched, lines:
+        server.make_bucket(bucket)
+    server.send("PUT", watched, {"logging": ""}, body=(
+        f"<BucketLoggingStatus><LoggingEnabled><TargetBucket>{lines}</TargetBucket>"
+        "<TargetPrefix>log/</TargetPrefix></LoggingEnabled></BucketLoggingStatus>"))
+    server.send("PUT", f"{watched}/last-words")
+    retire(w, server, server.name)
+    if not any(b"last-words" in body for body in w.store.contents(lines)):
+        w.report(Fault(Rule.KEPT, "lines of the access log leave with a retired server", server.name))
+    w.store.send("PUT", watched, {"logging": ""}, body="<BucketLoggingStatus/>")
+    for bucket in watched, lines:
+        w.store.order(f"rb --force s3://{bucket}")
+
+
+@step("node drain", "node resume", "node rm", weight=0.3)
+def name_server_like_an_id(w):
+    """A newcomer's name is the id of another server. The ids must still mean what the list shows."""
+    def rows():
+        return w.store.admin("status")["cluster"]["servers"]
+
+    need(len(w.servers) < VOTERS and not w.troubles and not is_loaded(w) and takes_new_zones(w))
+    number = next(row["id"] for row in rows() if row["name"] == w.store.name)
+    w.add_server(name=number)
+    w.store.order(f"node drain {number}")
+    if (drained := [row["id"] for row in rows() if row["state"] == "draining"]) != [number]:
+        raise Fault(Rule.TRUE, "a command reaches another server than the one with that id", drained, ends_history=True)
+    w.store.order(f"node resume {number}")
+    retire(w, w.servers[-1], next(row["id"] for row in rows() if row["name"] == str(number)))
+
+
+@step("bucket set", weight=0.3)
+def use_code_with_more_shards_than_drives(w):
+    """CODES.md gives figures for 6+4 on three servers with two drives each."""
+    need([len(drive_folders(server)) for server in w.servers] == [2, 2, 2] and len(set(w.zones)) == VOTERS)
+    need(not w.troubles and not is_loaded(w) and "sites" not in w.subjects)
+    name, content = w.ledger.name("wide"), w.ledger.content(300_000)
+    w.store.make_bucket(name)
+    w.store.order(f"bucket set {name} --ec 6+4")
+    w.store.send("PUT", f"{name}/k", body=content)
+    if w.servers[-1].get(f"{name}/k").body != bytes(content):
+        w.report(Fault(Rule.KEPT, "an object with a wide code cannot be read", name))
+    w.store.order(f"rb --force s3://{name}")
 
 
 @step("node drain", "node resume", weight=0.4, server=NUMBERS)

@@ -1,16 +1,18 @@
-"""Servers that are half alive: a disk that no longer ends any write, or a process that stands still."""
+"""Servers that are half alive: a disk that no longer ends any write, a log that nobody reads, or a process that stands still."""
 import fcntl
 import os
+import shlex
 import signal
 
 from model.promise import Loss
-from model.rules import Scope, need, prepare, step
+from model.rules import Fault, Rule, Scope, need, prepare, step
 from model.subjects.servers import ROLES, pick_by_role
 from model.world import Trouble, drive_folders
 from rig.storage import hung_disk
 from rig.util import preload
 
 SCOPE = Scope(requires="views", settings={"hangs": ("catalogue", "drive")})
+STALLED_REQUESTS = 100
 
 
 @prepare
@@ -37,6 +39,26 @@ def hang_disk(w, role):
     fcntl.flock(lock, fcntl.LOCK_EX)
     loss = Loss.DRIVE if is_drive else Loss.SERVER
     w.troubles[f"hanging {server.name}"] = Trouble(wake, server, stops_server=not is_drive, loss=loss)
+
+
+@step(weight=0.5, role=ROLES)
+def stall_log_reader(w, role):
+    """At the level debug each request is logged, here into a pipe that is full."""
+    need(not w.troubles)
+    server, pipe = pick_by_role(w, role), w.ledger.name("pipe")
+    w.shell.must(f"mkfifo {pipe}")
+    with open(os.open(pipe, os.O_RDWR | os.O_NONBLOCK), "r+b", buffering=0) as reader:
+        server.stop()
+        server.spawn("sh -c " + shlex.quote(f"exec godwit server {server.arguments} --log-level debug 2<>{pipe}"), **server.env)
+        server.await_ready()
+        w.shell.note(f"dd if=/dev/zero of={pipe} bs=1 oflag=nonblock")
+        while reader.write(b"\n"):
+            pass
+        if not all(server.get("").status == 200 for _ in range(STALLED_REQUESTS)):
+            raise Fault(Rule.CALM, "a server whose log is not read stops answering", server.name, ends_history=True)
+        reader.read()
+        server.stop()
+    server.start()
 
 
 @step(weight=1.5, role=ROLES)
