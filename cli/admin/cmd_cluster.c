@@ -129,6 +129,18 @@ static int look(const struct options *o, struct progress *p, struct err *err)
     return rc;
 }
 
+/* Moves from such a drive wait until it is back, removed or given up. */
+static void show_absent_drive(const struct json_node *status)
+{
+    ANSWER_EACH (d, status, "cluster.drives?") {
+        if (answer_u64(d, "slots") > 0 && (answer_is(d, "state", "failed") ||
+                                           answer_is(d, "state", "silent"))) {
+            answer_print(d, "; drive {id:n} is down: see godwit status");
+            return;
+        }
+    }
+}
+
 static void show(const struct progress *p, uint64_t most, bool terminal)
 {
     uint64_t done = most > p->left ? most - p->left : 0;
@@ -138,6 +150,9 @@ static void show(const struct progress *p, uint64_t most, bool terminal)
     if (p->left == 0 && p->behind > 0) {
         printf("; %llu shards are left to drain",
                (unsigned long long)p->behind);
+    }
+    if (p->left > 0) {
+        show_absent_drive(p->status.root);
     }
     if (p->held > 0) {
         printf("; waiting for a new residency rule's move and --gc-delay");

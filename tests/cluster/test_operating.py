@@ -5,6 +5,7 @@ Method: real servers; objects are put, then the cluster is changed, and after
 each change every object must read back through every server, and `godwit
 explain` must find every shard where the layout has it.
 """
+import subprocess
 import time
 
 import pytest
@@ -400,3 +401,20 @@ def test_a_name_hides_no_other_servers_id():
         done = first.cli("node", "drain", "1")
         assert "the server with that name has the id 2" in done.stderr
         assert [s["state"] for s in first.status()["cluster"]["servers"]] == ["draining", "in"]
+
+
+def test_a_rebalance_names_the_absent_drive_that_it_waits_for():
+    with Cluster(3) as c:
+        first, _, third = c.members
+        at_rest(c)
+        absent = [drive["id"] for drive in drives_of(c, 3)]
+        third.kill9()
+        await_status(first, "A server is down")
+        c.add("z4").start(first.peer_address, first.token())
+        env = server_module.environment(GODWIT_ENDPOINT=first.endpoint, AWS_ACCESS_KEY_ID=first.credentials[0],
+                                        AWS_SECRET_ACCESS_KEY=first.credentials[1])
+        with subprocess.Popen(["timeout", "60", server_module.GODWIT, "cluster", "rebalance"], env=env,
+                              stdout=subprocess.PIPE, text=True) as rebalance:
+            named = any(f"drive {drive} is down" in line for line in rebalance.stdout for drive in absent)
+            rebalance.terminate()
+        assert named
