@@ -118,7 +118,8 @@ const struct config_row server_table[] = {
         "Pack concurrent uploads up to this size into shared chunks to save "
         "space; 0 means off."),
     ROW("region", STRING, region, NULL, 0, 0, "NAME",
-        "Region required in request signatures; by default any is accepted."),
+        "Region required in request signatures, also in those of the godwit "
+        "command; by default any is accepted."),
     ROW("domain", STRING, domain, "", 0, 0, "NAME",
         "Also serve virtual-host style requests at BUCKET.NAME."),
     ROW("website-domain", LIST, website_domain, NULL, 0, 0, "NAME",
@@ -167,7 +168,8 @@ const struct config_row server_table[] = {
         "large chunks of uploads."),
     ROW("connections", UINT, connections, "0", 0, 1000000, "N",
         "Maximum number of open connections; 0 means 30000, if the limit on "
-        "open files allows that. Devices get at most three quarters."),
+        "open files allows that. Devices get at most three quarters. With "
+        "--admin-listen, operators get 16 more."),
     ROW("connections-per-ip", UINT, connections_per_ip, "0", 0, 1000000, "N",
         "Maximum connections from one address; 0 means unlimited."),
     ROW("segment-bytes", SIZE, segment_bytes, "0", 0, 4 * GIB, "BYTES",

@@ -564,6 +564,14 @@ void cli_target_free(struct cli_target *t)
 
 /* ---- talk ---- */
 
+/* The refusal of a remote, which a server passes on, starts differently. */
+static bool is_wrong_region(const struct err *err)
+{
+    return (text_starts(err->text, "AuthorizationHeaderMalformed") ||
+            text_starts(err->text, "s3://")) &&
+           strstr(err->text, "is wrong; expecting") != NULL;
+}
+
 int cli_fail(const struct cli_command *c, int rc, const struct err *err)
 {
     struct err shown = *err;
@@ -575,7 +583,9 @@ int cli_fail(const struct cli_command *c, int rc, const struct err *err)
         }
     }
     fflush(stdout);
-    fprintf(stderr, "godwit %s: %s\n", c->name, shown.text);
+    fprintf(stderr, "godwit %s: %s%s\n", c->name, shown.text,
+            is_wrong_region(err) ? "; give it with --region, or in AWS_REGION"
+                                 : "");
     return rc == ERR_BAD_INPUT ? CLI_USAGE : CLI_FAILED;
 }
 

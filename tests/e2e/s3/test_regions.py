@@ -56,6 +56,14 @@ def test_any_region_is_taken(server, region):
     assert s3.get_bucket_location(Bucket=bucket)["LocationConstraint"] is None
 
 
+@pytest.mark.parametrize("command", [["status"], ["ls", "s3://photos"]])
+def test_the_command_says_how_to_give_the_required_region(make_server, command):
+    s = make_server("--region", "eu-central-1")
+    s.cli("mb", "s3://photos", "--region", "eu-central-1")
+    refused = s.cli(*command, "--region", "us-east-1", check=False, text=True)
+    assert "expecting 'eu-central-1'; give it with --region" in refused.stderr
+
+
 def test_a_region_that_was_given_is_the_only_one(make_server):
     s = make_server("--region", "us-east-1")
     access, secret = s.credentials
