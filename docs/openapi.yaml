@@ -3128,6 +3128,7 @@ components:
         interim_of: {type: integer, description: "Of an interim receipt: the id of its erasure"}
         start_ms: {type: integer, description: "In a large store: when the removal of a finished erasure's traces will start; 0 if it does not wait for a time"}
         waiting: {type: string, description: "What keeps a finished erasure's bytes or traces from being wiped; or empty"}
+        paused_job: {type: string, description: "The job for its next step, if the server that is asked has paused it; or empty"}
         clean: {type: boolean, description: "On every server: there is a receipt"}
         unclean: {type: array, items: {type: integer}}
         aside: {type: string, description: "What keeps the server that is asked from being clean: a catalogue from before, to be removed; or empty"}

@@ -201,6 +201,7 @@ static void print_state(const struct json_node *e)
     } else if (done) {
         print_clean(e);
     }
+    answer_print_set(e, "; the job {paused_job?} is paused at this server");
     answer_print_if(e, "interim?", "; interim receipt {interim:n}");
     answer_print_if(e, "interim_of?", "; a part of erasure {interim_of:n}");
 }

@@ -75,6 +75,9 @@ KIND(memory_short, "memory-short", ADVICE, MEMORY,
 KIND(events_undelivered, "events-undelivered", ADVICE, EVENTS,
      .title = "Events are not being delivered.",
      .todo = "run `godwit event ls` to see which target is failing and why");
+KIND(job_paused, "job-paused", ADVICE, NO_CHECK,
+     .title = "A background job is paused, so its work is not done.",
+     .todo = "run `godwit job resume JOB` at that server");
 KIND(scrub_late, "scrub-late", ADVICE, NO_CHECK,
      .title = "The scrub, which detects bit rot, is behind schedule.",
      .todo =

@@ -238,6 +238,9 @@ static void judge_upkeep(const struct measured_server *s, struct findings *f)
             "failing targets: %" PRIu64 "; lost events: %" PRIu64,
             r->targets_failing, r->events_lost);
     }
+    if (r->paused_jobs.text[0] != '\0') {
+        add(f, &job_paused, s->id, "paused: %s", r->paused_jobs.text);
+    }
 }
 
 static bool fails_requests(const struct findings *f, uint32_t server)

@@ -16,6 +16,7 @@
 #include "object/object_put.h"
 #include "store/events/event_sender.h"
 #include "store/identity/credentials.h"
+#include "store/jobs/jobs.h"
 #include "store/keys/root_source.h"
 #include "store/mirror/mirror.h"
 #include "store/open/layout.h"
@@ -103,6 +104,25 @@ static unsigned count_hung_drives(struct store *store)
     return count;
 }
 
+static void name_paused_jobs(const struct jobs *jobs, struct err *out)
+{
+    struct buf names = {0};
+    struct job *job;
+
+    for (size_t i = 0; (job = jobs_at(jobs, i)) != NULL; i++) {
+        struct job_progress p;
+        job_look(job, &p);
+        if (p.state == JOB_PAUSED) {
+            buf_printf(&names, "%s%s", names.len > 0 ? ", " : "",
+                       job_kind(job)->name);
+        }
+    }
+    if (names.len > 0) {
+        err_set(out, 0, "%s", (const char *)names.data);
+    }
+    buf_free(&names);
+}
+
 static void measure(struct store *store, struct server_record *r)
 {
     struct meta_stats meta;
@@ -130,6 +150,7 @@ static void measure(struct store *store, struct server_record *r)
         return;
     }
     r->root_keys_mark = credentials_mark(store);
+    name_paused_jobs(store->jobs, &r->paused_jobs);
     /* A server without the role node opens none of its drives. */
     r->drives_given =
         MAX(store->options->drive.count, drives_count(store->drives));

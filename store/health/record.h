@@ -80,6 +80,7 @@ struct server_record {
     uint64_t slots_homeless, targets_failing, events_lost;
     /* Equal on servers with the same root keys, and 0 if it is not known. */
     uint64_t root_keys_mark;
+    struct err paused_jobs; /* their names, cut off if there are very many */
 };
 
 void record_encode(const struct server_record *r, struct buf *out);

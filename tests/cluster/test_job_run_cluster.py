@@ -4,6 +4,7 @@ import pytest
 
 from rig.cluster.cluster import Cluster, persist
 from rig.jobs import run_job
+from rig.util import eventually
 
 EXPIRED = (b"<LifecycleConfiguration><Rule><ID>old</ID><Status>Enabled</Status><Filter></Filter>"
            b"<Expiration><Date>2000-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>")
@@ -44,6 +45,7 @@ def test_a_pause_at_the_leader_is_named(cluster):
     leader, follower = cluster.leader(), follower_of(cluster)
     assert leader.cli("job", "pause", "eraser").returncode == 0
     refused = follower.cli("job", "run", "eraser", "--wait")
+    eventually(lambda: "paused: eraser" in follower.cli("status").stdout)
     assert leader.cli("job", "resume", "eraser").returncode == 0
     assert refused.returncode == 1 and "eraser is paused on server" in refused.stderr
     assert "godwit job resume eraser at that server" in refused.stderr

@@ -33,6 +33,7 @@
 #include "store/erase/eraser.h"
 #include "store/identity/access.h"
 #include "store/jobs/erase_pace.h"
+#include "store/jobs/jobs.h"
 #include "store/keys/master_keys.h"
 #include "store/remotes/links/link_receipt.h"
 #include "store/remotes/moves/move.h"
@@ -118,10 +119,29 @@ static void put_start(const struct meta_erase *e, uint64_t start_ms,
                text_iso8601(start_ms, time), (unsigned long long)e->id);
 }
 
-static void erase_json(struct json_writer *w, const struct meta_erase *e,
+/* Returns the job that @e needs next if it is paused at this server, or "". */
+static const char *paused_job(const struct store *store,
+                              const struct meta_erase *e,
+                              const struct cleanness *c)
+{
+    bool runs = e->state == META_ERASE_RUNNING;
+    bool purges = e->state == META_ERASE_DONE &&
+                  cleanness_drives(c, e->entry) == CLEANNESS_PENDING;
+    const char *name = runs ? eraser_job.name : purge_job.name;
+    struct job_progress p;
+
+    if (!runs && !purges) {
+        return "";
+    }
+    job_look(jobs_find(store->jobs, name), &p);
+    return p.state == JOB_PAUSED ? name : "";
+}
+
+static void erase_json(const struct request *r, const struct meta_erase *e,
                        const struct cleanness *c, uint64_t start_ms,
                        struct meta_shared shared, uint64_t interim)
 {
+    struct json_writer *w = r->json;
     bool done = e->state == META_ERASE_DONE;
     struct buf waiting = {0};
     bool waits =
@@ -147,6 +167,7 @@ static void erase_json(struct json_writer *w, const struct meta_erase *e,
     json_write_text(w, "drives", drives[drives_of(e, c)]);
     json_write_u64(w, "start_ms", start_ms);
     json_write_text(w, "waiting", waiting.len > 0 ? (char *)waiting.data : "");
+    json_write_text(w, "paused_job", paused_job(r->store, e, c));
     cleanness_json(w, c, e->entry, e->shares, done && !waits);
     json_write_end(w);
     buf_free(&waiting);
@@ -262,7 +283,7 @@ static int put_erasure(struct request *r, const struct meta_erase *e,
     if (unreceipted) {
         shown.state = META_ERASE_RUNNING;
     }
-    erase_json(r->json, &shown, c, start_ms, shared, interim);
+    erase_json(r, &shown, c, start_ms, shared, interim);
     return rc;
 }
 

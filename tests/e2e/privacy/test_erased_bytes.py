@@ -195,3 +195,18 @@ def test_nothing_is_wiped_while_deletion_is_paused(make_server, tmp_path):
     s.cli("catalogue", "resume", "--yes")
     await_receipt(s)
     assert left_in(s, "erased") == set()
+
+
+def test_a_paused_job_that_holds_up_an_erasure_is_named(make_server):
+    s = start(make_server)
+    put(s, "k", blob(MIB))
+    for job in ("eraser", "purge"):
+        s.cli("job", "pause", job)
+    s.cli("erase", "s3://bkt/k")
+    assert "paused: eraser, purge" in s.cli("status", text=True).stdout
+    for job in ("eraser", "purge"):
+        eventually(lambda: show(s)["paused_job"] == job)
+        assert f"the job {job} is paused" in s.cli("erase", "show", str(show(s)["id"]), text=True).stdout
+        s.cli("job", "resume", job)
+    await_receipt(s)
+    assert "paused" not in s.cli("status", text=True).stdout
