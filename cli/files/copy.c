@@ -21,8 +21,6 @@
 #include "cli/frame/stores.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/filter.h"
-#include "cli/transfer/server_copy.h"
-#include "cli/transfer/transfer.h"
 #include "cli/transfer/unseal.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_about.h"
@@ -30,7 +28,7 @@
 /* Limits what an interrupted move must download again. */
 #define MOVE_BYTES_MAX ((uint64_t)1 << 30)
 
-static bool between_stores(const struct copy *c)
+bool copy_between_stores(const struct copy *c)
 {
     return c->direction == COPY_ACROSS && c->from.store != c->to.store;
 }
@@ -53,8 +51,8 @@ struct objects copy_objects(const struct copy *c,
 
 /* ---- one ---- */
 
-static struct upload_options upload_options(const struct copy *c,
-                                            unsigned parallel)
+struct upload_options copy_upload_options(const struct copy *c,
+                                          unsigned parallel)
 {
     return (struct upload_options){.client = c->to.store->client,
                                    .endpoint = c->to.store->endpoint,
@@ -68,75 +66,10 @@ static struct upload_options upload_options(const struct copy *c,
                                    .progress = c->progress};
 }
 
-/* Like target_encryption, for the source of @i. The caller frees *@source. */
-static int ask_encryption(const struct copy *c, const struct copy_pair *i,
-                          struct s3_info *source, struct http_header *headers,
-                          size_t *count, struct err *err)
-{
-    int rc = s3_client_head_version(c->from.store->client, c->from.bucket,
-                                    i->from, c->o->version, source, err);
-
-    return rc != 0 ? rc
-                   : target_encryption(c->target, i->to, &source->response,
-                                       headers, count, err);
-}
-
-/* A copy within a store keeps its type, so --content-type must agree with it.
- */
-static int check_type(const struct copy *c, const struct copy_pair *i,
-                      struct err *err)
-{
-    struct s3_info source = {.size = 0};
-    int rc = s3_client_head_version(c->from.store->client, c->from.bucket,
-                                    i->from, c->o->version, &source, err);
-
-    if (rc == 0 && !text_ieq(source.content_type, c->o->content_type)) {
-        rc = err_set(err, ERR_BAD_INPUT,
-                     "--content-type: a copy within a store keeps its source's "
-                     "type, %s; to change it, upload the file again",
-                     source.content_type);
-    }
-    s3_info_free(&source);
-    return rc;
-}
-
-/* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
-static int copy_within(const struct copy *c, const struct copy_pair *i,
-                       unsigned parallel, bool *asked, struct err *err)
-{
-    struct upload_options o = upload_options(c, parallel);
-    struct http_header headers[TARGET_HEADERS_MAX];
-    struct s3_put to = {.bucket = c->to.bucket,
-                        .key = i->to,
-                        .headers = headers,
-                        .if_none_match = c->o->clobber ? NULL : "*"};
-    struct s3_info source = {.size = 0};
-    int rc = upload_refuse_clobber(&o, to.bucket, to.key, err);
-
-    if (rc == 0 && c->o->content_type != NULL) {
-        rc = check_type(c, i, err);
-    }
-    if (rc == 0 && asked != NULL) {
-        rc = ask_encryption(c, i, &source, headers, &to.header_count, err);
-        *asked = to.header_count > 0;
-    }
-    if (rc == 0) {
-        const struct s3_copy_source from = {
-            .bucket = c->from.bucket, .key = i->from, .version = c->o->version};
-
-        rc = server_copy(&o, &from, &to, err);
-    }
-    s3_info_free(&source);
-    if (rc == 0 && c->progress != NULL) {
-        progress_add(c->progress, (int64_t)i->size);
-    }
-    return rc;
-}
-
 static int copy_up(const struct copy *c, const struct copy_pair *i,
                    unsigned parallel, struct err *err)
 {
-    struct upload_options o = upload_options(c, parallel);
+    struct upload_options o = copy_upload_options(c, parallel);
     int rc = strcmp(i->from, "-") == 0
                  ? upload_stream(&o, STDIN_FILENO, c->to.bucket, i->to, err)
                  : upload_file(&o, i->from, c->to.bucket, i->to, err);
@@ -199,92 +132,6 @@ static int copy_down(const struct copy *c, const struct copy_pair *i,
                : rc;
 }
 
-static int try_across(const struct copy *c, const struct copy_pair *i,
-                      unsigned parallel, bool *asked, struct err *err)
-{
-    struct upload_options o = upload_options(c, parallel);
-    struct copy_sent sent = {0};
-    const struct transfer_source from = {
-        .client = c->from.store->client,
-        .bucket = c->from.bucket,
-        .key = i->from,
-        .version = c->o->version,
-        .encryption = asked != NULL ? c->target : NULL,
-        .asked = asked,
-        .tagged = &sent.tags};
-    int rc = between_stores(c)
-                 ? transfer_object(&o, &from, c->to.bucket, i->to, err)
-                 : copy_within(c, i, parallel, asked, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    sent.encryption = asked != NULL && *asked;
-    return copy_confirm(c, i, sent, err);
-}
-
-static int refuse_unencrypted(const struct copy *c, struct err *err)
-{
-    struct err why = *err;
-
-    return err_set(
-        err, ERR_DENIED,
-        "not copied: %s; if its encryption is the cause, --encryption target "
-        "leaves that to s3://%s, which may store it in the clear%s",
-        why.text, c->to.bucket,
-        c->target->encryption == TARGET_UNKNOWN
-            ? ", and --encryption source overrides any default key"
-            : "");
-}
-
-static void warn_unencrypted(struct copy *c, const struct err *why)
-{
-    if (!atomic_exchange(&c->told_refusal, true)) {
-        outcome_warn(c->outcome,
-                     "copies of encrypted objects may be stored in the clear "
-                     "in s3://%s, or under another key: %s",
-                     c->to.bucket, why->text);
-    }
-}
-
-static bool insists_on_encryption(const struct copy *c)
-{
-    return c->o->exact || c->target->wish == TARGET_WISH_SOURCE;
-}
-
-static bool may_be_about_encryption(int refusal, const struct err *why)
-{
-    return (refusal == ERR_UNSUPPORTED || refusal == ERR_DENIED ||
-            refusal == ERR_BAD_INPUT) &&
-           strstr(why->text, "QuotaExceeded: ") == NULL;
-}
-
-/* A target may lack encryption, or its policy may demand another kind. */
-static int copy_across(struct copy *c, const struct copy_pair *i,
-                       unsigned parallel, struct err *err)
-{
-    bool asked = false;
-    int refusal =
-        try_across(c, i, parallel, c->asks_encryption ? &asked : NULL, err);
-    struct err why = *err;
-    int rc;
-
-    if (!asked || !may_be_about_encryption(refusal, &why)) {
-        return refusal;
-    }
-    if (insists_on_encryption(c)) {
-        return refuse_unencrypted(c, err);
-    }
-    rc = try_across(c, i, parallel, NULL, err);
-    if (rc == 0 && refusal == ERR_UNSUPPORTED) {
-        c->asks_encryption = false;
-    }
-    if (rc == 0) {
-        warn_unencrypted(c, &why);
-    }
-    return rc;
-}
-
 static int copy_one(struct copy *c, const struct copy_pair *i,
                     unsigned parallel, struct err *err)
 {
@@ -301,26 +148,6 @@ static int copy_one(struct copy *c, const struct copy_pair *i,
                : rc;
 }
 
-static int foresee_encryption(struct copy *c, const struct copy_pair *i,
-                              struct err *err)
-{
-    struct http_header headers[TARGET_HEADERS_MAX];
-    struct s3_info source = {.size = 0};
-    size_t count = 0;
-    int rc = ask_encryption(c, i, &source, headers, &count, err);
-
-    s3_info_free(&source);
-    if (rc != 0 && count > 0) {
-        if (!insists_on_encryption(c)) {
-            warn_unencrypted(c, err);
-            return 0;
-        }
-        rc = refuse_unencrypted(c, err);
-    }
-    return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", c->from.bucket, i->from)
-                   : 0;
-}
-
 /* What a dry run does instead of copy_one. */
 static int pretend(struct copy *c, const struct copy_pair *i, struct err *err)
 {
@@ -332,11 +159,11 @@ static int pretend(struct copy *c, const struct copy_pair *i, struct err *err)
                    ? err_set(err, ERR_EXISTS, "%s: already exists", i->to)
                    : 0;
     }
-    o = upload_options(c, 1);
+    o = copy_upload_options(c, 1);
     rc = upload_refuse_clobber(&o, c->to.bucket, i->to, err);
     return rc == 0 && c->asks_encryption &&
                    c->target->encryption == TARGET_UNKNOWN
-               ? foresee_encryption(c, i, err)
+               ? copy_foresee_encryption(c, i, err)
                : rc;
 }
 
@@ -557,7 +384,7 @@ void copy_refuse(const struct copy *c, const char *key, const char *why)
  * small ones. */
 static bool is_large(const struct copy *c, const struct copy_pair *i)
 {
-    return (c->direction == COPY_UP || between_stores(c)) &&
+    return (c->direction == COPY_UP || copy_between_stores(c)) &&
            i->size >= c->o->multipart_min;
 }
 

@@ -27,6 +27,7 @@ struct progress;
 struct s3_about;
 struct seal_names;
 struct unseal_identities;
+struct upload_options;
 
 struct copy_options {
     bool clobber; /* replace what is there */
@@ -110,6 +111,10 @@ void copy_close(struct copy *c);
 struct objects copy_objects(const struct copy *c,
                             const struct copy_place *place);
 
+struct upload_options copy_upload_options(const struct copy *c,
+                                          unsigned parallel);
+
+bool copy_between_stores(const struct copy *c);
 /* Returns true if both places are one bucket at one endpoint. */
 bool copy_within_bucket(const struct copy *c);
 
@@ -123,6 +128,13 @@ int copy_check_apart(struct copy *c, const char *from, const char *to,
  * of this source on to its copy. */
 int copy_check_move(const struct copy *c, const struct copy_pair *i,
                     struct err *err);
+
+/* Copies one object to an object. copy_foresee_encryption is for a dry run, if
+ * the target's default encryption cannot be read. */
+int copy_across(struct copy *c, const struct copy_pair *i, unsigned parallel,
+                struct err *err);
+int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
+                            struct err *err);
 
 /* What the request for a copy of an object has asked the target to keep. */
 struct copy_sent {
