@@ -568,6 +568,14 @@ bool find_expr_surely_holds(const struct find_expr *e,
     return surely_is(true, e->root, o, is_hidden);
 }
 
+bool find_expr_surely_fails(const struct find_expr *e,
+                            const struct find_object *o,
+                            find_hidden_fn *is_hidden)
+{
+    CHECK(e->root != NULL);
+    return surely_is(false, e->root, o, is_hidden);
+}
+
 bool find_expr_tests_key(const struct find_expr *e)
 {
     for (size_t i = 0; i < e->count; i++) {

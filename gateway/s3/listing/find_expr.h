@@ -65,5 +65,9 @@ typedef bool find_hidden_fn(void *arg, enum find_field field);
 bool find_expr_surely_holds(const struct find_expr *e,
                             const struct find_object *o,
                             find_hidden_fn *is_hidden);
+/* Likewise, but if it does not hold. */
+bool find_expr_surely_fails(const struct find_expr *e,
+                            const struct find_object *o,
+                            find_hidden_fn *is_hidden);
 
 #endif

@@ -164,8 +164,9 @@ struct search {
     uint64_t looked; /* rows */
     uint64_t found;
     struct json_writer json;
-    bool uncertain; /* some match is */
-    bool done;      /* the bucket has no more */
+    bool uncertain;  /* some match is */
+    bool incomplete; /* a match may be missing for the same reason */
+    bool done;       /* the bucket has no more */
 };
 
 static void judge(struct search *s, const struct meta_list_entry *e)
@@ -186,6 +187,8 @@ static void judge(struct search *s, const struct meta_list_entry *e)
         show(&row, certain, &line);
         s->uncertain |= !certain;
         s->found++;
+    } else if (!s->incomplete) {
+        s->incomplete = !find_expr_surely_fails(s->expr, &o, is_hidden);
     }
     s3_tags_free(&row.tags);
     free(row.value);
@@ -259,11 +262,14 @@ void s3_find_objects(struct request *r)
         json_write_text(&s.json, "next", token);
         free(token);
     }
-    if (s.uncertain) {
+    if (s.uncertain || s.incomplete) {
         json_write_array(&s.json, "notices");
-        json_write_text(&s.json, NULL,
-                        "some objects match only because tags, types or "
-                        "metadata that you may not read count as absent");
+        json_write_text(
+            &s.json, NULL,
+            s.uncertain ? "some objects match only because tags, types or "
+                          "metadata that you may not read count as absent"
+                        : "some objects may be missing, because tags, types or "
+                          "metadata that you may not read count as absent");
         json_write_end(&s.json);
     }
     json_write_u64(&s.json, "looked", s.looked);

@@ -145,6 +145,8 @@ def test_a_match_that_rests_on_what_is_hidden_is_marked_and_not_moved(store, tmp
     assert marks("not tag.keep or size = 1") == marks("not meta.keep") == [False, False]
     assert marks("not tag.keep", "alice") == [False]
     assert "may not read" in as_bob("find", "s3://inbox", "not tag.keep").stderr
+    assert "may be missing" in as_bob("find", "s3://inbox", "tag.keep").stderr
+    assert as_bob("find", "s3://inbox", "tag.keep and size = 2").stderr == ""
     done = as_bob("mv", "-r", "--where", "not tag.keep", "s3://inbox", f"{tmp_path}/out/")
     assert done.returncode == 1 and "kept: not moved" in done.stderr
     assert keys(find(store, "inbox", "size = 1")) == ["kept", "plain"]
