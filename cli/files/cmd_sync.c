@@ -1,5 +1,4 @@
 /* godwit sync: make a folder or prefix equal to another. */
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/files/copy_command.h"
+#include "cli/files/sync_bytes.h"
 #include "cli/files/sync_mark.h"
 #include "cli/files/sync_side.h"
 #include "cli/frame/progress.h"
@@ -42,6 +42,7 @@ struct sync {
     bool *changed; /* for each entry of the source */
     uint64_t unchanged;
     _Atomic uint64_t listed;
+    _Atomic uint64_t presumed; /* of the unchanged, by their times */
 };
 
 static void show_step(const struct sync *s, const char *step)
@@ -69,55 +70,6 @@ static void mark_opened(const struct copy_pair *i)
     sync_mark_fingerprint(i->to, i->time_ms, i->etag, true);
 }
 
-/* Returns the CRC64NVME of the listed object, or NULL. The caller frees it. */
-static char *fetch_crc(const struct sync_side *side, const struct sync_entry *e)
-{
-    struct s3_info info;
-    char *crc = NULL;
-
-    if (s3_client_head_object(side->place->store->client, side->place->bucket,
-                              e->key, &info, NULL) == 0) {
-        if (download_crc_of(&info) != NULL && strcmp(info.etag, e->etag) == 0) {
-            crc = mem_strdup(download_crc_of(&info));
-        }
-        s3_info_free(&info);
-    }
-    return crc;
-}
-
-static bool file_equals(const char *path, const struct sync_side *store,
-                        const struct sync_entry *object)
-{
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    bool same;
-
-    if (fd < 0) {
-        return false;
-    }
-    same = strchr(object->etag, '-') == NULL &&
-           upload_same_md5(fd, 0, object->file.size, object->etag);
-    if (!same) {
-        char *crc = fetch_crc(store, object);
-        same = crc != NULL && download_check_crc(fd, path, crc, NULL) == 0;
-        free(crc);
-    }
-    close(fd);
-    return same;
-}
-
-static bool objects_equal(const struct sync *s, const struct sync_entry *from,
-                          const struct sync_entry *to)
-{
-    char *a = fetch_crc(&s->source, from);
-    char *b = a != NULL ? fetch_crc(&s->target, to) : NULL;
-    bool same = b != NULL ? strcmp(a, b) == 0
-                          : sync_rule_trusts_time(&s->rule, from, to);
-
-    free(a);
-    free(b);
-    return same;
-}
-
 /* Marks an equal file again, so that the next run need not read it. */
 static bool download_equals(const struct sync *s,
                             const struct sync_entry *object,
@@ -127,7 +79,8 @@ static bool download_equals(const struct sync *s,
     enum sync_mark mark =
         sync_mark_check(path, object->time_ms, object->etag, s->rule.opens);
     bool same = mark != SYNC_MARK_UNFIT ||
-                (!s->rule.opens && file_equals(path, &s->source, object));
+                (!s->rule.opens &&
+                 sync_bytes_file_equals(path, s->source.place, object));
     struct folder_file now;
 
     if (same && mark != SYNC_MARK_IN_TIME && !s->c->outcome->dry_run &&
@@ -139,20 +92,24 @@ static bool download_equals(const struct sync *s,
     return same;
 }
 
-static bool contents_equal(const struct sync *s, const struct sync_entry *from,
+static bool contents_equal(struct sync *s, const struct sync_entry *from,
                            const struct sync_entry *to)
 {
     char *path;
     bool same;
 
     if (s->c->direction == COPY_ACROSS) {
-        return objects_equal(s, from, to);
+        enum sync_bytes found = sync_bytes_compare(
+            s->c, from, to, sync_rule_trusts_time(&s->rule, from, to));
+
+        s->presumed += found == SYNC_BYTES_PRESUMED;
+        return found != SYNC_BYTES_DIFFER;
     }
     if (s->c->direction == COPY_DOWN) {
         return download_equals(s, from, &to->file);
     }
     path = mem_printf("%s%s", s->source.root, from->name);
-    same = file_equals(path, &s->target, to);
+    same = sync_bytes_file_equals(path, s->target.place, to);
     free(path);
     return same;
 }
@@ -176,7 +133,7 @@ static bool find_alias(const struct sync_side *side, const char *name,
 
 static void compare(void *arg, size_t index)
 {
-    const struct sync *s = arg;
+    struct sync *s = arg;
     const struct sync_entry *from = &s->source.entries[index];
     const struct sync_entry *to = sync_side_find(&s->target, from->name);
     struct sync_entry alias = {.name = NULL};
@@ -242,6 +199,13 @@ static void copy_changed(struct sync *s)
         c->copied = s->rule.opens ? mark_opened : mark_download;
     }
     progress_wipe();
+    if (s->presumed > 0 && !c->o->quiet) {
+        fprintf(
+            stderr,
+            "note: objects whose checksums cannot be compared (%llu) count as "
+            "unchanged by their times and ends; --checksum reads them whole\n",
+            (unsigned long long)s->presumed);
+    }
     if (c->outcome->dry_run) {
         show_step(s, "listing what would be copied");
     }
@@ -289,7 +253,8 @@ static bool is_shadowed(const struct sync *s, const struct sync_entry *e)
         return false;
     }
     path = mem_printf("%s%s", s->source.root, e->name);
-    copied = f.size == e->file.size && file_equals(path, &s->target, e);
+    copied = f.size == e->file.size &&
+             sync_bytes_file_equals(path, s->target.place, e);
     if (!copied) {
         err_set(&err, ERR_DENIED,
                 "s3://%s/%s%s: not deleted: a file of this name has appeared "
@@ -331,8 +296,54 @@ static void delete_file(const struct sync *s, const struct sync_entry *e)
     free(path);
 }
 
+/* Returns false if the object @e is not in the later listing @now as it was. */
+static bool is_as_listed(const struct sync *s, const struct sync_side *now,
+                         const struct sync_entry *e)
+{
+    const struct sync_entry *again = sync_side_find(now, e->name);
+
+    if (again == NULL) {
+        return false;
+    }
+    if (strcmp(again->etag, e->etag) == 0 && again->time_ms == e->time_ms) {
+        return true;
+    }
+    outcome_warn(s->c->outcome,
+                 "s3://%s/%s%s: not deleted: it has changed meanwhile",
+                 now->place->bucket, now->root, e->name);
+    return false;
+}
+
+/* Copying may have taken hours, so the target is listed again. This removes
+ * from the *@count @extras those that somebody has written meanwhile. */
+static int spare_rewritten(const struct sync *s,
+                           const struct sync_entry **extras, size_t *count,
+                           struct err *err)
+{
+    _Atomic uint64_t listed = 0;
+    struct sync_side now = {
+        .c = s->c, .place = s->target.place, .listed = &listed};
+    size_t kept = 0;
+
+    if (*count == 0 || s->c->outcome->copied == 0 || s->c->outcome->dry_run) {
+        return 0;
+    }
+    now.root = mem_strdup(s->target.root);
+    sync_side_list(&now);
+    for (size_t i = 0; now.rc == 0 && i < *count; i++) {
+        if (is_as_listed(s, &now, extras[i])) {
+            extras[kept++] = extras[i];
+        }
+    }
+    *count = kept;
+    sync_side_free(&now);
+    return now.rc != 0 ? err_set(err, now.rc, "%s", now.err.text) : 0;
+}
+
 static int delete_extras(const struct sync *s, struct err *err)
 {
+    const struct sync_entry **extras =
+        mem_calloc(s->target.count + 1, sizeof *extras);
     const char **keys = mem_calloc(s->target.count + 1, sizeof *keys);
     struct objects b = copy_objects(s->c, &s->c->to);
     size_t count = 0;
@@ -344,12 +355,19 @@ static int delete_extras(const struct sync *s, struct err *err)
             continue;
         }
         if (e->key != NULL) {
-            keys[count++] = e->key;
+            extras[count++] = e;
         } else {
             delete_file(s, e);
         }
     }
-    rc = objects_remove(&b, keys, count, err);
+    rc = spare_rewritten(s, extras, &count, err);
+    for (size_t i = 0; i < count; i++) {
+        keys[i] = extras[i]->key;
+    }
+    if (rc == 0) {
+        rc = objects_remove(&b, keys, count, err);
+    }
+    free(extras);
     free(keys);
     return rc;
 }

@@ -61,6 +61,29 @@ def send_file(w, command, size):
         raise Fault(Rule.KEPT, f"the target of godwit {command} lacks the bytes", result.said)
 
 
+@step("sync", weight=1, tool=clients.TOOLS)
+def roll_back(w, tool):
+    """Two releases of one size take turns in a prefix of the remote. An equal file is not sent."""
+    clients.need_tool(tool)
+    need("remote" not in w.troubles and w.setting["peer"] == "godwit")
+    write_profile(w)
+    peer, box = w.remotes.peer, f"{SHELF}/{w.ledger.name('box')}"
+    sync = f"sync --json --profile far --endpoint {w.remotes.url}"
+    old, new = (w.ledger.content(SIZES[1]) for _ in range(2))
+    for content in old, new:
+        clients.upload(peer, f"{box}/{content.name}/app", content, tool)
+    for content in new, old:
+        result = w.store.order(f"{sync} s3://{box}/{content.name} s3://{box}/live")
+        if peer.get(f"{box}/live/app").body != bytes(content):
+            raise Fault(Rule.KEPT, "the target of godwit sync lacks the bytes", result.said)
+    w.shell.must(f"mkdir {old.name}")
+    path = w.shell.write(f"{old.name}/app", old)
+    result = w.store.order(f"{sync} --checksum {old.name} s3://{box}/live")
+    w.shell.must(f"rm {path}")
+    if '"copied":0' not in result.out:
+        raise Fault(Rule.CALM, "godwit sync sends an equal file", result.said)
+
+
 @step("cp", "mv", weight=2, command=("mv", "cp"), key=KEYS, size=SIZES[:2], tool=clients.TOOLS)
 def fetch_object(w, command, key, size, tool):
     clients.need_tool(tool)
