@@ -102,18 +102,20 @@ static void tell_sealed(void)
     }
 }
 
-static int copy_down(const struct copy *c, const struct copy_pair *i,
-                     struct err *err)
+static int copy_down(const struct copy *c, struct copy_pair *i, struct err *err)
 {
     bool sealed = false;
-    struct download_options o = {.client = c->from.store->client,
-                                 .endpoint = c->from.store->endpoint,
-                                 .no_clobber = !c->o->clobber,
-                                 .only_new = i->spelling == SPELLING_ABSENT,
-                                 .version = c->o->version,
-                                 .progress = c->progress,
-                                 .identities = c->o->identities,
-                                 .left_sealed = &sealed};
+    struct download_options o = {
+        .client = c->from.store->client,
+        .endpoint = c->from.store->endpoint,
+        .no_clobber = !c->o->clobber,
+        .only_new = i->spelling == SPELLING_ABSENT,
+        .version = c->o->version,
+        .etag = i->is_pinned ? i->etag : NULL,
+        .etag_read = c->copied != NULL ? &i->etag : NULL,
+        .progress = c->progress,
+        .identities = c->o->identities,
+        .left_sealed = &sealed};
     bool astray;
     int rc = folder_make_above(c->strays, i->to, c->given_len, &astray, err);
 
@@ -132,8 +134,8 @@ static int copy_down(const struct copy *c, const struct copy_pair *i,
                : rc;
 }
 
-static int copy_one(struct copy *c, const struct copy_pair *i,
-                    unsigned parallel, struct err *err)
+static int copy_one(struct copy *c, struct copy_pair *i, unsigned parallel,
+                    struct err *err)
 {
     int rc = c->direction == COPY_UP     ? copy_up(c, i, parallel, err)
              : c->direction == COPY_DOWN ? copy_down(c, i, err)
@@ -184,8 +186,8 @@ static int check_special(const struct copy *c, const struct copy_pair *i,
 }
 
 /* ERR_EXISTS: it is there, and is not to be replaced. */
-static int make_copy(struct copy *c, const struct copy_pair *i,
-                     unsigned parallel, struct err *err)
+static int make_copy(struct copy *c, struct copy_pair *i, unsigned parallel,
+                     struct err *err)
 {
     int rc;
 
@@ -273,6 +275,53 @@ static int check_arrived(const struct copy_pair *i, struct err *err)
     return folder_sync(i->to, err);
 }
 
+/* A page of matches may be hours old, and tags change without a new ETag. So
+ * this asks again, and updates @now unless that is NULL. Returns ERR_NO_KEY if
+ * the source of @i no longer matches. */
+static int match_again(const struct copy *c, const struct copy_pair *i,
+                       struct copy_pair *now, struct err *err)
+{
+    struct s3_page page = {0};
+    struct objects b;
+    int rc;
+
+    if (!i->is_pinned || c->outcome->dry_run) {
+        return 0;
+    }
+    b = copy_objects(c, &c->from);
+    b.where = c->o->where;
+    rc = objects_match_again(&b, i->from, &page, err);
+    if (rc == 0 && now != NULL) {
+        free(now->etag);
+        now->etag = mem_strdup(page.objects[0].etag);
+        now->size = page.objects[0].size;
+        now->time_ms = page.objects[0].time_ms;
+    }
+    s3_page_free(&page);
+    /* A policy may allow only certain prefixes. The ETag still protects. */
+    return rc == ERR_DENIED ? 0 : rc;
+}
+
+/* Returns false, and tells the outcome, if @i is not to be copied after all. */
+static bool is_still_selected(const struct copy *c, struct copy_pair *i)
+{
+    struct err err = {{0}};
+    int rc = match_again(c, i, i, &err);
+    char *from;
+
+    if (rc == 0) {
+        return true;
+    }
+    from = shown_name(c, &c->from, i->from);
+    if (rc == ERR_NO_KEY) {
+        outcome_warn(c->outcome, "%s: skipped: %s", from, err.text);
+    } else {
+        outcome_failed(c->outcome, err_wrap(&err, rc, "%s", from), &err);
+    }
+    free(from);
+    return false;
+}
+
 /* @file is what an uploaded file was like before it was read. */
 static int remove_source(const struct copy *c, const struct copy_pair *i,
                          const struct folder_file *file, const char *shown,
@@ -286,6 +335,9 @@ static int remove_source(const struct copy *c, const struct copy_pair *i,
 
     if (rc == 0 && c->direction == COPY_UP) {
         return folder_remove(i->from, file, err);
+    }
+    if (rc == 0) {
+        rc = match_again(c, i, NULL, err);
     }
     if (rc == 0) {
         struct objects b = copy_objects(c, &c->from);
@@ -420,8 +472,12 @@ static int check_file(struct copy *c, const struct copy_pair *i,
 static void copy_item(struct copy *c, struct copy_pair *i, unsigned parallel)
 {
     struct err err = {{0}};
-    int rc = check_file(c, i, &err);
+    int rc;
 
+    if (!is_still_selected(c, i)) {
+        return;
+    }
+    rc = check_file(c, i, &err);
     if (rc == 0 && c->direction == COPY_DOWN) {
         rc = download_check_inside(i->to, c->root_len, &err);
     }
@@ -585,6 +641,7 @@ static const char *add_object(const struct tree *t, const struct s3_object *o,
         return why;
     }
     i.from = mem_strdup(o->key);
+    i.is_pinned = c->o->where != NULL;
     i.etag = o->etag != NULL ? mem_strdup(o->etag) : NULL;
     copy_add(c, i);
     return NULL;
@@ -640,16 +697,22 @@ static int copy_prefix(struct tree *t, const char *stored, struct err *err)
 {
     struct copy *c = t->c;
     struct objects b = copy_objects(c, &c->from);
+    bool any = false, itself;
     int rc;
 
     b.where = c->o->where;
     b.moves = c->o->move;
     c->progress = progress_new(b.bucket, 0, c->o->quiet);
     rc = objects_each_page(&b, stored, copy_page, t, err);
-    if (rc == 0 && t->listed == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "nothing there%s",
-                     b.where != NULL ? " matches"
-                                     : "; for a single object, leave out -r");
+    /* That nothing matches is no failure, but an empty prefix may be mistyped.
+     */
+    if (rc == 0 && t->listed == 0 && b.where != NULL) {
+        rc = objects_peek(&b, stored, &any, &itself, err);
+    }
+    if (rc == 0 && t->listed == 0 && !any) {
+        rc = err_set(
+            err, ERR_NOT_FOUND, "nothing there%s",
+            b.where != NULL ? "" : "; for a single object, leave out -r");
     }
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", b.bucket, t->from) : 0;
 }

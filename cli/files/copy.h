@@ -67,6 +67,7 @@ struct copy_pair {
     /* Of a source that is an object; @etag is NULL if it was not looked at. */
     char *etag;
     uint64_t time_ms;
+    bool is_pinned; /* --where has selected it, so it must still have @etag */
     /* Of a download. */
     enum spelling spelling; /* of @to */
     bool arrived;           /* in a move: its source is still to be removed */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/s3/s3_copy_header.h"
 #include "base/text.h"
 #include "cli/files/copy.h"
 #include "cli/frame/outcome.h"
@@ -63,10 +64,17 @@ static int copy_within(const struct copy *c, const struct copy_pair *i,
     if (rc == 0 && asked != NULL) {
         rc = ask_encryption(c, i, &source, headers, &to.header_count, err);
         *asked = to.header_count > 0;
+    } else if (c->target->wish == TARGET_WISH_TARGET &&
+               c->target->kind == REMOTE_GODWIT) {
+        headers[to.header_count++] =
+            (struct http_header){S3_COPY_ENCRYPTION, "target"};
     }
     if (rc == 0) {
         const struct s3_copy_source from = {
-            .bucket = c->from.bucket, .key = i->from, .version = c->o->version};
+            .bucket = c->from.bucket,
+            .key = i->from,
+            .version = c->o->version,
+            .etag = i->is_pinned ? i->etag : NULL};
 
         rc = server_copy(&o, &from, &to, err);
     }
@@ -87,6 +95,7 @@ static int try_across(const struct copy *c, const struct copy_pair *i,
         .bucket = c->from.bucket,
         .key = i->from,
         .version = c->o->version,
+        .etag = i->is_pinned ? i->etag : NULL,
         .encryption = asked != NULL ? c->target : NULL,
         .asked = asked,
         .tagged = &sent.tags};

@@ -7,7 +7,7 @@
  * or an empty list. A member is optional if the server writes it only
  * sometimes, or if a released server lacks it.
  *
- * Threads: the main thread.
+ * Threads: the main thread, but any may ask, and read its own answer.
  */
 #ifndef GODWIT_CLI_ANSWER_H
 #define GODWIT_CLI_ANSWER_H

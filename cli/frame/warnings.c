@@ -1,5 +1,6 @@
 #include "cli/frame/warnings.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
     (64 << 10) /* beyond this, a warning may be repeated \
                 */
 
+static pthread_mutex_t showing = PTHREAD_MUTEX_INITIALIZER;
 static struct buf shown; /* each text ends with a NUL */
 static struct buf *collected;
 
@@ -28,7 +30,7 @@ static bool was_shown(const char *text)
     return false;
 }
 
-void warnings_show(const char *text)
+static void show_once(const char *text)
 {
     if (text[0] == '\0' || was_shown(text)) {
         return;
@@ -42,6 +44,13 @@ void warnings_show(const char *text)
     }
     progress_wipe();
     fprintf(stderr, "warning: %s\n", text);
+}
+
+void warnings_show(const char *text)
+{
+    pthread_mutex_lock(&showing);
+    show_once(text);
+    pthread_mutex_unlock(&showing);
 }
 
 void warnings_show_lines(const struct buf *lines)

@@ -1,6 +1,6 @@
 /* warnings.h: shows the warnings that the server has worded.
  *
- * Threads: the one that asks the admin API.
+ * Threads: any may show a warning; one collects them.
  */
 #ifndef GODWIT_CLI_WARNINGS_H
 #define GODWIT_CLI_WARNINGS_H

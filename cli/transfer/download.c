@@ -97,6 +97,15 @@ const char *download_crc_of(const struct s3_info *info)
     return s3_head_checksum(&info->response, "x-amz-checksum-crc64nvme");
 }
 
+static void tell_etag(const struct download_options *o,
+                      const struct s3_info *info)
+{
+    if (o->etag_read != NULL && info->etag[0] != '\0') {
+        free(*o->etag_read);
+        *o->etag_read = mem_strdup(info->etag);
+    }
+}
+
 /* The answer's head came: open the part file. When it holds bytes already, end
  * this answer and ask for the rest. */
 static int on_begin(void *arg, const struct s3_info *info, struct err *err)
@@ -112,6 +121,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     if (crc != NULL) {
         j->crc = mem_strdup(crc);
     }
+    tell_etag(j->o, info);
     j->etag = mem_strdup(info->etag);
     j->part_path = download_part_path(j->o->endpoint, j->bucket, j->key,
                                       info->etag, info->size, j->path);
@@ -169,6 +179,7 @@ static int fetch(struct job *j, struct err *err)
     struct s3_get g = {.bucket = j->bucket,
                        .key = j->key,
                        .version = j->o->version,
+                       .if_match = j->o->etag,
                        .begin = on_begin,
                        .sink = on_bytes,
                        .arg = j};
@@ -266,12 +277,22 @@ const char *download_name(const char *relative, char **path)
 /* ---- in one pass: to a special file, or opened on the way ---- */
 
 struct pass {
+    const struct download_options *o;
     struct whole_file out;
     struct unseal *unseal; /* NULL: as stored */
     struct progress *progress;
     uint8_t first[UNSEAL_SNIFF];
     size_t first_len;
 };
+
+static int on_pass_begin(void *arg, const struct s3_info *info, struct err *err)
+{
+    const struct pass *pass = arg;
+
+    (void)err;
+    tell_etag(pass->o, info);
+    return 0;
+}
 
 static int on_pass(void *arg, const void *p, size_t len, struct err *err)
 {
@@ -293,10 +314,12 @@ static int download_in_one_pass(const struct download_options *o,
                                 const char *path, bool only_new,
                                 struct err *err)
 {
-    struct pass pass = {.progress = o->progress};
+    struct pass pass = {.o = o, .progress = o->progress};
     struct s3_get g = {.bucket = bucket,
                        .key = key,
                        .version = o->version,
+                       .if_match = o->etag,
+                       .begin = on_pass_begin,
                        .sink = on_pass,
                        .arg = &pass};
     int rc = whole_file_open(path, &pass.out, err);

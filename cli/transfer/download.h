@@ -27,6 +27,10 @@ struct download_options {
     bool no_clobber;     /* refuse when the file is there */
     bool only_new;       /* as for whole_file_rename */
     const char *version; /* NULL: the current one */
+    const char *etag;    /* that it must still have, or NULL */
+    /* Unless NULL, it points to an allocated ETag, which is replaced by that of
+     * what was read. */
+    char **etag_read;
     struct progress *progress;
     /* Open what comes; NULL: as stored. Then a download begins anew each time:
      * nothing half-opened stays behind. */

@@ -74,10 +74,11 @@ static int find_objects(const struct objects *b, const struct s3_list *l,
 {
     char *path = mem_printf("/%s", l->bucket);
     struct answer a = {0};
-    int rc = answer_ask(b->client, "GET", path,
-                        STRINGS("query", b->where, "prefix", l->prefix,
-                                "continuation-token", l->token),
-                        &a, err);
+    int rc = answer_ask(
+        b->client, "GET", path,
+        STRINGS("query", b->where, "prefix", l->prefix, "continuation-token",
+                l->token, "max-keys", l->max_keys == 1 ? "1" : NULL),
+        &a, err);
 
     if (rc == 0 && a.root == NULL) {
         rc = err_set(err, ERR_UNSUPPORTED,
@@ -101,6 +102,20 @@ static int find_objects(const struct objects *b, const struct s3_list *l,
     }
     answer_free(&a);
     free(path);
+    return rc;
+}
+
+int objects_match_again(const struct objects *b, const char *key,
+                        struct s3_page *out, struct err *err)
+{
+    const struct s3_list l = {
+        .bucket = b->bucket, .prefix = key, .max_keys = 1};
+    int rc = find_objects(b, &l, out, err);
+
+    if (rc == 0 &&
+        (out->object_count == 0 || strcmp(out->objects[0].key, key) != 0)) {
+        return err_set(err, ERR_NO_KEY, "it no longer matches --where");
+    }
     return rc;
 }
 

@@ -38,6 +38,11 @@ int objects_each_version_page(const struct objects *b, const char *prefix,
                                         struct err *err),
                               void *arg, struct err *err);
 
+/* Asks again whether @key matches @b->where, and returns ERR_NO_KEY if not.
+ * Otherwise @out has it as it is now, as its first object. */
+int objects_match_again(const struct objects *b, const char *key,
+                        struct s3_page *out, struct err *err);
+
 /* A policy for home folders lets a user list "home/ann/", but not "home/ann".
  * Returns the folder to list instead if the listing of @prefix has failed with
  * such an @rc, and otherwise NULL. The caller frees it. */

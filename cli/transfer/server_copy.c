@@ -7,12 +7,14 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/s3/s3_copy_header.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/upload.h"
 #include "client/s3_about.h"
 
 #define SSE "x-amz-server-side-encryption"
 #define SSE_KEY SSE "-aws-kms-key-id"
+#define REPLACED "the object was replaced during the copy"
 
 struct part_copy {
     const struct upload_options *o;
@@ -72,7 +74,8 @@ static int begin_upload(const struct part_copy *c, struct s3_about *about,
     fits = encryption[0] != '\0' || http_response_header(head, SSE) == NULL;
     free(encryption);
     for (size_t i = 0; i < about->count; i++) {
-        fits = fits || strcmp(about->headers[i].name, SSE) == 0;
+        fits = fits || strcmp(about->headers[i].name, SSE) == 0 ||
+               strcmp(about->headers[i].name, S3_COPY_ENCRYPTION) == 0;
     }
     if (fits) {
         *id = first;
@@ -116,7 +119,7 @@ static int fill_upload(struct part_copy *c, struct err *err)
     c->parts.items = mem_calloc(c->parts.count, sizeof *c->parts.items);
     parallel_each(c->parts.count, c->o->parallel, copy_part, c);
     if (c->rc == ERR_PRECONDITION) {
-        return err_set(err, ERR_IO, "the object was replaced during the copy");
+        return err_set(err, ERR_IO, REPLACED);
     }
     if (c->rc != 0) {
         return err_set(err, c->rc, "%s", c->err.text);
@@ -132,7 +135,9 @@ static int copy_in_parts(struct part_copy *c, const struct s3_put *to,
     char *id = NULL;
     int rc = collect_headers(c, to, &about, err);
 
-    c->from.etag = c->source.etag[0] != '\0' ? c->source.etag : NULL;
+    if (c->from.etag == NULL && c->source.etag[0] != '\0') {
+        c->from.etag = c->source.etag;
+    }
     c->upload =
         (struct s3_client_upload){.bucket = to->bucket,
                                   .key = to->key,
@@ -155,13 +160,41 @@ static int copy_in_parts(struct part_copy *c, const struct s3_put *to,
     return rc;
 }
 
+static int copy_whole(const struct upload_options *o,
+                      const struct s3_copy_source *from,
+                      const struct s3_put *to, struct err *err)
+{
+    struct http_header *headers =
+        mem_calloc(to->header_count + 1, sizeof *headers);
+    struct s3_put put = *to;
+    int rc;
+
+    for (size_t i = 0; i < to->header_count; i++) {
+        headers[i] = to->headers[i];
+    }
+    if (from->etag != NULL) {
+        headers[put.header_count++] =
+            (struct http_header){"x-amz-copy-source-if-match", from->etag};
+    }
+    put.headers = headers;
+    rc = s3_client_copy_object(o->client, from->bucket, from->key,
+                               from->version, &put, err);
+    free(headers);
+    /* The answer does not say which of two conditions has failed. */
+    if (rc == ERR_PRECONDITION && from->etag != NULL &&
+        upload_refuse_clobber(o, to->bucket, to->key, NULL) !=
+            ERR_PRECONDITION) {
+        return err_set(err, ERR_IO, REPLACED);
+    }
+    return rc;
+}
+
 int server_copy(const struct upload_options *o,
                 const struct s3_copy_source *from, const struct s3_put *to,
                 struct err *err)
 {
     struct part_copy c = {.o = o, .from = *from};
-    int rc = s3_client_copy_object(o->client, from->bucket, from->key,
-                                   from->version, to, err);
+    int rc = copy_whole(o, from, to, err);
 
     /* Stores refuse the size as InvalidRequest or as EntityTooLarge. */
     if (rc != ERR_BAD_INPUT && rc != ERR_LIMIT) {

@@ -105,6 +105,7 @@ static int read_source(struct source *s, struct err *err)
     struct s3_get g = {.bucket = s->of.bucket,
                        .key = s->of.key,
                        .version = s->of.version,
+                       .if_match = s->of.etag,
                        .begin = on_begin,
                        .into = &s->bytes,
                        .arg = s};

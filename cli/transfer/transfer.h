@@ -24,6 +24,7 @@ struct transfer_source {
     const char *bucket;
     const char *key;
     const char *version; /* NULL: the current one */
+    const char *etag;    /* that it must still have, or NULL */
     /* If not NULL, the copy asks this target for the source's encryption, and
      * *@asked says whether there was any. */
     struct target *encryption;

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/s3/s3_copy_header.h"
 #include "base/s3/s3_range.h"
 #include "base/text.h"
 #include "gateway/access/audit_request.h"
@@ -389,8 +390,16 @@ static bool judge_tags(const struct object_copy *c)
            s3_tags_allowed(c->request, &c->source.reading, o);
 }
 
+static bool inherits_encryption(const struct request *r)
+{
+    const char *whose = request_header(r, S3_COPY_ENCRYPTION);
+
+    return whose == NULL || strcmp(whose, "target") != 0;
+}
+
 /* Open the source and choose how the copy is sealed, once the source was read.
- * A copy of what is sealed is sealed, whoever asks. False: a reply was made. */
+ * A copy of what is sealed is sealed, unless it is left to its bucket. False: a
+ * reply was made. */
 static bool plan(struct object_copy *c)
 {
     const struct meta_object *o = &c->source.object;
@@ -404,7 +413,7 @@ static bool plan(struct object_copy *c)
     if (to.kind == SSE_NONE && from.kind == SSE_C) {
         to.kind = SSE_S3;
         memcpy(to.name, MASTER_S3, sizeof MASTER_S3);
-    } else if (to.kind == SSE_NONE) {
+    } else if (to.kind == SSE_NONE && inherits_encryption(r)) {
         to = from;
     }
     c->anew = !may_share(&from, &to) || wants_other_checksum(c);

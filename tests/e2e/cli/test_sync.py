@@ -176,7 +176,9 @@ def test_a_copy_is_encrypted_if_its_source_is(t, e, proxy):
     assert e.copied("sync") == "none AES256 mine"
     assert e.copied("sync", *far) == "none AES256 AES256"
     assert e.copied("sync", "--encryption", "target", *far) == "none none none"
+    assert e.copied("sync", "--encryption", "target") == "none none none"
     e.default(SSEAlgorithm="AES256")
+    assert e.copied("cp", "-r", "--encryption", "target") == "AES256 AES256 AES256"
     assert e.copied("cp", "-r") == "AES256 AES256 mine"
     e.default(SSEAlgorithm="aws:kms", KMSMasterKeyID="theirs")
     assert e.copied("cp", "-r") == e.copied("cp", "-r", *far) == "theirs theirs theirs"
@@ -190,6 +192,7 @@ def test_a_sealing_rule_does_not_replace_the_key_of_a_copy(t, e):
         {"name": "all", "privacy": {"sealing": "at-rest"}}]}))
     t.server.cli("policy", "apply", str(t.tmp / "rules"))
     assert e.copied("sync") == "AES256 AES256 mine"
+    assert e.copied("sync", "--encryption", "target") == "AES256 AES256 AES256"
 
 
 def test_only_cp_goes_on_if_the_target_refuses_encryption(t, e, proxy):
