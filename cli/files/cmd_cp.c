@@ -28,7 +28,10 @@ struct options {
         CLI_ROW(struct options, "where", STRING, c.copy.where, NULL, 0, 1,     \
                 "EXPRESSION",                                                  \
                 "With -r: take only the objects that this expression of "      \
-                "godwit find selects.")
+                "godwit find selects."),                                       \
+        CLI_FLAG("no-match-ok", c.copy.no_match_ok,                            \
+                 "With --where: succeed if the prefix has objects, but none "  \
+                 "matches.")
 
 static const struct config_row cp_table[] = {
     ROWS("Copy"),

@@ -692,27 +692,42 @@ static int copy_page(void *arg, const struct s3_page *p, struct err *err)
     return 0;
 }
 
+/* A prefix without any object always fails, because it may be mistyped. */
+static int judge_no_objects(const struct copy *c, const struct objects *b,
+                            const char *stored, struct err *err)
+{
+    bool any = false, itself;
+    int rc;
+
+    if (b->where == NULL) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "nothing there; for a single object, leave out -r");
+    }
+    if (!c->o->no_match_ok) {
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "nothing there matches; if that may be so, add --no-match-ok");
+    }
+    rc = objects_peek(b, stored, &any, &itself, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return any ? 0 : err_set(err, ERR_NOT_FOUND, "nothing there");
+}
+
 /* @stored is the prefix as the store has it. */
 static int copy_prefix(struct tree *t, const char *stored, struct err *err)
 {
     struct copy *c = t->c;
     struct objects b = copy_objects(c, &c->from);
-    bool any = false, itself;
     int rc;
 
     b.where = c->o->where;
     b.moves = c->o->move;
     c->progress = progress_new(b.bucket, 0, c->o->quiet);
     rc = objects_each_page(&b, stored, copy_page, t, err);
-    /* That nothing matches is no failure, but an empty prefix may be mistyped.
-     */
-    if (rc == 0 && t->listed == 0 && b.where != NULL) {
-        rc = objects_peek(&b, stored, &any, &itself, err);
-    }
-    if (rc == 0 && t->listed == 0 && !any) {
-        rc = err_set(
-            err, ERR_NOT_FOUND, "nothing there%s",
-            b.where != NULL ? "" : "; for a single object, leave out -r");
+    if (rc == 0 && t->listed == 0) {
+        rc = judge_no_objects(c, &b, stored, err);
     }
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", b.bucket, t->from) : 0;
 }

@@ -50,6 +50,7 @@ struct copy_options {
     const char *names_file;
     /* These select what a recursive copy takes from a store; or NULL. */
     char *where, *subject;
+    bool no_match_ok;   /* for @where */
     bool skip_unsorted; /* for export.h */
 };
 

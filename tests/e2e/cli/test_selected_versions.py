@@ -57,8 +57,10 @@ def test_mv_keeps_a_source_that_ceases_to_match_during_its_copy(t, s3, proxy):
 
 def test_where_may_select_nothing_but_the_prefix_must_exist(t):
     t.put("in/a")
-    assert t.run("mv", "-r", "--where", "size > 9", f"{t.url}/in", f"{t.url}/out") == []
-    t.fails(1, "nothing there", "mv", "-r", "--where", "size > 9", f"{t.url}/typo", f"{t.url}/out")
+    move = ["mv", "-r", "--where", "size > 9"]
+    t.fails(1, "add --no-match-ok", *move, f"{t.url}/in", f"{t.url}/out")
+    assert t.run(*move, "--no-match-ok", f"{t.url}/in", f"{t.url}/out") == []
+    t.fails(1, "nothing there", *move, "--no-match-ok", f"{t.url}/typo", f"{t.url}/out")
 
 
 def test_sync_deletes_no_object_that_was_written_during_its_copies(t, proxy):
