@@ -34,6 +34,7 @@
 #include "meta/restore/going_back.h"
 #include "meta/restore/lost_revocations.h"
 #include "meta/restore/meta_aside.h"
+#include "meta/restore/renames.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/restore_rules.h"
 #include "meta/restore/revoked.h"
@@ -716,6 +717,7 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
     struct newest *n = mem_alloc(sizeof *n);
     bool back = r->until_ms != 0;
     struct going_back g = {.is_choice = back, .is_member = r->member};
+    struct renames renames = {.from.count = 0};
     int rc = back ? fill_newest(r, n, err) : 0;
 
     if (!back && r->mirror != NULL) {
@@ -736,11 +738,16 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
         m->has_later = g.added > 0;
     }
     if (rc == 0) {
-        rc = revoked_carry(r, s->made, &s->report, err);
+        rc = revoked_carry(r, s->made, &renames, &s->report, err);
     }
     if (rc == 0) {
         rc = survey_all(s->newest != NULL ? &n->rebuild : r, s, err);
     }
+    if (rc == 0) {
+        rc = renames_keep_folders(&renames, s->made, r->arns_of, &s->report,
+                                  err);
+    }
+    renames_free(&renames);
     s->newest = NULL;
     free_newest(n);
     if (rc == 0) {

@@ -98,6 +98,49 @@ int old_names_follow_in_buckets(struct step *s, meta_arns_f arns_of,
     return rc;
 }
 
+static int rewrite_trust(struct step *s, struct iam_rename names)
+{
+    struct query q = step_query(
+        s,
+        SQL("SELECT name, json_extract(CAST(policy AS TEXT), '$.about.trust')"
+            " FROM user WHERE name GLOB '*/role:*'"));
+
+    while (query_next(&q)) {
+        const struct command_bytes old = column_bytes(q.row, 1);
+        struct buf text = {0};
+        if (old.len > 0 &&
+            iam_rename_in_policy(old.p, old.len, &names, &text)) {
+            q.status = step_run(
+                s,
+                SQL("UPDATE user SET policy = CAST(json_set(CAST(policy AS"
+                    " TEXT), '$.about.trust', ?2) AS BLOB) WHERE name = ?1",
+                    TEXT(column_bytes(q.row, 0)), TEXT(bytes_of_buf(&text))));
+        }
+        buf_free(&text);
+    }
+    return query_close(&q);
+}
+
+int old_names_follow_in_trust(struct step *s, meta_arns_f arns_of,
+                              const struct site_item *from,
+                              const struct site_item *to)
+{
+    struct meta_arns old, new = {NULL, NULL};
+    int rc = read_arns(s, arns_of, from, &old);
+
+    if (rc == 0 && to != NULL) {
+        rc = read_arns(s, arns_of, to, &new);
+    }
+    if (rc == 0) {
+        rc = rewrite_trust(s, (struct iam_rename){old.own, new.own});
+    }
+    free(old.own);
+    free(old.sessions);
+    free(new.own);
+    free(new.sessions);
+    return rc;
+}
+
 int old_names_follow_in_lists(struct step *s, const struct site_item *from,
                               const struct site_item *to)
 {

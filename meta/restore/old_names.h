@@ -15,10 +15,14 @@
 struct site_item;
 struct step;
 
-/* In both, the item @to is what the user @from has become, or NULL. */
+/* In all, the item @to is what the user @from has become, or NULL. */
 int old_names_follow_in_buckets(struct step *s, meta_arns_f arns_of,
                                 const struct site_item *from,
                                 const struct site_item *to);
+/* This is for a change that the roles' later states do not know. */
+int old_names_follow_in_trust(struct step *s, meta_arns_f arns_of,
+                              const struct site_item *from,
+                              const struct site_item *to);
 /* These are the lists of who may use a remote or an event target. */
 int old_names_follow_in_lists(struct step *s, const struct site_item *from,
                               const struct site_item *to);

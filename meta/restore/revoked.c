@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -20,6 +21,7 @@
 #include "meta/restore/meta_aside.h"
 #include "meta/restore/meta_rebuild.h"
 #include "meta/restore/old_names.h"
+#include "meta/restore/renames.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/rights.h"
 #include "meta/restore/survivor.h"
@@ -564,51 +566,63 @@ static struct command_bytes id_of(const struct site_item *item)
     return revocation_id(site_subject(item), site_text(item));
 }
 
-static int rename_holder(struct carrying *c, const struct site_item *holder,
-                         const struct site_item *later)
-{
-    const struct command_user_rename names = {bytes_of(site_subject(holder)),
-                                              bytes_of(site_subject(later))};
-    int rc;
-
-    c->step.status = 0;
-    rc = is_a(holder, USER) ? apply_user_rename(&c->step, &names)
-                            : apply_group_rename(&c->step, &names);
-    if (rc != 0 || c->step.status != 0) {
-        return rc;
-    }
-    count(c, UPDATED, later);
-    return follow_name(c, holder, later);
-}
-
-/* The ledger has the old name as revoked, which must not remove its holder. */
-static int follow_rename(struct carrying *c, const struct site_item *holder)
+/* The ledger has the old name as revoked, which must not remove its holder.
+ * Returns what @holder has become under another name, or NULL. */
+static const struct site_item *find_renamed(const struct carrying *c,
+                                            const struct site_item *holder)
 {
     const struct command_bytes id = id_of(holder);
 
     if (id.len == 0 || !is_revoked(c, holder)) {
-        return 0;
+        return NULL;
     }
     for (size_t i = 0; i < c->newest->present.count; i++) {
         const struct site_item *later = &c->newest->present.list[i];
         if (bytes_same(id, id_of(later)) &&
             strcmp(later->name, holder->name) != 0) {
-            return rename_holder(c, holder, later);
+            return later;
+        }
+    }
+    return NULL;
+}
+
+/* Removes @holder early if it is removed anyway, and another needs its name. */
+static int vacate(struct carrying *c, const struct site_item *holder,
+                  struct renames *all)
+{
+    for (size_t i = 0; i < all->to.count; i++) {
+        if (strcasecmp(all->to.list[i].name, holder->name) == 0 &&
+            is_revoked(c, holder) && find_renamed(c, holder) == NULL) {
+            site_copy(holder, &all->removed);
+            return remove_revoked(c, holder);
         }
     }
     return 0;
 }
 
-static int read_base(struct carrying *c, struct survivor *made)
+static int read_base(struct carrying *c, struct survivor *made,
+                     struct renames *all)
 {
+    const struct site_items *things = &c->base.present;
     int rc = access_copy_read(made, &c->base, c->step.err);
 
     rank_survivors(c);
     if (rc != 0 || c->from->rebuild->revives_users || is_site(c)) {
         return rc;
     }
-    for (size_t i = 0; i < c->base.present.count && rc == 0; i++) {
-        rc = follow_rename(c, &c->base.present.list[i]);
+    for (size_t i = 0; i < things->count; i++) {
+        const struct site_item *later = find_renamed(c, &things->list[i]);
+        if (later != NULL) {
+            site_copy(&things->list[i], &all->from);
+            site_copy(later, &all->to);
+            count(c, UPDATED, later);
+        }
+    }
+    for (size_t i = 0; i < things->count && rc == 0; i++) {
+        rc = vacate(c, &things->list[i], all);
+    }
+    if (rc == 0) {
+        rc = renames_apply(&c->step, c->from->rebuild->arns_of, all);
     }
     if (rc != 0) {
         return rc;
@@ -748,21 +762,15 @@ static int revive_all(struct carrying *c)
 }
 
 static int carry_into(const struct survivors *r, struct survivor *made,
-                      struct buf *report, struct err *err)
+                      struct renames *renames, struct buf *report,
+                      struct err *err)
 {
     static const struct command none;
     struct carrying c = {
         .from = r,
         .step = {.a = &made->apply, .db = &made->db, .c = &none, .err = err}};
-    int rc = 0;
+    int rc = read_base(&c, made, renames);
 
-    /* survivor_open may have left a transaction open. */
-    if (sqlite3_get_autocommit(made->db.sqlite)) {
-        rc = meta_apply_begin(&made->apply, err);
-    }
-    if (rc == 0) {
-        rc = read_base(&c, made);
-    }
     if (rc == 0 && restore_keeps(mode_of(r), CHANGE_DEVICE_REVOKED)) {
         rc = revoke_devices(&c);
     }
@@ -795,23 +803,22 @@ static int carry_into(const struct survivors *r, struct survivor *made,
     return rc;
 }
 
-static int carry(const struct survivors *r, struct buf *report, struct err *err)
+static int carry(const struct survivors *r, struct renames *renames,
+                 struct buf *report, struct err *err)
 {
     const struct access_copy *heir = survivors_heir(r);
     struct survivor made;
-    char *dir;
     int rc;
 
     if (r->count == 0) {
         return 0;
     }
-    dir = meta_partition_dir(r->made, 0);
-    rc = survivor_open(&made, dir, 0, NULL, err);
-    if (rc == 0) {
-        rc = carry_into(r, &made, report, err);
-        survivor_close(&made);
+    rc = survivor_edit(&made, r->made, err);
+    if (rc != 0) {
+        return rc;
     }
-    free(dir);
+    rc = carry_into(r, &made, renames, report, err);
+    survivor_close(&made);
     if (rc != 0 || heir == NULL) {
         return rc;
     }
@@ -819,7 +826,7 @@ static int carry(const struct survivors *r, struct buf *report, struct err *err)
 }
 
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
-                  struct buf *report, struct err *err)
+                  struct renames *renames, struct buf *report, struct err *err)
 {
     struct survivors r = {.rebuild = rebuild, .made = made};
     struct asides found = {0};
@@ -834,7 +841,7 @@ int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
         }
     }
     if (rc == 0) {
-        rc = carry(&r, report, err);
+        rc = carry(&r, renames, report, err);
     }
     for (size_t i = 0; i < r.count; i++) {
         access_copy_free(&r.copies[i]);

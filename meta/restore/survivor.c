@@ -78,6 +78,23 @@ int survivor_open(struct survivor *s, const char *dir, unsigned partition,
     return rc;
 }
 
+int survivor_edit(struct survivor *s, const char *top, struct err *err)
+{
+    char *dir = meta_partition_dir(top, 0);
+    int rc = survivor_open(s, dir, 0, NULL, err);
+
+    free(dir);
+    /* survivor_open may have left a transaction open. */
+    if (rc != 0 || !sqlite3_get_autocommit(s->db.sqlite)) {
+        return rc;
+    }
+    rc = meta_apply_begin(&s->apply, err);
+    if (rc != 0) {
+        survivor_close(s);
+    }
+    return rc;
+}
+
 void survivor_close(struct survivor *s)
 {
     meta_db_close(&s->db); /* which rolls back */

@@ -24,6 +24,9 @@ struct survivor {
  * that is NULL. */
 int survivor_open(struct survivor *s, const char *dir, unsigned partition,
                   const char *older, struct err *err);
+/* Opens the first partition of the new catalogue in @top, in a transaction that
+ * the caller may commit. */
+int survivor_edit(struct survivor *s, const char *top, struct err *err);
 void survivor_close(struct survivor *s);
 
 /* A cluster has five, and more only in passing. */

@@ -4,6 +4,8 @@ Method: one user for each way. Each restore removes the catalogue that it has se
 """
 import json
 
+import pytest
+
 from rig.access.issuer import Issuer
 from rig.access.revoking import DENIED, GONE, add_user, answer, iam, keys_of
 from rig.access.signin import PATIENT, Session, by_token, signed_sts, with_photos
@@ -88,6 +90,54 @@ def test_what_is_carried_over_gives_nobody_a_new_right(make_server, tmp_path):
     add_user(s, "/gone", granted=False)
     own = answer(s, keys_of("grouped"), bucket="own")
     assert [answer(s, keys_of(name)) for name in effects] + [own] == [DENIED] * 4
+
+
+@pytest.mark.parametrize("has_homes", [True, False])
+def test_a_name_that_has_passed_to_another_user_opens_no_folder(make_server, tmp_path, has_homes):
+    def homes_of(name):
+        return [home for home in names if answer(s, keys_of(name), bucket=f"bkt/{home}/file") == "OK"]
+
+    def name_of(key):
+        return users.get_access_key_last_used(AccessKeyId=key.upper())["UserName"]
+
+    s = make_server()
+    users, s3 = iam(s), s.client()
+    s3.create_bucket(Bucket="bkt")
+    # A chain in each order, a swap, the name of a removed user, and a name that was free.
+    names = ["an1", "an2", "bo1", "bo2", "cy1", "cy2", "gone", "heir", "plain"]
+    steps = [("an1", "an0"), ("an2", "an1"), ("bo2", "bo3"), ("bo1", "bo2"), ("cy1", "cy0"), ("cy2", "cy1"),
+             ("cy0", "cy2"), ("heir", "gone"), ("plain", "free")]
+    later = {"an1": "an0", "an2": "an1", "bo1": "bo2", "bo2": "bo3", "cy1": "cy2", "cy2": "cy1",
+             "heir": "gone", "plain": "free"}
+    for name in names:
+        add_user(s, "/" + name, granted=False)
+        s3.put_object(Bucket="bkt", Key=f"{name}/file")
+        if has_homes:
+            users.put_user_policy(UserName=name, PolicyName="home", PolicyDocument=json.dumps({
+                "Version": "2012-10-17", "Statement": {
+                    "Effect": "Allow", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::bkt/${aws:username}/*"}}))
+    principal = {"AWS": users.get_user(UserName="an2")["User"]["Arn"]}
+    s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
+        "Effect": "Allow", "Principal": principal, "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::bkt"}}))
+    users.create_role(RoleName="role", AssumeRolePolicyDocument=json.dumps({"Statement": {
+        "Effect": "Allow", "Principal": principal, "Action": "sts:AssumeRole"}}))
+    s.cli("key", "add", "/an2", "--access-key", "SPARE", "--secret-key", "secret-of-spare")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+
+    s.cli("user", "rm", "/gone")
+    for old, new in steps:
+        users.update_user(UserName=old, NewUserName=new)
+    s.cli("key", "rm", "SPARE")
+    expected = {name: name for name in later} | {"plain": "free"} if has_homes else later
+    for _ in range(2):
+        said = restore(s, tmp_path / "backup").stdout
+        assert {name: name_of(name) for name in later} == expected
+        assert ("/plain to /free" in said) == has_homes and "come back" not in said, said
+        assert [answer(s, keys_of(name)) for name in ("gone", "spare", "an1", "an2")] == [GONE, GONE, DENIED, "OK"]
+        trust = users.get_role(RoleName="role")["Role"]["AssumeRolePolicyDocument"]
+        assert trust["Statement"]["Principal"]["AWS"].endswith("/" + expected["an2"])
+        for name in later:
+            assert homes_of(name) == ([name] if has_homes and name != "plain" else []), name
 
 
 def test_edits_of_policies_are_undone_only_if_they_grant_more(make_server, tmp_path):

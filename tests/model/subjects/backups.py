@@ -8,8 +8,9 @@ import re
 import types
 
 from model.ledger import BUCKET, Fate, Ledger
-from model.machines import refusal
+from model.machines import iam_policy, refusal, succeeded
 from model.rules import Fault, Rule, begin, need, observe, prepare, step, subject_of, wait_for
+from model.subjects.rights import call_iam
 from model.world import drive_folders, start_together
 
 
@@ -250,6 +251,41 @@ def restore_remade_bucket(w):
     for _, version in w.store.listing(name):
         w.store.send("DELETE", f"{name}/record", {"versionId": version})
     w.store.send("DELETE", name)
+
+
+def add_reader(w, resource):
+    """Returns the keys of a new user, whose name is its access key."""
+    keys = w.ledger.name("reader"), w.ledger.name("secret-of-the-key-")
+    policy = w.shell.write("reader.json", iam_policy("s3:GetObject", resource))
+    w.store.order(f"user add {keys[0]} --account root --policy {policy} --access-key {keys[0]} --secret-key {keys[1]}")
+    return keys
+
+
+def remove_readers(w, bucket, key, *readers):
+    for name, _ in readers:
+        w.store.order(f"user rm /{name}", may_fail=True)
+    w.store.send("DELETE", f"{bucket}/{key}")
+    w.store.send("DELETE", bucket)
+
+
+@step("catalogue restore", changes=["*"], weight=0.3)
+def restore_passed_name(w):
+    """After the backup, one user takes the name by which another had its folder."""
+    need(not w.troubles and "sites" not in w.subjects)
+    bucket = w.ledger.name("homes")
+    w.store.make_bucket(bucket)
+    owner, other = (add_reader(w, bucket + "/${aws:username}/*") for _ in range(2))
+    key = f"{owner[0]}/diary"
+    w.store.send("PUT", f"{bucket}/{key}", body="diary")
+    backup(w)
+    point = w.backups.files.pop()
+    w.store.send("DELETE", f"{bucket}/{key}")
+    for old, new in (owner[0], w.ledger.name("reader")), (other[0], owner[0]):
+        call_iam(w.store, "UpdateUser", {"UserName": old, "NewUserName": new})
+    restore_to(w, point)
+    if succeeded(w.store.get(f"{bucket}/{key}", keys=other)):
+        raise Fault(Rule.APART, "a restore gives a user the folder of another", key, ends_history=True)
+    remove_readers(w, bucket, key, owner, other)
 
 
 @step("catalogue restore", changes=["*"], weight=1.5)
