@@ -9,9 +9,12 @@
 #include "meta/db/meta_era.h"
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/meta_rebuild.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
+#include "meta/tables/history/command_doubt.h"
 #include "meta/tables/keys/meta_retired.h"
+#include "meta/tables/users/revocation.h"
 
 /* Each enrolment has a new number, so an item's name has that too. */
 static int read_devices(struct survivor *s, enum meta_device_state state,
@@ -41,6 +44,25 @@ static int read_rotation(struct survivor *s, struct access_copy *out,
     return meta_retired_read(&s->db, &out->retired_ms, err);
 }
 
+static struct revocation_name revival_name(void)
+{
+    return revocation_name(REVOCATION_OF_REVIVAL, "", "", "");
+}
+
+static int read_tentative(struct survivor *s, struct access_copy *out,
+                          struct err *err)
+{
+    const struct revocation_name name = revival_name();
+    const struct site_item *fact = site_find(&out->present, name.text);
+
+    if (fact == NULL || revocation_revokes(fact)) {
+        return 0;
+    }
+    return sql_has(&s->db, err, &out->is_tentative,
+                   SQL("SELECT 1 FROM doubt WHERE drive = ?1 AND resolved = 0",
+                       U64(DOUBT_OF_CATALOGUE)));
+}
+
 int access_copy_read(struct survivor *s, struct access_copy *out,
                      struct err *err)
 {
@@ -65,6 +87,9 @@ int access_copy_read(struct survivor *s, struct access_copy *out,
     }
     if (rc == 0) {
         rc = meta_site_read(&s->db, &out->stored, &out->present, err);
+    }
+    if (rc == 0) {
+        rc = read_tentative(s, out, err);
     }
     if (rc == 0) {
         rc = read_devices(s, META_DEVICE_ENROLLED, &out->devices, err);
@@ -145,10 +170,69 @@ const struct access_copy *survivors_heir(const struct survivors *r)
 
     for (size_t i = 0; i < r->count; i++) {
         const struct access_copy *copy = &r->copies[i];
-        if (copy->descends &&
+        if (copy->descends && !copy->is_tentative &&
             (heir == NULL || access_copy_is_newer(copy, heir))) {
             heir = copy;
         }
     }
     return heir;
+}
+
+bool survivors_is_latest(const struct survivors *r,
+                         const struct access_copy *copy)
+{
+    const struct access_copy *heir = survivors_heir(r);
+
+    return copy == heir ||
+           (heir != NULL && copy->descends && access_copy_is_newer(copy, heir));
+}
+
+/* A revival outdates a fact by the least step, and a change has its own time.
+ */
+static bool is_of_revival(const struct survivors *r,
+                          const struct site_item *fact)
+{
+    if (!revocation_is_fact(fact) || revocation_revokes(fact)) {
+        return false;
+    }
+    for (size_t i = 0; i < r->count; i++) {
+        const struct site_item *earlier =
+            site_find(&r->copies[i].present, fact->name);
+        if (earlier != NULL && earlier->stamp + 1 == fact->stamp) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void survivors_discount_revivals(struct survivors *r)
+{
+    const bool has_heir = survivors_heir(r) != NULL;
+
+    for (size_t i = 0; i < r->count; i++) {
+        struct access_copy *copy = &r->copies[i];
+        copy->is_tentative = copy->is_tentative && has_heir;
+        for (size_t n = 0; n < copy->present.count && copy->is_tentative; n++) {
+            if (is_of_revival(r, &copy->present.list[n])) {
+                copy->present.list[n].stamp = 0;
+            }
+        }
+    }
+}
+
+void survivors_note_revival(const struct survivors *r,
+                            const struct access_copy *base,
+                            struct site_items *facts)
+{
+    const struct revocation_name name = revival_name();
+    const struct site_item *fact = site_find(&base->present, name.text);
+
+    for (size_t i = 0; i < r->count; i++) {
+        fact =
+            revocation_later(fact, site_find(&r->copies[i].present, name.text));
+    }
+    if (fact != NULL || r->rebuild->revives_users) {
+        revocation_make(name.text, revocation_stamp(fact) + 1,
+                        !r->rebuild->revives_users, facts);
+    }
 }

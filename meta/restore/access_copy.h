@@ -2,6 +2,11 @@
  *
  * They are the evidence from which revoked.h decides.
  *
+ * A restore that revives users is *tentative* until the operator accepts it.
+ * Another restore then goes by the catalogue that it replaced, and takes from
+ * the tentative one only what was changed there. One fact in the ledger tells
+ * whether a catalogue's last restore has revived users.
+ *
  * Threads: one.
  */
 #ifndef GODWIT_META_ACCESS_COPY_H
@@ -23,6 +28,7 @@ struct access_copy {
     const char *dir; /* of a survivor */
     uint64_t era, applied;
     bool descends; /* from the new catalogue */
+    bool is_tentative;
     struct site_items present, stored;
     struct site_items devices, revoked_devices; /* named "NUMBER\nNAME" */
     /* Its last rotation of the root key, and meta_retired.h; 0 if none. */
@@ -49,7 +55,18 @@ bool access_copy_is_newer(const struct access_copy *a,
 /* Adds the catalogue in @dir, unless it is unreadable or of another store. It
  * keeps @dir. */
 void survivors_add(struct survivors *r, const char *dir);
-/* Returns the newest copy that descends from the new catalogue, or NULL. */
+/* Call this after the last survivors_add. Tentative copies lose the facts that
+ * their restores have made, or count as accepted if no other copy descends. */
+void survivors_discount_revivals(struct survivors *r);
+/* Appends the fact for the new catalogue, which is @base, if it needs one. */
+void survivors_note_revival(const struct survivors *r,
+                            const struct access_copy *base,
+                            struct site_items *facts);
+/* Returns the newest copy that descends from the new catalogue and is not
+ * tentative, or NULL. */
 const struct access_copy *survivors_heir(const struct survivors *r);
+/* Returns true for the heir, and for a tentative copy that has followed it. */
+bool survivors_is_latest(const struct survivors *r,
+                         const struct access_copy *copy);
 
 #endif

@@ -75,7 +75,7 @@ static void rank_survivors(struct carrying *c)
     c->newest = &c->base;
     for (size_t i = 0; i < c->from->count; i++) {
         const struct access_copy *copy = &c->from->copies[i];
-        if (access_copy_is_newer(copy, c->newest)) {
+        if (!copy->is_tentative && access_copy_is_newer(copy, c->newest)) {
             c->newest = copy;
         }
     }
@@ -636,11 +636,14 @@ static int read_base(struct carrying *c, struct survivor *made,
 static bool has_ended(const struct carrying *c, const char *enrolment)
 {
     for (size_t i = 0; i < c->from->count; i++) {
-        if (site_find(&c->from->copies[i].revoked_devices, enrolment) != NULL) {
+        const struct access_copy *copy = &c->from->copies[i];
+        if (site_find(&copy->revoked_devices, enrolment) != NULL ||
+            (survivors_is_latest(c->from, copy) &&
+             site_find(&copy->devices, enrolment) == NULL)) {
             return true;
         }
     }
-    return c->heir != NULL && site_find(&c->heir->devices, enrolment) == NULL;
+    return false;
 }
 
 static int revoke_devices(struct carrying *c)
@@ -693,6 +696,7 @@ static int merge_ledgers(struct carrying *c)
 {
     int rc = 0;
 
+    survivors_note_revival(c->from, &c->base, &c->facts);
     for (size_t i = 0; i < c->from->count && rc == 0; i++) {
         rc = revocation_merge(c->step.db, &c->from->copies[i].present,
                               c->step.err);
@@ -731,6 +735,13 @@ static int carry_all(struct carrying *c)
     }
     if (rc == 0 && c->newest != &c->base) {
         rc = follow_newest(c);
+    }
+    for (size_t i = 0; i < c->from->count && rc == 0; i++) {
+        const struct access_copy *copy = &c->from->copies[i];
+        if (copy->is_tentative && access_copy_is_newer(copy, c->newest)) {
+            c->newest = copy;
+            rc = follow_newest(c);
+        }
     }
     return rc == 0 ? merge_ledgers(c) : rc;
 }
@@ -806,7 +817,6 @@ static int carry_into(const struct survivors *r, struct survivor *made,
 static int carry(const struct survivors *r, struct renames *renames,
                  struct buf *report, struct err *err)
 {
-    const struct access_copy *heir = survivors_heir(r);
     struct survivor made;
     int rc;
 
@@ -819,10 +829,13 @@ static int carry(const struct survivors *r, struct renames *renames,
     }
     rc = carry_into(r, &made, renames, report, err);
     survivor_close(&made);
-    if (rc != 0 || heir == NULL) {
-        return rc;
+    for (size_t i = 0; i < r->count && rc == 0; i++) {
+        if (survivors_is_latest(r, &r->copies[i])) {
+            rc = withdrawn_carry(mode_of(r), r->copies[i].dir, r->made, report,
+                                 err);
+        }
     }
-    return withdrawn_carry(mode_of(r), heir->dir, r->made, report, err);
+    return rc;
 }
 
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
@@ -840,6 +853,7 @@ int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
             survivors_add(&r, found.paths[i]);
         }
     }
+    survivors_discount_revivals(&r);
     if (rc == 0) {
         rc = carry(&r, renames, report, err);
     }

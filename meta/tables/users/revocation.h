@@ -45,7 +45,8 @@ enum revocation_topic {
     /* Like REVOCATION_OF_THING, but without the name of its user or group. A
      * rename revokes the old name, and only a removal revokes this too. */
     REVOCATION_OF_ID,
-    REVOCATION_OF_IMPORT, /* gateway/access/users/removed_imports.h */
+    REVOCATION_OF_IMPORT,  /* gateway/access/users/removed_imports.h */
+    REVOCATION_OF_REVIVAL, /* meta/restore/access_copy.h */
 };
 
 struct revocation_name {

@@ -65,6 +65,47 @@ def test_what_was_revoked_stays_revoked_and_what_was_granted_is_lost(make_server
         assert [name for name in expected if answer(s, keys_of(name)) != "OK"] == ["/promoted"], how
 
 
+def test_a_revival_that_was_not_accepted_does_not_outlast_the_next_restore(make_server, tmp_path):
+    def restore_only(*how):
+        s.stop()
+        result = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "backup"), "--force", *how)
+        assert result.returncode == 0, result
+        s.start()
+        return {name: answer(s, keys_of(name)) for name in expected}
+
+    s = make_server()
+    users, s3 = iam(s), s.client()
+    s3.create_bucket(Bucket="bkt")
+    expected = {"removed": GONE, "/keyless": GONE, "/detached": DENIED, "/barred": DENIED, "/renamed": "OK",
+                "/late": GONE, "/confined": DENIED, "same": "OK"}
+    for name in expected:
+        add_user(s, name)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.cli("user", "rm", "removed")
+    s.cli("key", "rm", "KEYLESS")
+    s.cli("user", "policy", "/detached", "--detach", "readwrite")
+    users.update_user(UserName="renamed", NewUserName="other")
+    s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
+        "Effect": "Deny", "Principal": {"AWS": users.get_user(UserName="barred")["User"]["Arn"]},
+        "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::bkt"}}))
+    for _ in range(2):
+        assert restore_only("--revive-users") == dict.fromkeys(expected, "OK")
+
+    # What is withdrawn in the meantime counts too.
+    s.cli("key", "rm", "LATE")
+    users.create_group(GroupName="outside")
+    users.put_group_policy(GroupName="outside", PolicyName="p", PolicyDocument=DENY)
+    users.add_user_to_group(GroupName="outside", UserName="confined")
+    for _ in range(2):
+        assert restore_only() == expected
+    assert users.get_user(UserName="other")
+
+    # Once it is accepted, the catalogues that are still set aside do not count.
+    restore_only("--revive-users")
+    s.cli("catalogue", "resume", "--yes")
+    assert restore_only() == dict.fromkeys(expected, "OK")
+
+
 def test_what_is_carried_over_gives_nobody_a_new_right(make_server, tmp_path):
     s = make_server()
     users = iam(s)

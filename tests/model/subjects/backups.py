@@ -288,6 +288,24 @@ def restore_passed_name(w):
     remove_readers(w, bucket, key, owner, other)
 
 
+@step("catalogue restore", changes=["*"], weight=0.3)
+def revive_by_mistake(w):
+    """The operator notices the option before accepting the restore, and repeats that without it."""
+    need(not w.troubles and "sites" not in w.subjects)
+    bucket = w.ledger.name("letters")
+    w.store.make_bucket(bucket)
+    w.store.send("PUT", f"{bucket}/letter", body="letter")
+    reader = add_reader(w, f"{bucket}/*")
+    backup(w)
+    point = w.backups.files.pop()
+    w.store.order(f"key rm {reader[0]}")
+    restore_members(w, w.servers, point.source + " --revive-users")
+    restore_to(w, point)
+    if succeeded(w.store.get(f"{bucket}/letter", keys=reader)):
+        raise Fault(Rule.FINAL, "a revival outlasts the restore that replaces it", reader[0], ends_history=True)
+    remove_readers(w, bucket, "letter", reader)
+
+
 @step("catalogue restore", changes=["*"], weight=1.5)
 def restore_to_time(w):
     """An erasure ends the mirror's history, and a later rule's lock is a reason to refuse."""
