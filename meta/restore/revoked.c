@@ -435,7 +435,8 @@ static int update_holder(struct carrying *c, const struct site_item *holder)
     int rc;
 
     if (strcmp(site_text(holder), site_text(later)) == 0 ||
-        rights_only_grow(holder, &c->base.present, later, &source->present)) {
+        rights_only_grow(holder, &c->base.present, later, &source->present,
+                         c->from->rebuild->aws_policy)) {
         return add_policies(c, source, holder);
     }
     rc = put_row(c, source, later, true);

@@ -97,6 +97,7 @@ bool rights_may_deny(const struct site_item *holder,
 struct side {
     const struct site_item *item;
     const struct site_items *all;
+    const char *(*aws_policy)(const char *arn);
     struct json_tree *record;
     struct buf own; /* a JSON array of the policies that only this side has */
 };
@@ -126,7 +127,8 @@ static bool add_attached(struct side *s, const char *arn)
 {
     struct json_tree *policy =
         json_tree_of(site_text(find_policy(s->item, arn, s->all)));
-    const char *document = text_starts(arn, OF_AWS) ? NULL : in_effect(policy);
+    const char *document =
+        text_starts(arn, OF_AWS) ? s->aws_policy(arn) : in_effect(policy);
     const bool known = document != NULL;
 
     if (known) {
@@ -147,8 +149,7 @@ static void add_inline(struct side *s, const struct side *other)
 }
 
 /* A detached policy must be unchanged, or attaching it again could give rights
- * that the holder never had. AWS's policies are not known here, but none
- * denies. */
+ * that the holder never had. */
 static bool collect_of_holder(struct side *then, struct side *now)
 {
     add_inline(then, now);
@@ -156,7 +157,7 @@ static bool collect_of_holder(struct side *then, struct side *now)
     for (const struct json_node *n = first_of(now->record, "attached");
          n != NULL; n = n->next) {
         if (!has_entry(then->record, "attached", n) &&
-            !text_starts(n->name, OF_AWS) && !add_attached(now, n->name)) {
+            !add_attached(now, n->name)) {
             return false;
         }
     }
@@ -205,13 +206,17 @@ static bool collect(struct side *then, struct side *now)
 bool rights_only_grow(const struct site_item *earlier,
                       const struct site_items *all_then,
                       const struct site_item *later,
-                      const struct site_items *all)
+                      const struct site_items *all,
+                      const char *(*aws_policy)(const char *arn))
 {
     struct side then = {.item = earlier,
                         .all = all_then,
+                        .aws_policy = aws_policy,
                         .record = json_tree_of(site_text(earlier))};
-    struct side now = {
-        .item = later, .all = all, .record = json_tree_of(site_text(later))};
+    struct side now = {.item = later,
+                       .all = all,
+                       .aws_policy = aws_policy,
+                       .record = json_tree_of(site_text(later))};
     bool grows;
 
     buf_char(&then.own, '[');

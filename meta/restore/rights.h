@@ -17,10 +17,12 @@ void rights_attached(const struct site_item *holder,
 bool rights_may_deny(const struct site_item *holder,
                      const struct site_items *all);
 /* Returns true if @later allows all that @earlier did, and differs from it only
- * in its policies. @all_then is the list that has @earlier. */
+ * in its policies. @all_then is the list that has @earlier. @aws_policy returns
+ * the document of one of AWS's policies, or NULL. */
 bool rights_only_grow(const struct site_item *earlier,
                       const struct site_items *all_then,
                       const struct site_item *later,
-                      const struct site_items *all);
+                      const struct site_items *all,
+                      const char *(*aws_policy)(const char *arn));
 
 #endif

@@ -202,6 +202,12 @@ def test_edits_of_policies_are_undone_only_if_they_grant_more(make_server, tmp_p
         arns[name] = users.create_policy(PolicyName=name, PolicyDocument=policy(then))["Policy"]["Arn"]
         users.attach_user_policy(UserName="m" + name, PolicyArn=arns[name])
     put("pardoned", "s3:List*", "Deny")
+    full, reading = (f"arn:aws:iam::aws:policy/AmazonS3{kind}Access" for kind in ("Full", "ReadOnly"))
+    listing = users.create_policy(PolicyName="listing", PolicyDocument=policy("s3:ListBucket"))["Policy"]["Arn"]
+    swaps = {"raised": (reading, full), "lowered": (full, reading), "lifted": (listing, full)}
+    for name, (then, _) in swaps.items():
+        add_user(s, "/" + name, granted=False)
+        users.attach_user_policy(UserName=name, PolicyArn=then)
     s.cli("user", "policy", "/promoted", "--attach", "writeonly")
     s.cli("user", "policy", "account", "--policy", "writeonly")
     s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
@@ -209,6 +215,9 @@ def test_edits_of_policies_are_undone_only_if_they_grant_more(make_server, tmp_p
     for name, (_, now) in edits.items():
         put("i" + name, now)
         users.create_policy_version(PolicyArn=arns[name], PolicyDocument=policy(now), SetAsDefault=True)
+    for name, (then, now) in swaps.items():
+        users.detach_user_policy(UserName=name, PolicyArn=then)
+        users.attach_user_policy(UserName=name, PolicyArn=now)
     users.delete_user_policy(UserName="pardoned", PolicyName="p")
     for name, then, now in ("/promoted", "writeonly", "readwrite"), ("/demoted", "readwrite", "writeonly"):
         s.cli("user", "policy", name, "--detach", then)
@@ -217,6 +226,8 @@ def test_edits_of_policies_are_undone_only_if_they_grant_more(make_server, tmp_p
     restore(s, tmp_path / "backup")
     assert {name: answer(s, keys_of(name)) for name in names} == dict.fromkeys(names, DENIED)
     assert answer(s, keys_of("account"), "PUT", "own") == DENIED
+    for name in swaps:
+        assert (answer(s, keys_of(name)), answer(s, keys_of(name), "PUT", "bkt/new")) == ("OK", DENIED), name
 
 
 def test_a_revoked_device_stays_revoked(tmp_path):
