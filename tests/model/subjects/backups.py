@@ -263,7 +263,7 @@ def add_reader(w, resource):
 
 def remove_readers(w, bucket, key, *readers):
     for name, _ in readers:
-        w.store.order(f"user rm /{name}", may_fail=True)
+        w.store.order(f"user rm /{name}")
     w.store.send("DELETE", f"{bucket}/{key}")
     w.store.send("DELETE", bucket)
 
