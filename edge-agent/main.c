@@ -11,6 +11,7 @@
 #include "base/feature.h"
 #include "base/files/fs.h"
 #include "base/files/special.h"
+#include "base/json/json_mend.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/log.h"
@@ -388,6 +389,7 @@ static int cmd_status(const struct agent_config *c, char **args,
     int code = ask_path(c, &a, "/-/status", &body, err);
 
     if (code == 0 && args[0] != NULL) {
+        json_mend(&body);
         fwrite(body.data, 1, body.len, stdout);
     } else if (code == 0) {
         print_members((char *)body.data);

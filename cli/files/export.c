@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/files/whole_file.h"
+#include "base/json/json_mend.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -41,6 +42,33 @@ struct fetch {
     struct json_writer line;
 };
 
+/* The member "headers" cannot tell these values from their twins in UTF-8. */
+static void put_raw_headers(struct json_writer *line,
+                            const struct http_response *r)
+{
+    struct buf encoded = {0};
+    bool is_open = false;
+
+    for (size_t i = 0; i < r->header_count; i++) {
+        const char *name = r->headers[i].name, *value = r->headers[i].value;
+
+        if (!s3_about_is_header(name) || text_utf8(value, strlen(value))) {
+            continue;
+        }
+        if (!is_open) {
+            json_write_object(line, "raw_headers");
+            is_open = true;
+        }
+        buf_clear(&encoded);
+        text_uri_encode(&encoded, value, strlen(value), true);
+        json_write_text(line, name, (const char *)encoded.data);
+    }
+    if (is_open) {
+        json_write_end(line);
+    }
+    buf_free(&encoded);
+}
+
 static int on_begin(void *arg, const struct s3_info *info, struct err *err)
 {
     struct fetch *f = arg;
@@ -56,6 +84,7 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
         }
     }
     json_write_end(&f->line);
+    put_raw_headers(&f->line, r);
     return 0;
 }
 
@@ -171,6 +200,7 @@ static int export_version(struct export_run *x, const struct json_node *v,
         x->failed++;
     }
     json_write_finish(&f.line);
+    json_mend(&line);
     buf_char(&line, '\n');
     rc = whole_file_write(&x->index, line.data, line.len, err);
     unseal_free(f.unseal);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json/json_mend.h"
 #include "base/text.h"
 #include "cli/frame/answer.h"
 
@@ -52,6 +53,11 @@ void result_log_line(FILE *out, struct buf *line)
 /* It goes through stdout, where main looks for failed writes. */
 void result_line(const char *json)
 {
+    struct buf valid = {0};
+
+    buf_str(&valid, json);
+    json_mend(&valid);
+    json = (const char *)valid.data;
     print_to(output);
     if (isatty(STDOUT_FILENO)) {
         print_escaped(stdout, json, 0x7f); /* those are only in strings */
@@ -60,6 +66,7 @@ void result_line(const char *json)
     }
     fputs(text_ends(json, "\n") ? "" : "\n", stdout);
     print_to(STDERR_FILENO);
+    buf_wipe(&valid);
 }
 
 struct json_writer *result_start(struct result *r, const char *const *pairs)

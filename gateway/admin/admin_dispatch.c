@@ -78,9 +78,8 @@ void admin_dispatch(struct request *r)
     rc = rc == 0 ? s3_operation(r->op)->admin(r, &err) : rc;
     if (r->status == 0 && rc == 0) {
         notices_finish(&a);
-        reply_json(r);
         buf_append(&r->reply_body, answer.data, answer.len);
-        buf_char(&r->reply_body, '\n');
+        reply_json_finish(r, 200, &a.json);
     } else if (r->status == 0) {
         reply_err(r, rc, &err);
     }

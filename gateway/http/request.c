@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/check.h"
+#include "base/json/json_mend.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/s3/blank_header.h"
@@ -269,7 +270,13 @@ void reply_json(struct request *r)
 
 void reply_json_finish(struct request *r, int status, struct json_writer *w)
 {
+    const char *agent = request_header(r, "user-agent");
+
     json_write_finish(w);
+    /* Our own programs may have to send the same bytes back. */
+    if (agent == NULL || !text_starts(agent, "godwit")) {
+        json_mend(&r->reply_body);
+    }
     buf_char(reply_typed(r, status, "application/json"), '\n');
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json/json_mend.h"
 #include "base/json/json_write.h"
 #include "base/names.h"
 #include "base/text.h"
@@ -116,6 +117,7 @@ static void put_line(struct buf *line, const struct request *r,
     json_write_u64(&w, "received_bytes", r->bytes_in);
     json_write_u64(&w, "sent_bytes", r->bytes_out);
     json_write_finish(&w);
+    json_mend(line);
 }
 
 void trace_line_request(const struct request *r, bool whole)

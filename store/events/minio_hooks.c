@@ -8,6 +8,7 @@
 #include "base/array.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json/json_mend.h"
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -406,5 +407,6 @@ bool minio_hooks_message(struct store *store, const struct meta_event *event,
     json_write_end(&w);
     put_object(&w, store, &e, event->number);
     json_write_finish(&w);
+    json_mend(body);
     return true;
 }

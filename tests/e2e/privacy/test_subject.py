@@ -10,6 +10,7 @@ from rig.edge import edge_at_store, edge_device
 from rig import util
 from rig.edge.edge_agent import Device, versioned_bucket
 from rig.edge.edge_policy import give
+from rig.s3.s3http import S3
 from rig.server import Server
 
 store = edge_at_store.store
@@ -140,3 +141,18 @@ def test_rules_and_erasures_reach_the_devices_of_another_site(tmp_path):
             util.eventually(lambda: not d.versions() and "Versions" not in s3.list_object_versions(Bucket="sensors"))
         finally:
             d.kill()
+
+
+def test_metadata_in_latin_1_leaves_all_json_valid(tmp_path):
+    with contextlib.closing(Server()) as s:
+        s.cli("mb", "clinic")
+        raw = S3("127.0.0.1", s.port, *s.credentials)
+        headers = {"x-amz-meta-person": "1", "x-amz-meta-name": "m\udcfcller", "x-amz-meta-town": "Köln"}
+        assert raw.request("PUT", "clinic", "a", headers=headers).status == 200
+        s.cli("cp", "-r", "--subject", "person=1", "s3://clinic", str(tmp_path / "out"))
+        index = (tmp_path / "out/index.jsonl").read_bytes()
+        for text in (index, s.cli("stat", "--json", "s3://clinic/a").stdout,
+                     s.cli("find", "s3://clinic", "size = 0", "--json").stdout):
+            read = json.dumps(json.loads(text.decode()), ensure_ascii=False)
+            assert "müller" in read and "Köln" in read
+        assert json.loads(index)["raw_headers"] == {"x-amz-meta-name": "m%FCller"}
