@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -24,9 +25,11 @@
 #include "meta/propose_lock.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/replication/command_link.h"
+#include "policy/store_policy.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/s3_tree.h"
 #include "store/documents/s3_xml.h"
+#include "store/identity/access.h"
 #include "store/jobs/timekeeper.h"
 #include "store/store.h"
 
@@ -231,6 +234,47 @@ static bool name_setter(struct request *r, struct command_more *more)
     return true;
 }
 
+/* A version's own retention cannot undercut a rule's minimum, so the request
+ * would succeed without the effect that it asks for. Returns false if an error
+ * reply was made. */
+static bool respects_rules(struct request *r, const struct command_more *more)
+{
+    struct meta_object o = {.body = 0};
+    struct version_lock rules = {.hold = false};
+    struct err err = {{0}};
+    char date[TEXT_TIME_MAX];
+    uint64_t until_ms;
+    int rc;
+
+    if (r->target == NULL || r->target->demands == NULL ||
+        !store_policy_locks(r->target->demands)) {
+        return true;
+    }
+    rc = meta_version_get(r->store->meta, r->bucket, r->key, more->version,
+                          false, &o, &err);
+    if (rc == 0 && !o.is_marker) {
+        rules = store_policy_lock(r->target->demands, r->key, strlen(r->key),
+                                  o.modified_ms);
+    }
+    meta_object_free(&o);
+    if (!request_ok(r, rc, &err)) {
+        return false;
+    }
+    /* A compliance retention shows, even if governance mode outlasts it. */
+    until_ms = version_lock_until(rules, more->lock == META_LOCK_COMPLIANCE,
+                                  clock_real_ms());
+    return until_ms <= more->retain_ms ||
+           reply_refuse(r, S3_AccessDenied,
+                        "A rule of the bucket's Godwit policy retains this "
+                        "version until %s, and its retention cannot end "
+                        "earlier.%s",
+                        text_iso8601(until_ms, date),
+                        until_ms > rules.compliance_ms
+                            ? " Change the rule first, or delete the version "
+                              "with a bypass of governance mode."
+                            : "");
+}
+
 /* Say @more of the version; replies. */
 static void set(struct request *r, enum command_type type,
                 struct command_more *more)
@@ -239,7 +283,8 @@ static void set(struct request *r, enum command_type type,
     int rc;
 
     s3_more_state(r, type, more);
-    if (!s3_require_effect(r) || !name_setter(r, more)) {
+    if (!s3_require_effect(r) || !name_setter(r, more) ||
+        (type == COMMAND_OBJECT_RETAIN && !respects_rules(r, more))) {
         return;
     }
     more->ordered = meta_format(r->store->meta) >= META_FORMAT_ORDER;

@@ -296,3 +296,21 @@ def test_a_minimum_stays_if_a_version_cannot_take_it_over(pair, declare):
     done = declare("mixed", "30d")
     assert done.returncode == 1 and b"strict has another retention" in done.stderr, done
     assert b"900d" in pair.here.cli("policy", "show", "mixed").stdout
+
+
+@pytest.mark.parametrize("mode", ["governance", "compliance"])
+def test_a_retention_that_a_rule_would_override_is_refused(pair, set_rules, mode):
+    bucket = f"undercut-{mode}"
+    versioned(pair.root, bucket)
+    old = put(pair.root, bucket, "kept/old")
+    set_rules(pair.here, bucket, {"name": "keep", "prefix": "kept/", "retention": {"minimum": "100y", "mode": mode}})
+    for version in old, put(pair.root, bucket, "kept/new"):
+        for year in None, 2099:
+            with pytest.raises(pair.root.s3.exceptions.ClientError, match="AccessDenied.*A rule .* until"):
+                retain(pair.root, version, year)
+        shown = pair.root.s3.get_object_retention(**version)["Retention"]
+        pair.root.s3.put_object_retention(**version, Retention=shown)
+    other = put(pair.root, bucket, "other")
+    for year in 2099, None:
+        retain(pair.root, other, year)
+    assert lock(pair.root, other) == (False, None)
