@@ -21,6 +21,7 @@
 #include "cli/frame/result.h"
 #include "cli/frame/summary.h"
 #include "cli/frame/table.h"
+#include "cli/frame/warnings.h"
 #include "cli/transfer/unseal.h"
 #include "client/http_client.h"
 #include "crypto/digest.h"
@@ -122,6 +123,11 @@ static int check_asked(const struct options *o, const struct cli_target *t,
     if (ways == 0 && t->key[0] == '\0') {
         return err_set(err, ERR_BAD_INPUT,
                        "to erase a whole bucket, add --recursive");
+    }
+    if (o->hide_older && o->version == NULL && ways == 0) {
+        warnings_show(
+            "without --version-id, every version of the key is "
+            "erased, and --hide-older changes nothing");
     }
     return 0;
 }
