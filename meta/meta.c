@@ -23,6 +23,7 @@
 #include "meta/disk/meta_reserve.h"
 #include "meta/format.h"
 #include "meta/meta_core.h"
+#include "meta/meta_current.h"
 #include "meta/raft/raft_log.h"
 #include "meta/read/meta_internal.h"
 #include "meta/space/meta_room.h"
@@ -614,10 +615,20 @@ int meta_propose_wait(struct meta *m, const struct buf *command,
                       struct meta_proposal *p, struct err *err)
 {
     struct buf stamped = {0};
-    bool is_stamped = meta_format(m) >= AUDIT_STAMP_FORMAT &&
-                      audit_stamp_add(command, clock_real_ms(), &stamped);
-    int rc = propose_and_wait(m, is_stamped ? &stamped : command, p, err);
+    struct err why = {{0}};
+    int rc = meta_settle_doubt(&why);
+    bool is_stamped;
 
+    if (rc != 0) {
+        if (p != NULL) {
+            p->status = rc;
+            p->err = why;
+        }
+        return err_set(err, rc, "%s", why.text);
+    }
+    is_stamped = meta_format(m) >= AUDIT_STAMP_FORMAT &&
+                 audit_stamp_add(command, clock_real_ms(), &stamped);
+    rc = propose_and_wait(m, is_stamped ? &stamped : command, p, err);
     buf_wipe(&stamped);
     return rc == 0 ? await_local_copy(m, command, p, err) : rc;
 }

@@ -39,6 +39,11 @@ struct meta_net {
     bool closed;
     struct loop_call read_call;
 
+    /* meta_current.h; any thread. @vouched_ms is the start of the latest
+     * barrier that has succeeded, by clock_elapsed_ms, or 0. */
+    atomic_uint_least64_t vouched_ms;
+    atomic_bool is_renewing;
+
     /* Under the catalogue's apply_mutex. */
     struct list_node applying;
 

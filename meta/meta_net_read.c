@@ -25,6 +25,7 @@
 struct reader {
     struct list_node node;
     struct barrier *barrier;
+    struct meta_net *n;
     uint64_t deadline_ms;
     uint64_t index; /* the log index that must be applied before it reads */
 };
@@ -32,6 +33,7 @@ struct reader {
 struct barrier {
     void (*done)(void *arg, const char *failure);
     void *arg;
+    uint64_t start_ms;             /* clock_elapsed_ms */
     atomic_uint left;              /* readers that still wait */
     _Atomic(const char *) failure; /* of any reader; NULL if none has failed */
     struct reader readers[];
@@ -54,6 +56,9 @@ static void finish(struct reader *r, const char *failure)
 
     if (failure != NULL) {
         atomic_store(&b->failure, failure);
+    } else if (atomic_load(&r->n->vouched_ms) < b->start_ms) {
+        /* Losing a race here only costs another barrier. */
+        atomic_store(&r->n->vouched_ms, b->start_ms);
     }
     if (atomic_fetch_sub(&b->left, 1) == 1) {
         b->done(b->arg, atomic_load(&b->failure));
@@ -304,9 +309,11 @@ void meta_net_barrier(struct meta *const *groups, unsigned count,
 
     b->done = done;
     b->arg = arg;
+    b->start_ms = clock_elapsed_ms();
     atomic_store(&b->left, count);
     for (unsigned i = 0; i < count; i++) { /* the last one may free b */
         b->readers[i].barrier = b;
+        b->readers[i].n = groups[i]->net_calls;
         b->readers[i].deadline_ms = deadline_ms;
         ask(groups[i]->net_calls, &b->readers[i]);
     }

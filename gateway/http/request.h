@@ -12,7 +12,11 @@
  *   -----------  ----------------------------  -------------------------------
  *   LINE         the request line has come,    http.c, when it has judged the
  *                the headers have not          headers: RECEIVING, or
- *                                              DISCARDING with a refusal
+ *                                              DISCARDING with a refusal.
+ *                                              http_current.c: CATCHING_UP
+ *   CATCHING_UP* the headers have come, but    http_current.c: LINE
+ *                the catalogue's copy may be
+ *                too old to judge them by
  *   RECEIVING    the headers are good; the     http.c: HANDLING at its end,
  *                body comes, if there is one   DISCARDING when there is a
  *                                              reply before that. s3_upload.c:
@@ -103,6 +107,7 @@ struct web_token;
 
 enum request_state {
     REQUEST_LINE,
+    REQUEST_CATCHING_UP,
     REQUEST_RECEIVING,
     REQUEST_STALLED,
     REQUEST_HANDLING,
@@ -196,8 +201,13 @@ struct request {
     struct loop_call call;
     struct http_connection *conn; /* NULL once it is gone */
     unsigned holds;               /* loop: who may still touch this struct */
-    struct loop_timer penalty;    /* while it is HELD_BACK, or paced */
-    uint64_t drained;             /* body bytes thrown away after a refusal */
+    /* The access revision by which it was judged, and why that may have been
+     * out of date, or NULL. */
+    uint64_t revision;
+    const char *doubt;
+    bool has_caught_up; /* the first partition has passed a barrier for it */
+    struct loop_timer penalty; /* while it is HELD_BACK, or paced */
+    uint64_t drained;          /* body bytes thrown away after a refusal */
     /* For the minimum rate: since when, the bytes that came since then, and
      * those that the client had taken by then, and one (0: not known). */
     uint64_t rate_mark_us, rate_bytes, rate_taken;

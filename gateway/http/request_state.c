@@ -14,7 +14,9 @@ static const struct {
     unsigned next; /* TO each state that may follow */
 } states[REQUEST_STATES] = {
     [REQUEST_LINE] = {.is_read = true,
-                      .next = TO(RECEIVING) | TO(DISCARDING) | TO(GONE)},
+                      .next = TO(CATCHING_UP) | TO(RECEIVING) | TO(DISCARDING) |
+                              TO(GONE)},
+    [REQUEST_CATCHING_UP] = {.is_still = true, .next = TO(LINE)},
     [REQUEST_RECEIVING] = {.is_read = true,
                            .next = TO(STALLED) | TO(HANDLING) | TO(DISCARDING) |
                                    TO(GONE)},

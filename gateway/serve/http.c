@@ -39,6 +39,7 @@
 #include "gateway/serve/http_internal.h"
 #include "gateway/serve/http_message.h"
 #include "gateway/serve/trace_line.h"
+#include "meta/meta_current.h"
 #include "store/documents/replica_name.h"
 #include "store/identity/access.h"
 #include "store/logs/traffic.h"
@@ -449,7 +450,7 @@ void request_done(struct request *r)
     }
 }
 
-void http_handle_in_worker(struct request *r)
+static void handle_in_worker(struct request *r)
 {
     enum s3_body body = s3_operation(r->op)->body;
     struct err err = {{0}};
@@ -475,13 +476,24 @@ void http_handle_in_worker(struct request *r)
     }
 }
 
+void http_handle_in_worker(struct request *r)
+{
+    meta_doubt_access(r->doubt != NULL ? r->store->meta : NULL, r->revision);
+    handle_in_worker(r);
+    meta_doubt_access(NULL, 0);
+}
+
 static void handle_after_barrier(struct loop_call *call)
 {
     struct request *r = LIST_OF(call, struct request, call);
 
     CHECK_OBJ(r, REQUEST_MAGIC);
-    if (r->status != 0) {
+    if (r->status != 0 || !http_judge_after_barrier(r)) {
         request_done(r);
+        return;
+    }
+    if (r->recheck) { /* its bucket has just gone */
+        request_in_worker(r, http_handle_in_worker);
         return;
     }
     meta_skip_barriers(true);
@@ -517,6 +529,8 @@ static void start_fast(struct request *r)
 {
     if (r->store->cluster == NULL || s3_op_has(r->op, ROUTE_FAST)) {
         s3_operation(r->op)->handler(r);
+    } else if (runs_after_barrier(r) && r->has_caught_up) {
+        on_barrier(r, NULL);
     } else if (runs_after_barrier(r)) {
         meta_barrier_then(r->store->meta, on_barrier, r);
     } else {
@@ -591,11 +605,17 @@ static enum MHD_Result take_body(struct request *r, const char *data,
                                                          : MHD_YES;
 }
 
+/* A request that has waited for the catalogue comes here a second time. */
 static enum MHD_Result first_call(struct request *r)
 {
-    bool admitted = http_judge_headers(r) && http_admit_batch(r);
+    bool has_waited = r->has_caught_up || r->doubt != NULL;
+    bool admitted = has_waited || http_read_headers(r);
     const char *expect;
 
+    if (admitted && !has_waited && http_await_rights(r)) {
+        return MHD_YES;
+    }
+    admitted = admitted && http_judge_headers(r) && http_admit_batch(r);
     http_health_note_start(r);
     if (admitted) {
         request_move(r, REQUEST_RECEIVING);

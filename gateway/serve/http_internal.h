@@ -56,6 +56,13 @@ const char *http_tls_version(const struct http_connection *conn);
 /* Ends connections that are over their deadlines. */
 void http_on_tick(struct loop_timer *t);
 
+/* ---- http_current.c ---- */
+
+/* Call it if the copy is not current. Returns true if @r now waits;
+ * libmicrohttpd then presents its headers again. Without @needs_leader, the
+ * wait is brief. A wait that fails or is pointless sets r->doubt. */
+bool http_await_current(struct request *r, bool needs_leader);
+
 /* ---- http_devices.c ---- */
 
 void http_devices_register_metrics(void);
@@ -102,11 +109,20 @@ bool http_judge_forwarded(struct request *r);
 
 /* ---- http_judge.c ---- */
 
-/* Read and judge all that the headers can tell: lengths, target, signature,
- * operation. Returns false if an error reply was made. */
+/* Reads what the headers tell without the catalogue. Returns false if an error
+ * reply was made. */
+bool http_read_headers(struct request *r);
+/* Calls http_await_current, unless the copy is current or nobody's rights
+ * matter for @r. */
+bool http_await_rights(struct request *r);
+/* Judges the rest: target, signature, operation and rights. Returns false if an
+ * error reply was made. */
 bool http_judge_headers(struct request *r);
 /* A client can hold a body back. So when that has come, this judges the request
  * by the present credentials and policies, and returns as the above. */
 bool http_judge_again(struct request *r);
+/* The same for a request that has passed a barrier, if that has changed any
+ * rights. */
+bool http_judge_after_barrier(struct request *r);
 
 #endif

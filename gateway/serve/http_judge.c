@@ -29,6 +29,8 @@
 #include "gateway/serve/http_internal.h"
 #include "gateway/serve/http_message.h"
 #include "meta/members/meta_fitness.h"
+#include "meta/meta_current.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/documents/s3_names.h"
 #include "store/identity/access.h"
 
@@ -278,7 +280,7 @@ static bool is_path_of(const struct s3_operation *o, const char *path)
 
 /* The gateway's own paths live beside buckets under a name that no bucket can
  * have. */
-static bool parse_admin(struct request *r)
+static bool route_admin(struct request *r)
 {
     const char *method = strcmp(r->method, "HEAD") == 0 ? "GET" : r->method;
     bool serves_admin = http_serves_admin(r), known = false;
@@ -292,9 +294,12 @@ static bool parse_admin(struct request *r)
             r->op = strcmp(method, o->method) == 0 ? op : r->op;
         }
     }
-    if (r->op == S3_OP_NONE) {
-        return reply_refuse(r, known ? S3_MethodNotAllowed : S3_NotFound, NULL);
-    }
+    return r->op != S3_OP_NONE ||
+           reply_refuse(r, known ? S3_MethodNotAllowed : S3_NotFound, NULL);
+}
+
+static bool judge_admin(struct request *r)
+{
     if (s3_op_has(r->op, ROUTE_DEVICE)) {
         return edge_judge(r);
     }
@@ -469,6 +474,24 @@ static bool is_visit(const struct request *r)
            strstr(accept, "text/html") != NULL && http_serves_admin(r);
 }
 
+/* Returns true for an S3 request that changes something or names an object. No
+ * other server's word could make up for a wrong verdict on it, because it may
+ * be served on the loop, or by another partition than the first. */
+static bool needs_leader(const struct request *r)
+{
+    const char *slash = strchr(r->path + (r->path[0] == '/'), '/');
+
+    if (r->op == S3_OP_Website) {
+        return true;
+    }
+    if (request_is_admin(r) || minio_is(r) || sts_is(r)) {
+        return false;
+    }
+    return !names_have(STRINGS("GET", "HEAD"), r->method) ||
+           (r->by_host ? strlen(r->path) > 1
+                       : slash != NULL && slash[1] != '\0');
+}
+
 /* Returns false, after an error reply, if the server is still starting, was
  * removed from the cluster, or would only let the request time out. */
 static bool is_serving(struct request *r)
@@ -489,6 +512,12 @@ static bool is_serving(struct request *r)
         return reply_refuse(r, S3_ServiceUnavailable,
                             "this server cannot serve requests, because %s",
                             raft_fitness_text(fitness));
+    }
+    if (r->doubt != NULL && needs_leader(r)) {
+        struct err err;
+
+        return request_ok(r, err_set(&err, ERR_UNAVAILABLE, "%s", r->doubt),
+                          &err);
     }
     return true;
 }
@@ -519,10 +548,8 @@ static bool refuse_at_console_port(struct request *r)
         "this is the console's port; send this request to the S3 port");
 }
 
-bool http_judge_headers(struct request *r)
+bool http_read_headers(struct request *r)
 {
-    bool control;
-
     if (!check_headers(r) || !http_judge_forwarded(r)) {
         return false;
     }
@@ -530,7 +557,7 @@ bool http_judge_headers(struct request *r)
         parse_host(r);
     }
     if (r->op == S3_OP_Website) {
-        return judge_website(r);
+        return true;
     }
     if (!parse_params(r) || !check_service(r)) {
         return false;
@@ -540,10 +567,32 @@ bool http_judge_headers(struct request *r)
         return refuse_at_console_port(r);
     }
     if (request_is_admin(r)) {
-        return parse_admin(r);
+        return route_admin(r);
     }
-    if (minio_probe(r) != S3_OP_NONE) {
-        r->op = minio_probe(r);
+    r->op = minio_probe(r);
+    return true;
+}
+
+bool http_await_rights(struct request *r)
+{
+    return r->store->cluster != NULL && !s3_op_has(r->op, ROUTE_PUBLIC) &&
+           !cluster_removed(r->store->cluster) &&
+           !meta_is_current(r->store->meta) &&
+           http_await_current(r, needs_leader(r));
+}
+
+bool http_judge_headers(struct request *r)
+{
+    bool control;
+
+    r->revision = meta_access_revision(r->store->meta);
+    if (r->op == S3_OP_Website) {
+        return judge_website(r);
+    }
+    if (request_is_admin(r)) {
+        return judge_admin(r);
+    }
+    if (r->op != S3_OP_NONE) { /* one of MinIO's probes */
         return true;
     }
     if (minio_is(r)) {
@@ -586,16 +635,25 @@ bool http_judge_headers(struct request *r)
     return judge_body(r);
 }
 
-bool http_judge_again(struct request *r)
+static bool judge_anew(struct request *r)
 {
-    bool was_judged = r->user != NULL || r->target != NULL || r->recheck;
-
-    if (!was_judged || (r->content_length == 0 && !r->chunked)) {
-        return true;
-    }
+    r->revision = meta_access_revision(r->store->meta);
     r->recheck = false;
     buf_clear(&r->reply_headers); /* s3_authorize adds its own again */
     /* The handler of MinIO's admin API authorizes by itself. */
     return s3_authenticate_again(r) &&
            (r->op == S3_OP_MinioAdmin || s3_authorize(r));
+}
+
+bool http_judge_again(struct request *r)
+{
+    bool was_judged = r->user != NULL || r->target != NULL || r->recheck;
+
+    return !was_judged || (r->content_length == 0 && !r->chunked) ||
+           judge_anew(r);
+}
+
+bool http_judge_after_barrier(struct request *r)
+{
+    return r->revision == meta_access_revision(r->store->meta) || judge_anew(r);
 }

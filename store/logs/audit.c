@@ -49,6 +49,8 @@ struct audit {
     struct job *job;
     atomic_int level; /* of enum audit_level */
     atomic_bool hash_keys;
+    _Atomic uint64_t revision;   /* of the catalogue whose settings are known */
+    pthread_mutex_t learn_mutex; /* so that older settings never win */
     struct metric *entries, *dropped;
     pthread_mutex_t flush_mutex; /* one proposal at a time */
     pthread_mutex_t mutex;       /* guards all below */
@@ -61,7 +63,6 @@ struct audit {
     uint64_t lost_all; /* since the start */
     uint64_t second, strangers;
     /* the thread's */
-    uint64_t revision; /* of the catalogue whose settings are known */
     uint64_t look_at_ms, point_ms;
 };
 
@@ -78,6 +79,7 @@ struct audit *audit_new(struct store *store)
                        "Requests whose audit log entries were dropped.");
     CHECK(pthread_mutex_init(&a->mutex, NULL) == 0);
     CHECK(pthread_mutex_init(&a->flush_mutex, NULL) == 0);
+    CHECK(pthread_mutex_init(&a->learn_mutex, NULL) == 0);
     return a;
 }
 
@@ -86,6 +88,7 @@ void audit_free(struct audit *a)
     if (a != NULL) {
         buf_free(&a->drafts);
         pthread_mutex_destroy(&a->flush_mutex);
+        pthread_mutex_destroy(&a->learn_mutex);
         pthread_mutex_destroy(&a->mutex);
         free(a);
     }
@@ -290,15 +293,22 @@ static void learn(struct audit *a)
     uint64_t revision = meta_access_revision(a->store->meta);
     struct meta_audit_state state;
 
-    if (revision != a->revision &&
-        meta_audit_state_local(a->store->meta, &state, NULL) == 0) {
-        audit_obey(a, &state.set);
-        a->revision = revision;
+    if (revision == atomic_load(&a->revision)) {
+        return;
     }
+    pthread_mutex_lock(&a->learn_mutex);
+    if (meta_audit_state_local(a->store->meta, &state, NULL) == 0) {
+        audit_obey(a, &state.set);
+        atomic_store(&a->revision, revision);
+    }
+    pthread_mutex_unlock(&a->learn_mutex);
 }
 
-enum audit_level audit_level(const struct audit *a)
+enum audit_level audit_level(struct audit *a)
 {
+    if (atomic_load(&a->store->ready)) {
+        learn(a); /* a request must not be ahead of the job */
+    }
     return (enum audit_level)atomic_load(&a->level);
 }
 

@@ -49,8 +49,9 @@ uint64_t audit_delay_ms(const struct audit *a);
 /* Returns the number that identifies this server in audit log entries. */
 uint32_t audit_server(const struct store *store);
 
-/* These two functions return the store's audit settings. */
-enum audit_level audit_level(const struct audit *a);
+/* These two functions return the store's audit settings. The first reads them
+ * again if this server's copy of the catalogue has changed. */
+enum audit_level audit_level(struct audit *a);
 bool audit_hashes_keys(const struct audit *a);
 /* Makes this server's audit job use the settings @set at once, without waiting
  * for the job to read them from the catalogue. */

@@ -1,13 +1,19 @@
 """Users, their keys and their rights. Every secret that was ever issued is tried after each step."""
 import dataclasses
+import functools
 import json
+import signal
 import urllib.parse
 
 from model.ledger import BUCKET, KEYS, Secret
 from model.machines import iam_policy, succeeded
-from model.rules import Fault, Rule, begin, check, need, prepare, step
+from model.rules import Fault, Rule, begin, check, need, prepare, step, wait_for
 from model.subjects.objects import write
+from model.subjects.servers import ROLES, VOTERS, pick_by_role
+from model.world import Trouble
 from rig.access import sealed_body
+from rig.s3.queued import answers_on_waking
+from rig.s3.s3http import S3
 
 KINDS = ("member", "colleague")  # of root's account, or with an account of their own
 GROUP = "uploaders"
@@ -179,6 +185,35 @@ def revoke(w, kind):
     need(user.granted)
     take_away(w, kind, f"user policy {user.spelled} {'--detach readwrite' if kind == 'member' else '--clear'}")
     user.granted = False
+
+
+@step("user policy", weight=2, kind=KINDS, role=ROLES)
+def revoke_behind_frozen_server(w, kind, role):
+    """The user's next requests are the first that this server sees when it wakes."""
+    def send(name):
+        w.shell.note(f"kill -{name} ${server.name}")
+        server.process.send_signal(signal.Signals["SIG" + name])
+
+    def is_missed():
+        return any(row["name"] == server.name and not row["heard"] for row in w.store.admin("status")["cluster"]["servers"])
+
+    def ask(method, key, line):
+        return client.request(method, BUCKET, key, connection=line)
+
+    user = user_of(w, kind)
+    need(user.granted and not user.in_group and not w.troubles and len(w.servers) >= VOTERS)
+    server = pick_by_role(w, role)
+    client = S3("127.0.0.1", server.port, *secrets_of(w, kind)[0].keys)
+    send("STOP")
+    w.troubles["frozen"] = Trouble(lambda: send("CONT"), server, stops_server=True)
+    wait_for(is_missed)
+    revoke(w, kind)
+    requests = [("GET", None), *((method, key) for method in ("GET", "PUT") for key in KEYS)]
+    w.shell.note(f"# As {user.name}, list, read and write at {server.url} just before the next line.")
+    replies = answers_on_waking(server.connect, [functools.partial(ask, *request) for request in requests],
+                                w.troubles.pop("frozen").mend)
+    if served := [request for request, reply in zip(requests, replies) if reply.status not in (403, 503)]:
+        raise Fault(Rule.FINAL, "a server that wakes honours a revoked right", served, ends_history=True)
 
 
 @step("group add", weight=2)

@@ -23,6 +23,8 @@ static const struct {
     enum request_state from, to;
 } steps[] = {
     /* what comes */
+    {REQUEST_LINE, REQUEST_CATCHING_UP},
+    {REQUEST_CATCHING_UP, REQUEST_LINE},
     {REQUEST_LINE, REQUEST_RECEIVING},
     {REQUEST_LINE, REQUEST_DISCARDING},
     {REQUEST_RECEIVING, REQUEST_STALLED},
