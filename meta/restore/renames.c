@@ -97,22 +97,14 @@ int renames_apply(struct step *s, meta_arns_f arns_of,
 
 /* ---- folders that go by a user's name ---- */
 
-#define HAS_NAME(column) \
-    "instr(lower(CAST(" column " AS TEXT)), 'aws:username')"
-
 static int goes_by_names(struct step *s, bool *out)
 {
     return step_has(
         s, out,
-        SQL("SELECT 1 FROM user WHERE " HAS_NAME(
-            "policy") " UNION ALL SELECT 1 FROM user_group "
-                      "WHERE " HAS_NAME("policy") " UNION ALL "
-                                                  "SELECT 1 "
-                                                  "FROM "
-                                                  "bucket_"
-                                                  "config "
-                                                  "WHERE"
-                                                  " " HAS_NAME("value")));
+        SQL("SELECT 1 FROM (SELECT policy FROM user"
+            " UNION ALL SELECT policy FROM user_group"
+            " UNION ALL SELECT value FROM bucket_config)"
+            " WHERE instr(lower(CAST(policy AS TEXT)), 'aws:username')"));
 }
 
 static bool has_name(const struct site_items *list,
