@@ -84,13 +84,16 @@ static int open_input(const char *path, int *fd, struct err *err)
     return *fd < 0 ? err_errno(err, "%s", path) : 0;
 }
 
-/* A person is asked before a file is replaced that @output does not name.
- * Scripts rely on the replacement. */
+/* A person is asked before a file is replaced that @output does not name. Sets
+ * *@unasked if nobody has named @to or agreed to it. */
 static int check_output(bool json, const char *output, const char *to,
-                        struct err *err)
+                        bool *unasked, struct err *err)
 {
-    if (output == NULL && strcmp(to, "-") != 0 && !fs_lacks(to) &&
-        cli_is_typed() && !cli_confirm("The output file exists. Replace it?")) {
+    bool asks = output == NULL && strcmp(to, "-") != 0 && !fs_lacks(to) &&
+                cli_is_typed();
+
+    *unasked = output == NULL && strcmp(to, "-") != 0 && !asks;
+    if (asks && !cli_confirm("The output file exists. Replace it?")) {
         return err_set(err, ERR_EXISTS,
                        "%s: not replaced; name another file with --output", to);
     }
@@ -99,6 +102,14 @@ static int check_output(bool json, const char *output, const char *to,
                          "--json: the bytes would go to standard output too; "
                          "give --output FILE")
                : 0;
+}
+
+/* Returns true if replacing @path would destroy bytes. */
+static bool has_content(const char *path)
+{
+    struct stat st;
+
+    return lstat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0;
 }
 
 static char unfinished[PATH_MAX];
@@ -293,7 +304,9 @@ static int act_seal(void *options, int rest, char **argv, struct err *err)
                    ? mem_strdup("-")
                    : mem_printf("%s%s", path, o->age ? SUFFIX_AGE : SUFFIX);
     struct whole_file out;
-    int rc = check_output(o->common.json, o->output, to, err);
+    bool unasked;
+    int rc = check_output(o->common.json, o->output, to, &unasked, err);
+    bool replaces = unasked && has_content(to);
     int in = -1;
 
     rc = rc == 0 ? begin(s, o, err) : rc;
@@ -309,6 +322,11 @@ static int act_seal(void *options, int rest, char **argv, struct err *err)
             rc = whole_file_end(&out, seal_bytes(s, in, err), err);
         }
         close(in);
+    }
+    /* Scripts seal again after each edit, and the old file cannot be compared
+     * without an identity. */
+    if (rc == 0 && replaces) {
+        fputs("warning: the output file existed, and was replaced\n", stderr);
     }
     if (rc == 0) {
         result_texts(o->common.json, STRINGS("input", path, "file", to));
@@ -370,9 +388,50 @@ static char *opened_name(const struct open_options *o, const char *path)
                           : NULL;
 }
 
+/* Returns false also if a file cannot be read. */
+static bool have_same_bytes(int a, int b)
+{
+    uint8_t *p = mem_realloc(NULL, 2 * STEP);
+    off_t at = 0;
+    ssize_t n;
+    bool same;
+
+    do {
+        n = pread(a, p, STEP, at);
+        same = n >= 0 && pread(b, p + STEP, STEP, at) == n &&
+               memcmp(p, p + STEP, (size_t)n) == 0;
+        at += n;
+    } while (same && n > 0);
+    mem_wipe(p, 2 * STEP);
+    free(p);
+    return same;
+}
+
+/* A file that differs may have edits that exist nowhere else. */
+static int check_no_loss(const struct whole_file *out, struct err *err)
+{
+    bool same;
+    int old;
+
+    if (out->part == NULL || !has_content(out->path)) {
+        return 0;
+    }
+    old = open(out->path, O_RDONLY | O_CLOEXEC);
+    if (old < 0) {
+        return err_errno(err, "%s: not replaced without --output", out->path);
+    }
+    same = have_same_bytes(old, out->fd);
+    close(old);
+    return same ? 0
+                : err_set(err, ERR_EXISTS,
+                          "%s: not replaced, because it has other content; "
+                          "name it or another file with --output",
+                          out->path);
+}
+
 static int open_file(const struct unseal_identities *identities,
                      const char *path, bool armored, const char *to,
-                     struct err *err)
+                     bool unasked, struct err *err)
 {
     struct whole_file out;
     struct unseal *u;
@@ -387,8 +446,12 @@ static int open_file(const struct unseal_identities *identities,
         u = unseal_new(identities, whole_file_write, &out);
         rc = open_bytes(u, in, armored, err);
         unseal_free(u);
-        rc = whole_file_end(&out, rc != 0 ? err_wrap(err, rc, "%s", path) : 0,
-                            err);
+        if (rc != 0) {
+            err_wrap(err, rc, "%s", path);
+        } else if (unasked) {
+            rc = check_no_loss(&out, err);
+        }
+        rc = whole_file_end(&out, rc, err);
     }
     close(in);
     return rc;
@@ -399,6 +462,7 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
     const struct open_options *o = options;
     struct unseal_identities identities = {NULL, 0};
     char *to = opened_name(o, argv[rest]);
+    bool unasked = false;
     int rc;
 
     if (o->identity.count == 0) {
@@ -408,12 +472,13 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
                      "%s does not end in " SUFFIX " or " SUFFIX_AGE
                      ": give --output FILE",
                      argv[rest]);
-    } else if ((rc = check_output(o->common.json, o->output, to, err)) == 0 &&
+    } else if ((rc = check_output(o->common.json, o->output, to, &unasked,
+                                  err)) == 0 &&
                (rc = unseal_check_target_of_all(&o->identity, to, err)) == 0) {
         rc = unseal_read_identity_files(&o->identity, &identities, err);
     }
     if (rc == 0) {
-        rc = open_file(&identities, argv[rest], o->armor, to, err);
+        rc = open_file(&identities, argv[rest], o->armor, to, unasked, err);
     }
     if (rc == 0) {
         result_texts(o->common.json, STRINGS("input", argv[rest], "file", to));

@@ -251,14 +251,27 @@ def test_a_person_is_asked_before_an_unnamed_file_is_replaced(tmp, key):
     write(tmp, "plain", b"edited")
     assert on_a_terminal(b"n\n", *reopen) == 1 and read(plain) == b"edited"
     assert on_a_terminal(b"n\n", *seal) == 1
-    for run in (lambda: on_a_terminal(b"y\n", *reopen), lambda: godwit(*reopen).returncode,
+    for run in (lambda: on_a_terminal(b"y\n", *reopen), lambda: godwit(*reopen, "--output", plain).returncode,
                 lambda: on_a_terminal(b"n\n", *reopen, "--output", plain)):
         write(tmp, "plain", b"edited")
         assert run() == 0 and read(plain) == b"first"
     for name, how in UNATTENDED.items():
         write(tmp, "plain", b"edited")
         status, shown = on_terminal(b"n\n", [GODWIT, *reopen], how)
-        assert (status, read(plain)) == (0, b"first") and b"[y/N]" not in shown, name
+        assert (status, read(plain)) == (1, b"edited") and b"[y/N]" not in shown, name
+
+
+def test_a_script_opens_over_an_unnamed_file_only_if_nothing_is_lost(tmp, key):
+    path, to = key
+    body = blob(MIB)
+    plain = write(tmp, "plain", body)
+    assert godwit("seal", plain, "-r", to).stderr == b""
+    assert b"was replaced" in godwit("seal", plain, "-r", to).stderr
+    for there, is_kept in (body, False), (b"", False), (body + b"x", True), (body[:-1], True), (body[::-1], True):
+        write(tmp, "plain", there)
+        done = godwit("open", plain + ".sealed", "--identity", path, status=int(is_kept))
+        assert read(plain) == (there if is_kept else body) and (b"--output" in done.stderr) == is_kept
+        assert left_in(tmp) == ["key", "plain", "plain.sealed"]
 
 
 def test_wrong_questions_are_answered(tmp, key):
