@@ -401,6 +401,7 @@ static int listen_all(struct agent *a, const struct agent_config *c,
         log_line(LOG_ERROR,
                  "cannot create the socket file: the disk is read-only or full",
                  "path", path, NULL);
+        http_await_path(a->http, path);
         code = 0;
     }
     for (size_t i = 0; code == 0 && i < c->listen.count; i++) {

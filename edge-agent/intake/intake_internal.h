@@ -66,6 +66,8 @@ bool intake_is_dropped(const struct intake_rules *r, const char *metadata_name);
 /* Appends what intake_meta_read reads. ERR_LIMIT, ERR_BAD_INPUT. */
 int intake_meta_write(struct buf *b, const struct intake_what *what,
                       const struct intake_rules *rules, struct err *err);
+/* Returns the content type that @what declares or its key implies, or NULL. */
+const char *intake_meta_type(const struct intake_what *what);
 /* In place of *@to. */
 int intake_fresh_segment(struct intake *in, struct seal_segment **to,
                          struct err *err);

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/s3/media_type.h"
 #include "base/settings/config.h"
 #include "base/text.h"
 #include "base/wire.h"
@@ -164,4 +165,14 @@ int intake_meta_write(struct buf *b, const struct intake_what *what,
                        METADATA_BYTES_MAX, SPOOL_META_MAX);
     }
     return code;
+}
+
+const char *intake_meta_type(const struct intake_what *what)
+{
+    char *key = mem_strndup(what->key, what->key_len);
+    const char *type =
+        what->typed_by_key ? media_type_of(key) : what->content_type;
+
+    free(key);
+    return type;
 }

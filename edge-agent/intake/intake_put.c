@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/s3/media_type.h"
 #include "base/settings/config.h"
 #include "crypto/seal/age.h"
 #include "edge-agent/intake/gather.h"
@@ -92,11 +91,8 @@ static int describe(struct intake_put *p, struct intake_what what,
                     struct err *err)
 {
     /* The type is not sealed, so it would give away a part of the name. */
-    if (what.typed_by_key && !p->in->names) {
-        char *key = mem_strndup(what.key, what.key_len);
-        what.content_type = media_type_of(key);
-        free(key);
-    }
+    what.content_type =
+        p->in->names ? what.content_type : intake_meta_type(&what);
     return intake_meta_write(&p->meta, &what, &p->in->rules, err);
 }
 
@@ -156,7 +152,7 @@ static int open_put(struct intake *in, const struct intake_what *what,
     p->upload.unsized = what->size == 0;
     if (in->rules.drop_json != NULL && in->rules.drop_json->count > 0) {
         p->redact = redact_stream_new(in->rules.drop_json, in->rules.unreadable,
-                                      what->content_type);
+                                      intake_meta_type(what));
         prim_hash_init(&p->kept_md5, PRIM_HASH_MD5);
     }
     prim_hash_init(&p->md5, PRIM_HASH_MD5);

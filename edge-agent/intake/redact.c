@@ -158,18 +158,26 @@ struct json_tree *redact_parse(const struct buf *text)
 
 bool redact_is_json(const char *content_type)
 {
-    static const char type[] = "application/";
+    /* JSON Lines has no registered type, and so goes by many. */
+    static const char *const formats[] = {"json",      "ndjson",     "jsonl",
+                                          "jsonlines", "json-lines", "json-seq",
+                                          "ldjson",    "geojson"};
     const char *end, *sub;
 
     if (content_type == NULL) {
         return false;
     }
     content_type = skip_blanks(content_type);
-    if (strncasecmp(content_type, type, strlen(type)) != 0) {
-        return false;
+    end = content_type + strcspn(content_type, "; \t");
+    for (sub = end; sub > content_type && sub[-1] != '/' && sub[-1] != '+';) {
+        sub--;
     }
-    sub = content_type + strlen(type);
-    end = sub + strcspn(sub, "; \t");
-    return (end - sub == 4 && strncasecmp(sub, "json", 4) == 0) ||
-           (end - sub > 5 && strncasecmp(end - 5, "+json", 5) == 0);
+    sub += strncasecmp(sub, "x-", 2) == 0 ? 2 : 0;
+    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+        size_t len = strlen(formats[i]);
+        if (sub + len == end && strncasecmp(sub, formats[i], len) == 0) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -34,7 +34,7 @@ size_t redact_mark_len(const void *p, size_t len);
 /* Parses @text after any such mark. Returns NULL unless that is JSON. */
 struct json_tree *redact_parse(const struct buf *text);
 
-/* application/json, or application/...+json, with any parameters. */
+/* Returns true for the types of JSON and JSON Lines, with any parameters. */
 bool redact_is_json(const char *content_type);
 
 #endif

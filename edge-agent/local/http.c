@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/list.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/sockets/acceptor.h"
 #include "base/sockets/linger.h"
@@ -81,6 +82,8 @@ struct http_server {
     size_t listener_count;
     struct lingers lingers; /* connections that end */
     struct loop_timer tick;
+    struct loop_timer retry;
+    char *awaited; /* the socket file that @retry is to make */
     uint8_t *read_buffer;
     uint64_t date_s; /* of the text */
     char date[TEXT_TIME_MAX];
@@ -738,6 +741,29 @@ int http_listen_path(struct http_server *s, const char *path, struct err *err)
     return code;
 }
 
+static void on_retry(struct loop_timer *t)
+{
+    struct http_server *s = LIST_OF(t, struct http_server, retry);
+    struct err err;
+    int code = http_listen_path(s, s->awaited, &err);
+
+    if (code == 0) {
+        log_line(LOG_INFO, "listening", "path", s->awaited, NULL);
+    } else if (err_is_no_room(code)) {
+        loop_timer_set(s->loop, t, TICK_MS);
+    } else {
+        log_line(LOG_ERROR, "cannot create the socket file", "err", err.text,
+                 NULL);
+    }
+}
+
+void http_await_path(struct http_server *s, const char *path)
+{
+    CHECK(s->awaited == NULL);
+    s->awaited = mem_strdup(path);
+    loop_timer_set(s->loop, &s->retry, TICK_MS);
+}
+
 /* ---- life ---- */
 
 struct http_server *http_server_new(struct loop *loop,
@@ -751,6 +777,7 @@ struct http_server *http_server_new(struct loop *loop,
     list_init(&s->connections);
     lingers_init(&s->lingers, loop);
     loop_timer_init(&s->tick, on_tick);
+    loop_timer_init(&s->retry, on_retry);
     return s;
 }
 
@@ -773,6 +800,8 @@ void http_server_free(struct http_server *s)
     }
     lingers_close(&s->lingers);
     loop_timer_clear(&s->tick);
+    loop_timer_clear(&s->retry);
+    free(s->awaited);
     free(s->read_buffer);
     free(s);
 }

@@ -56,6 +56,8 @@ int http_listen(struct http_server *s, const char *address, unsigned *port,
                 struct err *err);
 /* A socket file of mode 0600; a stale one is replaced. */
 int http_listen_path(struct http_server *s, const char *path, struct err *err);
+/* Repeats http_listen_path in the background while the disk has no room. */
+void http_await_path(struct http_server *s, const char *path);
 
 /* Answer. @fields: lines that each end in CR LF, or "". For HEAD, @len is told
  * and @body not sent. */

@@ -83,7 +83,8 @@ static int add_tail(struct sources *s, const struct lines_options *o,
     }
     if (!text_starts(rest, "=/")) {
         return err_set(err, ERR_BAD_INPUT,
-                       "expected NAME=PATH, with an absolute path");
+                       "expected NAME=PATH, with an absolute path, and only "
+                       "letters, digits, hyphens or underscores in the name");
     }
     source->tail = tail_new(o, source->lines, data, source->name, rest + 1);
     return 0;

@@ -283,6 +283,35 @@ def test_a_full_disk_is_delivered_and_redacted(card, make_device, store, seal):
     assert store.cli("cat", "--ca", store.tls_ca, *key, *urls).stdout == b'{"t":2}' + b"x" * (2 * MIB)
 
 
+@pytest.mark.parametrize("names", ["plain", "sealed"])
+def test_a_file_that_is_named_as_json_is_not_sent_unredacted(make_device, cam, tmp_path, names):
+    d = make_device(f"--watch={cam}", rights=["--names", str(tmp_path / "owner.key")] * (names == "sealed"))
+    set_policy(d, {"redact": {"json": ["gps"]}})
+    files = ["a.geojson", "a.json", "a.jsonl", "a.ndjson"]
+    for name in *files, "a.txt":
+        (tmp_path / name).write_text('# logger\n{"gps":1}\n')
+        (tmp_path / name).rename(cam / name)
+    eventually(lambda: sum(d.status()[count] for count in ("watch_refused", "watch_taken")) >= 5 and
+               d.status()["watch_taken"])
+    assert d.status()["unredacted_objects"] == d.status()["accepted_objects"] == 1
+    assert set(files) <= set(os.listdir(cam))
+    assert d.ask("PUT", "/sensors/" + d.key("a"), b'1}\n{"gps":1}\n', {"Content-Type": "application/x-ndjson"})[0] == 400
+
+
+def test_the_socket_is_made_once_the_disk_has_room(card, make_device):
+    d = make_device()
+    d.stop()
+    subprocess.run(["mount", "-o", "remount,nr_inodes=100", card.parent], check=True)
+    with pytest.raises(OSError):
+        for i in range(100):
+            (card / str(i)).touch()
+    d.start(wait=False)
+    eventually(lambda: "cannot create the socket file" in d.text())
+    shutil.rmtree(card)
+    eventually(d.is_ready)
+    flush(d)
+
+
 class LastWordLine(CutLine):
     """Goes down at the request that completes a watched file's upload, or at the answer to it."""
 

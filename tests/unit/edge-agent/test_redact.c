@@ -108,12 +108,19 @@ static void what_cannot_be_judged_is_refused(void **state)
 
 static void json_is_known_by_its_type(void **state)
 {
-    static const char *const yes[] = {
-        "application/json", "Application/JSON; charset=utf-8",
-        "application/geo+json", "application/ld+json;x"};
-    static const char *const no[] = {"text/json",
-                                     "application/jsonl",
-                                     "application/json-seq",
+    static const char *const yes[] = {"application/json",
+                                      "Application/JSON; charset=utf-8",
+                                      "application/geo+json",
+                                      "application/ld+json;x",
+                                      "text/json",
+                                      "application/jsonl",
+                                      "application/json-seq",
+                                      "application/x-ndjson",
+                                      "application/geo+json-seq",
+                                      "application/x-jsonlines"};
+    static const char *const no[] = {"text/plain; a=b/json",
+                                     "application/ubjson",
+                                     "x-",
                                      "application/+jsonx",
                                      "",
                                      "application/"};
