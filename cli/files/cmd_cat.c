@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "cli/transfer/names_key.h"
 #include "cli/transfer/objects.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_client.h"
@@ -151,6 +152,9 @@ static int cat(const struct options *o, struct s3_client *c, const char *name,
                             : get(o, c, &g, err);
     }
     free(sealed);
+    if (rc == ERR_NO_KEY && o->names != NULL) {
+        names_key_explain(c, t.bucket, &o->names_key, err);
+    }
     if (rc == ERR_RANGE) {
         err_wrap(err, rc, "the object has no byte at offset %llu",
                  (unsigned long long)o->offset);

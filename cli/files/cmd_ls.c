@@ -11,6 +11,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/transfer/buckets.h"
+#include "cli/transfer/names_key.h"
 #include "cli/transfer/objects.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_client.h"
@@ -275,6 +276,9 @@ static int list(const struct options *o, const char *name, struct err *err)
         rc = list_prefix(c, o, target, &t, err);
         if (rc == 0 && t.lines == 0 && target.key[0] != '\0') {
             rc = err_set(err, ERR_NOT_FOUND, "nothing there");
+            if (o->names != NULL) {
+                names_key_explain(c, target.bucket, &o->names_key, err);
+            }
         }
     }
     if (rc == 0 && o->summary && target.bucket[0] != '\0') {

@@ -1,5 +1,6 @@
 /* godwit readings: what devices have gathered and logged, as a table. */
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -281,6 +282,13 @@ static int keep_folder(const struct options *o, struct readings_job *job,
     if (rc != 0) {
         free(source);
         return rc;
+    }
+    if (text_ends(o->output, ".csv") || text_ends(o->output, ".jsonl") ||
+        text_ends(o->output, ".parquet")) {
+        fputs(
+            "warning: --output is a folder with a Parquet file for each hour; "
+            "omit it to print CSV or JSON Lines\n",
+            stderr);
     }
     job->folder = &folder;
     folder_fd = folder.fd;

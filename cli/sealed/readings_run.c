@@ -17,6 +17,8 @@
 #include "cli/frame/result.h"
 #include "cli/sealed/readings_fetch.h"
 #include "cli/sealed/readings_text.h"
+#include "cli/transfer/names_key.h"
+#include "cli/transfer/objects.h"
 #include "crypto/digest.h"
 #include "crypto/seal/seal_key.h"
 
@@ -63,6 +65,7 @@ struct run {
     struct buf text;
     bool to_terminal, cannot_print;
     /* For the report. */
+    bool has_wrong_names; /* the key of --names opens nothing in the bucket */
     uint64_t readings, untimed, written, current, removed, failed;
     struct omitted omitted;
     bool has_logs, has_other_times;       /* than the period's */
@@ -148,6 +151,10 @@ static void make_mark(const struct readings_job *job,
         tzset();
         json_write_textf(&w, "time", "%s %s %ld", job->shape.time, tzname[1],
                          timezone);
+        /* Earlier releases found no member that has a dot in its name. */
+        if (strchr(job->shape.time, '.') != NULL) {
+            json_write_bool(&w, "dotted", true);
+        }
     }
     json_write_array(&w, "where");
     for (size_t i = 0; i < job->where.count; i++) {
@@ -242,14 +249,21 @@ static int take_reading(void *arg, const struct reading *r, struct err *err)
 {
     struct run *run = arg;
     const struct readings_job *job = run->job;
+    uint64_t before = run->hour_readings, untimed = 0;
+    int rc;
 
     run->has_logs |= r->is_logged;
     if (!job->source.whole_hours &&
         !is_within(r->period_ms, job->source.since_ms, job->source.until_ms)) {
         return 0;
     }
-    return readings_shape_apply(&job->shape, r, &run->untimed, take_shaped, run,
-                                err);
+    rc = readings_shape_apply(&job->shape, r, &untimed, take_shaped, run, err);
+    /* --by-time may have left it out just because it lacks its time. */
+    if (run->hour_readings > before ||
+        (job->by_time.is_set && reading_matches(r, &job->where))) {
+        run->untimed += untimed;
+    }
+    return rc;
 }
 
 static bool stops_hour(const struct readings_job *job,
@@ -683,7 +697,8 @@ static void report(const struct run *run)
     }
     report_doubts(run);
     report_neighbour(run);
-    if (run->plan.count == 0 && job->source.names != NULL) {
+    if (run->plan.count == 0 && job->source.names != NULL &&
+        !run->has_wrong_names) {
         say("omit --names unless the devices seal their objects' names");
     }
     if (run->written > 0 && run->readings == 0 && run->current == 0 &&
@@ -730,10 +745,33 @@ static bool opened_nothing(const struct run *run)
            omitted->objects + run->plan.puts >= run->plan.count;
 }
 
+/* Returns true, with the reason in @why, if the prefix looks empty because of
+ * the key. If it has plain names, the option itself is the mistake. */
+static bool has_wrong_names(const struct run *run, struct s3_client *c,
+                            struct err *why)
+{
+    const struct readings_source *s = &run->job->source;
+    const struct objects b = {.client = c, .bucket = s->bucket};
+    bool has_plain = false, itself;
+    char *plain;
+
+    if (s->names == NULL || run->plan.count + run->plan.others > 0) {
+        return false;
+    }
+    plain = objects_plain_key(s->names, s->prefix);
+    if (plain != NULL) {
+        (void)objects_peek(&b, plain, &has_plain, &itself, why);
+    }
+    free(plain);
+    return !has_plain &&
+           names_key_check(c, s->bucket, s->names, why) == ERR_DENIED;
+}
+
 int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
 {
     struct run run = {.job = job, .sealed = job->identities.count > 0};
     bool was_well = job->succeeded;
+    struct err why = {{0}};
     int rc = readings_plan_make(c, &job->source, &run.plan, err);
 
     job->succeeded = false;
@@ -744,6 +782,8 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
     rc =
         job->folder != NULL ? update_folder(&run, err) : print_hours(&run, err);
     progress_free(run.progress);
+    /* The folder comes first, so that an erasure of everything reaches it. */
+    run.has_wrong_names = rc == 0 && has_wrong_names(&run, c, &why);
     if (rc == 0 && (!was_well || run.written > 0 || run.removed > 0)) {
         report(&run);
     }
@@ -753,6 +793,8 @@ int readings_run(struct readings_job *job, struct s3_client *c, struct err *err)
     if (rc == 0 && run.failed > 0) {
         rc = err_set(err, ERR_IO, "%" PRIu64 " of %zu hours failed", run.failed,
                      run.plan.hour_count);
+    } else if (run.has_wrong_names) {
+        rc = err_set(err, ERR_DENIED, "%s", why.text);
     } else if (rc == 0 && opened_nothing(&run)) {
         rc = err_set(err, ERR_IO,
                      "no object could be opened: is this the right key?");

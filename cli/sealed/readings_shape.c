@@ -44,6 +44,28 @@ static bool take_time(const struct json_node *n, uint64_t *out)
 
 /* ---- nested members ---- */
 
+/* A dot in @path leads into a member, or else is part of a member's name. */
+static const struct json_node *find_member(const struct json_node *n,
+                                           const char *path)
+{
+    const struct json_node *found = json_at(n, path);
+
+    if (found != NULL || n == NULL || n->kind != JSON_OBJECT) {
+        return found;
+    }
+    for (const struct json_node *m = n->first; m != NULL && found == NULL;
+         m = m->next) {
+        size_t len = strlen(m->name);
+        if (strcmp(path, m->name) == 0) {
+            return m;
+        }
+        if (text_starts(path, m->name) && path[len] == '.') {
+            found = find_member(m, path + len + 1);
+        }
+    }
+    return found;
+}
+
 /* Adds @n, or its leaves. Their names are allocated, and those of nested
  * members yield to the names in @whole. */
 static void unfold(struct reading *flat, const struct reading *whole,
@@ -211,7 +233,7 @@ int readings_shape_apply(const struct readings_shape *s,
         return pass_records(s, r, sink, arg, err);
     }
     if (s->time != NULL &&
-        !take_time(json_at(r->value, s->time), &timed.time_ms)) {
+        !take_time(find_member(r->value, s->time), &timed.time_ms)) {
         (*untimed)++;
     }
     return pass_on(s, &timed, sink, arg, err);

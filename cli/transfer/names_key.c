@@ -61,3 +61,13 @@ int names_key_check(struct s3_client *client, const char *bucket,
                    "names keep their first key when objects are resealed",
                    bucket);
 }
+
+void names_key_explain(struct s3_client *client, const char *bucket,
+                       const struct seal_names *names, struct err *err)
+{
+    struct err why = {{0}}, missing = *err;
+
+    if (names_key_check(client, bucket, names, &why) == ERR_DENIED) {
+        err_set(err, ERR_DENIED, "%s; %s", missing.text, why.text);
+    }
+}

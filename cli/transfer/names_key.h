@@ -15,5 +15,9 @@ struct seal_names;
 /* Returns ERR_DENIED if @bucket has sealed names, and @names opens none. */
 int names_key_check(struct s3_client *client, const char *bucket,
                     const struct seal_names *names, struct err *err);
+/* Adds what names_key_check finds to @err, which says that something is
+ * missing. */
+void names_key_explain(struct s3_client *client, const char *bucket,
+                       const struct seal_names *names, struct err *err);
 
 #endif

@@ -165,6 +165,14 @@ def test_the_table_has_exactly_what_a_device_sent(make_device, store, tmp_path, 
         {**row, "time": iso(row["time"]), "received": iso(row["received"])} for row in rows]
     assert {path.stat().st_mode & 0o777 for path in place.folder.iterdir()} == {0o600}
     if mode == "names":
+        wrong = "--names", Owner(tmp_path / "spare").key
+        said = place.run(*wrong, "--identity", key, status=1).stderr
+        assert b"opens none of the sealed names" in said and b"omit --names" not in said
+        for words in ("ls", place.url), ("cat", place.url + "picture.jpg"):
+            done = store.cli(*words, *wrong, "--ca", store.tls_ca, check=False)
+            assert done.returncode == 1 and b"opens none of the sealed names" in done.stderr
+        place.url += "empty/"
+        assert place.printed(*keys) == []
         place.url = "s3://sensors"
         assert "--names opens such names" in place.run("--until", "2001-01-01 00:00",
                                                        status=1).stderr.decode()
@@ -446,6 +454,20 @@ def test_polars_reads_a_bare_folder_without_a_pattern(place, tmp_path):
     assert "1 unchanged" in place.update()  # it stays bare
     (tmp_path / "table_columns.json").unlink()
     assert "table_columns.json" in place.update(status=1) and place.hours() == ["09"]
+
+
+def test_the_member_with_the_time_may_have_dots_in_its_name(place):
+    values = [{"a.b.c": NINE + 1}, {"a": {"b.c": NINE + 2}}, {"a": 0, "a.b": {"c": NINE + 3}},
+              {"a.b.c": NINE + 9, "a": {"b": {"c": NINE + 4}}}]
+    place.put("".join(gathered({**value, "n": 1}) for value in values) + gathered({"n": 2}))
+    words = "--time", "a.b.c", "--where", "n=1"
+    assert [row["time"] for row in place.printed(*words)] == [iso(NINE + i) for i in (1, 2, 3, 4)]
+    assert b"no valid time" not in place.run(*words).stderr
+
+
+def test_an_output_that_is_named_like_a_file_is_said_to_be_a_folder(place, tmp_path):
+    place.put(gathered(1))
+    assert b"--output is a folder" in place.run("--output", tmp_path / "table.csv").stderr
 
 
 def test_tasmota_gets_columns_and_its_own_time(place):
