@@ -153,6 +153,26 @@ def film(w, count, size, folder):
         w.devices.add("file", name, size, content=content, recorded_under=w.devices.process)
 
 
+@step(weight=2, suffix=("jsonl", "json"))
+def drop_cut_track(w, suffix):
+    """A logger's file begins in the middle of a record, so a device that redacts must not take it."""
+    device = w.devices
+    need(not w.troubles and not may_be_full(w) and "redact" in device.in_force)
+    flush(w)
+    row = home(w).admin("devices")["devices"][0]
+    need(wait_for(lambda: device.status()["policy_version"] == row["settings"]["policy"]["version"]))
+    before, path = device.status(), f"card/camera/{w.ledger.name('track')}.{suffix}"
+    w.shell.write("card/recording", 'us": 21}\n{"gps": "52.5,13.4"}\n')
+    w.shell.must(f"mv card/recording {path}")
+    device.may_have_lost = True
+    device.uncounted.add("file")
+    if not wait_for(lambda: device.status()["watch_refused"] > before["watch_refused"] or not os.path.exists(path)):
+        raise Fault(Rule.CALM, "the agent ignores a watched file", device.log(), ends_history=True)
+    if not os.path.exists(path):
+        raise Fault(Rule.APART, "a watched JSON file is sent unredacted", device.log())
+    w.shell.must(f"rm {path}")
+
+
 @step(weight=5)
 def reuse_clip_name(w):
     """The recorder's counter or clock has gone back. The newer clip replaces the other, and the agent says so."""

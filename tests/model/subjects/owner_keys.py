@@ -70,6 +70,17 @@ def open_with_each_key_file(w, order):
 
 
 @step()
+def read_with_wrong_names_key(w):
+    owner = w.devices.owner
+    need(holders(w) and owner.names and w.devices.arrived())
+    spare = w.ledger.name("spare")
+    w.shell.must(f"godwit identity add --output {spare}")
+    result = w.store.ask(f"readings s3://{PLACE} --identity {owner.files[0]} --names {spare}")
+    if result.ok:
+        raise Fault(Rule.TRUE, "a wrong key for names gives an empty table", result.said)
+
+
+@step()
 def sync_first_without_key(w):
     """The owner forgets --identity, and repeats the command with it."""
     owner = w.devices.owner
