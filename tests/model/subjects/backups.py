@@ -2,7 +2,6 @@
 import copy
 import dataclasses
 import datetime
-import glob
 import pathlib
 import re
 import types
@@ -11,6 +10,7 @@ from model.ledger import BUCKET, Fate, Ledger
 from model.machines import iam_policy, refusal, succeeded
 from model.rules import Fault, Rule, begin, need, observe, prepare, step, subject_of, wait_for
 from model.subjects.rights import call_iam
+from model.subjects.servers import remove_old_catalogues
 from model.world import drive_folders, start_together
 
 
@@ -164,10 +164,6 @@ def restore_members(w, members, source, may_fail=False, newcomers=()):
         w.servers = [server for server in w.servers if server not in newcomers]
     start_together(members[1:] if done else [*members, *newcomers])
     return done
-
-
-def remove_old_catalogues(w, servers):
-    w.shell.must("rm -rf " + " ".join(path for server in servers for path in glob.glob(f"{server.data}/meta.aside-*")))
 
 
 def accept_restore(w, members):

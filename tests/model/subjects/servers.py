@@ -1,10 +1,10 @@
 """Servers that are lost, replaced, added, retired and given new addresses."""
+import glob
 import shlex
 
 from model.machines import ANONYMOUS, refusal, succeeded
 from model.promise import Loss
 from model.rules import Fault, Rule, Scope, need, soon, step, wait_for
-from model.subjects.backups import remove_old_catalogues
 from model.subjects.views import diagnose, metric, readable_versions
 from model.world import Trouble, drive_folders
 from rig.ports import free_port
@@ -13,6 +13,10 @@ SCOPE = Scope(requires="views", excused={"servers with servers=single": "Only a 
 NUMBERS = (0, 1, 2)
 ROLES = ("leader", "follower")
 VOTERS = 3
+
+
+def remove_old_catalogues(w, servers):
+    w.shell.must("rm -rf " + " ".join(path for server in servers for path in glob.glob(f"{server.data}/meta.aside-*")))
 
 
 def pick(w, server):
