@@ -59,7 +59,7 @@ struct open_options {
     struct cli_options common; /* only json */
     struct config_list identity;
     char *output;
-    bool armor;
+    bool armor, clobber;
 };
 
 static const struct config_row open_table[] = {
@@ -71,6 +71,8 @@ static const struct config_row open_table[] = {
             " or " SUFFIX_AGE "."),
     CLI_ROW(struct open_options, "armor", BOOL, armor, NULL, 0, 0, NULL,
             "Read ASCII armor, which age -a writes."),
+    CLI_ROW(struct open_options, "clobber", BOOL, clobber, "true", 0, 0, NULL,
+            "Replace an existing file that has other content."),
     CLI_ROW_JSON(struct open_options),
     CLI_ROWS_END,
 };
@@ -407,31 +409,48 @@ static bool have_same_bytes(int a, int b)
     return same;
 }
 
-/* A file that differs may have edits that exist nowhere else. */
-static int check_no_loss(const struct whole_file *out, struct err *err)
+/* A file that differs may have edits that exist nowhere else. One that cannot
+ * be read may too. */
+static bool would_lose_content(const struct whole_file *out)
 {
     bool same;
     int old;
 
     if (out->part == NULL || !has_content(out->path)) {
-        return 0;
+        return false;
     }
     old = open(out->path, O_RDONLY | O_CLOEXEC);
     if (old < 0) {
-        return err_errno(err, "%s: not replaced without --output", out->path);
+        return true;
     }
     same = have_same_bytes(old, out->fd);
     close(old);
-    return same ? 0
-                : err_set(err, ERR_EXISTS,
-                          "%s: not replaced, because it has other content; "
-                          "name it or another file with --output",
-                          out->path);
+    return !same;
 }
 
-static int open_file(const struct unseal_identities *identities,
-                     const char *path, bool armored, const char *to,
-                     bool unasked, struct err *err)
+/* Scripts rely on the replacement, so by default it gets only a warning. */
+static int check_replaced(const struct open_options *o, bool unasked,
+                          const struct whole_file *out, struct err *err)
+{
+    if ((o->clobber && !unasked) || !would_lose_content(out)) {
+        return 0;
+    }
+    if (!o->clobber) {
+        return err_set(err, ERR_EXISTS,
+                       "%s: not replaced, because it has other content",
+                       out->path);
+    }
+    fputs(
+        "warning: the output file has other content, and is replaced; "
+        "--no-clobber would keep it\n",
+        stderr);
+    return 0;
+}
+
+static int open_file(const struct open_options *o,
+                     const struct unseal_identities *identities,
+                     const char *path, const char *to, bool unasked,
+                     struct err *err)
 {
     struct whole_file out;
     struct unseal *u;
@@ -444,12 +463,12 @@ static int open_file(const struct unseal_identities *identities,
     rc = open_output(to, &out, err);
     if (rc == 0) {
         u = unseal_new(identities, whole_file_write, &out);
-        rc = open_bytes(u, in, armored, err);
+        rc = open_bytes(u, in, o->armor, err);
         unseal_free(u);
         if (rc != 0) {
             err_wrap(err, rc, "%s", path);
-        } else if (unasked) {
-            rc = check_no_loss(&out, err);
+        } else {
+            rc = check_replaced(o, unasked, &out, err);
         }
         rc = whole_file_end(&out, rc, err);
     }
@@ -478,7 +497,7 @@ static int act_open(void *options, int rest, char **argv, struct err *err)
         rc = unseal_read_identity_files(&o->identity, &identities, err);
     }
     if (rc == 0) {
-        rc = open_file(&identities, argv[rest], o->armor, to, unasked, err);
+        rc = open_file(o, &identities, argv[rest], to, unasked, err);
     }
     if (rc == 0) {
         result_texts(o->common.json, STRINGS("input", argv[rest], "file", to));
@@ -505,7 +524,8 @@ const struct cli_command cli_open_command = {
     "--identity FILE [options] FILE",
     "open a sealed file",
     "Decrypt a file that was sealed by godwit seal, by a device or by age ('-' "
-    "is standard input). The output file appears only when it is authentic and "
+    "is standard input). In scripts, give --no-clobber to keep a file that was "
+    "edited. The output file appears only when it is authentic and "
     "complete. Bytes written to standard output are authentic, but complete "
     "only if the command succeeds. A new file's mode follows the umask.",
     open_table,

@@ -251,26 +251,28 @@ def test_a_person_is_asked_before_an_unnamed_file_is_replaced(tmp, key):
     write(tmp, "plain", b"edited")
     assert on_a_terminal(b"n\n", *reopen) == 1 and read(plain) == b"edited"
     assert on_a_terminal(b"n\n", *seal) == 1
-    for run in (lambda: on_a_terminal(b"y\n", *reopen), lambda: godwit(*reopen, "--output", plain).returncode,
+    for run in (lambda: on_a_terminal(b"y\n", *reopen), lambda: godwit(*reopen).returncode,
                 lambda: on_a_terminal(b"n\n", *reopen, "--output", plain)):
         write(tmp, "plain", b"edited")
         assert run() == 0 and read(plain) == b"first"
     for name, how in UNATTENDED.items():
         write(tmp, "plain", b"edited")
         status, shown = on_terminal(b"n\n", [GODWIT, *reopen], how)
-        assert (status, read(plain)) == (1, b"edited") and b"[y/N]" not in shown, name
+        assert (status, read(plain)) == (0, b"first") and b"[y/N]" not in shown, name
 
 
-def test_a_script_opens_over_an_unnamed_file_only_if_nothing_is_lost(tmp, key):
+def test_open_warns_of_other_content_and_keeps_it_with_no_clobber(tmp, key):
     path, to = key
     body = blob(MIB)
     plain = write(tmp, "plain", body)
     assert godwit("seal", plain, "-r", to).stderr == b""
     assert b"was replaced" in godwit("seal", plain, "-r", to).stderr
-    for there, is_kept in (body, False), (b"", False), (body + b"x", True), (body[:-1], True), (body[::-1], True):
+    for there, differs in (body, False), (b"", False), (body + b"x", True), (body[:-1], True), (body[::-1], True):
         write(tmp, "plain", there)
-        done = godwit("open", plain + ".sealed", "--identity", path, status=int(is_kept))
-        assert read(plain) == (there if is_kept else body) and (b"--output" in done.stderr) == is_kept
+        reopen = ["open", plain + ".sealed", "--identity", path]
+        godwit(*reopen, "--no-clobber", status=int(differs))
+        assert read(plain) == (there if differs else body)
+        assert (b"--no-clobber" in godwit(*reopen).stderr) == differs and read(plain) == body
         assert left_in(tmp) == ["key", "plain", "plain.sealed"]
 
 
