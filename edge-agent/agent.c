@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/files/folder_lock.h"
 #include "base/files/fs.h"
 #include "base/files/text_file.h"
 #include "base/json/json_write.h"
@@ -77,7 +78,7 @@ struct agent {
     struct loop_fd signals;
     int signo;
     char *token;
-    int lock;
+    struct folder_lock lock;
 };
 
 char *agent_path(const char *data, const char *name)
@@ -771,15 +772,13 @@ static int start(struct agent *a, const struct agent_config *given,
                                        .arg = a};
     const struct agent_config *c = &a->c;
     struct http_handler handler;
-    char *lock = agent_path(given->data, "lock");
     int code = fs_mkdirs(given->data, err);
 
     a->c = *given;
 
     if (code == 0) {
-        code = fs_lock(lock, &a->lock, err);
+        code = folder_lock_take(&a->lock, given->data, err);
     }
-    free(lock);
     if (code == 0) {
         code = read_token(c->token_file, &a->token, err);
     }
@@ -857,14 +856,12 @@ static void stop(struct agent *a)
         mem_wipe(a->token, strlen(a->token));
         free(a->token);
     }
-    if (a->lock >= 0) {
-        close(a->lock);
-    }
+    folder_lock_close(&a->lock);
 }
 
 int agent_run(const struct agent_config *c, int *signo, struct err *err)
 {
-    struct agent a = {.lock = -1, .signals = {.fd = -1}};
+    struct agent a = {.signals = {.fd = -1}};
     uint64_t begun = clock_mono_ms();
     struct spool_status st;
     int code = start(&a, c, err);

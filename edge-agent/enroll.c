@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/files/folder_lock.h"
 #include "base/files/fs.h"
 #include "base/files/text_file.h"
 #include "base/json/json_tree.h"
@@ -514,15 +515,14 @@ int enroll(const struct agent_config *c, enum enroll_mode mode,
         .name = c->name};
     char mark[OBEDIENCE_MARK_TEXT];
     const char *data = c->data;
-    char *lock_path = agent_path(data, "lock");
-    int lock = -1;
+    struct folder_lock lock = {0};
     int code = read_options(&e, c, err);
 
     if (code == 0) {
         code = fs_mkdirs(data, err);
     }
     if (code == 0 && !e.only_ask) {
-        code = fs_lock(lock_path, &lock, err);
+        code = folder_lock_take(&lock, data, err);
         if (code == ERR_LOCKED) {
             code = err_wrap(err, code, "stop the agent first");
         }
@@ -538,9 +538,6 @@ int enroll(const struct agent_config *c, enum enroll_mode mode,
     buf_free(&e.sealed_prefix);
     buf_wipe(&e.body);
     mem_wipe(e.secret, sizeof e.secret);
-    if (lock >= 0) {
-        close(lock);
-    }
-    free(lock_path);
+    folder_lock_close(&lock);
     return code;
 }

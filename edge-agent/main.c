@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/feature.h"
+#include "base/files/folder_lock.h"
 #include "base/files/fs.h"
 #include "base/files/special.h"
 #include "base/json/json_mend.h"
@@ -608,14 +609,13 @@ static int cmd_verify(const struct agent_config *c, char **args,
     struct spool_options options = {.max_bytes = SPOOL_BYTES_MAX,
                                     .max_objects = UINT64_MAX,
                                     .look_only = true};
-    char *lock_path = agent_path(c->data, "lock");
     char *path = agent_path(c->data, "spool");
     struct spool_disk disk = {0};
     struct spool *s = NULL;
     struct spool_status st;
     uint64_t objects = 0, damaged = 0, kept_damaged = 0;
-    int lock = -1;
-    int code = fs_lock(lock_path, &lock, err);
+    struct folder_lock lock = {0};
+    int code = folder_lock_take(&lock, c->data, err);
 
     (void)args;
     if (code == ERR_LOCKED) {
@@ -648,10 +648,7 @@ static int cmd_verify(const struct agent_config *c, char **args,
     }
     spool_close(s);
     spool_disk_close(&disk);
-    if (lock >= 0) {
-        close(lock);
-    }
-    free(lock_path);
+    folder_lock_close(&lock);
     free(path);
     return code;
 }

@@ -90,7 +90,6 @@ struct store *store_new(const struct server_options *options)
     store->options = options;
     store->region = server_region(options);
     store->part_min_bytes = options->part_min_bytes;
-    store->lock_fd = -1;
     store->rules = bucket_rules_new();
     store->bundler = bundler_new(store);
     store->away = away_new();

@@ -18,6 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/files/folder_lock.h"
 #include "erasure/geometry.h"
 #include "store/options.h"
 
@@ -57,7 +58,7 @@ struct store {
     bool made_credentials;
     uint8_t cluster_id[16];
     unsigned partitions; /* of the catalogue */
-    int lock_fd;
+    struct folder_lock lock;
     bool look_only; /* set by store_open_stopped */
     /* Of enum cluster_role. store_keep_keyless narrows it while others run. */
     _Atomic uint32_t roles;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/files/folder_lock.h"
 #include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -23,7 +24,7 @@ struct launcher {
     const struct update_options *o;
     struct update_state state;
     sigset_t signals, old_mask;
-    int lock;
+    struct folder_lock lock;
     uint64_t started_ms;
     unsigned crashes; /* of the kept update, in a row and soon after a start */
     bool on_kept;     /* the running agent is the kept update */
@@ -108,9 +109,7 @@ static void become_agent(struct launcher *l, const struct release *r,
     if (getppid() != parent) {
         _exit(1);
     }
-    if (l->lock >= 0) {
-        close(l->lock);
-    }
+    folder_lock_close(&l->lock);
     sigprocmask(SIG_SETMASK, &l->old_mask, NULL);
     if (r == NULL) {
         return;
@@ -288,21 +287,19 @@ static int check_options(const struct update_options *o, struct err *err)
 static int take_lock(struct launcher *l, struct err *err)
 {
     char *folder = mem_printf("%s/update", l->o->data);
-    char *path = mem_printf("%s/lock", folder);
     int code = fs_mkdirs(folder, err);
 
     if (code == 0) {
-        code = fs_lock(path, &l->lock, err);
+        code = folder_lock_take(&l->lock, folder, err);
     }
     free(folder);
-    free(path);
     return err_is_no_room(code) ? 0 : code;
 }
 
 int launcher_run(const struct update_options *o, char *const *argv,
                  struct err *err)
 {
-    struct launcher l = {.o = o, .lock = -1};
+    struct launcher l = {.o = o};
     pid_t self = getpid();
     int code = check_options(o, err);
 

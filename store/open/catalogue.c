@@ -46,9 +46,7 @@ struct stopped {
 
 static void leave(struct stopped *s)
 {
-    if (s->store->lock_fd >= 0) {
-        close(s->store->lock_fd);
-    }
+    folder_lock_close(&s->store->lock);
     store_free(s->store);
     free(s->dir);
 }
@@ -425,7 +423,7 @@ void store_sight(const struct server_options *o,
     }
     store_read_cluster(&store, NULL);
     memcpy(out->cluster, store.cluster_id, sizeof out->cluster);
-    if (fs_is_locked(o->data, "lock")) {
+    if (folder_is_locked(o->data)) {
         out->state = SIGHT_RUNNING;
         return;
     }

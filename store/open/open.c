@@ -46,17 +46,15 @@
 int store_lock(struct store *store, struct err *err)
 {
     const char *data = store->options->data;
-    char *path = mem_printf("%s/lock", data);
     int rc = fs_mkdirs(data, err);
 
-    if (rc == 0) {
-        rc = fs_lock(path, &store->lock_fd, err);
-        if (rc == ERR_LOCKED) {
-            err_set(err, rc, "%s: another godwit server uses this folder",
-                    data);
-        }
+    if (rc != 0) {
+        return rc;
     }
-    free(path);
+    rc = folder_lock_take(&store->lock, data, err);
+    if (rc == ERR_LOCKED) {
+        err_set(err, rc, "%s: another godwit server uses this folder", data);
+    }
     return rc;
 }
 
@@ -431,7 +429,5 @@ void store_close(struct store *store)
     drives_close(store->drives);
     free(store->drive_order);
     pool_free(store->pool);
-    if (store->lock_fd >= 0) {
-        close(store->lock_fd);
-    }
+    folder_lock_close(&store->lock);
 }

@@ -161,8 +161,7 @@ static int verify_pages(struct verify *v, struct err *err)
     if (rc == 0) {
         stage_begin("checking the catalogue's pages");
         v->defects = meta_verify_pages(dir, store->partitions, report_text, v);
-        close(store->lock_fd);
-        store->lock_fd = -1;
+        folder_lock_close(&store->lock);
     }
     if (v->defects > 0) {
         v->report(v->arg,

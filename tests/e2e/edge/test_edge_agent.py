@@ -49,6 +49,14 @@ def test_two_do_not_run_over_one_folder(make_agent):
     assert out.returncode == 1 and "lock" in out.stderr
 
 
+def test_the_folder_stays_locked_without_its_lock_file(make_agent):
+    a = make_agent()
+    os.unlink(os.path.join(a.data, "lock"))
+    for command in (["verify"], ["run", "--recipient", a.recipient]):
+        out = subprocess.run([EDGE, *command, "--data", a.data], capture_output=True, text=True, timeout=30)
+        assert out.returncode == 1 and "in use by another process" in out.stderr
+
+
 def test_sighup_does_not_end_it(make_agent):
     a = make_agent()
     a.process.send_signal(signal.SIGHUP)

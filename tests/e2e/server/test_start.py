@@ -190,6 +190,21 @@ def test_a_second_server_on_one_data_folder_is_refused(make_server):
     s.client().create_bucket(Bucket="still-mine")
 
 
+def test_a_folder_stays_locked_without_its_lock_file(make_server):
+    s = make_server()
+    lock = os.path.join(s.data, "lock")
+    # This is the lock that earlier releases take.
+    assert subprocess.run(["flock", "--nonblock", lock, "true"]).returncode == 1
+    os.unlink(lock)
+    for command in (["server", "--listen", f"127.0.0.1:{free_port()}"], ["verify"],
+                    ["catalogue", "restore", "--from-drives", "--yes"]):
+        second = run_godwit(*command, "--data", s.data)
+        assert second.returncode > 0 and "another godwit server uses this folder" in second.stderr, second
+    assert s.raw().request("PUT", "bkt").status == 200
+    s.restart()
+    assert s.raw().request("HEAD", "bkt").status == 200
+
+
 def test_a_second_server_on_one_port_is_refused(make_server, tmp):
     s = make_server()
     second = run_godwit("server", "--data", os.path.join(tmp, "other"),
