@@ -206,6 +206,10 @@ struct meta {
     struct meta_member members[META_MEMBERS_MAX];
     bool is_successor[META_MEMBERS_MAX];
     size_t member_count;
+    /* It leads without room, and keeps proposals for its successor. The loop
+     * writes this under @apply_mutex. */
+    bool is_yielding;
+    uint64_t yield_end_ms; /* loop; 0 unless it leads without room */
     bool ready;
     bool stopping;
     bool finish_checkpoint; /* the keeper has done its part */

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/files/folder_lock.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
 #include "base/names.h"
@@ -384,6 +385,15 @@ int cli_open(const struct cli_options *o, struct s3_client **out,
     return rc;
 }
 
+/* The lock is tried last, because that could refuse a server that starts. */
+static bool runs_read_only(const char *data)
+{
+    uint64_t free_bytes, size_bytes;
+
+    return fs_space(data, &free_bytes, &size_bytes, NULL) == ERR_READ_ONLY &&
+           folder_is_locked(data);
+}
+
 /* Without @root, it signs with the control key. */
 static int open_local(const struct cli_options *o,
                       const struct credentials *root, struct s3_client **out,
@@ -400,7 +410,14 @@ static int open_local(const struct cli_options *o,
 
     path = mem_printf("%s/control", o->data);
     rc = credentials_of_file(path, &keys, err);
-    if (rc == ERR_NOT_FOUND) {
+    if (rc == ERR_NOT_FOUND && runs_read_only(o->data)) {
+        rc = err_set(
+            err, rc,
+            "--data: a server uses %s, but cannot note its address there, "
+            "because the disk is read-only; remount it, or use --endpoint and "
+            "the store's keys instead of --data",
+            o->data);
+    } else if (rc == ERR_NOT_FOUND) {
         rc = err_set(
             err, rc, "--data: no server is running with the data folder %s%s",
             o->data,

@@ -269,7 +269,8 @@ static void pump(struct meta *m)
         return; /* the next tick comes here again */
     }
     while (weigh_flights(m) && !far_behind(m) && !meta_raft(m).handing_over &&
-           !atomic_load(&m->stalled) && (e = take_queued(m)) != NULL) {
+           !m->is_yielding && !atomic_load(&m->stalled) &&
+           (e = take_queued(m)) != NULL) {
         m->idle_ticks = 0;
         if (!propose_entry(m, e)) {
             return;
@@ -333,7 +334,9 @@ static void show_state(struct meta *m)
     pthread_mutex_lock(&m->apply_mutex);
     m->is_leader = m->leading;
     m->leader_server = (uint32_t)v.leader;
-    if (v.leader != 0) {
+    /* A single server needs no election to serve reads, and it cannot hold one
+     * while its disk is read-only. */
+    if (v.leader != 0 || m->net == NULL) {
         m->leaderless_since_ms = 0;
     } else if (m->leaderless_since_ms == 0) {
         m->leaderless_since_ms = clock_mono_ms();

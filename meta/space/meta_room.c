@@ -22,6 +22,10 @@
     1000 /* between two looks at the reserve, and at what is held \
           */
 
+/* Proposals wait this long for a successor, which allows for one failed
+ * hand-over. After that, the leader takes the deletes that fit again. */
+#define YIELD_MS 5000
+
 /* A bucket's setting of this size is taken when there is little room: it may
  * withdraw access, or let objects expire. */
 #define SETTING_BYTES (32 << 10)
@@ -55,6 +59,14 @@ static enum meta_room look(struct meta *m, struct err *why)
             text_size_human(m->reserve_bytes, kept), m->dir);
     if (meta_wal_held(m->db_path) > 0 ||
         (m->store != NULL && raft_store_waits(m->store, NULL))) {
+        /* Newer kernels do not show that an error turned a disk read-only. */
+        if (free_bytes > m->reserve_bytes) {
+            err_set(why, ERR_FULL,
+                    "the catalogue cannot be written, although its disk has %s "
+                    "free: "
+                    "check whether %s is read-only or over a quota",
+                    has, m->dir);
+        }
         return META_ROOM_NONE;
     }
     if (free_bytes < m->reserve_bytes) {
@@ -67,12 +79,34 @@ static enum meta_room look(struct meta *m, struct err *why)
     return META_ROOM;
 }
 
+/* Returns true if this member leads without room, and a fit voter is about to
+ * take over. The caller holds @apply_mutex. */
+static bool expects_successor(struct meta *m, enum meta_room room)
+{
+    uint64_t now_ms = clock_mono_ms();
+
+    if (room == META_ROOM || !m->is_leader) {
+        m->yield_end_ms = 0;
+        return false;
+    }
+    if (m->yield_end_ms == 0) {
+        m->yield_end_ms = now_ms + YIELD_MS;
+    }
+    for (size_t i = 0; i < m->member_count; i++) {
+        if (m->is_successor[i] && m->members[i].role == META_VOTER) {
+            return now_ms < m->yield_end_ms;
+        }
+    }
+    return false;
+}
+
 static void show(struct meta *m, enum meta_room room, const struct err *why)
 {
     enum meta_room before = (enum meta_room)atomic_load(&m->room);
 
     pthread_mutex_lock(&m->apply_mutex);
     m->room_why = *why;
+    m->is_yielding = expects_successor(m, room);
     atomic_store(&m->room, room);
     pthread_cond_broadcast(&m->apply_done); /* a start waits for no room */
     pthread_mutex_unlock(&m->apply_mutex);
@@ -105,7 +139,7 @@ int meta_room_admit(struct meta *m, int type, size_t bytes, struct err *err)
         return 0;
     }
     pthread_mutex_lock(&m->apply_mutex);
-    judges = m->net == NULL || m->is_leader;
+    judges = m->net == NULL || (m->is_leader && !m->is_yielding);
     why = m->room_why;
     pthread_mutex_unlock(&m->apply_mutex);
     return judges ? err_set(err, ERR_FULL, "%s", why.text) : 0;

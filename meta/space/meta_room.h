@@ -16,7 +16,8 @@
  * The catalogue accepts writes again automatically when the disk has space.
  *
  * In a cluster, only the leader refuses commands. A leader that is short of
- * space also tries to transfer leadership to another server (cluster/keeper.c).
+ * space hands the lead to a fit voter (raft_fitness.h). While there is one,
+ * commands wait for it instead, because clients do not repeat what gets 507.
  * A follower stores and acknowledges log entries as long as they fit on its
  * disk.
  */

@@ -8,6 +8,8 @@ reading only; the drives are elsewhere.
 """
 import os
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -73,6 +75,32 @@ def test_a_leader_without_room_lets_another_lead(three):
     leader.disk.clear()
     eventually(lambda: leader.cli("status").returncode == 0,
                what="a status without complaints")
+
+
+def test_nobody_gets_507_while_a_fit_voter_can_take_over(three):
+    """Clients repeat a request after 503, but not after 507."""
+    leader = three.leader()
+    eventually(lambda: all(s["catalogue"] in ("votes", "leads") for s in leader.status()["cluster"]["servers"]),
+               what="three voters")
+    follower = next(m for m in three.members if m is not leader)
+    assert follower.raw().put("bkt", "k", b"").status == 200
+
+    def write_until_another_leads():
+        statuses = set()
+        while not done.is_set():
+            statuses.add(follower.raw().put("bkt", "k", b"").status)
+        return statuses
+
+    done = threading.Event()
+    with ThreadPoolExecutor(4) as pool:
+        writers = [pool.submit(write_until_another_leads) for _ in range(4)]
+        try:
+            leader.disk.fill()
+            eventually(lambda: three.leader() is not leader, what="another leader")
+        finally:
+            done.set()
+    assert set().union(*(w.result() for w in writers)) <= {200, 503}
+    puts_go_on([follower], "k")
 
 
 def test_who_cannot_write_follows_again_when_there_is_room(three):

@@ -14,7 +14,7 @@ import pytest
 
 from rig import small_disk
 from rig.s3.s3http import S3
-from rig.server import Server
+from rig.server import Server, run_godwit
 from rig.util import MIB, blob, eventually
 
 make_disk = small_disk.make_disk  # a fixture
@@ -202,6 +202,10 @@ def test_a_read_only_disk_is_served_from_the_start(make_disk, serve):
         assert (reply.status, reply.code) == (507, "StorageFull"), reply
         check_reads(s3, bodies)
         assert s.metrics()["godwit_catalogue_full"] == 2
+        status = json.loads(s.cli("status", "--json", check=False).stdout)
+        assert status["catalogue"]["leaderless_ms"] == 0  # or it would soon be unready
+        if not kill:  # A stop removes DATA/control.
+            assert "the disk is read-only" in run_godwit("status", "--data", s.data).stderr
         disk.remount("rw")
         resumes(s3)
         eventually(lambda: s.metrics()["godwit_catalogue_full"] == 0)
@@ -256,6 +260,7 @@ def test_a_disk_that_turns_read_only_is_read(make_disk, serve):
         pytest.skip("this kernel makes no errors of file systems")
     eventually(lambda: s3.put("bkt", "more", b"x").status == 507)
     check_refused(s3, disk.path)
+    assert b"below the reserve" not in s3.put("bkt", "more", b"x").body
     check_reads(s3, bodies)
     assert s3.delete("bkt", "small0").status in (503, 507)
     time.sleep(2)
