@@ -1,5 +1,6 @@
 """Data folders on disks of their own, which fill up or go back to a snapshot while the drives go on."""
 import os
+import re
 import shutil
 
 from model.machines import RESERVE_BYTES, succeeded
@@ -8,6 +9,7 @@ from model.rules import Fault, Rule, Scope, begin, need, observe, prepare, step,
 from model.subjects.backups import hardware, restore_mirrors, stored_root_key
 from model.subjects.servers import NUMBERS, ROLES, VOTERS, pick, pick_by_role
 from model.world import Trouble
+from rig.ports import free_port
 from rig.util import MIB
 
 SCOPE = Scope(requires="views", needs={"data_folders": "mount"})
@@ -44,6 +46,37 @@ def fill_data_disk(w, role):
     w.troubles[f"full {disk}"] = Trouble(
         lambda: w.shell.must(f"rm {disk}/filler"), server, stops_server=True, loss=Loss.SERVER,
         lasts=lambda: shutil.disk_usage(disk).free < RESERVE_BYTES // 2)
+
+
+@step(weight=0.5, server=NUMBERS)
+def delete_lock_and_start_twice(w, server):
+    """The operator takes the lock file of a running server for stale."""
+    server = pick(w, server)
+    need(not w.troubles)
+    w.shell.must(f"rm {server.data}/lock")
+    other_ports = re.sub(r"(?<=127\.0\.0\.1:)\d+", lambda _: str(free_port()), server.arguments)
+    second = w.shell.run(f"godwit server {other_ports}", server.env)
+    if "another godwit server uses this folder" not in second.err:
+        raise Fault(Rule.KEPT, "a second server opens a catalogue that is in use", second.said, ends_history=True)
+    server.stop()
+    server.start()
+
+
+@step(weight=0.7)
+def boot_with_read_only_data_disk(w):
+    need(not w.is_cluster and not w.troubles)
+    server = w.store
+    disk = os.path.dirname(server.data)
+    server.stop()
+    w.shell.must(f"mount -o remount,ro {disk}")
+    server.start()
+    if server.admin("status")["catalogue"]["leaderless_ms"] > 0:
+        w.report(Fault(Rule.TRUE, "a single server claims to lack a leader"))
+    w.shell.must(f"mount -o remount,rw {disk}")
+    if not wait_for(lambda: not server.admin("status")["catalogue"]["no_room"]):
+        raise Fault(Rule.ADVICE, "writes do not resume after a remount", server.log(), ends_history=True)
+    server.stop()  # The drives may be on that disk, and would take longer to notice.
+    server.start()
 
 
 @step(weight=2, server=NUMBERS)
