@@ -259,15 +259,40 @@ static void check_key(struct statement *s, const char *key, bool optional)
     }
 }
 
+/* Returns why the resource @arn names nothing that was meant, or NULL. After a
+ * wildcard or a variable, the key may have begun. */
+static const char *flaw_of_resource(const char *arn)
+{
+    static const char s3[] = "arn:aws:s3:::";
+    const char *bucket;
+
+    if (text_starts(arn, "arn:") && !iam_check_is_arn(arn)) {
+        return "is a malformed ARN";
+    }
+    if (!text_starts(arn, s3)) {
+        return NULL;
+    }
+    bucket = arn + strlen(s3);
+    if (bucket[0] == '/' ||
+        strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789.-") <
+            strcspn(bucket, "/*?$")) {
+        return "has a name that no bucket can have";
+    }
+    if (isspace((uint8_t)arn[strlen(arn) - 1])) {
+        return "matches only keys that end in white space";
+    }
+    return NULL;
+}
+
 /* Checks the variables in a text or a list, and with @arns the texts too. */
 static void check_texts(struct statement *s, const struct json_node *list,
                         bool arns)
 {
     for (const struct json_node *n = json_tree_first(list); n != NULL;
          n = json_tree_next(list, n)) {
-        if (arns && text_starts(n->text, "arn:") &&
-            !iam_check_is_arn(n->text)) {
-            say(s, LINT_IDLE, "resource", n->text, "is a malformed ARN", "");
+        const char *flaw = arns ? flaw_of_resource(n->text) : NULL;
+        if (flaw != NULL) {
+            say(s, LINT_IDLE, "resource", n->text, flaw, "");
         }
         for (const char *c = n->text; *c != '\0'; c++) {
             if (*c == '?' || (!arns && (uint8_t)*c > 0x7f)) {

@@ -53,6 +53,10 @@ def test_each_finding_is_a_warning(store):
         (statement("Deny", "iam:Delete*", arn("*")), 'action "iam:Delete*" ' + UNFIT),
         (statement("Deny", both, [arn("b"), arn("b/k")]), None),
         (statement("Deny", both, arn("b*")), None),
+        *((statement("Deny", "s3:*", arn(name)), f'resource "{arn(name)}" has a name that no bucket can have')
+          for name in ("b ", "b /*", " b*", "Photos/*", "a_b", "a,b", "/b/*")),
+        (statement("Deny", "s3:*", arn("b/* ")), f'resource "{arn("b/* ")}" matches only keys that end in white space'),
+        (statement("Deny", "s3:*", [arn("b/My File"), arn("b*My File")]), None),
         (statement("Deny", both, arn("${aws:PrincipalTag/place}")), None),
         (statement("Allow", [*both, "kms:Decrypt"], arn("b/${aws:username}/${*}")), None),
         (statement("Deny", ["admin:CreateUser", "godwit:Metrics", "s3:PutBucketAbac", "sts:TagSession",
