@@ -307,7 +307,7 @@ export const stored = async (route, name, list = route) =>
   (await admin("GET", route))[list].find((item) => item.name === name);
 
 /**
- * A form that writes back what it has loaded calls this first, or it would undo others' changes.
+ * Keeps a form from undoing others' changes.
  * @param {unknown} loaded @param {unknown} current or its promise @param {string[]} [members]
  */
 export async function unchanged(loaded, current, members) {
@@ -316,8 +316,12 @@ export async function unchanged(loaded, current, members) {
   }
 }
 
-// @which: [key, version or nothing] each, a thousand at most. Also of keys that no
-// browser can name in a path.
+/** @param {string} name @param {unknown} found */
+export async function vacant(name, found) {
+  if (await found) throw new Error(`${name} already exists.`);
+}
+
+// @which: up to 1000 of [key, version or nothing].
 export async function deleteObjects(bucket, which) {
   for (const [key, versionId] of which.filter(([key]) => NOT_XML.test(key))) {
     // With its slashes encoded, a browser removes no ".." from the key.

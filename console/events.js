@@ -1,7 +1,6 @@
-// Where events go: what waits for each target, and what is in the way. Which events a
-// bucket sends there, its settings say.
+// The targets of events, and their queues.
 
-import { admin, stored, unchanged } from "./api.js";
+import { admin, stored, unchanged, vacant } from "./api.js";
 import { aside, ask, badge, button, changed, empty, facts, field, h, head, hint, live, para, redraw,
   small, sure, table } from "./dom.js";
 import { ago, count, some } from "./format.js";
@@ -33,6 +32,7 @@ async function set(t = {}) {
     ],
     act: async ({ name = t.name, url, secret, password, room }) => {
       if (t.name) await unchanged(t, stored("events", name, "targets"), ["url", "room"]);
+      else await vacant(name, stored("events", name, "targets"));
       return admin("POST", "events", {}, { body: JSON.stringify({ name, url, room: Number(room),
         ...(secret && { secret }), ...(password && { password }) }) });
     },

@@ -1,6 +1,6 @@
 // Replication: the other stores, and the backlog of each bucket that is linked to one.
 
-import { admin, may, pathOf, send, stored, unchanged } from "./api.js";
+import { admin, may, pathOf, send, stored, unchanged, vacant } from "./api.js";
 import { namesOf } from "./bucket_fields.js";
 import { aside, ask, badge, button, changed, div, empty, field, h, head, hint, live, para, redraw,
   say, small, sure, table, told } from "./dom.js";
@@ -42,6 +42,7 @@ async function set(r = {}) {
     act: async (/** @type {Remote} */ given) => {
       if (given.ca.includes("PRIVATE KEY-")) throw new Error("Give no private key as the CA.");
       if (r.name) await unchanged(r, stored("remotes", r.name), ["url", "region", "access_key", "users"]);
+      else await vacant(given.name, stored("remotes", given.name));
       return admin("POST", "remotes", {}, { body: JSON.stringify({ name: r.name,
         users: r.users ?? "", accept: "ids,times", ...given, ca: given.ca.trim() || undefined }) });
     },

@@ -243,7 +243,8 @@ export const cors = (bucket, isSet) => xmlEditor(bucket, isSet, "cors",
       const methods = METHODS.filter((method) => form[method]).join(" ");
       if (!methods) throw new Error("Select at least one method.");
       return element("CORSRule", optional("ID", text(old, "ID")),
-        each("AllowedOrigin", form.origins), each("AllowedMethod", methods),
+        each("AllowedOrigin", form.origins.replace(/\/(?![^\s,])/g, "")),
+        each("AllowedMethod", methods),
         each("AllowedHeader", form.headers), each("ExposeHeader", form.exposed),
         optional("MaxAgeSeconds", form.age));
     },
