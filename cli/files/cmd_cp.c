@@ -11,6 +11,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "cli/files/copy_command.h"
+#include "cli/files/move_links.h"
 #include "cli/frame/progress.h"
 #include "gateway/s3/listing/find_expr.h"
 
@@ -373,6 +374,33 @@ static int check_words(const struct options *o, char *const *names, int count,
     return rc != 0 ? rc : check_names(names, (size_t)count - 1, err);
 }
 
+/* Copies each of the @count @names but the last. Returns the exit code. */
+static int copy_each(struct options *o, char *const *names, int count)
+{
+    struct copy_command *c = &o->c;
+    struct move_links links = {.count = 0};
+    struct err err = {{0}};
+    int code = CLI_OK;
+
+    c->copy.links = &links;
+    for (int i = 0; c->copy.move && !c->dry_run && i + 1 < count; i++) {
+        if (!cli_is_remote(names[i])) {
+            move_links_survey(&links, names[i], o->recursive, &c->filter);
+        }
+    }
+    for (int i = 0; i + 1 < count; i++) {
+        int rc = copy_command_run(c, names[i], names[count - 1], copy, o, &err);
+        if (rc != 0) {
+            code = outcome_failed(&c->outcome, rc, &err);
+        }
+    }
+    if (!move_links_finish(&links, &c->outcome) && code == CLI_OK) {
+        code = CLI_FAILED;
+    }
+    c->copy.links = NULL;
+    return code;
+}
+
 static int run(int argc, char **argv)
 {
     const struct cli_command *command =
@@ -380,7 +408,7 @@ static int run(int argc, char **argv)
     struct options o = {.c.copy.move = command == &cli_mv};
     struct copy_command *c = &o.c;
     struct err err = {{0}};
-    bool from_store = false, ready;
+    bool from_store = false;
     int code = CLI_OK;
     int rest;
     int rc;
@@ -405,16 +433,10 @@ static int run(int argc, char **argv)
     for (int i = 1; rc == 0 && i < rest; i++) {
         rc = copy_command_run(c, argv[i], argv[rest], NULL, NULL, &err);
     }
-    if (rc != 0) {
-        code = outcome_failed(&c->outcome, rc, &err);
-    }
-    ready = rc == 0;
-    for (int i = 1; ready && i < rest; i++) {
+    code = rc != 0 ? outcome_failed(&c->outcome, rc, &err)
+                   : copy_each(&o, argv + 1, rest);
+    for (int i = 1; i < rest; i++) {
         from_store = from_store || cli_is_remote(argv[i]);
-        rc = copy_command_run(c, argv[i], argv[rest], copy, &o, &err);
-        if (rc != 0) {
-            code = outcome_failed(&c->outcome, rc, &err);
-        }
     }
     if (code == CLI_OK && from_store && cli_is_remote(argv[rest]) &&
         !c->copy.quiet && (c->from.client != NULL || c->to.client != NULL)) {

@@ -68,7 +68,8 @@ static int remove_one(const struct options *o, const struct objects *b,
 {
     int rc = 0;
 
-    if (!filter_selects(&o->filter, name_last(key))) {
+    if (!filter_selects(&o->filter, name_last(key)) ||
+        filter_spares(&o->filter, name_last(key), b->outcome)) {
         return 0;
     }
     if (o->version != NULL) {

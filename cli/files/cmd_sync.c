@@ -273,6 +273,7 @@ static bool is_extra(const struct sync *s, const struct sync_entry *e)
     return e->file.regular && !e->file.is_link &&
            sync_side_find(&s->source, e->name) == NULL &&
            !sync_side_has_above(&s->source, e->name, false) &&
+           !filter_spares(s->c->o->filter, e->name, s->c->outcome) &&
            !is_unlisted(s, e->name) && !is_shadowed(s, e);
 }
 

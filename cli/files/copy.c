@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/files/export.h"
+#include "cli/files/move_links.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/outcome.h"
 #include "cli/frame/progress.h"
@@ -322,10 +323,9 @@ static bool is_still_selected(const struct copy *c, struct copy_pair *i)
     return false;
 }
 
-/* @file is what an uploaded file was like before it was read. */
-static int remove_source(const struct copy *c, const struct copy_pair *i,
-                         const struct folder_file *file, const char *shown,
-                         struct err *err)
+/* Removes the source of a download, or of a copy between buckets. */
+static int remove_object(const struct copy *c, const struct copy_pair *i,
+                         const char *shown, struct err *err)
 {
     struct s3_object seen = {
         .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
@@ -333,9 +333,6 @@ static int remove_source(const struct copy *c, const struct copy_pair *i,
                  ? check_arrived(i, err)
                  : target_check_listed(c->target, i->to, err);
 
-    if (rc == 0 && c->direction == COPY_UP) {
-        return folder_remove(i->from, file, err);
-    }
     if (rc == 0) {
         rc = match_again(c, i, NULL, err);
     }
@@ -346,18 +343,39 @@ static int remove_source(const struct copy *c, const struct copy_pair *i,
     return rc != 0 ? err_wrap(err, rc, "%s", shown) : 0;
 }
 
-/* After the copy: removes the source of a move, and tells the outcome. */
+/* Removes the source of an upload, or sets *@held if that must wait. */
+static int remove_file(const struct copy *c, const struct copy_pair *i,
+                       struct move_held file, bool *held, struct err *err)
+{
+    int rc = target_check_listed(c->target, i->to, err);
+
+    if (rc != 0) {
+        return err_wrap(err, rc, "%s", i->from);
+    }
+    *held = move_links_hold(c->o->links, file);
+    return *held ? 0 : folder_remove(i->from, &file.seen, err);
+}
+
+/* After the copy: removes the source of a move, and tells the outcome. @file is
+ * what an uploaded file was like before it was read. */
 static int finish_pair(const struct copy *c, const struct copy_pair *i,
                        const struct folder_file *file, struct err *err)
 {
     char *from = shown_name(c, &c->from, i->from);
     char *to = shown_name(c, &c->to, i->to);
+    bool removes = c->o->move && !c->outcome->dry_run, held = false;
     int rc = 0;
 
-    if (!c->outcome->dry_run && c->o->move &&
-        remove_source(c, i, file, from, err) != 0) {
+    if (removes && c->direction == COPY_UP) {
+        struct move_held h = {
+            .path = from, .target = to, .seen = *file, .root_len = c->root_len};
+        rc = remove_file(c, i, h, &held, err);
+    } else if (removes) {
+        rc = remove_object(c, i, from, err);
+    }
+    if (rc != 0) {
         rc = err_wrap(err, ERR_IO, "copied, but not removed");
-    } else {
+    } else if (!held) {
         outcome_copied(c->outcome, c->o->move ? "move" : "copy", from, to,
                        i->size_unknown ? NULL : &i->size);
     }
@@ -375,6 +393,9 @@ static int start_pair(struct copy *c, struct copy_pair *i, unsigned parallel,
     int rc = c->o->move && up ? folder_stat(i->from, &file, err) : 0;
 
     rc = rc != 0 ? rc : make_copy(c, i, parallel, err);
+    if (rc != 0 && rc != ERR_EXISTS && c->o->move && up) {
+        move_links_fail(c->o->links, i->from);
+    }
     if (rc == 0 && real && c->copied != NULL) {
         c->copied(i);
     }
@@ -566,9 +587,7 @@ struct tree {
 static void add_file(void *arg, const char *name, const struct folder_file *f)
 {
     struct tree *t = arg;
-    /* A link is moved before the file that it may point to. */
-    struct copy_pair i = {.size = f->size,
-                          .goes_first = f->is_link && t->c->o->move};
+    struct copy_pair i = {.size = f->size};
     struct err err = {{0}};
     char *key;
     int rc;

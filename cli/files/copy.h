@@ -23,6 +23,7 @@
 
 struct cli_store;
 struct err;
+struct move_links;
 struct progress;
 struct s3_about;
 struct seal_names;
@@ -36,6 +37,7 @@ struct copy_options {
     bool deletes; /* at the target, what the source lacks */
     bool exact;   /* refuse a copy that might lose its key or its encryption */
     const struct filter *filter;
+    struct move_links *links; /* of a move */
     uint64_t parallel;
     uint64_t part_bytes;
     uint64_t multipart_min;

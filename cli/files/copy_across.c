@@ -13,6 +13,8 @@
 #include "cli/transfer/transfer.h"
 #include "cli/transfer/upload.h"
 
+#define REDIRECT "x-amz-website-redirect-location"
+
 /* Like target_encryption, for the source of @i. The caller frees *@source. */
 static int ask_encryption(const struct copy *c, const struct copy_pair *i,
                           struct s3_info *source, struct http_header *headers,
@@ -45,12 +47,38 @@ static int check_type(const struct copy *c, const struct copy_pair *i,
     return rc;
 }
 
+/* CopyObject drops a website's redirect, and after a move nothing else would
+ * have it. Writes at most one header, which points into *@source. */
+static int ask_redirect(const struct copy *c, const struct copy_pair *i,
+                        struct s3_info *source, struct http_header *headers,
+                        size_t *count, struct err *err)
+{
+    const char *location;
+    int rc = 0;
+
+    if (source->response.header_count == 0) {
+        rc = s3_client_head_version(c->from.store->client, c->from.bucket,
+                                    i->from, c->o->version, source, err);
+    }
+    if (rc == ERR_DENIED || rc == ERR_NO_KEY || rc == ERR_BAD_INPUT) {
+        return 0; /* the copy fails too, and its answer has the reason */
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    location = http_response_header(&source->response, REDIRECT);
+    if (location != NULL) {
+        headers[(*count)++] = (struct http_header){REDIRECT, location};
+    }
+    return 0;
+}
+
 /* Sets *@asked if it asks for the source's encryption, unless that is NULL. */
 static int copy_within(const struct copy *c, const struct copy_pair *i,
                        unsigned parallel, bool *asked, struct err *err)
 {
     struct upload_options o = copy_upload_options(c, parallel);
-    struct http_header headers[TARGET_HEADERS_MAX];
+    struct http_header headers[TARGET_HEADERS_MAX + 1];
     struct s3_put to = {.bucket = c->to.bucket,
                         .key = i->to,
                         .headers = headers,
@@ -68,6 +96,9 @@ static int copy_within(const struct copy *c, const struct copy_pair *i,
                c->target->kind == REMOTE_GODWIT) {
         headers[to.header_count++] =
             (struct http_header){S3_COPY_ENCRYPTION, "target"};
+    }
+    if (rc == 0 && c->o->move) {
+        rc = ask_redirect(c, i, &source, headers, &to.header_count, err);
     }
     if (rc == 0) {
         const struct s3_copy_source from = {

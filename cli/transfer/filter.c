@@ -1,6 +1,7 @@
 #include "cli/transfer/filter.h"
 
 #include <fnmatch.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include "cli/frame/outcome.h"
 
 #define WILDCARDS "*?["
+#define ORDER_MARK "\xef\xbb\xbf"
 
 /* Returns the value that @word and the @next word give to @flag, or NULL. */
 static const char *value_of(const char *flag, const char *word,
@@ -36,6 +38,56 @@ static struct filter_rule rule_of(const char *pattern, bool include)
     return r;
 }
 
+/* Returns @pattern without a byte order mark, without space and quotes around
+ * it, and with slashes for backslashes. The caller frees it. */
+static char *tidied(const char *pattern)
+{
+    static const char around[] = " \t\r\n'\"", mark[] = ORDER_MARK;
+    const char *p = pattern + (text_starts(pattern, mark) ? strlen(mark) : 0);
+    size_t len;
+    char *tidy;
+
+    p += strspn(p, around);
+    p += text_starts(p, ".\\") ? 2 : 0;
+    p += strspn(p, "\\");
+    len = strlen(p);
+    while (len > 0 && strchr(around, p[len - 1]) != NULL) {
+        len--;
+    }
+    tidy = mem_strndup(p, len);
+    for (char *at = tidy; (at = strchr(at, '\\')) != NULL; at++) {
+        if (at[1] != ']') {
+            *at = '/';
+        }
+    }
+    return tidy;
+}
+
+/* A name may begin or end in such a character, so "* " does not stand for all
+ * names. */
+static struct filter_rule *meant_by(const struct filter_rule *r)
+{
+    char *tidy = tidied(r->pattern);
+    struct filter_rule *meant = NULL;
+
+    if (tidy[strspn(tidy, "*")] != '\0' && strcmp(tidy, r->pattern) != 0) {
+        meant = mem_calloc(1, sizeof *meant);
+        *meant = rule_of(tidy, r->include);
+    }
+    free(tidy);
+    return meant;
+}
+
+static void free_rule(struct filter_rule *r)
+{
+    if (r->meant != NULL) {
+        free_rule(r->meant);
+        free(r->meant);
+    }
+    free(r->pattern);
+    free(r->below);
+}
+
 static const char *option_of(const struct filter_rule *r)
 {
     return r->include ? "--include" : "--exclude";
@@ -54,9 +106,11 @@ bool filter_args(const struct cli_command *c, void *options, struct filter *f,
         const char *pattern =
             include != NULL ? include : value_of("--exclude", argv[i], next);
         if (pattern != NULL) {
+            struct filter_rule r = rule_of(pattern, include != NULL);
+            r.meant = meant_by(&r);
             found.rules =
                 array_grow(found.rules, found.count, sizeof *found.rules);
-            found.rules[found.count++] = rule_of(pattern, include != NULL);
+            found.rules[found.count++] = r;
         }
     }
     if (!cli_args(c, options, argc, argv, rest_min, rest_max, rest, code)) {
@@ -72,8 +126,7 @@ bool filter_args(const struct cli_command *c, void *options, struct filter *f,
 void filter_free(struct filter *f)
 {
     for (size_t i = 0; i < f->count; i++) {
-        free(f->rules[i].pattern);
-        free(f->rules[i].below);
+        free_rule(&f->rules[i]);
     }
     free(f->rules);
     if (f->utf8 != 0) {
@@ -176,6 +229,12 @@ static bool matches_below(const struct filter *f, const struct filter_rule *r,
     return r->below != NULL && matches(f, r->below, name);
 }
 
+static bool covers(const struct filter *f, const struct filter_rule *r,
+                   const char *name)
+{
+    return matches(f, r->pattern, name) || matches_below(f, r, name);
+}
+
 /* To rsync and rclone, a plain name matches at any depth. */
 static bool names_deeper(const struct filter_rule *r, const char *name)
 {
@@ -200,8 +259,7 @@ bool filter_selects(const struct filter *f, const char *name)
 
     for (size_t i = 0; i < f->count; i++) {
         struct filter_rule *r = &f->rules[i];
-        if (r->include != selected &&
-            (matches(f, r->pattern, name) || matches_below(f, r, name))) {
+        if (r->include != selected && covers(f, r, name)) {
             selected = r->include;
             r->used = true;
         }
@@ -212,6 +270,41 @@ bool filter_selects(const struct filter *f, const char *name)
         }
     }
     return selected;
+}
+
+/* Without this, the pattern would look like what it seems to mean. */
+static const char *unseen_in(const struct filter_rule *r)
+{
+    if (strchr(r->pattern, '\r') != NULL) {
+        return " (with a carriage return)";
+    }
+    return text_starts(r->pattern, ORDER_MARK) ? " (with a byte order mark)"
+                                               : "";
+}
+
+bool filter_spares(const struct filter *f, const char *name,
+                   const struct outcome *o)
+{
+    for (size_t i = f->count; i-- > 0;) {
+        struct filter_rule *r = &f->rules[i];
+        if (!covers(f, r, name) &&
+            (r->meant == NULL || !covers(f, r->meant, name))) {
+            continue;
+        }
+        if (r->include || r->meant == NULL) {
+            return false;
+        }
+        if (!atomic_exchange(&r->spared, true)) {
+            outcome_warn(
+                o,
+                "--exclude \"%s\"%s seems to mean \"%s\", so such names "
+                "are not deleted; to match a backslash, quote or "
+                "space itself, put it in brackets",
+                r->pattern, unseen_in(r), r->meant->pattern);
+        }
+        return true;
+    }
+    return false;
 }
 
 bool filter_only_excludes(const struct filter *f)
@@ -249,17 +342,23 @@ bool filter_skips_folder(const struct filter *f, const char *folder)
 void filter_warn_of_unused(const struct filter *f, const struct outcome *o)
 {
     /* A job that runs every night may well exclude what is not there. */
-    if (!o->dry_run && isatty(STDERR_FILENO) != 1) {
-        return;
-    }
+    bool is_watched = o->dry_run || isatty(STDERR_FILENO) == 1;
+
     for (size_t i = 0; i < f->count; i++) {
         const struct filter_rule *r = &f->rules[i];
-        if (r->missed_deeper) {
+        if (r->spared) {
+            continue;
+        }
+        if (!r->used && r->meant != NULL) {
+            outcome_warn(o, "%s \"%s\"%s had no effect: did you mean \"%s\"?",
+                         option_of(r), r->pattern, unseen_in(r),
+                         r->meant->pattern);
+        } else if (is_watched && r->missed_deeper) {
             outcome_warn(o,
                          "--exclude \"%s\" matches only at the top; for the "
                          "deeper ones, add --exclude \"*/%s\"",
                          r->pattern, r->pattern);
-        } else if (!r->used) {
+        } else if (is_watched && !r->used) {
             outcome_warn(
                 o, "%s \"%s\" had no effect: it matches no name that was %s",
                 option_of(r), r->pattern,

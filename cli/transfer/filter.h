@@ -22,6 +22,9 @@ struct filter_rule {
     char *pattern;
     char *below; /* matches what is in the folders of @pattern; may be NULL */
     bool include;
+    /* The rule without the traces of Windows or of a pasted list; or NULL. */
+    struct filter_rule *meant;
+    _Atomic bool spared;        /* @meant has kept a name from removal */
     _Atomic bool used;          /* it has changed the selection of a name */
     _Atomic bool missed_deeper; /* a selected name has it below the top */
 };
@@ -57,12 +60,18 @@ int filter_check_below(const struct filter *f, const char *root,
                        struct err *err);
 
 bool filter_selects(const struct filter *f, const char *name);
+/* Returns true, and warns, if the selected @name must not be deleted, because
+ * an --exclude misses it only by a backslash, by quotes or by space around it.
+ */
+bool filter_spares(const struct filter *f, const char *name,
+                   const struct outcome *o);
 /* Returns true if there is an --exclude, but no --include. */
 bool filter_only_excludes(const struct filter *f);
 /* Returns true if no name below @folder, which ends in '/', is selected. */
 bool filter_skips_folder(const struct filter *f, const char *folder);
 
-/* In a dry run or on a terminal, names the patterns that have had no effect. */
+/* In a dry run or on a terminal, names the patterns that have had no effect.
+ * One that looks mistyped is always named. */
 void filter_warn_of_unused(const struct filter *f, const struct outcome *o);
 
 #endif

@@ -121,7 +121,7 @@ static int walk(struct folder_walk *w, const char *folder, size_t root_len,
         }
         path = mem_printf("%s%s", folder, e->d_name);
         rc = visit(w, dirfd(d), e->d_name, path, root_len, depth, err);
-        if (rc != 0) {
+        if (rc != 0 && w->outcome != NULL) {
             outcome_failed(w->outcome, rc, err);
         }
         free(path);

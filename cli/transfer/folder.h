@@ -29,7 +29,7 @@ int folder_stat(const char *path, struct folder_file *out, struct err *err);
 
 struct folder_walk {
     const struct filter *filter;
-    struct outcome *outcome; /* hears of what cannot be read */
+    struct outcome *outcome; /* hears of what cannot be read; may be NULL */
     /* In a source, a broken link is an error, a link to a folder gets a
      * warning, and the part files of downloads are not found. */
     bool is_source;

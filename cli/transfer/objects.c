@@ -338,7 +338,8 @@ static bool is_to_remove(const struct removal *r, const char *key)
     const char *name = key + strlen(r->prefix);
     struct err why;
 
-    if (!filter_selects(r->filter, name)) {
+    if (!filter_selects(r->filter, name) ||
+        filter_spares(r->filter, name, r->b->outcome)) {
         return false;
     }
     if (!filter_only_excludes(r->filter) || !looks_sealed(name)) {

@@ -36,8 +36,10 @@ static int collect_headers(const struct part_copy *c, const struct s3_put *to,
 
     s3_about_take(&c->source.response, out);
     for (size_t i = 0; i < to->header_count; i++) {
-        s3_about_add(out, to->headers[i].name,
-                     mem_strdup(to->headers[i].value));
+        if (!s3_about_is_header(to->headers[i].name)) { /* taken above */
+            s3_about_add(out, to->headers[i].name,
+                         mem_strdup(to->headers[i].value));
+        }
     }
     /* Not every store counts the tags in its answer to a HEAD. */
     rc = s3_client_take_tags(c->o->client, c->from.bucket, c->from.key,

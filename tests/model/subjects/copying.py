@@ -61,6 +61,24 @@ def send_file(w, command, size):
         raise Fault(Rule.KEPT, f"the target of godwit {command} lacks the bytes", result.said)
 
 
+@step("mv", weight=1, link=("current", "stable"))
+def send_linked(w, link):
+    """A shell pattern names a folder and a link to it, which sorts before or after it."""
+    content = w.ledger.content(SIZES[0])
+    top = content.name
+    w.shell.must(f"mkdir -p {top}/release")
+    w.shell.write(f"{top}/release/file", content)
+    w.shell.must(f"ln -s release {top}/{link}")
+    write_profile(w)
+    names = sorted((f"{top}/release", f"{top}/{link}"))
+    result = w.store.order(f"mv -r --profile far --endpoint {w.remotes.url} {' '.join(names)} s3://{SHELF}/{top}/",
+                           may_fail=True)
+    is_gone = not w.shell.run(f"rm {top}/release/file").ok
+    for name in names if result.ok or is_gone else ():
+        if w.remotes.peer.get(f"{SHELF}/{name}/file").body != bytes(content):
+            raise Fault(Rule.KEPT, "the target of godwit mv lacks the bytes", result.said)
+
+
 @step("sync", weight=1, tool=clients.TOOLS)
 def roll_back(w, tool):
     """Two releases of one size take turns in a prefix of the remote. An equal file is not sent."""

@@ -1,0 +1,69 @@
+"""Goal: mv, rm and sync --delete remove nothing that the user meant to have afterwards.
+
+Method: the commands run against a real server, on sources that lead to each other, and with mistyped patterns.
+"""
+import pytest
+
+from rig.s3 import refusing_proxy
+from rig.s3.site import Site
+
+proxy = refusing_proxy.proxy  # a fixture
+
+
+@pytest.fixture
+def t(server, bucket, tmp):
+    return Site(server, bucket, tmp)
+
+
+@pytest.mark.parametrize("sources", [("current", "r"), ("r", "current"), ("r", "r/sub"), ("r", "current/sub/f")])
+def test_mv_stores_a_file_under_each_name_that_leads_to_it(t, sources):
+    t.write("r/sub/f")
+    (t.dir / "current").symlink_to("r")
+    other = {"current": "current/sub/f", "r/sub": "sub/f", "current/sub/f": "f"}[(set(sources) - {"r"}).pop()]
+    expected = sorted(["r/sub/f", other])
+    assert t.run("mv", "-r", *(t.dir / name for name in sources), t.url) == [f"move {key}" for key in expected]
+    assert t.keys() == expected and t.files() == []
+
+
+@pytest.mark.parametrize("sources", [("",), ("a", "b", "c", "d"), ("d", "c", "b", "a")])
+def test_mv_takes_chains_of_links_in_any_order(t, sources):
+    t.write("a/f")
+    (t.dir / "d").mkdir()
+    for link, to in ("b", "a/f"), ("c", t.dir / "b"), ("d/e", "../c"), ("a/g", "../d/e"):
+        (t.dir / link).symlink_to(to)
+    t.run("mv", "-r", *(t.dir / name for name in sources), t.url)
+    assert {key: t.read(key) for key in t.keys()} == dict.fromkeys(("a/f", "a/g", "b", "c", "d/e"), b"a/f")
+    assert [path for path in t.dir.rglob("*") if not path.is_dir()] == []
+
+
+def test_mv_keeps_the_file_of_a_link_that_was_not_copied(t, proxy):
+    t.write("a")
+    (t.dir / "latest").symlink_to("a")
+    move = "mv", t.dir / "a", t.dir / "latest", t.url
+    t.fails(1, "another source", *move, "--endpoint", proxy(lambda _, target: "latest" in target))
+    assert t.run(*move) == ["move a", "move latest"] and list(t.dir.iterdir()) == []
+
+
+def test_mv_keeps_a_redirect(t, s3):
+    s3.put_object(Bucket=t.bucket, Key="a", WebsiteRedirectLocation="/new", Metadata={"m": "1"})
+    t.run("mv", f"{t.url}/a", f"{t.url}/p/b")
+    t.run("mv", "-r", f"{t.url}/p", f"{t.url}/q")
+    head = s3.head_object(Bucket=t.bucket, Key="q/b")
+    assert (head.get("WebsiteRedirectLocation"), head["Metadata"]) == ("/new", {"m": "1"})
+
+
+@pytest.mark.parametrize("pattern", ["cache\\*", ".\\cache\\", "*.db\r", " *.db", "'*.db'", "\ufeffcache"])
+def test_a_mistyped_exclude_still_protects(t, pattern):
+    t.write("new")
+    for words in ("sync", "--delete", t.dir, t.url), ("rm", "-r", t.url):
+        t.put("cache/a.db", "old")
+        t.fails(0, "seems to mean", *words, "--exclude", pattern)
+        assert set(t.keys()) - {"new"} == {"cache/a.db"}
+    t.fails(0, "did you mean", "cp", "-r", t.url, t.dir, "--exclude", pattern)
+    assert t.files() == ["cache/a.db", "new"]
+
+
+def test_a_backslash_in_brackets_is_only_that(t):
+    t.put("a\\b", "a/b")
+    assert t.fails(0, "", "rm", "-r", t.url, "--exclude", "a[\\]b") == ""
+    assert t.keys() == ["a\\b"]
