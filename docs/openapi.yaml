@@ -1620,7 +1620,7 @@ paths:
       tags: [buckets]
       summary: Let a policy hold for the bucket that it names
       parameters:
-        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would mean", schema: {type: string}}
+        - {name: dry-run, in: query, allowEmptyValue: true, description: "Only say what it would mean. godwit:AdminPolicy is enough for that, but then versions are listed and counted only for a caller who may list them", schema: {type: string}}
         - {name: after, in: query, description: "Of a dry run: only more of what it lists, by the next of the answer before", schema: {type: string}}
         - {$ref: "#/components/parameters/slice"}
         - {$ref: "#/components/parameters/slice-after"}
@@ -1642,6 +1642,7 @@ paths:
                     properties:
                       due_in_day: {type: integer, description: "Versions that are not due yet, but would be within a day"}
                       due_later: {type: integer, description: "Versions that would be due after that"}
+                      without_purpose: {type: integer, description: "Versions that have none of the purposes that a rule demands"}
                       refused: {type: array, description: "Why apply would refuse it as things are", items: {type: string}}
                       listed: {type: array, items: {$ref: "#/components/schemas/Judged"}}
         "400": {$ref: "#/components/responses/Error"}

@@ -128,7 +128,7 @@ static void print_explained(const struct json_node *json)
     }
 }
 
-static void print_dry_run(const struct json_node *json)
+static void print_counts(const struct json_node *json)
 {
     answer_print(json,
                  "of {versions:n} versions, {retained:n} would be retained and "
@@ -137,6 +137,9 @@ static void print_dry_run(const struct json_node *json)
                  "of {due_bytes:size}\n"
                  "{unsealed:n} versions are not sealed (encrypted) as the "
                  "policy requires; applying the policy would not seal them\n");
+    answer_print_set(json,
+                     "{without_purpose?:n} versions have no allowed purpose; "
+                     "they would stay readable\n");
     answer_print_set(json,
                      "{due_in_day?:n} more versions would be removed within a "
                      "day\n");
@@ -149,6 +152,13 @@ static void print_dry_run(const struct json_node *json)
         json,
         "{elsewhere:n} versions are outside the allowed zones and would be "
         "moved; godwit bucket show reports the progress\n");
+}
+
+static void print_dry_run(const struct json_node *json)
+{
+    if (answer_at(json, "versions?") != NULL) { /* the user may list them */
+        print_counts(json);
+    }
     answer_print_each(json, "outside",
                       "the policy would be refused: server {server:n} ({name}) "
                       "is in zone {zone}, and the policy does not allow the "
@@ -272,11 +282,12 @@ static int dry_run(const struct cli_options *o, const struct buf *file,
         .body = file};
     size_t listed = 0;
 
-    p.rc = slices_post(
-        o, PATH, STRINGS("dry-run", ""), file, NULL,
-        STRINGS("versions", "held", "retained", "due", "due_bytes",
-                "due_in_day", "due_later", "elsewhere", "recoded", "unsealed"),
-        &p.page, err);
+    p.rc =
+        slices_post(o, PATH, STRINGS("dry-run", ""), file, NULL,
+                    STRINGS("versions", "held", "retained", "due", "due_bytes",
+                            "due_in_day", "due_later", "elsewhere", "recoded",
+                            "unsealed", "without_purpose"),
+                    &p.page, err);
     if (p.rc != 0) {
         return pager_close(&p);
     }
@@ -358,7 +369,8 @@ static int with_file(const struct cli_options *o, const char *verb,
 {
     struct store_policy *policy = NULL;
     struct buf file = {0};
-    int rc = text_file_value(path, STORE_POLICY_BYTES_MAX, &file, err);
+    int rc = text_file_value(strcmp(path, "-") == 0 ? "/dev/stdin" : path,
+                             STORE_POLICY_BYTES_MAX, &file, err);
 
     if (rc == 0) {
         rc = store_policy_read(file.data, file.len, &policy, err);
@@ -444,7 +456,8 @@ const struct cli_command cli_policy = {
     NULL,
     "manage a bucket's rules for retention, sealing and residency",
     "A policy is a JSON document that names its bucket; docs/operate/POLICY.md "
-    "describes it. The store enforces it against every client.",
+    "describes it. The store enforces it against every client. A FILE of '-' "
+    "is standard input.",
     cli_admin_table,
     CLI_ACT(act, struct cli_options, 2, 3),
     .verbs = verbs,

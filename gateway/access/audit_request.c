@@ -25,6 +25,12 @@ static bool is_write(const struct request *r)
            strcmp(r->method, "OPTIONS") != 0;
 }
 
+/* A lock refuses some changes with another status than 403. */
+static bool is_denied(const struct request *r)
+{
+    return r->status == 403 || (r->status >= 400 && r->rule == AUDIT_BY_LOCK);
+}
+
 _Static_assert((int)STORE_TELLING_DENIED == (int)AUDIT_LEVEL_DENIED &&
                    (int)STORE_TELLING_WRITES == (int)AUDIT_LEVEL_WRITES &&
                    (int)STORE_TELLING_ALL == (int)AUDIT_LEVEL_ALL,
@@ -148,10 +154,11 @@ static uint64_t version_of(const struct request *r)
     return text != NULL && version_id_parse(text, &which, &why) ? which : 0;
 }
 
-/* The admin API names a bucket by a parameter. */
+/* The admin API names a bucket by a parameter. A policy names its own. */
 static const char *bucket_of(const struct request *r)
 {
-    return text_starts(s3_operation(r->op)->name, "Admin")
+    return text_starts(s3_operation(r->op)->name, "Admin") &&
+                   r->op != S3_OP_AdminPolicyPut
                ? request_param(r, "bucket")
                : r->bucket;
 }
@@ -161,7 +168,7 @@ void audit_reply(struct request *r)
     struct audit *a = r->store->audit;
     struct audit_entry e = {.kind = AUDIT_DECISION,
                             .status = (uint16_t)r->status,
-                            .denied = r->status == 403};
+                            .denied = is_denied(r)};
     char hashed[72], begin[BEGIN_SIZE];
     bool hides_key;
 
@@ -184,7 +191,7 @@ void audit_reply(struct request *r)
     set_who(r, &e, begin);
     set_key(r, &e, r->key != NULL ? r->bucket : bucket_of(r), r->key, hashed);
     hides_key = r->key != NULL && audit_hashes_keys(a);
-    add(r, e, e.denied && !hides_key ? r->err.text : "");
+    add(r, e, r->status == 403 && !hides_key ? r->err.text : "");
 }
 
 /* These have entries for other objects than the one in their path. */
@@ -203,7 +210,7 @@ uint64_t audit_reply_delay_ms(const struct request *r)
 
     if (ms > 0 && !logs_other_objects(r) &&
         (is_silent(r) ||
-         !is_wanted(r, r->bucket, r->key, is_write(r), r->status == 403))) {
+         !is_wanted(r, r->bucket, r->key, is_write(r), is_denied(r)))) {
         ms = 0;
     }
     if (in_access_log && store->server_logs != NULL) {

@@ -483,6 +483,15 @@ static bool may_follow_own_fetches(struct request *r, const char *action)
            s3_may_administer(r, "godwit:AdminFetch");
 }
 
+/* A dry run changes nothing, so whoever may read policies may have one. Its
+ * handler decides what it tells of the objects. */
+static bool may_review_policy(struct request *r)
+{
+    return r->op == S3_OP_AdminPolicyPut &&
+           request_param(r, "dry-run") != NULL &&
+           s3_may_administer(r, "godwit:AdminPolicy");
+}
+
 /* Below /-/: root, and whose policy allows "godwit:" and the operation. */
 static bool authorize_admin(struct request *r)
 {
@@ -494,7 +503,7 @@ static bool authorize_admin(struct request *r)
     }
     return (!decision_gives_rights(action) || s3_require_full_key(r)) &&
            (s3_may_administer(r, action) || may_follow_own_fetches(r, action) ||
-            deny(r, action, "this cluster"));
+            may_review_policy(r) || deny(r, action, "this cluster"));
 }
 
 static bool judge_new(struct request *r, const char *action,

@@ -190,6 +190,16 @@ static bool read_state(struct request *r, const struct s3_node *root,
     return good;
 }
 
+static bool has_object_lock(const struct request *r)
+{
+    struct meta_bucket b = {.owner = NULL};
+    bool has = meta_bucket_get(r->store->meta, r->bucket, &b, NULL) == 0 &&
+               b.config[META_CONFIG_OBJECT_LOCK].len > 0;
+
+    meta_bucket_free(&b);
+    return has;
+}
+
 void s3_put_bucket_versioning(struct request *r)
 {
     struct s3_node *root;
@@ -209,6 +219,9 @@ void s3_put_bucket_versioning(struct request *r)
     rc = request_configure(r, r->bucket, META_CONFIG_VERSIONING,
                            bytes_at(&state, sizeof state), &err);
     if (rc == ERR_BUCKET_STATE) {
+        if (has_object_lock(r)) {
+            r->rule = AUDIT_BY_LOCK;
+        }
         reply_error(r, S3_InvalidBucketState,
                     "An Object Lock or replication configuration is present "
                     "on this bucket, so the versioning state cannot be "

@@ -10,6 +10,7 @@
  *                            &slice=N, only of about N versions
  *     DELETE ?bucket=B
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,14 +19,17 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/units.h"
+#include "gateway/access/s3_access.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/policy_notices.h"
 #include "gateway/edge/device_policy.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "policy/kept_locks.h"
+#include "policy/object_facts.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/version_id.h"
 #include "store/expiry/version_end.h"
@@ -64,7 +68,8 @@ struct report {
     struct key_slice slice;
     uint64_t now_ms, versions, held, retained, due, due_bytes, unsealed,
         elsewhere, recoded;
-    uint64_t due_in_day, due_later;
+    uint64_t due_in_day, due_later, without_purpose;
+    const struct store_policy *policy;
     size_t listed;
     char *last; /* key of the last that was listed */
     bool full;  /* and more are to be */
@@ -133,6 +138,19 @@ static void version_json(const struct report *p, const struct policy_seen *seen,
     json_write_end(w);
 }
 
+static bool lacks_purpose(const struct store_policy *policy,
+                          const struct meta_list_entry *e)
+{
+    struct object_facts facts;
+
+    if (e->is_marker) {
+        return false;
+    }
+    object_facts_read(e->attrs, e->attrs_len, &facts);
+    return store_policy_aimless(policy, e->name, strlen(e->name), &facts) !=
+           NULL;
+}
+
 static int see(void *arg, const struct policy_seen *seen, struct err *err)
 {
     struct report *p = arg;
@@ -157,6 +175,7 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
         ++*(end_ms <= p->now_ms + DAY_MS ? &p->due_in_day : &p->due_later);
     }
     p->unsealed += seen->unsealed_by != NULL;
+    p->without_purpose += lacks_purpose(p->policy, seen->entry);
     p->elsewhere += seen->elsewhere;
     p->recoded += seen->verdict.recoded_by != NULL &&
                   seen->verdict.recode_ms <= p->now_ms;
@@ -193,6 +212,7 @@ static int report_json(struct report *p, const struct store_policy *policy,
                                      after != NULL ? mem_strdup(after) : NULL};
     int rc;
 
+    p->policy = policy;
     json_write_array(w, "listed");
     rc = policy_walk(
         &(struct policy_walk){.store = p->request->store,
@@ -224,6 +244,7 @@ static int report_json(struct report *p, const struct store_policy *policy,
         json_write_u64(w, "elsewhere", p->elsewhere);
         json_write_u64(w, "recoded", p->recoded);
         json_write_u64(w, "unsealed", p->unsealed);
+        json_write_u64(w, "without_purpose", p->without_purpose);
         admin_write_slice(p->request, &p->slice);
     }
     free(place.key);
@@ -463,6 +484,32 @@ static void put_refused(struct request *r, const struct meta_bucket *bucket,
 
 /* ---- POST ---- */
 
+/* Whoever may only read policies must be able to list the bucket. Even counts
+ * would reveal its keys, since the caller chooses the prefixes of the rules. */
+static bool may_see_versions(struct request *r, const struct meta_bucket *b)
+{
+    enum audit_rule rule = r->rule; /* that of the operation itself */
+    bool may = s3_may_administer(r, "godwit:AdminPolicyPut") ||
+               s3_may(r, "s3:ListBucketVersions", b->name, NULL) ||
+               (b->config[META_CONFIG_VERSIONING].len == 0 &&
+                s3_may(r, "s3:ListBucket", b->name, NULL));
+
+    r->rule = rule;
+    return may;
+}
+
+static void put_no_versions(const struct report *p)
+{
+    struct request *r = p->request;
+
+    json_write_raw(r->json, "listed", "[]");
+    json_write_text(r->json, "next", "");
+    json_write_u64(r->json, "now_ms", p->now_ms);
+    notices_add(r,
+                "the effect on existing objects is not shown, because that "
+                "needs s3:ListBucketVersions on the whole bucket");
+}
+
 static int dry_run(struct request *r, const struct meta_bucket *bucket,
                    const struct store_policy *policy, struct err *err)
 {
@@ -488,6 +535,10 @@ static int dry_run(struct request *r, const struct meta_bucket *bucket,
     }
     put_outside(r, policy);
     put_refused(r, bucket, policy);
+    if (!may_see_versions(r, bucket)) {
+        put_no_versions(&p);
+        return 0;
+    }
     return report_json(&p, policy, err);
 }
 
@@ -520,6 +571,10 @@ static int propose(struct request *r, const char *bucket, const void *value,
         return err_wrap(err, ERR_UNAVAILABLE,
                         "the policy is in effect, but its redact settings were "
                         "not updated for all devices: apply the policy again");
+    }
+    if (rc == ERR_POLICY && p.body == COMMAND_REFUSED_WEAKER) {
+        r->rule = AUDIT_BY_LOCK; /* the audit log has it as denied */
+        snprintf(r->bucket, sizeof r->bucket, "%s", bucket);
     }
     return rc == ERR_POLICY ? admin_refuse(r, S3_PreconditionFailed, "%s",
                                            command_refusal_text(p.body))
@@ -620,6 +675,7 @@ static int judge_new(struct request *r, const struct meta_bucket *b,
     int rc = is_inside(r, policy) ? judge_format(r, policy) : ADMIN_REPLIED;
 
     if (rc == 0 && weakened != NULL) {
+        r->rule = AUDIT_BY_LOCK;
         rc = err_set(err, ERR_PRECONDITION,
                      "weakens rule %s, which has compliance retention",
                      weakened->name);

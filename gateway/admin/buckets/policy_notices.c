@@ -1,5 +1,6 @@
 #include "gateway/admin/buckets/policy_notices.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/json/json_tree.h"
@@ -122,8 +123,29 @@ static void say_ends(const struct store_policy *old,
     }
 }
 
+static void say_purposes(const struct store_words *words, struct buf *lines)
+{
+    for (size_t i = 0; i < words->count; i++) {
+        if (strchr(words->items[i], ',') != NULL) {
+            buf_str(lines, "purpose: ");
+            json_write_quoted(lines, words->items[i]);
+            buf_str(lines, " is one value; write several as [\"a\", \"b\"]\n");
+        }
+    }
+}
+
 static void say_rule(const struct store_rule *rule, struct buf *lines)
 {
+    say_purposes(&rule->purposes, lines);
+    for (size_t i = 0; i < rule->openers.count; i++) {
+        if (text_starts(rule->openers.items[i], "arn:")) {
+            buf_str(lines, "may_open: ");
+            json_write_quoted(lines, rule->openers.items[i]);
+            buf_str(lines,
+                    " is an ARN, and grants nothing; write the name as godwit "
+                    "audit ls does, such as /ann\n");
+        }
+    }
     if (rule->at_end == STORE_END_ERASE) {
         buf_str(lines, "whenever the rule ");
         json_write_quoted(lines, rule->name);
@@ -380,9 +402,10 @@ static void check_sites(struct request *r)
     buf_free(&urls);
 }
 
-static bool has_versions(struct request *r, const char *bucket)
+static bool has_versions(struct request *r, const char *bucket,
+                         const char *prefix)
 {
-    struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, "");
+    struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, prefix);
     bool has = meta_cursor_next(&c) != NULL;
 
     return meta_cursor_close(&c, 0, NULL) != 0 || has;
@@ -394,13 +417,34 @@ static void check_zones(struct request *r, const struct meta_bucket *bucket,
     struct store_policy *old = policy_of_bucket(bucket);
 
     if (new->realm != 0 && (old == NULL || old->realm != new->realm) &&
-        has_versions(r, new->bucket)) {
+        has_versions(r, new->bucket, "")) {
         notices_add(r,
                     "the existing objects can leave old copies outside the "
                     "zones for 8 days, even on servers that join later, and in "
                     "backups of the catalogue; a new bucket avoids that");
     }
     store_policy_free(old);
+}
+
+/* A bucket may well have a folder of its own name. Only that folder is looked
+ * for, so that the warning cannot be used to search for keys. */
+static void check_prefixes(struct request *r, const struct store_policy *new)
+{
+    char folder[META_BUCKET_MAX + sizeof "/"];
+
+    snprintf(folder, sizeof folder, "%s/", new->bucket);
+    for (size_t i = 0; i < new->count; i++) {
+        if (!text_starts(new->rules[i].prefix, folder)) {
+            continue;
+        }
+        if (!has_versions(r, new->bucket, folder)) {
+            notices_add(r,
+                        "rules[%zu].prefix: no key begins with %s; write a "
+                        "folder without the bucket",
+                        i, folder);
+        }
+        return;
+    }
 }
 
 static void check_store(struct request *r, const struct meta_bucket *bucket,
@@ -417,6 +461,7 @@ static void check_store(struct request *r, const struct meta_bucket *bucket,
     }
     if (new != NULL) {
         check_zones(r, bucket, new);
+        check_prefixes(r, new);
         check_sites(r);
     }
 }

@@ -9,7 +9,7 @@ import types
 
 from model.ledger import BUCKET
 from model.machines import succeeded
-from model.rules import Fault, Rule, at_end, begin, need, observe, restored, soon, step
+from model.rules import Fault, Rule, at_end, begin, need, observe, restored, soon, step, wait_for
 
 # The operation that is logged for each command that changes something whenever it succeeds. The first match counts.
 OPERATIONS = {
@@ -121,6 +121,25 @@ def send_audited_requests(w, kind, count):
             raise Fault(Rule.CALM, f"a request is refused with {reply.status} {reply.code}", reply.body)
         fields = {"request": reply.headers["x-amz-request-id"].lower(), "kind": "decision"}
         w.audit.requests.append(Event(f"{method} at {server.name}", fields, began_ms, now_ms()))
+
+
+@step(weight=1.5, how=("apply", "rm"))
+def try_to_end_compliance(w, how):
+    """The rule is on a bucket of its own, which is empty and so can be removed with it."""
+    def rules(minimum):
+        return w.shell.write("compliance.json", {"version": 1, "bucket": bucket, "rules": [
+            {"name": "law", "retention": {"minimum": minimum, "mode": "compliance"}}]})
+
+    need(w.store.ask("audit level --json").json["level"] != "none")
+    bucket = w.ledger.name("records")
+    w.store.order(f"mb {bucket}")
+    w.store.order("policy apply " + rules("6y"))
+    command = "policy apply " + rules("1d") if how == "apply" else f"policy rm {bucket}"
+    if w.store.ask(command, quiet=False).ok:
+        raise Fault(Rule.FINAL, "a rule in compliance mode is weakened", command)
+    if not wait_for(lambda: any(e["denied"] and e["bucket"] == bucket for e in entries(w))):
+        raise Fault(Rule.KEPT, "the audit log lacks a refused attempt on a rule in compliance mode", command)
+    w.store.order(f"rb {bucket}")
 
 
 @step(weight=1.5, who=("root", "auditor"))
