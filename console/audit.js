@@ -21,8 +21,8 @@ async function settings(s) {
     field("Requests to record", choice("level", LEVELS, s.level)),
     field("Object names", choice("keys",
       [["plain", "Plain"], ["hashed", "Hashed"]], s.keys)),
-    field("Days to keep", { name: "days", type: "number", min: 0,
-      step: "any", value: s.keep_ms / DAY_MS }, "0 keeps entries forever."),
+    field("Days to keep", { name: "days", type: "number", min: 0, required: true,
+      step: "any", value: s.keep_ms / DAY_MS }, "Older entries are deleted for good. 0 keeps all."),
   ], act: async ({ level, keys, days }) => {
     await unchanged(s, admin("GET", "audit", { state: "" }), ["level", "keys", "keep_ms"]);
     await admin("POST", "audit", { level, keys, keep_ms: Math.round(days * DAY_MS) });

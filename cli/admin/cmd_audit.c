@@ -14,6 +14,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
 #include "meta/tables/audit/audit_check.h"
 #include "store/documents/version_id.h"
 
@@ -140,12 +141,16 @@ static int read_since(const struct options *o, uint64_t *out, struct err *err)
         *out = now > ago ? now - ago : 1;
         return 0;
     }
-    return text_parse_day_or_time(o->since, out)
-               ? 0
-               : err_set(err, ERR_BAD_INPUT,
-                         "--since %s: expected a time such as "
-                         "2026-11-23T01:02:03Z or a duration such as 24h%s%s",
-                         o->since, typed_colon(cause), cause);
+    if (!text_parse_day_or_time(o->since, out)) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--since %s: expected a time such as "
+                       "2026-11-23T01:02:03Z or a duration such as 24h%s%s",
+                       o->since, typed_colon(cause), cause);
+    }
+    if (*out > clock_real_ms()) {
+        warnings_show("--since is in the future by this computer's clock");
+    }
+    return 0;
 }
 
 /* The log calls root by its access key, and a user in root's account /NAME, so
