@@ -15,7 +15,7 @@ import { traffic } from "./traffic.js";
  */
 export function condition(s, tag) {
   const [health, ...more] = notices(s);
-  return [div("tiles wide", notice({ ...health, topic: "Health" }, tag),
+  return [div("tiles wide", notice({ ...health, topic: s.standing === "drill" ? "Test restore" : "Health" }, tag),
     notice({ ...redundancy(s), topic: "Redundancy" })), ...more.map((found) => notice(found))];
 }
 

@@ -459,6 +459,10 @@ static bool print_status(const char *endpoint, const struct json_node *json)
     answer_print(json, "  godwit {version}  erasure code {ec}  up ");
     print_uptime(answer_u64(json, "uptime_s"));
     putchar('\n');
+    if (answer_is(json, "standing?", "drill")) {
+        puts(
+            "Drill      This is a test restore (a drill), not the live store.");
+    }
     healthy = print_health(json);
     print_warnings(json);
     print_drives(json);

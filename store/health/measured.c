@@ -110,9 +110,7 @@ static void name_paused_jobs(const struct jobs *jobs, struct err *out)
     struct job *job;
 
     for (size_t i = 0; (job = jobs_at(jobs, i)) != NULL; i++) {
-        struct job_progress p;
-        job_look(job, &p);
-        if (p.state == JOB_PAUSED) {
+        if (job_is_paused_by_operator(job)) {
             buf_printf(&names, "%s%s", names.len > 0 ? ", " : "",
                        job_kind(job)->name);
         }

@@ -132,6 +132,16 @@ void job_look(struct job *j, struct job_progress *out)
     }
 }
 
+bool job_is_paused_by_operator(struct job *j)
+{
+    bool paused;
+
+    pthread_mutex_lock(&j->mutex);
+    paused = j->paused;
+    pthread_mutex_unlock(&j->mutex);
+    return paused;
+}
+
 const struct job_kind *job_kind(const struct job *j)
 {
     return j->kind;

@@ -149,6 +149,8 @@ struct job_progress {
     uint64_t rounds;  /* completed since the start */
 };
 void job_look(struct job *job, struct job_progress *out);
+/* JOB_PAUSED is also the state of a job that the store holds back (may_run). */
+bool job_is_paused_by_operator(struct job *job);
 const struct job_kind *job_kind(const struct job *job);
 
 #endif

@@ -148,6 +148,12 @@ def test_a_copy_keeps_what_it_owes_until_it_is_live(world, make_server, tmp):
     assert "this is a drill" in resume(copy, "--yes")
     assert status(copy)["standing"] == "drill" and "store-not-live" in alarms(copy)
     wait(lambda: ask(copy, "links")["links"][0]["owed"] == 2)
+    wait(lambda: [job["state"] for job in json.loads(copy.cli("job", "ls", "--json").stdout)
+                  if job["name"] == "link_checks"] == ["paused"])
+    copy.cli("job", "pause", "scrubber")
+    said = wait(lambda: [found["says"] for found in status(copy)["findings"] if found["name"] == "job-paused"])
+    assert said == ["paused: scrubber"]
+    assert b"test restore" in copy.cli("status", check=False).stdout
     let_jobs_run(copy, SENDERS, timeout=120)
     assert world.outside() == before
     assert ask(copy, "links")["links"][0]["failed"] == 0
