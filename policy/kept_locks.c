@@ -9,7 +9,14 @@
 #include "base/text.h"
 #include "policy/store_policy.h"
 
+enum namesakes {
+    NAMESAKE_IS_REFUSED, /* if it weakens a compliance minimum */
+    NAMESAKE_MAY_LOWER,  /* also, it may lower a governance minimum */
+    NAMESAKE_IS_OLDER,   /* it is an earlier state, and no mistake */
+};
+
 struct merge {
+    enum namesakes namesakes;
     struct store_policy *old, *new;
     struct json_writer w;
     unsigned renamed; /* the last number in a name that was made up */
@@ -59,7 +66,8 @@ static bool is_lowered(const struct merge *m, const struct store_rule *rule)
 static bool is_kept(const struct merge *m, const struct store_rule *rule)
 {
     return store_policy_ends_lock(rule, m->new) &&
-           !(has_rule(m->new, rule->name) &&
+           !(m->namesakes != NAMESAKE_IS_OLDER &&
+             has_rule(m->new, rule->name) &&
              store_policy_unlocks(rule, m->new).compliance_ms != 0);
 }
 
@@ -134,9 +142,10 @@ static void write_policy(struct merge *m, const char *present,
 
 /* Returns true if a minimum was lowered. */
 static bool merge_locks(const char *present, const struct json_node *next,
-                        bool may_lower, struct buf *out, struct buf *lines)
+                        enum namesakes namesakes, struct buf *out,
+                        struct buf *lines)
 {
-    struct merge m = {.old = NULL};
+    struct merge m = {.namesakes = namesakes};
     bool valid =
         store_policy_read(present, strlen(present), &m.old, NULL) == 0 &&
         (next == NULL ||
@@ -146,7 +155,8 @@ static bool merge_locks(const char *present, const struct json_node *next,
 
     for (size_t i = 0; valid && i < m.old->count; i++) {
         struct store_rule *rule = &m.old->rules[i];
-        if (may_lower && is_lowered(&m, rule)) { /* only its hold can stay */
+        if (namesakes == NAMESAKE_MAY_LOWER &&
+            is_lowered(&m, rule)) { /* only its hold can stay */
             rule->minimum_ms = 0;
             rule->mode = STORE_MODE_NONE;
             lowered = true;
@@ -174,11 +184,17 @@ static bool merge_locks(const char *present, const struct json_node *next,
 void kept_locks_add(const char *present, const struct json_node *next,
                     struct buf *out, struct buf *lines)
 {
-    (void)merge_locks(present, next, false, out, lines);
+    (void)merge_locks(present, next, NAMESAKE_IS_REFUSED, out, lines);
 }
 
 bool kept_locks_add_declared(const char *present, const struct json_node *next,
                              struct buf *out, struct buf *lines)
 {
-    return merge_locks(present, next, true, out, lines);
+    return merge_locks(present, next, NAMESAKE_MAY_LOWER, out, lines);
+}
+
+void kept_locks_add_to_older(const char *present, const struct json_node *older,
+                             struct buf *out, struct buf *lines)
+{
+    (void)merge_locks(present, older, NAMESAKE_IS_OLDER, out, lines);
 }

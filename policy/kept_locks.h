@@ -28,5 +28,9 @@ void kept_locks_add(const char *present, const struct json_node *next,
  * existing versions must then be given that retention before @out is stored. */
 bool kept_locks_add_declared(const char *present, const struct json_node *next,
                              struct buf *out, struct buf *lines);
+/* Like kept_locks_add, for a policy that a restore brings back. Every lock is
+ * added, including a compliance minimum that has been raised since. */
+void kept_locks_add_to_older(const char *present, const struct json_node *older,
+                             struct buf *out, struct buf *lines);
 
 #endif

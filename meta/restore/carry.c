@@ -102,8 +102,8 @@ static int carry_rules(struct meta_db *later, struct step *s, uint64_t bucket,
     buf_str(&then, ""); /* without a policy, the tree has no root */
     if (rc == 0 && now.len > 0) {
         struct json_tree *tree = json_tree_of((const char *)then.data);
-        kept_locks_add((const char *)now.data, json_tree_root(tree), &merged,
-                       &added);
+        kept_locks_add_to_older((const char *)now.data, json_tree_root(tree),
+                                &merged, &added);
         json_tree_free(tree);
     }
     if (added.len > 0) {

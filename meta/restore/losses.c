@@ -10,6 +10,7 @@
 #include "meta/db/stage.h"
 #include "meta/db/stored_lock.h"
 #include "meta/read/meta_internal.h"
+#include "meta/restore/provider_rules.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/keys/command_secret.h"
@@ -81,7 +82,10 @@ static const struct loss_kind kinds[] = {
      OF_NEWER, false, "SELECT name, name, id FROM bucket",
      "SELECT ?2 FROM bucket WHERE name = ?1"},
     {"users that get their old policy back", OF_BACKUP, false,
-     "SELECT name, name, policy FROM user",
+     "SELECT name, name, policy FROM user WHERE NOT " IS_PROVIDER,
+     "SELECT 1 FROM user WHERE name = ?1 AND policy <> ?2"},
+    {"identity providers that lose later settings or rules", OF_BACKUP, false,
+     "SELECT " PROVIDER_LABEL ", name, policy FROM user WHERE " IS_PROVIDER,
      "SELECT 1 FROM user WHERE name = ?1 AND policy <> ?2"},
     {"groups that get their old policy or members back", OF_BACKUP, false,
      "SELECT name, name, policy, (SELECT group_concat(user) FROM group_member"

@@ -15,7 +15,7 @@
 struct err;
 struct meta_db;
 
-#define LOSS_KINDS 33
+#define LOSS_KINDS 34
 
 /* The sums over all partitions. They start zeroed. */
 struct losses {

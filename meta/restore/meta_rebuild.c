@@ -826,9 +826,9 @@ int meta_rebuild(struct meta_rebuild *r, struct err *err)
     return rc;
 }
 
-static int backup_one(const char *dir, const struct meta_backup_info *who,
-                      bool log, struct backup_root *root,
-                      struct meta_backup **out, struct err *err)
+int meta_rebuild_backup_one(const char *dir, const struct meta_backup_info *who,
+                            bool log, struct backup_root *root,
+                            struct meta_backup **out, struct err *err)
 {
     char *db = mem_printf("%s/" CATALOGUE_FILE, dir);
     char *full = mem_printf("%s/backup.db", dir);
@@ -863,32 +863,4 @@ static int backup_one(const char *dir, const struct meta_backup_info *who,
     free(full);
     free(db);
     return rc;
-}
-
-int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
-                        unsigned partitions, bool log, struct backup_root *root,
-                        struct meta_backup **out, struct err *err)
-{
-    struct meta_backup *first = NULL, *b = NULL;
-    struct meta_backup_info info = *who;
-    int rc = 0;
-
-    info.partitions = partitions > 1 ? (uint16_t)partitions : 0;
-    for (unsigned i = 0; rc == 0 && (i == 0 || i < partitions); i++) {
-        char *one = meta_partition_dir(dir, i);
-        info.partition = (uint16_t)i;
-        rc = backup_one(one, &info, log, root, &b, err);
-        if (rc == 0 && first != NULL) {
-            meta_backup_add(first, b);
-        } else if (rc == 0) {
-            first = b;
-        }
-        free(one);
-    }
-    if (rc != 0) {
-        meta_backup_free(first);
-        return rc;
-    }
-    *out = first;
-    return 0;
 }

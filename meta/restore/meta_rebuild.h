@@ -75,7 +75,8 @@ struct meta_rebuild {
     struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
     meta_readings_span_f readings_span;
     meta_arns_f arns_of;
-    const char *(*aws_policy)(const char *arn); /* as in rights.h */
+    const char *(*aws_policy)(const char *arn);       /* as in rights.h */
+    const char *(*built_in_policy)(const char *name); /* provider_rules.h */
     /* Allows an existing catalogue in @dir to be renamed and replaced. */
     bool replace;
     bool dry_run; /* @confirm will end the rebuild */
@@ -147,5 +148,9 @@ int meta_find_aside(const char *dir, char **aside, struct err *err);
 int meta_rebuild_backup(const char *dir, const struct meta_backup_info *who,
                         unsigned partitions, bool log, struct backup_root *root,
                         struct meta_backup **out, struct err *err);
+/* The same for the one partition in the folder @dir, which must be writable. */
+int meta_rebuild_backup_one(const char *dir, const struct meta_backup_info *who,
+                            bool log, struct backup_root *root,
+                            struct meta_backup **out, struct err *err);
 
 #endif

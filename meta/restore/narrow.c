@@ -24,7 +24,7 @@ static void take(struct command_bytes value, struct buf *out)
     }
 }
 
-static struct json_tree *parse(struct command_bytes text)
+struct json_tree *narrow_parse(struct command_bytes text)
 {
     struct json_tree *tree = NULL;
 
@@ -278,7 +278,7 @@ static void merge_policies(const struct json_node *then,
 void narrow_policy(struct command_bytes then, struct command_bytes now,
                    struct buf *out)
 {
-    struct json_tree *a = parse(then), *b = parse(now);
+    struct json_tree *a = narrow_parse(then), *b = narrow_parse(now);
     const struct json_node *old = json_at(json_tree_root(a), "Statement");
     const struct json_node *new = json_at(json_tree_root(b), "Statement");
 
@@ -325,7 +325,8 @@ static bool are_covered(const struct json_node *parts, bool denying,
 
 bool narrow_is_within(const struct buf *a, const struct buf *b)
 {
-    struct json_tree *x = parse(bytes_of_buf(a)), *y = parse(bytes_of_buf(b));
+    struct json_tree *x = narrow_parse(bytes_of_buf(a)),
+                     *y = narrow_parse(bytes_of_buf(b));
     bool within = x != NULL && y != NULL &&
                   are_covered(json_tree_root(x), false, json_tree_root(y)) &&
                   are_covered(json_tree_root(y), true, json_tree_root(x));
@@ -333,6 +334,52 @@ bool narrow_is_within(const struct buf *a, const struct buf *b)
     json_tree_free(x);
     json_tree_free(y);
     return within;
+}
+
+bool narrow_allows_no_more(const char *policy, const struct buf *others)
+{
+    struct json_tree *x = json_tree_of(policy),
+                     *y = narrow_parse(bytes_of_buf(others));
+    bool within = x != NULL && y != NULL &&
+                  are_covered(json_tree_root(x), false, json_tree_root(y));
+
+    json_tree_free(x);
+    json_tree_free(y);
+    return within;
+}
+
+/* Returns one policy with the statements of all @policies. */
+static struct json_tree *join_policies(const struct buf *policies,
+                                       struct buf *text)
+{
+    struct json_tree *all = narrow_parse(bytes_of_buf(policies));
+    struct json_writer w = json_write_start(text);
+
+    json_write_text(&w, "Version", "2012-10-17");
+    json_write_array(&w, "Statement");
+    EACH_ITEM (policy, json_tree_root(all)) {
+        EACH_ITEM (s, json_at(policy, "Statement")) {
+            copy_node(&w, NULL, s);
+        }
+    }
+    json_write_end(&w);
+    json_write_finish(&w);
+    json_tree_free(all);
+    return narrow_parse(bytes_of_buf(text));
+}
+
+void narrow_identity_policies(const struct buf *a, const struct buf *b,
+                              struct buf *out)
+{
+    struct buf a_text = {0}, b_text = {0};
+    struct json_tree *x = join_policies(a, &a_text),
+                     *y = join_policies(b, &b_text);
+
+    merge_policies(json_tree_root(x), json_tree_root(y), out);
+    json_tree_free(x);
+    json_tree_free(y);
+    buf_free(&a_text);
+    buf_free(&b_text);
 }
 
 /* ---- public access blocks, as s3_public_access_judge writes them ---- */
@@ -380,11 +427,23 @@ static unsigned granted(const struct acl *acl, const struct acl_grant *to)
     for (size_t i = 0; i < acl->count; i++) {
         const struct acl_grant *g = &acl->grants[i];
         if (g->grantee == ACL_ALL_USERS ||
+            (g->grantee == ACL_AUTHENTICATED_USERS &&
+             to->grantee == ACL_USER) ||
             (g->grantee == to->grantee && strcmp(g->name, to->name) == 0)) {
             all |= g->permission;
         }
     }
     return all;
+}
+
+static void keep_bits(const struct acl_grant *g, unsigned bits, struct acl *out)
+{
+    for (unsigned bit = ACL_READ; bit <= ACL_WRITE_ACP; bit <<= 1) {
+        if ((bits & bit) != 0 &&
+            acl_add(out, bit, g->grantee, g->name, NULL) != 0) {
+            break;
+        }
+    }
 }
 
 /* Returns false if some of @g is lost. */
@@ -396,12 +455,7 @@ static bool keep_grant(const struct acl_grant *g, const struct acl *now,
     if (left == g->permission || strcmp(g->name, out->owner) == 0) {
         return acl_add(out, g->permission, g->grantee, g->name, NULL) == 0;
     }
-    for (unsigned bit = ACL_READ; bit <= ACL_WRITE_ACP; bit <<= 1) {
-        if ((left & bit) != 0 &&
-            acl_add(out, bit, g->grantee, g->name, NULL) != 0) {
-            break;
-        }
-    }
+    keep_bits(g, left, out);
     return false;
 }
 
@@ -416,6 +470,14 @@ void narrow_bucket_acl(struct command_bytes then, struct command_bytes now,
         acl_begin(&both, old.owner);
         for (size_t i = 0; i < old.count; i++) {
             whole &= keep_grant(&old.grants[i], &new, &both);
+        }
+        /* A later grantee may have been one of a group that has lost access. */
+        for (size_t i = 0; i < new.count && !whole; i++) {
+            struct acl_grant g = new.grants[i];
+            g.permission &= ~granted(&both, &g);
+            if (g.permission != 0 && strcmp(g.name, old.owner) != 0) {
+                keep_bits(&g, g.permission & granted(&old, &g), &both);
+            }
         }
     }
     if (whole) {
@@ -465,75 +527,4 @@ void narrow_object_acl(struct command_bytes then, struct command_bytes now,
     }
     put_bytes(out, rest.p, rest.left);
     buf_free(&acl);
-}
-
-/* ---- identity providers (store/identity/provider.h) ---- */
-
-/* A rule is its id, and then its policies, each after a comma. */
-static void narrow_rule(struct json_writer *w, const struct json_node *then,
-                        const char *now)
-{
-    char *later = mem_printf("%s,", now);
-    const size_t id_len = strcspn(now, ",");
-    struct buf rule = {0};
-
-    buf_printf(&rule, "%.*s", (int)id_len, now);
-    for (const char *at = strchr(then->text, ','); at != NULL;
-         at = strchr(at + 1, ',')) {
-        int len = 1 + (int)strcspn(at + 1, ",");
-        char *policy = mem_printf("%.*s,", len, at);
-        if (strstr(later, policy) != NULL) {
-            buf_printf(&rule, "%.*s", len, at);
-        }
-        free(policy);
-    }
-    if (rule.len > id_len) {
-        json_write_text(w, then->name, (const char *)rule.data);
-    }
-    buf_free(&rule);
-    free(later);
-}
-
-static bool admits(const char *setting)
-{
-    return text_starts(setting, "rule:") || text_starts(setting, "client:") ||
-           strcmp(setting, "keys") == 0 ||
-           strcmp(setting, "policy_claim") == 0 ||
-           strcmp(setting, "nested") == 0;
-}
-
-static void narrow_settings(struct json_writer *w, const struct json_node *then,
-                            const struct json_node *now)
-{
-    json_write_object(w, then->name);
-    for (const struct json_node *n = then->first; n != NULL; n = n->next) {
-        const struct json_node *later = json_tree_member(now, n->name);
-        if (!admits(n->name) || is_same(n, later)) {
-            copy_node(w, n->name, n);
-        } else if (later != NULL && text_starts(n->name, "rule:")) {
-            narrow_rule(w, n, later->text);
-        }
-    }
-    json_write_end(w);
-}
-
-void narrow_provider(struct command_bytes then, struct command_bytes now,
-                     struct buf *out)
-{
-    struct json_tree *a = parse(then), *b = parse(now);
-    const struct json_node *old = json_tree_root(a), *new = json_tree_root(b);
-
-    if (old != NULL && is_same(json_at(old, "id"), json_at(new, "id"))) {
-        struct json_writer w = json_write_start(out);
-        for (const struct json_node *n = old->first; n != NULL; n = n->next) {
-            if (strcmp(n->name, "about") == 0) {
-                narrow_settings(&w, n, json_at(new, "about"));
-            } else {
-                copy_node(&w, n->name, n);
-            }
-        }
-        json_write_finish(&w);
-    }
-    json_tree_free(a);
-    json_tree_free(b);
 }

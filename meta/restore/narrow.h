@@ -12,6 +12,7 @@
 #include "meta/command/command.h"
 
 struct buf;
+struct json_tree;
 
 #define NARROW_ACL_ATTRIBUTE "godwit-acl"
 
@@ -25,10 +26,17 @@ narrow_f narrow_public_access;
 narrow_f narrow_bucket_acl;
 /* Of a version's attributes, this changes only the ACL. */
 narrow_f narrow_object_acl;
-narrow_f narrow_provider;
 
 /* Returns true if the policies @a together are known to allow no more than the
  * policies @b, whatever other policies apply. Both are JSON arrays. */
 bool narrow_is_within(const struct buf *a, const struct buf *b);
+/* Returns true if the policies @others are known to have all the Allows of
+ * @policy. */
+bool narrow_allows_no_more(const char *policy, const struct buf *others);
+/* Like narrow_policy, for two arrays of identity policies. */
+void narrow_identity_policies(const struct buf *a, const struct buf *b,
+                              struct buf *out);
+/* Returns NULL if the value is missing, or is not JSON. */
+struct json_tree *narrow_parse(struct command_bytes text);
 
 #endif

@@ -21,6 +21,7 @@
 #include "meta/restore/meta_aside.h"
 #include "meta/restore/meta_rebuild.h"
 #include "meta/restore/old_names.h"
+#include "meta/restore/provider_rules.h"
 #include "meta/restore/renames.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/rights.h"
@@ -773,9 +774,10 @@ static int revive_all(struct carrying *c)
     return merge_ledgers(c);
 }
 
+/* Gives the users and policies of the new catalogue, as they were, in @then. */
 static int carry_into(const struct survivors *r, struct survivor *made,
-                      struct renames *renames, struct buf *report,
-                      struct err *err)
+                      struct renames *renames, struct site_items *then,
+                      struct buf *report, struct err *err)
 {
     static const struct command none;
     struct carrying c = {
@@ -810,6 +812,8 @@ static int carry_into(const struct survivors *r, struct survivor *made,
         buf_str(report,
                 "To undo those removals too, restore with --revive-users.\n");
     }
+    *then = c.base.present;
+    c.base.present = (struct site_items){.count = 0};
     site_items_free(&c.facts);
     access_copy_free(&c.base);
     return rc;
@@ -818,6 +822,7 @@ static int carry_into(const struct survivors *r, struct survivor *made,
 static int carry(const struct survivors *r, struct renames *renames,
                  struct buf *report, struct err *err)
 {
+    struct site_items then;
     struct survivor made;
     int rc;
 
@@ -828,14 +833,17 @@ static int carry(const struct survivors *r, struct renames *renames,
     if (rc != 0) {
         return rc;
     }
-    rc = carry_into(r, &made, renames, report, err);
+    rc = carry_into(r, &made, renames, &then, report, err);
     survivor_close(&made);
     for (size_t i = 0; i < r->count && rc == 0; i++) {
         if (survivors_is_latest(r, &r->copies[i])) {
-            rc = withdrawn_carry(mode_of(r), r->copies[i].dir, r->made, report,
-                                 err);
+            const struct rule_policies policies = {&then, &r->copies[i].present,
+                                                   r->rebuild->built_in_policy};
+            rc = withdrawn_carry(mode_of(r), r->copies[i].dir, r->made,
+                                 &policies, report, err);
         }
     }
+    site_items_free(&then);
     return rc;
 }
 

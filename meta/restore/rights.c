@@ -122,6 +122,16 @@ static const char *in_effect(const struct json_tree *record)
     return NULL;
 }
 
+char *rights_document(const struct site_item *policy)
+{
+    struct json_tree *record = json_tree_of(site_text(policy));
+    const char *document = in_effect(record);
+    char *copy = document != NULL ? mem_strdup(document) : NULL;
+
+    json_tree_free(record);
+    return copy;
+}
+
 /* Returns false if the policy's document is not known. */
 static bool add_attached(struct side *s, const char *arn)
 {

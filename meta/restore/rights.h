@@ -13,6 +13,8 @@
 /* Appends to @out the managed policies that are attached to @holder. */
 void rights_attached(const struct site_item *holder,
                      const struct site_items *all, struct site_items *out);
+/* Gives the version in effect of the managed @policy, or NULL. */
+char *rights_document(const struct site_item *policy);
 /* Returns true if a policy of @holder may have a statement that denies. */
 bool rights_may_deny(const struct site_item *holder,
                      const struct site_items *all);

@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "base/buf.h"
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
@@ -13,6 +14,7 @@
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/narrow.h"
+#include "meta/restore/provider_rules.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/users/command_user.h"
@@ -67,7 +69,32 @@ _Static_assert(META_CONFIG_POLICY == 3 && META_CONFIG_ACL == 4 &&
 #define USES_LEFT "SELECT min(?4, ifnull(max(uses), 0)) FROM "
 #define SET_USES " SET uses = CAST(?4 AS INTEGER)"
 
+/* These kinds are found by provider_rules.h. */
+enum { PROVIDERS, RULE_POLICIES };
+
 static const struct kind kinds[] = {
+    [PROVIDERS] =
+        {CHANGE_PROVIDER,
+         "Identity providers that stay removed or keep later restrictions",
+         false,
+         NULL,
+         "SELECT " PROVIDER_LABEL
+         ", name, 0, 0, policy FROM user WHERE " IS_PROVIDER,
+         "SELECT (SELECT policy FROM user WHERE name = ?1)",
+         {"DELETE FROM user WHERE name = ?1 AND ?4 IS NULL",
+          "UPDATE user SET policy = ?4 WHERE name = ?1"}},
+    [RULE_POLICIES] =
+        {CHANGE_PROVIDER,
+         "Policies that the providers' rules need for that",
+         false,
+         NULL,
+         NULL,
+         NULL,
+         {"INSERT OR IGNORE INTO user (name, created, policy) VALUES (?1, ?2, "
+          "?4)",
+          "INSERT OR REPLACE INTO site_item SELECT ?5, ?6, ?7, ?8, ?9, ''"
+          " WHERE ?5 NOT NULL AND changes() > 0"
+          " AND EXISTS (SELECT 1 FROM site_item)"}},
     {CHANGE_BUCKET_ACCESS, "Bucket policies that keep later restrictions",
      false, narrow_policy, SETTING(3)},
     {CHANGE_BUCKET_ACCESS, "Bucket ACLs that keep later restrictions", false,
@@ -83,16 +110,6 @@ static const struct kind kinds[] = {
      VERSIONS("attrs", SAME_VERSION),
      {"UPDATE version SET attrs = ?4" SAME_VERSION,
       "UPDATE history SET attrs = ?4" SAME_VERSION}},
-    {CHANGE_PROVIDER,
-     "Identity providers that stay removed or keep later restrictions",
-     false,
-     narrow_provider,
-     "SELECT NULL, name, 0, 0, policy FROM user WHERE name GLOB "
-     "'/provider:directory:*'"
-     " OR name GLOB '/provider:*' AND name NOT GLOB '*:*:*'",
-     "SELECT (SELECT policy FROM user WHERE name = ?1)",
-     {"DELETE FROM user WHERE name = ?1 AND ?4 IS NULL",
-      "UPDATE user SET policy = ?4 WHERE name = ?1"}},
     /* Such a row only ever ends more sessions (store/identity/sign_out.h). */
     {CHANGE_PROVIDER,
      "Records of sign-outs that stay in force",
@@ -133,6 +150,8 @@ struct change {
  * borrows the new one while it is open (survivor.h). */
 struct work {
     enum restore_mode mode;
+    const struct rule_policies *policies;
+    struct meta_db *heir;
     struct change *changes;
     size_t count;
     uint64_t totals[KINDS];
@@ -199,12 +218,67 @@ static void add_change(struct work *w, size_t kind, sqlite3_stmt *row,
     count(w, kind, (const char *)sqlite3_column_text(row, NAME));
 }
 
+static bool has_policy(const struct work *w, const char *row)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        const struct change *c = &w->changes[i];
+        if (c->kind == &kinds[RULE_POLICIES] &&
+            strcmp((const char *)sqlite3_value_text(c->parameters[FIRST_KEY]),
+                   row) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* If the heir cannot be read, the policy is missing, which denies everything.
+ */
+static void add_policy(void *arg, const char *row, const char *record)
+{
+    struct work *w = arg;
+    struct change c = {.kind = &kinds[RULE_POLICIES]};
+    struct query q = sql_open(
+        w->heir, NULL,
+        SQL("SELECT substr(?1, instr(?1, ':') + 1), ?1, ifnull(created, ?2), 0,"
+            " policy, i.name, stamp, i.value, number, i.seen FROM (SELECT 1)"
+            " LEFT JOIN user u ON u.name = ?1"
+            " LEFT JOIN site_item i ON i.name = 'user\n' || u.name",
+            STRING(row), U64(clock_real_ms())));
+
+    if (!has_policy(w, row) && query_next(&q)) {
+        column_append(q.row, VALUE, &c.value);
+        if (c.value.len == 0 && record != NULL) {
+            buf_str(&c.value, record);
+        }
+        for (int i = VALUE + 1; i < PARAMETERS; i++) {
+            c.parameters[i] = copy_column(q.row, i);
+        }
+        add_change(w, RULE_POLICIES, q.row, c);
+    }
+    query_close(&q);
+}
+
+/* Like find_value. */
+static bool find_provider(struct work *w, sqlite3_stmt *row,
+                          sqlite3_stmt *later, struct buf *out)
+{
+    const struct command_bytes then = column_bytes(row, VALUE),
+                               now = column_bytes(later, 0);
+
+    if (bytes_same(then, now)) {
+        return false;
+    }
+    provider_rules_narrow(w->policies, then, now, out, add_policy, w);
+    return !bytes_same(then, bytes_of_buf(out));
+}
+
 static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
                     sqlite3_stmt *later)
 {
     struct change c = {.kind = &kinds[kind]};
 
-    if (!find_value(c.kind, row, later, &c.value)) {
+    if (kind == PROVIDERS ? !find_provider(w, row, later, &c.value)
+                          : !find_value(c.kind, row, later, &c.value)) {
         buf_free(&c.value);
         return;
     }
@@ -259,8 +333,10 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
     }
     rc = meta_db_open(&made, made_path, META_DB_READER, err);
     if (rc == 0 && survivor_continues(&heir, &made)) {
+        w->heir = &heir.db;
         for (size_t i = 0; i < KINDS && rc == 0; i++) {
-            if ((partition != 0 && !kinds[i].everywhere) ||
+            if (i == RULE_POLICIES ||
+                (partition != 0 && !kinds[i].everywhere) ||
                 !restore_keeps(w->mode, kinds[i].change)) {
                 continue;
             }
@@ -271,6 +347,7 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
             }
         }
     }
+    w->heir = NULL;
     meta_db_close(&made);
     survivor_close(&heir);
     return rc;
@@ -351,9 +428,10 @@ static void print_total(struct work *w, size_t kind, struct buf *report)
 }
 
 int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
-                    struct buf *report, struct err *err)
+                    const struct rule_policies *policies, struct buf *report,
+                    struct err *err)
 {
-    struct work w = {.mode = mode};
+    struct work w = {.mode = mode, .policies = policies};
     bool exists = true;
     int rc = 0;
 

@@ -43,17 +43,11 @@ int person_policy(const struct store *store, const char *name, char **out,
 {
     int rc = managed_policy(store, name, out, err);
     const char *text;
-    char *arn;
 
     if (rc != ERR_NOT_FOUND) {
         return rc;
     }
-    arn = mem_printf("arn:aws:iam::aws:policy/%s", name);
-    text = iam_managed_policy(arn);
-    free(arn);
-    if (text == NULL) {
-        text = ready_policies_find(name);
-    }
+    text = ready_policies_built_in(name);
     if (text == NULL) {
         return err_set(err, ERR_NOT_FOUND, "there is no policy %.128s", name);
     }

@@ -1,6 +1,10 @@
 #include "store/identity/ready_policies.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+#include "base/mem.h"
+#include "store/identity/iam_record.h"
 
 #define ALLOW(actions)                                                  \
     "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Allow\"," \
@@ -31,4 +35,13 @@ const char *ready_policies_find(const char *name)
         }
     }
     return NULL;
+}
+
+const char *ready_policies_built_in(const char *name)
+{
+    char *arn = mem_printf("arn:aws:iam::aws:policy/%s", name);
+    const char *text = iam_managed_policy(arn);
+
+    free(arn);
+    return text != NULL ? text : ready_policies_find(name);
 }

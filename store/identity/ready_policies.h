@@ -14,5 +14,7 @@
 const char *ready_policies_name(size_t i);
 /* Returns the document of the policy @name, or NULL if there is none. */
 const char *ready_policies_find(const char *name);
+/* The same, but it first tries @name as the name of one of AWS's policies. */
+const char *ready_policies_built_in(const char *name);
 
 #endif

@@ -12,6 +12,7 @@ from rig.access.signin import PATIENT, Session, by_token, signed_sts, with_photo
 from rig.edge.edge_device import Device, edge, tls_server
 from rig.ports import free_port
 from rig.remotes.link_ends import restore
+from rig.s3.s3http import S3
 from rig.server import run_godwit
 
 DENY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]})
@@ -309,13 +310,82 @@ def test_buckets_objects_providers_and_tokens_keep_what_both_states_allow(make_s
         assert len(s3.get_object_acl(**one)["Grants"]) == 1 + (one["Key"] == "open"), one
         assert s3.get_object(**one)["Metadata"] == {"a": "b"}
     providers = s.cli("provider", "ls", "--json").stdout.decode()
-    assert [word for word in ("corp", "former", "readonly", "writeonly", "readwrite") if word in providers] == ["corp", "readonly"]
+    assert [word for word in ("corp", "former", "readonly", "writeonly", "readwrite") if word in providers] == [
+        "corp", "readonly", "writeonly"]
 
     s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
         "Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "arn:aws:s3:::bkt"}}))
     restore(s, tmp_path / "backup")
     assert answer(s, keys_of("stays")) == DENIED
     s.client().delete_bucket_policy(Bucket="bkt")  # no Deny locks the owner out
+
+
+def test_the_rules_of_a_provider_keep_the_denies_of_both_states_and_the_grants_that_they_share(
+        make_server, tmp_path, request):
+    def add_policy(name, **actions):
+        statements = [{"Effect": effect, "Action": [f"s3:{action}Object" for action in which.split()], "Resource": "*"}
+                      for effect, which in actions.items()]
+        return iam(s).create_policy(PolicyName=name, PolicyDocument=json.dumps(
+            {"Version": "2012-10-17", "Statement": statements}))["Policy"]["Arn"]
+
+    def attach(state):
+        for group, policies in rules.items():
+            if policies[state]:
+                s.cli("provider", "map", "corp", "--claim", f"groups={group}", "--attach", policies[state])
+            elif state:
+                s.cli("provider", "unmap", "corp", "--claim", f"groups={group}")
+
+    def may(group):
+        """Whoever is in a group that has only one rule gets a grant from another."""
+        groups = [group] if all(rules[group][:2]) else [group, "staff"]
+        return Session(s.raw(), by_token(s.raw(), issuer.token(sub=group, groups=groups))).may()
+
+    rules = {"staff": ("readwrite", "readwrite", "get put"),
+             "lowered": ("readwrite", "readonly", "get"),
+             "raised": ("readonly", "readwrite", "get"),
+             "confined": ("readwrite", "readwrite,new-no-put", "get"),
+             "exchanged": ("readwrite,no-put", "readwrite,new-no-put", "get"),
+             "pardoned": ("readwrite,no-put", "readwrite", "get"),
+             "overlapping": ("get-put", "new-get-delete", "get"),
+             "replaced": ("former", "new-get-delete", "get"),
+             "unmapped": ("no-put", "", "get"),
+             "mapped": ("", "new-no-put", "get"),
+             "mixed": ("", "new-mixed", "get")}
+    s, issuer = with_photos(make_server()), Issuer(algorithm="ES256")
+    request.addfinalizer(issuer.stop)
+    s.cli("provider", "add", "corp", "--oidc", issuer.url, "--client-id", "godwit", *PATIENT)
+    add_policy("no-put", Deny="Put")
+    add_policy("get-put", Allow="Get Put")
+    former = add_policy("former", Allow="Get")
+    attach(0)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    add_policy("new-no-put", Deny="Put Delete")
+    add_policy("new-get-delete", Allow="Get Delete")
+    add_policy("new-mixed", Allow="Delete", Deny="Put")
+    attach(1)
+    iam(s).delete_policy(PolicyArn=former)
+    for _ in range(2):
+        said = restore(s, tmp_path / "backup").stdout
+        assert {group: may(group) for group in rules} == {group: rule[-1] for group, rule in rules.items()}
+        assert "later restrictions: 1 (corp)" in said and "/provider:" not in said, said
+    assert "new-mixed" not in [policy["PolicyName"] for policy in iam(s).list_policies(Scope="Local")["Policies"]]
+
+
+def test_a_grantee_whom_the_backup_admits_as_one_of_all_keeps_access(make_server, tmp_path):
+    s = make_server()
+    s3 = s.client()
+    s3.create_bucket(Bucket="bkt", ObjectOwnership="ObjectWriter")
+    s.cli("account", "add", "guest", "--access-key", "GUESTKEY", "--secret-key", "guest-secret")
+    guest = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret").request("GET", path="/").xml.findtext(".//ID")
+    for acl in "public-read", "authenticated-read":
+        s3.put_object(Bucket="bkt", Key=acl, ACL=acl)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    for acl in "public-read", "authenticated-read":
+        s3.put_object_acl(Bucket="bkt", Key=acl, GrantFullControl="id=" + guest)
+    restore(s, tmp_path / "backup")
+    for acl in "public-read", "authenticated-read":
+        grants = s.client().get_object_acl(Bucket="bkt", Key=acl)["Grants"]
+        assert [(grant["Grantee"].get("ID"), grant["Permission"]) for grant in grants[1:]] == [(guest, "READ")]
 
 
 def test_sessions_that_were_ended_stay_ended(make_server, tmp_path, request):
@@ -333,3 +403,27 @@ def test_sessions_that_were_ended_stay_ended(make_server, tmp_path, request):
     for _ in range(2):
         restore(s, tmp_path / "backup")
         assert [one.request("GET", "/photos/x").status == 200 for one in sessions] == [True, False, False, False]
+
+
+def test_a_minimum_that_was_raised_stays_raised(make_server, tmp_path):
+    def demand(bucket, **retention):
+        (tmp_path / "policy").write_text(json.dumps(
+            {"version": 1, "bucket": bucket, "rules": [{"name": "records", "retention": retention}]}))
+        s.cli("policy", "apply", str(tmp_path / "policy"))
+
+    def retention(bucket):
+        return s.client().get_object_retention(Bucket=bucket, Key="old")["Retention"]
+
+    s, modes = make_server(), ("compliance", "governance")
+    for mode in modes:
+        s.client().create_bucket(Bucket=mode)
+        demand(mode, minimum="1y", maximum="2y", mode=mode)
+        s.client().put_object(Bucket=mode, Key="old")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    for mode in modes:
+        demand(mode, minimum="7y", mode="compliance")
+    raised = [retention(mode) for mode in modes]
+    for _ in range(2):
+        restore(s, tmp_path / "backup")
+        assert [retention(mode) for mode in modes] == raised
+    demand("compliance", minimum="7y", mode="compliance")

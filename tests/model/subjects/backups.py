@@ -249,6 +249,26 @@ def restore_remade_bucket(w):
     w.store.send("DELETE", name)
 
 
+@step("catalogue restore", changes=["*"], weight=0.3)
+def restore_raised_minimum(w):
+    """The bucket has no version, so that the lock does not outlast the step."""
+    def demand(minimum):
+        rule = {"name": "records", "retention": {"minimum": minimum, "mode": "compliance"}}
+        w.store.order("policy apply " + w.shell.write("raised.json", {"version": 1, "bucket": name, "rules": [rule]}))
+
+    need(not w.troubles and "sites" not in w.subjects)
+    name = w.ledger.name("raised")
+    w.store.make_bucket(name)
+    demand("1y")
+    backup(w)
+    point = w.backups.files.pop()
+    demand("7y")
+    restore_to(w, point)
+    if '"7y"' not in w.store.ask(f"policy show {name}").out:
+        raise Fault(Rule.FINAL, "a restore lowers a minimum that was raised", name, ends_history=True)
+    w.store.send("DELETE", name)
+
+
 def add_reader(w, resource):
     """Returns the keys of a new user, whose name is its access key."""
     keys = w.ledger.name("reader"), w.ledger.name("secret-of-the-key-")
