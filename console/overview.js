@@ -1,4 +1,4 @@
-// The overview: health and redundancy, then capacity, repair, traffic and jobs.
+// The overview: health, capacity, repair, traffic and jobs.
 
 import { admin } from "./api.js";
 import { aside, badge, card, choice, div, facts, h, hint, live, notice, para, redraw,
@@ -10,7 +10,7 @@ import { traffic } from "./traffic.js";
 // ---- parts of the page ----
 
 /**
- * Health and redundancy side by side, and further findings below.
+ * Health and redundancy, then further findings.
  * @param {any} s the status @param {string} [tag] of the headline
  */
 export function condition(s, tag) {
