@@ -128,13 +128,11 @@ static const char *paused_job(const struct store *store,
     bool purges = e->state == META_ERASE_DONE &&
                   cleanness_drives(c, e->entry) == CLEANNESS_PENDING;
     const char *name = runs ? eraser_job.name : purge_job.name;
-    struct job_progress p;
 
     if (!runs && !purges) {
         return "";
     }
-    job_look(jobs_find(store->jobs, name), &p);
-    return p.state == JOB_PAUSED ? name : "";
+    return job_is_paused_by_operator(jobs_find(store->jobs, name)) ? name : "";
 }
 
 static void erase_json(const struct request *r, const struct meta_erase *e,
