@@ -91,6 +91,19 @@ static int check_unused(const char *dir, struct err *err)
     return rc == ERR_TIMEOUT ? 0 : rc;
 }
 
+/* The list of the drives is lost with the data folder. Whoever then reads that
+ * there is no mirror would go back to an older backup. */
+static int open_mirrors(const char *const *dirs, size_t own_count, size_t count,
+                        struct mirror_reader **out, struct err *err)
+{
+    if (count == 0) {
+        return err_set(err, ERR_NOT_FOUND,
+                       "this server's drives are not known, so no mirror was "
+                       "looked for: give each of them with --drive");
+    }
+    return mirror_reader_open(dirs, own_count, count, out, err);
+}
+
 static int find_mirrors(const struct drive_paths *own,
                         const struct config_list *others,
                         struct mirror_reader **out, struct err *err)
@@ -106,9 +119,10 @@ static int find_mirrors(const struct drive_paths *own,
                  ? check_unused(dirs[i], err)
                  : err_errno(err, "other-drive: %s", dirs[i]);
     }
-    rc = rc == 0 ? mirror_reader_open(dirs, own->count,
-                                      own->count > 0 ? count : 0, out, err)
-                 : rc;
+    if (rc == 0) {
+        rc = open_mirrors(dirs, own->count, own->count > 0 ? count : 0, out,
+                          err);
+    }
     free(dirs);
     return rc;
 }
@@ -333,10 +347,10 @@ void from_drives_look(struct store *store, const struct config_list *others,
         out->has_drives |= i < own.count && !drive.is_empty;
     }
     memcpy(out->cluster, store->cluster_id, sizeof out->cluster);
-    p->status = mirror_reader_open(dirs, own.count, count, &found, &p->why);
+    p->status = open_mirrors(dirs, own.count, count, &found, &p->why);
     out->has_mirror = p->status == 0 && own.count > 0;
     if (p->status == ERR_NOT_FOUND) {
-        p->status = mirror_reader_open(dirs, 0, count, &found, &p->why);
+        p->status = open_mirrors(dirs, 0, count, &found, &p->why);
     }
     out->unseen = p->status == ERR_IO ? p->why : out->unseen;
     if (p->status == 0) { /* a passphrase gives another key for each store */

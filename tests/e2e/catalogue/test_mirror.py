@@ -340,6 +340,11 @@ def test_the_only_server_of_a_cluster_comes_back_by_command(store):
     for options in (s.more, []):  # also if --cluster is forgotten
         said = run_godwit("server", "--data", s.data, "--listen", "127.0.0.1:0", *drives, *options)
         assert said.returncode == 1 and "--from-drives" in said.stderr, said
+    for more in ([], ["--other-drive", s.drives[0]]):  # the list of the drives was in the folder
+        said = restore(s, "--yes", *more)
+        assert said.returncode == 1 and "each of them with --drive" in said.stderr, said
+    said = run_godwit("diagnose", "--data", s.data)
+    assert "have no mirror" not in said.stdout + said.stderr, said
     said = run_godwit("catalogue", "restore", "--data", s.data, "--from-drives", "--yes", *drives)
     assert said.returncode == 0, said
     assert_has(s.start(), bodies)

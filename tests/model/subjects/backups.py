@@ -329,7 +329,17 @@ def restore_to_time(w):
     restore_to(w, point, may_fail=bool(w.store.admin("erasures")["erasures"] or w.ledger.rules))
 
 
+def restore_without_data_folder(w):
+    """Only the data folder lists the drives, so a restore without it must ask for them."""
+    w.shell.must("mkdir -p new-disk")
+    said = w.shell.run("godwit catalogue restore --data new-disk --from-drives --yes --dry-run").said
+    w.shell.must("rm -r new-disk")
+    if "--drive" not in said:
+        w.report(Fault(Rule.ADVICE, "a restore that knows no drives does not ask for them", said))
+
+
 def restore_mirrors(w):
+    restore_without_data_folder(w)
     others = [f"--other-drive {path}" for server in w.servers[1:] for path in drive_folders(server)]
     restore_server(w, w.servers[0], " ".join(["--from-drives", *others]))
     if "backups" in w.subjects:
