@@ -244,6 +244,12 @@ def test_a_drain_that_does_not_fit_warns_and_leaves_the_space_to_writes(s, mount
     assert_has(s, bodies)
 
 
+def test_a_drain_warns_if_fewer_drives_may_fail_afterwards(make_server):
+    server = make_server("--ec", "4+2", "--drives", "7")
+    assert server.cli("drive", "drain", "6").stderr == b""
+    assert b"the loss of only 1 drive instead of 2" in server.cli("drive", "drain", "2").stderr
+
+
 def test_a_drain_outlasts_a_crash_and_can_be_cancelled_or_cut_short(s, mount):
     bodies = start(s, mount, False, 10)
     s.cli("job", "pause", "strays")
