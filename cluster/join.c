@@ -336,6 +336,13 @@ int cluster_propose(struct cluster *c, struct buf *command,
     struct meta_proposal p = {0};
     int rc;
 
+    /* No leader listens, so the operator would only wait for a timeout. */
+    if (by != NULL && cluster_removed(c)) {
+        buf_free(command);
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "this server was removed from the cluster: ask another one");
+    }
     command_add_actor(command, 0, by);
     rc = meta_propose_wait(c->meta, command, &p, err);
     buf_free(command);

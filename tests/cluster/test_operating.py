@@ -355,6 +355,8 @@ def test_a_removed_server_knows_it(three):
     assert admin.cli("node", "drain", "4").returncode == 0
     until(lambda: admin.cli("node", "remove", "4").returncode == 0)
     knows_that_it_was_removed(fourth)
+    said = fourth.cli("token", "add")
+    assert said.returncode == 1 and "was removed from the cluster" in said.stderr, said
     fourth.stop()
     fourth.spawn()
     knows_that_it_was_removed(fourth)
