@@ -96,8 +96,8 @@ const struct cli_command cli_verify = {
     "check the catalogue and every shard of a stopped store",
     "Check a stopped store: the catalogue's database and references, and "
     "every shard of every object. Prints one line for each defect. With "
-    "--repair, damaged shards are rebuilt where possible. Exits with 0 if "
-    "there "
+    "--repair, which a server of a cluster refuses, damaged shards are "
+    "rebuilt where possible. Exits with 0 if there "
     "are no defects, 1 if there are, and 2 if the check could not run.",
     NULL,
     .run = run,
