@@ -177,9 +177,9 @@ async function one(name, signal) {
           : "None"],
         r.policy_error && ["Policy refused", r.policy_error]]))),
     recentReadings(d, signal),
-    policyCard({ name }, policyOf(d), d.settings.group
-      ? "A device with a policy of its own no longer follows its group's. An empty policy " +
-        "returns it to the group's." : "The policy overrides the device's own options.",
+    policyCard({ name }, policyOf(d),
+      "A device with a policy of its own follows no group's, even if it joins a group that redacts. " +
+      "An empty policy returns it to its group's.",
     () => storedPolicy(name)),
   ] };
 }

@@ -125,10 +125,9 @@ bool former_policy_hides(const char *document, const struct json_node *group)
     const struct json_node *own =
         json_at(json_tree_root(tree), "policy.redact");
     char *lacking = former_policy_patch(group, document, false);
-    bool hides =
-        own != NULL && (lacking != NULL ||
-                        (json_is_text(group, "redact.unreadable", "refuse") &&
-                         json_is_text(own, "unreadable", "seal")));
+    bool hides = lacking != NULL ||
+                 (json_is_text(group, "redact.unreadable", "refuse") &&
+                  json_is_text(own, "unreadable", "seal"));
 
     free(lacking);
     json_tree_free(tree);

@@ -25,8 +25,8 @@ char *former_policy_in_force(const char *document);
 char *former_policy_patch(const struct json_node *former, const char *document,
                           bool keeps);
 
-/* Returns true if the policy in @document has a "redact", but one that lets
- * through something that the policy @group redacts. */
+/* Returns true if the policy in @document lets through something that the
+ * policy @group redacts. */
 bool former_policy_hides(const char *document, const struct json_node *group);
 
 #endif

@@ -120,6 +120,38 @@ static bool hides_redaction(const struct meta_device *d,
     return hides;
 }
 
+static void tell_of_hidden_redaction(struct request *r, const char *names)
+{
+    notices_add(r,
+                "these devices have a policy of their own that hides a "
+                "part of the group's redact, and so deliver what it names: %s; "
+                "extend each one's lists with godwit edge policy DEVICE "
+                "--merge FILE, or drop all its own fields with godwit edge "
+                "policy DEVICE clear",
+                names);
+}
+
+void admin_device_warn_of_redaction(struct request *r, const char *name,
+                                    const char *group)
+{
+    struct meta_device_group g = {.policy = NULL};
+    struct meta_device d = {.policy = NULL};
+    struct err why = {{0}};
+
+    if (group != NULL && *group != '\0' &&
+        meta_device_group_get(r->store->meta, group, &g, &why) == 0 &&
+        meta_device_get(r->store->meta, name, &d, &why) == 0) {
+        struct json_tree *policy = json_tree_of(g.policy);
+
+        if (hides_redaction(&d, json_tree_root(policy))) {
+            tell_of_hidden_redaction(r, name);
+        }
+        json_tree_free(policy);
+    }
+    meta_device_free(&d);
+    meta_device_group_free(&g);
+}
+
 /* A device's own list replaces its group's. The operator may know nothing of
  * it, because a device that comes from another store brings its own. */
 static void warn_of_own_redactions(struct request *r, const char *name)
@@ -148,13 +180,7 @@ static void warn_of_own_redactions(struct request *r, const char *name)
         buf_printf(&names, " and %zu more", count - NAMED_MAX);
     }
     if (count > 0) {
-        notices_add(r,
-                    "these devices have a redact of their own that hides a "
-                    "part of the group's, and so deliver what it names: %s; "
-                    "extend each one's lists with godwit edge policy DEVICE "
-                    "--merge FILE, or drop all its own fields with godwit edge "
-                    "policy DEVICE clear",
-                    (const char *)names.data);
+        tell_of_hidden_redaction(r, (const char *)names.data);
     }
     buf_free(&names);
     json_tree_free(policy);

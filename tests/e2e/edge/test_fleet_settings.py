@@ -50,7 +50,7 @@ def test_a_merge_keeps_the_rest_and_the_group(store):
     edge(store, "policy odd --set", {"zstd": True})
     assert edge(store, "policy --all --merge", {"rate": "64K"}) == ""
     assert (policy(store, "van"), policy(store, "odd")) == ({**GPS, "rate": "64K"}, {"zstd": True, "rate": "64K"})
-    assert edge(store, "policy --group vans --merge", {"redact": {"metadata": ["serial"]}, "rate": "1K"}) == ""
+    assert "names: odd;" in edge(store, "policy --group vans --merge", {"redact": {"metadata": ["serial"]}, "rate": "1K"})
     edge(store, "enroll van --group vans")
     both = {"redact": {"json": ["gps"], "metadata": ["serial"]}}
     assert policy(store, "van") == {**both, "rate": "64K"}
@@ -99,6 +99,17 @@ def test_a_group_names_the_members_whose_own_redaction_hides_its_own(store):
     for name in "alone", "lax":
         edge(store, f"policy {name} clear")
     assert edge(store, "policy --group cabs --merge", more) == ""
+
+
+def test_a_device_that_joins_a_group_without_getting_its_redaction_is_named(store):
+    redacting_group(store, "trams")
+    for verb in "move", "enroll":
+        for how in "set", "merge":
+            name = f"{verb}-{how}"
+            edge(store, f"enroll {name} {TERMS}")
+            edge(store, f"policy {name} --{how}", {"rate": "32K"})
+            said = edge(store, f"{verb} {name} --group trams")
+            assert (f"deliver what it names: {name};" in said) == ("redact" not in policy(store, name)) == (how == "set")
 
 
 def test_terms_are_merged_or_say_what_they_end(store):
