@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "gateway/http/request.h"
+#include "gateway/http/s3_router.h"
 #include "gateway/readonly/readonly.h"
 #include "gateway/readonly/readonly_body.h"
 
@@ -43,18 +44,44 @@ bool readonly_playlist_is_asked(const struct request *r)
            link_end_s(r) > 0 && request_header(r, "host") != NULL;
 }
 
+/* Returns true if the query from @p to @end asks for something other than the
+ * file's present contents. Any other query only defeats caches. */
+static bool has_subresource(const char *p, const char *end)
+{
+    for (; p < end; p++) {
+        size_t len = strcspn(p + 1, "=&\"\r\n");
+        const char *known;
+
+        if (*p != '?' && *p != '&') {
+            continue;
+        }
+        for (size_t i = 0; (known = s3_subresource(i)) != NULL; i++) {
+            if (strlen(known) == len && memcmp(p + 1, known, len) == 0) {
+                return true;
+            }
+        }
+        if (text_starts(p + 1, "versionId=")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Appends the name that @uri has below the playlist's folder, if it is there.
  */
 static bool read_name(const char *uri, size_t len, struct buf *name)
 {
-    const char *text;
+    const char *query = memchr(uri, '?', len), *text;
 
+    if (query != NULL && has_subresource(query, uri + len)) {
+        return false;
+    }
+    len = query != NULL ? (size_t)(query - uri) : len;
     if (len > 2 && memcmp(uri, "./", 2) == 0) {
         uri += 2;
         len -= 2;
     }
-    if (len == 0 || memchr(uri, '?', len) != NULL ||
-        !text_uri_decode(name, uri, len)) {
+    if (len == 0 || !text_uri_decode(name, uri, len)) {
         return false;
     }
     buf_str(name, "");

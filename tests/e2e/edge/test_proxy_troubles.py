@@ -133,14 +133,16 @@ def test_browsers_cache_nothing_and_only_named_origins_read(owner, bucket):
 
 @pytest.mark.parametrize("signature", ["s3", "s3v4"])
 def test_a_playlists_link_opens_its_own_folder_for_as_long_as_it_lasts(server, owner, bucket, signature):
-    foreign = ["../secret", "%2E%2E/secret", f"/{bucket}/secret", "https://example.org/a.ts", "a?acl"]
-    playlist = "\r\n".join(["#EXTM3U", '#EXT-X-MAP:URI="./a ä.ts",BYTERANGE="1@0"', "a%20ä.ts", *foreign]).encode()
+    foreign = ["../secret", "%2E%2E/secret", f"/{bucket}/secret", "https://example.org/a.ts", "a?acl", "a?v=1&versionId=2"]
+    playlist = "\r\n".join(["#EXTM3U", '#EXT-X-MAP:URI="./a ä.ts",BYTERANGE="1@0"', "a%20ä.ts", "a%20ä.ts?v=1",
+                            *foreign]).encode()
     owner.put(bucket, "door 1/list.m3u8", playlist)
     owner.put(bucket, "door 1/a ä.ts", b"frames")
     client = server.client(*owner.proxy.keys, endpoint=owner.proxy.endpoint, signature=signature)
     where = {"Bucket": bucket, "Key": "door 1/list.m3u8"}
     link = client.generate_presigned_url("get_object", where, ExpiresIn=600)
-    _, tag, segment, *others = ask(link).body.decode().splitlines()
+    _, tag, segment, with_query, *others = ask(link).body.decode().splitlines()
+    assert with_query == segment
     assert others == foreign and tag == f'#EXT-X-MAP:URI="{segment}",BYTERANGE="1@0"'
     assert ask(owner.proxy.endpoint + segment).body == b"frames"
     assert end_of(segment) == end_of(link)
