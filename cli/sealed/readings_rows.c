@@ -55,6 +55,24 @@ static bool take_time(struct reading *r, const struct json_node *m)
            strlen(m->text) <= TIME_LEN;
 }
 
+/* RFC 3339 also allows lower case, and a space in place of the T. The agent
+ * writes neither, so only a log line has such a time. */
+static void take_loose_time(struct reading *r, const struct json_node *m)
+{
+    char *text;
+
+    if (strcmp(m->name, "time") != 0 || m->kind != JSON_STRING ||
+        strpbrk(m->text, " tz") == NULL) {
+        return;
+    }
+    text = mem_strdup(m->text);
+    for (char *c = text; *c != '\0'; c++) {
+        *c = *c == ' ' || *c == 't' ? 'T' : *c == 'z' ? 'Z' : *c;
+    }
+    (void)text_parse_rfc3339(text, &r->time_ms); /* or it stays the object's */
+    free(text);
+}
+
 /* ---- one line ---- */
 
 void reading_add(struct reading *r, const char *name,
@@ -140,6 +158,7 @@ static void take_logged(struct reading *r, const struct json_node *line)
     r->value = line;
     for (const struct json_node *m = line->first; m != NULL; m = m->next) {
         if (!take_time(r, m)) {
+            take_loose_time(r, m);
             reading_add(r, m->name, m, NULL);
         }
     }

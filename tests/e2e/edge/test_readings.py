@@ -406,6 +406,13 @@ def test_any_line_becomes_a_row(place):
     assert {(row["key"], row.get("device")) for row in rows} == {("app", None)}
 
 
+def test_a_log_lines_time_may_have_a_space_or_lower_case(place):
+    times = "2020-03-04 10:00:01+01:00", "2020-03-04t09:00:02z", "2020-03-04 09:00:03"
+    place.put("".join(json.dumps({"time": text}) + "\n" for text in times).encode(), stem="app/")
+    place.update()
+    assert {row["rest"]["time"]: row["time"] - NINE for row in place.rows()} == dict(zip(times, (1000, 2000, 0)))
+
+
 def test_a_wide_table_and_several_row_groups(place, tmp_path):
     owner = Owner(tmp_path / "key")
     wide = {f"c{i}": i for i in range(300)}
