@@ -1,5 +1,6 @@
 #include "edge-agent/source/rotated.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -18,14 +19,16 @@
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/source/gunzip.h"
 #include "edge-agent/spool/spool_format.h"
+#include "edge-agent/watch/watch_lease.h"
 
 #define HEAD_BYTES 256
 #define PRINT_BYTES 20
 #define OLD_BYTES_MAX (PRINT_BYTES << 20)
 #define GZIP_SUFFIX ".gz"
 #define GZIP_EMPTY_BYTES 20
-#define DATE_BYTES_MIN 8 /* 20261225 */
-#define LISTINGS_MAX 3   /* of a folder that keeps changing */
+#define DATE_BYTES_MIN 8    /* 20261225 */
+#define WORDED_DIGITS_MIN 2 /* W53 */
+#define LISTINGS_MAX 3      /* of a folder that keeps changing */
 
 static const struct small_format format = {
     .damage =
@@ -104,6 +107,61 @@ struct log_file log_file_open(const char *path)
     return open_in(AT_FDCWD, path, 0);
 }
 
+uint32_t log_target_hash(const char *path)
+{
+    char *real = realpath(path, NULL);
+    uint32_t hash = real != NULL ? spool_hash(real, strlen(real)) : 0;
+
+    free(real);
+    return hash;
+}
+
+bool log_file_is_abandoned(const struct log_file *f)
+{
+    struct stat st;
+
+    return fstat(f->fd, &st) == 0 && st.st_nlink == 0 && st.st_size > 0 &&
+           (f->gzip != NULL || (uint64_t)st.st_size == f->size) &&
+           watch_lease_probe(f->fd, &st) == WATCH_WRITER_NONE;
+}
+
+/* Returns the length of the word at @p if a date may have it, or else 0. */
+static size_t date_word_len(const char *p)
+{
+    static const char words[] =
+        " w cw kw week q jan january feb february mar march apr april may jun "
+        "june jul july aug august sep september oct october nov november dec "
+        "december mon tue wed thu fri sat sun ";
+    char word[sizeof " september "] = " ";
+    size_t len = 0;
+
+    for (; isalpha((unsigned char)p[len]); len++) {
+        if (len + 3 >= sizeof word) {
+            return 0;
+        }
+        word[len + 1] = (char)tolower((unsigned char)p[len]);
+    }
+    word[len + 1] = ' ';
+    return strstr(words, word) != NULL ? len : 0;
+}
+
+/* Returns true if the @len bytes at @p are a date with words, such as
+ * "-2026W53" or ".25-Dec-2026". A word alone may name another file. */
+static bool is_worded_date(const char *p, size_t len)
+{
+    size_t digits = 0;
+
+    for (size_t at = 0, step; at < len; at += step) {
+        step = date_word_len(p + at);
+        if (step == 0 && strchr("0123456789.-_T :", p[at]) == NULL) {
+            return false;
+        }
+        digits += isdigit((unsigned char)p[at]) != 0;
+        step += step == 0;
+    }
+    return digits >= WORDED_DIGITS_MIN;
+}
+
 /* Returns true if the @len bytes at @p are a separator and numbers. These may
  * end in a time of day, such as "T10:30:00+01:00" or " 10h30m". */
 static bool is_numbering(const char *p, size_t len)
@@ -111,8 +169,9 @@ static bool is_numbering(const char *p, size_t len)
     size_t date = strspn(p, "0123456789.-_T");
 
     return len > 1 && strchr(".-_", *p) != NULL &&
-           (date >= len || (date > DATE_BYTES_MIN &&
-                            strspn(p, "0123456789.-_T :,+Zhms") >= len));
+           (date >= len || is_worded_date(p, len) ||
+            (date > DATE_BYTES_MIN &&
+             strspn(p, "0123456789.-_T :,+Zhms") >= len));
 }
 
 /* Returns how @name is made of the log's name @base: ROTATED_SUFFIX; or the

@@ -47,6 +47,12 @@ bool log_file_was_named_before(const struct log_file *a,
 /* Returns true if @a is not empty, and @b begins with @a's first bytes. */
 bool log_file_shares_head(const struct log_file *a, const struct log_file *b);
 
+/* Returns true if @f is deleted, has not grown since log_file_stat, and is
+ * known to have no writer. */
+bool log_file_is_abandoned(const struct log_file *f);
+/* Returns a hash of the path to which the links in @path lead. */
+uint32_t log_target_hash(const char *path);
+
 /* The numbers follow the whole name, as in app.log.1 and app.log-20261225. */
 #define ROTATED_SUFFIX 1
 

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "edge-agent/agent.h"
@@ -85,6 +86,11 @@ static int add_tail(struct sources *s, const struct lines_options *o,
         return err_set(err, ERR_BAD_INPUT,
                        "expected NAME=PATH, with an absolute path, and only "
                        "letters, digits, hyphens or underscores in the name");
+    }
+    if (text_ends(rest, ".gz")) {
+        log_line(LOG_WARN,
+                 "a followed file is not decompressed; name the log itself",
+                 "path", rest + 1, NULL);
     }
     source->tail = tail_new(o, source->lines, data, source->name, rest + 1);
     return 0;

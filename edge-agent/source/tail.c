@@ -16,6 +16,7 @@
 #include "edge-agent/source/gunzip.h"
 #include "edge-agent/source/rotated.h"
 #include "edge-agent/source/tail_backlog.h"
+#include "edge-agent/source/tail_hole.h"
 #include "edge-agent/source/tail_place.h"
 #include "edge-agent/source/tail_resume.h"
 #include "edge-agent/source/tail_trail.h"
@@ -41,6 +42,9 @@ struct tail {
     struct tail_place left;   /* the end of the previous file */
     uint64_t unrotated_ns;    /* when the log last had t->at; 0 if not seen */
     uint64_t started_ns;
+    uint64_t opened_ns; /* when the file was opened */
+    uint32_t target;    /* log_target_hash at that time */
+    bool released;      /* the file of t->at was deleted, and read to its end */
     uint64_t cut_inode; /* of the truncated log, while its copy is open; or 0 */
     struct tail_backlog backlog;
     struct old_files old;
@@ -321,7 +325,9 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
     }
     log_file_close(&live);
     t->file = *f;
-    t->leaving = false;
+    t->opened_ns = clock_real_ms() * 1000000;
+    t->target = log_target_hash(t->path);
+    t->leaving = t->released = false;
     lines_account(t->lines)->is_recovering = false;
     tail_trail_change_file(t->trail);
     if (from_start) {
@@ -408,10 +414,12 @@ static void locate(struct tail *t)
         log_file_close(&live);
         live = f;
     }
-    if (live.fd < 0) {
+    /* An empty file may yet be filled with a copy of the released one. */
+    if (live.fd < 0 || (t->released && live.size == 0)) {
+        log_file_close(&live);
         return;
     }
-    if (t->at.offset > 0 && !holds) {
+    if (t->at.offset > 0 && !holds && !t->released) {
         log_line(LOG_WARN,
                  "a followed file was truncated or replaced; any lines that "
                  "the agent had not yet read are lost",
@@ -546,54 +554,13 @@ static void tell_of_rewrite(struct tail *t, const struct log_file *next)
 
 /* ---- reading ---- */
 
-enum progress { READ_MORE, READ_ALL, READ_BLOCKED, READ_LOST, READ_HOLE };
-
-static size_t count_nuls(const char *p, size_t len)
-{
-    size_t n = 0;
-
-    while (n < len && p[n] == '\0') {
-        n++;
-    }
-    return n;
-}
-
 /* @at is where t->at is in @bytes. */
 static bool begins_line(const struct tail *t, const char *bytes, size_t at)
 {
     return at == 0 || t->at.is_torn || bytes[at - 1] == '\n' ||
-           (at >= TAIL_HOLE_MIN && count_nuls(bytes + at - TAIL_HOLE_MIN,
-                                              TAIL_HOLE_MIN) == TAIL_HOLE_MIN);
-}
-
-/* A writer without O_APPEND leaves a hole when its log is truncated, and a
- * power cut may leave one too. A hole at the end is not passed, because it may
- * be room that the writer has reserved. @bytes has room for READ_BYTES. */
-static enum progress pass_hole(struct tail *t, char *bytes)
-{
-    off_t end = (off_t)t->at.offset;
-    size_t back;
-    ssize_t n, nuls;
-
-    do {
-        off_t data =
-            t->file.gzip != NULL ? end : lseek(t->file.fd, end, SEEK_DATA);
-        if (data < 0 && errno == ENXIO) {
-            return READ_ALL;
-        }
-        end = data > end ? data : end;
-        n = log_file_read(&t->file, bytes, READ_BYTES, (uint64_t)end);
-        nuls = n > 0 ? (ssize_t)count_nuls(bytes, (size_t)n) : 0;
-        end += nuls;
-    } while (n > 0 && nuls == n);
-    back = tail_place_check_len((uint64_t)end);
-    if (n <= 0 || log_file_read(&t->file, bytes, back, (uint64_t)end - back) !=
-                      (ssize_t)back) {
-        return n == 0 ? READ_ALL : READ_BLOCKED;
-    }
-    t->at.offset = (uint64_t)end;
-    t->at.check = spool_hash(bytes, back);
-    return READ_MORE;
+           (at >= TAIL_HOLE_MIN &&
+            tail_count_nuls(bytes + at - TAIL_HOLE_MIN, TAIL_HOLE_MIN) ==
+                TAIL_HOLE_MIN);
 }
 
 /* Takes the lines in @bytes, from @at on. What precedes @at is the check. */
@@ -606,7 +573,7 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
         struct line line;
         size_t used = lines_cut(bytes + at, len - at, at_end, &line), back;
         if (begins_line(t, bytes, at) &&
-            count_nuls(bytes + at, len - at) >= TAIL_HOLE_MIN) {
+            tail_count_nuls(bytes + at, len - at) >= TAIL_HOLE_MIN) {
             return READ_HOLE;
         }
         if (used == 0) {
@@ -674,7 +641,7 @@ static enum progress read_some(struct tail *t)
         t->unread = has_more ? tail_unread(t) : 0;
     }
     if (progress == READ_HOLE) {
-        progress = pass_hole(t, bytes);
+        progress = tail_pass_hole(&t->at, &t->file, bytes, READ_BYTES);
         n = READ_BYTES + (ssize_t)back;
     }
     mem_wipe(bytes, n > 0 ? (size_t)n : 0);
@@ -705,6 +672,27 @@ static void note_backlog(struct tail *t)
     log_file_close(&live);
 }
 
+/* Returns true if @next may have been read before: it is on another card, or a
+ * link has been switched to it and it is not new. */
+static bool may_be_back(const struct tail *t, const struct log_file *next)
+{
+    return next->device != t->file.device ||
+           (log_target_hash(t->path) != t->target &&
+            file_birth_ns(next->fd, "") < t->opened_ns);
+}
+
+/* Frees the space of a deleted file, once all its lines are in the spool. */
+static void release(struct tail *t)
+{
+    lines_flush(t->lines);
+    t->released = t->leaving && lines_waiting(t->lines) == 0;
+    t->leaving = !t->released;
+    if (t->released) {
+        log_file_close(&t->file);
+        t->at.inode = 0; /* The next file may get that number. */
+    }
+}
+
 /* Returns true if there may be more to do at once. A rotated file is left one
  * poll after the next has begun, so that late writes to it are read. */
 static bool step(struct tail *t)
@@ -729,6 +717,10 @@ static bool step(struct tail *t)
         return progress == READ_MORE;
     }
     next = find_next(t);
+    if (next.fd < 0 && log_file_is_abandoned(&t->file)) {
+        release(t);
+        return false;
+    }
     if (next.fd >= 0 && (replaces(t, &next) || is_later_copy(t, &next))) {
         go_to(t, &next, false);
         return true;
@@ -737,7 +729,7 @@ static bool step(struct tail *t)
         lines_flush(t->lines);
     }
     if (next.fd >= 0 && t->leaving && lines_waiting(t->lines) == 0) {
-        if (next.device != t->file.device && resume(t)) {
+        if (may_be_back(t, &next) && resume(t)) {
             log_file_close(&next);
         } else {
             tell_of_rewrite(t, &next);

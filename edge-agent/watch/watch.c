@@ -716,6 +716,8 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
                        "--watch-drop deletes files, so it cannot be combined "
                        "with --watch-leave");
     }
+    watch_name_warn_of_folders(&c->watch_latest);
+    watch_name_warn_of_folders(&c->watch_replace);
     w = mem_alloc(sizeof *w);
     w->loop = loop;
     w->intake = in;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/settings/config.h"
 #include "base/text.h"
@@ -70,4 +71,16 @@ bool watch_name_matches(const struct config_list *patterns, const char *last)
         }
     }
     return false;
+}
+
+void watch_name_warn_of_folders(const struct config_list *patterns)
+{
+    for (size_t i = 0; i < patterns->count; i++) {
+        if (strchr(patterns->items[i], '/') != NULL) {
+            log_line(LOG_WARN,
+                     "a pattern with a folder matches nothing; give only the "
+                     "file's name",
+                     "pattern", patterns->items[i], NULL);
+        }
+    }
 }

@@ -34,5 +34,7 @@ bool watch_name_owns(const struct watch_name *names, size_t count, size_t own,
 
 /* Returns true if the file name @last matches one of the shell's @patterns. */
 bool watch_name_matches(const struct config_list *patterns, const char *last);
+/* Logs each of the @patterns that no last part of a name can match. */
+void watch_name_warn_of_folders(const struct config_list *patterns);
 
 #endif

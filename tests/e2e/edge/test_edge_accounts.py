@@ -4,6 +4,7 @@ Method: real agents at one store. Files are changed by hand while the agent is o
 import os
 import shutil
 import socket
+import subprocess
 import tempfile
 
 import pytest
@@ -170,7 +171,7 @@ def test_the_place_of_an_older_agent_outlasts_a_lost_end(make_device, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["app.log.2026-12-25_10:30:0{}", "app.log-20261225T10300{}Z", "app.log.2026-12-25 10h3{}m",
-                                  "app-2026-12-25T10:30:0{}+01:00.log"])
+                                  "app-2026-12-25T10:30:0{}+01:00.log", "app.log-2026W5{}", "app.log.2026-Dec-2{}"])
 def test_rotated_names_with_a_time_of_day_are_read(make_device, tmp_path, name):
     log = tmp_path / "app.log"
     append(log, "read")
@@ -287,6 +288,53 @@ def test_the_logs_of_two_cards_that_take_turns_arrive_once(make_device, make_car
             d.start()
         assert flush(d) == "" and lines_of(d) == wanted
     assert len({(card.path / "app.log").stat().st_ino for card in both}) == 1
+
+
+def test_a_link_that_is_switched_back_repeats_nothing(make_device, tmp_path):
+    current, wanted = tmp_path / "current", []
+    for release in "ab":
+        (tmp_path / release).mkdir()
+        (tmp_path / release / "app.log").touch()
+    current.symlink_to("a")
+    d = make_device(f"--tail=app={current}/app.log", seal="cluster")
+    for turn, release in enumerate("abab"):
+        lines = numbered(f"turn {turn}", 10 + turn)
+        append(tmp_path / release / "app.log", *lines)
+        wanted += lines
+        (tmp_path / "next").symlink_to(release)
+        (tmp_path / "next").rename(current)
+        assert flush(d) == "" and lines_of(d) == wanted
+
+
+@pytest.mark.parametrize("emptied", (False, True))
+def test_a_deleted_log_is_closed_after_its_writer_has_closed_it(make_device, tmp_path, emptied):
+    def is_held():
+        links = subprocess.run(["ls", "-l", f"/proc/{d.process.pid}/fd"], capture_output=True, text=True, check=False).stdout
+        return f"{log} (deleted)" in links
+
+    log = tmp_path / "app.log"
+    append(log, "first")
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    with log.open("a") as writer:
+        log.unlink()
+        if emptied:
+            log.touch()
+        flush(d)
+        flush(d)
+        assert is_held()
+        writer.write("late\nunfinished")
+    eventually(lambda: not is_held())
+    append(log, "new")
+    assert flush(d) == "" and lines_of(d) == ["first", "late", "unfinished", "new"]
+    assert "lost_files" not in d.status()
+
+
+def test_sources_that_can_do_nothing_are_warned_of(make_device, tmp_path):
+    (tmp_path / "cam").mkdir()
+    d = make_device(f"--tail=app={tmp_path}/app.log.gz", f"--watch={tmp_path}/cam", "--watch-latest=cam/*.jpg", seal="cluster")
+    said = d.text()
+    assert "is not decompressed" in said and "a pattern with a folder matches nothing" in said
 
 
 def test_deleted_frames_count_although_others_have_their_size_and_time(make_device, tmp_path):

@@ -91,6 +91,23 @@ def begin_log_anew(w):
         flush(w)
 
 
+@step(weight=1)
+def rotate_log_by_weeks(w):
+    """The agent is off for two weeks, in which logrotate names the files by the ISO week."""
+    device = w.devices
+    need(w.logs[0] and not w.troubles and not may_be_full(w) and not os.path.exists(f"{LOG}-2020W09"))
+    need_space_for(w, 6 * LINE_BYTES[3])
+    flush(w)
+    device.stop()
+    for week in "09", "10":
+        w.shell.must(f"mv {LOG} {LOG}-2020W{week}")
+        next_tick(pathlib.Path())
+        w.logs[0] = []
+        write_log(w, 3)
+    device.start()
+    flush(w)
+
+
 def compress(w, number):
     if os.path.exists(f"{LOG}.{number}"):
         w.shell.must(f"gzip -1 {LOG}.{number}")
