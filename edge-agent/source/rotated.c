@@ -17,9 +17,9 @@
 #include "base/wire.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
+#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/source/gunzip.h"
 #include "edge-agent/spool/spool_format.h"
-#include "edge-agent/watch/watch_lease.h"
 
 #define HEAD_BYTES 256
 #define PRINT_BYTES 20

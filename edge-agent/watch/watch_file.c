@@ -62,13 +62,6 @@ bool watch_file_is_remnant(uint64_t size, uint64_t changed_ns,
            (now_ns < changed_ns && now_ns >= born_ns);
 }
 
-bool watch_file_same(const struct stat *a, const struct stat *b)
-{
-    return a->st_dev == b->st_dev && a->st_ino == b->st_ino &&
-           a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec &&
-           a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
-}
-
 uint64_t watch_file_writing_ms(int dir, const char *last, const struct stat *st)
 {
     uint64_t changed_ms = file_modified_ms(st);

@@ -23,7 +23,6 @@ int watch_file_folder(const char *root, const char *name, const char **last);
 /* Opens the file itself for reading, or returns -1. */
 int watch_file_open(const char *root, const char *name);
 
-bool watch_file_same(const struct stat *a, const struct stat *b);
 /* Returns true if a file that had @size bytes at @changed_ns is unchanged as
  * @st, or is what a power cut may have left of it: an earlier state, or
  * nothing. @born_ns is 0 if it is not known. */

@@ -10,13 +10,13 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "edge-agent/link/file_times.h"
+#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/spool/spool_disk.h"
 #include "edge-agent/spool/spool_format.h"
 #include "edge-agent/watch/watch.h"
 #include "edge-agent/watch/watch_account.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_inventory.h"
-#include "edge-agent/watch/watch_lease.h"
 #include "edge-agent/watch/watch_tree.h"
 
 #define SAMPLE_BYTES 4096

@@ -18,6 +18,7 @@
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
+#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/watch/watch_file.h"
 
 #define PATH "%s/watch-origins"

@@ -21,9 +21,9 @@
 #include "base/threads/loop.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/link/file_times.h"
+#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/source/known_sources.h"
 #include "edge-agent/watch/watch_file.h"
-#include "edge-agent/watch/watch_lease.h"
 
 #define SOON_MS 250
 #define RETRY_MS 2000 /* between scans while a whole folder cannot be read */

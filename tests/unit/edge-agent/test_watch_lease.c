@@ -12,7 +12,7 @@
 #include <errno.h>
 #include <linux/magic.h>
 
-#include "edge-agent/watch/watch_lease.h"
+#include "edge-agent/link/watch_lease.h"
 
 static void expect(uint32_t fs_type, bool on_block_device,
                    enum watch_writer granted, enum watch_writer refused)

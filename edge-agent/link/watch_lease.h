@@ -35,6 +35,7 @@ struct watch_lease {
     bool on_block_device;
 };
 
+bool watch_file_same(const struct stat *a, const struct stat *b);
 enum watch_writer watch_lease_classify(const struct watch_lease *l);
 /* Returns true if this kernel sees every writer of the file system of @fd. */
 bool watch_lease_is_local(int fd);

@@ -1,12 +1,11 @@
-#include "edge-agent/watch/watch_lease.h"
+#include "edge-agent/link/watch_lease.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/sysmacros.h>
-
-#include "edge-agent/watch/watch_file.h"
 
 /* The types are numbers here, because linux/magic.h lacks several of them. */
 static bool sees_all_writers(const struct watch_lease *l)
@@ -70,6 +69,13 @@ static int try_lease(int fd)
     }
     fcntl(fd, F_SETLEASE, F_UNLCK);
     return 0;
+}
+
+bool watch_file_same(const struct stat *a, const struct stat *b)
+{
+    return a->st_dev == b->st_dev && a->st_ino == b->st_ino &&
+           a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec &&
+           a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
 bool watch_lease_is_local(int fd)
