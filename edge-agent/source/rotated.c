@@ -15,9 +15,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
-#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/source/gunzip.h"
 #include "edge-agent/spool/spool_format.h"
 
@@ -122,7 +122,7 @@ bool log_file_is_abandoned(const struct log_file *f)
 
     return fstat(f->fd, &st) == 0 && st.st_nlink == 0 && st.st_size > 0 &&
            (f->gzip != NULL || (uint64_t)st.st_size == f->size) &&
-           watch_lease_probe(f->fd, &st) == WATCH_WRITER_NONE;
+           file_lease_probe(f->fd, &st) == FILE_WRITER_NONE;
 }
 
 /* Returns the length of the word at @p if a date may have it, or else 0. */

@@ -21,8 +21,8 @@
 #include "base/units.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake_keep.h"
+#include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
-#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/watch/watch_file.h"
@@ -149,10 +149,10 @@ static void on_found(void *arg, unsigned root, const char *name,
         return;
     }
     if (f->state == WATCHED_OPEN) {
-        f->rewritten = !watch_file_same(st, &f->seen);
+        f->rewritten = !file_is_same(st, &f->seen);
         return; /* what is open is compared before it is deleted */
     }
-    if (f->watch == NULL || !watch_file_same(st, &f->seen)) {
+    if (f->watch == NULL || !file_is_same(st, &f->seen)) {
         stored |= f->watch == NULL && f->state == WATCHED_STORED;
         f->watch = w;
         f->late = event != WATCH_LISTED;
@@ -327,7 +327,7 @@ static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)
 /* The next step of deleting the file, which nobody writes as far as is known.
  * @last is a part of its name. Returns true if the file is gone. */
 static bool delete_step(struct watched *f, int dir, const char *last,
-                        enum watch_writer writer)
+                        enum file_writer writer)
 {
     bool same;
     bool aside = watch_file_was(last, &f->seen, &same) != NULL;
@@ -338,7 +338,7 @@ static bool delete_step(struct watched *f, int dir, const char *last,
     }
     if (!aside && watch_file_set_aside(dir, &f->name, &f->seen)) {
         watch_wait_as(f, WATCHED_STORED,
-                      writer == WATCH_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
+                      writer == FILE_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
     } else if ((aside || errno == ENAMETOOLONG || errno == ENOSPC ||
                 errno == EDQUOT) &&
                (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
@@ -461,7 +461,7 @@ int watch_read_run(struct watched *f, size_t *len, struct err *err)
     if (n < 0 || fstat(f->fd, &st) != 0) {
         return err_errno(err, "read %s", f->name);
     }
-    if (!watch_file_same(&st, &f->seen)) {
+    if (!file_is_same(&st, &f->seen)) {
         return err_set(err, ERR_UNAVAILABLE, "the file is being written");
     }
     *len = (size_t)n;
@@ -522,7 +522,7 @@ static bool place(struct watched *f, enum aim aim, int dir, const char *last)
 static bool step(struct watched *f, enum aim aim, int dir, const char *last)
 {
     bool stored = f->state == WATCHED_STORED;
-    enum watch_writer writer;
+    enum file_writer writer;
 
     /* A hidden file is one that an earlier run was about to delete. */
     if (stored && f->watch->taken != NULL && last[0] != '.') {
@@ -534,8 +534,8 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
         f->state = stored ? WATCHED_STORED : f->state;
         return false;
     }
-    writer = watch_lease_probe(f->fd, &f->seen);
-    if (writer == WATCH_WRITER_OPEN) {
+    writer = file_lease_probe(f->fd, &f->seen);
+    if (writer == FILE_WRITER_OPEN) {
         if (stored) {
             watch_sync_file(&f->watch->syncs, f,
                             0); /* It may outlast its object. */
@@ -548,7 +548,7 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
     if (stored) {
         return delete_step(f, dir, last, writer);
     }
-    if (writer == WATCH_WRITER_UNKNOWN && !f->closed &&
+    if (writer == FILE_WRITER_UNKNOWN && !f->closed &&
         clock_mono_ms() - f->changed_ms < WATCH_QUIET_MS) {
         watch_wait_as(f, f->state, WATCH_STABLE_MS);
         return false;
@@ -572,7 +572,7 @@ bool watch_advance(struct watched *f, enum aim aim)
                 watch_spare_log(f->watch->followed, &st);
 
     CHECK(f->state != WATCHED_OPEN);
-    if (!gone && !watch_file_same(&st, &f->seen)) {
+    if (!gone && !file_is_same(&st, &f->seen)) {
         bool may_be_complete = f->rewritten || st.st_ino != f->seen.st_ino;
 
         has_changed(f, &st, may_be_complete ? WATCHED_NEW : WATCHED_WRITTEN);

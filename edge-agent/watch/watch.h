@@ -3,7 +3,7 @@
  * A file that is renamed into a watched folder is complete and taken at once.
  * One that is written there is taken when no process has it open for writing
  * and its size and time have not changed for WATCH_STABLE_MS. Where the kernel
- * does not tell who has it open (watch_lease.h), a writer must have closed it,
+ * does not tell who has it open (file_lease.h), a writer must have closed it,
  * or nothing has changed for WATCH_QUIET_MS.
  *
  * A file is deleted only after its object is durable, and only if it is still

@@ -10,8 +10,8 @@
 #include "base/number.h"
 #include "base/units.h"
 #include "edge-agent/intake/intake_keep.h"
+#include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
-#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_queue.h"
@@ -179,7 +179,7 @@ static bool may_be_renamed(struct watch_keep *k, size_t index,
     }
     is_written = fstat(fd, &f.seen) == 0 &&
                  (clock_real_ms() - file_modified_ms(&f.seen) < PAUSE_MAX_MS ||
-                  watch_lease_probe(fd, &f.seen) == WATCH_WRITER_OPEN);
+                  file_lease_probe(fd, &f.seen) == FILE_WRITER_OPEN);
     close(fd);
     return is_written &&
            begun_ms(k, &f) > (int64_t)clock_elapsed_ms() - CLIP_MAX_MS &&

@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
-#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/spool/spool_disk.h"
 #include "edge-agent/spool/spool_format.h"
 #include "edge-agent/watch/watch.h"
@@ -38,11 +38,10 @@ static bool read_sample(int fd, off_t size, uint32_t *out)
 
 static bool is_complete(const struct watched *f, int fd)
 {
-    enum watch_writer writer = watch_lease_probe(fd, &f->seen);
+    enum file_writer writer = file_lease_probe(fd, &f->seen);
 
-    return writer == WATCH_WRITER_NONE ||
-           (writer == WATCH_WRITER_UNKNOWN &&
-            (f->closed || watched_is_blocked(f)));
+    return writer == FILE_WRITER_NONE || (writer == FILE_WRITER_UNKNOWN &&
+                                          (f->closed || watched_is_blocked(f)));
 }
 
 void watch_loss_sample(struct watched *f, const struct watch_tree *tree,
@@ -56,7 +55,7 @@ void watch_loss_sample(struct watched *f, const struct watch_tree *tree,
     if (fd >= 0) {
         f->sampled = is_complete(f, fd) &&
                      read_sample(fd, f->seen.st_size, &f->sample) &&
-                     fstat(fd, &st) == 0 && watch_file_same(&st, &f->seen);
+                     fstat(fd, &st) == 0 && file_is_same(&st, &f->seen);
         close(fd);
     }
     if (f->sampled) {
@@ -76,7 +75,7 @@ static bool has_other_entry(const struct watch_queue *q,
 {
     LIST_EACH (node, &q->files) {
         const struct watched *other = LIST_OF(node, struct watched, node);
-        if (other != f && watch_file_same(&other->seen, &f->seen)) {
+        if (other != f && file_is_same(&other->seen, &f->seen)) {
             return true;
         }
     }
@@ -100,7 +99,7 @@ static bool has_left_folder(const struct watched *f, const char *root)
     for (const struct dirent *e; !found && (e = readdir(dir)) != NULL;) {
         struct stat st;
         found = fstatat(fd, e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-                watch_file_same(&st, &f->seen);
+                file_is_same(&st, &f->seen);
     }
     closedir(dir);
     return !found;
@@ -129,7 +128,7 @@ void watch_loss_note_name(struct watch_queue *q, unsigned root,
 {
     LIST_EACH (node, &q->files) {
         struct watched *f = LIST_OF(node, struct watched, node);
-        if (f->sampled && watch_file_same(&f->seen, st) &&
+        if (f->sampled && file_is_same(&f->seen, st) &&
             (f->root != root || strcmp(f->name, name) != 0)) {
             f->sampled = false;
         }

@@ -16,9 +16,9 @@
 #include "base/number.h"
 #include "crypto/digest.h"
 #include "edge-agent/intake/intake_keep.h"
+#include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
-#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/watch/watch_file.h"
 
 #define PATH "%s/watch-origins"
@@ -198,7 +198,7 @@ enum watch_return watch_origins_judge(const struct watch_origins *all,
     if (fd < 0) {
         return WATCH_UNKNOWN;
     }
-    if (fstat(fd, &now) == 0 && watch_file_same(&now, st)) {
+    if (fstat(fd, &now) == 0 && file_is_same(&now, st)) {
         found = judge(all, fd, root, name, st);
     }
     close(fd);

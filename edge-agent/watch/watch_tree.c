@@ -20,8 +20,8 @@
 #include "base/number.h"
 #include "base/threads/loop.h"
 #include "edge-agent/intake/unspooled.h"
+#include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
-#include "edge-agent/link/watch_lease.h"
 #include "edge-agent/source/known_sources.h"
 #include "edge-agent/watch/watch_file.h"
 
@@ -279,7 +279,7 @@ static void scan_folder(struct watch_tree *t, unsigned root, int fd)
         close(fd);
         return;
     }
-    t->may_miss |= t->is_archive && !watch_lease_is_local(fd);
+    t->may_miss |= t->is_archive && !file_lease_is_local(fd);
     listen_to(t, root, fd); /* first, so that nothing comes unseen */
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         scan_entry(t, root, fd, e->d_name, e->d_type, WATCH_LISTED);

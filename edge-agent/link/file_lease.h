@@ -1,4 +1,4 @@
-/* watch_lease.h: finds out by a lease whether a file is being written.
+/* file_lease.h: finds out by a lease whether a file is being written.
  *
  * Linux refuses a read lease with EAGAIN while the file is open for writing
  * (check_conflicting_open in fs/locks.c). But it counts only the writers that
@@ -15,32 +15,29 @@
  *
  * Threads: any.
  */
-#ifndef GODWIT_EDGE_WATCH_LEASE_H
-#define GODWIT_EDGE_WATCH_LEASE_H
+#ifndef GODWIT_EDGE_FILE_LEASE_H
+#define GODWIT_EDGE_FILE_LEASE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 struct stat;
 
-enum watch_writer {
-    WATCH_WRITER_NONE,
-    WATCH_WRITER_OPEN,
-    WATCH_WRITER_UNKNOWN
-};
+enum file_writer { FILE_WRITER_NONE, FILE_WRITER_OPEN, FILE_WRITER_UNKNOWN };
 
-struct watch_lease {
+struct file_lease {
     int error;        /* of F_SETLEASE, or 0 if the lease was granted */
     uint32_t fs_type; /* of statfs(2), or 0 if that failed */
     bool on_block_device;
 };
 
-bool watch_file_same(const struct stat *a, const struct stat *b);
-enum watch_writer watch_lease_classify(const struct watch_lease *l);
+/* Returns true if both show one file with the same size and time. */
+bool file_is_same(const struct stat *a, const struct stat *b);
+enum file_writer file_lease_classify(const struct file_lease *l);
 /* Returns true if this kernel sees every writer of the file system of @fd. */
-bool watch_lease_is_local(int fd);
+bool file_lease_is_local(int fd);
 /* Probes the file @fd, which was just opened for reading. A file that differs
  * from @seen has a writer, whatever the lease says. */
-enum watch_writer watch_lease_probe(int fd, const struct stat *seen);
+enum file_writer file_lease_probe(int fd, const struct stat *seen);
 
 #endif

@@ -1,4 +1,4 @@
-#include "edge-agent/link/watch_lease.h"
+#include "edge-agent/link/file_lease.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -8,7 +8,7 @@
 #include <sys/sysmacros.h>
 
 /* The types are numbers here, because linux/magic.h lacks several of them. */
-static bool sees_all_writers(const struct watch_lease *l)
+static bool sees_all_writers(const struct file_lease *l)
 {
     switch (l->fs_type) {
         case 0xca451a4e: /* bcachefs */
@@ -47,15 +47,15 @@ static bool needs_delegation(uint32_t fs_type)
            fs_type == 0xfe534d42;   /* SMB 2 and 3 */
 }
 
-enum watch_writer watch_lease_classify(const struct watch_lease *l)
+enum file_writer file_lease_classify(const struct file_lease *l)
 {
     if (l->error == 0 && sees_all_writers(l)) {
-        return WATCH_WRITER_NONE;
+        return FILE_WRITER_NONE;
     }
     if (l->error == EAGAIN && !needs_delegation(l->fs_type)) {
-        return WATCH_WRITER_OPEN;
+        return FILE_WRITER_OPEN;
     }
-    return WATCH_WRITER_UNKNOWN;
+    return FILE_WRITER_UNKNOWN;
 }
 
 /* Returns 0 if the lease was granted, or else errno. */
@@ -71,38 +71,38 @@ static int try_lease(int fd)
     return 0;
 }
 
-bool watch_file_same(const struct stat *a, const struct stat *b)
+bool file_is_same(const struct stat *a, const struct stat *b)
 {
     return a->st_dev == b->st_dev && a->st_ino == b->st_ino &&
            a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec &&
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-bool watch_lease_is_local(int fd)
+bool file_lease_is_local(int fd)
 {
     struct statfs fs;
     struct stat st;
 
     return fstatfs(fd, &fs) == 0 && fstat(fd, &st) == 0 &&
            sees_all_writers(
-               &(struct watch_lease){.fs_type = (uint32_t)fs.f_type,
-                                     .on_block_device = major(st.st_dev) != 0});
+               &(struct file_lease){.fs_type = (uint32_t)fs.f_type,
+                                    .on_block_device = major(st.st_dev) != 0});
 }
 
-enum watch_writer watch_lease_probe(int fd, const struct stat *seen)
+enum file_writer file_lease_probe(int fd, const struct stat *seen)
 {
-    struct watch_lease l = {.error = try_lease(fd),
-                            .on_block_device = major(seen->st_dev) != 0};
+    struct file_lease l = {.error = try_lease(fd),
+                           .on_block_device = major(seen->st_dev) != 0};
     struct statfs fs;
     struct stat now;
 
     /* @seen may come from the cache of a network file system, which opening
      * the file has refreshed. */
-    if (fstat(fd, &now) == 0 && !watch_file_same(&now, seen)) {
-        return WATCH_WRITER_OPEN;
+    if (fstat(fd, &now) == 0 && !file_is_same(&now, seen)) {
+        return FILE_WRITER_OPEN;
     }
     if (fstatfs(fd, &fs) == 0) {
         l.fs_type = (uint32_t)fs.f_type;
     }
-    return watch_lease_classify(&l);
+    return file_lease_classify(&l);
 }
