@@ -15,10 +15,9 @@ import { undoNote } from "./undo.js";
 
 export const download = (bucket, key, versionId) => {
   const name = key.split("/").filter(Boolean).at(-1) ?? "object";
-  const link = h("a", { download: name, href: linkTo(bucket, key, 900, { versionId,
+  h("a", { download: name, href: linkTo(bucket, key, 900, { versionId,
     "response-content-disposition":
-      `attachment; filename*=UTF-8''${encodeURIComponent(name)}` }) });
-  link.click();
+      `attachment; filename*=UTF-8''${encodeURIComponent(name)}` }) }).click();
 };
 
 async function share(bucket, key, versionId) {
@@ -53,9 +52,9 @@ const remove = (bucket, key, versionId, check) => sure("Delete",
 
 // ---- parts of the page ----
 
-function details(head) {
-  const get = (name) => head.headers.get(name);
-  const mine = [...head.headers].filter(([n]) => n.startsWith("x-amz-meta-"));
+function details({ headers }) {
+  const get = (name) => headers.get(name), sse = "x-amz-server-side-encryption";
+  const mine = [...headers].filter(([n]) => n.startsWith("x-amz-meta-"));
 
   return card("Details", facts([
     ["Size", size(Number(get("content-length")))],
@@ -63,11 +62,15 @@ function details(head) {
     ["Modified", time(get("last-modified"))],
     ["ETag", h("code", {}, get("etag"))],
     get("x-amz-version-id") && ["Version", h("code", {}, get("x-amz-version-id"))],
-    get("x-amz-server-side-encryption") && ["Encryption",
-      get("x-amz-server-side-encryption-aws-kms-key-id") ??
-      get("x-amz-server-side-encryption")],
+    get(sse) && ["Encryption", get(`${sse}-aws-kms-key-id`) ?? get(sse)],
     ...mine.map(([name, value]) => [name.slice("x-amz-meta-".length), value]),
   ]));
+}
+
+// Stored keys may contain "=".
+function tagOf(line, list) {
+  const [key] = list.filter(([k]) => line.startsWith(`${k}=`)).pop() ?? line.split("=");
+  return list.find((t) => t.join("=") === line) ?? [key.trim(), line.slice(key.length + 1).trim()];
 }
 
 async function tags(bucket, key, query, check) {
@@ -76,23 +79,20 @@ async function tags(bucket, key, query, check) {
   const list = await read();
   const edit = () => ask({
     title: "Tags", body: field("One tag per line, as key=value",
-      h("textarea", { name: "tags", rows: "6" },
-        list.map((t) => t.join("=")).join("\n"))),
+      h("textarea", { name: "tags", rows: "6" }, list.map((t) => t.join("=")).join("\n"))),
     act: async (form) => {
-      const lines = form.tags.split(/\r?\n/).filter((l) => l.trim());
       await check();
       await unchanged(list, read());
       await s3("PUT", bucket, key, { query: { tagging: "", ...query },
-        body: xml("Tagging", xml("TagSet", ...lines.map((line) => {
-          const [, name, value] = line.match(/^([^=]*)=?(.*)$/);
-          return xml("Tag", xmlText("Key", name.trim()), xmlText("Value", value.trim()));
-        }))) });
+        body: xml("Tagging", xml("TagSet", ...form.tags.split(/\r?\n/).filter((l) => l.trim())
+          .map((line) => tagOf(line, list))
+          .map(([k, v]) => xml("Tag", xmlText("Key", k), xmlText("Value", v))))) });
       changed();
     },
   });
 
   return panel("Tags", button("Edit tags", edit, "small"),
-    list.length > 0 ? facts(list) : hint("This object has no tags."));
+    list[0] ? facts(list) : hint("This object has no tags."));
 }
 
 // Only the server can tell which objects an erasure by subject or device selects.
@@ -112,8 +112,8 @@ function lock(bucket, key, { headers }, check) {
   const put = (what, body) => s3("PUT", bucket, key, { query: { [what]: "", versionId }, body })
     .then(() => check().then(changed,
       () => { location.hash = pageOf("object", bucket, key, versionId); }));
-  const until = headers.get("x-amz-object-lock-retain-until-date") ?? "";
-  const on = headers.get("x-amz-object-lock-legal-hold") === "ON";
+  const get = (name) => headers.get(`x-amz-object-lock-${name}`);
+  const until = get("retain-until-date") ?? "", on = get("legal-hold") === "ON";
   const hold = () => put("legal-hold", xml("LegalHold", xmlText("Status", on ? "OFF" : "ON")));
   const release = async () => ask({ title: "Remove the legal hold?", verb: "Remove", danger: true,
     body: para(await afterHold(bucket, key)), act: hold });
@@ -121,14 +121,13 @@ function lock(bucket, key, { headers }, check) {
     title: "Retention", body: [
       field("Protected until", { type: "date", name: "day", required: true,
         value: until.slice(0, 10) }),
-      modeField("mode", headers.get("x-amz-object-lock-mode"))],
+      modeField("mode", get("mode"))],
     act: ({ day, mode }) => put("retention", xml("Retention", xmlText("Mode", mode),
       xmlText("RetainUntilDate", until.startsWith(day) ? until : `${day}T00:00:00Z`))),
   });
 
-  return versionId && card("Object Lock", facts([["Retention", until
-      ? `${time(until)} (${headers.get("x-amz-object-lock-mode").toLowerCase()})`
-      : "None"],
+  return versionId && card("Object Lock", facts([["Retention",
+    until ? `${time(until)} (${get("mode").toLowerCase()})` : "None"],
     ["Legal hold", on ? "On" : "Off"]]),
   div("actions", button("Set retention…", retain, "small"),
     button(on ? "Remove legal hold" : "Set legal hold",
@@ -152,13 +151,11 @@ async function undelete(bucket, key) {
     .map((n) => [key, text(n, "VersionId")]));
 }
 
-const copyUp = (bucket, key, id) => s3("PUT", bucket, key, { headers: {
-  "x-amz-copy-source": `${pathOf(bucket, key)}?versionId=${id}` } });
-
 // Unless versioning is enabled, the copy takes the place of the version "null".
 async function restore(bucket, key, id) {
   const state = await versioningOf(bucket).catch(() => "");
-  const copy = () => copyUp(bucket, key, id);
+  const copy = () => s3("PUT", bucket, key, { headers: {
+    "x-amz-copy-source": `${pathOf(bucket, key)}?versionId=${id}` } });
   return state === "Enabled" ? copy().then(changed) : sure("Restore", `this version of ${key}`,
     `${state ? "Versioning is suspended, so" : "If versioning is suspended,"} this destroys any ` +
     "version that was written without versioning, even the current one.", copy);
@@ -227,19 +224,16 @@ export async function show([bucket, key, versionId], signal) {
   // A part that fails does not hide the others. One that the user may not see is left out.
   const part = (promise) => promise.catch((error) =>
     error.status === 403 ? null : h("p", { class: "wrong" }, error.message));
+  const only = (...parts) => ({ title: name, content: [...title, ...parts] });
 
-  if (!isReachable(key)) {
-    return { title: name, content: [...title, unreachable(bucket, key)] };
-  }
+  if (!isReachable(key)) return only(unreachable(bucket, key));
   const head = await send("HEAD", pathOf(bucket, key), { query, signal })
     .catch(async (error) => {
       const old = error.status === 404 && !versionId && await versions(bucket, key);
       if (!old) throw error;
       return { old };
     });
-  if (head.old) {
-    return { title: name, content: [...title, hint("This object is deleted."), head.old] };
-  }
+  if (head.old) return only(hint("This object is deleted."), head.old);
   const bytes = Number(head.headers.get("content-length"));
   const check = () => still(bucket, key, query, head);
   const [inside, tagged, older, where] = await Promise.all([
@@ -256,9 +250,7 @@ export async function show([bucket, key, versionId], signal) {
       button("Delete", () => remove(bucket, key, versionId, check)),
       button("Download", () => download(bucket, key, versionId), "primary")),
     div("two-thirds",
-      div("stack",
-        card("Preview", inside), older, where),
-      div("stack", details(head), tagged,
-        lock(bucket, key, head, check))),
+      div("stack", card("Preview", inside), older, where),
+      div("stack", details(head), tagged, lock(bucket, key, head, check))),
   ] };
 }

@@ -76,6 +76,20 @@ def test_a_large_file_goes_in_parts_and_on_where_it_stopped(page, store, tmp, en
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
 
 
+def test_editing_tags_keeps_stored_keys_and_untouched_values(page, store):
+    s3 = store.client()
+    where = {"Bucket": "labels", "Key": "k"}
+    s3.create_bucket(Bucket="labels")
+    s3.put_object(**where, Tagging="a%3Db=c&d%3De=f&pad=%20x%20&sum=1%3D1")
+    page.go("#/object/labels/k")
+    page.press("Edit tags")
+    page.fill(tags="a=b=c\nd=e=edited\npad= x \nsum=1=1\nnew = p=q")
+    page.press("Save")
+    page.sees("p=q")
+    assert {t["Key"]: t["Value"] for t in s3.get_object_tagging(**where)["TagSet"]} == {
+        "a=b": "c", "d=e": "edited", "pad": " x ", "sum": "1=1", "new": "p=q"}
+
+
 def test_an_object_is_tagged_shared_and_deleted(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="desk")
