@@ -24,6 +24,7 @@
 #include "gateway/edge/backlog_pace.h"
 #include "gateway/edge/device_terms.h"
 #include "gateway/http/request.h"
+#include "gateway/http/same_bucket.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/recordings/device_erasures.h"
 #include "gateway/s3/recordings/kept_names.h"
@@ -52,6 +53,7 @@ struct item {
     struct store_put *put; /* its bytes; NULL: none */
     uint64_t sequence;
     const char *bucket, *key;
+    uint64_t site; /* of the bucket that it was judged against */
     enum batch_status status;
     bool deletes, proposed;
 };
@@ -176,6 +178,7 @@ static bool judge(struct batch *b, const struct batch_object *o,
     rc = access_bucket(b->r->store, bucket, &access, &err);
     asks = access_asks(
         &(struct access_question){.user = b->r->user, .bucket = access});
+    item->site = rc == 0 ? access->site : 0;
     access_bucket_free(access);
     if (rc != 0) { /* it may come back; what the device has is all there is */
         item->status = BATCH_RETRY;
@@ -403,6 +406,29 @@ static void committed(struct meta_proposal *p)
     latch_signal(&b->latch);
 }
 
+/* Withdraws the commands whose bucket has gone since they were judged. The
+ * device sends those objects again, and they are then judged anew. */
+static void check_buckets(struct batch *b)
+{
+    struct err err = {{0}};
+    int behind = same_bucket_barrier_wait(b->r, &err);
+
+    for (size_t i = 0; i < b->count; i++) {
+        struct item *item = &b->items[i];
+        int rc;
+
+        if (item->command.len == 0) {
+            continue;
+        }
+        rc = behind != 0 ? behind
+                         : same_bucket(b->r, item->bucket, item->site, &err);
+        if (rc != 0) {
+            buf_clear(&item->command);
+            not_now(b, false, rc, &err);
+        }
+    }
+}
+
 /* Many at once, and the catalogue's one thread makes one entry of them. */
 static void propose_all(struct batch *b)
 {
@@ -616,6 +642,7 @@ void edge_batch(struct request *r)
             /* An erasure may have come while it stored and waited. */
             b.replied = !heed_erasures(&b, objects);
             if (!b.replied) {
+                check_buckets(&b);
                 propose_all(&b);
             }
             backlog_leave(b.count);

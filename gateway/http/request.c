@@ -13,6 +13,7 @@
 #include "base/s3/blank_header.h"
 #include "base/text.h"
 #include "gateway/http/http_loop.h"
+#include "gateway/http/same_bucket.h"
 #include "gateway/http/sts_reply.h"
 #include "gateway/http/website_reply.h"
 #include "meta/tables/buckets/command_bucket.h"
@@ -542,9 +543,31 @@ void request_say_who(struct request *r)
     command_add_actor(&r->command, 0, &who);
 }
 
+/* A refusal is told in @p too, like one by the catalogue. */
+static int check_target(const struct request *r, struct meta_proposal *p,
+                        struct err *err)
+{
+    struct err why = {{0}};
+    int rc = same_target_wait(r, &why);
+
+    if (rc == 0) {
+        return 0;
+    }
+    if (p != NULL) {
+        p->status = rc;
+        p->err = why;
+    }
+    return err_set(err, rc, "%s", why.text);
+}
+
 int request_propose_wait(struct request *r, struct meta_proposal *p,
                          struct err *err)
 {
+    int rc = check_target(r, p, err);
+
+    if (rc != 0) {
+        return rc;
+    }
     revocation_add_option(&r->command, meta_format(r->store->meta), r->time_ms);
     request_say_who(r);
     return meta_propose_wait(r->store->meta, &r->command, p, err);
@@ -589,9 +612,49 @@ static void finish_command(struct request *r)
 int request_change_wait(struct request *r, struct meta_proposal *p,
                         struct err *err)
 {
+    int rc = check_target(r, p, err);
+
+    if (rc != 0) {
+        return rc;
+    }
     finish_command(r);
     return meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
                                p, err);
+}
+
+static void propose_if_same_bucket(struct request *r)
+{
+    struct meta_proposal *p = &r->proposal;
+
+    p->status = same_bucket(r, r->bucket, r->target->site, &p->err);
+    if (p->status != 0) {
+        post_proposed(r);
+        return;
+    }
+    meta_propose(r->store->meta, p);
+}
+
+static void on_caught_up(struct loop_call *call)
+{
+    struct request *r = LIST_OF(call, struct request, call);
+
+    CHECK_OBJ(r, REQUEST_MAGIC);
+    propose_if_same_bucket(r);
+}
+
+/* Runs on a thread of the catalogue. */
+static void on_barrier(void *arg, const char *failure)
+{
+    struct request *r = arg;
+
+    if (failure != NULL) {
+        r->proposal.status =
+            err_set(&r->proposal.err, ERR_UNAVAILABLE, "%s", failure);
+        post_proposed(r);
+        return;
+    }
+    r->call.fn = on_caught_up;
+    loop_post(r->http->loop, &r->call);
 }
 
 void request_propose(struct request *r, void (*then)(struct request *r))
@@ -601,5 +664,11 @@ void request_propose(struct request *r, void (*then)(struct request *r))
     r->proposal.command = r->command.data;
     r->proposal.command_len = r->command.len;
     r->proposal.done = proposal_done;
-    meta_propose(r->store->meta, &r->proposal);
+    if (!same_target_matters(r)) {
+        meta_propose(r->store->meta, &r->proposal);
+    } else if (same_bucket_needs_barrier(r)) {
+        meta_barrier_then(meta_partition(r->store->meta, 0), on_barrier, r);
+    } else {
+        propose_if_same_bucket(r);
+    }
 }

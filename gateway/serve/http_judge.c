@@ -22,6 +22,7 @@
 #include "gateway/http/minio_api.h"
 #include "gateway/http/request.h"
 #include "gateway/http/s3_router.h"
+#include "gateway/http/same_bucket.h"
 #include "gateway/s3/buckets/s3_control.h"
 #include "gateway/s3/forms/s3_post.h"
 #include "gateway/s3/s3_extension.h"
@@ -648,9 +649,18 @@ static bool judge_anew(struct request *r)
 bool http_judge_again(struct request *r)
 {
     bool was_judged = r->user != NULL || r->target != NULL || r->recheck;
+    bool had_bucket = r->target != NULL;
+    uint64_t site = had_bucket ? r->target->site : 0;
 
-    return !was_judged || (r->content_length == 0 && !r->chunked) ||
-           judge_anew(r);
+    if (!was_judged || (r->content_length == 0 && !r->chunked)) {
+        return true;
+    }
+    if (!judge_anew(r)) {
+        return false;
+    }
+    /* A document for a deleted bucket is not meant for a later one. */
+    return !had_bucket || (r->target != NULL && r->target->site == site) ||
+           request_ok(r, same_bucket(r, r->bucket, site, &r->err), &r->err);
 }
 
 bool http_judge_after_barrier(struct request *r)

@@ -13,6 +13,7 @@
 #include "crypto/seal/seal.h"
 #include "fleet/sealed_to.h"
 #include "gateway/http/request.h"
+#include "gateway/http/same_bucket.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/sealed/edge_open.h"
 #include "gateway/s3/sealed/edge_seal_mode.h"
@@ -357,8 +358,11 @@ static int name_it(struct request *r, struct edge_whole *w,
                          &(struct command_more){.upload = u->id});
     }
     version_order_add_option(&r->command, meta_format(r->store->meta));
-    rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
-                             &r->proposal, err);
+    rc = same_target_wait(r, err);
+    if (rc == 0) {
+        rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
+                                 &r->proposal, err);
+    }
     buf_free(&attrs);
     if (rc == 0) {
         memcpy(w->etag, m->etag, sizeof w->etag);

@@ -31,6 +31,7 @@
 #include "gateway/gateway_internal.h"
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
+#include "gateway/http/same_bucket.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/recordings/device_erasures.h"
 #include "gateway/s3/recordings/kept_names.h"
@@ -157,6 +158,9 @@ void s3_create_upload(struct request *r)
             .key = bytes_of(r->key), .upload = id,
             .attrs = bytes_of_buf(&attrs), .time_ms = r->date_ms);
     s3_more_add(r, &more);
+    if (!request_ok(r, same_target_wait(r, &err), &err)) {
+        goto out;
+    }
     rc = meta_propose_within(r->store->meta, r->bucket, r->key, &r->command,
                              NULL, &err);
     if (!request_ok(r, rc, &err)) {

@@ -15,6 +15,7 @@
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/s3_grants.h"
 #include "gateway/http/request.h"
+#include "gateway/http/same_bucket.h"
 #include "gateway/s3/access_line.h"
 #include "gateway/s3/kept_headers.h"
 #include "gateway/s3/s3_conditions.h"
@@ -162,12 +163,24 @@ static void log_member(const struct request *r, const char *key, int status)
                                         NULL, 200, s3_error_of(status)});
 }
 
+static void drop_round(struct snowball *s)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        item_free(&s->items[i], false);
+    }
+    s->count = 0;
+}
+
 /* Name all that waits. The first that the catalogue refuses is told in @err;
  * with ignore_errors it is skipped. */
 static int end_round(struct snowball *s, struct err *err)
 {
-    int rc = 0;
+    int rc = same_target_wait(s->r, err);
 
+    if (rc != 0) {
+        drop_round(s);
+        return rc;
+    }
     for (size_t i = 0; i < s->count; i++) {
         struct item *item = &s->items[i];
         item->proposal = (struct meta_proposal){

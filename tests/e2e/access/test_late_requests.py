@@ -3,9 +3,13 @@ that its signature does not cover.
 
 Method: the shared store. "100 Continue" shows that a request's headers have been judged.
 """
+import base64
 import contextlib
+import hashlib
+import io
 import json
 import socket
+import tarfile
 import time
 import urllib.parse
 
@@ -16,12 +20,12 @@ from rig.s3.s3http import S3, head_bytes, read_reply
 
 
 @contextlib.contextmanager
-def held_back(caller, method, path, query, body):
+def held_back(caller, method, path, query, body, more=()):
     """Gives a function that sends the body, and returns the answer."""
     signed = caller.signer.presign(method, path, query, caller.netloc, 3600, time.time())
     with socket.create_connection((caller.host, caller.port), timeout=60) as sock:
         sock.sendall(head_bytes(method, f"{path}?{signed}", [
-            ("Host", caller.netloc), ("Content-Length", len(body)), ("Expect", "100-continue")]))
+            ("Host", caller.netloc), ("Content-Length", len(body)), ("Expect", "100-continue"), *more]))
         assert read_reply(sock).status == 100
 
         def finish():
@@ -52,6 +56,38 @@ def test_a_request_is_judged_again_when_its_body_has_come(server, s3, bucket, ch
             server.cli("key", "add", name, *keys, "the-second-secret")
         assert (put().code, get().code) == (code, code)
     assert server.raw().request("GET", bucket, query={"policy": ""}).status == (404 if code else 200)
+
+
+def tar_of(name):
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w") as tar:
+        tar.addfile(tarfile.TarInfo(name))
+    return out.getvalue()
+
+
+DELETION = b"<Delete><Object><Key>k</Key></Object></Delete>"
+EXTRACT = [("x-amz-meta-snowball-auto-extract", "true"), ("x-amz-meta-snowball-ignore-errors", "true")]
+LATE = {
+    "small": ("PUT", "/k", [], b"late"),
+    "large": ("PUT", "/k", [], bytes(1 << 20)),
+    "tar": ("PUT", "/t", EXTRACT, tar_of("k")),
+    "deletion": ("POST", "", [("delete", "")], DELETION,
+                 [("Content-MD5", base64.b64encode(hashlib.md5(DELETION).digest()).decode())]),
+    "setting": ("PUT", "", [("versioning", "")],
+                b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"),
+}
+
+
+@pytest.mark.parametrize("kind", LATE)
+def test_a_request_does_not_change_a_later_bucket_of_the_name(s3, raw, bucket, kind):
+    method, key, *rest = LATE[kind]
+    with held_back(raw, method, f"/{bucket}{key}", *rest) as finish:
+        s3.delete_bucket(Bucket=bucket)
+        s3.create_bucket(Bucket=bucket)
+        s3.put_object(Bucket=bucket, Key="k", Body=b"own")
+        assert finish().code == "NoSuchBucket"
+    assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == b"own"
+    assert "Status" not in s3.get_bucket_versioning(Bucket=bucket)
 
 
 def test_a_presigned_listing_of_version_2_stays_a_listing(server, raw, bucket):

@@ -1,7 +1,10 @@
 """Settings of the bucket and of the store, each of which must leave the others alone."""
+import contextlib
+
 from model.ledger import BUCKET, KEYS
 from model.machines import ANONYMOUS, succeeded
 from model.rules import Fault, Rule, check, need, settings, step
+from rig.s3.s3http import S3, read_reply
 
 VALUES = {"public_read": ("on", "off"), "encryption": ("on", "off"), "compression": ("zstd", "off"),
           "ec": ("3+3", "default")}
@@ -38,6 +41,23 @@ def use_scratch_bucket(w, spelling):
         w.store.order(f"{command} s3://{name}")
 
 
+@contextlib.contextmanager
+def upload_around(w, path):
+    """A PUT whose headers are judged before the block, and whose body is sent after it."""
+    headers = [("content-length", "1"), ("expect", "100-continue")]
+    signed = S3("127.0.0.1", w.store.port, *w.store.keys).signed_head("PUT", f"/{path}", headers)
+    with contextlib.closing(w.store.connect()) as line:
+        w.shell.note(f"# Begin a slow PUT of {path} at {w.store.url}.")
+        line.request("PUT", f"/{path}", headers=dict(signed))
+        reply = read_reply(line.sock)
+        if reply is None or reply.status != 100:
+            raise Fault(Rule.CALM, "a slow upload is refused", reply)
+        yield
+        w.shell.note("# The slow PUT ends.")
+        line.send(b"x")
+        line.getresponse().read()
+
+
 @step(weight=0.4)
 def reuse_bucket_name(w):
     need("sites" not in w.subjects and not w.troubles)
@@ -46,8 +66,11 @@ def reuse_bucket_name(w):
     w.store.send("PUT", name, {"lifecycle": ""}, body=(
         "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>1</Days></Expiration></Rule>"
         "</LifecycleConfiguration>"))
-    w.store.send("DELETE", name)
-    w.store.make_bucket(name)
+    with upload_around(w, f"{name}/late"):
+        w.store.send("DELETE", name)
+        w.store.make_bucket(name)
+    if keys := w.store.listing(name):
+        raise Fault(Rule.TRUE, "a new bucket gets an upload that was meant for a deleted one", keys)
     expiry = w.store.send("PUT", f"{name}/k").headers.get("x-amz-expiration")
     w.store.order(f"rb --force s3://{name}")
     if expiry:
