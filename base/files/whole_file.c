@@ -109,11 +109,33 @@ static bool rename_to_new(const char *part, const char *path)
     return false;
 }
 
+/* Makes the name @path survive a power cut. It is no failure that a folder may
+ * not be read, or that its file system has no such sync. */
+static int sync_name(const char *path, struct err *err)
+{
+    const char *slash = strrchr(path, '/');
+    char *folder =
+        mem_printf("%.*s.", slash != NULL ? (int)(slash - path) + 1 : 0, path);
+    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = 0;
+
+    free(folder);
+    if (fd < 0) {
+        return 0;
+    }
+    if (fsync(fd) != 0 &&
+        (errno == EIO || errno == ENOSPC || errno == EDQUOT)) {
+        rc = err_errno(err, "%s: fsync of its folder", path);
+    }
+    close(fd);
+    return rc;
+}
+
 int whole_file_rename(const char *part, const char *path, bool only_new,
                       struct err *err)
 {
     if (only_new ? rename_to_new(part, path) : rename(part, path) == 0) {
-        return 0;
+        return sync_name(path, err);
     }
     return errno == EEXIST
                ? err_set(err, ERR_EXISTS, "%s: already exists", path)
@@ -217,6 +239,9 @@ int whole_file_create(const char *path, const struct buf *b, unsigned mode,
     }
     if (close(fd) != 0 && rc == 0) {
         rc = err_errno(err, "%s", path);
+    }
+    if (rc == 0) {
+        rc = sync_name(path, err);
     }
     if (rc != 0) {
         unlink(path);

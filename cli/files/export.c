@@ -299,6 +299,11 @@ int export_subject(const struct copy *c, const char *prefix, const char *folder,
     char *whole = mem_printf("%s/index.jsonl", folder);
     int rc = make_folder(folder, err);
 
+    if (rc == 0 && strcmp(folder, "-") == 0) {
+        fprintf(stderr,
+                "warning: an export cannot go to standard output; it "
+                "goes into the folder ./-\n");
+    }
     if (rc == 0 && (rc = whole_file_open(partial, &x.index, err)) == 0) {
         rc = export_pages(&x, prefix, err);
         rc = rc == 0 ? judge(&x, err) : rc;
@@ -311,9 +316,8 @@ int export_subject(const struct copy *c, const char *prefix, const char *folder,
             rc = whole_file_commit(&x.index, err);
         }
     }
-    rc = rc == 0 ? fs_sync_dir(folder, err) : rc;
-    if (rc == 0 && rename(partial, whole) != 0) {
-        rc = err_errno(err, "%s", whole);
+    if (rc == 0) {
+        rc = whole_file_rename(partial, whole, false, err);
     }
     if (rc == 0 && !c->o->quiet) {
         fprintf(stderr, "exported %llu versions; %llu of them %s\n", x.found,

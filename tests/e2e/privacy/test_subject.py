@@ -12,6 +12,7 @@ from rig.edge.edge_agent import Device, versioned_bucket
 from rig.edge.edge_policy import give
 from rig.s3.s3http import S3
 from rig.server import Server
+from rig.storage import power_cut
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -156,3 +157,26 @@ def test_metadata_in_latin_1_leaves_all_json_valid(tmp_path):
             read = json.dumps(json.loads(text.decode()), ensure_ascii=False)
             assert "müller" in read and "Köln" in read
         assert json.loads(index)["raw_headers"] == {"x-amz-meta-name": "m%FCller"}
+
+
+def test_a_name_is_synced_before_success_is_reported(store, tmp_path):
+    library, disk = power_cut.build_library(tmp_path), tmp_path / "disk"
+    disk.mkdir()
+    said = b""
+    store.boto.create_bucket(Bucket="synced")
+    store.boto.put_object(Bucket="synced", Key="synced", Body=b"x", Metadata={"person": "synced"})
+    export = "cp", "-r", "--subject", "person=synced", "s3://synced"
+    for command, folder in (((*export, "-"), disk / "-"), (("cp", "s3://synced/synced", "copy"), disk),
+                            (("identity", "create", "--output", "identity"), disk)):
+        cut = power_cut.PowerCut(library, tmp_path / "cut", str(folder))
+        cut.arm("list")
+        more = ("--ca", store.tls_ca) if command[0] == "cp" else ()
+        done = store.cli(*command, *more, env=cut.env, cwd=disk)
+        assert cut.steps()[-1] == f"sync {folder}", command
+        said += done.stderr
+    # The rig sees the index's rename only by an absolute path.
+    cut = power_cut.PowerCut(library, tmp_path / "cut", str(disk))
+    cut.arm("list")
+    store.cli(*export, str(disk / "ex"), "--ca", store.tls_ca, env=cut.env)
+    assert cut.steps()[-2:] == [f"rename {disk}/ex/index.jsonl", f"sync {disk}/ex"]
+    assert b"into the folder ./-" in said
