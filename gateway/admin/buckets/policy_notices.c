@@ -159,6 +159,12 @@ static void say_rule(const struct store_rule *rule, struct buf *lines)
         json_write_quoted(lines, rule->prefix);
         buf_str(lines, " takes its * literally\n");
     }
+    if (strstr(rule->prefix, "${") != NULL ||
+        strstr(rule->prefix, "{{") != NULL) {
+        buf_str(lines, "prefix: ");
+        json_write_quoted(lines, rule->prefix);
+        buf_str(lines, " is taken literally; no variable in it is expanded\n");
+    }
     if (rule->prefix[0] == '/' || text_starts(rule->prefix, "s3://")) {
         buf_str(lines, "prefix: ");
         json_write_quoted(lines, rule->prefix);

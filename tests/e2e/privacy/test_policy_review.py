@@ -104,3 +104,12 @@ def test_a_policy_comes_from_a_pipe():
     done = subprocess.run([GODWIT, "policy", "check", "-", "--json"], input=json.dumps(document("piped", UNSEALED)),
                           env=environment(), capture_output=True, text=True, check=True, timeout=60)
     assert json.loads(done.stdout)["bucket"] == "piped"
+
+
+def test_an_unexpanded_variable_in_a_prefix_is_warned_of(make_server, tmp_path):
+    s, path = make_server(), tmp_path / "rules"
+    s.cli("mb", "cases")
+    for prefix, warned in ("${CASE}/", True), ("{{ case }}/", True), ("$RECYCLE.BIN/", False):
+        path.write_text(json.dumps({"version": 1, "bucket": "cases", "rules": [
+            {"name": "a", "prefix": prefix, "retention": {"hold": True}}]}))
+        assert (b"no variable in it is expanded" in s.cli("policy", "apply", str(path)).stderr) == warned
