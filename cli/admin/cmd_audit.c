@@ -178,13 +178,17 @@ static uint64_t time_of(const struct json_node *json)
     return time_ms != 0 ? time_ms : clock_ms;
 }
 
-/* What a user does in a role is the user's too. */
+/* What a user does in a role is the user's too, and so is an attempt with
+ * a key of theirs that no longer works. */
 static bool is_of_user(const struct json_node *json, const char *name)
 {
     char *words = mem_printf("assumed_by=%s ", name);
+    char *holder = mem_printf("key_of=%s ", name);
     bool is = answer_is(json, "user", name) ||
+              text_starts(answer_text(json, "detail"), holder) ||
               text_starts(answer_text(json, "detail"), words);
 
+    free(holder);
     free(words);
     return is;
 }

@@ -4,14 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "meta/tables/audit/command_audit.h"
+#include "meta/tables/users/meta_user.h"
 #include "policy/store_policy.h"
 #include "store/documents/version_id.h"
 #include "store/identity/access.h"
+#include "store/identity/person_keys.h"
 #include "store/identity/session.h"
 #include "store/logs/audit.h"
 #include "store/logs/server_log.h"
@@ -163,6 +166,62 @@ static const char *bucket_of(const struct request *r)
                : r->bucket;
 }
 
+/* Appends the name of the user who has the stored key that @r names. Returns
+ * false if there is no such key. */
+static bool put_holder(const struct request *r, struct buf *out)
+{
+    struct meta_key key = {.terms = NULL};
+    struct meta_user row = {.policy = NULL};
+    struct iam_record record = {.path = ""};
+    const char *name = NULL;
+    bool found = atomic_load(&r->store->ready) &&
+                 meta_key_local(r->store->meta, r->auth.access_key, &key, &row,
+                                NULL) == 0;
+
+    if (found && strcmp(key.user, META_ROOT_USER) == 0) {
+        name = access_root_name(r->store);
+    } else if (found && person_keys_is_row(key.user) &&
+               iam_record_read(row.policy, row.policy_len, &record, NULL) ==
+                   0) {
+        name = iam_list_find(&record.about, PERSON_KEYS_USER);
+    }
+    if (found) {
+        session_log_word(out, name != NULL ? name : key.user);
+    }
+    iam_record_free(&record);
+    meta_user_free(&row);
+    meta_key_free(&key);
+    return found;
+}
+
+/* If @r was refused for credentials that this store has issued, it writes a
+ * detail that says whose they are, and returns true. Nobody has checked the
+ * signature, so the holder does not become the entry's user. */
+static bool tell_holder(const struct request *r, struct buf *detail)
+{
+    const struct session *s = r->session;
+
+    if ((r->error != S3_InvalidAccessKeyId && r->error != S3_ExpiredToken) ||
+        r->auth.access_key[0] == '\0') {
+        return false;
+    }
+    buf_str(detail, "key_of=");
+    if (s == NULL) {
+        if (!put_holder(r, detail)) {
+            return false;
+        }
+    } else if (s->assumed_by[0] != '\0') {
+        buf_str(detail, s->assumed_by + strlen("assumed_by="));
+    } else {
+        session_log_word(detail, s->claims.user);
+    }
+    buf_printf(detail, " %s%c",
+               s != NULL ? "The session has ended."
+                         : "The access key exists, but is not in force.",
+               '\0');
+    return true;
+}
+
 void audit_reply(struct request *r)
 {
     struct audit *a = r->store->audit;
@@ -170,6 +229,7 @@ void audit_reply(struct request *r)
                             .status = (uint16_t)r->status,
                             .denied = is_denied(r)};
     char hashed[72], begin[BEGIN_SIZE];
+    struct buf held = {0};
     bool hides_key;
 
     if (a == NULL) {
@@ -191,7 +251,13 @@ void audit_reply(struct request *r)
     set_who(r, &e, begin);
     set_key(r, &e, r->key != NULL ? r->bucket : bucket_of(r), r->key, hashed);
     hides_key = r->key != NULL && audit_hashes_keys(a);
-    add(r, e, r->status == 403 && !hides_key ? r->err.text : "");
+    if (tell_holder(r, &held)) {
+        audit_set_text(&e, AUDIT_TEXT_ACCESS_KEY, r->auth.access_key);
+        add(r, e, (const char *)held.data);
+    } else {
+        add(r, e, r->status == 403 && !hides_key ? r->err.text : "");
+    }
+    buf_free(&held);
 }
 
 /* These have entries for other objects than the one in their path. */

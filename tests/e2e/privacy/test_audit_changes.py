@@ -5,7 +5,11 @@ Method: each change is made between two readings of the clock, in a catalogue wi
 import json
 import time
 
+import boto3
+
 from rig.access.iam_client import iam_of
+from rig.s3.s3http import S3
+from rig.util import eventually
 
 PRIVATE = "mrs-miller"
 
@@ -44,3 +48,38 @@ def test_a_change_has_its_time_and_its_words(make_server, tmp_path):
         found = [(e["operation"], e["detail"]) for e in log if began_ms <= e["time_ms"] <= ended_ms]
         assert any(operation in name and words in detail for name, detail in found), (operation, words, found)
     s.cli("audit", "verify")
+
+
+def test_credentials_that_no_longer_work_are_found_by_their_holder(make_server):
+    s = make_server("--minio-admin")
+    attempts = []
+
+    def attempt(user, key, secret, *headers):
+        reply = S3("127.0.0.1", s.port, key, secret).request("GET", path="/files/a", headers=list(headers))
+        assert (reply.status, reply.code) == (403, "InvalidAccessKeyId") and f"/{user}".encode() not in reply.body
+        attempts.append((user, key))
+
+    def found(*more):
+        return [e for e in map(json.loads, s.cli("audit", "ls", "--json", *more).stdout.splitlines()) if e["denied"]]
+
+    for user in "ann", "bob", "joe", "eve":
+        s.cli(*f"user add {user} --account root --access-key the0access0key0of0{user} --secret-key {PRIVATE}".split())
+    session = boto3.client("sts", endpoint_url=s.endpoint, region_name="us-east-1",
+                           aws_access_key_id="the0access0key0of0eve",
+                           aws_secret_access_key=PRIVATE).get_session_token()["Credentials"]
+    iam_of(s).update_access_key(UserName="ann", AccessKeyId="the0access0key0of0ann", Status="Inactive")
+    assert s.raw().request("PUT", path="/minio/admin/v3/set-user-status",
+                           query={"accessKey": "bob", "status": "disabled"}).status == 200
+    s.cli("key", "rotate", "the0access0key0of0joe", "--old-for", "0s")
+    s.cli("user", "rm", "/eve")
+    attempt("ann", "the0access0key0of0ann", PRIVATE)
+    attempt("bob", "the0access0key0of0bob", PRIVATE)
+    attempt("joe", "the0access0key0of0joe", PRIVATE)
+    attempt("eve", session["AccessKeyId"], session["SecretAccessKey"], ("x-amz-security-token", session["SessionToken"]))
+    attempt("nobody", PRIVATE, PRIVATE)
+    eventually(lambda: len(found()) == len(attempts))
+    for user, key in attempts[:-1]:
+        entry, = found("--user", f"/{user}")
+        assert (entry["user"], entry["access_key"], entry["rule"]) == ("", key, "signature")
+        assert entry["detail"].startswith(f"key_of=/{user} ") and "not exist" not in entry["detail"]
+    assert PRIVATE not in json.dumps(found())

@@ -10,6 +10,7 @@ import types
 from model.ledger import BUCKET
 from model.machines import succeeded
 from model.rules import Fault, Rule, at_end, begin, need, observe, restored, soon, step, wait_for
+from model.subjects.rights import call_iam
 
 # The operation that is logged for each command that changes something whenever it succeeds. The first match counts.
 OPERATIONS = {
@@ -121,6 +122,21 @@ def send_audited_requests(w, kind, count):
             raise Fault(Rule.CALM, f"a request is refused with {reply.status} {reply.code}", reply.body)
         fields = {"request": reply.headers["x-amz-request-id"].lower(), "kind": "decision"}
         w.audit.requests.append(Event(f"{method} at {server.name}", fields, began_ms, now_ms()))
+
+
+@step(weight=1)
+def use_disabled_key(w):
+    """The key is the auditor's, and is removed again."""
+    need(w.store.ask("audit level --json").json["level"] != "none")
+    keys = w.ledger.name("disabled"), AUDITOR[1]
+    w.store.order(f"key add /{AUDITOR[0]} --access-key {keys[0]} --secret-key {keys[1]}")
+    call_iam(w.store, "UpdateAccessKey", {"UserName": AUDITOR[0], "AccessKeyId": keys[0], "Status": "Inactive"})
+    w.shell.note(f"# Send GET /{BUCKET}?location with that key.")
+    w.store.request("GET", BUCKET, {"location": ""}, keys=keys)
+    if not wait_for(lambda: any(e["denied"] and e["access_key"] == keys[0] and
+                                e["detail"].startswith(f"key_of=/{AUDITOR[0]} ") for e in entries(w))):
+        raise Fault(Rule.KEPT, "the audit log does not say whose disabled key was used", keys[0])
+    w.store.order(f"key rm {keys[0]}")
 
 
 @step(weight=1.5, how=("apply", "rm"))
