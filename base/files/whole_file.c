@@ -131,15 +131,23 @@ static int sync_name(const char *path, struct err *err)
     return rc;
 }
 
-int whole_file_rename(const char *part, const char *path, bool only_new,
-                      struct err *err)
+int whole_file_rename_unsynced(const char *part, const char *path,
+                               bool only_new, struct err *err)
 {
     if (only_new ? rename_to_new(part, path) : rename(part, path) == 0) {
-        return sync_name(path, err);
+        return 0;
     }
     return errno == EEXIST
                ? err_set(err, ERR_EXISTS, "%s: already exists", path)
                : err_errno(err, "%s", path);
+}
+
+int whole_file_rename(const char *part, const char *path, bool only_new,
+                      struct err *err)
+{
+    int rc = whole_file_rename_unsynced(part, path, only_new, err);
+
+    return rc == 0 ? sync_name(path, err) : rc;
 }
 
 int whole_file_open(const char *path, struct whole_file *out, struct err *err)

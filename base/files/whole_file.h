@@ -29,6 +29,9 @@ char *whole_file_part_path(const char *path, uint64_t number);
 bool whole_file_is_part(const char *name);
 /* Gives the file @part the name @path. With @only_new, it returns ERR_EXISTS
  * instead of replacing anything. */
+int whole_file_rename_unsynced(const char *part, const char *path,
+                               bool only_new, struct err *err);
+/* The same, and then the name survives a power cut. */
 int whole_file_rename(const char *part, const char *path, bool only_new,
                       struct err *err);
 

@@ -111,6 +111,7 @@ static int copy_down(const struct copy *c, struct copy_pair *i, struct err *err)
         .endpoint = c->from.store->endpoint,
         .no_clobber = !c->o->clobber,
         .only_new = i->spelling == SPELLING_ABSENT,
+        .is_in_tree = c->root_len > 0,
         .version = c->o->version,
         .etag = i->is_pinned ? i->etag : NULL,
         .etag_read = c->copied != NULL ? &i->etag : NULL,

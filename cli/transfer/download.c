@@ -349,6 +349,13 @@ static bool is_sealed_file(int fd)
     return len > 0 && unseal_is_sealed(first, (size_t)len);
 }
 
+static int name_part(const struct download_options *o, const char *part,
+                     const char *path, bool only_new, struct err *err)
+{
+    return o->is_in_tree ? whole_file_rename_unsynced(part, path, only_new, err)
+                         : whole_file_rename(part, path, only_new, err);
+}
+
 int download_file(const struct download_options *o, const char *bucket,
                   const char *key, const char *path, struct err *err)
 {
@@ -391,8 +398,7 @@ int download_file(const struct download_options *o, const char *bucket,
         rc = err_errno(err, "%s", path);
         unlink(j.part_path);
     }
-    if (rc == 0 &&
-        (rc = whole_file_rename(j.part_path, path, only_new, err)) != 0) {
+    if (rc == 0 && (rc = name_part(o, j.part_path, path, only_new, err)) != 0) {
         unlink(j.part_path);
     }
     /* Bytes that are wrong or of an old object are of no use to a next run. */

@@ -24,8 +24,11 @@ struct unseal_identities;
 struct download_options {
     struct s3_client *client;
     const char *endpoint;
-    bool no_clobber;     /* refuse when the file is there */
-    bool only_new;       /* as for whole_file_rename */
+    bool no_clobber; /* refuse when the file is there */
+    bool only_new;   /* as for whole_file_rename */
+    /* Its name is not synced, which would slow a tree of small files by a
+     * third. A power cut leaves it whole or missing. */
+    bool is_in_tree;
     const char *version; /* NULL: the current one */
     const char *etag;    /* that it must still have, or NULL */
     /* Unless NULL, it points to an allocated ETag, which is replaced by that of
