@@ -181,12 +181,13 @@ static void add_new_policy(const struct merge *m, const struct buf *document,
     free(row);
 }
 
-/* One of @then and @now may be NULL. Returns false if nothing is left. */
+/* One of @then and @now may be NULL, and @latest is the last that is not.
+ * Returns false if nothing is left. */
 static bool write_rule(const struct merge *m, struct json_writer *w,
+                       const struct json_node *latest,
                        const struct json_node *then,
                        const struct json_node *now)
 {
-    const struct json_node *latest = now != NULL ? now : then;
     const size_t id_len = strcspn(latest->text, ",");
     struct side old = open_side(m, m->policies->then, then);
     struct side new = open_side(m, m->policies->now, now);
@@ -238,7 +239,7 @@ static size_t write_settings(const struct merge *m, struct json_writer *w,
     for (const struct json_node *n = then->first; n != NULL; n = n->next) {
         const struct json_node *later = json_tree_member(now, n->name);
         if (text_starts(n->name, RULE)) {
-            count += write_rule(m, w, n, later);
+            count += write_rule(m, w, later != NULL ? later : n, n, later);
         } else if (!admits(n->name) ||
                    (later != NULL && strcmp(n->text, later->text) == 0)) {
             copy_member(w, n);
@@ -249,7 +250,7 @@ static size_t write_settings(const struct merge *m, struct json_writer *w,
          n = n->next) {
         if (text_starts(n->name, RULE) &&
             json_tree_member(then, n->name) == NULL) {
-            count += write_rule(m, w, NULL, n);
+            count += write_rule(m, w, n, NULL, n);
         }
     }
     json_write_end(w);

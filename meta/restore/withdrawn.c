@@ -151,7 +151,7 @@ struct change {
 struct work {
     enum restore_mode mode;
     const struct rule_policies *policies;
-    struct meta_db *heir;
+    struct survivor heir; /* open during find_changes */
     struct change *changes;
     size_t count;
     uint64_t totals[KINDS];
@@ -238,7 +238,7 @@ static void add_policy(void *arg, const char *row, const char *record)
     struct work *w = arg;
     struct change c = {.kind = &kinds[RULE_POLICIES]};
     struct query q = sql_open(
-        w->heir, NULL,
+        &w->heir.db, NULL,
         SQL("SELECT substr(?1, instr(?1, ':') + 1), ?1, ifnull(created, ?2), 0,"
             " policy, i.name, stamp, i.value, number, i.seen FROM (SELECT 1)"
             " LEFT JOIN user u ON u.name = ?1"
@@ -325,15 +325,13 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
 {
     struct err unreadable = {{0}};
     struct meta_db made = {0};
-    struct survivor heir;
     int rc;
 
-    if (survivor_open(&heir, dir, partition, made_path, &unreadable) != 0) {
+    if (survivor_open(&w->heir, dir, partition, made_path, &unreadable) != 0) {
         return 0;
     }
     rc = meta_db_open(&made, made_path, META_DB_READER, err);
-    if (rc == 0 && survivor_continues(&heir, &made)) {
-        w->heir = &heir.db;
+    if (rc == 0 && survivor_continues(&w->heir, &made)) {
         for (size_t i = 0; i < KINDS && rc == 0; i++) {
             if (i == RULE_POLICIES ||
                 (partition != 0 && !kinds[i].everywhere) ||
@@ -341,15 +339,14 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
                 continue;
             }
             if (kinds[i].probe == NULL) {
-                copy_of_kind(w, i, &heir.db);
+                copy_of_kind(w, i, &w->heir.db);
             } else {
-                rc = find_of_kind(w, i, &heir.db, &made, err);
+                rc = find_of_kind(w, i, &w->heir.db, &made, err);
             }
         }
     }
-    w->heir = NULL;
     meta_db_close(&made);
-    survivor_close(&heir);
+    survivor_close(&w->heir);
     return rc;
 }
 
