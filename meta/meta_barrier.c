@@ -86,7 +86,10 @@ int meta_barrier(struct meta *m, struct err *err)
         return 0;
     }
     rc = meta_settle_doubt(err);
-    return rc != 0 ? rc : wait_for_barrier(m, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return wait_for_barrier(m, err);
 }
 
 void meta_doubt_access(struct meta *m, uint64_t revision)

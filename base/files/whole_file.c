@@ -147,7 +147,10 @@ int whole_file_rename(const char *part, const char *path, bool only_new,
 {
     int rc = whole_file_rename_unsynced(part, path, only_new, err);
 
-    return rc == 0 ? sync_name(path, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return sync_name(path, err);
 }
 
 int whole_file_open(const char *path, struct whole_file *out, struct err *err)

@@ -64,5 +64,8 @@ int same_target_wait(const struct request *r, struct err *err)
         return 0;
     }
     rc = same_bucket_barrier_wait(r, err);
-    return rc != 0 ? rc : same_bucket(r, r->bucket, r->target->site, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return same_bucket(r, r->bucket, r->target->site, err);
 }
