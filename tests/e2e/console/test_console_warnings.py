@@ -184,7 +184,7 @@ CHANGES = {
     "calendar": ("", 3),
     "demands": ("policy-rm policy-apply", 0),
     "device_groups": ("fleet-rm fleet-add+fleet-pattern fleet-code", 0),
-    "device_policy": ("device-policy+fleet-policy device-gather+fleet-gather", 4),
+    "device_policy": ("device-policy+fleet-policy device-gather+device-gather-pattern+fleet-gather", 4),
     "devices": ("device-revoke device-rm device-add+device-pattern device-again device-move", 0),
     "dom": ("", 1),
     "encryption": ("kms-disable kms-enable kms-rotate kms-add root-rotate", 1),
