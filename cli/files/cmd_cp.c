@@ -109,7 +109,7 @@ static int examine_file(const struct copy *c, struct copy_pair *i,
 static int examine_object(const struct copy *c, struct copy_pair *i,
                           struct err *err)
 {
-    bool needed = c->o->move || c->outcome->dry_run;
+    bool needed = c->o->move || c->outcome->dry_run || text_ends(i->from, "/");
     bool watched =
         c->outcome->json || (!c->o->quiet && isatty(STDERR_FILENO) == 1);
     struct s3_info info;
@@ -129,6 +129,38 @@ static int examine_object(const struct copy *c, struct copy_pair *i,
     i->etag = mem_strdup(info.etag);
     i->time_ms = info.time_ms;
     s3_info_free(&info);
+    return 0;
+}
+
+/* A user who names a folder's marker without -r probably means what is below
+ * it. So a marker never becomes a file, and never replaces an object. */
+static int check_marker(const struct copy *c, const struct copy_pair *i,
+                        const char *from, struct err *err)
+{
+    const struct s3_object source = {.key = i->from, .size = i->size};
+    bool is_harmless;
+
+    if (c->direction == COPY_UP || !objects_is_mark(&source)) {
+        return 0;
+    }
+    if (c->direction == COPY_DOWN) {
+        is_harmless = strcmp(i->to, "-") == 0 || special_is(i->to);
+    } else {
+        struct objects b = copy_objects(c, &c->to);
+        int rc = objects_find(&b, i->to, err);
+        if (rc != 0 && rc != ERR_NO_KEY) {
+            return err_wrap(err, rc, "s3://%s/%s", b.bucket, i->to);
+        }
+        is_harmless = rc == ERR_NO_KEY;
+    }
+    if (!is_harmless) {
+        return err_set(err, ERR_BAD_INPUT, "s3://%s/%s: is a folder; use -r",
+                       c->from.bucket, from);
+    }
+    outcome_warn(c->outcome,
+                 "s3://%s/%s: this is only the folder's empty marker; use -r "
+                 "for what is below it",
+                 c->from.bucket, from);
     return 0;
 }
 
@@ -188,6 +220,7 @@ static int copy_single(struct copy *c, const char *from, const char *to,
         rc = c->direction == COPY_UP ? examine_file(c, &i, err)
                                      : examine_object(c, &i, err);
     }
+    rc = rc != 0 ? rc : check_marker(c, &i, from, err);
     if (rc == 0) {
         c->progress = progress_new(name_last(from), i.size, c->o->quiet);
         rc = copy_pair(c, &i, (unsigned)c->o->parallel, err);

@@ -877,6 +877,19 @@ def test_a_prefix_without_r_and_an_alias_are_explained(t):
     t.fails(2, "the bucket's name", "rm", "-r", f"My_Alias/{t.bucket}")
 
 
+@pytest.mark.parametrize("command", ["cp", "mv"])
+def test_a_folder_s_marker_replaces_nothing(t, command):
+    t.raw.put(t.bucket, "f/", b"")
+    t.put("f/a", "old", "full/")
+    t.write("old")
+    for target in t.dir / "old", t.dir / "new", f"{t.url}/old":
+        t.fails(2, "is a folder; use -r", command, f"{t.url}/f/", target)
+    assert t.files() == ["old"] and (t.dir / "old").read_bytes() == t.read("old") == b"old"
+    t.fails(0, "empty marker; use -r", command, f"{t.url}/f/", f"{t.url}/new")
+    t.run(command, f"{t.url}/full/", t.dir / "old")
+    assert (t.dir / "old").read_text() == "full/"
+
+
 def test_bucket_settings_at_a_store_that_lacks_some(t, proxy):
     def lacks(method, target):
         return 501 if "publicAccessBlock" in target else 400 if target.startswith("/-/") else False

@@ -79,6 +79,20 @@ def send_linked(w, link):
             raise Fault(Rule.KEPT, "the target of godwit mv lacks the bytes", result.said)
 
 
+@step("cp", "mv", weight=0.4, command=("mv", "cp"))
+def fetch_folder_without_r(w, command):
+    need("remote" not in w.troubles and w.setting["peer"] == "godwit")
+    write_profile(w)
+    content = w.ledger.content(SIZES[0])
+    w.remotes.peer.send("PUT", f"{SHELF}/{content.name}/")
+    path = w.shell.write(content.name, content)
+    result = w.store.order(f"{command} --from-profile far s3://{SHELF}/{content.name}/ {path}", may_fail=True)
+    is_kept = w.shell.run(f"test -s {path}").ok
+    w.shell.must(f"rm {path}")
+    if not is_kept:
+        raise Fault(Rule.KEPT, f"godwit {command} replaces a file by a folder's marker", result.said)
+
+
 @step("sync", weight=1, tool=clients.TOOLS)
 def roll_back(w, tool):
     """Two releases of one size take turns in a prefix of the remote. An equal file is not sent."""
