@@ -31,8 +31,7 @@ struct options {
                 "With -r: take only the objects that this expression of "      \
                 "godwit find selects."),                                       \
         CLI_FLAG("no-match-ok", c.copy.no_match_ok,                            \
-                 "With --where: succeed if the prefix has objects, but none "  \
-                 "matches.")
+                 "With -r: succeed if a prefix is empty, or nothing matches.")
 
 static const struct config_row cp_table[] = {
     ROWS("Copy"),

@@ -712,27 +712,31 @@ static int copy_page(void *arg, const struct s3_page *p, struct err *err)
     return 0;
 }
 
-/* A prefix without any object always fails, because it may be mistyped. */
-static int judge_no_objects(const struct copy *c, const struct objects *b,
+/* A prefix that a job has drained looks like a mistyped one, so with
+ * --no-match-ok an empty prefix gets only a warning. */
+static int judge_no_objects(const struct tree *t, const struct objects *b,
                             const char *stored, struct err *err)
 {
+    const struct copy *c = t->c;
     bool any = false, itself;
     int rc;
 
-    if (b->where == NULL) {
-        return err_set(err, ERR_NOT_FOUND,
-                       "nothing there; for a single object, leave out -r");
-    }
     if (!c->o->no_match_ok) {
-        return err_set(
-            err, ERR_NOT_FOUND,
-            "nothing there matches; if that may be so, add --no-match-ok");
+        return err_set(err, ERR_NOT_FOUND, "%s",
+                       b->where == NULL
+                           ? "nothing there; for a single object, leave out -r"
+                           : "nothing there matches; if that may be so, add "
+                             "--no-match-ok");
+    }
+    if (c->o->quiet && !c->outcome->dry_run) {
+        return 0;
     }
     rc = objects_peek(b, stored, &any, &itself, err);
-    if (rc != 0) {
-        return rc;
+    if (rc == 0 && !any) {
+        outcome_warn(c->outcome, "s3://%s/%s: nothing there", b->bucket,
+                     t->from);
     }
-    return any ? 0 : err_set(err, ERR_NOT_FOUND, "nothing there");
+    return rc;
 }
 
 /* @stored is the prefix as the store has it. */
@@ -747,7 +751,7 @@ static int copy_prefix(struct tree *t, const char *stored, struct err *err)
     c->progress = progress_new(b.bucket, 0, c->o->quiet);
     rc = objects_each_page(&b, stored, copy_page, t, err);
     if (rc == 0 && t->listed == 0) {
-        rc = judge_no_objects(c, &b, stored, err);
+        rc = judge_no_objects(t, &b, stored, err);
     }
     return rc != 0 ? err_wrap(err, rc, "s3://%s/%s", b.bucket, t->from) : 0;
 }

@@ -52,7 +52,7 @@ struct copy_options {
     const char *names_file;
     /* These select what a recursive copy takes from a store; or NULL. */
     char *where, *subject;
-    bool no_match_ok;   /* for @where */
+    bool no_match_ok;   /* a prefix may yield nothing */
     bool skip_unsorted; /* for export.h */
 };
 

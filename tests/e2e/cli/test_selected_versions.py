@@ -55,12 +55,17 @@ def test_mv_keeps_a_source_that_ceases_to_match_during_its_copy(t, s3, proxy):
     assert t.keys() == ["in/a"]
 
 
-def test_where_may_select_nothing_but_the_prefix_must_exist(t):
+def test_a_regular_job_may_find_nothing_but_the_bucket_must_exist(t):
     t.put("in/a")
     move = ["mv", "-r", "--where", "size > 9"]
     t.fails(1, "add --no-match-ok", *move, f"{t.url}/in", f"{t.url}/out")
     assert t.run(*move, "--no-match-ok", f"{t.url}/in", f"{t.url}/out") == []
-    t.fails(1, "nothing there", *move, "--no-match-ok", f"{t.url}/typo", f"{t.url}/out")
+    for job in move, move[:2]:
+        drained = *job, f"{t.url}/drained", f"{t.url}/out"
+        t.fails(1, "nothing there", *drained)
+        t.fails(0, "drained/: nothing there", *drained, "--no-match-ok")
+        assert t.fails(0, "", *drained, "--no-match-ok", "--quiet") == ""
+        t.fails(1, "bucket", *job, "--no-match-ok", f"{t.url}-typo/in", f"{t.url}/out")
 
 
 def test_sync_deletes_no_object_that_was_written_during_its_copies(t, proxy):
