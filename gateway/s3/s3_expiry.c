@@ -6,6 +6,7 @@
 #include "gateway/http/request.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/identity/access.h"
+#include "store/store.h"
 
 /* Returns the rules of the bucket as the request found it, or NULL. */
 static const struct s3_lifecycle *rules_of(const struct request *r)
@@ -39,6 +40,19 @@ void s3_expiry_reply(struct request *r, uint64_t size_bytes,
     }
     buf_free(&id);
     s3_tags_free(&read);
+}
+
+void s3_expiry_reply_stored(struct request *r, const char *etag)
+{
+    struct meta_object o = {0};
+
+    if (rules_of(r) != NULL &&
+        meta_object_get(r->store->meta, r->bucket, r->key, false, &o, NULL) ==
+            0 &&
+        strcmp(o.etag, etag) == 0) {
+        s3_expiry_reply(r, o.size_bytes, o.modified_ms, o.tags, o.tags_len);
+    }
+    meta_object_free(&o);
 }
 
 void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms)

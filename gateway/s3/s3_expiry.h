@@ -16,6 +16,9 @@ struct request;
  * catalogue keeps them. */
 void s3_expiry_reply(struct request *r, uint64_t size_bytes,
                      uint64_t modified_ms, const void *tags, size_t tags_len);
+/* The same for the object that the request has just stored with @etag. It reads
+ * the catalogue, and adds nothing if the key has another object by now. */
+void s3_expiry_reply_stored(struct request *r, const char *etag);
 /* Adds x-amz-abort-date and x-amz-abort-rule-id if a rule ends an upload of
  * r->key. */
 void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms);

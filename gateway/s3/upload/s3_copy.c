@@ -27,6 +27,7 @@
 #include "gateway/s3/objects/s3_get.h"
 #include "gateway/s3/replicas/s3_replica.h"
 #include "gateway/s3/s3_conditions.h"
+#include "gateway/s3/s3_expiry.h"
 #include "gateway/s3/s3_more.h"
 #include "gateway/s3/s3_sse.h"
 #include "gateway/s3/upload/s3_upload.h"
@@ -512,6 +513,7 @@ static void reply_copied(struct object_copy *c, const char *etag,
     struct buf *b = reply_xml(r, 200, "CopyObjectResult");
 
     s3_version_reply_made(r, r->proposal.version);
+    s3_expiry_reply_stored(r, etag);
     s3_version_header(r, SOURCE_VERSION, &c->source.object);
     if (c->sse != NULL) {
         s3_sse_reply(r, c->sse);

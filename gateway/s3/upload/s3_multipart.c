@@ -413,6 +413,7 @@ static void reply_completed(struct request *r, uint64_t version,
     struct buf *b = reply_xml(r, 200, "CompleteMultipartUploadResult");
 
     s3_version_reply_made(r, version);
+    s3_expiry_reply_stored(r, etag);
     dialect_reply_etag(r, etag);
     buf_printf(&location, "%s://%s%s", tls ? "https" : "http",
                host != NULL ? host : "", r->path);

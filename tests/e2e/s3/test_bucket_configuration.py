@@ -528,6 +528,28 @@ def test_answers_tell_when_an_object_expires(s3, raw, bucket):
     assert "x-amz-expiration" not in raw.head(bucket, "log/x").headers
 
 
+def test_a_copy_and_a_completion_tell_the_expiry_that_head_tells(s3, raw, bucket):
+    put_document(raw, bucket, "lifecycle", lifecycle(
+        ("logs", days("log/", 3)),
+        ("tagged", "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter><Expiration><Days>1</Days></Expiration>")))
+
+    def rule_told(reply, key):
+        assert reply.get("Expiration") == s3.head_object(Bucket=bucket, Key=key).get("Expiration")
+        return reply["Expiration"].split('"')[-2] if "Expiration" in reply else None
+
+    s3.put_object(Bucket=bucket, Key="source", Body=b"x", Tagging="k=v")
+    untagged = {"TaggingDirective": "REPLACE"}
+    for key, more, rule in (("a", {}, "tagged"), ("b", {"ChecksumAlgorithm": "SHA256"}, "tagged"),
+                            ("log/a", untagged, "logs"), ("c", untagged, None)):
+        assert rule_told(s3.copy_object(Bucket=bucket, Key=key, CopySource=f"{bucket}/source", **more), key) == rule
+    for key, more, rule in ("m", {"Tagging": "k=v"}, "tagged"), ("log/m", {}, "logs"), ("n", {}, None):
+        upload = {"Bucket": bucket, "Key": key}
+        upload["UploadId"] = s3.create_multipart_upload(**upload, **more)["UploadId"]
+        parts = [{"PartNumber": 1, "ETag": s3.upload_part(**upload, PartNumber=1, Body=b"x")["ETag"]}]
+        for _ in "first", "repeated":
+            assert rule_told(s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts}), key) == rule
+
+
 def test_a_new_bucket_has_no_rule_of_its_namesake(server, raw, bucket):
     put_document(raw, bucket, "lifecycle", lifecycle(
         ("objects", days("", 1)),
