@@ -313,6 +313,16 @@ static void check_texts(struct statement *s, const struct json_node *list,
     }
 }
 
+/* The statement applies more widely than it seems to, so it is no idle Deny. */
+static void say_empty(const struct statement *s, const char *op)
+{
+    struct statement wide = *s;
+
+    wide.deny = false;
+    say(&wide, LINT_IDLE, "operator", op, "has no key, so it restricts nothing",
+        "");
+}
+
 static void check_statement(struct statement *s, const struct json_node *n)
 {
     const struct json_node *all = json_tree_member(n, "Condition");
@@ -332,6 +342,9 @@ static void check_statement(struct statement *s, const struct json_node *n)
                           text_starts(op->name, "ForAll") ||
                           text_ieq(op->name, "Null"));
             check_texts(s, k, false);
+        }
+        if (op->first == NULL) {
+            say_empty(s, op->name);
         }
         if (text_starts(op->name, "ForAnyValue:") &&
             text_ends(op->name, "IfExists")) {

@@ -61,6 +61,8 @@ def test_each_finding_is_a_warning(store):
         (statement("Allow", [*both, "kms:Decrypt"], arn("b/${aws:username}/${*}")), None),
         (statement("Deny", ["admin:CreateUser", "godwit:Metrics", "s3:PutBucketAbac", "sts:TagSession",
                             "s3:BypassGovernanceRetention", "s3:ReplicateTags"]), None),
+        (statement("Allow", "s3:GetObject", Condition={"IpAddress": {}}),
+         'operator "IpAddress" has no key, so it restricts nothing'),
         (on("S3:Prefix", "s3:*"), None),
         (on("s3:prefix", both, operator="StringLikeIfExists"), None),
         (on("id.example.com:sub"), None),
