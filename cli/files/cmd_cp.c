@@ -412,8 +412,13 @@ static int copy_each(struct options *o, char *const *names, int count)
     struct copy_command *c = &o->c;
     struct move_links links = {.count = 0};
     struct err err = {{0}};
+    const char *slip =
+        c->copy.where != NULL ? find_expr_slip(c->copy.where) : NULL;
     int code = CLI_OK;
 
+    if (slip != NULL) {
+        outcome_warn(&c->outcome, "--where: %s", slip);
+    }
     c->copy.links = &links;
     for (int i = 0; c->copy.move && !c->dry_run && i + 1 < count; i++) {
         if (!cli_is_remote(names[i])) {

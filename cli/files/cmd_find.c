@@ -10,6 +10,7 @@
 #include "cli/frame/progress.h"
 #include "cli/transfer/objects.h"
 #include "client/s3_client.h"
+#include "gateway/s3/listing/find_expr.h"
 
 struct options {
     struct cli_options common;
@@ -64,8 +65,12 @@ static int find(const struct options *o, const struct cli_target *target,
     const char *prefix = target->key, *next = NULL;
     struct answer page = {0};
     struct s3_client *c = NULL;
+    const char *slip = expression != NULL ? find_expr_slip(expression) : NULL;
     int rc = cli_open(&o->common, &c, err);
 
+    if (slip != NULL) {
+        fprintf(stderr, "warning: %s\n", slip);
+    }
     while (rc == 0 && left > 0 && (next == NULL || next[0] != '\0')) {
         if (next != NULL) {
             progress_looked(looked);

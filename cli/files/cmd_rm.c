@@ -157,6 +157,23 @@ static void advise(const struct objects *b, const char *key, struct err *err)
     free(folder);
 }
 
+/* Without --recursive, the name of a folder stands only for its marker. */
+static void warn_of_contents(const struct objects *b, const char *folder)
+{
+    struct s3_list l = {.bucket = b->bucket, .prefix = folder, .max_keys = 2};
+    struct s3_page p = {0};
+
+    if (s3_client_list_objects(b->client, &l, &p, &(struct err){{0}}) == 0 &&
+        p.object_count > 0 &&
+        strcmp(p.objects[p.object_count - 1].key, folder) != 0) {
+        outcome_warn(b->outcome,
+                     "s3://%s/%s: the objects in this folder stay; "
+                     "--recursive removes them",
+                     b->bucket, folder);
+    }
+    s3_page_free(&p);
+}
+
 /* Only a person at a terminal is asked. */
 static bool may_remove(const struct options *o, const char *name)
 {
@@ -243,6 +260,8 @@ static int remove_target(struct options *o, struct s3_client *c,
         rc = remove_one(o, &b, t->key, !o->force, err);
         if (rc == ERR_NO_KEY && o->version == NULL) {
             advise(&b, t->key, err);
+        } else if (rc == 0 && o->version == NULL && text_ends(t->key, "/")) {
+            warn_of_contents(&b, t->key);
         }
     }
     if (rc == 0 && o->bucket) {

@@ -173,6 +173,13 @@ static int read_about(struct copy_command *o, struct err *err)
     for (size_t i = 0; rc == 0 && i < o->metadata.count; i++) {
         const char *pair = o->metadata.items[i], *more = strpbrk(pair, ",;");
         rc = add_metadata(a, pair, err);
+        if (rc == 0 &&
+            strncasecmp(pair, METADATA_HEADER, strlen(METADATA_HEADER)) == 0) {
+            outcome_warn(&o->outcome,
+                         "--metadata %s: is stored with " METADATA_HEADER
+                         " twice; leave that out of the name",
+                         pair);
+        }
         /* awscli and mc take lists, but a value may also look like one. */
         if (rc == 0 && more != NULL && strchr(more, '=') != NULL) {
             outcome_warn(&o->outcome,

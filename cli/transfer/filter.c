@@ -93,6 +93,31 @@ static const char *option_of(const struct filter_rule *r)
     return r->include ? "--include" : "--exclude";
 }
 
+/* Neither ".*" nor a final '$' is enough alone, because hidden files and
+ * Windows shares have such names. */
+static bool looks_like_regex(const char *pattern)
+{
+    bool has_any =
+        strstr(pattern, ".*") != NULL || strstr(pattern, ".+") != NULL;
+    bool has_escape = strstr(pattern, "\\.") != NULL;
+
+    return pattern[0] == '^' || (has_any && has_escape) ||
+           (text_ends(pattern, "$") && (has_any || has_escape));
+}
+
+static void warn_of_regexes(const struct filter *f, const struct cli_command *c)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        const struct filter_rule *r = &f->rules[i];
+        if (looks_like_regex(r->pattern)) {
+            outcome_warn(&(struct outcome){.command = c},
+                         "%s \"%s\" is not read as a regular expression; the "
+                         "wildcards are *, ? and [a-z], as in '*.log'",
+                         option_of(r), r->pattern);
+        }
+    }
+}
+
 bool filter_args(const struct cli_command *c, void *options, struct filter *f,
                  int argc, char **argv, int rest_min, int rest_max, int *rest,
                  int *code)
@@ -120,6 +145,7 @@ bool filter_args(const struct cli_command *c, void *options, struct filter *f,
     f->rules = found.rules;
     f->count = found.count;
     f->utf8 = f->count > 0 ? newlocale(LC_CTYPE_MASK, "C.UTF-8", 0) : 0;
+    warn_of_regexes(f, c);
     return true;
 }
 
@@ -346,7 +372,7 @@ void filter_warn_of_unused(const struct filter *f, const struct outcome *o)
 
     for (size_t i = 0; i < f->count; i++) {
         const struct filter_rule *r = &f->rules[i];
-        if (r->spared) {
+        if (r->spared || looks_like_regex(r->pattern)) {
             continue;
         }
         if (!r->used && r->meant != NULL) {

@@ -44,8 +44,8 @@ struct filter {
                 "Select names that an earlier --exclude left out. The last "  \
                 "pattern that matches a name decides.")
 
-/* Like cli_args, and also fills @f, which is a member of @options. If it
- * returns true, the caller must call filter_free. */
+/* Like cli_args, and also fills @f, which is a member of @options. It warns of
+ * regular expressions. If it returns true, the caller must call filter_free. */
 bool filter_args(const struct cli_command *c, void *options, struct filter *f,
                  int argc, char **argv, int rest_min, int rest_max, int *rest,
                  int *code);

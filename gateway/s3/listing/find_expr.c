@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/settings/typed.h"
 #include "base/text.h"
+#include "policy/metadata.h"
 #include "policy/pattern.h"
 
 enum kind { AND, OR, NOT, COMPARE };
@@ -584,4 +585,35 @@ bool find_expr_tests_key(const struct find_expr *e)
         }
     }
     return false;
+}
+
+static const char *slip_of(const struct node *n)
+{
+    if (n->kind != COMPARE) {
+        return NULL;
+    }
+    if (n->field == FIND_META && text_starts(n->name, METADATA_HEADER)) {
+        return "meta.NAME takes the name without " METADATA_HEADER;
+    }
+    /* Beside a real wildcard, a percent sign is likely to be meant. */
+    if (n->op == LIKE && n->pattern.rest_len == 0 &&
+        strchr(n->pattern.literal, '%') != NULL) {
+        return "% stands for itself; the wildcards of like are * and ?";
+    }
+    return NULL;
+}
+
+const char *find_expr_slip(const char *text)
+{
+    struct find_expr *e;
+    const char *slip = NULL;
+
+    if (find_expr_read(text, 0, &e, &(struct err){{0}}) != 0) {
+        return NULL;
+    }
+    for (size_t i = 0; slip == NULL && i < e->count; i++) {
+        slip = slip_of(&e->nodes[i]);
+    }
+    find_expr_free(e);
+    return slip;
 }

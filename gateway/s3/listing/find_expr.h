@@ -46,6 +46,9 @@ void find_expr_free(struct find_expr *e);
 /* Every key that it can hold for begins so; "" for any. Borrowed from @e. */
 const char *find_expr_prefix(const struct find_expr *e);
 bool find_expr_tests_key(const struct find_expr *e);
+/* Returns a constant warning if the expression @text is valid, but probably
+ * does not mean what it seems to. Otherwise it returns NULL. */
+const char *find_expr_slip(const char *text);
 
 struct find_object {
     const char *key;

@@ -6,8 +6,12 @@ import pytest
 
 from rig.as_minio import KEYS, Minio
 from rig.edge.edge_agent import EDGE
+from rig.s3 import refusing_proxy
+from rig.s3.site import Site
 from rig.server import run_godwit
 from rig.util import run
+
+proxy = refusing_proxy.proxy  # a fixture
 
 
 def agent_says(tmp_path, line, *words):
@@ -51,3 +55,48 @@ def test_to_replace_a_default_of_minio_repeats_nothing(tmp_path):
     log = store.log(1000)
     store.close()
     assert "--gc-delay is repeated" in log and "--reserve is repeated" not in log
+
+
+@pytest.fixture
+def t(server, bucket, tmp):
+    return Site(server, bucket, tmp)
+
+
+def test_rm_of_a_marker_says_that_the_folder_s_objects_stay(t):
+    t.put("f/", "f/a", "empty/")
+    for more in ["--dry-run"], []:
+        t.fails(0, "--recursive removes them", "rm", f"{t.url}/f/", *more)
+        assert t.fails(0, "", "rm", f"{t.url}/empty/", *more) == ""
+    assert t.keys() == ["f/a"]
+
+
+def test_metadata_with_its_header_s_prefix_is_named(t):
+    t.write("a")
+    t.fails(0, "x-amz-meta- twice", "cp", t.dir / "a", t.url, "--metadata", "X-Amz-Meta-a=1")
+    assert t.fails(0, "", "cp", t.dir / "a", t.url, "--metadata", "a=x-amz-meta-") == ""
+
+
+@pytest.mark.parametrize("expression, warning", [
+    ("not meta.X-Amz-Meta-keep", "without x-amz-meta-"), ("not key like '%.keep'", "% stands for itself"),
+    ("not (meta.keep or tag.x-amz-meta-a or key like '*%20*' or tag.load = 5%)", "")])
+def test_a_slip_in_an_expression_is_named(t, expression, warning):
+    t.put("in/a")
+    for words in ["find", t.url, expression], ["mv", "-r", "--where", expression, f"{t.url}/in", f"{t.url}/out"]:
+        assert ("warning" in t.fails(0, warning, *words)) == bool(warning)
+
+
+def test_a_regular_expression_as_a_filter_is_named(t):
+    t.put("a")
+    remove = "rm", "-r", "--dry-run", t.url, "--exclude"
+    for pattern in r".*\.keep$", r".*\.keep", r"\.keep$", "^keep":
+        assert t.fails(0, "not read as a regular expression", *remove, pattern).count("warning") == 1
+    for pattern in ".*", ".*.swp", "C$", "~$*", r"src\.git":
+        assert "regular" not in t.fails(0, "", *remove, pattern)
+
+
+def test_a_repeated_event_target_tells_that_its_room_changes(t, proxy):
+    add = "event", "target", "add", t.bucket, "--url", proxy(lambda *_: False)
+    for _ in "new", "unchanged":
+        assert t.fails(0, "", *add, "--room", "500000") == ""
+    t.fails(0, "--room has changed from 500000 to 100000", *add)
+    t.server.cli("event", "target", "rm", t.bucket)
