@@ -23,9 +23,11 @@ static int ask_encryption(const struct copy *c, const struct copy_pair *i,
     int rc = s3_client_head_version(c->from.store->client, c->from.bucket,
                                     i->from, c->o->version, source, err);
 
-    return rc != 0 ? rc
-                   : target_encryption(c->target, i->to, &source->response,
-                                       headers, count, err);
+    if (rc != 0) {
+        return rc;
+    }
+    return target_encryption(c->target, i->to, &source->response, headers,
+                             count, err);
 }
 
 /* A copy within a store keeps its type, so --content-type must agree with it.

@@ -69,11 +69,6 @@ static unsigned follow(const char *path, void **set)
     return hops;
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
 /* Counts how many of @place and the folders above it are in @set. */
 static unsigned count_above(void *const *set, const char *place)
 {
@@ -83,7 +78,7 @@ static unsigned count_above(void *const *set, const char *place)
     for (char *end = path + strlen(path); end != NULL;
          end = strrchr(path, '/')) {
         *end = '\0';
-        count += tfind(path, set, by_text) != NULL;
+        count += folder_set_has(set, path);
     }
     free(path);
     return count;
@@ -185,12 +180,12 @@ static int remove_held(const struct move_links *m, const struct move_held *h,
 {
     int rc;
 
-    if (tfind(h->place, &m->failed, by_text) != NULL) {
+    if (folder_set_has(&m->failed, h->place)) {
         return err_set(err, ERR_IO,
                        "%s: another source that leads to it was not copied",
                        h->path);
     }
-    if (tfind(h->place, removed, by_text) != NULL) {
+    if (folder_set_has(removed, h->place)) {
         return 0;
     }
     rc = folder_remove(h->path, &h->seen, err);

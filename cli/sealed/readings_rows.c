@@ -67,7 +67,11 @@ static void take_loose_time(struct reading *r, const struct json_node *m)
     }
     text = mem_strdup(m->text);
     for (char *c = text; *c != '\0'; c++) {
-        *c = *c == ' ' || *c == 't' ? 'T' : *c == 'z' ? 'Z' : *c;
+        if (*c == ' ' || *c == 't') {
+            *c = 'T';
+        } else if (*c == 'z') {
+            *c = 'Z';
+        }
     }
     (void)text_parse_rfc3339(text, &r->time_ms); /* or it stays the object's */
     free(text);

@@ -151,6 +151,11 @@ bool folder_set_add(void **set, char *text)
     return is_new;
 }
 
+bool folder_set_has(void *const *set, const char *text)
+{
+    return tfind(text, set, by_text) != NULL;
+}
+
 /* @folder is empty, or ends in '/'. It is in the set once it has been read. */
 static void read_folder(void **seen, char *folder)
 {
@@ -181,7 +186,7 @@ enum spelling folder_spelling(void **seen, const char *path, size_t given)
         if (end > given) {
             char *name = mem_strndup(path, end);
             read_folder(seen, mem_strndup(path, at));
-            listed = tfind(name, seen, by_text) != NULL;
+            listed = folder_set_has(seen, name);
             free(name);
         }
     }
@@ -236,7 +241,7 @@ bool folder_may_be_stray(struct folder_strays *s, const char *path)
 
     pthread_mutex_lock(&s->mutex);
     mark = s->files != NULL ? stray_mark(path) : NULL;
-    found = mark != NULL && tfind(mark, &s->files, by_text) != NULL;
+    found = mark != NULL && folder_set_has(&s->files, mark);
     pthread_mutex_unlock(&s->mutex);
     free(mark);
     return found;

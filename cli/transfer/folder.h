@@ -59,6 +59,8 @@ enum spelling {
  * there already. The tree begins as NULL, and ends by tdestroy with free. */
 bool folder_set_add(void **set, char *text);
 
+bool folder_set_has(void *const *set, const char *text);
+
 /* Examines the names of @path that end after its first @given bytes. Listings
  * are kept in the tree *@seen, so that each folder is read only once. */
 enum spelling folder_spelling(void **seen, const char *path, size_t given);
