@@ -67,6 +67,24 @@ struct loss_kind {
     "(SELECT hex(value) FROM bucket_config c" \
     " WHERE bucket = b.id AND c.kind = " kind ")"
 
+/* The rows of @table whose @key the other catalogue lacks. */
+#define ONLY(rows, what, table, name, key)                         \
+    {                                                              \
+        what, rows, false, "SELECT " name ", " key " FROM " table, \
+            NONE(table " WHERE " key " = ?1")                      \
+    }
+/* The rows of @table that both catalogues have, but with other @columns. */
+#define CHANGED(what, table, key, columns)                                  \
+    {                                                                       \
+        what, OF_NEWER, false,                                              \
+            "SELECT " key ", " key ", json_array(" columns ") FROM " table, \
+            "SELECT 1 FROM " table " WHERE " key                            \
+            " = ?1 AND json_array(" columns ") <> ?2"                       \
+    }
+#define NO_BUCKET NONE("bucket WHERE name = ?1 AND id = ?2")
+
+/* test_losses.c changes every table and column of the schema, and fails unless
+ * one of these reports it, or the test gives a reason why none has to. */
 static const struct loss_kind kinds[] = {
     {"removed users that come back", OF_BACKUP, false,
      "SELECT name, name FROM user", NONE("user WHERE name = ?1")},
@@ -115,6 +133,9 @@ static const struct loss_kind kinds[] = {
     {"devices and groups whose cancelled requests for recordings return",
      OF_NEWER, false, "SELECT target, id FROM fetch WHERE cancelled > 0",
      "SELECT 1 FROM fetch WHERE id = ?1 AND ended IS NULL"},
+    {"devices and groups whose ended requests for recordings return", OF_BACKUP,
+     false, "SELECT target, id FROM fetch WHERE ended IS NULL",
+     NONE("fetch WHERE id = ?1")},
     {"used or cancelled enrolment codes that work again", OF_BACKUP, false,
      "SELECT name, code, uses FROM " CODES " WHERE code NOT NULL AND uses > 0",
      NONE(CODES " WHERE code = ?1 AND uses >= ?2")},
@@ -163,12 +184,79 @@ static const struct loss_kind kinds[] = {
      NONE("user WHERE name = ?1")},
     {"newly enrolled devices that must be enrolled again", OF_NEWER, false,
      "SELECT name, name, number FROM device WHERE state = 1",
-     NONE("device WHERE name = ?1 AND number = ?2")},
+     NONE("device WHERE name = ?1 AND number = ?2 AND state = 1")},
+    ONLY(OF_NEWER, "new access keys that are lost", "access_key", "id", "id"),
+    ONLY(OF_NEWER, "new groups that are lost", "user_group", "name", "name"),
+    {"new devices that are lost", OF_NEWER, false,
+     "SELECT name, name FROM device WHERE state <> 1",
+     NONE("device WHERE name = ?1")},
+    ONLY(OF_BACKUP, "removed devices that are listed again", "device", "name",
+         "name"),
+    {"devices whose renewed key is lost", OF_NEWER, false,
+     "SELECT name, number, fingerprint FROM device WHERE state = 1",
+     "SELECT 1 FROM device WHERE number = ?1 AND number <> 0 AND fingerprint "
+     "<> ?2"},
+    ONLY(OF_BACKUP, "removed groups of devices that return", "device_group",
+         "name", "name"),
+    {"new enrolment codes that are lost", OF_NEWER, false,
+     "SELECT name, code FROM " CODES " WHERE code NOT NULL AND uses > 0",
+     NONE(CODES " WHERE code = ?1 AND uses > 0")},
+    {"new join tokens that are lost", OF_NEWER, false,
+     "SELECT NULL, hash FROM token WHERE uses > 0",
+     NONE("token WHERE hash = ?1 AND uses > 0")},
+    ONLY(OF_NEWER, "new remotes that are lost", "remote", "name", "name"),
+    CHANGED("remotes that get their old region or stored secret back", "remote",
+            "name", "region, hex(secret)"),
+    ONLY(OF_NEWER, "new event targets that are lost", "event_target", "name",
+         "name"),
+    CHANGED("event targets that get their old queue size or stored secret back",
+            "event_target", "name", "room, hex(secret)"),
+    ONLY(OF_NEWER, "new storage classes that are lost", "class", "name",
+         "name"),
+    ONLY(OF_BACKUP, "removed storage classes that return", "class", "name",
+         "name"),
+    CHANGED("storage classes that are as before", "class", "name",
+            "remote, document"),
+    {"removed copies of the catalogue that are followed again", OF_BACKUP,
+     false, "SELECT path, url, path FROM follow WHERE remote <> ''",
+     NONE("follow WHERE url = ?1 AND path = ?2")},
+    ONLY(OF_BACKUP, "removed limits that apply again", "limits", "subject",
+         "subject"),
+    {"enabled master keys that are disabled again", OF_BACKUP, false,
+     "SELECT DISTINCT name, name FROM master_key WHERE disabled",
+     "SELECT 1 FROM master_key WHERE name = ?1 AND NOT disabled"},
+    {"master keys whose new versions are lost", OF_NEWER, false,
+     "SELECT name, name, max(number) FROM master_key GROUP BY name",
+     NONE("master_key WHERE name = ?1 AND number = ?2")},
+    {"servers that get their old name, zone, roles or state back", OF_NEWER,
+     false, "SELECT name, id, name, zone, roles, state FROM server",
+     "SELECT 1 FROM server WHERE id = ?1 AND (name, zone, roles, state) <> "
+     "(?2, ?3, ?4, ?5)"},
+    CHANGED("drives that get their old weight or state back", "drive", "id",
+            "server, weight, state"),
+    CHANGED("buckets that get their old owner back", "bucket", "name", "owner"),
+    {"deleted buckets that return", OF_BACKUP, false,
+     "SELECT name, name, id FROM bucket", NO_BUCKET},
+    {"those of them whose old access policy or ACL may make them public",
+     OF_BACKUP, false,
+     "SELECT name, name, id FROM bucket WHERE id IN (SELECT bucket FROM "
+     "bucket_config JOIN " SETTING_NAMES
+     " USING (kind) WHERE word IN ('POLICY', 'ACL') AND length(value) > 0)",
+     NO_BUCKET},
+    {"new unfinished uploads that are lost", OF_NEWER, true,
+     "SELECT NULL, id FROM upload", NONE("upload WHERE id = ?1")},
+    {"ended uploads that are listed again", OF_BACKUP, true,
+     "SELECT NULL, id FROM upload", NONE("upload WHERE id = ?1")},
     {"versions whose lock, retention or legal hold is lost", OF_NEWER, true,
      VERSIONS(VERSION_NAME ", " VERSION_KEYS ", lock, retain, flags",
               "lock <> 0 OR flags & 4 OR flags >> 16"),
      NO_VERSION("lock >= ?4 AND retain >= ?5 AND flags & 4 >= ?6 & 4"
                 " AND flags >> 16 >= ?6 >> 16")},
+    {"versions whose lifted retention or legal hold returns", OF_BACKUP, true,
+     VERSIONS(VERSION_NAME ", " VERSION_KEYS ", lock, retain, flags",
+              "lock <> 0 OR flags & 4"),
+     VERSIONS("1", SAME_VERSION
+              " AND (lock < ?4 OR retain < ?5 OR flags & 4 < ?6 & 4)")},
     {"versions that get their old storage class, ACL or tags back", OF_NEWER,
      true,
      VERSIONS(VERSION_NAME ", " VERSION_KEYS ", modified, attrs, tags", "true"),

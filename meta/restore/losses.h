@@ -15,7 +15,7 @@
 struct err;
 struct meta_db;
 
-#define LOSS_KINDS 34
+#define LOSS_KINDS 62
 
 /* The sums over all partitions. They start zeroed. */
 struct losses {
