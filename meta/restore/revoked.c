@@ -45,6 +45,7 @@ enum outcome {
     DEVICE_REVOKED,
     OWNER_KEPT,
     UPDATED,
+    LIFTED,
     OUTCOMES
 };
 
@@ -55,7 +56,8 @@ static const char *const outcome_words[OUTCOMES] = {
     [DEVICE_REVOKED] = "Devices that stay revoked",
     [OWNER_KEPT] =
         "Removed accounts that return without keys, to own their buckets",
-    [UPDATED] = "Users, groups and keys that keep their later settings"};
+    [UPDATED] = "Users, groups and keys that keep their later settings",
+    [LIFTED] = "Users that stay without a Deny or restriction of the backup"};
 
 struct carrying {
     const struct survivors *from;
@@ -461,11 +463,6 @@ static const struct site_item *find_in_newest(const struct carrying *c,
     return item;
 }
 
-static bool is_tenant(const struct site_item *account)
-{
-    return strtoul(site_text(account), NULL, 10) == META_ACCOUNT_TENANT;
-}
-
 /* Any policy restricts a tenant, and also an account that would otherwise have
  * none, and so an owner's rights. */
 static bool restricts(const struct carrying *c, const struct site_item *group,
@@ -474,7 +471,7 @@ static bool restricts(const struct carrying *c, const struct site_item *group,
     bool relies_on_groups = site_text(find_in_newest(c, USER, user))[0] == '\0';
 
     return rights_may_deny(group, &c->newest->present) ||
-           is_tenant(find_in_newest(c, "account\n", user)) ||
+           rights_is_tenant(find_in_newest(c, "account\n", user)) ||
            (relies_on_groups && site_text(group)[0] != '\0');
 }
 
@@ -546,7 +543,7 @@ static int follow_newest(struct carrying *c)
         const struct site_item *item = &c->newest->present.list[i];
         if (is_a(item, MEMBER)) {
             rc = add_restricting_group(c, item);
-        } else if (is_a(item, "account\n") && is_tenant(item)) {
+        } else if (is_a(item, "account\n") && rights_is_tenant(item)) {
             rc = keep_tenant(c, item);
         }
     }
@@ -774,6 +771,23 @@ static int revive_all(struct carrying *c)
     return merge_ledgers(c);
 }
 
+/* A removal or an edit that is kept can leave more rights than the backup gave.
+ */
+static int count_lifted(struct carrying *c, struct survivor *made)
+{
+    const struct site_items *then = &c->base.present;
+    struct access_copy now = {0};
+    int rc = access_copy_read(made, &now, c->step.err);
+
+    for (size_t i = 0; i < then->count && rc == 0; i++) {
+        if (rights_lifted(&then->list[i], then, &now.present)) {
+            count(c, LIFTED, &then->list[i]);
+        }
+    }
+    access_copy_free(&now);
+    return rc;
+}
+
 /* Gives the users and policies of the new catalogue, as they were, in @then. */
 static int carry_into(const struct survivors *r, struct survivor *made,
                       struct renames *renames, struct site_items *then,
@@ -791,6 +805,9 @@ static int carry_into(const struct survivors *r, struct survivor *made,
     if (rc == 0) {
         rc = restore_keeps(mode_of(r), CHANGE_REVOCATION) ? carry_all(&c)
                                                           : revive_all(&c);
+    }
+    if (rc == 0) {
+        rc = count_lifted(&c, made);
     }
     if (rc == 0) {
         rc = keep_root_retired(&c, report);

@@ -9,6 +9,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "meta/restore/narrow.h"
+#include "meta/tables/users/command_account.h"
 
 #define OF_AWS "arn:aws:iam::aws:policy/"
 
@@ -89,6 +90,86 @@ bool rights_may_deny(const struct site_item *holder,
     }
     site_items_free(&policies);
     return denies;
+}
+
+static const struct site_item *find_named(const struct site_items *all,
+                                          const char *kind, const char *name)
+{
+    char *text = mem_printf("%s\n%.*s", kind, (int)strcspn(name, "\n"), name);
+    const struct site_item *item = site_find(all, text);
+
+    free(text);
+    return item;
+}
+
+bool rights_is_tenant(const struct site_item *account)
+{
+    return strtoul(site_text(account), NULL, 10) == META_ACCOUNT_TENANT;
+}
+
+static const char *user_of(const struct site_item *member)
+{
+    return strrchr(member->name, '\n') + 1;
+}
+
+static const struct site_item *group_of(const struct site_item *member,
+                                        const struct site_items *all)
+{
+    return find_named(all, "group", site_subject(member));
+}
+
+static bool has_policy_by_group(const char *user, const struct site_items *all)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        const struct site_item *item = &all->list[i];
+        if (text_starts(item->name, "member\n") &&
+            strcmp(user_of(item), user) == 0 &&
+            site_text(group_of(item, all))[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* No policy restricts such a tenant, so none can give it more. */
+static bool is_free_tenant(const char *name, const struct site_items *all)
+{
+    return rights_is_tenant(find_named(all, "account", name)) &&
+           site_text(find_named(all, "user", name))[0] == '\0' &&
+           !has_policy_by_group(name, all);
+}
+
+/* @item is a user or a membership, or NULL. */
+static bool brings_deny(const struct site_item *item,
+                        const struct site_items *all)
+{
+    const struct site_item *holder =
+        item != NULL && text_starts(item->name, "member\n")
+            ? group_of(item, all)
+            : item;
+
+    return holder != NULL && rights_may_deny(holder, all);
+}
+
+bool rights_lifted(const struct site_item *item, const struct site_items *then,
+                   const struct site_items *now)
+{
+    const bool is_user = text_starts(item->name, "user\n");
+    const char *user;
+
+    if (!is_user && !text_starts(item->name, "member\n")) {
+        return false;
+    }
+    user = user_of(item);
+    if (find_named(now, "user", user) == NULL) {
+        return false;
+    }
+    if (brings_deny(item, then) &&
+        !brings_deny(site_find(now, item->name), now)) {
+        return true;
+    }
+    return is_user && rights_is_tenant(find_named(then, "account", user)) &&
+           is_free_tenant(user, now) && !is_free_tenant(user, then);
 }
 
 /* ---- comparing ---- */
@@ -204,12 +285,13 @@ static bool collect(struct side *then, struct side *now)
         new = in_effect(now->record);
     }
     /* An account without a policy has an owner's rights. */
-    if (old == NULL || new == NULL || old[0] == '\0' || new[0] == '\0' ||
-        strcmp(old, new) == 0) {
+    if (old == NULL || new == NULL || old[0] == '\0' || strcmp(old, new) == 0) {
         return false;
     }
     add_own(then, old);
-    add_own(now, new);
+    if (new[0] != '\0') {
+        add_own(now, new);
+    }
     return true;
 }
 
@@ -234,7 +316,9 @@ bool rights_only_grow(const struct site_item *earlier,
     grows = collect(&then, &now);
     buf_char(&then.own, ']');
     buf_char(&now.own, ']');
-    grows = grows && narrow_is_within(&then.own, &now.own);
+    grows = grows && (narrow_is_within(&then.own, &now.own) ||
+                      (text_starts(later->name, "user\n") &&
+                       is_free_tenant(site_subject(later), all)));
     json_tree_free(then.record);
     json_tree_free(now.record);
     buf_free(&then.own);

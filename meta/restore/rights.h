@@ -18,6 +18,12 @@ char *rights_document(const struct site_item *policy);
 /* Returns true if a policy of @holder may have a statement that denies. */
 bool rights_may_deny(const struct site_item *holder,
                      const struct site_items *all);
+/* @account is an account's item, or NULL. */
+bool rights_is_tenant(const struct site_item *account);
+/* Returns true if @item, a user or membership of @then, brought a Deny that is
+ * gone in @now, or is a tenant that has lost its last restriction. */
+bool rights_lifted(const struct site_item *item, const struct site_items *then,
+                   const struct site_items *now);
 /* Returns true if @later allows all that @earlier did, and differs from it only
  * in its policies. @all_then is the list that has @earlier. @aws_policy returns
  * the document of one of AWS's policies, or NULL. */

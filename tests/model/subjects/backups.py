@@ -269,6 +269,21 @@ def restore_raised_minimum(w):
     w.store.send("DELETE", name)
 
 
+@step("catalogue restore", changes=["*"], weight=0.3)
+def restore_freed_tenant(w):
+    """After the backup, a tenant's policy is cleared, which only grants more."""
+    need(not w.troubles and "sites" not in w.subjects)
+    name = w.ledger.name("tenant")
+    w.store.order(f"account add {name} --policy readonly")
+    backup(w)
+    point = w.backups.files.pop()
+    w.store.order(f"user policy {name} --clear")
+    restore_to(w, point)
+    if "s3:Get" not in w.store.ask(f"user policy {name}").out:
+        raise Fault(Rule.APART, "a restore leaves a tenant without its restriction", name, ends_history=True)
+    w.store.order(f"account rm {name}")
+
+
 def add_reader(w, resource):
     """Returns the keys of a new user, whose name is its access key."""
     keys = w.ledger.name("reader"), w.ledger.name("secret-of-the-key-")
