@@ -116,6 +116,26 @@ static void warn_of_history(struct request *r)
     }
 }
 
+/* Of 32 random bytes, fewer than 16 are distinct once in over 10^15 keys. */
+static void warn_of_weak_key(struct request *r)
+{
+    uint8_t root[ROOT_KEY];
+    size_t distinct = 0;
+
+    if (!master_keys_root(r->store, root)) {
+        return;
+    }
+    for (size_t i = 0; i < sizeof root; i++) {
+        distinct += memchr(root, root[i], i) == NULL;
+    }
+    mem_wipe(root, sizeof root);
+    if (distinct < sizeof root / 2) {
+        notices_add(r,
+                    "the new root key is not random, so it can be guessed. "
+                    "Make one with `openssl rand -hex 32`, and rotate again");
+    }
+}
+
 static int rotate_root(struct request *r, const struct command_actor *by,
                        struct err *err)
 {
@@ -181,6 +201,7 @@ int admin_master_key_set(struct request *r, struct err *err)
     if (saves || request_param(r, "root") != NULL) {
         rc = saves ? root_save(r->store, err) : rotate_root(r, &by, err);
         if (rc == 0 && !saves) {
+            warn_of_weak_key(r);
             warn_of_history(r);
         }
         return rc == ERR_PRECONDITION ? admin_show_error(r, rc, err) : rc;

@@ -228,3 +228,14 @@ def test_a_change_that_is_killed_loses_nothing(store):
     with open(os.path.join(s.data, "master.key"), encoding="ascii") as file:
         assert len(file.read()) == 65
     assert opens(s)
+
+
+def test_a_rotation_warns_of_a_key_that_is_not_random(make_server, tmp_path):
+    path, keys = tmp_path / "keys", [os.urandom(32).hex()]
+    path.write_text(keys[0])
+    path.chmod(0o600)
+    s = make_server("--master-key", str(path))
+    for key, is_weak in ("0" * 64, True), (os.urandom(32).hex(), False):
+        keys.insert(0, key)
+        path.write_text("\n".join(keys))
+        assert (b"not random" in s.cli("kms", "root", "rotate").stderr) == is_weak
