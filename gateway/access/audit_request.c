@@ -306,6 +306,18 @@ void audit_key(struct request *r, const char *operation, const char *bucket,
     add(r, e, "");
 }
 
+void audit_change(struct request *r, const char *operation, const char *detail)
+{
+    struct audit_entry e = {.kind = AUDIT_CHANGE};
+    char begin[BEGIN_SIZE];
+
+    audit_set_text(&e, AUDIT_TEXT_OPERATION, operation);
+    set_who(r, &e, begin);
+    add(r, e, detail);
+    /* The change is made, so its request must not fail any more. */
+    audit_flush(r->store->audit, NULL);
+}
+
 int audit_set(struct request *r, const struct audit_settings *set,
               struct err *err)
 {

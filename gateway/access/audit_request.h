@@ -21,6 +21,11 @@ void audit_reply(struct request *r);
 /* One of several keys of a request was decided on, by r->rule. */
 void audit_key(struct request *r, const char *operation, const char *bucket,
                const char *key, uint64_t version, bool denied);
+/* Logs, at every level, a change of configuration that @r has made without an
+ * audited command in its name (meta/command/command_table.h). Call it after the
+ * change. It waits for the entry; if the log cannot be written now, the entry
+ * stays in the buffer. @detail has words of the form name=value. */
+void audit_change(struct request *r, const char *operation, const char *detail);
 /* Change the store's settings, and obey them at once. Waits. */
 int audit_set(struct request *r, const struct audit_settings *set,
               struct err *err);

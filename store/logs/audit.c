@@ -250,7 +250,7 @@ static uint32_t count_waiting(struct audit *a)
 /* Proposes what is there now; under load there would always be more. A proposal
  * whose fate is unknown is made again: an entry may stand there twice, but none
  * is missing. */
-static int flush(struct audit *a, struct err *err)
+int audit_flush(struct audit *a, struct err *err)
 {
     uint32_t wanted = count_waiting(a), done = 0;
     int rc = 0;
@@ -382,7 +382,7 @@ static int sign(struct store *store, const struct meta_audit_state *state,
 int audit_sign(struct store *store, uint64_t *number, struct err *err)
 {
     struct meta_audit_state state = {0};
-    int rc = flush(store->audit, err);
+    int rc = audit_flush(store->audit, err);
 
     if (rc == 0) {
         rc = meta_audit_state(store->meta, &state, err);
@@ -447,7 +447,7 @@ static uint64_t audit_round(void *state)
     int rc;
 
     learn(a);
-    rc = flush(a, &err);
+    rc = audit_flush(a, &err);
     pthread_mutex_lock(&a->mutex);
     a->failing = rc != 0;
     busy = a->drafts.len - a->written >= GATHER_BYTES;
@@ -479,7 +479,7 @@ static void audit_close(void *state)
     struct audit *a = state;
     struct err err = {{0}};
 
-    if (flush(a, &err) != 0) {
+    if (audit_flush(a, &err) != 0) {
         log_errf(LOG_WARN, "audit log", "%llu entries are lost: %s",
                  (unsigned long long)a->count, err.text);
     }

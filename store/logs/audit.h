@@ -11,7 +11,7 @@
  * Of the denied requests that had no valid key, at most 10 per second are
  * logged, and the rest are only counted. This keeps strangers from filling the
  * disk; even 10 entries per second take 350 MB a day. Configuration changes are
- * logged by apply_audit.c instead.
+ * logged by apply_audit.c instead, if they have an audited command.
  *
  * The leader signs a checkpoint of the log every minute, or after a thousand
  * entries. Signing is done here because the code that applies commands has no
@@ -44,6 +44,9 @@ void audit_add(struct audit *a, const struct audit_entry *e, bool stranger);
 /* Adds an entry that names the access keys which this server accepts for root.
  */
 void audit_add_root_keys(struct store *store);
+/* Proposes the buffered entries now, and waits. After an error they stay in the
+ * buffer, and the job writes them later. */
+int audit_flush(struct audit *a, struct err *err);
 /* Returns how long to delay the reply to a request that is logged. */
 uint64_t audit_delay_ms(const struct audit *a);
 /* Returns the number that identifies this server in audit log entries. */

@@ -421,6 +421,20 @@ int admin_rebalance(struct request *r, struct err *err)
     return show_error(r, cluster_rebalance(r->store->cluster, err), err);
 }
 
+/* A single server keeps the states of its drives outside the catalogue. If @rc
+ * is 0, this logs the entry that a cluster's command would. */
+static int log_drive_state(struct request *r, int rc, uint16_t drive,
+                           const char *state, struct err *err)
+{
+    char detail[sizeof "drive=65535 state=draining"];
+
+    if (rc == 0) {
+        snprintf(detail, sizeof detail, "drive=%u state=%s", drive, state);
+        audit_change(r, "DRIVE_STATE", detail);
+    }
+    return show_error(r, rc, err);
+}
+
 /* Drains, resumes or removes a drive of a single server. */
 static int act_alone(struct request *r, const char *action, uint16_t drive,
                      struct err *err)
@@ -431,10 +445,10 @@ static int act_alone(struct request *r, const char *action, uint16_t drive,
 
     if (strcmp(action, "remove") != 0) {
         char warning[CLUSTER_WARNING_MAX];
-        int rc = layout_drain_drive(r->store, drive,
-                                    strcmp(action, "drain") == 0, warning, err);
+        bool drain = strcmp(action, "drain") == 0;
+        int rc = layout_drain_drive(r->store, drive, drain, warning, err);
         admin_warn(r, warning);
-        return show_error(r, rc, err);
+        return log_drive_state(r, rc, drive, drain ? "draining" : "up", err);
     }
     if (how == CLUSTER_REMOVE_EMPTY &&
         (drive >= drives_count(drives) || !drives_draining(drives, drive))) {
@@ -442,8 +456,9 @@ static int act_alone(struct request *r, const char *action, uint16_t drive,
                             "no such drive is being drained: drain it first, "
                             "or add --force if it is lost");
     }
-    return show_error(r, layout_remove_drive(r->store, drive, how, &proof, err),
-                      err);
+    return log_drive_state(
+        r, layout_remove_drive(r->store, drive, how, &proof, err), drive,
+        "removed", err);
 }
 
 /* What it needs of the server depends on the action. */

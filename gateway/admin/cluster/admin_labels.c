@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "erasure/map_label.h"
+#include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
 #include "meta/tables/registry/meta_cluster.h"
@@ -64,6 +65,8 @@ void admin_labels_json(const struct map_list *maps,
 
 /* ---- changing ---- */
 
+#define DRIVES_IN_ENTRY 32
+
 /* Parses ids that are separated by commas. The caller frees *@out, also after
  * an error. */
 static int parse_ids(const char *text, uint16_t **out, size_t *count,
@@ -84,6 +87,22 @@ static int parse_ids(const char *text, uint16_t **out, size_t *count,
     return 0;
 }
 
+/* One entry names a few drives only, because its detail has a limit. */
+static void log_labels(struct request *r, const uint16_t *ids, size_t count,
+                       const char *label)
+{
+    for (size_t first = 0; first < count; first += DRIVES_IN_ENTRY) {
+        struct buf detail = {0};
+        for (size_t i = first; i < count && i < first + DRIVES_IN_ENTRY; i++) {
+            buf_printf(&detail, "%s%u", i == first ? "drive=" : ",", ids[i]);
+        }
+        buf_printf(&detail, " %s%s", label[0] != '\0' ? "label=" : "removed",
+                   label);
+        audit_change(r, "DRIVE_LABEL", (const char *)detail.data);
+        buf_free(&detail);
+    }
+}
+
 int admin_label_drives(struct request *r, struct err *err)
 {
     char warning[LABELS_WARNING_MAX] = "";
@@ -100,6 +119,9 @@ int admin_label_drives(struct request *r, struct err *err)
     }
     rc = parse_ids(drives != NULL ? drives : "", &ids, &count, err);
     rc = rc == 0 ? labels_set(r->store, ids, count, label, warning, err) : rc;
+    if (rc == 0) {
+        log_labels(r, ids, count, label);
+    }
     admin_warn(r, warning);
     free(ids);
     return rc;

@@ -8,6 +8,7 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/root_loss.h"
 #include "gateway/http/notices.h"
@@ -195,12 +196,17 @@ int admin_master_key_set(struct request *r, struct err *err)
 
     request_who(r, &by);
     if (request_param(r, "confirm-root") != NULL) {
-        return admin_show_error(r, root_file_confirmation(r->store, true, err),
-                                err);
+        rc = root_file_confirmation(r->store, true, err);
+        if (rc == 0) {
+            audit_change(r, "ROOT_KEY_CONFIRMED", "");
+        }
+        return admin_show_error(r, rc, err);
     }
     if (saves || request_param(r, "root") != NULL) {
         rc = saves ? root_save(r->store, err) : rotate_root(r, &by, err);
-        if (rc == 0 && !saves) {
+        if (rc == 0 && saves) {
+            audit_change(r, "ROOT_KEY_SAVED", "");
+        } else if (rc == 0) {
             warn_of_weak_key(r);
             warn_of_history(r);
         }

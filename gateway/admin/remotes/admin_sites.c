@@ -5,6 +5,7 @@
 #include "base/json/json_write.h"
 #include "base/text.h"
 #include "cluster/ca_cert.h"
+#include "gateway/access/audit_request.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/privacy/subject_gaps.h"
 #include "gateway/admin/privacy/successors.h"
@@ -37,6 +38,17 @@ static int after_change(struct request *r, int rc, const struct err *err)
         job_wake(jobs_find(r->store->jobs, "sites"));
     }
     return show_error(r, rc, err);
+}
+
+/* The commands that change a group are in the group's name, so another entry
+ * says who has asked for them. */
+static int after_order(struct request *r, const char *operation, int rc,
+                       const struct err *err)
+{
+    if (rc == 0) {
+        audit_change(r, operation, "");
+    }
+    return after_change(r, rc, err);
 }
 
 int admin_site(struct request *r, struct err *err)
@@ -120,7 +132,7 @@ int admin_site_join(struct request *r, struct err *err)
                            ERASURES_MAX_MS, &j.erasures_timeout_ms)) {
         return ADMIN_REPLIED;
     }
-    return rc == 0 ? after_change(r, join(r, j, err), err) : rc;
+    return rc == 0 ? after_order(r, "SITE_JOIN", join(r, j, err), err) : rc;
 }
 
 int admin_site_leave(struct request *r, struct err *err)
@@ -130,12 +142,12 @@ int admin_site_leave(struct request *r, struct err *err)
                         admin_param_is_true(r, "force"), &lines, err);
 
     notices_take_lines(r, &lines);
-    return after_change(r, rc, err);
+    return after_order(r, "SITE_LEAVE", rc, err);
 }
 
 int admin_site_rotate(struct request *r, struct err *err)
 {
-    return after_change(r, site_rotate(r->store, err), err);
+    return after_order(r, "SITE_ROTATE", site_rotate(r->store, err), err);
 }
 
 int admin_site_offer(struct request *r, struct err *err)
@@ -179,8 +191,9 @@ int admin_site_invite(struct request *r, struct err *err)
     if (bucket != NULL) {
         return answer_erasures(r, bucket, err);
     }
-    return after_change(
-        r, site_invite(r->store, r->document.data, r->document.len, err), err);
+    return after_order(
+        r, "SITE_INVITE",
+        site_invite(r->store, r->document.data, r->document.len, err), err);
 }
 
 int admin_site_share_rules(struct request *r, struct err *err)
@@ -189,7 +202,7 @@ int admin_site_share_rules(struct request *r, struct err *err)
     int rc = site_rules_share(r->store, &lines, err);
 
     notices_take_lines(r, &lines);
-    return after_change(r, rc, err);
+    return after_order(r, "SITE_SHARE_RULES", rc, err);
 }
 
 int admin_site_rules(struct request *r, struct err *err)

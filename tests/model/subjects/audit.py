@@ -24,6 +24,7 @@ OPERATIONS = {
     "event target rm ": "EVENT_TARGET_REMOVE", "edge revoke ": "DEVICE_REVOKE", "edge rm ": "DEVICE_REMOVE",
     "token add": "TOKEN_CREATE", "token revoke ": "TOKEN_REVOKE", "node rm ": "SERVER_REMOVE",
     "node (drain|resume) ": "SERVER_STATE", "drive (drain|resume) ": "DRIVE_STATE",
+    "drive (label|unlabel) ": "DRIVE_LABEL",
 }
 LEVELS = ("none", "denied", "writes", "all")
 AUDITOR = "auditor", "secret-of-the-auditor"
