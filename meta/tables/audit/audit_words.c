@@ -171,6 +171,17 @@ static void say_user(struct buf *out, const struct command_user_put *c)
     json_tree_free(new);
 }
 
+static void say_account(struct buf *out, const struct command_account_terms *c)
+{
+    static const char *const kinds[META_ACCOUNT_KINDS] = {
+        [META_ACCOUNT_UNKNOWN] = "",
+        [META_ACCOUNT_TENANT] = "tenant",
+        [META_ACCOUNT_COLLEAGUE] = "colleague",
+    };
+
+    say(out, "account_kind", kinds[c->kind]);
+}
+
 /* ---- access keys (store/identity/key_terms.h) ---- */
 
 static void say_key(struct buf *out, const struct command_key_set *c)
@@ -268,6 +279,9 @@ void audit_words(const struct command *c, struct buf *out)
         case COMMAND_USER_PUT:
         case COMMAND_GROUP_PUT:
             say_user(out, &c->as_USER_PUT);
+            break;
+        case COMMAND_ACCOUNT_TERMS:
+            say_account(out, &c->as_ACCOUNT_TERMS);
             break;
         case COMMAND_KEY_SET:
             say_key(out, &c->as_KEY_SET);

@@ -83,3 +83,11 @@ def test_credentials_that_no_longer_work_are_found_by_their_holder(make_server):
         assert (entry["user"], entry["access_key"], entry["rule"]) == ("", key, "signature")
         assert entry["detail"].startswith(f"key_of=/{user} ") and "not exist" not in entry["detail"]
     assert PRIVATE not in json.dumps(found())
+
+
+def test_the_entry_of_an_accounts_kind_names_it(make_server):
+    s = make_server()
+    s.cli("account", "add", "shop")
+    for kind in "colleague", "tenant":
+        s.cli("account", "kind", "shop", kind)
+        assert f"ACCOUNT_TERMS  name=shop account_kind={kind}\n" in s.cli("audit", "ls").stdout.decode()
