@@ -1561,6 +1561,7 @@ paths:
       parameters:
         - {name: state, in: query, allowEmptyValue: true, schema: {type: string}}
         - {name: sign, in: query, allowEmptyValue: true, description: "With state: sign the last entry first", schema: {type: string}}
+        - {name: account, in: query, description: "With state: a name to look up", schema: {type: string}}
         - {name: verify, in: query, description: "With state: check one page on the way to the checkpoint with this number", schema: {type: integer}}
         - {name: resume, in: query, description: "With verify: that member of the previous answer", schema: {type: string}}
         - {name: rotated, in: query, allowEmptyValue: true, description: "With verify: accept up to 16 signing keys", schema: {type: string}}
@@ -3079,6 +3080,7 @@ components:
       required: [level, keys, keep_ms, number, base, checkpoint, checkpoint_ms, dropped, key]
       properties:
         signed: {type: integer, description: "With sign: the number of the checkpoint"}
+        is_account: {type: boolean, description: "With account: an account has that name"}
         checked: {type: integer, description: "With verify: the last entry that has passed"}
         resume: {type: string, description: "With verify, until there is a verdict"}
         verdict: {type: string, description: "What godwit audit verify says"}

@@ -154,16 +154,24 @@ static int read_since(const struct options *o, uint64_t *out, struct err *err)
 }
 
 /* The log calls root by its access key, and a user in root's account /NAME, so
- * --user also means those. The caller frees the result. */
+ * --user also means those, unless an account has the name. Returns "" if it
+ * means no other name. The caller frees the result. */
 static char *other_name(const struct options *o)
 {
     struct answer a = {0};
-    bool root =
-        strcmp(o->user, "root") == 0 &&
-        cli_ask(&o->common, "GET", PATH, STRINGS("state", ""), &a, NULL) == 0;
-    char *name = root ? mem_strdup(answer_text(a.root, "root?"))
-                      : mem_printf("/%s", o->user);
+    bool answered =
+        strchr(o->user, '/') == NULL &&
+        cli_ask(&o->common, "GET", PATH,
+                STRINGS("state", "", "account", o->user), &a, NULL) == 0;
+    char *name;
 
+    if (answered && strcmp(o->user, "root") == 0) {
+        name = mem_strdup(answer_text(a.root, "root?"));
+    } else if (answered && json_is_true(a.root, "is_account")) {
+        name = mem_strdup("");
+    } else {
+        name = mem_printf("/%s", o->user);
+    }
     answer_free(&a);
     return name;
 }

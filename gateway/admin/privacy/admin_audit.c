@@ -1,6 +1,7 @@
 /* The audit log below /-/: GET and POST of /-/audit.
  *
  *     GET ?state             settings, numbers, and the public key, as JSON
+ *     GET ?state&account=A   the same, and whether there is such an account
  *     GET ?state&sign        the same, after signing the last entry
  *     GET ?state&verify=N    checks a page on the way to checkpoint N; the
  *                            next request has &resume; &rotated accepts
@@ -25,6 +26,7 @@
 #include "gateway/http/request.h"
 #include "meta/tables/audit/audit_check.h"
 #include "meta/tables/audit/meta_audit.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/identity/access.h"
 #include "store/logs/audit.h"
 #include "store/store.h"
@@ -58,6 +60,20 @@ static int show_state(struct request *r, struct err *err)
     json_write_u64(w, "dropped", audit_lost(r->store));
     json_write_text(w, "key", hex);
     return 0;
+}
+
+/* A reader of the log needs this to tell NAME from /NAME, and may lack the
+ * right to list users. */
+static int show_account(struct request *r, const char *name, struct err *err)
+{
+    struct meta_user row = {.policy = NULL};
+    int rc = strchr(name, '/') == NULL
+                 ? meta_user_get(r->store->meta, name, &row, err)
+                 : ERR_NOT_FOUND;
+
+    json_write_bool(r->json, "is_account", rc == 0);
+    meta_user_free(&row);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 /* ---- lines ---- */
@@ -259,6 +275,8 @@ int admin_audit(struct request *r, struct err *err)
         json_write_u64(r->json, "signed", number);
     } else if (request_param(r, "verify") != NULL) {
         rc = verify(r, err);
+    } else if (request_param(r, "account") != NULL) {
+        rc = show_account(r, request_param(r, "account"), err);
     }
     if (rc != 0) {
         return rc;

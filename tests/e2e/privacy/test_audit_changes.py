@@ -91,3 +91,20 @@ def test_the_entry_of_an_accounts_kind_names_it(make_server):
     for kind in "colleague", "tenant":
         s.cli("account", "kind", "shop", kind)
         assert f"ACCOUNT_TERMS  name=shop account_kind={kind}\n" in s.cli("audit", "ls").stdout.decode()
+
+
+def test_an_account_is_told_from_roots_user_of_that_name(make_server):
+    s = make_server()
+
+    def found(name):
+        return {json.loads(line)["user"] for line in s.cli("audit", "ls", "--json", "--user", name).stdout.splitlines()}
+
+    def be_denied(key, *more):
+        s.cli("user", "add", "ann", "--access-key", key, "--secret-key", PRIVATE, *more)
+        assert S3("127.0.0.1", s.port, key, PRIVATE).request("GET", path="/-/audit").status == 403
+        s.cli("audit", "verify")  # which has the entry written
+
+    be_denied("the0key0of0the0user", "--account", "root")
+    assert found("ann") == {"/ann"}
+    be_denied("the0key0of0the0account")
+    assert (found("ann"), found("/ann")) == ({"ann"}, {"/ann"})
