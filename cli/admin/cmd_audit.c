@@ -387,7 +387,11 @@ static int export(const struct options *o, const char *path, struct err *err)
     int rc;
 
     if (f == NULL) {
-        return err_set(err, ERR_IO, "%s: %s", path, strerror(errno));
+        return err_set(err, ERR_IO, "%s: %s%s", path, strerror(errno),
+                       errno == EEXIST
+                           ? "; an export replaces nothing, so name a new "
+                             "file, or use - to write to a pipe"
+                           : "");
     }
     rc = each_line(o, write_line, f, err);
     if (rc == 0 && (fflush(f) != 0 || fsync(fileno(f)) != 0)) {
@@ -604,7 +608,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
 
 static const struct cli_verb verbs[] = {
     {"ls", "Print the log's entries."},
-    {"export FILE", "Write the log to FILE, or with - to standard output."},
+    {"export FILE",
+     "Write the log to a new FILE, or with - to standard output."},
     {"verify [FILE]",
      "Detect entries that were removed, changed or moved. It reads the log in "
      "the store, or a FILE made by export (- is standard input). Anyone with "

@@ -108,3 +108,11 @@ def test_an_account_is_told_from_roots_user_of_that_name(make_server):
     assert found("ann") == {"/ann"}
     be_denied("the0key0of0the0account")
     assert (found("ann"), found("/ann")) == ({"ann"}, {"/ann"})
+
+
+def test_an_export_says_why_it_takes_no_link(make_server, tmp_path):
+    (tmp_path / "earlier").write_text("earlier")
+    (tmp_path / "latest").symlink_to("earlier")
+    done = make_server().cli("audit", "export", str(tmp_path / "latest"), check=False)
+    assert done.returncode == 1 and b"name a new file, or use - to write to a pipe" in done.stderr
+    assert (tmp_path / "earlier").read_text() == "earlier"
