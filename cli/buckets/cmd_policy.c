@@ -435,7 +435,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
 static const struct cli_verb verbs[] = {
     {"apply FILE", "Put a policy in force."},
     {"dry-run FILE",
-     "Show a file's effect on existing objects, and change nothing."},
+     "Show a file's effect on existing objects, and change nothing. Exits with "
+     "0 even if apply would refuse it."},
     {"diff FILE", "Compare a file with the current policy."},
     {"check FILE", "Validate a file without a server."},
     {"show BUCKET", "Print a bucket's policy."},
