@@ -47,6 +47,11 @@ char *policy_wants_sealing(struct store *store, const char *bucket,
                 if (rule->key != NULL) {
                     buf_printf(&out, " (aws:kms with the key %s)", rule->key);
                 }
+                if (rule->recipient_count > 0) {
+                    buf_str(&out,
+                            " (only to its recipients, and not as an age file, "
+                            "which does not show them)");
+                }
                 join = ", ";
             }
         }

@@ -263,6 +263,10 @@ def test_what_must_be_sealed_is_or_is_refused(store, tmp_path):
     reply = store.put("sealed", "plain")
     assert (reply.status, reply.code) == (403, "AccessDenied")
     assert b"requires the object to be sealed: end-to-end by rule a" in reply.body
+    assert b"age file" not in reply.body
+    policy["rules"][0]["privacy"]["recipients"] = [RECIPIENT]
+    store.apply(tmp_path, policy)
+    assert b"not as an age file" in store.put("sealed", "plain").body
 
 
 def test_what_the_store_lacks_is_told_before_it_is_refused(server, bucket,
