@@ -784,9 +784,10 @@ static void round_of(struct recode *r)
     bool ages;
 
     r->now_ms = meta_clock_ms(r->store->meta);
-    /* A bucket is gone through for that, so once a day. */
-    ages = r->now_ms / DAY_MS != r->aged_ms / DAY_MS &&
-           job_is_due(r->job, r->ages_at_ms);
+    /* That needs a walk of the bucket, so it is done daily or on request. */
+    ages = job_is_requested(r->job) ||
+           (r->now_ms / DAY_MS != r->aged_ms / DAY_MS &&
+            job_is_due(r->job, r->ages_at_ms));
     if (judge_buckets(r, ages) && ages) {
         r->aged_ms = r->now_ms;
     }

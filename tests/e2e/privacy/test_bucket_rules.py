@@ -528,6 +528,23 @@ def test_what_is_old_is_stored_by_another_code(archive, tmp_path):
     assert archive.request("GET", "archive", "log").body == body
 
 
+def test_a_requested_round_recodes_what_has_come_of_age_today(make_server, tmp_path):
+    def told(*words):
+        return json.loads(s.cli(*words, "--json").stdout)
+
+    def is_recoded():
+        s.cli("job", "run", "recode", "--wait")
+        return told("explain", "s3://abc/log")["chunks"][0]["ec"] == "2+2"
+
+    s = make_server("--drives", "6", "--segment-bytes", "16MiB")
+    s.raw().request("PUT", "abc")
+    (tmp_path / "policy.json").write_text(json.dumps(rule(recode={"after": "1s", "ec": "2+2"})))
+    s.cli("policy", "apply", str(tmp_path / "policy.json"))
+    eventually(lambda: not told("bucket", "show", "abc")["recoding"]["wanted"])
+    s.raw().put("abc", "log", os.urandom(300000))
+    eventually(is_recoded, 60)  # the store's time moves in steps
+
+
 def test_every_partition_of_the_catalogue_obeys(make_server, tmp_path):
     server = make_server("--partitions", "3")
     raw = server.raw()
