@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
+#include "base/text.h"
 #include "base/threads/latch.h"
 #include "base/threads/workers.h"
 #include "cli/sealed/readings_single.h"
@@ -16,6 +18,7 @@
 #include "client/s3_client.h"
 #include "crypto/seal/age.h"
 #include "crypto/seal/seal.h"
+#include "fleet/edge_policy.h"
 
 #define THREADS 8
 #define SLOTS 32
@@ -33,6 +36,7 @@ struct slot {
     struct buf bytes;
     char *device;
     bool is_log;
+    uint64_t first_ms, last_ms; /* its readings lie between these */
     struct readings_single single;
 };
 
@@ -47,6 +51,25 @@ struct readings_fetcher {
 };
 
 /* ---- downloading ---- */
+
+/* The time in the object's name counts too, because a reading may go by it. */
+static void take_times(struct slot *s, const struct s3_info *info)
+{
+    const char *first =
+        http_response_header(&info->response, "x-amz-meta-" EDGE_FIRST);
+    const char *last =
+        http_response_header(&info->response, "x-amz-meta-" EDGE_LAST);
+
+    if (s->object->kind == READINGS_LINES && first != NULL && last != NULL &&
+        text_parse_rfc3339(first, &s->first_ms) &&
+        text_parse_rfc3339(last, &s->last_ms) && s->first_ms <= s->last_ms) {
+        s->first_ms = smaller_u64(s->first_ms, s->object->time_ms);
+        s->last_ms = larger_u64(s->last_ms, s->object->time_ms);
+        return;
+    }
+    s->first_ms = 0;
+    s->last_ms = UINT64_MAX;
+}
 
 /* Another store may have lost the metadata that marks a gathered object. */
 static int take_headers(void *arg, const struct s3_info *info, struct err *err)
@@ -63,6 +86,7 @@ static int take_headers(void *arg, const struct s3_info *info, struct err *err)
     if (s->object->kind != READINGS_LINES) {
         readings_single_describe(&info->response, &s->single);
     }
+    take_times(s, info);
     s->is_log =
         device != NULL && s->object->kind == READINGS_LINES &&
         http_response_header(&info->response, "x-amz-meta-readings") == NULL;
@@ -176,6 +200,11 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
     if (outcome == READINGS_READ) {
         rc = readings_parse(&origin, text->data, text->len, v->reading, v->arg,
                             err);
+    }
+    if (outcome == READINGS_UNREADABLE && s->rc == 0 && v->period != NULL &&
+        (s->last_ms < v->period->since_ms ||
+         s->first_ms >= v->period->until_ms)) {
+        outcome = READINGS_READ;
     }
     if (line.len > 0 && readings_single_is_like_file(s->object)) {
         outcome = READINGS_TAKEN;

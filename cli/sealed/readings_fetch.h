@@ -33,6 +33,9 @@ struct readings_visitor {
     int (*object)(void *arg, const struct readings_object *o,
                   enum readings_outcome outcome, struct err *err);
     void *arg;
+    /* If this is set, an object that cannot be opened counts as read if its
+     * metadata shows that it has no reading of this period. */
+    const struct readings_source *period;
 };
 
 /* If there are @identities, every object must be sealed, and otherwise none may

@@ -277,6 +277,15 @@ static bool stops_hour(const struct readings_job *job,
            (outcome == READINGS_UNREADABLE && !job->skip_unreadable);
 }
 
+/* Only an object with readings of the period may fail its hour. With
+ * --skip-unreadable none does, and each is counted. */
+static const struct readings_source *strict_period(
+    const struct readings_job *job)
+{
+    return job->source.whole_hours || job->skip_unreadable ? NULL
+                                                           : &job->source;
+}
+
 static int after_object(void *arg, const struct readings_object *o,
                         enum readings_outcome outcome, struct err *err)
 {
@@ -312,7 +321,8 @@ static int after_object(void *arg, const struct readings_object *o,
 static int read_hour(struct run *run, const struct readings_hour *hour,
                      reading_sink_f sink, struct err *err)
 {
-    const struct readings_visitor v = {take_reading, after_object, run};
+    const struct readings_visitor v = {take_reading, after_object, run,
+                                       strict_period(run->job)};
 
     run->sink = sink;
     run->hour_readings = 0;
@@ -375,7 +385,8 @@ static int survey_object(void *arg, const struct readings_object *o,
 /* Surveys the first hours. Failures are reported when they are read again. */
 static void choose_columns(struct run *run)
 {
-    const struct readings_visitor v = {take_reading, survey_object, run};
+    const struct readings_visitor v = {take_reading, survey_object, run,
+                                       strict_period(run->job)};
     struct readings_job *job = run->job;
     bool stale = false, enough = job->chosen && !job->table.is_open;
     struct omitted omitted;

@@ -609,6 +609,24 @@ def test_csv_has_no_formula_and_a_terminal_gets_no_control(place):
 
 # Refusals.
 
+def test_an_unreadable_object_outside_the_period_fails_nothing(place, store, tmp_path):
+    owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
+    for ms in NINE, NINE + 20000:
+        store.boto.put_object(Bucket="sensors", Key=place.name(ms), Body=other.seal(gathered(0, ms)),
+                              Metadata={"readings": "2", "first": iso(ms), "last": iso(ms + 1000)})
+    place.put(owner.seal(gathered(1, NINE + 5000)), NINE + 5000)
+
+    def period(since, until):
+        return "--identity", owner.key, "--since", iso(NINE + since), "--until", iso(NINE + until)
+
+    assert members(place.printed(*period(2000, 20000))) == [{"value": 1}]
+    place.update(*period(2000, 20000))
+    assert place.values() == [1]
+    place.update(*period(1000, 20000), status=1)
+    place.update(*period(2000, 21000), status=1)
+    place.update(*period(2000, 20000), "--whole-hours", status=1)
+
+
 def test_an_unreadable_object_fails_its_hour_alone(place, store, tmp_path):
     owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
     key = "--identity", owner.key
