@@ -13,17 +13,23 @@
 #include "base/files/fs.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/source/gunzip.h"
+#include "edge-agent/source/tail_place.h"
 #include "edge-agent/spool/spool_format.h"
 
+/* A program may write to a rotated file for so long, until it reopens its log.
+ */
+#define LATE_NS ((uint64_t)60 * 1000000000)
 #define HEAD_BYTES 256
 #define PRINT_BYTES 20
 #define OLD_BYTES_MAX (PRINT_BYTES << 20)
+#define DIGITS "0123456789"
 #define GZIP_SUFFIX ".gz"
 #define GZIP_EMPTY_BYTES 20
 #define DATE_BYTES_MIN 8    /* 20261225 */
@@ -52,6 +58,8 @@ struct visitor {
     void (*fn)(void *arg, struct log_file *f, char style);
     void *arg;
     enum kind wants;
+    /* If this is set, it gets every name instead, or those of one inode. */
+    void (*named)(void *arg, int folder, const char *name, const char *base);
 };
 
 bool log_file_stat(struct log_file *f)
@@ -310,7 +318,11 @@ static void each_in(DIR *dir, const char *base, uint64_t inode,
     for (struct dirent *e; (e = readdir(dir)) != NULL;) {
         char style = rotated_style(e->d_name, base);
         struct log_file f = {.fd = -1};
-        if (v->wants == DENIED) {
+        if (v->named != NULL) {
+            if (inode == 0 || e->d_ino == inode) {
+                v->named(v->arg, dirfd(dir), e->d_name, base);
+            }
+        } else if (v->wants == DENIED) {
             f = open_denied(dirfd(dir), e->d_name, base, &style);
         } else if (v->wants == OPAQUE) {
             f = open_opaque(dirfd(dir), e->d_name, base, &style);
@@ -374,7 +386,195 @@ void rotated_each(const char *path, uint64_t inode,
                   void (*fn)(void *arg, struct log_file *f, char style),
                   void *arg)
 {
-    visit(path, inode, &(struct visitor){fn, arg, READABLE});
+    visit(path, inode, &(struct visitor){fn, arg, READABLE, NULL});
+}
+
+/* ---- files with other names ---- */
+
+struct gap_search {
+    const struct rotated_gap *gap;
+    char *name;       /* of the file that was found */
+    bool is_usual;    /* the log has got a rotated name since the gap began */
+    bool was_rotated; /* it was not merely emptied or deleted */
+    struct visitor visitor;
+};
+
+/* Returns true if @name differs from @model only in numbers, and keeps all that
+ * @model has kept of the log's name @base. Pure. */
+static bool is_renumbered(const char *name, const char *model, const char *base)
+{
+    const char *n = name + strlen(name), *m = model + strlen(model);
+    const char *b = base + strlen(base);
+
+    for (; *base != '\0' && *base == *model; base++, model++, name++) {
+        if (*name != *base) {
+            return false;
+        }
+    }
+    for (; b > base && m > model && b[-1] == m[-1]; b--, m--, n--) {
+        if (n == name || n[-1] != b[-1]) {
+            return false;
+        }
+    }
+    while (name < n && model < m) {
+        size_t ours = strspn(name, DIGITS), theirs = strspn(model, DIGITS);
+        bool are_numbers = ours > 0 && theirs > 0;
+        if (!are_numbers && *name != *model) {
+            return false;
+        }
+        name += are_numbers ? ours : 1;
+        model += are_numbers ? theirs : 1;
+    }
+    return name >= n && model >= m;
+}
+
+static uint64_t gap_start_ns(const struct rotated_gap *g)
+{
+    return larger_u64(g->place->changed_ns, g->seen_ns);
+}
+
+/* A log that was truncated has no new birth to show when it began. */
+static uint64_t gap_end_ns(const struct rotated_gap *g)
+{
+    uint64_t born_ns;
+
+    if (g->next->fd < 0) {
+        return UINT64_MAX;
+    }
+    born_ns = file_birth_ns(g->next->fd, "");
+    return born_ns > g->place->born_ns ? born_ns : g->next->changed_ns;
+}
+
+/* A later file of a log is created, written and renamed after an earlier one.
+ * But it may be created before the last writes to that one. */
+static bool follows_left(const struct rotated_gap *g, const struct log_file *f)
+{
+    uint64_t born_ns = file_birth_ns(f->fd, "");
+    bool is_open = g->left->fd >= 0;
+
+    return f->size > 0 && f->changed_ns > gap_start_ns(g) &&
+           (g->next->fd < 0 || f->inode != g->next->inode) &&
+           (born_ns == 0 ||
+            born_ns >= (is_open ? g->place->born_ns : gap_start_ns(g))) &&
+           (!is_open || (f->inode != g->left->inode &&
+                         !log_file_was_named_before(f, g->left)));
+}
+
+static void find_left(void *arg, int folder, const char *name, const char *base)
+{
+    struct gap_search *s = arg;
+    struct stat st;
+
+    if (s->name == NULL &&
+        fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+        st.st_ino == s->gap->left->inode && st.st_dev == s->gap->left->device &&
+        rotated_style(name, base) == 0) {
+        s->name = mem_strdup(name);
+    }
+}
+
+/* Such a name is evidence enough to allow for late writes after the gap. */
+static void visit_renumbered(void *arg, int folder, const char *name,
+                             const char *base)
+{
+    const struct gap_search *s = arg;
+    const struct rotated_gap *g = s->gap;
+    struct log_file f;
+
+    if (!is_renumbered(name, s->name, base)) {
+        return;
+    }
+    f = open_in(folder, name, O_NOFOLLOW);
+    if (f.fd >= 0 && follows_left(g, &f) &&
+        file_birth_ns(f.fd, "") <= gap_end_ns(g) &&
+        (g->next->fd < 0 ||
+         f.changed_ns <=
+             smaller_u64(g->next->changed_ns, gap_end_ns(g) + LATE_NS))) {
+        s->visitor.fn(s->visitor.arg, &f, ROTATED_SUFFIX);
+    }
+    log_file_close(&f);
+}
+
+void rotated_each_in_gap(const char *log, const struct rotated_gap *g,
+                         void (*fn)(void *arg, struct log_file *f, char style),
+                         void *arg)
+{
+    struct gap_search s = {.gap = g, .visitor = {.fn = fn, .arg = arg}};
+
+    visit(log, g->left->inode,
+          &(struct visitor){.arg = &s, .named = find_left});
+    if (s.name != NULL) {
+        visit(log, 0, &(struct visitor){.arg = &s, .named = visit_renumbered});
+    }
+    free(s.name);
+}
+
+/* Returns the size of @name if it has what was read before @place, or 0. */
+static uint64_t size_of_copy(int folder, const char *name,
+                             const struct tail_place *place)
+{
+    struct log_file f = open_in(folder, name, O_NOFOLLOW);
+    bool is_copy;
+
+    if (f.fd >= 0 && text_ends(name, GZIP_SUFFIX)) {
+        f.gzip = gunzip_new(f.fd);
+    }
+    is_copy = f.fd >= 0 && place->offset > 0 && log_file_stat(&f) &&
+              tail_place_is_in(place, &f);
+    log_file_close(&f);
+    return is_copy ? f.size : 0;
+}
+
+static bool was_renamed(const struct log_file *f)
+{
+    struct stat st;
+
+    return fstat(f->fd, &st) == 0 && (st.st_ctim.tv_sec != st.st_mtim.tv_sec ||
+                                      st.st_ctim.tv_nsec != st.st_mtim.tv_nsec);
+}
+
+static void find_stranger(void *arg, int folder, const char *name,
+                          const char *base)
+{
+    struct gap_search *s = arg;
+    const struct rotated_gap *g = s->gap;
+    const char *dot = strrchr(name, '.');
+    struct log_file f = open_in(folder, name, O_NOFOLLOW | O_PATH);
+    char style = rotated_style(name, base);
+
+    if (f.fd < 0) {
+        return;
+    }
+    if (dot != NULL && empty_bytes_of(dot) > 0) {
+        style = compressed_style(folder, name, base);
+    }
+    if (style == ROTATED_SUFFIX || (style != 0 && style == g->style)) {
+        s->is_usual |= f.changed_ns >= g->place->changed_ns;
+    } else if (f.changed_ns <= gap_end_ns(g) && follows_left(g, &f)) {
+        uint64_t size = size_of_copy(folder, name, g->place);
+        s->was_rotated |= size > 0 || was_renamed(&f);
+        if (s->name == NULL && (size == 0 || size > g->place->offset)) {
+            s->name = mem_strdup(name);
+        }
+    }
+    log_file_close(&f);
+}
+
+bool rotated_warn_of_gap(const char *log, const struct rotated_gap *g)
+{
+    struct gap_search s = {.gap = g, .was_rotated = g->left->fd >= 0};
+    bool warns;
+
+    visit(log, 0, &(struct visitor){.arg = &s, .named = find_stranger});
+    warns = s.name != NULL && s.was_rotated && !s.is_usual;
+    if (warns) {
+        log_line(LOG_WARN,
+                 "a file with an unknown name may hold rotated lines, and is "
+                 "not read",
+                 "path", log, "file", s.name, NULL);
+    }
+    free(s.name);
+    return warns;
 }
 
 /* ---- old files ---- */
@@ -512,8 +712,8 @@ void old_files_renew(struct old_files *old, const char *log,
     buf_clear(&old->prints);
     buf_append(&old->prints, covers_gzip, PRINT_BYTES);
     rotated_each(log, 0, add, &r);
-    visit(log, 0, &(struct visitor){add, &r, OPAQUE});
-    visit(log, 0, &(struct visitor){add, &r, DENIED});
+    visit(log, 0, &(struct visitor){add, &r, OPAQUE, NULL});
+    visit(log, 0, &(struct visitor){add, &r, DENIED, NULL});
     save(old);
 }
 
@@ -587,7 +787,7 @@ size_t old_files_skip_opaque(struct old_files *old, const char *log, char style,
 {
     struct skipping s = {old, style, after_ns, before_ns, 0};
 
-    visit(log, 0, &(struct visitor){skip, &s, OPAQUE});
+    visit(log, 0, &(struct visitor){skip, &s, OPAQUE, NULL});
     return s.count;
 }
 
@@ -622,8 +822,8 @@ static void count_denied(void *arg, struct log_file *f, char style)
 
 bool rotated_count_denied(const char *log, struct denied_search *s)
 {
-    visit(log, 0, &(struct visitor){learn_denied_style, s, DENIED});
-    return visit(log, 0, &(struct visitor){count_denied, s, DENIED});
+    visit(log, 0, &(struct visitor){learn_denied_style, s, DENIED, NULL});
+    return visit(log, 0, &(struct visitor){count_denied, s, DENIED, NULL});
 }
 
 void old_files_free(struct old_files *old)

@@ -23,6 +23,8 @@
 
 #include "base/buf.h"
 
+struct tail_place;
+
 /* An open regular file. */
 struct log_file {
     int fd; /* -1 if there is none */
@@ -63,6 +65,25 @@ uint32_t log_target_hash(const char *path);
 void rotated_each(const char *path, uint64_t inode,
                   void (*fn)(void *arg, struct log_file *f, char style),
                   void *arg);
+
+/* The time between two files of a log. A file that begins and ends in it may be
+ * of the log too, whatever its name. */
+struct rotated_gap {
+    const struct log_file *left, *next; /* either may be closed */
+    const struct tail_place *place;     /* in @left */
+    uint64_t seen_ns; /* when @left was last seen as the log, or 0 */
+    char style;
+};
+
+/* Calls @fn, as rotated_each does, for the files in the gap whose names differ
+ * from that of g->left only in the numbers that the rotation has given it. */
+void rotated_each_in_gap(const char *log, const struct rotated_gap *g,
+                         void (*fn)(void *arg, struct log_file *f, char style),
+                         void *arg);
+/* Logs a file that is left in the gap, and returns true, unless there is none
+ * or the rotation has given a rotated name. It may be another program's file,
+ * so it is not uploaded. */
+bool rotated_warn_of_gap(const char *log, const struct rotated_gap *g);
 
 struct old_files {
     const char *data;

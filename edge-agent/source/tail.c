@@ -209,6 +209,12 @@ static void comes_next(void *arg, struct log_file *f, char style)
     }
 }
 
+static struct rotated_gap gap_before(const struct tail *t,
+                                     const struct log_file *f)
+{
+    return (struct rotated_gap){&t->file, f, &t->at, t->unrotated_ns, t->style};
+}
+
 static struct log_file find_rotated(struct tail *t, const struct log_file *live,
                                     void (*fn)(void *, struct log_file *, char))
 {
@@ -217,6 +223,10 @@ static struct log_file find_rotated(struct tail *t, const struct log_file *live,
 
     /* The file that was being read is known under any name. */
     rotated_each(t->path, fn == holds_place ? t->at.inode : 0, fn, &s);
+    if (fn == comes_next && t->file.fd >= 0 && s.best.fd < 0) {
+        const struct rotated_gap gap = gap_before(t, live);
+        rotated_each_in_gap(t->path, &gap, fn, &s);
+    }
     return s.best;
 }
 
@@ -306,7 +316,11 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
         lose_file(t, 0);
     }
     if (from_start && t->at.changed_ns != 0) {
+        const struct rotated_gap gap = gap_before(t, f);
         count_opaque_files(t, until_ns, &live);
+        if (rotated_warn_of_gap(t->path, &gap)) {
+            account_doubt(lines_account(t->lines));
+        }
     }
     if (from_start) {
         lose_denied_files(t, &live, until_ns);

@@ -189,6 +189,64 @@ def test_rotated_names_with_a_time_of_day_are_read(make_device, tmp_path, name):
     assert flush(d) == "" and lines_of(d) == ["read", "unread 0", "unread 1", "unread 2", "last"]
 
 
+def rotate_unseen(d, log, names, how, other="other.txt"):
+    """Shifts the log through the names while the agent is off, and returns the lines that each file has got."""
+    d.stop()
+    written = [f"unread {n}" for n in range(len(names) + 1)]
+    for n, line in enumerate(written):
+        next_tick(log.parent.parent)
+        append(log, line)
+        if n == len(names):
+            break
+        append(log.with_name(other), "of another program")
+        next_tick(log.parent.parent)
+        for old, new in reversed(list(zip(names, names[1:n + 1]))):
+            log.with_name(old).rename(log.with_name(new))
+        how(log, log.with_name(names[0]))
+        log.write_text("")
+    d.start()
+    return written
+
+
+def followed(make_device, tmp_path, name):
+    log = tmp_path / "logs" / name
+    log.parent.mkdir()
+    append(log.with_name("other.txt"), "of another program")
+    next_tick(tmp_path)
+    append(log, "read")
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    return d, log
+
+
+@pytest.mark.parametrize("name, pattern, other", [
+    ("app.log", "app{}.log", "other.txt"), ("app.0.log", "app.{}.log", "other.txt"), ("w1.log", "old{}-w1.log", "old1-w2.log")])
+def test_rotated_names_that_differ_only_in_numbers_are_read(make_device, tmp_path, name, pattern, other):
+    d, log = followed(make_device, tmp_path, name)
+    written = rotate_unseen(d, log, [pattern.format(n) for n in (1, 2, 3)], os.rename, other)
+    assert flush(d) == "" and lines_of(d) == ["read"] + written
+
+
+@pytest.mark.parametrize("how", (os.rename, shutil.copy))
+def test_rotated_files_with_any_other_names_are_reported(make_device, tmp_path, how):
+    d, log = followed(make_device, tmp_path, "app.log")
+    rotate_unseen(d, log, ["yesterday", "before"], how)
+    assert "may have lost" in flush(d) and "may hold rotated lines" in d.text()
+    assert "of another program" not in lines_of(d)
+
+
+@pytest.mark.parametrize("how", (os.rename, shutil.copy))
+def test_a_rotation_to_any_name_that_hides_nothing_is_not_reported(make_device, tmp_path, how):
+    d, log = followed(make_device, tmp_path, "app.log")
+    d.stop()
+    next_tick(tmp_path)
+    append(log.with_name("other.txt"), "of another program")
+    how(log, log.with_name("yesterday"))
+    log.write_text("new\n")
+    d.start()
+    assert flush(d) == "" and lines_of(d) == ["read", "new"]
+
+
 @pytest.mark.parametrize("wiped", ("never", "while it runs", "while it is off"))
 def test_lines_in_memory_are_lost_with_their_log(make_device, store, tmp_path, wiped):
     log = tmp_path / "app.log"

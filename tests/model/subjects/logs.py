@@ -108,6 +108,24 @@ def rotate_log_by_weeks(w):
     flush(w)
 
 
+@step(weight=1)
+def rotate_log_by_prefix(w):
+    """The agent is off while a script twice moves the log to a name that begins with a number."""
+    device = w.devices
+    folder, name = os.path.split(LOG)
+    need(w.logs[0] and not w.troubles and not may_be_full(w) and not os.path.exists(f"{folder}/1-{name}"))
+    need_space_for(w, 6 * LINE_BYTES[3])
+    flush(w)
+    device.stop()
+    for number in 1, 2:
+        w.shell.must(f"mv {LOG} {folder}/{number}-{name}")
+        next_tick(pathlib.Path())
+        w.logs[0] = []
+        write_log(w, 3)
+    device.start()
+    flush(w)
+
+
 def compress(w, number):
     if os.path.exists(f"{LOG}.{number}"):
         w.shell.must(f"gzip -1 {LOG}.{number}")
