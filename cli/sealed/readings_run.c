@@ -594,7 +594,8 @@ static void report_misfits(const struct readings_row *row)
     }
     say("%" PRIu64
         " value%s went into the column rest, from %s%s; "
-        "--column NAME:TYPE adds or changes a column, and --flatten makes "
+        "--column NAME:TYPE adds or changes a column, but converts no value, "
+        "and --flatten makes "
         "columns of nested members",
         row->misfits, plural(row->misfits), names.data,
         row->misfit_names[READINGS_MISFITS_MAX - 1] != NULL
