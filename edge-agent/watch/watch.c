@@ -684,11 +684,16 @@ static int add_folder(struct watch *w, const char *data, const char *text,
 {
     unsigned count = watch_tree_count(w->tree);
     struct watch_name name = {.below = NULL};
-    const char *dir;
+    const char *dir = NULL;
     int code = watch_name_parse(text, count == 0, &name, &dir, err);
 
     if (code == 0) {
         code = watch_tree_add(w->tree, data, dir, err);
+    }
+    if (code != 0 && dir == text && strchr(text, '=') != NULL) {
+        code = err_wrap(err, code,
+                        "the NAME of NAME=DIR cannot have a slash, so this is "
+                        "taken as a folder");
     }
     if (code != 0) {
         free(name.below);

@@ -472,6 +472,13 @@ def test_wrong_sources_are_refused(tmp_path, flags, reason):
     assert out.returncode == 2 and reason in out.stderr
 
 
+def test_a_slash_in_the_name_of_a_watched_folder_is_explained(make_device, tmp_path):
+    d = make_device()
+    d.stop()
+    out = subprocess.run([*d.arguments(), "--watch", f"site/cam={tmp_path}"], capture_output=True, text=True, timeout=60)
+    assert out.returncode != 0 and "cannot have a slash" in out.stderr
+
+
 @pytest.mark.parametrize("flags", [("--mqtt", "mqtt://me:secret@127.0.0.1:1"),
                                    ("--mqtt", "tcp://me:secret@127.0.0.1:1"),
                                    ("--gateway", "https://me:secret@127.0.0.1:1", "--code", "x")])
