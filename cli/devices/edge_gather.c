@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/devices/edge_groups.h"
 #include "cli/frame/answer.h"
+#include "cli/frame/warnings.h"
 #include "fleet/edge_policy.h"
 
 static const struct json_node *covering_rule(const struct json_node *policy,
@@ -78,6 +79,13 @@ int edge_gather_check(const struct edge_options *o, const char *verb,
         return err_wrap(err, ERR_BAD_INPUT, "--gather");
     }
     edge_policy_free(&policy);
+    for (size_t i = 0; i < o->gather.count; i++) {
+        if (strchr(o->gather.items[i], ',') != NULL) {
+            warnings_show(
+                "--gather takes a comma as part of the prefix; repeat the "
+                "option for several prefixes");
+        }
+    }
     return 0;
 }
 

@@ -33,6 +33,10 @@ int edge_prefix(const struct edge_options *o, const char *name, char **out,
 
     *out = prefix;
     edge_warn_of_pattern("--prefix", prefix);
+    if (len == 0) {
+        warnings_show(
+            "--prefix is empty, so its rights cover the whole bucket");
+    }
     if (o->names == NULL) {
         return 0;
     }

@@ -200,3 +200,11 @@ def test_a_member_hears_that_its_gather_rules_hide_those_of_its_group(store):
     edge(store, "policy --group herd --set", {"gather": [{"prefix": "a/", "wait": "1h"}]})
     assert "no longer reach" not in edge(store, "enroll cow --group herd --gather a/")
     assert "group herd no longer reach it" in edge(store, "enroll cow --group herd --gather b/")
+
+
+def test_an_empty_prefix_and_a_list_with_commas_get_warnings(store):
+    store.boto.create_bucket(Bucket="whole")
+    said = edge(store, "enroll everywhere --bucket whole --seal cluster --prefix= --gather a/,b/")
+    assert "the whole bucket" in said and "repeat the option" in said
+    said = edge(store, f"enroll somewhere {TERMS} --gather a/ --gather b/")
+    assert "the whole bucket" not in said and "repeat the option" not in said
