@@ -26,24 +26,13 @@
 #define PAUSE_LEADERLESS_MS 1000
 #define PAUSE_LED_MS 5000
 
-/* Peers are only added in front, so the rest of the list needs no lock. */
-static const struct peer *first_peer(struct cluster *c)
-{
-    const struct peer *p;
-
-    pthread_mutex_lock(&c->mutex);
-    p = c->peers;
-    pthread_mutex_unlock(&c->mutex);
-    return p;
-}
-
 void cluster_answer_addresses(struct cluster *c, struct net_request *r)
 {
     struct buf list = {0};
 
     put_u32(&list, c->identity.server);
     put_text(&list, cluster_address(c));
-    for (const struct peer *p = first_peer(c); p != NULL; p = p->next) {
+    for (const struct peer *p = cluster_first_peer(c); p != NULL; p = p->next) {
         char *address = net_peer_address(c->net, p->id);
         if (address != NULL && cluster_hears(c, p->id)) {
             put_u32(&list, p->id);

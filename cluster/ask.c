@@ -21,7 +21,8 @@ static void answer_in_worker(struct work *w)
     int rc = j->fn(j->c, j->request, &answer, &err);
 
     if (j->request->service == NET_CLUSTER &&
-        j->request->type == CLUSTER_TOPIC) { /* too long for a head */
+        (j->request->type & ~CLUSTER_RELAYED) == CLUSTER_TOPIC) {
+        /* The answer is too long for a head. */
         net_reply(j->c->net, j->request, rc, err.text, NULL, 0, answer.data,
                   answer.len, NULL, NULL);
     } else {

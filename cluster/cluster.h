@@ -231,6 +231,8 @@ int cluster_follow_now(struct cluster *c, struct err *err);
 
 /* Returns true if @server has answered within the last few seconds. */
 bool cluster_hears(struct cluster *c, uint32_t server);
+/* Also returns true if @server can be asked only through a third server. */
+bool cluster_reaches(struct cluster *c, uint32_t server);
 
 /* Returns true if this server started so recently that it may not have heard
  * from the others yet. */
@@ -247,7 +249,7 @@ void cluster_version(struct cluster *c, uint32_t server,
                      char out[CLUSTER_VERSION_MAX + 1]);
 
 /* Sets *@servers to the number of other servers, and *@silent to the number of
- * those that do not answer. A server is left out of *@silent while it is too
+ * those that answer nobody. A server is left out of *@silent while it is too
  * early to count it as down (cluster_awaits). */
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent);
 

@@ -36,6 +36,7 @@ struct peer {
     uint8_t ca[PKI_FINGERPRINT]; /* the CA's certificate there; the mutex's */
     struct buf alarms;           /* as it last encoded them; the mutex's */
     int64_t offset_ms;           /* of its clock from ours; the mutex's */
+    struct buf offers;           /* ids of those it can relay to; the mutex's */
     atomic_bool asked;           /* a ping is on its way */
     struct net_call ping;
     struct peer *next;
@@ -82,6 +83,7 @@ struct map_list;
 struct meta_stats;
 struct surveyor;
 struct tls_context;
+struct wire_reader;
 
 struct cluster {
     /* Set at open and start. */
@@ -296,6 +298,26 @@ bool cluster_change_voters(struct cluster *c, unsigned partition,
 bool cluster_can_spare(struct cluster *c, const struct meta_registry *r,
                        uint32_t server);
 
+/* ---- relay.c ---- */
+
+#define CLUSTER_RELAYED 128 /* in the type of a request for another server */
+
+/* These two write and read the end of a pong. The second needs the mutex. */
+void cluster_put_offers(struct cluster *c, struct buf *pong);
+void cluster_take_offers(struct peer *p, struct wire_reader *pong);
+/* Returns a server that offers to relay to @server, or 0. Needs the mutex. */
+uint32_t cluster_find_offer(const struct cluster *c, uint32_t server);
+/* Does the same, but returns 0 unless @server is silent here. */
+uint32_t cluster_relay_of(struct cluster *c, uint32_t server);
+/* Like net_call, but through a relay if necessary. @head must be empty. Free it
+ * when the call has ended. */
+void cluster_call(struct cluster *c, uint32_t server, struct net_call *call,
+                  struct buf *head);
+/* Returns another server to which @server answers now, or 0. Ask this before
+ * doing anything irreversible to a silent server. It blocks. */
+uint32_t cluster_witness_of(struct cluster *c, uint32_t server);
+cluster_answer_fn cluster_answer_relayed;
+
 /* ---- flight.c ---- */
 
 #define CLUSTER_FLIGHT 4 /* NET_CLUSTER: a run; is a put of it in flight? */
@@ -392,8 +414,10 @@ void *cluster_keeper_main(void *arg);
 /* cluster_is_starting, by the times of struct cluster. Pure. */
 bool cluster_start_lasts(uint64_t start_ms, uint64_t leader_ms,
                          uint64_t now_ms);
-/* Returns false if @server does not answer, and has not for some seconds. It
- * blocks for that long. Any thread. */
+/* Peers are only added in front, so the rest of the list needs no lock. */
+const struct peer *cluster_first_peer(struct cluster *c);
+/* Returns false if @server answers nobody, and has not answered here for some
+ * seconds. It blocks for that long. Any thread. */
 bool cluster_may_run(struct cluster *c, uint32_t server);
 bool cluster_peer_is_heard(const struct peer *p, uint64_t now);
 void cluster_serve_pings(struct cluster *c);

@@ -65,6 +65,7 @@ static void on_ping(struct cluster *c, struct net_request *r)
     put_bytes(&pong, cluster_ca(c)->info.fingerprint, PKI_FINGERPRINT);
     alarms_encode(&pong);
     put_u64(&pong, clock_real_ms());
+    cluster_put_offers(c, &pong);
     net_reply(c->net, r, rc, err_text(rc), pong.data, pong.len, NULL, 0, NULL,
               NULL);
     buf_free(&pong);
@@ -85,6 +86,8 @@ static void on_request(void *arg, struct net_request *r)
 
     if (by_worker[r->type] != NULL) {
         cluster_answer_server(c, r, by_worker[r->type]);
+    } else if (r->type & CLUSTER_RELAYED) {
+        cluster_answer_server(c, r, cluster_answer_relayed);
     } else if (r->type == PING_TYPE) {
         on_ping(c, r);
     } else if (r->type == CLUSTER_REPLAN) {
@@ -183,6 +186,7 @@ static void read_pong(struct peer *p, const struct buf *pong)
             buf_append(&p->alarms, in.p, in.left);
         }
         p->offset_ms = read_offset_ms(&in);
+        cluster_take_offers(p, &in);
         pthread_mutex_unlock(&p->cluster->mutex);
     }
     free(version);
@@ -245,6 +249,16 @@ static struct peer *peer_of(struct cluster *c, uint32_t id)
         c->peers = p;
         pthread_mutex_unlock(&c->mutex);
     }
+    return p;
+}
+
+const struct peer *cluster_first_peer(struct cluster *c)
+{
+    const struct peer *p;
+
+    pthread_mutex_lock(&c->mutex);
+    p = c->peers;
+    pthread_mutex_unlock(&c->mutex);
     return p;
 }
 
@@ -335,7 +349,7 @@ bool cluster_may_run(struct cluster *c, uint32_t server)
             break;
         }
         if (!cluster_hears(c, server) && !cluster_awaits(c, server)) {
-            return false;
+            return cluster_witness_of(c, server) != 0;
         }
         clock_sleep_ms(ROUND_MS);
     }
@@ -364,7 +378,8 @@ void cluster_count(struct cluster *c, size_t *servers, size_t *silent)
     pthread_mutex_lock(&c->mutex);
     for (const struct peer *p = c->peers; p != NULL; p = p->next) {
         *servers += !p->removed;
-        *silent += !p->removed && standing_of(c, p, now) == SILENT;
+        *silent += !p->removed && standing_of(c, p, now) == SILENT &&
+                   cluster_find_offer(c, p->id) == 0;
     }
     pthread_mutex_unlock(&c->mutex);
 }
@@ -394,6 +409,7 @@ void cluster_free_peers(struct cluster *c)
         c->peers = p->next;
         CHECK(!atomic_load(&p->asked));
         buf_free(&p->alarms);
+        buf_free(&p->offers);
         free(p);
     }
 }
@@ -437,12 +453,15 @@ static void report_relay(struct cluster *c, uint32_t server)
     uint32_t relay =
         c->drive_peers != NULL ? peers_relay_of(c->drive_peers, server) : 0;
 
+    if (relay == 0) { /* It may have no drives. */
+        relay = cluster_relay_of(c, server);
+    }
     if (relay == 0) {
         alarm_clear(&relayed, server);
         return;
     }
     alarm_raise(&relayed, server,
-                "server %u reaches the drives of server %u through server %u",
+                "server %u reaches server %u through server %u",
                 c->identity.server, server, relay);
 }
 

@@ -301,6 +301,29 @@ static bool is_draining(const struct view *v, uint32_t server)
     return s != NULL && s->state == META_SERVER_DRAINING;
 }
 
+/* Returns true if the server of @drive has reported its failure. */
+static bool has_failed(struct cluster *c, uint16_t drive)
+{
+    return c->drive_peers != NULL &&
+           peers_state(c->drive_peers, drive) == PEER_FAILED;
+}
+
+/* Silence here may only be a cut link, so the other servers are asked. */
+static int check_silent_to_all(struct cluster *c, uint32_t server,
+                               struct err *err)
+{
+    uint32_t witness = cluster_witness_of(c, server);
+
+    if (witness == 0) {
+        return 0;
+    }
+    return err_set(err, ERR_PRECONDITION,
+                   "server %u is running: server %u reaches it, although "
+                   "server %u does not. Repair the network between them, or "
+                   "drain first, or stop it and try again in a few seconds",
+                   server, witness, c->identity.server);
+}
+
 /* --force is for what is gone: data of a server that is well would be thrown
  * away by a slip of the hand. */
 static int check_gone(struct cluster *c, const struct view *v,
@@ -316,8 +339,12 @@ static int check_gone(struct cluster *c, const struct view *v,
     if (cluster_awaits(c, server)) { /* first: it may answer meanwhile */
         return not_yet_known(err);
     }
-    if (!cluster_hears(c, server)) {
+    if (l->server == 0 &&
+        (d->state == META_DRIVE_DRAINING || has_failed(c, d->id))) {
         return 0;
+    }
+    if (!cluster_hears(c, server)) {
+        return check_silent_to_all(c, server, err);
     }
     if (l->server != 0) {
         return err_set(err, ERR_PRECONDITION,
@@ -325,8 +352,8 @@ static int check_gone(struct cluster *c, const struct view *v,
                        "stop it and try again in a few seconds",
                        server);
     }
-    if (d->state == META_DRIVE_DRAINING || c->drive_peers == NULL ||
-        !peers_stats(c->drive_peers, d->id, &s) || s.state == DRIVE_FAILED) {
+    if (c->drive_peers == NULL || !peers_stats(c->drive_peers, d->id, &s) ||
+        s.state == DRIVE_FAILED) {
         return 0;
     }
     return err_set(err, ERR_PRECONDITION,

@@ -174,6 +174,7 @@ struct asked {
     enum outcome outcome;
     struct answer answer;
     struct net_call call;
+    struct buf head; /* of a relayed call */
     struct latch *latch;
 };
 
@@ -194,6 +195,7 @@ static void on_answer(struct net_call *call)
     }
     buf_free(&call->reply_head);
     buf_free(&call->reply_body);
+    buf_free(&s->head);
     latch_signal(s->latch);
 }
 
@@ -231,7 +233,7 @@ static void ask_all(struct cluster *c, enum question q, struct round *out)
         if (s->server == c->identity.server) {
             s->outcome = ANSWERED;
             s->answer = own;
-        } else if (cluster_hears(c, s->server)) {
+        } else if (cluster_reaches(c, s->server)) {
             s->latch = &latch;
             s->call = (struct net_call){
                 .service = NET_CLUSTER,
@@ -240,7 +242,7 @@ static void ask_all(struct cluster *c, enum question q, struct round *out)
                 .head_len = question.len,
                 .timeout_ms = q == POLL ? POLL_WAIT_MS : SURVEY_WAIT_MS,
                 .done = on_answer};
-            net_call(c->net, s->server, &s->call);
+            cluster_call(c, s->server, &s->call, &s->head);
             calls++;
         }
     }

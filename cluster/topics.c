@@ -70,6 +70,7 @@ int cluster_answer_topic(struct cluster *c, struct net_request *r,
 
 struct asked {
     struct net_call call;
+    struct buf head; /* of a relayed call */
     struct topic_answer *answer;
     struct latch *latch;
 };
@@ -141,7 +142,7 @@ void topic_ask(struct cluster *c, const struct topic *t, void *arg,
         if (a == own) {
             continue;
         }
-        if (!cluster_hears(c, a->server) && !cluster_awaits(c, a->server)) {
+        if (!cluster_reaches(c, a->server) && !cluster_awaits(c, a->server)) {
             set_status(a, ERR_UNAVAILABLE, NULL);
             continue;
         }
@@ -153,7 +154,8 @@ void topic_ask(struct cluster *c, const struct topic *t, void *arg,
                                                .done = on_answer},
                                       .answer = a,
                                       .latch = &latch};
-        net_call(c->net, a->server, &asked[calls++].call);
+        cluster_call(c, a->server, &asked[calls].call, &asked[calls].head);
+        calls++;
     }
     own->status =
         t->answer(arg, question->data, question->len, &own->bytes, &own->why);
@@ -162,6 +164,9 @@ void topic_ask(struct cluster *c, const struct topic *t, void *arg,
     }
     latch_close(&latch);
     buf_free(&head);
+    for (size_t i = 0; i < calls; i++) {
+        buf_free(&asked[i].head);
+    }
     free(asked);
 }
 

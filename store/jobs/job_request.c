@@ -260,7 +260,7 @@ int job_request_logs(struct store *store, uint32_t server, struct err *err)
 {
     int rc;
 
-    if (!cluster_hears(store->cluster, server)) {
+    if (!cluster_reaches(store->cluster, server)) {
         return 0;
     }
     rc = await_round_at(store, &audit_job, server, err);

@@ -191,3 +191,23 @@ def test_the_only_voter_of_two_returns_by_itself_after_a_recovery():
         done = second.cli("catalogue", "resume", "--yes")
         assert done.returncode == 0, done
         c.settle()
+
+
+@pytest.mark.slow
+def test_a_server_behind_a_cut_link_is_not_displaced_by_copies_of_its_drives():
+    with Cluster(3, start=False) as c:
+        if not c.lab.separate:
+            pytest.skip(c.lab.why)
+        prepare(c)
+        c.start()
+        leader = c.leader()
+        one, running = [member for member in c.members if member is not leader]
+        c.lab.cut(one.host, running.host)
+        other = c.add(running.zone)
+        use_drives(other, [f"{other.folder}/copy{i}" for i in range(2)])
+        for drive, copy in zip(running.drives, other.drives):
+            os.mkdir(copy)
+            shutil.copy(drive + "/drive", copy)
+        eventually(lambda: "server-relayed" in one.cli("status").stdout, timeout=120)
+        assert "which is still running" in refusal(other, one.peer_address, leader.token())
+        c.members.remove(other)

@@ -142,6 +142,41 @@ def test_followers_that_are_cut_from_each_other_serve_each_others_uploads():
         c.settle(120)
 
 
+@pytest.mark.parametrize("drives", [2, pytest.param(0, marks=pytest.mark.slow)])
+def test_a_follower_does_not_take_a_cut_link_for_a_dead_server(drives):
+    def findings(member):
+        return {finding["name"] for finding in member.status()["findings"] if finding["severity"] != "advice"}
+
+    with Cluster(3 if drives else 4, start=False) as c:
+        if not c.lab.separate:
+            pytest.skip(c.lab.why)
+        for member in c.members:
+            member.more = ["--drives", "2"]
+        if not drives:
+            c.members[-1].more = ["--roles", "gateway"]
+        c.start()
+        leader = c.leader()
+        *_, one, other = [member for member in c.members if member is not leader]
+        server = c.members.index(other) + 1
+        c.lab.cut(one.host, other.host)
+        eventually(lambda: f"server {c.members.index(one) + 1} reaches" in leader.cli("status").stdout, timeout=120)
+        targets = [("drive", d["id"]) for d in leader.status()["cluster"]["drives"] if d["server"] == server][:1]
+        for kind, number in targets + [("node", server)]:
+            eventually(lambda: "is running" in refusal(one, kind, "rm", str(number), "--force", "--accept-loss"))
+        for member in (one, other, leader):
+            eventually(lambda: findings(member) == {"server-relayed"}, timeout=120)
+        assert "out of service" not in one.cli("status").stdout
+        other.kill9()
+        eventually(lambda: "server-down" in findings(one), timeout=120)
+        assert one.cli("node", "rm", str(server), "--force", "--accept-loss").returncode == 0
+
+
+def refusal(member, *command):
+    result = member.cli(*command)
+    assert result.returncode == 1, result.stdout
+    return result.stderr
+
+
 def test_a_server_whose_standard_error_blocks_goes_on_and_counts_the_dropped_lines():
     def has_counted():
         with contextlib.suppress(BlockingIOError):

@@ -90,7 +90,7 @@ static void servers_json(struct store *store, struct json_writer *w,
         json_write_text(w, "catalogue", role_name(store->meta, s->id));
         awaited = cluster_awaits(store->cluster, s->id);
         json_write_bool(w, "heard",
-                        !awaited && cluster_hears(store->cluster, s->id));
+                        !awaited && cluster_reaches(store->cluster, s->id));
         json_write_bool(w, "awaited", awaited);
         json_write_end(w);
     }

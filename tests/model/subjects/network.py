@@ -2,7 +2,7 @@
 followers that cannot reach each other."""
 from model.lines import CUTS
 from model.promise import Loss
-from model.rules import Scope, need, prepare, step
+from model.rules import Fault, Rule, Scope, need, prepare, step, wait_for
 from model.subjects.servers import ROLES, VOTERS, advertise_relay, pick_by_role
 
 SCOPE = Scope(requires="views", excused={"network with servers=single servers=1": "One server calls no other."})
@@ -27,3 +27,14 @@ def cut_between_followers(w, how):
     leader = pick_by_role(w, "leader")
     one, other = [server for server in w.servers if server is not leader][:2]
     w.cut("link between followers", one.relay, other.relay, how=how, callers=(other, one), server=one)
+
+
+@step("node rm", weight=1)
+def remove_across_cut_link(w):
+    """A slip: every server runs, whatever this follower hears."""
+    need(list(w.troubles) == ["link between followers"])
+    one = w.troubles["link between followers"].server
+    need(wait_for(lambda: "server-relayed" in one.ask("status").said))
+    for other in w.servers:
+        if one.order(f"node rm {other.name} --force --accept-loss", may_fail=True).ok:
+            raise Fault(Rule.TRUE, "a running server is removed as lost", other.name, ends_history=True)
