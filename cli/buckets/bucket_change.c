@@ -179,7 +179,16 @@ static int plan_public(const struct bucket *b, const struct bucket_wishes *w,
     char *policy;
     int rc = bucket_document(b, "policy", &policy, err);
 
-    rc = rc == 0 ? bucket_public(b, policy, &now, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = bucket_public(b, policy, &now, err);
+    if (rc == ERR_DENIED) {
+        buf_str(&plan->warnings,
+                "you may not read the bucket's ACL or its public access block, "
+                "so it is not checked whether the bucket is public\n");
+        rc = 0;
+    }
     if (rc == 0 && on &&
         (now.block & (ACCESS_BLOCK_POLICY | ACCESS_RESTRICT)) != 0) {
         rc = err_set(
@@ -269,14 +278,28 @@ static int check_suspending(const struct bucket *b, struct err *err)
                   : 0;
 }
 
-static int plan_versioning(const struct bucket *b, bool on,
+static bool may_put(const struct bucket *b, const char *sub)
+{
+    const struct bucket_step step = {.sub = sub};
+
+    return bucket_step_check(b, &step, NULL) == 0;
+}
+
+static int plan_versioning(const struct bucket *b,
+                           const struct bucket_wishes *w,
                            struct bucket_plan *plan, struct err *err)
 {
+    bool on = w->versioning == WISH_ON;
     enum versioning now;
     int rc = bucket_versioning(b, &now, err);
 
-    if (rc != 0 || (now == VERSIONING_ON) == on) {
+    if (rc != ERR_DENIED && (rc != 0 || (now == VERSIONING_ON) == on)) {
         return rc;
+    }
+    /* It may be on already. If it is not, the store refuses Object Lock. */
+    if (rc == ERR_DENIED && w->object_lock == WISH_ON &&
+        !may_put(b, "versioning")) {
+        return 0;
     }
     buf_printf(add_step(plan, "versioning"),
                "<VersioningConfiguration" XMLNS
@@ -310,6 +333,10 @@ static int plan_lock(const struct bucket *b, const struct bucket_wishes *w,
     struct bucket_lock now, next;
     int rc = bucket_lock(b, &now, err);
 
+    /* A new retention replaces the whole document. */
+    if (rc == ERR_DENIED && w->retention == WISH_ON) {
+        rc = 0;
+    }
     if (rc == 0 && now.on && w->object_lock == WISH_OFF) {
         rc = err_set(err, ERR_PRECONDITION,
                      "--object-lock off: Object Lock cannot be switched off; "
@@ -358,7 +385,7 @@ int bucket_plan_make(const struct bucket *b, const struct bucket_wishes *w,
         rc = plan_encryption(b, w, plan, err);
     }
     if (rc == 0 && w->versioning != WISH_KEEP) {
-        rc = plan_versioning(b, w->versioning == WISH_ON, plan, err);
+        rc = plan_versioning(b, w, plan, err);
     }
     if (rc == 0 && (w->object_lock != WISH_KEEP || w->retention != WISH_KEEP)) {
         rc = plan_lock(b, w, plan, err);

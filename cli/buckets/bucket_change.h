@@ -2,6 +2,8 @@
  *
  * Each setting takes a request of its own. So that a refusal leaves no change
  * half done, a plan finds every reason for one that can be known beforehand.
+ * A document that the caller may not read stops a plan only if the change must
+ * keep a part of it.
  *
  * Threads: the main thread.
  */

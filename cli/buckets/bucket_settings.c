@@ -16,7 +16,7 @@
 int bucket_document(const struct bucket *b, const char *sub, char **out,
                     struct err *err)
 {
-    const char *known = json_text_or(b->settings, sub, NULL);
+    const char *known = json_text_or(b->settings, sub, b->is_new ? "" : NULL);
     int rc;
 
     *out = NULL;
@@ -120,12 +120,18 @@ int bucket_public(const struct bucket *b, const char *policy,
     bool by_acl = false;
     int rc = public_read_of(b->name, policy, &out->read, err);
 
-    rc = rc == 0 ? bucket_document(b, "publicAccessBlock", &block, err) : rc;
-    rc = rc == 0 ? walk(b, "acl", take_public_grant, &by_acl, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = bucket_document(b, "publicAccessBlock", &block, err);
+    if (rc == 0 || rc == ERR_DENIED) {
+        int acl_rc = walk(b, "acl", take_public_grant, &by_acl, err);
+        rc = acl_rc != 0 ? acl_rc : rc;
+    }
     out->block = block != NULL ? access_block_of(block, strlen(block)) : 0;
     out->read.otherwise =
-        rc == 0 && ((out->read.otherwise && !(out->block & ACCESS_RESTRICT)) ||
-                    (by_acl && !(out->block & ACCESS_IGNORE_ACLS)));
+        (out->read.otherwise && !(out->block & ACCESS_RESTRICT)) ||
+        (by_acl && !(out->block & ACCESS_IGNORE_ACLS));
     free(block);
     return rc;
 }

@@ -22,6 +22,7 @@ struct bucket {
     struct s3_client *client;
     const char *name;
     bool absent; /* it is still to be created, and has no documents */
+    bool is_new; /* it was just created, so it has no unreadable documents */
     /* Stand-ins for documents whose reading is denied, "" for none; or NULL. */
     const struct json_node *settings;
 };
@@ -50,7 +51,8 @@ int bucket_lock(const struct bucket *b, struct bucket_lock *out,
                 struct err *err);
 int bucket_encryption(const struct bucket *b, struct s3_encryption *out,
                       struct err *err);
-/* @policy is the bucket's, or NULL. */
+/* @policy is the bucket's, or NULL. After ERR_DENIED, @out is as if the bucket
+ * lacked the public access block or the ACL that may not be read. */
 int bucket_public(const struct bucket *b, const char *policy,
                   struct bucket_public *out, struct err *err);
 

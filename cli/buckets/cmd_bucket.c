@@ -110,8 +110,9 @@ static void print_bucket(const struct json_node *json)
 
 /* A bucket's owner may read only the settings of S3, and an administrator
  * perhaps only the others. Other stores take the admin API's path for an
- * invalid bucket name. @stored is the admin API's answer, or is empty. */
-static int show(const struct options *o, const struct bucket *b,
+ * invalid bucket name. @stored is the admin API's answer, or is empty. A change
+ * that was made (@changed) does not fail for want of the right to read it. */
+static int show(const struct options *o, const struct bucket *b, bool changed,
                 struct answer *stored, struct err *err)
 {
     struct answer all = {0};
@@ -129,6 +130,7 @@ static int show(const struct options *o, const struct bucket *b,
         /* MinIO answers for some settings of a bucket that it does not have. */
         rc = s3_client_head_bucket(b->client, b->name, err);
         rc = rc == ERR_NO_BUCKET ? rc : bucket_settings_json(b, &w, err);
+        rc = changed && rc == ERR_DENIED ? 0 : rc;
     }
     json_write_finish(&w);
     answer_parse(&all);
@@ -193,13 +195,15 @@ static int make(const struct options *o, const struct bucket *b,
 {
     bool is_new =
         s3_client_head_bucket(b->client, b->name, NULL) == ERR_NO_BUCKET;
+    const struct bucket made = {
+        .client = b->client, .name = b->name, .is_new = is_new};
     bool stays_public;
     int rc = buckets_make(b->client, b->name, err);
 
     if (rc != 0) {
         return err_wrap(err, rc, "s3://%s", b->name);
     }
-    rc = change(o, b, wishes, &stays_public, stored, err);
+    rc = change(o, &made, wishes, &stays_public, stored, err);
     if (rc != 0) {
         bool gone =
             is_new && s3_client_delete_bucket(b->client, b->name, NULL) == 0;
@@ -221,7 +225,7 @@ static int set(const struct options *o, const struct bucket *b,
                     : change(o, b, wishes, &stays_public, &stored, err);
     }
     if (rc == 0 && (sets_any(o) || o->common.json)) {
-        rc = show(o, b, &stored, err);
+        rc = show(o, b, true, &stored, err);
     }
     if (rc == 0 && stays_public) {
         rc = err_set(err, ERR_PRECONDITION, BUCKET_STILL_PUBLIC, b->name);
@@ -250,7 +254,7 @@ static int act_on(const struct options *o, const char *verb,
     if (strcmp(verb, "show") != 0) {
         return set(o, b, wishes, strcmp(verb, "add") == 0, err);
     }
-    rc = show(o, b, &stored, err);
+    rc = show(o, b, false, &stored, err);
     answer_free(&stored);
     return rc;
 }

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/outcome.h"
 #include "cli/frame/parallel.h"
@@ -164,6 +165,43 @@ static int remove_versions(void *arg, const struct s3_versions *v,
                          (unsigned long long)k->kept);
 }
 
+/* Godwit shows a version id for every object of a bucket that has had
+ * versioning. Other stores may leave out the id "null", so they prove nothing.
+ */
+static bool shows_no_versioning(const struct objects *b)
+{
+    const struct s3_list l = {.bucket = b->bucket, .max_keys = 1};
+    struct s3_page p = {0};
+    struct s3_info info;
+    bool shows = false;
+
+    if (s3_client_list_objects(b->client, &l, &p, NULL) == 0 &&
+        p.object_count > 0 &&
+        s3_client_head_object(b->client, b->bucket, p.objects[0].key, &info,
+                              NULL) == 0) {
+        shows =
+            text_ieq(http_response_text(&info.response, "server"), "Godwit") &&
+            *http_response_text(&info.response, "x-amz-version-id") == '\0';
+        s3_info_free(&info);
+    }
+    s3_page_free(&p);
+    return shows;
+}
+
+static int read_versioning(const struct objects *b, bool *versioned,
+                           struct err *err)
+{
+    int rc = buckets_is_versioned(b->client, b->bucket, versioned, err);
+
+    if (rc != ERR_DENIED) {
+        return rc;
+    }
+    return shows_no_versioning(b) ? 0
+                                  : err_wrap(err, rc,
+                                             "nothing was removed, because the "
+                                             "bucket may keep versions");
+}
+
 /* Removes nothing unless the whole bucket can go, as far as that can be told.
  */
 static int empty_bucket(const struct buckets_removal *o, struct bucket *k,
@@ -171,7 +209,7 @@ static int empty_bucket(const struct buckets_removal *o, struct bucket *k,
 {
     const struct filter all = {.count = 0};
     bool versioned, locked = false;
-    int rc = buckets_is_versioned(k->b.client, k->b.bucket, &versioned, err);
+    int rc = read_versioning(&k->b, &versioned, err);
 
     if (rc == 0 && versioned) {
         rc = buckets_is_locked(k->b.client, k->b.bucket, &locked, err);
@@ -217,6 +255,19 @@ static bool is_empty(const struct objects *b)
     return buckets_check_empty(b->client, b->bucket, NULL) == 0;
 }
 
+/* Whoever may not list versions can still see that there are objects. */
+static int check_empty(const struct objects *b, struct err *err)
+{
+    bool any = false, itself;
+    int rc = buckets_check_empty(b->client, b->bucket, err);
+
+    if (rc == ERR_DENIED && objects_peek(b, "", &any, &itself, NULL) == 0 &&
+        any) {
+        return err_set(err, ERR_BUCKET_NOT_EMPTY, "the bucket is not empty");
+    }
+    return rc;
+}
+
 int buckets_remove(struct s3_client *c, const char *name,
                    const struct buckets_removal *o, struct err *err)
 {
@@ -224,7 +275,7 @@ int buckets_remove(struct s3_client *c, const char *name,
         .command = &cli_rb, .json = o->json, .dry_run = o->dry_run};
     struct bucket k = {.b = {.client = c, .bucket = name, .outcome = &outcome}};
     /* This also shows, before anything is lost, whether it is allowed. */
-    int rc = o->dry_run ? buckets_check_empty(c, name, err)
+    int rc = o->dry_run ? check_empty(&k.b, err)
                         : s3_client_delete_bucket(c, name, err);
 
     if (rc == ERR_BUCKET_NOT_EMPTY && !is_empty(&k.b)) {

@@ -5,6 +5,7 @@ import json
 import os
 import pty
 import subprocess
+import uuid
 
 import botocore.exceptions
 import pytest
@@ -209,3 +210,73 @@ def test_replication_needs_only_godwit(server, make_server, tmp_path):
     eventually(lambda: far.cli("cat", "s3://linked/k", check=False).stdout == far.credentials[1].encode())
     assert "is replicated" in local(server, "bucket", "set", "linked", "--versioning", "off").stderr
     assert local(server, "link", "rm", "linked").returncode == 0
+
+
+@pytest.fixture
+def user_with(server, tmp_path):
+    """Returns a function that makes a user with just the given S3 rights, and returns its godwit."""
+    def make(*rights):
+        (tmp_path / "rights").write_text(json.dumps({"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Action": [f"s3:{right}" for right in rights], "Resource": "*"}]}))
+        made = json.loads(server.cli("user", "add", uuid.uuid4().hex, "--account", "root",
+                                     "--policy", str(tmp_path / "rights"), "--json").stdout)
+        keys = {"AWS_ACCESS_KEY_ID": made["access_key"], "AWS_SECRET_ACCESS_KEY": made["secret_key"]}
+        return lambda *words, check=True: server.cli(*words, env=keys, check=check)
+    return make
+
+
+def test_public_reading_needs_only_the_rights_on_the_policy(server, s3, bucket, user_with):
+    rights = "GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"
+    godwit = user_with(*rights)
+    s3.put_object(Bucket=bucket, Key="a")
+    for word, status in ("on", "200"), ("off", "403"):
+        assert b"not checked" in godwit("bucket", "set", bucket, "--public-read", word).stderr
+        assert anonymous(server, f"/{bucket}/a") == status
+    s3.put_bucket_acl(Bucket=bucket, ACL="public-read")
+    done = user_with(*rights, "GetBucketAcl")("bucket", "set", bucket, "--public-read", "off", check=False)
+    assert done.returncode == 1 and b"still public" in done.stderr
+
+
+def test_a_setting_that_is_replaced_whole_needs_no_right_to_read(server, bucket, user_with):
+    officer, versioner = user_with("PutBucketObjectLockConfiguration"), user_with("PutBucketVersioning")
+    assert officer("bucket", "set", bucket, "--retention", "governance:1d", check=False).returncode == 1
+    for word, shown in ("on", "on"), ("off", "suspended"), ("on", "on"):
+        versioner("bucket", "set", bucket, "--versioning", word)
+        assert state(server, bucket)[1]["versioning"] == shown
+    for retention in "governance:1d", "governance:9d":
+        officer("bucket", "set", bucket, "--retention", retention)
+        assert state(server, bucket)[1]["retention"] == retention
+
+
+def test_a_setting_that_is_changed_in_part_needs_the_right_to_read(server, bucket, user_with):
+    change(server, bucket, "--retention", "governance:1d", "--encryption", "on")
+    before = state(server, bucket)
+    godwit = user_with("Put*", "DeleteBucketPolicy")
+    for words in "--object-lock on", "--retention off", "--encryption off", "--public-read on":
+        done = godwit("bucket", "set", bucket, *words.split(), check=False)
+        assert done.returncode == 1 and b"read the bucket's" in done.stderr and state(server, bucket) == before
+
+
+def test_a_new_bucket_needs_no_right_to_read(server, user_with):
+    user_with("CreateBucket", "PutBucketVersioning", "PutEncryptionConfiguration")(
+        "bucket", "add", "unread", "--versioning", "on", "--encryption", "on")
+    shown = state(server, "unread")[1]
+    assert (shown["versioning"], shown["encryption"]) == ("on", "on")
+
+
+@pytest.mark.parametrize("versioning", [None, "Enabled", "Suspended"])
+def test_rb_without_the_right_to_read_versioning(s3, bucket, user_with, versioning):
+    s3.put_object(Bucket=bucket, Key="a")
+    if versioning:
+        s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": versioning})
+    rights = "ListBucket", "DeleteObject", "DeleteBucket"
+    assert user_with(*rights)("rb", "--force", f"s3://{bucket}", check=False).returncode == 1
+    godwit = user_with(*rights, "GetObject")
+    for dry in ["--dry-run"], []:
+        done = godwit("rb", "--force", *dry, f"s3://{bucket}", check=False)
+        assert done.returncode == (1 if versioning else 0), done
+    if versioning:
+        assert b"nothing was removed" in done.stderr
+        s3.head_object(Bucket=bucket, Key="a")
+    else:
+        assert bucket not in [b["Name"] for b in s3.list_buckets()["Buckets"]]
