@@ -234,8 +234,9 @@ static int apply_settings(struct declaration *d, const struct bucket *b,
     struct json_writer json = json_write_start(&now.text);
     int rc = bucket_plan_make(b, w, true, &plan, err);
 
-    if (rc == 0 && plan.stays_public) {
-        rc = err_set(err, ERR_PRECONDITION, BUCKET_STILL_PUBLIC, b->name);
+    if (rc == 0 && plan.still_public != NULL) {
+        rc = err_set(err, ERR_PRECONDITION, BUCKET_STILL_PUBLIC,
+                     plan.still_public, b->name);
     }
     if (rc == 0 && plan.count > 0 && d->client != NULL) {
         rc = d->writes ? bucket_plan_apply(b, &plan, err)

@@ -171,6 +171,20 @@ static struct buf *add_step(struct bucket_plan *plan, const char *sub)
     return &plan->steps[plan->count++].document;
 }
 
+/* Success says that the bucket is closed, so it needs evidence. */
+static const char *why_still_public(const struct bucket_public *now)
+{
+    if (now->read.otherwise) {
+        return "the bucket is still public, by another statement of its policy "
+               "or by its ACL";
+    }
+    if (now->has_unread_acl) {
+        return "the policy no longer admits everyone, but the bucket's ACL "
+               "may, and you may not read it";
+    }
+    return NULL;
+}
+
 static int plan_public(const struct bucket *b, const struct bucket_wishes *w,
                        struct bucket_plan *plan, struct err *err)
 {
@@ -183,12 +197,12 @@ static int plan_public(const struct bucket *b, const struct bucket_wishes *w,
         return rc;
     }
     rc = bucket_public(b, policy, &now, err);
-    if (rc == ERR_DENIED) {
+    if (rc == ERR_DENIED && on) {
         buf_str(&plan->warnings,
                 "you may not read the bucket's ACL or its public access block, "
                 "so it is not checked whether the bucket is public\n");
-        rc = 0;
     }
+    rc = rc == ERR_DENIED ? 0 : rc;
     if (rc == 0 && on &&
         (now.block & (ACCESS_BLOCK_POLICY | ACCESS_RESTRICT)) != 0) {
         rc = err_set(
@@ -202,7 +216,9 @@ static int plan_public(const struct bucket *b, const struct bucket_wishes *w,
                              add_step(plan, "policy"), err);
         buf_str(&plan->warnings, on ? BUCKET_PUBLIC_WARNING : "");
     }
-    plan->stays_public = rc == 0 && !on && now.read.otherwise;
+    if (rc == 0 && !on) {
+        plan->still_public = why_still_public(&now);
+    }
     free(policy);
     return rc;
 }

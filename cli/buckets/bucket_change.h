@@ -20,9 +20,9 @@
 /* The warning about the erasure code @ec, which may be NULL. */
 #define BUCKET_EC_WARNING(ec) \
     ((ec) != NULL && text_ends(ec, "+0") ? POLICY_NO_PARITY "\n" : "")
-#define BUCKET_STILL_PUBLIC                                                   \
-    "--public-read off: the bucket is still public, by another statement of " \
-    "its policy or by its ACL; see godwit access who s3://%s"
+/* It takes the still_public of a plan, and the bucket's name. */
+#define BUCKET_STILL_PUBLIC \
+    "--public-read off: %s; see godwit access who s3://%s"
 
 /* The options as they were typed; NULL for those that were not. */
 struct bucket_words {
@@ -56,7 +56,8 @@ struct bucket_plan {
     size_t count;
     struct buf warnings; /* lines */
     bool locks;          /* it can make objects undeletable for good */
-    bool stays_public;   /* although public reading is to end */
+    /* Why public reading may not end although it is to; or NULL. */
+    const char *still_public;
 };
 
 /* Checks what does not depend on the bucket, which need not exist. */

@@ -117,21 +117,23 @@ int bucket_public(const struct bucket *b, const char *policy,
                   struct bucket_public *out, struct err *err)
 {
     char *block = NULL;
-    bool by_acl = false;
-    int rc = public_read_of(b->name, policy, &out->read, err);
+    bool by_acl = false, heeds_acl;
+    int acl_rc = 0, rc = public_read_of(b->name, policy, &out->read, err);
 
     if (rc != 0) {
         return rc;
     }
     rc = bucket_document(b, "publicAccessBlock", &block, err);
     if (rc == 0 || rc == ERR_DENIED) {
-        int acl_rc = walk(b, "acl", take_public_grant, &by_acl, err);
+        acl_rc = walk(b, "acl", take_public_grant, &by_acl, err);
         rc = acl_rc != 0 ? acl_rc : rc;
     }
     out->block = block != NULL ? access_block_of(block, strlen(block)) : 0;
+    heeds_acl = !(out->block & ACCESS_IGNORE_ACLS);
+    out->has_unread_acl = acl_rc != 0 && heeds_acl;
     out->read.otherwise =
         (out->read.otherwise && !(out->block & ACCESS_RESTRICT)) ||
-        (by_acl && !(out->block & ACCESS_IGNORE_ACLS));
+        (by_acl && heeds_acl);
     free(block);
     return rc;
 }

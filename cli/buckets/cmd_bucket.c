@@ -164,7 +164,7 @@ static int warn(const struct options *o, const struct bucket_plan *plan,
 /* Only the server knows whether its drives suit an erasure code, so that change
  * is the first. */
 static int change(const struct options *o, const struct bucket *b,
-                  const struct bucket_wishes *wishes, bool *stays_public,
+                  const struct bucket_wishes *wishes, const char **still_public,
                   struct answer *stored, struct err *err)
 {
     struct bucket_plan plan = {.count = 0};
@@ -182,7 +182,7 @@ static int change(const struct options *o, const struct bucket *b,
     if (plan.count > 0) {
         answer_free(stored); /* its list "configured" is out of date */
     }
-    *stays_public = plan.stays_public;
+    *still_public = plan.still_public;
     bucket_plan_free(&plan);
     return rc;
 }
@@ -197,13 +197,13 @@ static int make(const struct options *o, const struct bucket *b,
         s3_client_head_bucket(b->client, b->name, NULL) == ERR_NO_BUCKET;
     const struct bucket made = {
         .client = b->client, .name = b->name, .is_new = is_new};
-    bool stays_public;
+    const char *still_public;
     int rc = buckets_make(b->client, b->name, err);
 
     if (rc != 0) {
         return err_wrap(err, rc, "s3://%s", b->name);
     }
-    rc = change(o, &made, wishes, &stays_public, stored, err);
+    rc = change(o, &made, wishes, &still_public, stored, err);
     if (rc != 0) {
         bool gone =
             is_new && s3_client_delete_bucket(b->client, b->name, NULL) == 0;
@@ -217,18 +217,19 @@ static int set(const struct options *o, const struct bucket *b,
                const struct bucket_wishes *wishes, bool is_new, struct err *err)
 {
     struct answer stored = {0};
-    bool stays_public = false;
+    const char *still_public = NULL;
     int rc = bucket_wishes_check(b, wishes, err);
 
     if (rc == 0) {
         rc = is_new ? make(o, b, wishes, &stored, err)
-                    : change(o, b, wishes, &stays_public, &stored, err);
+                    : change(o, b, wishes, &still_public, &stored, err);
     }
     if (rc == 0 && (sets_any(o) || o->common.json)) {
         rc = show(o, b, true, &stored, err);
     }
-    if (rc == 0 && stays_public) {
-        rc = err_set(err, ERR_PRECONDITION, BUCKET_STILL_PUBLIC, b->name);
+    if (rc == 0 && still_public != NULL) {
+        rc = err_set(err, ERR_PRECONDITION, BUCKET_STILL_PUBLIC, still_public,
+                     b->name);
     }
     answer_free(&stored);
     return rc;

@@ -225,13 +225,16 @@ def user_with(server, tmp_path):
     return make
 
 
-def test_public_reading_needs_only_the_rights_on_the_policy(server, s3, bucket, user_with):
+def test_public_reading_changes_with_only_the_rights_on_the_policy(server, s3, bucket, user_with):
     rights = "GetBucketPolicy", "PutBucketPolicy", "DeleteBucketPolicy"
     godwit = user_with(*rights)
     s3.put_object(Bucket=bucket, Key="a")
-    for word, status in ("on", "200"), ("off", "403"):
-        assert b"not checked" in godwit("bucket", "set", bucket, "--public-read", word).stderr
-        assert anonymous(server, f"/{bucket}/a") == status
+    assert b"not checked" in godwit("bucket", "set", bucket, "--public-read", "on").stderr
+    assert anonymous(server, f"/{bucket}/a") == "200"
+    done = godwit("bucket", "set", bucket, "--public-read", "off", check=False)
+    assert done.returncode == 1 and b"ACL may, and you may not read it" in done.stderr
+    assert anonymous(server, f"/{bucket}/a") == "403"
+    user_with(*rights, "GetBucketAcl")("bucket", "set", bucket, "--public-read", "off")
     s3.put_bucket_acl(Bucket=bucket, ACL="public-read")
     done = user_with(*rights, "GetBucketAcl")("bucket", "set", bucket, "--public-read", "off", check=False)
     assert done.returncode == 1 and b"still public" in done.stderr
