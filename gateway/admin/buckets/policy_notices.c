@@ -134,6 +134,47 @@ static void say_purposes(const struct store_words *words, struct buf *lines)
     }
 }
 
+static bool has_url_escape(const char *text)
+{
+    uint8_t byte;
+
+    for (const char *p = strchr(text, '%'); p != NULL; p = strchr(p + 1, '%')) {
+        if (text_unhex(p + 1, strnlen(p + 1, 2), &byte, 1)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void say_prefix(const char *prefix, const char *what, struct buf *lines)
+{
+    buf_str(lines, "prefix: ");
+    json_write_quoted(lines, prefix);
+    buf_printf(lines, " %s\n", what);
+}
+
+/* A rule with such a prefix probably covers nothing. */
+static void say_prefix_slips(const char *prefix, struct buf *lines)
+{
+    if (strchr(prefix, '*') != NULL) {
+        say_prefix(prefix, "takes its * literally", lines);
+    }
+    if (strstr(prefix, "${") != NULL || strstr(prefix, "{{") != NULL) {
+        say_prefix(prefix, "is taken literally; no variable in it is expanded",
+                   lines);
+    }
+    if (has_url_escape(prefix)) {
+        say_prefix(prefix, "is taken literally, and not decoded like a URL",
+                   lines);
+    }
+    if (prefix[0] == '/' || text_starts(prefix, "s3://")) {
+        say_prefix(prefix,
+                   "covers only keys that begin exactly so; write a folder "
+                   "without the bucket or a leading slash",
+                   lines);
+    }
+}
+
 static void say_rule(const struct store_rule *rule, struct buf *lines)
 {
     say_purposes(&rule->purposes, lines);
@@ -154,24 +195,7 @@ static void say_rule(const struct store_rule *rule, struct buf *lines)
                 "point-in-time recovery cannot go back before that; "
                 "\"at_end\": \"delete\" keeps both\n");
     }
-    if (strchr(rule->prefix, '*') != NULL) {
-        buf_str(lines, "prefix: ");
-        json_write_quoted(lines, rule->prefix);
-        buf_str(lines, " takes its * literally\n");
-    }
-    if (strstr(rule->prefix, "${") != NULL ||
-        strstr(rule->prefix, "{{") != NULL) {
-        buf_str(lines, "prefix: ");
-        json_write_quoted(lines, rule->prefix);
-        buf_str(lines, " is taken literally; no variable in it is expanded\n");
-    }
-    if (rule->prefix[0] == '/' || text_starts(rule->prefix, "s3://")) {
-        buf_str(lines, "prefix: ");
-        json_write_quoted(lines, rule->prefix);
-        buf_str(lines,
-                " covers only keys that begin exactly so; write a folder "
-                "without the bucket or a leading slash\n");
-    }
+    say_prefix_slips(rule->prefix, lines);
 }
 
 /* ---- rules that overlap ---- */

@@ -106,10 +106,13 @@ def test_a_policy_comes_from_a_pipe():
     assert json.loads(done.stdout)["bucket"] == "piped"
 
 
-def test_an_unexpanded_variable_in_a_prefix_is_warned_of(make_server, tmp_path):
+def test_a_variable_or_a_url_escape_in_a_prefix_is_warned_of(make_server, tmp_path):
     s, path = make_server(), tmp_path / "rules"
     s.cli("mb", "cases")
-    for prefix, warned in ("${CASE}/", True), ("{{ case }}/", True), ("$RECYCLE.BIN/", False):
+    variable, escape = b"no variable in it is expanded", b"not decoded like a URL"
+    for prefix, warnings in (("${CASE}/", [variable]), ("{{ case }}/", [variable]), ("$RECYCLE.BIN/", []),
+                             ("case%201/", [escape]), ("100%/", []), ("5%a", [])):
         path.write_text(json.dumps({"version": 1, "bucket": "cases", "rules": [
             {"name": "a", "prefix": prefix, "retention": {"hold": True}}]}))
-        assert (b"no variable in it is expanded" in s.cli("policy", "apply", str(path)).stderr) == warned
+        said = s.cli("policy", "apply", str(path)).stderr
+        assert [each for each in (variable, escape) if each in said] == warnings
