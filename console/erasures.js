@@ -13,10 +13,14 @@ const COUNTS = ["versions", "keys_destroyed", "bytes", "held", "retained", "uplo
   "unsorted_versions"];
 const LEVELS = { running: "warn", blocked: "bad", done: "good", cancelled: "off" };
 
-const subject = (e) => e.selector === "subject" ? `${e.field} = ${e.value}`
-  : e.selector === "device" ? `all objects of device ${e.value}`
-    : e.selector === "prefix" ? !e.key || e.key.endsWith("/")
-      ? `all objects in ${e.key || "the bucket"}` : `all objects that begin with ${e.key}` : e.key;
+/** @param {any} e */
+function subject({ selector, key, field, value }) {
+  if (selector === "subject") return `${field} = ${value}`;
+  if (selector === "device") return `all objects of device ${value}`;
+  if (selector === "version") return `one version of ${key}`;
+  if (selector === "key") return key;
+  return `all objects ${!key || key.endsWith("/") ? "in" : "that begin with"} ${key || "the bucket"}`;
+}
 
 /** @param {any} found the answer of the dry run */
 function named({ names, versions, held, retained }) {

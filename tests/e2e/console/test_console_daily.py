@@ -168,6 +168,19 @@ def test_the_preview_of_an_erasure_names_the_objects(page, store):
     page.press("Cancel")
 
 
+def test_the_list_of_erasures_tells_a_version_from_a_key(page, store):
+    s3 = store.client()
+    s3.create_bucket(Bucket="letters")
+    s3.put_bucket_versioning(Bucket="letters", VersioningConfiguration={"Status": "Enabled"})
+    version = s3.put_object(Bucket="letters", Key="a")["VersionId"]
+    s3.put_object(Bucket="letters", Key="b")
+    store.cli("erase", "s3://letters/a", "--version-id", version)
+    store.cli("erase", "s3://letters/b")
+    page.go("#/erasures")
+    page.sees("letters: one version of a", "main")
+    page.sees("letters: b", "main")
+
+
 def test_the_newest_objects_come_first(page, store):
     s3 = store.client()
     s3.create_bucket(Bucket="recent")
