@@ -382,6 +382,13 @@ int drive_set_arrange(struct store *store, struct err *err)
         rc = arrange(store, &places, &before, err);
     }
     drive_paths_free(&before);
+    /* Without its identity, a member expects the drives of a single server. */
+    if (rc == ERR_MISMATCH && o->cluster != NULL && places.cluster != NULL &&
+        !store_is_member(o)) {
+        return err_wrap(err, rc,
+                        "if this is a member, its data folder lacks "
+                        "identity/server.crt; otherwise");
+    }
     return rc;
 }
 

@@ -106,6 +106,18 @@ def test_the_founder_returns_and_its_old_key_is_void(three):
     three.settle()
 
 
+def test_a_missing_identity_is_named(three):
+    third = three.members[2]
+    third.kill9()
+    os.rename(third.data + "/identity", third.folder + "/identity")
+    assert "its data folder lacks identity/server.crt" in refusal(third)
+    shutil.rmtree(third.data + "/identity", ignore_errors=True)
+    os.rename(third.folder + "/identity", third.data + "/identity")
+    third.start()
+    three.settle()
+    assert_whole(three, third)
+
+
 def test_weak_evidence_is_refused_and_an_interrupted_return_is_repeated(three):
     first, second, third = three.members
     usual, join = third.drives, (first.peer_address, first.token())
