@@ -17,5 +17,9 @@
 /* Is as strict as json_tree_read_large in all else. */
 int json_content_read(const void *p, size_t len, size_t nodes_max,
                       struct json_tree **out, struct err *err);
+/* Also accepts a name that an object repeats. The tree has every occurrence,
+ * so the caller must visit them all, and not look a member up by its name. */
+int json_content_read_repeats(const void *p, size_t len, struct json_tree **out,
+                              struct err *err);
 
 #endif

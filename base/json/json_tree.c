@@ -21,7 +21,7 @@ struct reader {
     const char *p;
     size_t at, len;
     size_t nodes_max;
-    bool lax, is_content;
+    bool lax, is_content, may_repeat;
     struct json_tree *tree;
     struct link {
         size_t first, next;
@@ -312,7 +312,8 @@ static bool read_items(struct reader *r, size_t node, char end, unsigned depth)
         blanks(r);
         if (peek(r) == end) {
             r->at++;
-            return end != '}' || r->lax || names_differ(r, node);
+            return end != '}' || r->lax || r->may_repeat ||
+                   names_differ(r, node);
         }
         if (peek(r) != ',') {
             return fail(r, "a ',' or the end of a list was expected");
@@ -422,6 +423,19 @@ int json_content_read(const void *p, size_t len, size_t nodes_max,
                        .len = len,
                        .nodes_max = nodes_max,
                        .is_content = true,
+                       .err = err};
+
+    return read_document(&r, out);
+}
+
+int json_content_read_repeats(const void *p, size_t len, struct json_tree **out,
+                              struct err *err)
+{
+    struct reader r = {.p = p,
+                       .len = len,
+                       .nodes_max = JSON_TREE_NODES_MAX,
+                       .is_content = true,
+                       .may_repeat = true,
                        .err = err};
 
     return read_document(&r, out);

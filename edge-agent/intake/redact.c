@@ -78,7 +78,7 @@ static int parse(const void *p, size_t len, struct json_tree **out,
         return err_set(err, ERR_LIMIT, "JSON: over %d bytes",
                        JSON_TREE_BYTES_MAX);
     }
-    return json_content_read(p, len, JSON_TREE_NODES_MAX, out, err);
+    return json_content_read_repeats(p, len, out, err);
 }
 
 static bool has_named(const struct json_node *n, struct path path)
@@ -86,6 +86,28 @@ static bool has_named(const struct json_node *n, struct path path)
     for (const struct json_node *i = n->first; i != NULL && path.text != NULL;
          i = i->next) {
         if (is_named(&path, i) || has_named(i, enter(path, i))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_repeated(const struct json_node *member)
+{
+    for (const struct json_node *i = member->next; i != NULL; i = i->next) {
+        if (strcmp(i->name, member->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool repeats_named(const struct json_node *n, struct path path)
+{
+    for (const struct json_node *i = n->first; i != NULL && path.text != NULL;
+         i = i->next) {
+        if ((is_named(&path, i) && is_repeated(i)) ||
+            repeats_named(i, enter(path, i))) {
             return true;
         }
     }
@@ -131,13 +153,17 @@ int redact_json(const void *json, size_t len, const struct config_list *names,
         return err_wrap(err, code, "the object cannot be redacted");
     }
     root = json_tree_root(tree);
-    if (root->kind == JSON_OBJECT && has_named(root, top)) {
+    if (root->kind == JSON_OBJECT && repeats_named(root, top)) {
+        code = err_set(err, ERR_BAD_INPUT,
+                       "the object cannot be redacted: it repeats a member "
+                       "that is to be removed");
+    } else if (root->kind == JSON_OBJECT && has_named(root, top)) {
         copy(root, top, out);
     } else {
         buf_append(out, json, len);
     }
     json_tree_free(tree);
-    return 0;
+    return code;
 }
 
 size_t redact_mark_len(const void *p, size_t len)
@@ -150,10 +176,22 @@ struct json_tree *redact_parse(const struct buf *text)
     size_t mark = redact_mark_len(text->data, text->len);
     struct json_tree *tree = NULL;
 
-    if (text->len > mark) {
-        (void)parse(text->data + mark, text->len - mark, &tree, NULL);
+    if (text->len > mark && text->len - mark <= JSON_TREE_BYTES_MAX) {
+        (void)json_content_read(text->data + mark, text->len - mark,
+                                JSON_TREE_NODES_MAX, &tree, NULL);
     }
     return tree;
+}
+
+bool redact_can_read(const struct buf *text)
+{
+    size_t mark = redact_mark_len(text->data, text->len);
+    struct json_tree *tree = NULL;
+    bool can = text->len > mark &&
+               parse(text->data + mark, text->len - mark, &tree, NULL) == 0;
+
+    json_tree_free(tree);
+    return can;
 }
 
 bool redact_is_json(const char *content_type)

@@ -7,7 +7,6 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
@@ -105,7 +104,6 @@ static bool begins_with_plain_line(const char *p, size_t len)
 static bool settle_document(struct line_stream *s)
 {
     char *p = (char *)s->bytes.data;
-    struct json_tree *tree;
 
     if (s->bytes.len > LINES_TEXT_MAX) {
         s->in_document = (*p == '{' || *p == '[') && p[1] == '\n';
@@ -113,8 +111,7 @@ static bool settle_document(struct line_stream *s)
         if (!begins_with_plain_line(p, s->bytes.len)) {
             return false;
         }
-    } else if ((tree = redact_parse(&s->bytes)) != NULL) {
-        json_tree_free(tree);
+    } else if (redact_can_read(&s->bytes)) {
         for (size_t i = 0; i + 1 < s->bytes.len; i++) {
             p[i] = p[i] == '\n' || p[i] == '\r' ? ' ' : p[i];
         }

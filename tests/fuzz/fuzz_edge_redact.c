@@ -8,7 +8,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/err.h"
-#include "base/json/json_tree.h"
+#include "base/json/json_content.h"
 #include "base/settings/config.h"
 #include "edge-agent/intake/redact.h"
 
@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct err err = {{0}};
 
     if (redact_json(data, size, &names, &out, &err) == 0) {
-        CHECK(json_tree_read(out.data, out.len, &tree, &err) == 0);
+        CHECK(json_content_read_repeats(out.data, out.len, &tree, &err) == 0);
         CHECK(json_tree_member(json_tree_root(tree), a) == NULL);
         CHECK(json_tree_member(json_tree_root(tree), gps) == NULL);
         json_tree_free(tree);

@@ -290,6 +290,7 @@ def test_what_is_to_be_left_out_never_reaches_the_disk(device):
                 "x-amz-meta-serial": "SECRET-SERIAL",
                 "x-amz-meta-site": "north"})
     device.give("b", b'{"gps":1}', Content_Type="text/plain")
+    device.give("repeats", b'{"id":1,"gps":2,"id":2}')
     assert b"SECRET-SERIAL" not in device.spool()
     refused(device, "c", b'{"gps":1', 400, "cannot be redacted",
             Content_Type="application/json")
@@ -302,6 +303,7 @@ def test_what_is_to_be_left_out_never_reaches_the_disk(device):
     assert body == b'{"t": 21.5,"n":{"gps":3}}'
     assert o["Metadata"]["site"] == "north" and "serial" not in o["Metadata"]
     assert device.read("b")[0] == b"{}"
+    assert device.read("repeats")[0] == b'{"id":1,"id":2}'
     assert device.status()["objects"] == 0
 
 

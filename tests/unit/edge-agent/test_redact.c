@@ -27,6 +27,8 @@ static void named_members_go_and_others_stay_as_they_are(void **state)
     static const char *const rows[][2] = {
         {"{\"gps\":1}", "{}"},
         {"{}", "{}"},
+        {"{\"a\":1,\"a\":2}", "{\"a\":1,\"a\":2}"},
+        {"{\"a\":1,\"g\\u0070s\":2,\"a\":2}", "{\"a\":1,\"a\":2}"},
         {" { \"a\":1, \"b\":2 } ", " { \"a\":1, \"b\":2 } "},
         {"{\"t\": 21.50 ,\"gps\":[1,{\"x\":\"}\"}], \"u\":\"a,b\"}",
          "{\"t\": 21.50 ,\"u\":\"a,b\"}"},
@@ -48,6 +50,7 @@ static void named_members_go_and_others_stay_as_they_are(void **state)
         assert_int_equal(
             redact_json(rows[i][0], strlen(rows[i][0]), &names, &out, &err), 0);
         assert_string_equal((char *)out.data, rows[i][1]);
+        assert_true(redact_can_read(&out));
         buf_free(&out);
     }
 }
@@ -59,6 +62,9 @@ static void a_name_with_dots_is_a_path(void **state)
     static const char *const rows[][2] = {
         {"{\"gps\":1,\"f\" : {\"gps\":2,\"t\":[ 3 ]}}",
          "{\"gps\":1,\"f\" : {\"t\":[ 3 ]}}"},
+        {"{\"f\":1,\"f\":{\"gps\":1},\"f\":[{\"a\":{\"b\":3},\"a\":{"
+         "\"b\":4}}]}",
+         "{\"f\":1,\"f\":{},\"f\":[{\"a\":{},\"a\":{}}]}"},
         {"{\"f\\u0000\":{\"gps\\u0000\":1}}", "{\"f\\u0000\":{}}"},
         {"{\"f\":[1, {\"gps\":2},[{\"gps\":3}],{}]}", "{\"f\":[1,{},[{}],{}]}"},
         {"{\"f.gps\":1,\"f.a\":{\"b\":2},\"f\":{\"a.b\":3,\"a\":{\"b\":4}}}",
@@ -86,7 +92,7 @@ static void what_cannot_be_judged_is_refused(void **state)
     static const char *const rows[] = {"",
                                        "{",
                                        "{\"gps\":1",
-                                       "{\"a\":1,\"a\":2}",
+                                       "{\"gps\":1,\"g\\u0070s\":2}",
                                        "{gps:1}",
                                        "{\"gps\":1}{\"gps\":2}",
                                        "{\"a\":\"\xff\"}"};
