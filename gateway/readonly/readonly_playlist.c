@@ -38,9 +38,16 @@ static uint64_t link_end_s(const struct request *r)
     return 0;
 }
 
+static bool is_playlist(const char *key)
+{
+    const char *dot = strrchr(key, '.');
+
+    return dot != NULL && text_ieq(dot, ".m3u8");
+}
+
 bool readonly_playlist_is_asked(const struct request *r)
 {
-    return r->op == S3_OP_GetObject && text_ends(r->key, ".m3u8") &&
+    return r->op == S3_OP_GetObject && is_playlist(r->key) &&
            link_end_s(r) > 0 && request_header(r, "host") != NULL;
 }
 

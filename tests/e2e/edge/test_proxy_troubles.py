@@ -131,15 +131,15 @@ def test_browsers_cache_nothing_and_only_named_origins_read(owner, bucket):
     assert ask(link.partition("?")[0], Origin=ORIGIN).status == 403
 
 
-@pytest.mark.parametrize("signature", ["s3", "s3v4"])
-def test_a_playlists_link_opens_its_own_folder_for_as_long_as_it_lasts(server, owner, bucket, signature):
+@pytest.mark.parametrize("signature, key", [("s3", "door 1/list.m3u8"), ("s3v4", "door 1/list.m3u8"), ("s3v4", "door 1/LIST.M3U8")])
+def test_a_playlists_link_opens_its_own_folder_for_as_long_as_it_lasts(server, owner, bucket, signature, key):
     foreign = ["../secret", "%2E%2E/secret", f"/{bucket}/secret", "https://example.org/a.ts", "a?acl", "a?v=1&versionId=2"]
     playlist = "\r\n".join(["#EXTM3U", '#EXT-X-MAP:URI="./a ä.ts",BYTERANGE="1@0"', "a%20ä.ts", "a%20ä.ts?v=1",
                             *foreign]).encode()
-    owner.put(bucket, "door 1/list.m3u8", playlist)
+    owner.put(bucket, key, playlist)
     owner.put(bucket, "door 1/a ä.ts", b"frames")
     client = server.client(*owner.proxy.keys, endpoint=owner.proxy.endpoint, signature=signature)
-    where = {"Bucket": bucket, "Key": "door 1/list.m3u8"}
+    where = {"Bucket": bucket, "Key": key}
     link = client.generate_presigned_url("get_object", where, ExpiresIn=600)
     _, tag, segment, with_query, *others = ask(link).body.decode().splitlines()
     assert with_query == segment
