@@ -174,8 +174,9 @@ void account_doubt(struct account *a)
     a->now.doubt_before_ms = clock_real_ms();
     a->now.untold_doubts++;
     account_enter(a, ENTRY_DOUBT, 1);
-    log_line(LOG_WARN, "a source may have lost data in a sudden stop", "kind",
-             kind_names[a->kind], "source", a->name, "stopped_after",
+    log_line(LOG_WARN,
+             "a source may have lost data in a sudden stop or a rotation",
+             "kind", kind_names[a->kind], "source", a->name, "stopped_after",
              text_iso8601(a->previous_ms, after), NULL);
 }
 
@@ -308,12 +309,10 @@ static void tell(const struct account *a, struct buf *fields)
 
     if (s->untold_doubts > 0) {
         begin_notice(a, fields);
-        buf_str(fields, " may have lost its last data in ");
+        buf_str(fields, " may have lost its last data");
         if (s->untold_doubts > 1) {
-            buf_printf(fields, "%" PRIu64 " sudden stops, the last of them",
+            buf_printf(fields, " %" PRIu64 " times, most recently",
                        s->untold_doubts);
-        } else {
-            buf_str(fields, "a sudden stop");
         }
         if (s->doubt_after_ms != 0) {
             buf_printf(fields, " between %s and",
@@ -321,7 +320,9 @@ static void tell(const struct account *a, struct buf *fields)
         } else {
             buf_str(fields, " before");
         }
-        buf_printf(fields, " %s.\r\n",
+        buf_printf(fields,
+                   " %s. The agent's log says if rotated lines were left "
+                   "unread; otherwise, suspect a sudden stop.\r\n",
                    text_iso8601(s->doubt_before_ms, before));
     }
     if (s->untold_absent > 0 && account_absent(a) > 0) {

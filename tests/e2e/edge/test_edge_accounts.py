@@ -231,7 +231,7 @@ def test_rotated_names_that_differ_only_in_numbers_are_read(make_device, tmp_pat
 def test_rotated_files_with_any_other_names_are_reported(make_device, tmp_path, how):
     d, log = followed(make_device, tmp_path, "app.log")
     rotate_unseen(d, log, ["yesterday", "before"], how)
-    assert "may have lost" in flush(d) and "may hold rotated lines" in d.text()
+    assert "rotated lines were left unread" in flush(d) and "may hold rotated lines" in d.text()
     assert "of another program" not in lines_of(d)
 
 

@@ -146,7 +146,7 @@ def test_a_cut_is_reported_only_if_a_source_held_something(make_device, make_car
     before_ms = d.status()["time_ms"]
     card.cut_power(d)
     d.start()
-    assert "The source tail app may have lost its last data in a sudden stop between " in flush(d)
+    assert "The source tail app may have lost its last data between " in flush(d)
     told = account(d, "tail")
     assert told["possible_losses"] == 1 and 0 < told["stopped_after_ms"] <= before_ms <= told["stopped_before_ms"]
     assert flush(d) == "" and lines_of(d) == ["one", "two", "three"]
