@@ -51,8 +51,7 @@ function readingsOf(o, text) {
 }
 
 /**
- * One series for each numeric member. Keys that repeat name sensors; others only count
- * readings, so their folder names the series.
+ * One series per numeric member and key. Numbered keys that occur once share their folder's.
  * @param {ReturnType<typeof readingsOf>} readings @param {string} prefix
  */
 function seriesOf(readings, prefix) {
@@ -61,8 +60,8 @@ function seriesOf(readings, prefix) {
   const uses = new Map();
   for (const { key } of readings) uses.set(key, (uses.get(key) ?? 0) + 1);
   for (const { key, ms, value } of readings) {
-    const source = (uses.get(key) > 1 && !key.endsWith(".jsonl") ? key
-      : key.slice(0, key.lastIndexOf("/") + 1));
+    const source = ((uses.get(key) > 1 || !/\d[^/]*$/.test(key)) && !key.endsWith(".jsonl")
+      ? key : key.slice(0, key.lastIndexOf("/") + 1));
     const place = source.slice(source.startsWith(prefix) ? prefix.length : 0).replace(/\/$/, "");
     for (const [member, n] of typeof value === "object" ? Object.entries(value ?? {})
       : [["value", value]]) {

@@ -149,6 +149,7 @@ def test_readings_are_plotted_or_said_to_be_sealed(page, store, tmp_path, seal):
         eventually(lambda: d.status()["policy_version"] == 1)
         for celsius in 20, -3.5, 21:
             d.give("temp/7", json.dumps({"celsius": celsius, "room": "a"}).encode())
+        d.give("temp/hall", b"18")
         d.flush()
         d.give("a.json", b'{"<b>volts": 12}')
         d.flush()
@@ -156,7 +157,7 @@ def test_readings_are_plotted_or_said_to_be_sealed(page, store, tmp_path, seal):
         d.stop()
     page.go(f"#/devices/{d.name}")
     if seal == "cluster":
-        for words in "temp/7: celsius", "-3.5 to 21", "3 readings", "<b>volts":
+        for words in "temp/7: celsius", "temp/hall: value", "-3.5 to 21", "3 readings", "<b>volts":
             page.sees(words)
         page.look("plots", ".chart")
     page.press("Newest objects")
