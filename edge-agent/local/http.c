@@ -332,6 +332,12 @@ static size_t take_head(struct connection *c, const uint8_t *p, size_t len)
     struct err err;
     int status = 400;
 
+    /* A TLS handshake begins with this byte, and has no end of headers. */
+    if (len > 0 && p[0] == 0x16) {
+        c->answered = false;
+        refuse(c, 400, "this port expects http, not https");
+        return len;
+    }
     if (end == 0 || end > HTTP_HEAD_MAX) {
         if (len >= HTTP_HEAD_MAX) {
             struct err why;

@@ -230,6 +230,7 @@ def test_bad_http_is_answered_and_changes_nothing(make_agent):
          b"Transfer-Encoding: chunked\r\n\r\nzz\r\n", b"400"),
         (b"GET / HTTP/1.1\nHost: h\n\n\r\n\r\n", b"400"),
         (b"A" * 20000, b"431"),
+        (b"\x16\x03\x01\x02\x00\x01", b"400"),  # the start of a TLS handshake
         (b"PUT /bucket/k HTTP/1.1\r\nHost: h\r\n"
          b"Content-Length: 9999999999\r\n\r\n", b"400"),
     ]
