@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -371,6 +372,18 @@ static struct err find_trouble(struct mirror *m, bool *is_writing)
     return trouble;
 }
 
+/* A round without trouble can still leave a drive out: the drive may arrive in
+ * the middle of it, or the repair may be pausing after an earlier one. */
+static unsigned count_lacking(const struct mirror *m)
+{
+    unsigned most = mirror_missing_shares(m);
+
+    for (unsigned i = 0; i < m->part_count; i++) {
+        most = MAX(most, mirror_part_missing(m, &m->parts[i]));
+    }
+    return most;
+}
+
 static void show(struct mirror *m)
 {
     bool is_writing = false, kept = is_kept(m);
@@ -406,6 +419,8 @@ static void show(struct mirror *m)
     s.setup = s.setup * 31 + m->serving;
     s.contents =
         strcmp(s.state, "kept") == 0 ? (s.contents + s.setup) * 2 + 1 : 0;
+    s.lacking = s.contents != 0 ? count_lacking(m) : 0;
+    memcpy(s.attachments, m->attachments, sizeof s.attachments);
     if (kept && (is_writing || trouble.text[0] != '\0')) {
         alarm_raise(
             &mirror_alarm, 0, "%s",
@@ -441,10 +456,15 @@ unsigned mirror_unseen_drives(struct mirror *m)
     }
     for (size_t i = 0; i < drives_count(drives); i++) {
         bool in_service = drives_works(drives, i) && !drives_removed(drives, i);
-        bool seen = (s.serving | s.late) >> i & 1;
+        struct shard_store_stats now;
+        bool seen;
+        drives_stats(drives, i, &now);
+        /* The disk may have been replaced since the round. */
+        seen = ((s.serving | s.late) >> i & 1) &&
+               now.attachment == s.attachments[i];
         unseen += in_service && !seen;
     }
-    return unseen;
+    return MAX(unseen, s.lacking);
 }
 
 /* ---- rounds ---- */

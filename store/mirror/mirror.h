@@ -57,13 +57,16 @@ struct mirror_status {
     uint64_t vacated; /* removed drives with which the mirror has finished */
     uint64_t inside;  /* the drives that are lost with the data folder */
     struct stream_name shares;
+    unsigned lacking; /* the serving drives that lack a part of a kept mirror */
+    uint64_t attachments[MIRROR_FOLDERS_MAX]; /* as in struct shard_note */
     /* @setup changes with the drives and the root key, and @contents also with
      * each base. That is 0 unless the mirror was "kept" at @looked_ms. */
     uint64_t setup, contents, looked_ms;
 };
 void mirror_status(struct mirror *m, struct mirror_status *out);
-/* Returns how many drives have entered service since the round that made the
- * status. Neither the status nor the mirror's alarm says what they hold. */
+/* Returns how many drives in service wait for their part, which the mirror's
+ * alarm does not say. Either the round that made the status left them without
+ * it, or they have entered service since. */
 unsigned mirror_unseen_drives(struct mirror *m);
 /* Reads the shares, the files and all fragments of @partition, with @pace as in
  * chain.h. It blocks. A failure may only mean that @s is outdated. */

@@ -97,6 +97,7 @@ void mirror_look(struct mirror *m,
         struct mirror_visit v = {.key = NULL};
         struct shard_store_stats stats;
         drives_stats(drives, i, &stats);
+        m->attachments[i] = stats.attachment;
         m->removed |= (uint64_t)drives_removed(drives, i) << i;
         full |= (uint64_t)(stats.state == DRIVE_FULL) << i;
         if (stats.state != DRIVE_FAILED) {
@@ -233,12 +234,18 @@ bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
     return ready;
 }
 
+unsigned mirror_missing_fragments(const struct mirror *m,
+                                  const struct listed *s)
+{
+    unsigned wanted = smaller_u32(count_bits(m->serving), m->shape.n);
+    unsigned has = s != NULL ? count_bits(s->finished & m->serving) : 0;
+
+    return has < wanted ? wanted - has : 0;
+}
+
 bool mirror_is_spread(const struct mirror *m, const struct listed *s)
 {
-    unsigned serving = count_bits(m->serving);
-
-    return s != NULL && count_bits(s->finished & m->serving) >=
-                            (serving < m->shape.n ? serving : m->shape.n);
+    return s != NULL && mirror_missing_fragments(m, s) == 0;
 }
 
 bool mirror_is_current(const struct mirror *m, const struct stream_head *head)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/number.h"
 #include "meta/meta.h"
 #include "meta/tables/keys/meta_shares.h"
 #include "object/drives.h"
@@ -122,6 +123,13 @@ void mirror_keep_key(struct mirror *m)
         pthread_mutex_unlock(&m->mutex);
     }
     mem_wipe(&t, sizeof t);
+}
+
+unsigned mirror_missing_shares(const struct mirror *m)
+{
+    return root_source_is_provided(m->store)
+               ? 0
+               : count_bits(m->serving & ~drives_with(m, &m->shares));
 }
 
 /* ---- files ---- */

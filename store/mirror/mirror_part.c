@@ -1,5 +1,6 @@
 /* One partition's base and journals: when they are written anew, and how. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -310,6 +311,23 @@ static struct holdings find_holdings(const struct mirror *m,
         }
     }
     return h;
+}
+
+unsigned mirror_part_missing(const struct mirror *m,
+                             const struct mirror_part *p)
+{
+    unsigned most =
+        mirror_missing_fragments(m, listing_find(&m->listing, &p->base.name));
+
+    for (size_t i = 0; i < m->listing.count; i++) {
+        const struct listed *s = &m->listing.items[i];
+        if (s->name.kind == STREAM_JOURNAL &&
+            s->name.partition == number_of(m, p) &&
+            s->name.sequence > p->base.name.sequence) {
+            most = MAX(most, mirror_missing_fragments(m, s));
+        }
+    }
+    return most;
 }
 
 static bool is_outgrown(const struct mirror *m, const struct mirror_part *p,

@@ -54,6 +54,7 @@ struct mirror {
     uint64_t looked_ms;
     struct listing listing;
     uint64_t working, listed, removed;
+    uint64_t attachments[MIRROR_FOLDERS_MAX];
     uint64_t met; /* have been compared with the catalogue; only these serve */
     uint64_t assessed; /* sums up the listing that the prospect is of */
     struct err drive_trouble;
@@ -108,6 +109,9 @@ uint32_t mirror_server(const struct mirror *m);
  * Returns false if there is no root key or no drive. Any thread. */
 bool mirror_aim(struct mirror *m, enum stream_kind kind, unsigned partition,
                 unsigned attempt, struct mirror_target *out);
+/* Returns how many more drives in service should have a fragment of @s. */
+unsigned mirror_missing_fragments(const struct mirror *m,
+                                  const struct listed *s);
 /* Returns true if @s, which may be NULL, has all fragments that it can have. */
 bool mirror_is_spread(const struct mirror *m, const struct listed *s);
 /* Returns true if a stream with @head would be written in the same way now. */
@@ -120,6 +124,9 @@ void mirror_part_begin(struct mirror *m, struct mirror_part *p,
                        const struct mirror_folders *folders);
 /* A cheap look: should a round not wait for its time? */
 bool mirror_part_is_urgent(struct mirror_part *p);
+/* Returns the most fragments that its base or one of its journals lacks. */
+unsigned mirror_part_missing(const struct mirror *m,
+                             const struct mirror_part *p);
 /* Returns true if it has changed anything on the drives. */
 bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief);
 
@@ -127,6 +134,9 @@ bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief);
 
 /* Takes over the current root key, and keeps its shares on the drives. */
 void mirror_keep_key(struct mirror *m);
+/* Returns how many drives in service should have the newest share, but do not.
+ */
+unsigned mirror_missing_shares(const struct mirror *m);
 /* Returns true if it has written them. */
 bool mirror_keep_files(struct mirror *m, bool damaged);
 

@@ -395,6 +395,24 @@ def test_writes_that_a_damaged_catalogue_refused_stay_undone(store):
     assert s.raw().get("bkt", "refused").status == 404
 
 
+@pytest.mark.parametrize("kind", ["base", "journal"])
+def test_status_is_not_healthy_while_a_drive_in_service_lacks_its_part(store, kind):
+    """The mirror pauses between repairs, so a drive that keeps losing its part stays without it."""
+    s = store()
+    await_one_base(s)
+
+    def is_reported():
+        for name in fragments(s.drives[2], kind):
+            pathlib.Path(s.drives[2], "catalogue", name).unlink(missing_ok=True)
+        said = s.cli("status", check=False)
+        return said.returncode != 0 and b"wait for their part of the mirror: 1" in said.stdout
+
+    eventually(is_reported, timeout=30, what="the finding mirror-pending")
+    s.await_well()
+    s.lose(4, 5)
+    assert s.start().raw().request("HEAD", "bkt").status == 200
+
+
 def test_a_journal_that_some_drives_lack_is_replaced_at_the_start(store):
     s = store()
     bodies = fill(s.restart(), "early", 2, 100)
