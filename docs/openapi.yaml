@@ -734,6 +734,7 @@ paths:
                       clean: {type: boolean}
                       unclean: {type: array, items: {type: integer}, description: "Servers with traces of the one before"}
                       aside: {type: string, description: "As of an erasure"}
+                      unused_key: {type: boolean, description: "This server's master.key keeps an unused key until the next rotation"}
                   secrets:
                     type: object
                     description: The secrets of access keys, event targets and site groups

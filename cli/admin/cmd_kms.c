@@ -71,6 +71,20 @@ static void print_secrets(const struct json_node *s)
     }
 }
 
+/* The path of a catalogue that was set aside follows these words. */
+static const char *state_of_traces(const struct json_node *root)
+{
+    if (answer_bool(root, "clean")) {
+        return "none";
+    }
+    if (!answer_is(root, "aside", "")) {
+        return "remain until you remove ";
+    }
+    return answer_bool(root, "unused_key?")
+               ? "master.key keeps an unused key until you rotate again"
+               : "being overwritten";
+}
+
 /* What wraps them all. */
 static void print_root(const struct json_node *json)
 {
@@ -81,10 +95,7 @@ static void print_root(const struct json_node *json)
                  "{changed_ms:time|never}\n");
     if (answer_u64(root, "changed_ms") != 0) {
         printf("Traces of the previous root key on disk: %s%s\n",
-               answer_bool(root, "clean")      ? "none"
-               : !answer_is(root, "aside", "") ? "remain until you remove "
-                                               : "being overwritten",
-               answer_text(root, "aside"));
+               state_of_traces(root), answer_text(root, "aside"));
     }
     print_secrets(answer_at(json, "secrets?"));
     if (!answer_is(root, "mark", "") &&

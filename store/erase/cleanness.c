@@ -56,6 +56,7 @@ int cleanness_read(struct store *store, struct cleanness *c, struct err *err)
         rc = find_aside(store, &c->aside, err);
     }
     meta_stats(store->meta, &stats);
+    c->has_own_traces = false;
     c->awaited = stats.awaited;
     c->awaited_ms = stats.awaited_ms;
     c->own = store->cluster != NULL ? cluster_server(store->cluster) : 1;
@@ -89,7 +90,8 @@ static bool is_clean_of(const struct cleanness *c, uint32_t server,
 static bool is_clean(const struct cleanness *c, uint32_t server, uint64_t entry,
                      const uint64_t *shares)
 {
-    bool clean = is_clean_of(c, server, 0, entry);
+    bool clean = is_clean_of(c, server, 0, entry) &&
+                 !(server == c->own && c->has_own_traces);
 
     for (unsigned i = 1; i < c->partitions && shares != NULL; i++) {
         clean = clean && is_clean_of(c, server, i, shares[i - 1]);

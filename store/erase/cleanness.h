@@ -34,6 +34,9 @@ struct cleanness {
      * server and still contains erased data. The field is NULL if there is no
      * such folder. */
     char *aside;
+    /* The caller sets this if it knows of traces on this server, whatever the
+     * server has told the catalogue. */
+    bool has_own_traces;
     uint32_t awaited; /* these two as in struct meta_stats */
     uint64_t awaited_ms;
     unsigned partitions;

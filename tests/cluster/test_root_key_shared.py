@@ -1,5 +1,6 @@
 """The servers of a cluster help each other after the loss of root key files."""
 import pathlib
+import shutil
 
 from rig.cluster.cluster import Cluster, persist
 from rig.server import run_godwit
@@ -91,6 +92,31 @@ def test_servers_that_rejoin_get_the_earlier_key_and_keep_the_later_one(tmp_path
         for member in others:
             assert persist(lambda: member.raw().get("bkt", "k")).body == b"secret"
             assert key_file(member).read_text() == later + earlier
+
+
+def test_a_server_that_rejoins_from_a_copy_with_the_previous_key_reports_its_traces(tmp_path):
+    def traces(member):
+        return member.cli("kms", "root").stdout.partition("on disk: ")[2].partition("\n")[0]
+
+    with Cluster(3, flags=["--drives", "2"]) as c:
+        first, _, returned = c.members
+        persist(lambda: first.raw().request("PUT", "bkt"))
+        c.settle()
+        previous = key_file(returned).read_text()
+        eventually(lambda: first.cli("kms", "root", "rotate").returncode == 0)
+        eventually(lambda: traces(first) == "none", timeout=120)
+        returned.stop()
+        key_file(returned).write_text(previous)  # a rejoin uses nothing else of the older copy
+        assert run_godwit("catalogue", "rejoin", "--yes", "--data", returned.data).returncode == 0
+        returned.start()
+        aside = eventually(lambda: traces(returned))
+        assert aside.startswith("remain until you remove ") and previous in key_file(returned).read_text()
+        for folder in pathlib.Path(returned.data).glob("meta*.aside-*"):
+            shutil.rmtree(folder)
+        assert "until you rotate again" in traces(returned)
+        eventually(lambda: first.cli("kms", "root", "rotate").returncode == 0)
+        eventually(lambda: traces(returned) == "none", timeout=120)
+        eventually(lambda: previous not in key_file(returned).read_text())
 
 
 def test_a_server_that_joined_only_to_store_serves_with_other_options_but_gets_no_key():

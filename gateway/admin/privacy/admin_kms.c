@@ -13,6 +13,7 @@
 #include "gateway/admin/privacy/root_loss.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
+#include "meta/tables/keys/meta_retired.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/erase/cleanness.h"
 #include "store/keys/master_keys.h"
@@ -53,6 +54,27 @@ static void show(struct store *store, struct json_writer *w,
     json_write_end(w);
 }
 
+/* An unused key in front of the current one stays in DATA/master.key until the
+ * next rotation. It came back with an old copy of the data folder, or is left
+ * from a rotation that did not finish. Only after a restore that has brought
+ * back a retired key is it known to be a later key, and so no trace. */
+static bool keeps_unused_key(struct store *store)
+{
+    struct master_roots own;
+    uint64_t retired_ms;
+    bool keeps;
+
+    if (root_source_is_provided(store) ||
+        (meta_retired_ms(store->meta, &retired_ms, NULL) == 0 &&
+         retired_ms != 0)) {
+        return false;
+    }
+    master_keys_roots(store, &own);
+    keeps = own.has_current && (~own.in_use & ((1u << own.current) - 1)) != 0;
+    mem_wipe(&own, sizeof own);
+    return keeps;
+}
+
 /* What wraps them: its mark, where this server has it from, and since when. */
 static int show_root(struct request *r, struct json_writer *w, struct err *err)
 {
@@ -72,11 +94,13 @@ static int show_root(struct request *r, struct json_writer *w, struct err *err)
         mem_wipe(root, sizeof root);
     }
     if (rc == 0) {
+        c.has_own_traces = changed.entry != 0 && keeps_unused_key(store);
         json_write_object(w, "root");
         json_write_text(w, "mark", hex);
         json_write_text(w, "source", source);
         json_write_u64(w, "changed_ms", changed.changed_ms);
         cleanness_json(w, &c, changed.entry, NULL, true);
+        json_write_bool(w, "unused_key", c.has_own_traces);
         json_write_end(w);
         rc = secrets_json(store, w, err);
     }
