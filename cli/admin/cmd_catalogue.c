@@ -636,6 +636,28 @@ static void print_outside(const struct json_node *json, const char *heading)
     }
 }
 
+/* A drill's catalogue names servers that never join it. */
+static void warn_of_silent_servers(const struct options *o)
+{
+    struct answer a = {0};
+
+    if (!o->drill &&
+        cli_ask(&o->common, "GET", "/-/status", NULL, &a, NULL) == 0 &&
+        answer_at(a.root, "cluster?") != NULL &&
+        (o->live || !answer_is(a.root, "standing?", "drill"))) {
+        ANSWER_EACH (s, a.root, "cluster.servers") {
+            if (!answer_bool(s, "heard") && !answer_is(s, "state", "removed")) {
+                fprintf(stderr,
+                        "warning: server %llu (%s) is down, but a restore "
+                        "should be accepted while all servers are running\n",
+                        (unsigned long long)answer_u64(s, "id"),
+                        answer_text(s, "name"));
+            }
+        }
+    }
+    answer_free(&a);
+}
+
 static int explain_resume(const struct options *o, struct err *err)
 {
     struct answer a = {0};
@@ -695,6 +717,7 @@ static int resume(const struct options *o, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        "--drill: cannot be used with --live");
     }
+    warn_of_silent_servers(o);
     if (!o->yes) {
         return explain_resume(o, err);
     }

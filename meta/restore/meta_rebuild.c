@@ -104,9 +104,11 @@ static int check_no_registry(struct meta_db *db, struct err *err)
     bool has;
     int rc = sql_has(db, err, &has, SQL("SELECT 1 FROM cluster"));
 
-    return has ? err_set(err, ERR_PRECONDITION,
-                         "this catalogue belongs to a cluster: restore it in "
-                         "the data folder of one of that cluster's servers")
+    return has ? err_set(
+                     err, ERR_PRECONDITION,
+                     "this catalogue belongs to a cluster: restore it in "
+                     "the data folder of one of that cluster's servers, or "
+                     "first copy such a server's DATA/identity into this one")
                : rc;
 }
 

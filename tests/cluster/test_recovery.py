@@ -239,6 +239,17 @@ def test_a_cluster_is_restored_from_a_backup(three):
     shutil.copy(os.path.join(first.data, "master.key"), alone)
     refused = catalogue("restore", "--data", alone, "--from", path, ok=False)
     assert "belongs to a cluster" in refused.stderr
+    assert "DATA/identity" in refused.stderr
+
+
+def test_resume_warns_of_a_server_that_is_down(three):
+    first, _, third = three.members
+    three.settle()
+    assert "is down" not in first.cli("catalogue", "resume").stderr
+    third.stop()
+    eventually(lambda: "warning: server 3 " in first.cli("catalogue", "resume").stderr)
+    eventually(lambda: (said := first.cli("catalogue", "resume", "--yes")).returncode == 0
+               and "warning: server 3 " in said.stderr)
 
 
 def test_a_stopped_server_is_verified_by_itself(three):
