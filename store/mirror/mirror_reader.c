@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -468,4 +469,26 @@ bool mirror_reader_has_read(const struct mirror_reader *r, uint32_t server)
         }
     }
     return true;
+}
+
+uint64_t mirror_reader_earlier_ms(const struct mirror_reader *r)
+{
+    const struct listing *all = &r->folders.listing;
+    uint64_t given_ms = UINT64_MAX, earlier_ms = UINT64_MAX;
+
+    for (size_t i = 0; i < all->count; i++) {
+        const struct listed *s = &all->items[i];
+        struct stream_head head;
+        if (s->name.kind != STREAM_BASE || s->finished == 0 || r->refused[i] ||
+            s->name.partition >= r->server.partitions ||
+            stream_peek(&r->folders, s, &head, NULL) != 0) {
+            continue;
+        }
+        if (head.era < r->eras[s->name.partition]) {
+            earlier_ms = MIN(earlier_ms, head.made_ms);
+        } else {
+            given_ms = MIN(given_ms, head.made_ms);
+        }
+    }
+    return earlier_ms < given_ms ? given_ms - 1 : 0;
 }

@@ -51,5 +51,8 @@ const struct meta_source *mirror_reader_source(struct mirror_reader *r);
  * the newest base of @server was not refused, and has the era that was given.
  */
 bool mirror_reader_has_read(const struct mirror_reader *r, uint32_t server);
+/* Likewise: if the drives also keep a mirror from before the restore that began
+ * the given one, returns the last time that selects it, and otherwise 0. */
+uint64_t mirror_reader_earlier_ms(const struct mirror_reader *r);
 
 #endif

@@ -165,18 +165,48 @@ static int check_majority(const struct mirror_reader *found,
     return rc;
 }
 
+/* The mirror of the last restore is always chosen, even if that restore missed
+ * changes which the mirror before it has. */
+static void name_earlier_mirror(const struct mirror_reader *found,
+                                struct buf *report)
+{
+    uint64_t until_ms = mirror_reader_earlier_ms(found);
+    char when[TEXT_TIME_MAX];
+
+    if (until_ms == 0) {
+        return;
+    }
+    buf_printf(report,
+               "The drives also keep an earlier mirror, from before the last "
+               "restore. It may have changes that this one lacks, but has none "
+               "made since that restore.\n"
+               "To use it, run godwit catalogue restore with the same drives "
+               "and --force --incomplete --until %s before you resume.\n",
+               text_iso8601(until_ms, when));
+}
+
 static int judge_and_confirm(const struct meta_rebuild *r, const char *report,
                              struct err *err)
 {
     const struct restoring *s = r->arg;
     struct meta_rebuild asked = *r;
+    struct buf lines = {0};
     int rc = check_majority(s->found, r, err);
 
     if (rc == 0 && r->behind && r->until_ms == 0 && !r->incomplete) {
         rc = mirror_reader_check_listed(s->found, err);
     }
+    if (rc != 0) {
+        return rc;
+    }
+    buf_str(&lines, report);
+    if (r->until_ms == 0) {
+        name_earlier_mirror(s->found, &lines);
+    }
     asked.arg = s->arg;
-    return rc == 0 ? s->confirm(&asked, report, err) : rc;
+    rc = s->confirm(&asked, (const char *)lines.data, err);
+    buf_free(&lines);
+    return rc;
 }
 
 /* The files come before the catalogue. So if a crash comes between, the next

@@ -422,3 +422,22 @@ def test_a_journal_that_some_drives_lack_is_replaced_at_the_start(store):
     bodies |= fill(s.start(), "late", 2, 100)
     s.lose(2, 3)
     assert_has(s.start(), bodies)
+
+
+def test_a_repeated_restore_names_the_way_to_the_earlier_mirror(store):
+    s = store()
+    fill(s, "early", 1)
+    before = moment()
+    late = fill(s, "late", 1)
+    s.stop()
+    assert "earlier mirror" not in restore(s, "--dry-run").stdout
+    assert restore(s, "--force", "--until", before).returncode == 0
+    s.start()
+    eventually(lambda: status(s)["mirror"]["state"] == "kept")
+    s.stop()
+    said = restore(s, "--force").stdout
+    assert "earlier mirror" in said and "No later change" not in said
+    way = said[said.index("--force --incomplete --until"):].split()[:4]
+    done = restore(s, *way)
+    assert done.returncode == 0, done
+    assert_has(s.start(), late)
