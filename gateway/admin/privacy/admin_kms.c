@@ -208,6 +208,17 @@ static int show_key_error(struct request *r, const char *name, int rc)
     }
 }
 
+/* Only the operator can remove what keeps the root key's file from being
+ * written, so the cause of an internal error is not just for the log. */
+static int show_root_error(struct request *r, int rc, const struct err *err)
+{
+    if (rc == ERR_IO) {
+        r->err = *err;
+        return admin_refuse(r, S3_InternalError, "%s", err->text);
+    }
+    return rc == ERR_PRECONDITION ? admin_show_error(r, rc, err) : rc;
+}
+
 /* ?name=NAME and what to do: create, rotate, disable or enable; or ?root, to
  * have another root key; or ?save-root, to write the root key's file again. */
 int admin_master_key_set(struct request *r, struct err *err)
@@ -234,7 +245,7 @@ int admin_master_key_set(struct request *r, struct err *err)
             warn_of_weak_key(r);
             warn_of_history(r);
         }
-        return rc == ERR_PRECONDITION ? admin_show_error(r, rc, err) : rc;
+        return show_root_error(r, rc, err);
     }
     if (name == NULL || !master_key_name_valid(name)) {
         return err_set(err, ERR_BAD_INPUT,

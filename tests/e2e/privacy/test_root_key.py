@@ -239,3 +239,16 @@ def test_a_rotation_warns_of_a_key_that_is_not_random(make_server, tmp_path):
         keys.insert(0, key)
         path.write_text("\n".join(keys))
         assert (b"not random" in s.cli("kms", "root", "rotate").stderr) == is_weak
+
+
+def test_a_rotation_that_cannot_replace_the_file_gives_the_cause(store, tmp_path):
+    s = store()
+    own = os.path.join(s.data, "master.key")
+    target = tmp_path / ("k" * 250)  # too long for the name of a temporary file, even for root
+    shutil.copy(own, target)
+    os.remove(own)
+    os.symlink(target, own)
+    done = s.cli("kms", "root", "rotate", check=False)
+    assert done.returncode == 1 and b"InternalError" in done.stderr
+    assert str(tmp_path).encode() in done.stderr, done
+    assert opens(s.restart())
