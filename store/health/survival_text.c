@@ -65,13 +65,16 @@ void survival_text_restore(const struct survival *s, struct buf *out)
     static const char *const reasons[] = {
         [OBSTACLE_SHARDS] = "too many shards are missing",
         [OBSTACLE_NESTED_DRIVES] = "drives inside a data folder go with it",
-        [OBSTACLE_MIRROR] = "they lack a complete mirror of the catalogue",
-        [OBSTACLE_ROOT_KEY] = "they do not yield the root key"};
+        [OBSTACLE_MIRROR] = "they lack a complete mirror of the catalogue"};
     unsigned drives = s->drives_with_data_folders;
 
     buf_str(out, "If all data folders are lost, the drives ");
     if (s->obstacle == OBSTACLE_UNKNOWN) {
         buf_str(out, "cannot be relied on to restore the store.");
+    } else if (s->obstacle == OBSTACLE_ROOT_KEY) {
+        buf_str(out,
+                "do not yield the root key, so they can restore the store only "
+                "with a copy of it.");
     } else if (s->obstacle != OBSTACLE_NONE) {
         buf_printf(out, "cannot restore the store: %s.", reasons[s->obstacle]);
     } else if (drives == 0) {

@@ -172,7 +172,8 @@ static void the_data_disk_needs_a_mirror_and_a_key(void **state)
     servers[0].share_threshold = 7;
     servers[0].key_flags |= SURVIVAL_KEY_PROVIDED;
     expect("2 drive failures, but no disk failure",
-           STRINGS("do not yield the root key", "kms root confirm"));
+           STRINGS("do not yield the root key", "only with a copy of it",
+                   "kms root confirm"));
     servers[0].key_flags |= SURVIVAL_KEY_CONFIRMED;
     expect("2 drive failures or 2 disk failures", STRINGS("\"says\":[]"));
 }
