@@ -8,8 +8,8 @@ import re
 from urllib.parse import parse_qsl
 
 from rig import ROOT
+from rig.remotes.site_group import Site, wait_until_synced
 from rig.server import free_port
-from rig.util import eventually
 
 NO_CONFIGURATION = {
     "starts or pauses work": "AdminHeal AdminCatalogueShrink AdminRehearse AdminRebalance AdminJob AdminJobRun AdminLinkCheck "
@@ -121,7 +121,7 @@ def change_remotes(call, far):
 def change_sites(call, far):
     call("POST site", {"url": far.endpoint, "region": "us-east-1", "access_key": far.credentials[0],
                        "secret": far.credentials[1], "own_url": call.store.endpoint})
-    eventually(lambda: call.store.cli("site", "rotate", check=False).returncode == 0)  # once both are synced
+    wait_until_synced(Site(call.store), Site(far))
     call("POST site/rules")
     call("POST site/rotate")
     call("DELETE site?force=true")
