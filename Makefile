@@ -161,7 +161,8 @@ STATIC_CFLAGS := -O2 -ffunction-sections -fdata-sections \
     -fno-asynchronous-unwind-tables -fno-unwind-tables
 # These run once, or keep the books of requests and files, so size matters more than speed.
 STATIC_SMALL := main options enroll update/launcher update/parcel_folder update/parcel_state update/update_state \
-    keep/keep keep/keep_file keep/keep_report keep/trigger source/rotated source/tail watch/watch_reuse
+    intake/account keep/keep keep/keep_file keep/keep_report keep/trigger source/rotated source/tail \
+    watch/watch_name watch/watch_reuse watch/watch_spare
 $(STATIC_SMALL:%=$(STATIC)/obj/edge-agent/%.o): ALL_CFLAGS += -Os
 .PHONY: edge-static edge-static-test edge-bounds deps-cross
 edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godwit-edge (ARCH=x86_64|arm64|armhf)
