@@ -257,6 +257,10 @@ def test_a_stopped_server_is_verified_by_itself(three):
     for i in range(9):
         assert three.raw(0).put("bkt", f"k{i}", b"x" * 99999).status == 200
         wait_whole(member, f"k{i}")
+    # Placement is random, so either drive may have none of these shards.
+    shards = json.loads(member.cli("explain", "s3://bkt/k3", "--json").stdout)["chunks"][0]["shards"]
+    [holder] = [drive["path"] for drive in member.status()["drives"]
+                if drive["id"] in {shard["drive"] for shard in shards}]
     member.stop()
 
     def verify(*more):
@@ -268,7 +272,7 @@ def test_a_stopped_server_is_verified_by_itself(three):
     for drives in "1", "3":
         assert "has 2 drives" in verify("--drives", drives).stderr
     assert "repairs its drives" in verify("--drives", "2", "--repair").stderr
-    shutil.rmtree(os.path.join(member.data, "drives", "0"))
+    shutil.rmtree(holder)
     lacking = verify("--drives", "2")
     assert lacking.returncode == 1, lacking
     assert "shard missing" in lacking.stdout and "LOST" not in lacking.stdout
