@@ -13,6 +13,7 @@
 #include "cli/files/copy_command.h"
 #include "cli/files/move_links.h"
 #include "cli/frame/progress.h"
+#include "cli/transfer/upload.h"
 #include "gateway/s3/listing/find_expr.h"
 
 struct options {
@@ -131,26 +132,29 @@ static int examine_object(const struct copy *c, struct copy_pair *i,
     return 0;
 }
 
+static bool is_marker(const struct copy *c, const struct copy_pair *i)
+{
+    const struct s3_object source = {.key = i->from, .size = i->size};
+
+    return c->direction != COPY_UP && objects_is_mark(&source);
+}
+
 /* A user who names a folder's marker without -r probably means what is below
  * it. So a marker never becomes a file, and never replaces an object. */
 static int check_marker(const struct copy *c, const struct copy_pair *i,
                         const char *from, struct err *err)
 {
-    const struct s3_object source = {.key = i->from, .size = i->size};
     bool is_harmless;
 
-    if (c->direction == COPY_UP || !objects_is_mark(&source)) {
-        return 0;
-    }
     if (c->direction == COPY_DOWN) {
         is_harmless = strcmp(i->to, "-") == 0 || special_is(i->to);
     } else {
-        struct objects b = copy_objects(c, &c->to);
-        int rc = objects_find(&b, i->to, err);
-        if (rc != 0 && rc != ERR_NO_KEY) {
-            return err_wrap(err, rc, "s3://%s/%s", b.bucket, i->to);
+        const struct upload_options o = copy_upload_options(c, 1);
+        int rc = upload_refuse_clobber(&o, c->to.bucket, i->to, err);
+        if (rc != 0 && rc != ERR_PRECONDITION) {
+            return err_wrap(err, rc, "s3://%s/%s", c->to.bucket, i->to);
         }
-        is_harmless = rc == ERR_NO_KEY;
+        is_harmless = rc == 0;
     }
     if (!is_harmless) {
         return err_set(err, ERR_BAD_INPUT, "s3://%s/%s: is a folder; use -r",
@@ -175,6 +179,27 @@ static int seal_key_of(const struct copy *c, struct copy_pair *i,
         free(*key);
         *key = sealed;
     }
+    return rc;
+}
+
+static int copy_examined(struct copy *c, struct copy_pair *i, const char *from,
+                         struct err *err)
+{
+    const struct copy_options *given = c->o;
+    struct copy_options o = *given;
+    int rc = 0;
+
+    c->o = &o;
+    if (is_marker(c, i)) {
+        /* A conditional write also serves a key that may not see the target. */
+        o.clobber &= c->direction == COPY_DOWN;
+        rc = check_marker(c, i, from, err);
+    }
+    if (rc == 0) {
+        c->progress = progress_new(name_last(from), i->size, o.quiet);
+        rc = copy_pair(c, i, (unsigned)o.parallel, err);
+    }
+    c->o = given;
     return rc;
 }
 
@@ -219,10 +244,8 @@ static int copy_single(struct copy *c, const char *from, const char *to,
         rc = c->direction == COPY_UP ? examine_file(c, &i, err)
                                      : examine_object(c, &i, err);
     }
-    rc = rc != 0 ? rc : check_marker(c, &i, from, err);
     if (rc == 0) {
-        c->progress = progress_new(name_last(from), i.size, c->o->quiet);
-        rc = copy_pair(c, &i, (unsigned)c->o->parallel, err);
+        rc = copy_examined(c, &i, from, err);
     }
     free(i.from);
     free(i.to);

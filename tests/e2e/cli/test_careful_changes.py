@@ -92,3 +92,15 @@ def test_no_clobber_needs_no_right_to_look_where_the_condition_is_known_to_hold(
     assert "already exists" in writer(*upload, f"{t.url}/taken").stderr
     assert "403" in writer(*upload, f"{t.url}/elsewhere", "--endpoint", proxy()).stderr
     assert (t.keys(), t.read("taken")) == (["new", "taken"], b"taken")
+
+
+def test_a_folder_s_marker_is_copied_by_one_who_may_not_see_the_target(t):
+    t.raw.put(t.bucket, "f/", b"")
+    t.put("taken")
+    copier = user(t, "s3:GetObject", "s3:PutObject")
+    t.server.client().put_bucket_policy(Bucket=t.bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+        {"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "NotResource": f"arn:aws:s3:::{t.bucket}/f/"}]}))
+    assert copier("cp", f"{t.url}/f/", f"{t.url}/new").returncode == 0
+    assert "already exists" in copier("cp", f"{t.url}/f/", f"{t.url}/taken").stderr
+    t.server.client().delete_bucket_policy(Bucket=t.bucket)
+    assert (t.keys(), t.read("taken")) == (["f/", "new", "taken"], b"taken")
