@@ -271,7 +271,8 @@ run_tests = GODWIT=$(CURDIR)/$(1)/godwit $(PYTHON) tests/run.py
 RUN_TESTS = $(call run_tests,$(B))
 E2E_TESTS := $(sort $(wildcard tests/e2e/test_*.py tests/e2e/*/test_*.py))
 CLUSTER_TESTS := $(sort $(wildcard tests/cluster/test_*.py))
-PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS) tests/model/test_model.py
+MODEL_TESTS := $(sort $(wildcard tests/model/test_*.py))
+PYTHON_TESTS := $(E2E_TESTS) $(CLUSTER_TESTS) $(MODEL_TESTS)
 # Variants of the server, which Python tests start.
 TEST_SERVERS := $(B)/tests/godwit-next $(B)/tests/godwit-advancing
 .PHONY: unit unit-built test-servers portable e2e cluster sim
@@ -304,7 +305,7 @@ model: deps ## random histories of the whole product, with real peers, for MODEL
 test-histories: deps ## replay the model's recorded histories, also the slow ones; fails if a peer is lacking
 	$(Q)$(MAKE) --no-print-directory $(JOBS) all
 	$(Q)$(PYTHON) -B tests/model/search.py --prepare
-	$(Q)$(RUN_TESTS) tests/model/test_model.py
+	$(Q)$(RUN_TESTS) $(call chosen,$(MODEL_TESTS))
 
 .PHONY: beside-minio
 beside-minio: deps ## send the same requests to a real MinIO and to Godwit under that name, and compare

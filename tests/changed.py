@@ -43,7 +43,8 @@ SUBJECTS = {
 }
 # These read all sources, or run all commands, without naming them.
 ALWAYS = ("test_sources.py", "test_manual.py")
-WHOLE_PRODUCT = ("test_model.py", "test_documented.py", "test_cli_json.py")
+MODEL = ("test_model.py", "test_replay_devices.py", "test_replay_others.py", "test_replay_servers.py", "test_replay_stores.py")
+WHOLE_PRODUCT = (*MODEL, "test_documented.py", "test_cli_json.py")
 # Every test is built or run by these.
 FOUNDATION = ("Makefile", "packaging/hardening.sh", "tests/run.py", "tests/preloaded.py", "tests/pytest.ini",
               "tests/sanitized.c")
@@ -179,7 +180,7 @@ class Sources:
         else:
             why = self.of_other(path)
         if path.startswith("tests/model/"):  # The model finds its subjects and histories by itself.
-            why |= dict.fromkeys(self.named(("test_model.py",)), f"uses {path}")
+            why |= dict.fromkeys(self.named(MODEL), f"uses {path}")
         if why or path.startswith(RUN_SEPARATELY):
             return why
         return dict.fromkeys(self.tests, f"no rule says what reaches {path}")

@@ -8,7 +8,7 @@ import zlib
 
 from fresh.part_names import NAMES as FRESH_PARTS
 
-PYTHON, UNIT, HISTORIES = r".*\.py", r"tests/unit/.*", r"tests/model/test_model\.py"
+PYTHON, UNIT, HISTORIES = r".*\.py", r"tests/unit/.*", r"tests/model/test_.*\.py"
 
 
 @dataclasses.dataclass(frozen=True)

@@ -15,5 +15,6 @@
     subjects/      the steps and checks
     commands.py    the commands that no step draws, and why
     expected.py    the faults that are known, and not yet mended
-    histories/     what CI replays, except those in slow/; its stores/ has those with a second store
+    replay.py      how the tests replay histories, and which test program takes which
+    histories/     what CI replays, except those in slow/
 """

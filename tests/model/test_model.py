@@ -1,10 +1,8 @@
 """Replays the short histories of the model test, and tests the model test's own parts."""
 import ast
-import concurrent.futures
 import contextlib
 import itertools
 import os
-import pathlib
 import re
 import select
 import socket
@@ -13,48 +11,16 @@ import sys
 
 import pytest
 
-from model import commands, expected, history, peers, scenes
+from model import commands, expected, history, scenes
 from model.lines import Line
+from model.replay import HERE, Replays, search
 from model.rules import STEPS, Rule
 from rig import ROOT, command_help
 from rig.server import GODWIT
-from rig.util import same_clock
-
-HERE = pathlib.Path(__file__).parent
-HISTORIES = [*sorted(HERE.glob("histories/*.txt")),
-             *(pytest.param(path, marks=pytest.mark.slow) for path in sorted(HERE.glob("histories/slow/**/*.txt")))]
 
 
-def search(*arguments):
-    return subprocess.run([sys.executable, HERE / "search.py", "--jobs", "1", *arguments],
-                          capture_output=True, text=True, env={"MODEL_PATIENCE": "240", **os.environ})
-
-
-def replay(path, output):
-    needs = scenes.needs(history.read(path)[0].split())
-    if needs & peers.CONDA.keys() and same_clock():
-        pytest.skip("the peer keeps the real date")
-    if missing := needs & peers.lacking().keys():
-        pytest.skip(f"needs {', '.join(sorted(missing))}")
-    strictness = [] if "# It meets a fault of expected.py" in path.read_text() else ["--all"]
-    return search(path, *strictness, "--shrink-minutes", "0", "--output", output)
-
-
-@pytest.fixture(scope="module")
-def replays(request, tmp_path_factory):
-    """The chosen histories run side by side. One after the other, they would take so long
-    under a sanitizer that this file would count as hung."""
-    paths = [item.callspec.params["path"] for item in request.session.items if "replays" in item.fixturenames]
-    pool = concurrent.futures.ThreadPoolExecutor(3)
-    yield {path: pool.submit(replay, path, tmp_path_factory.mktemp(path.stem)) for path in paths}
-    pool.shutdown(cancel_futures=True)
-
-
-@pytest.mark.parametrize("path", HISTORIES, ids=lambda path: path.stem)
-def test_a_recorded_history_breaks_no_rule(path, replays):
-    lines, done = history.read(path), replays[path].result()
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert f"that were possible: {len(lines) - 1}\n" in done.stdout
+class TestHistories(Replays):
+    histories = list(HERE.glob("histories/*.txt"))
 
 
 def test_the_closing_mend_does_not_hide_an_impossible_step(tmp_path):
