@@ -139,10 +139,9 @@ def accept_a_loss(three):
     until(lambda: "CANNOT BE READ" in first.cli("status").stdout)
     said = first.cli("explain", "--lost", "s3://bkt", "--json")
     assert said.returncode == 1, said
-    lost = {v["key"] for line in said.stdout.splitlines()
-            for v in json.loads(line)["lost"]}
-    assert 0 < len(lost) < count and not any(
-        v["silent"] for v in json.loads(said.stdout)["lost"]), said
+    versions = [v for line in said.stdout.splitlines() for v in json.loads(line)["lost"]]
+    lost = {v["key"] for v in versions}
+    assert 0 < len(lost) < count and not any(v["silent"] for v in versions), said
     for i in range(count):
         try:
             got = first.raw().get("bkt", f"k{i}")
