@@ -294,6 +294,11 @@ def test_the_console_does_as_the_command(page, store, make_server, tmp_path, nam
     compare(page, typed, clicked, prepare, command, place, steps, show, count)
 
 
+def has_spread(store):
+    cluster = json.loads(store.cli("status", "--json", check=False).stdout)["cluster"]
+    return {d["server"] for d in cluster["drives"] if d["slots"] > 0} == {1, 2} and cluster["layout"]["moves_left"] == 0
+
+
 def make_cluster(make_server, keys, folder, prepare):
     """A server with two drives, or with TLS if it must sign policies. JOIN adds a server that has the twin's name."""
     if "edge policy" in prepare:
@@ -303,6 +308,7 @@ def make_cluster(make_server, keys, folder, prepare):
     if "JOIN" in prepare:
         token = json.loads(first.cli("token", "add", "--json").stdout)["token"]
         make_server("--cluster", f"127.0.0.1:{free_port()}", "--join", address, "--token", token, "--name", folder.name, env=keys)
+        eventually(lambda: has_spread(first), timeout=60)  # The warnings depend on the layout.
     return first
 
 
