@@ -14,7 +14,7 @@ import pytest
 
 from rig.edge import edge_agent, edge_at_store
 from rig.edge.accounts import append, fill_spool, finding, flush, lines_of, record, restart_without_privileges
-from rig.util import distant_hours, eventually, run
+from rig.util import distant_hours, eventually, next_tick, run
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
@@ -204,6 +204,7 @@ def rotate_and_lock(rotate, log, name, packs=False):
     rotated.chmod(0)
     if packs:
         rotated.chmod(0o600)
+        next_tick(log.parent.parent)  # Only a file that is older than its birth is known to have the log's time.
         run("gzip", str(rotated))
         log.with_name(name + ".gz").chmod(0)
 
