@@ -1,5 +1,4 @@
-"""Replays recorded histories for the tests. Under a sanitizer they take half an hour of a processor, so
-several test programs share them."""
+"""Replays recorded histories for the tests. They are slow under a sanitizer, so several test programs share them."""
 import concurrent.futures
 import os
 import pathlib
