@@ -13,7 +13,6 @@
 #include "cli/files/copy_command.h"
 #include "cli/files/move_links.h"
 #include "cli/frame/progress.h"
-#include "cli/transfer/upload.h"
 #include "gateway/s3/listing/find_expr.h"
 
 struct options {
@@ -132,29 +131,30 @@ static int examine_object(const struct copy *c, struct copy_pair *i,
     return 0;
 }
 
-static bool is_marker(const struct copy *c, const struct copy_pair *i)
+/* A user who names a folder's marker without -r probably means what is below
+ * it. So a marker never becomes a file, and never replaces an object. If the
+ * user may not see the target, @clobber is cleared, so that the store decides.
+ * Only then is the write conditional, because not every store can do that. */
+static int check_marker(const struct copy *c, const struct copy_pair *i,
+                        const char *from, bool *clobber, struct err *err)
 {
     const struct s3_object source = {.key = i->from, .size = i->size};
-
-    return c->direction != COPY_UP && objects_is_mark(&source);
-}
-
-/* A user who names a folder's marker without -r probably means what is below
- * it. So a marker never becomes a file, and never replaces an object. */
-static int check_marker(const struct copy *c, const struct copy_pair *i,
-                        const char *from, struct err *err)
-{
     bool is_harmless;
 
+    if (c->direction == COPY_UP || !objects_is_mark(&source)) {
+        return 0;
+    }
     if (c->direction == COPY_DOWN) {
         is_harmless = strcmp(i->to, "-") == 0 || special_is(i->to);
     } else {
-        const struct upload_options o = copy_upload_options(c, 1);
-        int rc = upload_refuse_clobber(&o, c->to.bucket, i->to, err);
-        if (rc != 0 && rc != ERR_PRECONDITION) {
-            return err_wrap(err, rc, "s3://%s/%s", c->to.bucket, i->to);
+        struct objects b = copy_objects(c, &c->to);
+        int rc = objects_find(&b, i->to, err);
+        if (rc == ERR_DENIED) {
+            *clobber = false;
+        } else if (rc != 0 && rc != ERR_NO_KEY) {
+            return err_wrap(err, rc, "s3://%s/%s", b.bucket, i->to);
         }
-        is_harmless = rc == 0;
+        is_harmless = rc != 0;
     }
     if (!is_harmless) {
         return err_set(err, ERR_BAD_INPUT, "s3://%s/%s: is a folder; use -r",
@@ -187,18 +187,14 @@ static int copy_examined(struct copy *c, struct copy_pair *i, const char *from,
 {
     const struct copy_options *given = c->o;
     struct copy_options o = *given;
-    int rc = 0;
+    int rc = check_marker(c, i, from, &o.clobber, err);
 
+    if (rc != 0) {
+        return rc;
+    }
+    c->progress = progress_new(name_last(from), i->size, o.quiet);
     c->o = &o;
-    if (is_marker(c, i)) {
-        /* A conditional write also serves a key that may not see the target. */
-        o.clobber &= c->direction == COPY_DOWN;
-        rc = check_marker(c, i, from, err);
-    }
-    if (rc == 0) {
-        c->progress = progress_new(name_last(from), i->size, o.quiet);
-        rc = copy_pair(c, i, (unsigned)o.parallel, err);
-    }
+    rc = copy_pair(c, i, (unsigned)o.parallel, err);
     c->o = given;
     return rc;
 }

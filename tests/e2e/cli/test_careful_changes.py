@@ -104,3 +104,9 @@ def test_a_folder_s_marker_is_copied_by_one_who_may_not_see_the_target(t):
     assert "already exists" in copier("cp", f"{t.url}/f/", f"{t.url}/taken").stderr
     t.server.client().delete_bucket_policy(Bucket=t.bucket)
     assert (t.keys(), t.read("taken")) == (["f/", "new", "taken"], b"taken")
+
+
+def test_a_folder_s_marker_is_copied_in_a_store_without_conditional_writes(t, proxy):
+    t.raw.put(t.bucket, "f/", b"")
+    t.run("cp", f"{t.url}/f/", f"{t.url}/new", "--endpoint", proxy(lacks=["If-None-Match"]))
+    assert t.keys() == ["f/", "new"]

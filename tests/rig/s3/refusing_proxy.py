@@ -15,6 +15,9 @@ class Forward(http.server.BaseHTTPRequestHandler):
         if refusal := self.server.refuses(self.command, self.path):
             self.send_error(403 if refusal is True else refusal)
             return
+        if any(name in self.headers for name in self.server.lacks):
+            self.send_error(501)
+            return
         store = http.client.HTTPConnection(self.server.store)
         store.request(self.command, self.path, body, dict(self.headers))
         answer = store.getresponse()
@@ -33,13 +36,14 @@ class Forward(http.server.BaseHTTPRequestHandler):
 @pytest.fixture
 def proxy(server):
     """proxy(refuses) returns a second address of the server, which does not look like Godwit.
-    It answers 403 if refuses(method, target) is True, or the status that it returns. @edits keeps a body's length."""
+    It answers 403 if refuses(method, target) is True, or the status that it returns. @edits keeps a body's length.
+    It answers 501 to the headers in @lacks."""
     made = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Forward)
     made.store = server.endpoint.removeprefix("http://")
     threading.Thread(target=made.serve_forever, args=(0.01,), daemon=True).start()
 
-    def address(refuses=lambda method, target: False, edits=lambda body: body, name="Other"):
-        made.refuses, made.edits, made.name = refuses, edits, name
+    def address(refuses=lambda method, target: False, edits=lambda body: body, name="Other", lacks=()):
+        made.refuses, made.edits, made.name, made.lacks = refuses, edits, name, lacks
         return f"http://127.0.0.1:{made.server_port}"
     yield address
     made.shutdown()
