@@ -73,13 +73,20 @@ def test_late_clips_are_found_by_their_names_after_a_kill(store, make_device, tm
     assert listed == ["s3://sensors/" + d.key(name_at(begin_s + 200))]
 
 
-def test_a_trigger_waits_for_the_late_clip_that_ends_its_period(make_device, begin_s):
+@pytest.mark.parametrize("before_the_boot", [False, True], ids=["of this boot", "before the boot"])
+def test_a_trigger_waits_for_the_late_clip_that_ends_its_period(make_device, before_the_boot):
+    uptime_s = time.clock_gettime(time.CLOCK_BOOTTIME)
+    if before_the_boot and uptime_s > 360 * 86400:
+        pytest.skip("no clip may arrive over a year late")
+    begin_s = int(time.time() - (uptime_s + 3600 if before_the_boot else 30)) // 10 * 10
     d, clips = declare(make_device()), {name_at(begin_s): b"first", name_at(begin_s + 10): b"second"}
     d.give(name_at(begin_s - 3000), b"long before", x_godwit_duration="10m")  # so that no next clip is overdue soon
     asked = trigger(d, f"since={begin_s + 5}&until={begin_s + 15}")
     for count, (name, body) in enumerate(clips.items(), 1):
         d.give(name, body)
         asked.until(lambda progress: progress["delivered_objects"] == count)
+    if before_the_boot:  # Then the trigger waits until the camera has passed the moment at which it fired.
+        d.give(name_at(time.time()), b"of the present")
     assert asked.done()["missing"] == []
     d.proper(clips)
 
