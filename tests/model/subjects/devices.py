@@ -134,11 +134,15 @@ def measure(w, value, person, url):
         device.add("reading", name, len(text), person=person)
 
 
+def need_space_to_film(w, size):
+    need("card" not in w.troubles and size < min(CARD_BYTES, free_on_card() - MIB))
+    need_space_for(w, size)
+
+
 @step(weight=6, count=(1, 1, 6), size=(800_000, 0, 3 * MIB, 3 * MIB, 9_000_000), folder=("flat", "dated"))
 def film(w, count, size, folder):
-    need("card" not in w.troubles and count * size < min(CARD_BYTES, free_on_card() - MIB))
+    need_space_to_film(w, count * size)
     need(folder == "flat" or w.setting["watch"] == "subfolders")
-    need_space_for(w, count * size)
     below = w.ledger.name("day") + "/front/" if folder == "dated" else ""
     w.shell.must(f"mkdir -p card/camera/{below}")
     for _ in range(count):

@@ -7,12 +7,13 @@ import zlib
 from model.fleet import names_in
 from model.ledger import Fate
 from model.rules import Scope, need, step, wait_for
-from model.subjects.devices import film, flush, waiting_files
+from model.subjects.devices import film, flush, need_space_to_film, waiting_files
 from model.world import Trouble
 from rig import ROOT
 
 SCOPE = Scope(requires="devices", needs={"power": "mount"},
               excused={"power with card=small": "a small card is in memory"})
+CLIP_BYTES = 800_000
 
 
 def text_of(log):
@@ -43,11 +44,13 @@ def cut_power(w, after):
     need(wait_for(lambda: has_noticed(w)))
     if after == "flush":
         flush(w)
+    if after == "clip":
+        need_space_to_film(w, CLIP_BYTES)
     signal = f"kill -{{}} {device.process.pid}".format
     w.shell.must(signal("STOP"))
     try:
         if after == "clip":
-            film(w, 1, 800_000, "flat")
+            film(w, 1, CLIP_BYTES, "flat")
         w.shell.must("sh -c 'date > card/journal; sync card/journal'")
     finally:
         w.shell.must(signal("CONT"))
