@@ -167,7 +167,8 @@ class Load:
         erased = asked[self.eraser.store] * len(clients.SIZES)
         return self.world.measure(
             gauges.Causes(len(self.world.servers) + self.kills, asked[self.eraser.store], erased, flux),
-            gauges.Causes(1, asked[self.eraser.remote], erased, flux))
+            # The remote's bucket has no link of its own, so each erasure there adds a fact too.
+            gauges.Causes(1, asked[self.eraser.remote], erased + asked[self.eraser.remote], flux))
 
     def harm(self) -> None:
         victim = self.rng.choice(self.world.servers[1:])

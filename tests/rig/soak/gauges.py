@@ -35,7 +35,7 @@ class Causes(NamedTuple):
     """What the load has done to a store."""
     starts: int
     erasures: int
-    erased_versions: int
+    facts: int  # of the ledger (meta/tables/erasures/ledger_id.h)
     flux: int  # objects written between two samples, by which a sample may miss a floor
 
 
@@ -57,8 +57,8 @@ class Catalogue:
                 "timeline": causes.starts,
                 "erasure": causes.erasures,
                 "erased": number("SELECT total(versions) FROM erasure"),
-                # The identity of each, so that it never returns. A link passes them on.
-                "ledger": causes.erased_versions,
+                # Each erased version has a fact, so that it never returns. A link passes them on.
+                "ledger": causes.facts,
                 "audit": rows["erasure"],
                 "audit_checkpoint": rows["audit"],
                 # A remote remembers for a week which replicas were removed.
