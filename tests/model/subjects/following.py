@@ -31,11 +31,17 @@ def stop_following(w):
 @step("catalogue rehearse", weight=1.5)
 def lose_copies(w):
     """Somebody empties the bucket. The recovery check finds that, and the backup is then uploaded again."""
+    def is_made_again():
+        # rclone dates a bucket by its folder's last change, so an emptied one cannot be told from a new one.
+        if w.setting["peer"] == "rclone" and "remote accept far" in w.store.ask("catalogue follow").said:
+            w.store.order("remote accept far")
+        return w.store.order("catalogue rehearse", may_fail=True).ok
+
     need(w.following.on and not w.troubles)
     peer = w.remotes.peer
     for key in peer.current_keys("copies"):
         peer.send("DELETE", f"copies/{key}")
-    if not wait_for(lambda: w.store.order("catalogue rehearse", may_fail=True).ok):
+    if not wait_for(is_made_again):
         raise Fault(Rule.CALM, "a continuous backup that has lost its files is not made again", w.shell.orders[-1][2].said)
 
 
