@@ -279,11 +279,16 @@ def load_store(w):
         w.drives.load.append(content)
 
 
+def hangs(w, server, path):
+    """No program can close a file while a call on it hangs."""
+    return f"hanging {server.name}" in w.troubles and server.env["HUNG_NAME"] in f"/{path}/"
+
+
 @watch
 def lost_disks_are_let_go(w):
     """A disk is lost at once, so its step unmounts lazily. The operator's plain umount fails while a file is open."""
     for server, path in all_drives(w):
-        if f"lost {path}" in w.troubles and server.runs:
+        if f"lost {path}" in w.troubles and server.runs and not hangs(w, server, path):
             disk = os.stat(disk_of(path)).st_dev
             if any(file.st_dev == disk for file in open_files(server.process.pid)):
                 yield Fault(Rule.CALM, "a failed disk cannot be unmounted", about=path)
