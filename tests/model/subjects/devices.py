@@ -394,6 +394,7 @@ def erase_device_data(w, by, unmarked):
         got = device.owner.download(store)
         out_of_reach = [item for item in out_of_reach if item not in got]
     said = w.store.order(f"erase s3://{BUCKET} {selector} --wait").said
+    device.traffic = None  # An erasure ends unfinished uploads, so it is an interruption.
     names_backlog = re.search("deliver|backlog|arrive", said)
     for item in set(covers) - set(out_of_reach if names_backlog else ()):
         is_erased = item.fate is Fate.KEPT and (item.arrived or not names_backlog)
