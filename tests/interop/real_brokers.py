@@ -22,9 +22,9 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("GODWIT", str(ROOT / "build/godwit"))
 sys.path.insert(0, str(ROOT / "tests"))
 from rig.events.broker_mocks import call, kafka_messages  # noqa: E402
-from rig.events.brokers import (PASSWORD, USER, Broker, Flow, children,  # noqa: E402
-                                refuses, run, survives_a_crash)
+from rig.events.brokers import PASSWORD, USER, Broker, Flow, refuses, run, survives_a_crash  # noqa: E402
 from rig.server import Server  # noqa: E402
+from rig.util import children  # noqa: E402
 
 KAFKA_VERSION = os.environ.get("KAFKA_VERSION", "4.1.2")
 SCRAM_PASSWORD = "scram-password"

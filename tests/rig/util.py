@@ -139,6 +139,10 @@ def run(*command, timeout=120, env=None, check=True, **more):
     return result
 
 
+def children(pid):
+    return [int(word) for word in run("ps", "-o", "pid=", "--ppid", str(pid), check=False).stdout.split()]
+
+
 def disk_use(path):
     """Allocated bytes below @path."""
     total = 0

@@ -60,18 +60,6 @@ def offer(store, group, release, share=100, **more):
                            str(share), "--release", f"s3://releases/{key}"))["updates"]
 
 
-def child_of(agent):
-    pid = agent.process.pid
-    for stat in glob.glob("/proc/[0-9]*/stat"):
-        try:
-            with open(stat) as file:
-                if int(file.read().rpartition(")")[2].split()[1]) == pid:
-                    return int(stat.split("/")[2])
-        except (OSError, IndexError):
-            continue
-    return None
-
-
 def state_of(agent):
     with open(os.path.join(agent.data, "update/state.json")) as file:
         return json.load(file)
@@ -139,7 +127,7 @@ def test_an_update_that_delivers_is_kept(store, member, owner):
     kill(device)
     device.start()
     program, = programs_of(device)
-    assert os.readlink(f"/proc/{child_of(device)}/exe") == program
+    assert [os.readlink(f"/proc/{pid}/exe") for pid in util.children(device.process.pid)] == [program]
 
     # A damaged program is not executed, and opens no way to an older release.
     device.stop()

@@ -18,7 +18,8 @@ from rig import sanitizers
 from rig import server as server_module
 from rig.events.broker_mocks import MockAmqp, MockKafka
 from rig.events.brokers import (PASSWORD, USER, Flow, Mosquitto, Nats, Postgres, Redis,
-                                children, refuses, sets_aside, survives_a_crash, wait)
+                                refuses, sets_aside, survives_a_crash, wait)
+from rig.util import children
 
 
 def crashes(server, broker):

@@ -22,7 +22,7 @@ import urllib.parse
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from rig.edge.edge_gateway import Ca, pem
-from rig.util import eventually
+from rig.util import children, eventually
 
 PATIENCE = 240  # seconds; a target that failed may rest for a minute
 USER = "ann"
@@ -45,12 +45,6 @@ def run(*command, **more):
 
 def program(name):
     return shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin") or name
-
-
-def children(pid):
-    out = subprocess.run(["ps", "-o", "pid=", "--ppid", str(pid)],
-                         capture_output=True).stdout
-    return [int(word) for word in out.split()]
 
 
 class Flow:
