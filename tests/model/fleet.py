@@ -2,14 +2,17 @@
 import collections
 import dataclasses
 import json
+import os
 import pathlib
 import re
+import select
 import tempfile
 
 from model.ledger import BUCKET, Content, Fate
 from model.machines import ANONYMOUS, Daemon, Endpoint, Server, succeeded
-from model.rules import Fault, Rule, wait_for
+from model.rules import PATIENCE_S, Fault, Rule, wait_for
 from rig.ports import free_port
+from rig.util import children
 
 PREFIX = "fleet/dev/"
 PLACE = f"{BUCKET}/{PREFIX}"
@@ -122,10 +125,23 @@ class Device(Endpoint, Daemon):
     def status(self):
         return json.loads(self.get("-/status").body)
 
+    def launched(self):
+        """With an update key, the process is only the launcher. Returns the pid of its agent, in a list."""
+        return children(self.process.pid) if self.runs and "--update-key" in self.options else []
+
+    def send_signal(self, name):
+        self.shell.must(f"kill -{name} " + " ".join(map(str, [self.process.pid, *self.launched()])))
+
     def stop(self, signal="TERM"):
         """The account of a broker is not written for each message."""
         self.uncounted |= {"reading"} if signal == "KILL" else set()
+        agents = list(map(os.pidfd_open, self.launched()))
         super().stop(signal)
+        for agent in agents:  # It ends after a killed launcher, and has its files open until then.
+            has_ended = select.select([agent], [], [], PATIENCE_S)[0]
+            os.close(agent)
+            if not has_ended:
+                raise Fault(Rule.CALM, "an agent outlives its launcher", self.log(), ends_history=True)
 
     def seen(self):
         """Returns what the accounts have seen, by the kind of item."""

@@ -46,19 +46,18 @@ def cut_power(w, after):
         flush(w)
     if after == "clip":
         need_space_to_film(w, CLIP_BYTES)
-    signal = f"kill -{{}} {device.process.pid}".format
-    w.shell.must(signal("STOP"))
+    device.send_signal("STOP")
     try:
         if after == "clip":
             film(w, 1, CLIP_BYTES, "flat")
         w.shell.must("sh -c 'date > card/journal; sync card/journal'")
     finally:
-        w.shell.must(signal("CONT"))
+        device.send_signal("CONT")
     if after == "clip":
         name = device.items[-1].name
         wait_for(lambda: name not in waiting_files() or device.status()["watch_refused"])
     left = waiting_files()
-    w.shell.must(signal("STOP"))
+    device.send_signal("STOP")
     w.shell.must(f"""env PYTHONPATH={ROOT}/tests {sys.executable} -B -c 'from rig.edge.shutdown import stop_writing; stop_writing("card")'""")
     device.stop("KILL")
     w.shell.must("sh -c 'umount card && mount -o loop card.img card'")
