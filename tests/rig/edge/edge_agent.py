@@ -32,6 +32,11 @@ class Unix(http.client.HTTPConnection):
         self.sock.settimeout(30)
         self.sock.connect(self.path)
 
+    def send(self, data):
+        """The timeout is for an agent that hangs. One call would have to send a whole body within it."""
+        for start in range(0, len(data), self.blocksize):
+            super().send(data[start:start + self.blocksize])
+
 
 class Agent:
     """One agent over a folder of its own."""
