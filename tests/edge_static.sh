@@ -10,8 +10,8 @@ if [ "$size" -gt 1258291 ]; then
     exit 1
 fi
 case $1 in
-arm64) qemu=qemu-aarch64-static ;;
-armhf) qemu=qemu-arm-static ;;
+arm64) qemu="qemu-aarch64-static" ;;
+armhf) qemu="qemu-arm-static" ;;
 *) qemu= ;;
 esac
 dir=$(mktemp -d /tmp/godwit-edge-static.XXXXXX)
@@ -20,6 +20,8 @@ printf '#!/bin/sh\nexec %s "%s" "$@"\n' "$qemu" "$edge" >"$dir/godwit-edge"
 chmod +x "$dir/godwit-edge"
 HARDENED=$(dirname "$edge")/obj/godwit-edge
 export HARDENED
+# An emulated agent answers nothing for seconds while it hashes a part, so each gets a whole processor.
+[ -z "$qemu" ] || export TEST_JOBS="${TEST_JOBS:-$(nproc)}"
 # How much is taken between two kills depends on the processor.
 cd "$(dirname "$0")"
 GODWIT_EDGE=$dir/godwit-edge ./run.py e2e/edge/test_edge_agent.py \
