@@ -115,8 +115,15 @@ def compose(podman):
     return podman
 
 
+@pytest.fixture
+def container_logs(podman):
+    """A test that fails leaves its containers, and pytest shows their logs with the failure."""
+    yield
+    print(podman.sh("uptime; podman ps -aq | xargs -r podman logs --names --tail 60 2>&1"))
+
+
 @needs_compose
-def test_compose_starts_one_server(docs, compose):
+def test_compose_starts_one_server(docs, compose, container_logs):
     compose.sh(docs.take(PAGES, "docker compose up"))
     compose.until(docs.take(PAGES, "docker compose exec") + " | grep aws_secret_access_key")
     compose.until("exec 3<>/dev/tcp/127.0.0.1/9000; printf 'GET /-/ready HTTP/1.0\\r\\n\\r\\n' >&3; "
@@ -125,7 +132,7 @@ def test_compose_starts_one_server(docs, compose):
 
 
 @needs_compose
-def test_compose_carries_an_object_from_the_device_to_the_cluster(docs, compose):
+def test_compose_carries_an_object_from_the_device_to_the_cluster(docs, compose, container_logs):
     project = "docker compose -p godwit-cluster"
     up, down = docs.take(PAGES, "docker compose -f"), docs.take(PAGES, f"{project} down")
     arrived = docs.take(PAGES, f"{project} exec server2") + " | cmp sent"
