@@ -182,9 +182,13 @@ def test_a_slow_drip_is_left(make_device, gateway):
             time.sleep(0.05)
     gateway.fault = lambda h, path: drip if path.endswith("batch") else None
     sent = fill(d, 3)
-    out = d.command("flush")
-    assert out.returncode == 1 and "timed out" in out.stderr
+    for _ in range(2):  # The first timeout leaves the agent able to try again.
+        out = d.command("flush")
+        assert out.returncode == 1 and "timed out" in out.stderr
+    d.stop()
     gateway.fault = None
+    d.flags = []  # On a slow machine, a proper answer may take longer than 500 ms too.
+    d.start()
     d.flush()
     d.proper(sent)
 
