@@ -17,6 +17,7 @@ import urllib.parse
 
 import pytest
 
+from rig.edge import boots
 from rig.edge import edge_agent
 from rig.edge import edge_at_gateway
 from rig.edge import edge_gateway
@@ -185,10 +186,8 @@ def test_a_slow_drip_is_left(make_device, gateway):
     for _ in range(2):  # The first timeout leaves the agent able to try again.
         out = d.command("flush")
         assert out.returncode == 1 and "timed out" in out.stderr
-    d.stop()
     gateway.fault = None
-    d.flags = []  # On a slow machine, a proper answer may take longer than 500 ms too.
-    d.start()
+    boots.restart(d, flags=[])  # On a slow machine, a proper answer may take longer than 500 ms too.
     d.flush()
     d.proper(sent)
 
