@@ -9,8 +9,10 @@
 #include "crypto/requests/sigv4.h"
 
 bool clocks_outvote(const int64_t *offsets_ms, size_t count, size_t servers,
-                    int64_t apart_ms)
+                    int64_t apart_ms, bool was_outvoted)
 {
+    size_t voters = was_outvoted ? count : servers;
+
     CHECK(count < servers);
     for (size_t first = 0; first < count; first++) {
         size_t agreeing = 0;
@@ -22,7 +24,7 @@ bool clocks_outvote(const int64_t *offsets_ms, size_t count, size_t servers,
                         offsets_ms[i] >= offsets_ms[first] &&
                         offsets_ms[i] <= offsets_ms[first] + apart_ms;
         }
-        if (agreeing > servers / 2) {
+        if (agreeing > voters / 2) {
             return true;
         }
     }
@@ -46,10 +48,11 @@ bool cluster_clock_is_outvoted(struct cluster *c)
             buf_append(&offsets, &p->offset_ms, sizeof p->offset_ms);
         }
     }
-    pthread_mutex_unlock(&c->mutex);
     outvoted = clocks_outvote((const void *)offsets.data,
                               offsets.len / sizeof(int64_t), servers,
-                              SIGV4_SKEW_MAX_MS);
+                              SIGV4_SKEW_MAX_MS, c->clock_was_outvoted);
+    c->clock_was_outvoted = outvoted;
+    pthread_mutex_unlock(&c->mutex);
     buf_free(&offsets);
     return outvoted;
 }

@@ -16,9 +16,11 @@ struct cluster;
 
 /* @offsets_ms says how far @count other clocks are ahead of this one. Returns
  * true if more than half of all @servers are within @apart_ms of each other,
- * and further than that from this clock. So a majority is never outvoted. */
+ * and further than that from this clock. So a majority is never outvoted.
+ * If this clock @was_outvoted, more than half of the @count others suffice,
+ * because a server that falls silent does not put it right. */
 bool clocks_outvote(const int64_t *offsets_ms, size_t count, size_t servers,
-                    int64_t apart_ms);
+                    int64_t apart_ms, bool was_outvoted);
 /* The same for the clocks in the last heartbeats, and the skew that a signature
  * allows. @c may be NULL. */
 bool cluster_clock_is_outvoted(struct cluster *c);

@@ -153,6 +153,7 @@ struct cluster {
     bool letting_go;      /* of the objects */
     unsigned topics_used; /* answers under way */
     bool topics_closed;
+    bool clock_was_outvoted; /* at the last comparison (clocks.h) */
     struct cluster_progress progress;
     struct judged_space space;
     struct object_arrival arrivals[OBJECT_ARRIVALS_MAX]; /* arrivals.c */
