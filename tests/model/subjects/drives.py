@@ -277,6 +277,7 @@ def load_store(w):
         content = w.ledger.content(LOAD_OBJECT_BYTES)
         w.store.send("PUT", f"{BUCKET}/{content.name}", body=content)
         w.drives.load.append(content)
+        w.ledger.room -= content.size
 
 
 def hangs(w, server, path):
