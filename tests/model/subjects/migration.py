@@ -231,7 +231,12 @@ def await_bytes(w):
 
 
 def metered(w, name, transfers):
-    return costs.job(w, name, w.migration.buckets, lambda: costs.sizes_in(w.store, APP), transfers)
+    def sizes():
+        """A move that has just begun has read rows of the old store's listing which it does not show yet."""
+        shown = costs.sizes_in(w.store, APP)
+        return shown + [0] * (len(existing(w, w.migration.old)) - len(shown))
+
+    return costs.job(w, name, w.migration.buckets, sizes, transfers)
 
 
 @step("move start", weight=3, then=("wait", "go_on", "outage"), rules=("named", "copied"))
