@@ -463,25 +463,29 @@ def test_what_is_overwritten_or_deleted_meanwhile_is_left_alone(recoder):
     objects = {f"k{i:02}": blob(4 * MIB, i) for i in range(40)}
     for key, body in objects.items():
         client.put_object(Bucket="bkt", Key=key, Body=body)
-    recoder.cli("bucket", "set", "bkt", "--ec", "2+2")
     rng = random.Random(4)
     changes = 0
-    while show(recoder, "bkt")["recoding"]["wanted"]:
-        key = f"k{rng.randrange(40):02}"
-        if rng.random() < 0.3:
-            client.delete_object(Bucket="bkt", Key=key)
-            objects.pop(key, None)
-        else:
-            objects[key] = blob(100000 + changes, changes)
-            client.put_object(Bucket="bkt", Key=key, Body=objects[key])
-        changes += 1
+    # How many changes fit into one recoding depends on the machine.
+    for code in ("2+2", "3+3") * 10:
+        recoder.cli("bucket", "set", "bkt", "--ec", code)
+        while show(recoder, "bkt")["recoding"]["wanted"]:
+            key = f"k{rng.randrange(40):02}"
+            if rng.random() < 0.3:
+                client.delete_object(Bucket="bkt", Key=key)
+                objects.pop(key, None)
+            else:
+                objects[key] = blob(100000 + changes, changes)
+                client.put_object(Bucket="bkt", Key=key, Body=objects[key])
+            changes += 1
+        if changes > 10:
+            break
     assert changes > 10
     check_objects(client, objects)
     listed = {o["Key"] for o in client.list_objects_v2(
         Bucket="bkt")["Contents"]}
     assert listed == set(objects)
     for key in objects:
-        assert policies(recoder, "bkt", key) == {"2+2"}, key
+        assert policies(recoder, "bkt", key) == {code}, key
     recoder.stop()
     recoder.verify()
     recoder.start()
