@@ -21,7 +21,7 @@ import traceback
 
 from model import scenes
 from model.machines import Shell
-from model.rules import STEPS, Fault, NotNow, Rule, need, wait_for
+from model.rules import STEPS, Fault, NotNow, Rule, need, wait_while_draining
 from model.world import World
 
 LENGTH = 30
@@ -116,7 +116,7 @@ class Run:
             looks.append(self.faults_of(kind))
             return not looks[-1]
 
-        if not wait_for(is_quiet):
+        if not wait_while_draining(is_quiet, lambda: sum(fault.backlog for fault in looks[-1])):
             last = self.faults_of(kind)
             earlier = {fault.what for fault in looks[-1]}
             for fault in [fault for fault in last if fault.what in earlier] or last:

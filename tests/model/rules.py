@@ -2,6 +2,7 @@
 import collections
 import dataclasses
 import enum
+import math
 import os
 import time
 from collections.abc import Callable
@@ -22,12 +23,14 @@ class Rule(enum.Enum):
 @dataclasses.dataclass
 class Fault(Exception):
     """A broken rule. A step raises it and a check yields it. @what is the same in every history
-    with this fault. @about names the thing, for which a history reports it only once."""
+    with this fault. @about names the thing, for which a history reports it only once.
+    @backlog counts the work that the store must do before a passing fault ends."""
     rule: Rule
     what: str
     detail: object = ""
     about: str = ""
     ends_history: bool = False
+    backlog: int = 0
 
 
 class NotNow(Exception):
@@ -46,6 +49,14 @@ def wait_for(answer):
     began = time.monotonic()
     while not (result := answer()) and (waited := time.monotonic() - began) < PATIENCE_S:
         time.sleep(0.05 + waited / 3)
+    return result
+
+
+def wait_while_draining(answer, backlog):
+    """As wait_for, but patience lasts for as long as @backlog() shrinks, because its speed depends on the machine."""
+    least = math.inf
+    while not (result := wait_for(answer)) and 0 < (left := backlog()) < least:
+        least = left
     return result
 
 

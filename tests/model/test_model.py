@@ -14,7 +14,7 @@ import pytest
 from model import commands, expected, history, scenes
 from model.lines import Line
 from model.replay import HERE, Replays, search
-from model.rules import STEPS, Rule
+from model.rules import STEPS, Rule, wait_while_draining
 from rig import ROOT, command_help
 from rig.server import GODWIT
 
@@ -97,6 +97,14 @@ def test_a_fault_is_expected_only_after_its_cause(monkeypatch):
     assert entry_for("it is gone", "put", "restore", "again")
     assert not entry_for("it is gone", "restore", "put")
     assert not entry_for("it is back", "put", "restore")
+
+
+@pytest.mark.parametrize("backlogs, drains", [([9, 5, 1], True), ([9, 9], False), ([9, 5, 7], False), ([0], False)])
+def test_patience_lasts_for_as_long_as_a_backlog_shrinks(monkeypatch, backlogs, drains):
+    monkeypatch.setattr("model.rules.PATIENCE_S", 0)
+    left = list(backlogs)
+    assert wait_while_draining(lambda: not left, lambda: left.pop(0)) == drains
+    assert not left
 
 
 def hidden_excuses(source):

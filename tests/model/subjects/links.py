@@ -4,7 +4,7 @@ import types
 from model import clients, costs
 from model.ledger import BUCKET, KEYS
 from model.machines import Server
-from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for
+from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for, wait_while_draining
 from model.subjects.health import follow_advice
 from model.subjects.objects import pick, write
 from model.subjects.remotes import KEEP_EVERYTHING, add_command, cut_off_remote, new_key
@@ -30,13 +30,12 @@ def unfinished(store, bucket):
 
 
 def await_link(store, bucket):
-    """Patience lasts for as long as the backlog shrinks."""
-    least = float("inf")
-    while not wait_for(lambda: not unfinished(store, bucket)):
+    def backlog():
+        return sum(row["owed"] or 1 for row in unfinished(store, bucket))  # a walk that owes nothing yet is work too
+
+    if not wait_while_draining(lambda: not backlog(), backlog):
         for row in unfinished(store, bucket):
-            if row["owed"] >= least:
-                raise Fault(Rule.CALM, "a link's backlog does not drain", row["trouble"] or row, ends_history=True)
-            least = row["owed"]
+            raise Fault(Rule.CALM, "a link's backlog does not drain", row["trouble"] or row, ends_history=True)
 
 
 @step("link add", weight=5, removals=("no", "yes"), outage=("no", "no", "midway"))

@@ -7,7 +7,7 @@ import types
 from model.ledger import BUCKET, KEYS, Fate
 from model.lines import CUTS
 from model.machines import Server, refusal, succeeded
-from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for
+from model.rules import Fault, Rule, Scope, begin, check, need, remember, restored, soon, step, wait_for, wait_while_draining
 from model.subjects.backups import restore_server
 from model.subjects.health import alarms
 from model.subjects.locks import lift_locks, shows_lock
@@ -105,8 +105,13 @@ def leave_site(w):
         raise refusal("site leave", result)
 
 
+def wait_for_sync(w):
+    return wait_while_draining(lambda: not any(sites_get_in_sync(w)),
+                               lambda: sum(fault.backlog for fault in sites_get_in_sync(w)))
+
+
 def await_sync(w):
-    if not wait_for(lambda: not any(sites_get_in_sync(w))):
+    if not wait_for_sync(w):
         raise Fault(Rule.CALM, "the sites do not get in sync", w.store.ask("site ls").said, ends_history=True)
 
 
@@ -186,13 +191,13 @@ def hold_what_expires_at_absent_site(w, how):
     need(is_connected(w) and set(w.subjects) <= SHARED_SUBJECTS)
     other, bucket, key = w.sites.other, w.ledger.name("brief"), "evidence"
     path, rule = f"{bucket}/{key}", {"name": "brief", "retention": {"maximum": "1s"}}
-    need(wait_for(lambda: not any(sites_get_in_sync(w))))
+    need(wait_for_sync(w))
     for site in w.store, other:
         site.order("job pause lifecycle")
     w.store.make_bucket(bucket, "locked")
     w.store.send("PUT", path, body="x")
     w.store.order("policy apply " + w.shell.write("brief.json", {"version": 1, "bucket": bucket, "rules": [rule]}))
-    if not (wait_for(lambda: not any(sites_get_in_sync(w))) and wait_for(is_due)):
+    if not (wait_for_sync(w) and wait_for(is_due)):
         raise Fault(Rule.CALM, "a shared rule does not reach the other site", key, ends_history=True)
     w.cut("site", w.sites.here, w.sites.there, how=how)
     send_hold(w.store, path, "ON")
@@ -262,7 +267,7 @@ def restore_site(w):
     need(all(version.fate in (Fate.KEPT, Fate.ERASED) for version in versions))
     need("devices" not in w.subjects or not w.devices.site)  # it would forget the device
     restore_server(w, server, f"--from {path}")
-    wait_for(lambda: not any(sites_get_in_sync(w)))  # it may have to catch up with a rotation of the keys
+    wait_for_sync(w)  # it may have to catch up with a rotation of the keys
     for bucket in BUCKET, *sorted(w.sites.drafts):
         server.order(f"link check {bucket}")
 
@@ -313,7 +318,8 @@ def sites_get_in_sync(w):
     for site in (w.store, w.sites.other, w.store) if is_connected(w) else ():
         rows = site.admin("site")["sites"]
         if [row["state"] for row in rows] != ["synced"] * 2:
-            yield Fault(Rule.CALM, "the sites do not get in sync", rows, ends_history=True)
+            yield Fault(Rule.CALM, "the sites do not get in sync", rows, ends_history=True,
+                        backlog=sum(row["owed"] for row in rows))
 
 
 def settle_erasures_against_locks(w):
