@@ -20,10 +20,11 @@ def open_files(pid):
                 yield os.stat(f"/proc/{pid}/fd/{name}")
 
 
-def has_connection(pid, from_port, to_port):
+def connections_to(port, process):
+    """Says for each connection to @port, by the port that it comes from, whether @process has made it."""
     rows = [row.split() for row in pathlib.Path("/proc/net/tcp").read_text().splitlines()]
-    inodes = {int(row[9]) for row in rows if row[1].endswith(f":{from_port:04X}") and row[2].endswith(f":{to_port:04X}")}
-    return any(stat.S_ISSOCK(file.st_mode) and file.st_ino in inodes for file in open_files(pid))
+    inodes = {file.st_ino for file in open_files(process.pid) if stat.S_ISSOCK(file.st_mode)} if process else ()
+    return {int(row[1].partition(":")[2], 16): int(row[9]) in inodes for row in rows if row[2].endswith(f":{port:04X}")}
 
 
 class Line(CutLine):
@@ -33,12 +34,17 @@ class Line(CutLine):
         self.requests_pass, self.answers_pass = threading.Event(), threading.Event()
         self.request_bytes = 0
         self.caller = None  # the only server whose connections are cut, if it is not all
+        self.is_callers = {}  # by the port that a connection comes from
         self.connection = threading.local()
         self.mend()
         super().__init__(port)
 
-    def cut(self, how):
+    def cut(self, how, caller=None):
+        """The open connections are told apart beforehand. If each had to wait for that, a leader would lose its lead."""
         assert how in CUTS, how
+        if caller:
+            self.is_callers = connections_to(self.port, caller.process)
+        self.caller = caller
         self.refuses = how == "refuse"
         self.down = self.refuses and not self.caller
         if how == "silent":
@@ -52,19 +58,20 @@ class Line(CutLine):
         self.answers_pass.set()
 
     def carry(self, a, b, answers):
-        self.connection.port, self.connection.is_of = 0, {}
+        self.connection.port = 0
         with contextlib.suppress(OSError):
             self.connection.port = (b if answers else a).getpeername()[1]
+        self.is_callers.pop(self.connection.port, None)  # an earlier connection may have had this port
         super().carry(a, b, answers)
 
     def is_spared(self):
         """Whether the connection of this thread is another caller's than the one that is cut off."""
         if not self.caller:
             return False
-        process, is_of = self.caller.process, self.connection.is_of
-        if process not in is_of:
-            is_of[process] = bool(process) and has_connection(process.pid, self.connection.port, self.port)
-        return not is_of[process]
+        port = self.connection.port
+        if (is_callers := self.is_callers.get(port)) is None:
+            is_callers = self.is_callers[port] = connections_to(self.port, self.caller.process).get(port, False)
+        return not is_callers
 
     def is_cut(self, data, passed, answers):
         if self.is_spared():

@@ -8,6 +8,7 @@ import select
 import socket
 import subprocess
 import sys
+import types
 
 import pytest
 
@@ -141,6 +142,21 @@ def test_a_line_drops_packets_without_a_sign_until_it_is_mended(how):
             assert not select.select([client, server], [], [], 0.1)[0]
             line.mend()
             assert client.recv(1) == b"!"
+
+
+@pytest.mark.parametrize("is_caller", [True, False])
+def test_a_cut_for_one_caller_holds_up_no_open_connection_to_find_its_owner(monkeypatch, is_caller):
+    with socket.create_server(("127.0.0.1", 0)) as listener, contextlib.closing(Line(listener.getsockname()[1])) as line:
+        with socket.create_connection(("127.0.0.1", line.port)) as client, listener.accept()[0] as server:
+            client.sendall(b"?")
+            server.sendall(b"!")
+            assert (server.recv(1), client.recv(1)) == (b"?", b"!")
+            line.cut("refuse", types.SimpleNamespace(process=types.SimpleNamespace(pid=os.getpid()) if is_caller else None))
+            searches = []
+            monkeypatch.setattr("model.lines.connections_to", lambda *asked: searches.append(asked) or {})
+            client.sendall(b"?")
+            assert server.recv(1) == (b"" if is_caller else b"?")
+            assert not searches
 
 
 STUCK_SEARCH = """

@@ -144,8 +144,7 @@ class World:
         for line, caller in itertools.zip_longest(lines, callers):
             whom = f" for {caller.name}" if caller else ""
             self.shell.note(f"# Cut the relay on port {line.port}{whom}: {how} (tests/model/lines.py).")
-            line.caller = caller
-            line.cut(how)
+            line.cut(how, caller)
         self.troubles[name] = Trouble(mend, **more)
 
     def relay_to(self, port):
