@@ -33,11 +33,11 @@ class Meter(Line):
         self.last_bucket, self.direction = {}, threading.local()
         super().__init__(port)
 
-    def cut(self, how):
+    def cut(self, how, caller=None):
         if how == "midway":
             self.fuse = MIDWAY_BYTES
         else:
-            super().cut(how)
+            super().cut(how, caller)
 
     def mend(self):
         with self.counting:
