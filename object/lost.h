@@ -1,7 +1,7 @@
 /* lost.h: the chunks that cannot be read now, for the alarm.
  *
- * A chunk stands here from a repair that could not read it until one that
- * could, until it is deleted, or until all are looked for anew.
+ * A chunk stands here from a repair that finds it unreadable until one that
+ * does not, until it is deleted, or until all are looked for anew.
  *
  * Threads: the caller's lock.
  */

@@ -223,6 +223,11 @@ int object_probe_shard(struct object_store *s, const struct chunk_ref *chunk,
  * forgets what is over OBJECT_REPAIRS_MAX. */
 void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
                          uint32_t slots);
+/* The same for shards that a read has found missing. It has @failed if too few
+ * others were left. */
+void object_repair_after_read(struct object_store *s,
+                              const struct chunk_ref *chunk, uint32_t slots,
+                              bool failed);
 /* Queues a check that every shard of the chunk is on its drive, and the
  * rebuilding of those that are not. Any thread. */
 void object_repair_suspect(struct object_store *s,
@@ -237,6 +242,8 @@ void object_repair_owed(struct object_store *s, uint32_t *slots,
 /* A chunk is about to be deleted: what is queued for it is forgotten, and what
  * is just being written for it will be deleted again. Any thread. */
 void object_repair_forget(struct object_store *s, uint64_t hi, uint64_t lo);
+/* The reads that have failed so far no longer show a loss. Any thread. */
+void object_repair_forget_reads(struct object_store *s);
 /* Tries all queued repairs now. Any thread. */
 void object_repair_hurry(struct object_store *s);
 /* Things have changed: try all that is queued now, and find out anew what is

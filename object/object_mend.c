@@ -40,6 +40,7 @@ struct object_mend {
     struct causes covered;      /* by a walk that has begun */
     bool walking;               /* or no walk has reached its end since */
     bool has_walked;            /* to the end, since the start */
+    bool has_returned;          /* a drive, since the last walk began */
     uint64_t began_ms, took_ms; /* of the last walk */
     uint64_t dropped_ms;        /* repairs were dropped since then; 0: none */
     uint64_t slots_ms;          /* slots have come since then; 0: none */
@@ -53,6 +54,7 @@ struct object_mend {
     atomic_uint_least64_t gave_up;  /* see object_mend_mishaps */
     atomic_uint_least64_t alive_ms; /* when the mender last showed itself */
     atomic_bool was_up[DRIVE_IDS];  /* the mender's */
+    bool was_away[DRIVE_IDS];       /* only the mender reads it */
     /* Of each local drive, the opening whose slots have been sought. */
     atomic_uint sought_opening[DRIVE_IDS];
 };
@@ -278,6 +280,16 @@ static bool has_new_losses(const struct object_mend *m,
            (damaged && now->damage != m->covered.damage);
 }
 
+/* A drive that was away may bring shards back. One that was only full cannot,
+ * and may get room and lose it again every second. */
+static void note_return(struct object_mend *m)
+{
+    pthread_mutex_lock(&m->mutex);
+    m->has_returned = true;
+    pthread_mutex_unlock(&m->mutex);
+    object_repair_forget_reads(m->store);
+}
+
 /* Returns true if a drive of this server has come up since the last call. If
  * another server's drive has, the repairs that wait for it are tried now. */
 static bool drive_came_up(struct object_mend *m)
@@ -285,20 +297,26 @@ static bool drive_came_up(struct object_mend *m)
     struct peers *peers = m->store->options.peers;
     size_t count;
     struct peer_info *all = object_all_drives(m->store, &count);
-    bool own = false, other = false;
+    bool own = false, other = false, returned = false;
 
     for (size_t i = 0; i < count; i++) {
         uint16_t drive = all[i].drive;
-        bool up = peers_state(peers, drive) == PEER_UP;
+        enum peer_state state = peers_state(peers, drive);
+        bool up = state == PEER_UP, away = state > PEER_FULL;
         if (up && !m->was_up[drive] && all[i].server == 0) {
             seek_drive(m, drive);
             own = true;
         }
         other = other || (up && !m->was_up[drive]);
+        returned = returned || (!away && m->was_away[drive]);
         m->was_up[drive] = up;
+        m->was_away[drive] = away;
     }
     free(all);
-    if (other) {
+    if (returned) {
+        note_return(m);
+    }
+    if (other || returned) {
         object_repair_hurry(m->store);
     }
     return own;
@@ -377,11 +395,13 @@ bool object_mend_wanted(struct object_store *s)
     pthread_mutex_lock(&m->mutex);
     wanted = dropped_are_due(m, now.dropped, stats.repairs_waiting) || wanted ||
              has_new_losses(m, &now, damaged) ||
+             (m->has_returned && stats.chunks_lost > 0) ||
              (m->due_ms != 0 && clock_mono_ms() >= m->due_ms);
     m->covered.opens = now.opens;
     m->covered.damage = now.damage;
     if (wanted) {
         m->walking = true;
+        m->has_returned = false;
         m->began_ms = clock_mono_ms();
         m->due_ms = m->slots_ms = 0;
         seek_all(m, stats.chunks_lost);

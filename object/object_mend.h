@@ -30,6 +30,7 @@ struct object_store;
  * rebuilding. That is the case:
  * - once after the server starts;
  * - after a local drive comes up;
+ * - after any drive returns, if chunks cannot be read;
  * - shortly after the layout has assigned new slots to local drives;
  * - after a local drive has found a damaged shard;
  * - after the repair queue has overflowed;

@@ -718,8 +718,8 @@ static uint32_t repairs_of(struct chunk_read *r, struct fetch *f,
                : 0;
 }
 
-/* Leave; what is still open is abandoned. */
-static void leave(struct chunk_read *r)
+/* Leaves with the result @rc; what is still open is abandoned. */
+static void leave(struct chunk_read *r, int rc)
 {
     uint32_t slots = 0;
 
@@ -732,7 +732,8 @@ static void leave(struct chunk_read *r)
     }
     pthread_mutex_unlock(&r->mutex);
     if (slots != 0) {
-        object_repair_queue(r->store, &r->chunk, slots);
+        object_repair_after_read(r->store, &r->chunk, slots,
+                                 rc == ERR_UNAVAILABLE);
     }
     if (r->hedges) {
         hedge_end(&r->store->hedges, r->decoded, clock_mono_ms());
@@ -800,14 +801,14 @@ int object_read_take(struct chunk_read *r, struct object_bytes *out,
     if (rc == 0) {
         out->len = r->length;
     }
-    leave(r);
+    leave(r, rc);
     return rc;
 }
 
 void object_read_drop(struct chunk_read *r)
 {
     if (r != NULL) {
-        leave(r);
+        leave(r, 0);
     }
 }
 
@@ -824,7 +825,7 @@ int object_read_chunk(struct object_store *s, const struct chunk_ref *chunk,
     }
     deadline = deadline_of(r);
     rc = finish(r, wait_for_pieces(r), deadline, out, err);
-    leave(r);
+    leave(r, rc);
     return rc;
 }
 

@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/threads/latch.h"
+#include "erasure/spread.h"
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/object_gc.h"
@@ -42,6 +43,7 @@ struct repair {
     struct rebuild *rebuild; /* the thread's */
     atomic_bool forgotten;   /* while it is worked on: its chunk was deleted */
     bool lost;               /* at the last try */
+    atomic_bool read_failed; /* the last read of its chunk, by anybody */
     bool suspected;          /* no shard is known to be missing yet */
     bool held; /* all it misses waits for drives; changes out of the queue only
                 */
@@ -194,22 +196,42 @@ bool object_repair_has_room(struct object_store *s, size_t enough)
     return room;
 }
 
+enum repair_cause {
+    CAUSE_MISSING,
+    CAUSE_SUSPECTED,
+    CAUSE_READ_AROUND,
+    CAUSE_READ_FAILED,
+};
+
+/* Returns true if @cause is the news that the chunk of @r cannot be read. */
+static bool note_read(struct repair *r, enum repair_cause cause)
+{
+    if (cause == CAUSE_READ_AROUND) {
+        atomic_store(&r->read_failed, false);
+    }
+    return cause == CAUSE_READ_FAILED &&
+           !atomic_exchange(&r->read_failed, true);
+}
+
 static void queue(struct object_store *s, const struct chunk_ref *chunk,
-                  uint32_t slots, bool suspected)
+                  uint32_t slots, enum repair_cause cause)
 {
     uint32_t away = object_away_slots(s, chunk);
     bool held = is_held(s, chunk, slots);
+    bool suspected = cause == CAUSE_SUSPECTED;
+    bool is_worse;
     struct repair *r;
 
     pthread_mutex_lock(&s->mutex);
     r = find(s, chunk->id_hi, chunk->id_lo);
+    is_worse = r != NULL && (note_read(r, cause) || (slots & ~r->slots) != 0);
     if (r != NULL && !r->under_way) {
         r->suspected = r->suspected && suspected;
     }
     if (r != NULL && r->under_way) {
         r->more |= slots; /* by its own reads, often */
         r->more_held = r->more_held && held;
-    } else if (r != NULL && (slots & ~r->slots) != 0) {
+    } else if (is_worse) {
         dequeue(s, r);
         r->slots |= slots;
         r->away = away;
@@ -229,6 +251,7 @@ static void queue(struct object_store *s, const struct chunk_ref *chunk,
         r->away = away;
         r->held = held;
         r->suspected = suspected;
+        note_read(r, cause);
         enqueue(s, r);
         pthread_cond_broadcast(&s->cond);
     }
@@ -238,13 +261,20 @@ static void queue(struct object_store *s, const struct chunk_ref *chunk,
 void object_repair_queue(struct object_store *s, const struct chunk_ref *chunk,
                          uint32_t slots)
 {
-    queue(s, chunk, slots, false);
+    queue(s, chunk, slots, CAUSE_MISSING);
+}
+
+void object_repair_after_read(struct object_store *s,
+                              const struct chunk_ref *chunk, uint32_t slots,
+                              bool failed)
+{
+    queue(s, chunk, slots, failed ? CAUSE_READ_FAILED : CAUSE_READ_AROUND);
 }
 
 void object_repair_suspect(struct object_store *s,
                            const struct chunk_ref *chunk)
 {
-    queue(s, chunk, shape_slots(&chunk->shape), true);
+    queue(s, chunk, shape_slots(&chunk->shape), CAUSE_SUSPECTED);
 }
 
 static void add_owed(const struct repair *r, uint32_t missed, uint32_t *slots,
@@ -287,6 +317,17 @@ void object_repair_forget(struct object_store *s, uint64_t hi, uint64_t lo)
         free(r);
     }
     lost_set(&s->lost, hi, lo, false);
+    pthread_mutex_unlock(&s->mutex);
+}
+
+void object_repair_forget_reads(struct object_store *s)
+{
+    pthread_mutex_lock(&s->mutex);
+    for (size_t i = 0; i < OBJECT_REPAIR_BUCKETS; i++) {
+        for (struct repair *r = s->repair_table[i]; r != NULL; r = r->next) {
+            atomic_store(&r->read_failed, false);
+        }
+    }
     pthread_mutex_unlock(&s->mutex);
 }
 
@@ -404,6 +445,18 @@ static bool judge_unreadable(struct object_store *s, struct repair *r,
     return false;
 }
 
+/* A repair that waits for a full or hung drive reads nothing, and the @absent
+ * slots may have strays. So only a read that has failed shows a loss. */
+static bool waits_unreadable(struct object_store *s, const struct repair *r,
+                             uint32_t absent)
+{
+    const struct chunk_ref *c = &r->chunk;
+
+    return atomic_load(&r->read_failed) && r->tries >= AWAY_TRIES &&
+           !spread_decodes(&c->shape, shape_slots(&c->shape) & ~absent) &&
+           s->options.is_wanted != NULL && is_wanted(s, c->id_hi, c->id_lo);
+}
+
 /* Lock held. Puts off the next rebuild for @bytes, as long as there is time for
  * that. */
 static void keep_pace(struct object_store *s, uint64_t bytes)
@@ -456,9 +509,12 @@ static void finish(struct object_store *s, struct repair *r)
     bool keep = true;
 
     rebuild_end(r->rebuild, &got);
+    owed = r->slots & ~got.good & ~got.written;
     r->lost = false;
     if (got.status == ERR_UNAVAILABLE || got.status == ERR_CORRUPT) {
         keep = judge_unreadable(s, r, &got.err);
+    } else {
+        r->lost = waits_unreadable(s, r, owed | away);
     }
     pthread_mutex_lock(&s->mutex);
     if (r->forgotten) {
@@ -470,7 +526,6 @@ static void finish(struct object_store *s, struct repair *r)
     }
     dequeue(s, r);
     lost_set(&s->lost, r->chunk.id_hi, r->chunk.id_lo, r->lost);
-    owed = r->slots & ~got.good & ~got.written;
     r->under_way = r->suspected = false;
     r->away = away;
     r->slots = owed | (r->more & ~got.written);

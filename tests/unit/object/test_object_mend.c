@@ -162,17 +162,10 @@ static bool first_is_wanted(void *arg, uint64_t hi, uint64_t lo)
 
 static void await_lost(struct world *w, uint64_t lost)
 {
-    struct object_store_stats s = {0};
-
-    for (int i = 0; i < 3000; i++) {
-        object_store_stats(w->objects, &s);
-        if (s.chunks_lost == lost && s.repairs_waiting == 0) {
-            return;
-        }
+    for (int i = 0; i < 3000 && world_stats(w).chunks_lost != lost; i++) {
         clock_sleep_ms(20);
     }
-    fail_msg("%llu lost, %llu waiting", (unsigned long long)s.chunks_lost,
-             (unsigned long long)s.repairs_waiting);
+    assert_int_equal(world_stats(w).chunks_lost, lost);
 }
 
 static void what_is_lost_is_told_unless_it_was_deleted(void **state)
@@ -200,7 +193,8 @@ static void what_is_lost_is_told_unless_it_was_deleted(void **state)
         object_mend(w->objects, manifests[i].data, manifests[i].len, NULL,
                     NULL);
     }
-    await_lost(w, 1);
+    world_await_repairs(w);
+    assert_int_equal(world_stats(w).chunks_lost, 1);
     assert_true(atomic_load(&asked));
     /* A look for other reasons counts anew. */
     fake_disk_set_present(w->disks[4], false);
@@ -209,7 +203,8 @@ static void what_is_lost_is_told_unless_it_was_deleted(void **state)
     fake_disk_set_present(w->disks[4], true);
     world_await(w, 4, DRIVE_UP);
     assert_true(object_mend_wanted(w->objects));
-    await_lost(w, 0);
+    world_await_repairs(w);
+    assert_int_equal(world_stats(w).chunks_lost, 0);
     manifest_free(&first);
     buf_free(&manifests[0]);
     buf_free(&manifests[1]);
@@ -659,6 +654,34 @@ static void fill(struct world *w, unsigned drive)
     buf_free(&manifest);
 }
 
+/* The two drives that are away would be borne, were the third not full. */
+static void what_waits_for_room_and_cannot_be_read_is_told(void **state)
+{
+    atomic_bool named = true;
+    struct world *w = *state;
+    struct buf run = {0};
+
+    w->options.retry_ms = 1;
+    w->options.is_wanted = is_named;
+    w->options.arg = &named;
+    world_open(w, 0);
+    fill(w, 1);
+    assert_int_equal(world_put(w, 1, MIB, MIB, &run, NULL), 0);
+    for (unsigned drive = 2; drive < 4; drive++) {
+        fake_disk_set_present(w->disks[drive], false);
+        world_await(w, drive, DRIVE_FAILED);
+    }
+    assert_int_equal(world_get_all(w, &run, 1, NULL), ERR_UNAVAILABLE);
+    await_lost(w, 1);
+    object_repair_anew(w->objects); /* as each walk does */
+    await_lost(w, 1);
+    fake_disk_set_present(w->disks[2], true);
+    await_lost(w, 0);
+    assert_int_equal(world_get_all(w, &run, 1, NULL), 0);
+    buf_free(&run);
+    world_close(w);
+}
+
 static void what_finds_no_room_is_owed(void **state)
 {
     struct world *w = *state;
@@ -846,6 +869,7 @@ int main(void)
         TEST(a_walk_that_did_not_reach_its_end_is_wanted_again),
         TEST(what_is_lost_is_told_unless_it_was_deleted),
         TEST(what_was_deleted_is_not_called_lost),
+        TEST(what_waits_for_room_and_cannot_be_read_is_told),
         TEST(slots_that_keep_coming_do_not_put_it_off),
         TEST(a_whole_store_gives_nothing_to_do),
         TEST(a_drive_that_is_away_is_not_waited_for),

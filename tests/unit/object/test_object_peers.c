@@ -24,15 +24,7 @@ static struct placement_group groups[2];
 
 static void open_objects(struct ec_policy policy, uint16_t (*slots)[6])
 {
-    w.options = (struct object_store_options){.peers = sites[0].peers,
-                                              .pool = w.pool,
-                                              .policy = policy,
-                                              .groups = groups,
-                                              .group_count = 2,
-                                              .put_timeout_ms = 20000,
-                                              .get_timeout_ms = 20000,
-                                              .hedge_ms = 2000,
-                                              .orphan_age_ms = 0};
+    w.options.policy = policy;
     for (uint32_t i = 0; i < 2; i++) {
         groups[i] = (struct placement_group){.id = i, .policy = policy};
         memcpy(groups[i].slots, slots[i], sizeof slots[i]);
@@ -65,6 +57,14 @@ static int set_up(void **state)
     for (unsigned i = 0; i < 3; i++) {
         site_open(&sites[i], i + 1, (uint16_t)(2 * i), 2);
     }
+    w.options = (struct object_store_options){.peers = sites[0].peers,
+                                              .pool = w.pool,
+                                              .groups = groups,
+                                              .group_count = 2,
+                                              .put_timeout_ms = 20000,
+                                              .get_timeout_ms = 20000,
+                                              .hedge_ms = 2000,
+                                              .orphan_age_ms = 0};
     site_link(&sites[0], &sites[1], NULL);
     site_link(&sites[0], &sites[2], NULL);
     return site_wait_state(&sites[0], 2, PEER_UP) &&
@@ -271,6 +271,50 @@ static void a_server_that_is_away_is_reported(void **state)
     assert_false(report.cut_off);
 }
 
+static bool all_is_wanted(void *arg, uint64_t hi, uint64_t lo)
+{
+    (void)arg;
+    (void)hi;
+    (void)lo;
+    return true;
+}
+
+static void what_was_given_up_is_sought_when_a_server_is_back(void **state)
+{
+    static uint16_t slots[2][6] = {{0, 2, 4, 1, 3, 5}, {0, 2, 4, 1, 3, 5}};
+    struct buf run = {0};
+    struct manifest m;
+
+    (void)state;
+    w.options.retry_ms = 1;
+    w.options.is_wanted = all_is_wanted;
+    open_objects((struct ec_policy){.k = 4, .m = 2}, slots);
+    assert_int_equal(world_put(&w, 5, CHUNK, CHUNK, &run, NULL), 0);
+    assert_int_equal(manifest_decode(run.data, run.len, &m, NULL), 0);
+    assert_int_equal(
+        shard_delete_wait(sites[0].stores[0], manifest_shard(&m, 0, 0), NULL),
+        0);
+    lose_server_3(true);
+    assert_true(object_mend_wanted(w.objects));
+    object_mend(w.objects, run.data, run.len, NULL, NULL);
+    world_await_repairs(&w);
+    assert_int_equal(world_stats(&w).chunks_lost, 1);
+    assert_false(object_mend_wanted(w.objects));
+    regain_server_3();
+    assert_true(object_mend_wanted(w.objects));
+    object_mend(w.objects, run.data, run.len, NULL, NULL);
+    world_await_repairs(&w);
+    assert_int_equal(world_stats(&w).chunks_lost, 0);
+    assert_int_equal(world_stats(&w).shards_repaired, 1);
+    /* If nothing is lost, a server's return costs no walk here. */
+    lose_server_3(true);
+    assert_false(object_mend_wanted(w.objects));
+    regain_server_3();
+    assert_false(object_mend_wanted(w.objects));
+    manifest_free(&m);
+    buf_free(&run);
+}
+
 static int set_up_all(void **state)
 {
     (void)state;
@@ -297,6 +341,7 @@ int main(void)
         TEST(verify_looks_at_drives_of_all_servers),
         TEST(orphans_are_each_servers_own_care),
         TEST(a_server_that_is_away_is_reported),
+        TEST(what_was_given_up_is_sought_when_a_server_is_back),
     };
 
     return cmocka_run_group_tests(tests, set_up_all, tear_down_all);
