@@ -17,7 +17,8 @@ import types
 from model.fleet import PLACE, Item, holders, home, stores_are_sound
 from model.ledger import BUCKET, Fate
 from model.machines import succeeded
-from model.rules import Fault, Rule, Scope, at_end, begin, check, need, observe, restored, settings, step, wait_for
+from model.rules import (PATIENCE_S, Fault, Rule, Scope, at_end, begin, check, need, observe, restored, settings, step, wait_for,
+                         wait_while_draining)
 from model.subjects.devices import VISITOR, flush, need_space_for, waiting_files
 from rig.edge.fetching import now_ms
 from rig.util import MIB
@@ -120,7 +121,7 @@ def add_request(w, request):
 @begin
 def fit_dashcams(w):
     w.recordings = types.SimpleNamespace(drives=[], requests=[], size=0, keeps=False, may_have_refused=False,
-                                         may_repeat=False, clock=WallClock(os.getcwd()))
+                                         may_repeat=False, clock=WallClock(os.getcwd()), moved_ms={}, expected_until_ms=0)
     w.devices.env = w.recordings.clock.env()
     w.devices.restart_with("")
     set_keep_rules(w, 8)
@@ -234,6 +235,15 @@ def record_into_folder(w, camera, event):
     w.recordings.clock.set(0)
 
 
+def move_into_folder(w, camera, name, content, began_ms, ended_ms):
+    """Such a camera gives no sign of its next clip, so requests expect one for twice the time between its last two."""
+    w.shell.must(f"mv card/recording card/camera/{name}")
+    await_watched(w, name, content, began_ms, ended_ms, is_awaited=False)
+    interval_ms = ended_ms - w.recordings.moved_ms.get(camera, ended_ms)
+    w.recordings.moved_ms[camera] = ended_ms
+    w.recordings.expected_until_ms = max(w.recordings.expected_until_ms, ended_ms + 2 * interval_ms)
+
+
 @step(weight=10, camera=("front", "rear"))
 def bring_late_file(w, camera):
     """Its name says when it began. Without a length, it lasts until it was written."""
@@ -243,8 +253,7 @@ def bring_late_file(w, camera):
     w.shell.write("card/recording", content)
     name, ended_ms = f"{folder}at{began_ms / 1000:.3f}.ts", now_ms()
     record_slowly(w, 1.5)  # its next clip
-    w.shell.must(f"mv card/recording card/camera/{name}")
-    await_watched(w, name, content, began_ms, ended_ms, is_awaited=False)
+    move_into_folder(w, camera, name, content, began_ms, ended_ms)
 
 
 def period_of(w, drives):
@@ -297,8 +306,7 @@ def trigger_in_unseen_clip(w, camera):
     record_slowly(w, 3)
     w.shell.write("card/recording", content)
     name, ended_ms = f"{folder}at{began_ms / 1000:.3f}.ts", now_ms()
-    w.shell.must(f"mv card/recording card/camera/{name}")
-    await_watched(w, name, content, began_ms, ended_ms, is_awaited=False)
+    move_into_folder(w, camera, name, content, began_ms, ended_ms)
     if not wait_for(has_arrived):
         raise Fault(Rule.KEPT, "a trigger misses the clip in which it fired", name, ends_history=True)
 
@@ -493,7 +501,7 @@ def await_answers(w):
                 if not (has_ended(w, request) and all(clip.arrived for clip in request.owed()))]
 
     need(not w.troubles and holders(w))
-    if not wait_for(lambda: not unfinished()):
+    if not wait_while_draining(lambda: not unfinished(), lambda: w.recordings.expected_until_ms + 1000 * PATIENCE_S - now_ms()):
         raise Fault(Rule.CALM, "a request for recordings is not fulfilled",
                     [(summary(answer_to(w, request)), request.owed()) for request in unfinished()], ends_history=True)
 
