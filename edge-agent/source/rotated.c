@@ -251,13 +251,13 @@ static uint64_t empty_bytes_of(const char *suffix)
 /* Returns true if the compressor gave @f the time of the original. */
 static bool has_original_time(const struct log_file *f)
 {
-    uint64_t born_ms = file_birth_ms(f->fd, "");
+    uint64_t born_ns = file_birth_ns(f->fd, "");
     struct stat st;
 
     if (fstat(f->fd, &st) != 0) {
         return false;
     }
-    return born_ms != 0 ? file_modified_ms(&st) < born_ms
+    return born_ns != 0 ? file_modified_ns(&st) < born_ns
                         : st.st_mtime < st.st_ctime;
 }
 

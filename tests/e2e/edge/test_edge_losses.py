@@ -225,6 +225,24 @@ def test_a_locked_rotation_is_lost_only_with_unread_lines(make_device, tmp_path,
     assert lines_of(d) == ["one", "day 1", "day 2", "day 3"]
 
 
+@pytest.mark.parametrize("suffix, mode", [("gz", 0), ("xz", 0o644)])
+def test_unread_lines_count_as_lost_however_soon_they_were_compressed(make_device, tmp_path, suffix, mode):
+    d, log = follow_without_privileges(make_device, tmp_path)
+    d.stop()
+    append(log, "missed")
+    next_tick(tmp_path)
+    packed = log.with_name(f"app.log.1.{suffix}")
+    packed.write_bytes({"gz": gzip, "xz": lzma}[suffix].compress(log.read_bytes()))
+    born_ns = int(run("stat", "-c", "%.9W", str(packed), env={"LC_ALL": "C"}).stdout.replace(".", ""))
+    os.utime(packed, ns=(born_ns - 1, born_ns - 1))
+    packed.chmod(mode)
+    append(log.with_name("new"), "two")
+    log.with_name("new").replace(log)
+    d.start()
+    flush(d)
+    assert d.status().get("lost_logs", 0) == 1
+
+
 @pytest.mark.parametrize("mended", (False, True))
 def test_a_log_that_was_never_readable_is_not_passed_in_silence(make_device, tmp_path, mended):
     d, log = follow_without_privileges(make_device, tmp_path)
