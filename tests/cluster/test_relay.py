@@ -138,10 +138,8 @@ def test_refuses_new_connections(echo):
 
 
 def test_a_target_that_is_not_there_is_a_reset():
-    with socket.socket() as sock:
-        sock.bind(("127.0.0.1", 0))
-        nobody = sock.getsockname()
-    with Relay(nobody) as relay:
-        with pytest.raises(ConnectionError):
+    with socket.socket() as nobody:
+        nobody.bind(("127.0.0.1", 0))
+        with Relay(nobody.getsockname()) as relay, pytest.raises(ConnectionError):
             with socket.create_connection(relay.address, 10) as sock:
                 ask(sock, b"x")

@@ -30,6 +30,7 @@
 #include "meta/meta.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "net/net.h"
+#include "tests/lib/held_address.h"
 #include "tests/lib/temp_dir.h"
 
 #define SITES 4
@@ -130,7 +131,7 @@ static inline int open_site(struct site *s, const char *join, const char *token,
 {
     struct cluster_options o = {
         .data = s->data,
-        .listen = s->listen != NULL ? s->listen : "127.0.0.1:0",
+        .listen = s->listen != NULL ? s->listen : held_address(),
         .join = join,
         .token = token,
         .zone = "z1",

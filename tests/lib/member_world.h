@@ -16,6 +16,7 @@
 #include "meta/meta.h"
 #include "meta/tables/erasures/meta_erase.h"
 #include "tests/lib/commands.h"
+#include "tests/lib/held_address.h"
 #include "tests/lib/net_world.h"
 #include "tests/lib/temp_dir.h"
 
@@ -43,11 +44,10 @@ static void start(struct world *w, uint32_t id)
     struct meta_options o = w->bounds;
     struct err err = {{0}};
 
-    mb->net = net_world_net(&w->w, id,
-                            mb->address != NULL ? mb->address : "127.0.0.1:0");
     if (mb->address == NULL) {
-        mb->address = mem_strdup(net_address(mb->net));
+        mb->address = mem_strdup(held_address());
     }
+    mb->net = net_world_net(&w->w, id, mb->address);
     o.dir = mb->dir;
     o.server = id;
     o.join = id != 1 || mb->joins;

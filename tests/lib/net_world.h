@@ -71,7 +71,8 @@ static inline struct tls_context *net_world_tls(struct net_world *w,
     return tls;
 }
 
-/* Listens on @listen ("127.0.0.1:0" takes a free port); not started. */
+/* Listens on @listen, and is not started. A server that will start again needs
+ * a held_address; any other may take a free port with "127.0.0.1:0". */
 static inline struct net *net_world_net(struct net_world *w, uint32_t server,
                                         const char *listen)
 {

@@ -23,6 +23,7 @@
 #include "node/peers.h"
 #include "node/shard_server.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/held_address.h"
 
 #define SITE_DRIVES_MAX 6
 #define SITE_WAIT_MS 20000
@@ -88,23 +89,15 @@ static inline struct net *site_net(uint32_t server, const char *listen)
         .listen = listen, .tls = site_tls(server), .server = server};
     struct net *n = NULL;
 
-    /* The port may be in use for a moment after a server has gone. */
-    for (int i = 0; n == NULL && i < SITE_WAIT_MS / 10; i++) {
-        struct err err;
-        if (net_open(&o, &n, &err) != 0) {
-            n = NULL;
-            clock_sleep_ms(10);
-        }
-    }
-    CHECK(n != NULL);
+    CHECK(net_open(&o, &n, NULL) == 0);
     return n;
 }
 
 /* Listen and serve; where it did before, if it did. */
 static inline void site_up(struct site *s)
 {
-    s->net =
-        site_net(s->server, s->address[0] != '\0' ? s->address : "127.0.0.1:0");
+    s->net = site_net(s->server,
+                      s->address[0] != '\0' ? s->address : held_address());
     strcpy(s->address, net_address(s->net));
     s->peers = peers_new();
     for (unsigned i = 0; i < s->drives; i++) {

@@ -3,6 +3,7 @@
  * Method: two or three nets in one process over loopback; raw sockets.
  */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -19,6 +20,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/threads/latch.h"
+#include "tests/lib/held_address.h"
 #include "tests/lib/link_proxy.h"
 #include "tests/lib/net_world.h"
 
@@ -34,8 +36,7 @@ struct world {
     unsigned held_count;
     unsigned messages;
     size_t message_bytes;
-    int closed_fd; /* bound to closed_port, and not listening */
-    char *closed_port;
+    const char *closed_port; /* Nothing listens on it. */
     pthread_mutex_t mutex;
 };
 
@@ -71,28 +72,16 @@ static void start_two(struct world *w, const char *listen)
     net_start(w->two);
 }
 
-static void bind_closed_port(struct world *w)
-{
-    struct sockaddr_in a = {.sin_family = AF_INET};
-    socklen_t len = sizeof a;
-
-    a.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    w->closed_fd = socket(AF_INET, SOCK_STREAM, 0);
-    CHECK(bind(w->closed_fd, (struct sockaddr *)&a, len) == 0);
-    CHECK(getsockname(w->closed_fd, (struct sockaddr *)&a, &len) == 0);
-    w->closed_port = mem_printf("127.0.0.1:%u", ntohs(a.sin_port));
-}
-
 static int setup(void **state)
 {
     struct world *w = mem_alloc(sizeof *w);
 
     CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
-    bind_closed_port(w);
+    w->closed_port = held_address();
     net_world_make(&w->w, 7);
     w->one = net_world_net(&w->w, 1, "127.0.0.1:0");
     net_start(w->one);
-    start_two(w, "127.0.0.1:0");
+    start_two(w, held_address());
     net_peer(w->one, 2, net_address(w->two));
     *state = w;
     return 0;
@@ -117,8 +106,6 @@ static int teardown(void **state)
         net_close(w->two);
     }
     net_world_free(&w->w);
-    close(w->closed_fd);
-    free(w->closed_port);
     pthread_mutex_destroy(&w->mutex);
     free(w);
     return 0;
@@ -312,6 +299,24 @@ static void a_call_that_was_sent_and_lost_is_unknown(void **state)
     } while (rc == ERR_UNAVAILABLE); /* until the pause after a failure ends */
     assert_int_equal(rc, 0);
     free(address);
+}
+
+static void the_port_of_a_stopped_server_is_not_free(void **state)
+{
+    struct world *w = *state;
+    const char *port = strchr(net_address(w->two), ':') + 1;
+    const struct sockaddr_in address = {
+        .sin_family = AF_INET,
+        .sin_port = htons((uint16_t)strtoul(port, NULL, 10)),
+        .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    net_close(w->two);
+    w->two = NULL;
+    assert_int_equal(
+        bind(fd, (const struct sockaddr *)&address, sizeof address), -1);
+    assert_int_equal(errno, EADDRINUSE);
+    close(fd);
 }
 
 static void closing_fails_what_is_in_flight(void **state)
@@ -672,6 +677,7 @@ int main(void)
         TEST(late_answers_are_thrown_away),
         TEST(a_peer_that_is_not_there_is_unavailable),
         TEST(a_call_that_was_sent_and_lost_is_unknown),
+        TEST(the_port_of_a_stopped_server_is_not_free),
         TEST(closing_fails_what_is_in_flight),
         TEST(a_peer_that_falls_silent_is_given_up),
         TEST(messages_arrive_or_are_lost_in_silence),
