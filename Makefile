@@ -18,7 +18,7 @@ B ?= build$(VARIANT)
 
 FOLDERS := base policy crypto fleet net erasure node object meta cluster client events store gateway cli edge-agent
 # Numbers and dots only: agents compare it (fleet/release.h), and packages carry it.
-VERSION := 0.7.0
+VERSION := 0.8.0
 
 CFLAGS ?= -O2 -g
 # `make lint` makes errors of warnings. Nobody's build fails by those of a newer
@@ -334,7 +334,7 @@ soak-brokers: deps all events ## events to the real Kafka and RabbitMQ, which ar
 # test of an upgrade puts it in the place of this one.
 $(B)/tests/format-next.o: meta/format.c Makefile
 	@mkdir -p $(@D)
-	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=14 \
+	$(Q)$(CC) $(CPPFLAGS) -UGODWIT_VERSION -DGODWIT_VERSION='"next"' -DGODWIT_FORMAT=15 \
 	    $(ALL_CFLAGS) -c -o $@ $<
 $(B)/tests/godwit-next: $(B)/cli/main.o $(B)/tests/format-next.o $(INSTRUMENTS) $(call link_archives,cli)
 	@echo "  LD    $@"

@@ -5,7 +5,7 @@
 
 /* The tests build a program of the next format out of this one (Makefile). */
 #ifndef GODWIT_FORMAT
-#define GODWIT_FORMAT 13
+#define GODWIT_FORMAT 14
 #endif
 
 uint32_t format_own(void)

@@ -65,7 +65,8 @@ V0_3 = Release("0.3.0", "bc7957e3", 9)
 V0_4 = Release("0.4.0", "f4743430", 10)
 V0_5 = Release("0.5.0", "a4bd511d", 11)
 V0_6 = Release("0.6.0", "2f23eae3", 12)
-RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6)
+V0_7 = Release("0.7.0", "f2fab0c0", 13)
+RELEASES = (V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7)
 
 
 def _build(commit: str, target: str, optimization: str, path: str) -> None:
