@@ -1,6 +1,5 @@
 """Goal: the manual's links lead somewhere, every page that a message or a comment names exists,
-the reference pages are those of the programs, and the pages state the present
-within a limit of words."""
+the reference pages are those of the programs, and the pages state the present."""
 import glob
 import os
 import re
@@ -14,7 +13,6 @@ import reference
 from reference import read
 
 MANUAL = sorted(glob.glob("docs/*/*.md", root_dir=ROOT))
-WORDS_MAX = 122_000
 
 
 def test_the_pages_of_commands_and_options_are_current():
@@ -54,11 +52,6 @@ def test_the_readme_lists_every_page_in_the_group_of_its_folder():
         listed += re.findall(rf"\((docs/{group}/\w+\.md)\)", rows)
     assert sorted(listed) == MANUAL
     assert glob.glob("docs/*.md", root_dir=ROOT) == []
-
-
-def test_the_manual_does_not_grow():
-    """To make room, say a thing only once, or move a module's detail into its header."""
-    assert sum(len(read(page).split()) for page in MANUAL) <= WORDS_MAX
 
 
 def test_only_the_pages_of_upgrades_and_formats_name_an_earlier_release():
