@@ -20,7 +20,10 @@ struct codec {
     uint8_t k, m;
     uint8_t l;       /* of m, local; 0: Reed-Solomon */
     uint8_t *matrix; /* (k + m) x k, the identity on top */
-    uint8_t *tables; /* of the m parity rows */
+    /* Of the parity rows that are no plain XOR, so of the last m - l. Only
+     * isa-l knows their layout, which differs between its releases and between
+     * processors. So nothing may point into the middle of them. */
+    uint8_t *tables;
 };
 
 static pthread_mutex_t codecs_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -42,7 +45,8 @@ static struct codec *codec_new(unsigned k, unsigned m, unsigned l)
         gf_gen_cauchy1_matrix(c->matrix, (int)(k + m), (int)k);
     }
     if (m > 0) {
-        ec_init_tables((int)k, (int)m, c->matrix + k * k, c->tables);
+        ec_init_tables((int)k, (int)(m - l), c->matrix + (k + l) * k,
+                       c->tables);
     }
     return c;
 }
@@ -148,9 +152,7 @@ static void encode_local(const struct codec *c, size_t len,
 
     for (size_t at = 0; at < len; at += slice) {
         size_t n = len - at < slice ? len - at : slice;
-        apply_slice(c->k, globals, at, n,
-                    c->tables + (size_t)TABLE_BYTES * c->k * c->l, data,
-                    parity + c->l);
+        apply_slice(c->k, globals, at, n, c->tables, data, parity + c->l);
         for (unsigned j = 0; j < c->l; j++) {
             xor_slice(size, at, n, data + j * size, parity[j]);
         }
