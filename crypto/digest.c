@@ -500,31 +500,51 @@ static uint64_t gf2_multiply(uint64_t a, uint64_t b, uint64_t poly,
     return product;
 }
 
+static const uint64_t crc_polys[DIGEST_KINDS] = {
+    [DIGEST_CRC32] = 0xedb88320u,
+    [DIGEST_CRC32C] = 0x82f63b78u,
+    [DIGEST_CRC64NVME] = CRC64_POLY};
+
+/* crc_shifts[kind][i] carries a CRC over 2^i bytes. Drives combine the CRCs of
+ * all blocks that they write, so these are computed only once. */
+static uint64_t crc_shifts[DIGEST_KINDS][64];
+static pthread_once_t crc_shifts_once = PTHREAD_ONCE_INIT;
+
+static void crc_shifts_start(void)
+{
+    for (int kind = DIGEST_CRC32; kind < DIGEST_KINDS; kind++) {
+        unsigned width = (unsigned)digest_size((enum digest_kind)kind) * 8;
+        uint64_t shift = (uint64_t)1 << (width - 1) >> 8; /* x^8, one byte */
+        for (unsigned i = 0; i < 64; i++) {
+            crc_shifts[kind][i] = shift;
+            shift = gf2_multiply(shift, shift, crc_polys[kind], width);
+        }
+    }
+}
+
 /* The CRC of A followed by B, from @a, @b and the length of B. */
 static uint64_t crc_join(enum digest_kind kind, uint64_t a, uint64_t b,
                          uint64_t b_len)
 {
-    static const uint64_t polys[DIGEST_KINDS] = {
-        [DIGEST_CRC32] = 0xedb88320u,
-        [DIGEST_CRC32C] = 0x82f63b78u,
-        [DIGEST_CRC64NVME] = CRC64_POLY};
     unsigned width = (unsigned)digest_size(kind) * 8;
-    uint64_t poly = polys[kind];
-    uint64_t top = (uint64_t)1 << (width - 1);
-    uint64_t shift = top;       /* x^0 */
-    uint64_t square = top >> 8; /* x^8, one byte */
 
-    CHECK(poly != 0);
-    if (a == 0) {
-        return b;
+    CHECK(digest_is_crc(kind));
+    pthread_once(&crc_shifts_once, crc_shifts_start);
+    for (; a != 0 && b_len != 0; b_len &= b_len - 1) {
+        a = gf2_multiply(a, crc_shifts[kind][__builtin_ctzll(b_len)],
+                         crc_polys[kind], width);
     }
-    for (; b_len > 0; b_len >>= 1) {
-        if (b_len & 1) {
-            shift = gf2_multiply(shift, square, poly, width);
-        }
-        square = gf2_multiply(square, square, poly, width);
-    }
-    return gf2_multiply(a, shift, poly, width) ^ b;
+    return a ^ b;
+}
+
+uint32_t crc32c_combine(uint32_t a, uint32_t b, uint64_t b_len)
+{
+    return (uint32_t)crc_join(DIGEST_CRC32C, a, b, b_len);
+}
+
+uint64_t crc64nvme_combine(uint64_t a, uint64_t b, uint64_t b_len)
+{
+    return crc_join(DIGEST_CRC64NVME, a, b, b_len);
 }
 
 uint64_t digest_update_crc64(struct digest *d, const void *p, size_t len)

@@ -81,6 +81,10 @@ uint32_t *digest_md5_skip(struct digest *d, size_t len);
  * use these CRCs. */
 uint32_t crc32c(uint32_t crc, const void *p, size_t len);
 uint64_t crc64nvme(uint64_t crc, const void *p, size_t len);
+/* These functions return the CRC of a string whose first part has the CRC @a,
+ * and whose remaining @b_len bytes have the CRC @b. */
+uint32_t crc32c_combine(uint32_t a, uint32_t b, uint64_t b_len);
+uint64_t crc64nvme_combine(uint64_t a, uint64_t b, uint64_t b_len);
 
 /* Computes the CRC of the concatenation of two byte strings. @a is the CRC of
  * the first string, @b is the CRC of the second string, and @b_len is the

@@ -278,6 +278,15 @@ static void combined_crcs_are_those_of_the_whole(void **state)
             assert_memory_equal(a, want, size);
         }
     }
+    for (size_t i = 0; i < sizeof cuts / sizeof cuts[0]; i++) {
+        size_t cut = cuts[i], rest = 100000 - cut;
+        assert_int_equal(
+            crc32c_combine(crc32c(0, p, cut), crc32c(0, p + cut, rest), rest),
+            crc32c(0, p, 100000));
+        assert_int_equal(crc64nvme_combine(crc64nvme(0, p, cut),
+                                           crc64nvme(0, p + cut, rest), rest),
+                         crc64nvme(0, p, 100000));
+    }
     free(p);
 }
 
