@@ -1,25 +1,15 @@
 #include "erasure/lrc.h"
 
-#include <isa-l/erasure_code.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/number.h"
+#include "erasure/field.h"
 #include "erasure/geometry.h"
 
 /* 2^17 generates GF(16) in GF(256): (256 - 1) / (16 - 1). */
 #define SUBFIELD_STEP 17
-
-static uint8_t power_of_2(unsigned exponent)
-{
-    uint8_t p = 1;
-
-    while (exponent-- > 0) {
-        p = gf_mul(p, 2);
-    }
-    return p;
-}
 
 void lrc_matrix(unsigned k, unsigned l, unsigned g, uint8_t *out)
 {
@@ -31,13 +21,13 @@ void lrc_matrix(unsigned k, unsigned l, unsigned g, uint8_t *out)
     size = k / l;
     memset(out, 0, (size_t)(k + l + g) * k);
     for (unsigned i = 0; i < k; i++) {
-        uint8_t c = power_of_2(i / size + SUBFIELD_STEP * (i % size));
+        uint8_t c = field_power_of_2(i / size + SUBFIELD_STEP * (i % size));
         uint8_t power = c;
         out[i * k + i] = 1;
         out[(k + i / size) * k + i] = 1;
         for (unsigned r = 0; r < g; r++) {
             out[(k + l + r) * k + i] = power;
-            power = gf_mul(power, c);
+            power = field_mul(power, c);
         }
     }
 }
