@@ -17,7 +17,7 @@ elif [ "${archived#?Format}" = "$archived" ]; then
 elif [ -e .git ] && commit=$(git rev-parse --verify HEAD 2>/dev/null); then
     # The release check writes these two while it tests the commit. No program is built from them.
     changes=$(git --no-optional-locks status --porcelain --untracked-files=no -- \
-        . ':!release-check' ':!tests/fuzz/corpus')
+        . ':!tests/release-check' ':!tests/fuzz/corpus')
     printf '%.10s%s\n' "$commit" "${changes:+-modified}"
 else
     echo unknown

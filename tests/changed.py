@@ -52,7 +52,7 @@ FOUNDATION = ("Makefile", "packaging/hardening.sh", "tests/run.py", "tests/prelo
 RUN_SEPARATELY = ("bench/", "tests/faults/", "tests/fresh/", "tests/fuzz/", "tests/interop/", "tests/journey/",
                   "tests/seeded/", "tests/soak/", "python/", "tests/python/")
 # Checks write these tracked files, and no test depends on them. They are pathspecs of git.
-WITHOUT_RECORDS = (".", ":!release-check", ":!tests/fuzz/corpus")
+WITHOUT_RECORDS = (".", ":!tests/release-check", ":!tests/fuzz/corpus")
 
 
 def lines_of(*command: str) -> list[str]:

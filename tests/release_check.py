@@ -6,7 +6,7 @@ usage: make release-check [STAGES="STAGE-OR-PART ..."]
 
 A part that has passed on this commit or an ancestor is not run again, except for the ordinary tests
 that reach what has changed since. Any other part resumes with the test programs that have not passed.
-The whole record is release-check/VERSION.json. Commit it with the fuzzers' corpus, at any time: such
+The whole record is tests/release-check/VERSION.json. Commit it with the fuzzers' corpus, at any time: such
 a commit changes no source. The exit status is 0 only if all parts have passed.
 """
 from __future__ import annotations
@@ -36,7 +36,7 @@ from release_parts import PARTS, Part  # noqa: E402
 NARROWING = ("MAKE", "MFLAGS", "TESTS", "TEST_SAN", "SAN", "CFLAGS", "SIM_SECONDS", "MODEL_", "BENCH_",
              "PYTEST_ADDOPTS", "BELOW", "FUZZ", "FRESH_PART", "GODWIT_KILLS", "GODWIT_SAMPLE", "GODWIT_EDGE",
              "ASAN_OPTIONS", "UBSAN_OPTIONS", "TSAN_OPTIONS")
-FOLDER = pathlib.Path("release-check")  # `make clean` leaves it alone.
+FOLDER = pathlib.Path("tests/release-check")  # `make clean` leaves it alone.
 NOT_RUN, UNFINISHED, FAILED, PASSED = "not run", "did not finish", "failed", "passed"
 BEHIND = "must test the changes since it passed"
 # How tests/run.py, also that of a release, and tests/run_fuzz.sh report one program.

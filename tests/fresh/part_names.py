@@ -18,4 +18,4 @@ PATTERNS = {
     "rest": r"",
 }
 NAMES = list(PATTERNS)
-TAKEN = pathlib.Path("release-check/taken.json")
+TAKEN = pathlib.Path("tests/release-check/taken.json")

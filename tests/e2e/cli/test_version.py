@@ -80,7 +80,7 @@ def test_a_new_commit_compiles_only_the_main_files(source):
 
 
 def test_what_the_release_check_writes_does_not_modify_a_commit(source):
-    records = [source / "release-check/1.0.json", source / "tests/fuzz/corpus/fuzz_a.tar.xz"]
+    records = [source / "tests/release-check/1.0.json", source / "tests/fuzz/corpus/fuzz_a.tar.xz"]
     for path in records:
         path.parent.mkdir(parents=True)
         path.touch()

@@ -94,27 +94,27 @@ def test_a_mend_repeats_the_failure_and_what_reaches_the_change(check):
 def test_one_file_carries_the_record_but_not_to_another_branch_or_version(check, monkeypatch):
     commit()
     check()
-    sh("git clone -q . ../other && mkdir ../other/release-check && cp release-check/1.0.json ../other/release-check")
+    sh("git clone -q . ../other && mkdir ../other/tests/release-check && cp tests/release-check/1.0.json ../other/tests/release-check")
     monkeypatch.chdir("../other")
     assert check() == (0, [])
     commit("sed -i s/1.0/1.1/ Makefile")
     assert check("soak") == (1, ["soak60"])
-    sh("git checkout -q HEAD~2 && cp ../project/release-check/1.0.json release-check")
+    sh("git checkout -q HEAD~2 && cp ../project/tests/release-check/1.0.json tests/release-check")
     assert check("soak") == (1, ["soak60"]) and "is no ancestor" in check.said
 
 
 def test_a_fresh_clone_resumes_from_the_committed_record(check, monkeypatch):
     check("tests")
     check("thread", KILL=B)
-    commit("touch release-check/taken.json release-check/1.0.new")
-    assert sh("git ls-files release-check") == "release-check/1.0.json", "the logs and the lock stay out"
+    commit("touch tests/release-check/taken.json tests/release-check/1.0.new")
+    assert sh("git ls-files tests/release-check") == "tests/release-check/1.0.json", "the logs and the lock stay out"
     sh("git clone -q . ../other")
     monkeypatch.chdir("../other")
     assert check("--show") == (1, []) and "tests passed" in check.said
     assert check("thread") == (1, [B, C])
     commit()
     assert check() == (0, ["soak60"])
-    assert sh("git diff --numstat").split() == ["2", "0", "release-check/1.0.json"], "its attempt, and what it has left"
+    assert sh("git diff --numstat").split() == ["2", "0", "tests/release-check/1.0.json"], "its attempt, and what it has left"
 
 
 def test_the_record_and_the_corpus_are_no_sources(check, monkeypatch):
