@@ -225,7 +225,7 @@ static int gather_shard(struct copies *c, struct segment *g,
     struct record_bytes *r = &c->bytes[c->count];
     struct shard_copy *copy;
     struct err err = {{0}};
-    int status = reader_read_record(s, g, e, r, &err);
+    int status = record_read(s, g, e, r, &err);
 
     if (status != 0) {
         if (store_is_fatal(status)) {

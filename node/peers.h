@@ -133,6 +133,13 @@ void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 bool peers_get_now(struct peers *p, uint16_t drive,
                    const struct shard_get *get);
 
+/* Examines a shard on any drive, like shard_store_examine. done() gets the
+ * errors of peers_get, but ERR_NOT_FOUND always means that the drive lacks the
+ * shard, because an unknown drive gives ERR_IO. If the drive's server, or the
+ * relay to it, runs a release before 0.8, nothing is sent, and done() gets
+ * ERR_UNSUPPORTED at once. */
+void peers_examine(struct peers *p, uint16_t drive, struct shard_examine *e);
+
 struct shard_send {
     struct shard_info shard;
     uint16_t target; /* a drive */

@@ -34,6 +34,7 @@ struct peer_server {
     uint64_t polled_ms;        /* its last direct answer to STATS */
     uint64_t heard_ms;         /* its last peers_heard */
     atomic_bool knows_background;
+    atomic_bool lacks_examine; /* its last answer to STATS has said so */
     struct peer_poll direct, relayed;
     bool is_cut_off;    /* the last direct poll has failed, */
     struct err why_cut; /* for this reason */

@@ -214,7 +214,7 @@ void scrub_round(struct shard_store *s)
             wrapped = true;
         }
         s->scrub.at = info.key;
-        reader_verify(s, &info.key, true, &span, &err);
+        record_verify(s, &info.key, true, &span, &err);
         done += span + 1;
         count_read(s, span);
         s->scrub.unsaved = true;

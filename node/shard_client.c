@@ -24,10 +24,11 @@ struct asked {
     struct shard_route route;
     uint64_t began_ms;
     uint8_t head[SHARD_CLIENT_HEAD_MAX];
-    struct shard_put *put; /* one of the four */
+    struct shard_put *put; /* one of the five */
     struct shard_get *get;
     struct shard_delete *del;
     struct shard_send *send;
+    struct shard_examine *examine;
 };
 
 /* What object/ knows to handle; all else is a drive that failed. In particular
@@ -116,6 +117,18 @@ static int check_got(const struct asked *x, struct err *err)
     return 0;
 }
 
+/* A damaged answer is ERR_IO, because the shard itself may be good. */
+static int take_digest(const struct asked *x, struct err *err)
+{
+    const struct buf *head = &x->call.reply_head;
+
+    if (shard_digest_decode(head->data, head->len, &x->ask, &x->examine->digest,
+                            err) != 0) {
+        return err_wrap(err, ERR_IO, "drive %u", (unsigned)x->ask.drive);
+    }
+    return 0;
+}
+
 /* Does the status come from the other end, for all that is known here? */
 static bool has_answered(int status)
 {
@@ -135,6 +148,7 @@ static bool has_answered(int status)
 static void on_answer(struct net_call *c)
 {
     struct asked *x = LIST_OF(c, struct asked, call);
+    bool only_reads = x->get != NULL || x->examine != NULL;
     int status = as_shard_error(c->status);
 
     CHECK_OBJ(x, ASKED_MAGIC);
@@ -147,9 +161,12 @@ static void on_answer(struct net_call *c)
             err_wrap(&c->err, status, "drive %u", (unsigned)x->ask.drive);
         }
     }
+    if (status == 0 && x->examine != NULL) {
+        status = take_digest(x, &c->err);
+    }
     buf_free(&c->reply_head);
     buf_free(&c->reply_body);
-    if (x->get != NULL && turn_to_relay(&x->route, c->status, x->began_ms)) {
+    if (only_reads && turn_to_relay(&x->route, c->status, x->began_ms)) {
         call(x);
         return;
     }
@@ -159,6 +176,8 @@ static void on_answer(struct net_call *c)
         x->get->done(x->get, status, &c->err);
     } else if (x->send != NULL) {
         x->send->done(x->send, status, &c->err);
+    } else if (x->examine != NULL) {
+        x->examine->done(x->examine, status, &c->err);
     } else {
         x->del->done(x->del, status, &c->err);
     }
@@ -255,6 +274,16 @@ void shard_client_send(const struct shard_route *r, struct shard_send *send)
 
     x->send = send;
     x->route.timeout_ms *= 2; /* it is a get and a put */
+    call(x);
+}
+
+void shard_client_examine(const struct shard_route *r, struct shard_examine *e)
+{
+    struct shard_ask a = {
+        .verb = SHARD_EXAMINE, .key = e->key, .only_header = e->only_header};
+    struct asked *x = asked_new(r, &a);
+
+    x->examine = e;
     call(x);
 }
 

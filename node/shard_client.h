@@ -1,7 +1,7 @@
 /* shard_client.h: the shard verbs asked of another server.
  *
- * The asking end of the shard protocol (shard_wire.h). put, get and delete
- * never wait: done() comes on a thread of the net, or at once on the caller's,
+ * The asking end of the shard protocol (shard_wire.h). Requests with a done()
+ * never wait: it comes on a thread of the net, or at once on the caller's,
  * and always within the time given. The others wait.
  *
  * Errors are those of shard_store.h, ERR_TIMEOUT, ERR_BUSY, and ERR_IO for all
@@ -42,6 +42,7 @@ void shard_client_put(const struct shard_route *r, struct shard_put *put);
 void shard_client_get(const struct shard_route *r, struct shard_get *get);
 void shard_client_delete(const struct shard_route *r, struct shard_delete *del);
 void shard_client_send(const struct shard_route *r, struct shard_send *send);
+void shard_client_examine(const struct shard_route *r, struct shard_examine *e);
 
 /* @verb is SHARD_STAT or SHARD_VERIFY. */
 int shard_client_info(const struct shard_route *r, enum shard_verb verb,

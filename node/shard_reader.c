@@ -25,13 +25,6 @@ struct reader {
     struct record_header header;
 };
 
-/* Where a shard is; the segment has a ref. */
-struct found {
-    struct segment *g;
-    struct segment_entry e;
-    uint64_t turn;
-};
-
 /* Close the segment handle that was not used for the longest time. Lock held,
  * and kept: closing a file that was only read does no I/O. */
 static void close_oldest_reader(struct shard_store *s)
@@ -53,8 +46,7 @@ static void close_oldest_reader(struct shard_store *s)
     }
 }
 
-/* Lock held; takes a ref on success. */
-static int find(struct shard_store *s, const struct shard_key *key,
+int reader_find(struct shard_store *s, const struct shard_key *key,
                 struct found *out, struct err *err)
 {
     const struct index_entry *x;
@@ -84,8 +76,7 @@ static int find(struct shard_store *s, const struct shard_key *key,
     return 0;
 }
 
-/* Lock held. */
-static void unref(struct shard_store *s, const struct found *f)
+void reader_unref(struct shard_store *s, const struct found *f)
 {
     struct segment *g = f->g;
     bool awaited = f->turn < g->awaited_before;
@@ -151,7 +142,7 @@ static int open_reader(struct shard_store *s, struct segment *g,
     return 0;
 }
 
-static bool header_is_of(const struct record_header *h, const struct found *f)
+bool reader_header_is_of(const struct record_header *h, const struct found *f)
 {
     return h->type == RECORD_SHARD && h->length == f->e.length &&
            h->sequence == f->g->header.sequence &&
@@ -342,7 +333,7 @@ static int read_range(struct reader *r, const struct found *f,
         return status;
     }
     if (record_header_decode(r->head, data, &r->header, NULL) != 0 ||
-        !header_is_of(&r->header, f)) {
+        !reader_header_is_of(&r->header, f)) {
         return corrupt(r, f, "a record header", err);
     }
     if (!check_blocks(&c, r->header.block_crc)) {
@@ -409,8 +400,7 @@ static int read_past_cache(struct reader *r, const struct found *f,
 
 /* ---- serving ---- */
 
-/* A read failed: is it one bad place, or the drive? 0 for a bad place. */
-static int suspect(struct shard_store *s)
+int reader_check_drive(struct shard_store *s)
 {
     struct err err;
     int status =
@@ -435,13 +425,13 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
     struct shard_store *s = r->s;
     struct drive_file *file;
     struct found f;
-    int status = find(s, &get->key, &f, err);
+    int status = reader_find(s, &get->key, &f, err);
 
     if (status != 0) {
         return status;
     }
     if (!is_within(get, &f)) {
-        unref(s, &f);
+        reader_unref(s, &f);
         return err_set(err, ERR_RANGE,
                        "drive %u: the range at offset %u with length %u is "
                        "outside a shard of %u bytes",
@@ -455,7 +445,8 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
     } else if (status == 0) {
         status = read_range(r, &f, file, get, err);
     }
-    if (store_is_fatal(status) && (status == ERR_CORRUPT || suspect(s) == 0)) {
+    if (store_is_fatal(status) &&
+        (status == ERR_CORRUPT || reader_check_drive(s) == 0)) {
         store_report_bad(s, f.g, &f.e);
     }
     if (status != 0 && status != ERR_CORRUPT) {
@@ -463,7 +454,7 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
                           (unsigned)s->drive, (unsigned)f.g->number);
     }
     pthread_mutex_lock(&s->mutex);
-    unref(s, &f);
+    reader_unref(s, &f);
     return status;
 }
 
@@ -492,11 +483,13 @@ void reader_answer(struct reader *r, struct shard_get *get)
     int status;
 
     s->gets_busy++;
-    status = serve(r, get, &err);
+    status = get->examine != NULL
+                 ? record_examine(s, r->sweep, get->examine, &err)
+                 : serve(r, get, &err);
     s->gets_busy--;
     s->gets_waiting--;
     s->background_gets -= r->sweep != NULL;
-    s->count_gets += status == 0;
+    s->count_gets += status == 0 && get->examine == NULL;
     pthread_cond_broadcast(&s->quiet_cond);
     pthread_mutex_unlock(&s->mutex);
     get->done(get, status, &err);
@@ -584,7 +577,7 @@ bool shard_store_get_now(struct shard_store *s, const struct shard_get *get)
         return false;
     }
     pthread_mutex_lock(&s->mutex);
-    if (find(s, &get->key, &f, NULL) != 0) {
+    if (reader_find(s, &get->key, &f, NULL) != 0) {
         pthread_mutex_unlock(&s->mutex);
         return false;
     }
@@ -602,134 +595,7 @@ bool shard_store_get_now(struct shard_store *s, const struct shard_get *get)
         s->count_gets += good;
         pthread_cond_broadcast(&s->quiet_cond);
     }
-    unref(s, &f);
+    reader_unref(s, &f);
     pthread_mutex_unlock(&s->mutex);
     return good;
-}
-
-void record_bytes_free(struct record_bytes *r)
-{
-    if (r->pages != NULL) {
-        mem_pages_free(r->pages, r->span);
-        r->pages = NULL;
-    }
-}
-
-/* Read unit by unit what cannot be read at once; zeros for what cannot be
- * read at all. Not 0 when it is the drive that fails. */
-static int read_piecewise(struct shard_store *s, struct drive_file *file,
-                          uint64_t offset, struct record_bytes *out)
-{
-    bool any = false;
-
-    for (uint32_t at = 0; at < out->span; at += SEGMENT_UNIT) {
-        struct iovec iov = {out->pages + at, SEGMENT_UNIT};
-        if (reader_read_all(s, file, &iov, 1, offset + at, NULL) == 0) {
-            any = true;
-        } else {
-            memset(out->pages + at, 0, SEGMENT_UNIT);
-        }
-    }
-    return any ? 0 : suspect(s);
-}
-
-static uint32_t count_bad_blocks(const struct record_bytes *r)
-{
-    const uint8_t *p = r->pages + record_data_offset(r->header.length);
-    uint32_t bad = 0;
-
-    for (uint32_t i = 0, left = r->header.length; left > 0; i++) {
-        uint32_t n = left < SHARD_BLOCK ? left : SHARD_BLOCK;
-        bad += crc32c(0, p, n) != r->header.block_crc[i];
-        p += n;
-        left -= n;
-    }
-    return bad;
-}
-
-int reader_read_record(struct shard_store *s, struct segment *g,
-                       const struct segment_entry *e, struct record_bytes *out,
-                       struct err *err)
-{
-    struct found f = {.g = g, .e = *e};
-    uint64_t offset = (uint64_t)e->unit * SEGMENT_UNIT;
-    struct drive_file *file;
-    int status;
-
-    memset(out, 0, sizeof *out);
-    out->span = record_span(e->length);
-    out->pages = mem_pages(out->span);
-    if (out->pages == NULL) {
-        return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
-    }
-    status =
-        s->ops->open(s->ops->data, s->path, g->name, DRIVE_DIRECT, &file, err);
-    if (status == 0) {
-        struct iovec iov = {out->pages, out->span};
-
-        if (reader_read_all(s, file, &iov, 1, offset, err) != 0) {
-            status = read_piecewise(s, file, offset, out);
-        }
-        s->ops->close(s->ops->data, file);
-    }
-    if (status != 0) {
-        record_bytes_free(out);
-        return err_wrap(err, store_is_fatal(status) ? ERR_IO : status, "%s",
-                        g->name);
-    }
-    out->header_good =
-        record_header_decode(out->pages, record_header_bytes(e->length),
-                             &out->header, NULL) == 0 &&
-        header_is_of(&out->header, &f);
-    out->bad_blocks =
-        out->header_good ? count_bad_blocks(out) : record_blocks(e->length);
-    if (out->bad_blocks > 0) {
-        pthread_mutex_lock(&s->mutex);
-        s->count_corrupt += out->bad_blocks;
-        pthread_mutex_unlock(&s->mutex);
-    }
-    return 0;
-}
-
-int reader_verify(struct shard_store *s, const struct shard_key *key,
-                  bool report, uint32_t *span, struct err *err)
-{
-    struct record_bytes r;
-    struct found f;
-    int status;
-
-    *span = 0;
-    pthread_mutex_lock(&s->mutex);
-    status = find(s, key, &f, err);
-    if (status == 0) {
-        s->gets_busy++;
-    }
-    pthread_mutex_unlock(&s->mutex);
-    if (status != 0) {
-        return status;
-    }
-    status = reader_read_record(s, f.g, &f.e, &r, err);
-    if (status == 0) {
-        *span = r.span;
-        if (r.bad_blocks > 0) {
-            status = err_set(err, ERR_CORRUPT,
-                             "drive %u: segment %08x at unit %u: %u of %u "
-                             "blocks have wrong checksums",
-                             (unsigned)s->drive, (unsigned)f.g->number,
-                             (unsigned)f.e.unit, (unsigned)r.bad_blocks,
-                             (unsigned)record_blocks(f.e.length));
-        }
-        record_bytes_free(&r);
-    } else if (status == ERR_IO) {
-        suspect(s);
-    }
-    if (report && (status == ERR_CORRUPT || status == ERR_IO)) {
-        store_report_bad(s, f.g, &f.e);
-    }
-    pthread_mutex_lock(&s->mutex);
-    unref(s, &f);
-    s->gets_busy--;
-    pthread_cond_broadcast(&s->quiet_cond);
-    pthread_mutex_unlock(&s->mutex);
-    return status;
 }

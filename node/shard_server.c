@@ -65,6 +65,7 @@ struct task {
         struct shard_put put;
         struct shard_get get;
         struct shard_delete del;
+        struct shard_examine examine;
         struct work work;
     };
 };
@@ -323,6 +324,32 @@ static int begin_get(struct task *t, struct err *err)
     return 0;
 }
 
+/* ---- examine ---- */
+
+static void on_examined(struct shard_examine *e, int status,
+                        const struct err *err)
+{
+    struct task *t = LIST_OF(e, struct task, examine);
+    uint8_t head[SHARD_DIGEST_BYTES] = {0};
+
+    CHECK_OBJ(t, TASK_MAGIC);
+    if (status == 0) {
+        shard_digest_encode(&t->ask, &e->digest, head);
+    }
+    answer(t->server, t->request, status, err, head,
+           status == 0 ? sizeof head : 0);
+    task_free(t);
+}
+
+static int begin_examine(struct task *t)
+{
+    t->examine = (struct shard_examine){.key = t->ask.key,
+                                        .only_header = t->ask.only_header,
+                                        .done = on_examined};
+    shard_store_examine(t->store, &t->examine);
+    return 0;
+}
+
 /* ---- verify ---- */
 
 static bool is_late(const struct net_request *r)
@@ -439,6 +466,8 @@ static int begin(struct task *t, bool *ended, struct err *err)
             return begin_delete(t);
         case SHARD_VERIFY:
             return begin_verify(t, err);
+        case SHARD_EXAMINE:
+            return begin_examine(t);
         case SHARD_STAT:
             rc = stat_shard(t, err);
             break;

@@ -2,9 +2,10 @@
  *
  * This is the server side of the shard protocol (shard_wire.h): each NET_SHARD
  * frame becomes a shard_store call. Nothing blocks the network threads. They
- * answer a get of intact bytes in the page cache. Other gets, puts and deletes
- * are answered from the drive's thread, and a verify runs on a worker. Expired
- * requests are not started, and a put with a wrong checksum is refused.
+ * answer a get of intact bytes in the page cache. Other gets, puts, deletes and
+ * examinations are answered from the drive's thread, and a verify runs on a
+ * worker. Expired requests are not started, and a put with a wrong checksum is
+ * refused.
  *
  * Only cluster members are served. A reply can carry any error of
  * shard_store.h, or one of these:

@@ -281,6 +281,20 @@ void shard_store_get(struct shard_store *s, struct shard_get *g)
     }
 }
 
+static void on_examined(struct shard_get *g, int status, const struct err *err)
+{
+    g->examine->done(g->examine, status, err);
+}
+
+/* It waits among the background gets, and so shares their order and limits. */
+void shard_store_examine(struct shard_store *s, struct shard_examine *e)
+{
+    CHECK(e->done != NULL);
+    e->get = (struct shard_get){
+        .key = e->key, .background = true, .done = on_examined, .examine = e};
+    shard_store_get(s, &e->get);
+}
+
 struct listing {
     struct shard_info *out;
     size_t max;
@@ -347,7 +361,7 @@ int shard_store_verify(struct shard_store *s, const struct shard_key *key,
 {
     uint32_t span;
 
-    return reader_verify(s, key, false, &span, err);
+    return record_verify(s, key, false, &span, err);
 }
 
 void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)

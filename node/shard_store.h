@@ -47,9 +47,11 @@
 
 #include "base/err.h"
 #include "base/list.h"
+#include "erasure/summary.h"
 
 struct buf;
 struct drive_ops;
+struct shard_examine;
 struct shard_store;
 
 /* Identifies a shard by its 128-bit chunk id (object/manifest.h) and its slot.
@@ -158,7 +160,27 @@ struct shard_get {
     bool is_last_resort; /* see peers_get */
     void (*done)(struct shard_get *g, int status, const struct err *err);
     struct list_node node;
-    uint64_t place; /* private */
+    uint64_t place;                /* private */
+    struct shard_examine *examine; /* private; NULL in the caller's gets */
+};
+
+/* What stands for a shard's bytes when the shards of a chunk are compared. */
+struct shard_digest {
+    uint32_t length;
+    uint64_t crc64; /* CRC64NVME */
+    struct summary summary;
+    /* True if the checksum of every block is the CRC32C of zeros. */
+    bool may_be_zeros;
+};
+
+struct shard_examine {
+    struct shard_key key;
+    /* If this is true, only the record's header is read and checked. The
+     * digest's crc64 and summary are then zero. */
+    bool only_header;
+    struct shard_digest digest; /* filled before done(0) */
+    void (*done)(struct shard_examine *e, int status, const struct err *err);
+    struct shard_get get; /* private */
 };
 
 struct shard_delete {
@@ -183,6 +205,11 @@ void shard_store_get(struct shard_store *s, struct shard_get *g);
  * and are intact. If it returns false, @g->out is undefined and no error is
  * reported, and the caller should fall back to shard_store_get. */
 bool shard_store_get_now(struct shard_store *s, const struct shard_get *g);
+/* Queues background work that reads a whole shard from the disk, past the
+ * system's cache, checks every block, and gives only its digest. Damage is
+ * noted as the scrub notes it. done() can get the errors of a get, and
+ * ERR_NOMEM. A request that waits takes no memory for the shard's bytes. */
+void shard_store_examine(struct shard_store *s, struct shard_examine *e);
 /* Queues a delete. A missing key is not an error. */
 void shard_store_delete(struct shard_store *s, struct shard_delete *d);
 

@@ -4,7 +4,8 @@
  *   writer  appends to the active segment, applies to the index, calls done()
  *           of puts and deletes                           (shard_writer.c)
  *   reader  several; gets                                 (shard_reader.c)
- *   sweep   background gets, while there are some         (shard_sweep.c)
+ *   sweep   background gets and examinations, while there are some
+ *                                                         (shard_sweep.c)
  *   supply  zeroes ahead of the writer, makes segments, watches the free
  *           space                                         (segment_supply.c)
  *   keeper  footers and their cache, compaction, wipes, scrub; notices a lost
@@ -250,7 +251,22 @@ void reader_wait_for_gets(struct shard_store *s, struct segment *g);
 /* At the end of the store. */
 void reader_free_spares(struct shard_store *s);
 
-/* A whole record in memory. */
+/* Where a shard is; the segment has a ref. */
+struct found {
+    struct segment *g;
+    struct segment_entry e;
+    uint64_t turn;
+};
+/* Lock held: looks up a shard, and takes a ref on success. */
+int reader_find(struct shard_store *s, const struct shard_key *key,
+                struct found *out, struct err *err);
+void reader_unref(struct shard_store *s, const struct found *f); /* lock held */
+bool reader_header_is_of(const struct record_header *h, const struct found *f);
+/* Call this after a failed read, with no lock held. It returns 0 if the drive
+ * still answers, so that only one place is bad. */
+int reader_check_drive(struct shard_store *s);
+
+/* record_check.c. A whole record in memory. */
 struct record_bytes {
     uint8_t *pages; /* mem_pages_free(pages, span) */
     uint32_t span;
@@ -263,14 +279,19 @@ void record_bytes_free(struct record_bytes *r);
 /* Read the record of @e in @g, which has a ref or is the caller's, past the
  * cache, and check it. 0 also when bad: see @out. ERR_IO, ERR_NOMEM. Blocks
  * that give read errors are zeros and count as bad. */
-int reader_read_record(struct shard_store *s, struct segment *g,
-                       const struct segment_entry *e, struct record_bytes *out,
-                       struct err *err);
+int record_read(struct shard_store *s, struct segment *g,
+                const struct segment_entry *e, struct record_bytes *out,
+                struct err *err);
 
 /* Read and check one shard; @span gets the bytes read. With @report, damage
  * goes to store_report_bad. */
-int reader_verify(struct shard_store *s, const struct shard_key *key,
+int record_verify(struct shard_store *s, const struct shard_key *key,
                   bool report, uint32_t *span, struct err *err);
+
+/* Lock held but let go: fills the digest of @e, reading through @sweep unless
+ * that is NULL. The caller is counted in gets_busy. */
+int record_examine(struct shard_store *s, struct sweep *sweep,
+                   struct shard_examine *e, struct err *err);
 
 /* The record @e of @g is damaged. Unless its shard was put again during the
  * read, this marks the shard and, if that is new, calls the callback of

@@ -30,6 +30,7 @@ static const struct verb {
     [SHARD_STATS] = {"stats", HEAD + CRC},
     [SHARD_VERIFY] = {"verify", HEAD + KEY + CRC},
     [SHARD_SEND] = {"send", HEAD + KEY + 12 + CRC},
+    [SHARD_EXAMINE] = {"examine", HEAD + KEY + 4 + CRC},
 };
 
 const char *shard_verb_name(uint8_t verb)
@@ -181,6 +182,9 @@ size_t shard_ask_encode(const struct shard_ask *a,
             store_u32(p + 4, a->length);
             store_u16(p + 8, a->target);
             break;
+        case SHARD_EXAMINE:
+            p[0] = a->only_header;
+            break;
         default:
             break;
     }
@@ -247,6 +251,15 @@ static int take_send(const uint8_t *p, struct shard_ask *a, struct err *err)
     return check_zero(p + 10, 2, a->verb, err);
 }
 
+static int take_examine(const uint8_t *p, struct shard_ask *a, struct err *err)
+{
+    a->only_header = p[0] == 1;
+    if (p[0] > 1) {
+        return bad(a->verb, "only header", p[0], err);
+    }
+    return check_zero(p + 1, 3, a->verb, err);
+}
+
 int shard_ask_decode(uint8_t type, const void *p, size_t len,
                      struct shard_ask *out, struct err *err)
 {
@@ -279,6 +292,8 @@ int shard_ask_decode(uint8_t type, const void *p, size_t len,
         rc = take_list(in + HEAD + KEY, &a, err);
     } else if (rc == 0 && a.verb == SHARD_SEND) {
         rc = take_send(in + HEAD + KEY, &a, err);
+    } else if (rc == 0 && a.verb == SHARD_EXAMINE) {
+        rc = take_examine(in + HEAD + KEY, &a, err);
     }
     if (rc == 0) {
         *out = a;
@@ -368,6 +383,60 @@ int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
         *out = i;
     }
     return rc;
+}
+
+_Static_assert(SHARD_DIGEST_BYTES == HEAD + KEY + 12 + SUMMARY_BYTES + CRC,
+               "shard_wire.h");
+
+void shard_digest_encode(const struct shard_ask *a,
+                         const struct shard_digest *d,
+                         uint8_t out[SHARD_DIGEST_BYTES])
+{
+    uint8_t *p = out + HEAD + KEY;
+
+    CHECK(a->verb == SHARD_EXAMINE);
+    put_head(out, SHARD_EXAMINE, 0);
+    out[2] = a->only_header;
+    out[3] = d->may_be_zeros;
+    put_key(out + HEAD, &a->key);
+    store_u32(p, d->length);
+    store_u64(p + 4, d->crc64);
+    memcpy(p + 12, d->summary.bytes, SUMMARY_BYTES);
+    put_crc(out, SHARD_DIGEST_BYTES - CRC);
+}
+
+int shard_digest_decode(const void *p, size_t len, const struct shard_ask *a,
+                        struct shard_digest *out, struct err *err)
+{
+    const uint8_t *in = p, *fields;
+    uint8_t key[KEY];
+    struct shard_digest d;
+    int rc = check_bytes(len, SHARD_DIGEST_BYTES, SHARD_EXAMINE, err);
+
+    if (rc == 0) {
+        rc = check_head(in, len, len, SHARD_EXAMINE, err);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    put_key(key, &a->key);
+    if (in[2] != a->only_header || memcmp(in + HEAD, key, KEY) != 0) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "shard examine: the reply belongs to another request");
+    }
+    if (in[3] > 1) {
+        return bad(SHARD_EXAMINE, "may be zeros", in[3], err);
+    }
+    fields = in + HEAD + KEY;
+    d = (struct shard_digest){.length = load_u32(fields),
+                              .crc64 = load_u64(fields + 4),
+                              .may_be_zeros = in[3] == 1};
+    memcpy(d.summary.bytes, fields + 12, SUMMARY_BYTES);
+    if (d.length < 1 || d.length > SHARD_BYTES_MAX) {
+        return bad(SHARD_EXAMINE, "length", d.length, err);
+    }
+    *out = d;
+    return 0;
 }
 
 #define PAGE_FIXED (HEAD + 4 + KEY)
@@ -551,7 +620,7 @@ int shard_stats_decode(const void *p, size_t len,
 void shard_stats_encode_body(const struct shard_store_stats *drives,
                              size_t count, struct buf *out)
 {
-    put_u8(out, SHARD_KNOWS_BACKGROUND);
+    put_u8(out, SHARD_KNOWS_BACKGROUND | SHARD_KNOWS_EXAMINE);
     for (const struct shard_store_stats *s = drives; s < drives + count; s++) {
         put_u64(out, s->disk);
         put_u64(out, s->file_system);

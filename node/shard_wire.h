@@ -43,6 +43,10 @@
  *                 28     4  length of the shard
  *                 32     2  that drive, of any server
  *                 34     2  zero
+ *   9 EXAMINE      4    20  key; the drive reads this shard as background work,
+ *                           and answers with its digest
+ *                 24     1  1: read only the record's header; 0: read it all
+ *                 25     3  zero
  *
  * A key is the u64 high and u64 low half of the chunk id, a u8 slot, and three
  * zeros. A question must have exactly its verb's length, and only a PUT may
@@ -68,6 +72,12 @@
  *                  5     3  zero
  *                  8    20  the last key that was examined; zeros at the end
  *                 28  28 n  shards in the order of hi, lo, slot
+ *   EXAMINE        2     1  as at offset 24 of the question
+ *                  3     1  1 if every block has the CRC32C of zeros, or else 0
+ *                  4    20  key
+ *                 24     4  length of the shard, 1..8388608
+ *                 28     8  its CRC64NVME; zero if only the header was read
+ *                 36    64  its summary (erasure/summary.h); likewise
  *   STATS          2     2  count of drives, at most 256
  *                  4        the drives
  *
@@ -85,8 +95,9 @@
  *
  * From 0.4.0 on, the answer to STATS has a body. Bit 0 of its first byte says
  * that the server knows the mark for background work, which is sent only to
- * such servers. From 0.5.0 on, these fields follow for each drive, in the same
- * order. Further bytes are ignored.
+ * such servers. Bit 1, from 0.8.0 on, says the same of EXAMINE. From 0.5.0 on,
+ * these fields follow for each drive, in the same order. Further bytes are
+ * ignored.
  *
  *   offset    size  field
  *        0   7 x 8  disk, file system, drives on that file system, the drive's
@@ -117,11 +128,12 @@ enum shard_verb {
     SHARD_DELETE = 3,
     SHARD_STAT = 4,
     SHARD_LIST = 5,
-    SHARD_STATS = 6,  /* statistics of all drives of the server */
-    SHARD_VERIFY = 7, /* read a whole shard and check it */
-    SHARD_SEND = 8,   /* put a shard on another drive, of any server */
+    SHARD_STATS = 6,   /* statistics of all drives of the server */
+    SHARD_VERIFY = 7,  /* read a whole shard and check it */
+    SHARD_SEND = 8,    /* put a shard on another drive, of any server */
+    SHARD_EXAMINE = 9, /* read a shard, and answer with its digest */
 };
-#define SHARD_VERBS 9
+#define SHARD_VERBS 10
 /* With this bit in its type, a request is for another server (shard_relay.h).
  * That server's id, a u32, then precedes the head. */
 #define SHARD_RELAYED 128
@@ -134,6 +146,7 @@ enum shard_verb {
  * up to 0.3 send no body, and refuse a request that is marked as background
  * work. */
 #define SHARD_KNOWS_BACKGROUND 1
+#define SHARD_KNOWS_EXAMINE 2 /* from release 0.8 on */
 
 /* ---- questions ---- */
 
@@ -159,6 +172,7 @@ struct shard_ask {
     bool background;   /* PUT, GET; a SEND always is */
     uint32_t body_crc; /* PUT: CRC32C of the body */
     uint16_t max;      /* LIST: 1..SHARD_LIST_MAX */
+    bool only_header;  /* EXAMINE */
 };
 
 /* Encodes a request and returns its length. */
@@ -179,6 +193,7 @@ const char *shard_verb_name(uint8_t verb);
 
 #define SHARD_GOT_BYTES 20
 #define SHARD_INFO_BYTES 36
+#define SHARD_DIGEST_BYTES 104
 
 /* The reply to GET. */
 struct shard_got {
@@ -196,6 +211,14 @@ void shard_info_encode(enum shard_verb verb, const struct shard_info *i,
                        uint8_t out[SHARD_INFO_BYTES]);
 int shard_info_decode(enum shard_verb verb, const void *p, size_t len,
                       struct shard_info *out, struct err *err);
+
+/* These two functions encode and decode the reply to the EXAMINE request @a.
+ * The decoder refuses a reply to any other request. */
+void shard_digest_encode(const struct shard_ask *a,
+                         const struct shard_digest *d,
+                         uint8_t out[SHARD_DIGEST_BYTES]);
+int shard_digest_decode(const void *p, size_t len, const struct shard_ask *a,
+                        struct shard_digest *out, struct err *err);
 
 /* The reply to LIST: one page of a drive's shards. @end is true on the last
  * page. If it is false, more pages follow, even if this one is short or empty.

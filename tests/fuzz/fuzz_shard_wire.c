@@ -75,6 +75,24 @@ static void answers(const uint8_t *p, size_t len)
     shard_info_decode(SHARD_VERIFY, p, len, &info, NULL);
 }
 
+/* The request is taken from the reply, so that the rest of it is reached. */
+static void digest(const uint8_t *p, size_t len)
+{
+    struct shard_ask a = {.verb = SHARD_EXAMINE};
+    uint8_t again[SHARD_DIGEST_BYTES];
+    struct shard_digest d;
+
+    if (len >= 24) {
+        a.only_header = p[2] != 0;
+        a.key = (struct shard_key){load_u64(p + 4), load_u64(p + 12), p[20]};
+    }
+    if (shard_digest_decode(p, len, &a, &d, NULL) == 0) {
+        CHECK(d.length >= 1 && d.length <= SHARD_BYTES_MAX);
+        shard_digest_encode(&a, &d, again);
+        CHECK(len == sizeof again && memcmp(again, p, len) == 0);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     uint8_t *p;
@@ -89,6 +107,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         store_u32(p + len - 4, crc32c(0, p, len - 4));
     }
     switch (data[0] & 0x0f) {
+        case 12:
+            digest(p, len);
+            break;
         case 13:
             page(p, len);
             break;

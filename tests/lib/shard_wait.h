@@ -21,6 +21,7 @@ struct shard_wait {
     struct shard_put put;
     struct shard_get get;
     struct shard_delete del;
+    struct shard_examine examine;
     struct latch latch;
     int status;
     struct err err;
@@ -52,6 +53,12 @@ static inline void shard_wait_delete_done(struct shard_delete *d, int status,
                                           const struct err *err)
 {
     shard_wait_end(LIST_OF(d, struct shard_wait, del), status, err);
+}
+
+static inline void shard_wait_examine_done(struct shard_examine *e, int status,
+                                           const struct err *err)
+{
+    shard_wait_end(LIST_OF(e, struct shard_wait, examine), status, err);
 }
 
 static inline void shard_wait_init(struct shard_wait *w)

@@ -372,6 +372,64 @@ static void an_answer_of_stat_is_not_one_of_verify(void **state)
     assert_string_equal(err.text, "shard stat: header: wrong checksum");
 }
 
+static void an_examination_has_the_documented_bytes(void **state)
+{
+    static const uint8_t two[1] = {2};
+    struct shard_ask ask = {
+        .verb = SHARD_EXAMINE, .drive = 7, .key = key, .only_header = true};
+    uint8_t head[SHARD_ASK_BYTES_MAX];
+    struct shard_ask back;
+    struct err err;
+
+    (void)state;
+    assert_int_equal(shard_ask_encode(&ask, head), 32);
+    assert_int_equal(head[1], 9);
+    assert_int_equal(load_u32(head + 24), 1);
+    assert_int_equal(shard_ask_decode(SHARD_EXAMINE, head, 32, &back, NULL), 0);
+    same_ask(&back, &ask);
+    assert_true(back.only_header);
+    assert_int_equal(decode_with(&ask, 24, two, 1, &err), ERR_BAD_INPUT);
+    assert_string_equal(err.text, "shard examine: only header: 2");
+    assert_int_equal(decode_with(&ask, 27, two, 1, &err), ERR_BAD_INPUT);
+}
+
+static void a_digest_is_taken_only_whole_and_for_its_request(void **state)
+{
+    struct shard_ask ask = {.verb = SHARD_EXAMINE, .key = key}, other = ask;
+    struct shard_digest d = {4096, 0x0102030405060708, {{9, [63] = 8}}, true};
+    uint8_t head[SHARD_DIGEST_BYTES];
+    struct shard_digest back;
+    struct err err;
+
+    (void)state;
+    shard_digest_encode(&ask, &d, head);
+    assert_int_equal(load_u32(head), 0x01000901);
+    assert_int_equal(load_u32(head + 24), 4096);
+    assert_int_equal(load_u64(head + 28), d.crc64);
+    assert_memory_equal(head + 36, d.summary.bytes, 64);
+    assert_int_equal(shard_digest_decode(head, 104, &ask, &back, NULL), 0);
+    assert_true(back.length == 4096 && back.crc64 == d.crc64);
+    assert_true(back.may_be_zeros);
+    assert_memory_equal(&back.summary, &d.summary, sizeof d.summary);
+    assert_int_not_equal(shard_digest_decode(head, 103, &ask, &back, NULL), 0);
+    for (size_t bit = 0; bit < sizeof head * 8; bit++) {
+        head[bit / 8] ^= (uint8_t)(1u << bit % 8);
+        assert_int_not_equal(shard_digest_decode(head, 104, &ask, &back, NULL),
+                             0);
+        head[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    }
+    other.key.slot++;
+    assert_int_not_equal(shard_digest_decode(head, 104, &other, &back, &err),
+                         0);
+    assert_non_null(strstr(err.text, "belongs to another request"));
+    ask.only_header = true;
+    assert_int_not_equal(shard_digest_decode(head, 104, &ask, &back, NULL), 0);
+    d.length = 0;
+    shard_digest_encode(&ask, &d, head);
+    assert_int_not_equal(shard_digest_decode(head, 104, &ask, &back, &err), 0);
+    assert_string_equal(err.text, "shard examine: length: 0");
+}
+
 static void a_page_of_shards_comes_back(void **state)
 {
     struct shard_info in[SHARD_LIST_MAX], out[SHARD_LIST_MAX];
@@ -494,7 +552,7 @@ static void the_body_completes_the_drives_unless_their_server_is_older(
 
     (void)state;
     shard_stats_encode_body(in, 2, &b);
-    assert_int_equal(b.data[0], SHARD_KNOWS_BACKGROUND);
+    assert_int_equal(b.data[0], SHARD_KNOWS_BACKGROUND | SHARD_KNOWS_EXAMINE);
     for (size_t len = 0; len <= 1; len++) {
         assert_int_equal(shard_stats_decode_body(b.data, len, out, 2, NULL), 0);
         assert_memory_equal(out, none, sizeof out);
@@ -524,6 +582,8 @@ int main(void)
         cmocka_unit_test(a_body_must_be_what_the_question_says),
         cmocka_unit_test(an_answer_of_get_comes_back_and_no_flipped_bit),
         cmocka_unit_test(an_answer_of_stat_is_not_one_of_verify),
+        cmocka_unit_test(an_examination_has_the_documented_bytes),
+        cmocka_unit_test(a_digest_is_taken_only_whole_and_for_its_request),
         cmocka_unit_test(a_page_of_shards_comes_back),
         cmocka_unit_test(an_empty_last_page_comes_back),
         cmocka_unit_test(the_state_of_drives_comes_back),
