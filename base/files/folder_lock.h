@@ -1,8 +1,14 @@
 /* folder_lock.h: keeps a second process out of a data folder.
  *
- * Two things are locked. The file "lock" is what earlier releases lock, and
- * what other machines see on NFS. But people delete lock files that look stale,
- * so the folder itself is locked too.
+ * Two things are locked. The file "lock" is locked with flock, which is what
+ * earlier releases do, and what other machines see on NFS. But people delete
+ * lock files that look stale, so the folder itself is locked too. That is an
+ * open file description lock of fcntl, because flock does not meet those, and
+ * scripts run `flock DATA COMMAND` to keep out of each other's way.
+ *
+ * If the file has been deleted, a running program of release 0.7.0 is still
+ * noticed, provided that /proc shows its descriptors. But no program up to
+ * 0.7.0 then notices a later one.
  *
  * Threads: any.
  */
