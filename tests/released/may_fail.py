@@ -1,13 +1,16 @@
-"""A plugin of pytest that lets the tests in may-fail.txt fail. It runs among the modules of a
-release, so it imports nothing of this project."""
+"""A plugin of pytest that expects the tests in may-fail.txt to fail, so that no line outlives its
+reason. It runs among the modules of a release, so it imports nothing of this project."""
 from __future__ import annotations
 
 import pathlib
 import re
+from collections.abc import Generator
+from typing import Any
 
 import pytest
 
 LIST = pathlib.Path(__file__).with_name("may-fail.txt")
+LISTED = ("listed in", LIST.name)
 KINDS = "corrected|reworded|internals"
 # What made a result wrong: a page of the release's manual, the manual of S3, or its effect on data.
 GROUNDS = r"docs/\S+\.(?:md|yaml)|README\.md|S3|loss|disclosure"
@@ -44,3 +47,14 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         name = f"tests/{item.nodeid}"
         if reason := reasons.get(name) or reasons.get(name.partition("[")[0]):
             item.add_marker(pytest.mark.xfail(reason=f"failed as listed, {reason}"))
+            item.user_properties.append(LISTED)
+
+
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    """Unlike a strict xfail, this tells what to do."""
+    report = (yield).get_result()
+    if report.when == "call" and report.passed and LISTED in item.user_properties:
+        report.outcome = "failed"
+        report.longrepr = "This test passes. Remove its line from may-fail.txt, or name the [parameters] that fail."
+        del report.wasxfail

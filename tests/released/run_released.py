@@ -4,7 +4,7 @@
 usage: run_released.py [--jobs N] [--list] PATH... [-- PYTEST-ARGUMENT...]
 
 It checks out the release in a temporary folder, and runs those of its files in tests/e2e and
-tests/cluster whose paths begin with a PATH. Only the tests in may-fail.txt may fail.
+tests/cluster whose paths begin with a PATH. Only the tests in may-fail.txt may fail, and they must.
 GODWIT names the server's binary (default: build/godwit).
 """
 from __future__ import annotations
