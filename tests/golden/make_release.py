@@ -536,6 +536,66 @@ def unchecked_link(e: Estate, expect: Expect) -> None:
     assert e.link("unchecked")["existing"] == "walking"
 
 
+def moved_rules(e: Estate, expect: Expect) -> None:
+    """A migration has copied rules, and versions that are older than those rules and break one of them."""
+    e.start("plant")
+    e["far"].client().create_bucket(Bucket="files", ObjectLockEnabledForBucket=True)
+    for key in "ruled", "own":
+        put(e, "far", f"files/{key}")
+    e.set_hold("far", "files/own", "ON")
+    (e.folder / "files.json").write_text(json.dumps({"version": 1, "bucket": "files", "rules": [
+        {"name": "court", "retention": {"hold": True}}, {"name": "why", "privacy": {"purpose": ["billing"]}}]}))
+    e.cli("far", "policy apply files.json")
+    e.cli("plant", f"remote add far --url {e['far'].endpoint} {secret_of(e, 'far')}")
+    e.cli("plant", "move start far files --rules")
+    eventually(lambda: e.ask("plant", "move status far")["state"] == "ready", timeout=60)
+    e.cli("plant", "move cutover far --frozen")
+    expect["files"] = e.contents("plant", "files")
+
+
+def logger(e: Estate, expect: Expect) -> None:
+    """It has delivered files that it leaves in place, and the lines of a log. It keeps an
+    initialization segment, and two clips whose declared times are an hour old."""
+    bucket(e, "plant", "works", versioned=True)
+    code = e.cli("plant", "edge enroll logger --bucket works --prefix logger/ --seal cluster").split()[-1]
+    (e.folder / "clips.json").write_text(json.dumps({"keep": [{"prefix": "clips/", "size": "4MiB"}]}))
+    e.cli("plant", "edge policy logger --set clips.json")
+    e.device(f"enroll --gateway {e['plant'].endpoint} --code {code}", "logger")
+    (e.folder / "shelf").mkdir()
+    (e.folder / "log.txt").write_text("line 0\nline 1\nline 2\n")
+    for name in "first", "second":
+        (e.folder / "shelf" / name).write_text(name)
+        os.utime(e.folder / "shelf" / name, (int(time.time()) - 3600,) * 2)  # The archive keeps whole seconds.
+    e.start_logger()
+    eventually(lambda: e.device("flush", "logger") is not None
+               and e.accounts() == {"watch": (2, 2), "tail": (3, 3)}, timeout=120)
+    e.device("flush", "logger")
+    begin = expect["clips_begin"] = int(time.time()) - 3600
+    assert e.to_agent("PUT", "/works/logger/clips/init.mp4", b"\0\0\0\10moov").status == 200
+    for number in range(2):
+        declared = {"x-godwit-start": released.utc(begin + 100 * number), "x-godwit-duration": "10s"}
+        assert e.to_agent("PUT", f"/works/logger/clips/{number}.m4s", pattern(3000, number), declared).status == 200
+    assert e.logged("clips/") == []
+
+
+def undone_restore(e: Estate, expect: Expect) -> None:
+    """The logger has delivered a reading to a restored catalogue, and that restore was undone."""
+    data = e.folder / "plant"
+    e.cli("plant", "catalogue backup --output before-undone")
+    assert e["plant"].stop() == 0
+    e.cli("plant", "catalogue restore --data plant --from before-undone --force")
+    e.start("plant")
+    assert e.to_agent("PUT", "/works/logger/heat/1", b"1").status == 200
+    eventually(lambda: e.logged("heat/"), timeout=120)
+    e.stop_agent()
+    assert e["plant"].stop() == 0
+    shutil.rmtree(data / "meta")
+    next(data.glob("meta.aside-*")).rename(data / "meta")
+    e.start("plant")
+    eventually(lambda: e.attempt("plant", "catalogue resume --yes").returncode == 0, timeout=60)
+    assert e.attempt("plant", "readings s3://works/logger/heat/").returncode == 1
+
+
 def cluster(e: Estate, expect: Expect) -> None:
     e.start("c1")
     for name in MEMBERS[1:]:
@@ -587,6 +647,8 @@ def fill(e: Estate) -> None:
     if e.release.format >= 12:  # A restart would end the pause of the last step.
         steps = [worn, *steps[:-1], slices, lock_setters, shared_rules, recordings, followed_copy, unchecked_link]
         one.flags += ["--part-min", "1"]
+    if e.release.format >= 13:
+        steps = [moved_rules, logger, undone_restore, *steps]
     flags, ca = one.flags, one.tls_ca
     one.flags, one.tls_ca = [flag for flag in flags if flag not in ("--tls", "auto")], None
     e.start("one", "far", "twin")
@@ -621,6 +683,8 @@ def pack(e: Estate) -> None:
         names += ["store.json"]
     if release.format >= 12:
         names += ["car", "inbox"]
+    if release.format >= 13:
+        names += ["logger", "shelf", "log.txt"]
     for home in folder.glob("*/home"):
         assert home.read_text() == released.home_of(home.parent), "home_of() must write the same"
     for home in folder.rglob("home"):  # A machine's id is confidential.

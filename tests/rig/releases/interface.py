@@ -70,6 +70,9 @@ QUESTIONS = {8: {
             "edge fetch --group cars --since 1h", "erase show 5", "receipt get 5",
             "explain s3://tiers/joined", "provider sign-out corp --user left"],
     "worn": ["status"],
+}, 13: {
+    "one": ["job run janitor", "job run janitor --wait"],
+    "plant": ["move status far", "policy explain s3://files/ruled", "edge show logger"],
 }}
 SIMULATION = "simulate --zones 3 --nodes 1 --drives 2 --years 1 --json"
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}

@@ -21,6 +21,11 @@ From program format 12 on there are also:
 
     car      an agent that keeps its recordings, and watches the folder `inbox`
     worn     a single server with a drive that had damage, and one that is drained
+
+From program format 13 on there are also:
+
+    plant    a single server with TLS, which took a bucket with rules from `far`, and whose restore was undone
+    logger   an agent of `plant` that keeps clips, follows `log.txt`, and leaves the files in `shelf`
 """
 from __future__ import annotations
 
@@ -31,6 +36,7 @@ import os
 import pathlib
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -44,8 +50,8 @@ from rig.util import eventually, exclusive, md5, run
 GOLDEN = ROOT / "tests/golden"
 # The catalogues and the device remember these ports. The system hands out none of them.
 PORTS = {"one": 21920, "far": 21921, "twin": 21922, "c1": 21923, "c2": 21924, "c3": 21925,
-         "drill": 21926, "worn": 21927}
-FIRST_FORMATS = {"drill": 10, "worn": 12}
+         "drill": 21926, "worn": 21927, "plant": 21928}
+FIRST_FORMATS = {"drill": 10, "worn": 12, "plant": 13}
 CLUSTER_PORTS = {"c1": 21933, "c2": 21934, "c3": 21935}
 HOOK_PORT, AGENT_PORT, CLOSED_PORT, TEAM_PORT = 21940, 21941, 21942, 21943
 MEMBERS = tuple(CLUSTER_PORTS)
@@ -60,6 +66,10 @@ PASSING_MEMBERS = {"now_ms", "used_ms", "checked_ms", "source"}
 
 def archive(release: Release) -> pathlib.Path:
     return GOLDEN / f"release-{release.name}.tar.xz"
+
+
+def utc(seconds: float) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
 class Estate:
@@ -86,6 +96,10 @@ class Estate:
             flags += ["--drives", "3"]
         if name == "worn":
             flags += ["--drives", "3", "--ec", "1+1", "--segment-bytes", "9MiB", "--catalogue-mirror", "off"]
+        if name == "plant":
+            flags += ["--tls", "auto", "--drives", "2", "--ec", "1+1", "--segment-bytes", "9MiB",
+                      "--catalogue-mirror", "off"]
+            ca = str(self.folder / "plant/identity/ca.crt")
         if name in MEMBERS:
             flags += ["--cluster", f"127.0.0.1:{CLUSTER_PORTS[name]}", "--zone", f"zone-{name}",
                       "--drives", "2"]
@@ -163,6 +177,23 @@ class Estate:
 
     def start_car(self) -> None:
         self.start_agent("car", "--watch", str(self.folder / "inbox"))
+
+    def start_logger(self) -> None:
+        """The watched folder is relative, because its account goes by that name."""
+        self.start_agent("logger", "--watch", "shelf", "--watch-leave",
+                         "--tail", f"log={self.folder}/log.txt", "--lines-wait", "100ms")
+
+    def logged(self, prefix: str) -> list[str]:
+        """The objects below @prefix that the logger has delivered, once for each version."""
+        prefix = "logger/" + prefix
+        listing = self.raw("plant").request("GET", "works", query={"versions": "", "prefix": prefix}).xml
+        return [entry.findtext("Key").removeprefix("logger/") for entry in listing.iter("Version")]
+
+    def accounts(self) -> dict[str, tuple[int, int]]:
+        """How many items each kind of the logger's sources has seen, and how many it has stored."""
+        return {source["kind"]: (source["seen"], source["stored"])
+                for source in json.loads(self.device("status --json", "logger"))["sources"]
+                if source["kind"] in ("watch", "tail")}
 
     def record(self, name: str, body: bytes) -> None:
         reply = self.to_agent("PUT", f"/cars/cars/car/{name}", body, {"x-godwit-duration": "1ms"})

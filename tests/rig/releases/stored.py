@@ -544,3 +544,49 @@ class Format12(OneCopy):
         estate.cli("twin", "policy rm shared")
         eventually(lambda: "court" not in estate.attempt("c1", "policy show shared").stdout
                    and not estate.is_held("c1", "shared/held"), timeout=120)
+
+
+class Format13(OneCopy):
+    """What releases store since program format 13, and what the agent of that release added."""
+
+    def test_versions_that_are_older_than_their_rules_keep_only_their_own_locks(self, estate, expect):
+        estate.start("plant")
+        check_contents(estate.contents("plant", "files"), expect["files"])
+        assert estate.is_held("plant", "files/ruled")
+        reply = estate.raw("plant").put("files", "aimless", b"x")
+        assert reply.status >= 400 and b"purpose" in reply.body, reply
+        estate.cli("plant", "policy rm files")
+        assert (estate.is_held("plant", "files/ruled"), estate.is_held("plant", "files/own")) == (False, True)
+
+    def test_the_gap_of_an_undone_restore_stays_known(self, estate, expect):
+        estate.start("plant")
+        done = estate.attempt("plant", "readings s3://works/logger/heat/")
+        assert done.returncode == 1 and "restore" in done.stderr, done
+        estate.cli("plant", f"readings s3://works/logger/heat/ --until {released.utc(expect['made'] - 86400)}")
+
+    def test_sources_go_on_where_they_stopped(self, estate):
+        def lines():
+            return sorted(json.loads(line)["line"] for key in estate.logged("log/")
+                          for line in estate.raw("plant").get("works", "logger/" + key).body.splitlines())
+
+        with open(estate.folder / "log.txt", "a") as log:
+            log.write("line 3\n")
+        (estate.folder / "third").write_text("third")
+        (estate.folder / "third").rename(estate.folder / "shelf/third")
+        estate.start("plant")
+        estate.start_logger()
+        eventually(lambda: estate.device("flush", "logger") is not None and estate.logged("third")
+                   and "line 3" in lines(), timeout=120)
+        assert estate.accounts() == {"watch": (3, 3), "tail": (4, 4)}
+        estate.stop_agent()
+        assert lines() == [f"line {number}" for number in range(4)]
+        for name in "first", "second", "third":
+            assert estate.logged(name) == [name] and (estate.folder / "shelf" / name).read_text() == name
+
+    def test_a_clip_is_found_by_its_declared_time_and_comes_with_its_init(self, estate, expect):
+        since, until = (released.utc(expect["clips_begin"] + seconds) for seconds in (50, 150))
+        estate.start("plant")
+        estate.start_logger()
+        estate.cli("plant", f"edge fetch logger --since {since} --until {until} --wait")
+        estate.stop_agent()
+        assert estate.logged("clips/") == ["clips/1.m4s", "clips/init.mp4"]
