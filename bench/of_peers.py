@@ -48,6 +48,10 @@ GOALS = {"PUT 4 KiB": (10, 1.0), "GET 4 KiB": (8, 0.6),
          "PUT 1 MiB": (2.5, 0.7), "GET 1 MiB": (4, 0.7),
          "PUT 64 MiB": (2, 0.6), "GET 64 MiB": (1.5, 0.9)}
 
+# A case and a peer whose ratio would measure the connection instead of the store. FAIR says why.
+NOT_COMPARABLE = {("GET 4 KiB", "Garage")}
+
+README_CASES = ("PUT 4 KiB", "GET 4 KiB", "PUT 64 MiB", "GET 64 MiB")
 README_MARKS = ("<!-- figures of bench/run.sh peers -->", "<!-- end -->")
 
 FAIR = """\
@@ -71,6 +75,11 @@ Godwit copies a body twice on its way out, to check every block in between; ngin
 without TLS hands the file to the socket. On its way in, Godwit computes an
 MD5, two CRCs and the parity, and writes at least 1.5 times the bytes. Where the
 disk is the limit, that bounds the ratio; [ceilings](requests.md#ceilings) measures both limits.
+
+The ratio to Garage for GET 4 KiB is not given, because it would not compare the two stores. Garage's
+answers to these requests take about 44 ms, nearly all of which is spent waiting for TCP's delayed
+acknowledgement. With immediate acknowledgements, the same GET takes 2 ms. Garage's own figures for
+that case show the wait, and not what Garage can do.
 """
 
 
@@ -205,10 +214,10 @@ def text_of(value: float | None) -> str:
 
 
 def table(names: list[str], cell: Callable[[str, str], str],
-          first: str) -> list[str]:
+          first: str, cases: Iterable[str] = CASES) -> list[str]:
     lines = [f"| {first} | " + " | ".join(names) + " |",
              "|---" * (len(names) + 1) + "|"]
-    for case in CASES:
+    for case in cases:
         lines.append(f"| {case} | " + " | ".join(
             cell(case, name) for name in names) + " |")
     return [*lines, ""]
@@ -221,10 +230,13 @@ def with_spread(values: list[float]) -> str:
     return f"{text_of(median(values))} ({text_of(min(values))} to {text_of(max(values))})"
 
 
-def ratios(got: Got, peers: list[Peer]) -> list[str]:
-    return table([f"to {p.name}" for p in peers],
-                 lambda case, column: with_spread(round_ratios(got, case, column[3:])),
-                 "Godwit's operations a second, as a ratio")
+def ratios(got: Got, peers: list[Peer], cases: Iterable[str] = CASES,
+           shown: Callable[[list[float]], str] = with_spread) -> list[str]:
+    """@shown makes a cell of the rounds' ratios."""
+    def cell(case: str, column: str) -> str:
+        peer = column.removeprefix("to ")
+        return "not comparable" if (case, peer) in NOT_COMPARABLE else shown(round_ratios(got, case, peer))
+    return table([f"to {p.name}" for p in peers], cell, "Godwit's operations a second, as a ratio", cases)
 
 
 def load_share(rounds: list[Figures | None], cores: int) -> str:
@@ -286,11 +298,12 @@ def tables(got: Got, running: list[Peer]) -> list[str]:
             for r in got.get((case, peer), [])) or "-", "")]
 
 
-def readme_lines(got: Got, running: list[Peer]) -> list[str]:
-    """The ratios, and below them what each has made durable."""
-    durable = f"| durable at the answer (Godwit: {running[0].syncs}) | " + " | ".join(
+def readme_lines(got: Got, running: list[Peer], version: str) -> list[str]:
+    """The median ratios of a few cases, what each peer has made durable, and Godwit's @version."""
+    medians = ratios(got, running[1:], README_CASES, lambda values: text_of(median(values)))
+    durable = f"| on disk when a PUT is answered (Godwit: {running[0].syncs}) | " + " | ".join(
         peer.syncs for peer in running[1:]) + " |"
-    return [*ratios(got, running[1:])[:-1], durable, ""]
+    return ["", *medians[:-1], durable, "", f"These medians were measured with a build of Godwit {version}.", ""]
 
 
 def write_readme(path: str, lines: list[str]) -> None:
@@ -326,7 +339,7 @@ def bench_tls(result: Any, rounds: int, seconds: float, readme: str) -> None:
                         *tables(got, running)]
     result.write()
     if running[1:] and rounds >= README_ROUNDS and seconds >= README_SECONDS:
-        write_readme(readme, readme_lines(got, running))
+        write_readme(readme, readme_lines(got, running, running[0].says_version()))
 
 
 def bench_plain(result: Any, rounds: int, seconds: float, names: list[str] | None) -> None:

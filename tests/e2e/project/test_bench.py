@@ -46,9 +46,17 @@ def test_a_ratio_is_the_median_of_the_rounds_ratios():
     of_peers.judge(SimpleNamespace(figure=lambda *row: judged.append(row)), got,
                    running)
     assert judged == [(f"{case} without TLS, to the fastest other store", 0.5, 10)]
-    assert of_peers.readme_lines(got, running)[-2] == (
-        "| durable at the answer (Godwit: data and metadata) | "
-        f"{peers.MinIO.syncs} | nothing | nothing |")
+    readme = of_peers.readme_lines(got, running, "1.2.3")
+    assert f"| {case} | 4.00 | 0.50 | - |" in readme
+    assert f"| on disk when a PUT is answered (Godwit: data and metadata) | {peers.MinIO.syncs} | nothing | nothing |" in readme
+    assert "Godwit 1.2.3." in readme[-2]
+
+
+def test_small_gets_have_no_ratio_to_garage():
+    got = {(case, name): rounds(rate) for case in of_peers.CASES for name, rate in (("Godwit", 6), ("Garage", 2))}
+    running = [peers.Godwit, peers.Garage]
+    for lines in of_peers.ratios(got, running[1:]), of_peers.readme_lines(got, running, "1.2.3"):
+        assert {"| PUT 4 KiB | 3.00 |", "| GET 4 KiB | not comparable |"} <= set(lines)
 
 
 def test_a_load_that_takes_most_of_the_machine_is_called_the_limit():
