@@ -1,5 +1,5 @@
 /* feature.h: the level of every feature. The help of both programs and the
- * README's list come from this table.
+ * list in docs/reference/MATURITY.md come from this table.
  *
  * A level is only a label. No behaviour depends on it, and the promises to
  * programs and to stored data hold at every level. To change one, change its
@@ -13,7 +13,7 @@
 /* X(level, what it says of a feature) */
 #define FEATURE_LEVELS(X)                                           \
     X(stable, "has passed repeated trials without a serious fault") \
-    X(beta, "tested, and no known fault loses or discloses data")   \
+    X(beta, "tested, but faults may still lose or disclose data")   \
     X(experimental, "expect faults")
 
 /* X(id, level, name, commands, guides). Both lists are separated by commas.
@@ -21,7 +21,7 @@
  * Every command and every guide is in exactly one row. A verb has the level of
  * its command, unless a row names it. "COMMAND: PART" gives a level to an
  * option or to one use of a command, and "PAGE#section" to a part of a page.
- * The README links each name to its first guide. */
+ * MATURITY.md links each name to its first guide. */
 /* clang-format off */
 #define FEATURES(X)                                                            \
     X(S3, beta, "S3 with real clients",                                        \

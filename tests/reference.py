@@ -130,10 +130,10 @@ class GroupPage:
         return ["<br>\n".join([*lines, markdown(details)]), self.options(name)]
 
     def exceptions(self, name: str) -> str:
-        """The README has the levels, so a page only warns of what is experimental."""
+        """MATURITY.md has the levels, so a page only warns of what is experimental."""
         sentence = " ".join(output(self.godwit, name, "--help").partition("\nLevel: ")[2].split("\n\n")[0].split())
         found = re.search(r"(?:^|; )experimental( for [^;]*[^;.])?", sentence)
-        return f"This is [experimental](../../README.md#maturity){found[1] or ''}." if found else ""
+        return f"This is [experimental](MATURITY.md#levels){found[1] or ''}." if found else ""
 
     def add(self, command: dict) -> None:
         name, verbs = command["name"], command["subcommands"]
@@ -264,9 +264,9 @@ def trials_page() -> str:
     return f"{read('bench/results/trials.md').partition(MADE)[0]}{MADE}\n\n{reference_trials.table()}"
 
 
-def readme() -> str:
+def maturity_page() -> str:
     """Only the table of levels is made."""
-    before, _, rest = read("README.md").partition(f"{MADE}\n\n")
+    before, _, rest = read(reference_levels.PAGE).partition(f"{MADE}\n\n")
     return f"{before}{MADE}\n\n{reference_levels.table()}" + re.sub(r"\A(\|.*\n)*", "", rest)
 
 
@@ -274,7 +274,7 @@ def main() -> None:
     build = os.path.abspath(sys.argv[1] if sys.argv[1:] else ROOT / "build")
     pages = help_pages(build) | {"docs/reference/METRICS.md": metrics_page(f"{build}/godwit"),
                                  **catalogue_files(),
-                                 "README.md": readme(),
+                                 reference_levels.PAGE: maturity_page(),
                                  "bench/results/trials.md": trials_page(),
                                  "docs/reference/CAPACITY.md": capacity_page(),
                                  "docs/reference/MINIO.md": minio_page(),

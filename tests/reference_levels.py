@@ -1,4 +1,4 @@
-"""Reads the table of features in base/feature.h, and writes the README's list from it."""
+"""Reads the table of features in base/feature.h, and writes the table of levels in MATURITY.md from it."""
 from __future__ import annotations
 
 import dataclasses
@@ -8,6 +8,7 @@ import pathlib
 import re
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
+PAGE = "docs/reference/MATURITY.md"
 TEXT = r'"([^"]*)"'
 
 
@@ -44,6 +45,7 @@ def features() -> list[Feature]:
 def table() -> str:
     rows = "| level | meaning | features |\n|---|---|---|\n"
     for level, meaning in meanings().items():
-        links = [f"[{feature.name}]({feature.guides[0]})" for feature in features() if feature.level == level]
+        links = [f"[{feature.name}]({os.path.relpath(feature.guides[0], os.path.dirname(PAGE))})"
+                 for feature in features() if feature.level == level]
         rows += f"| {level} | {meaning} | {' · '.join(links) or 'none yet'} |\n"
     return rows

@@ -3,8 +3,8 @@
 
 usage: packaging/site/build.py FOLDER     (the site replaces FOLDER/site)
 
-The README is the home page, and its tables of pages are the navigation. The site holds every
-file that links lead to from there, so links work both in the source tree and on the site.
+The README is the home page, and the tables of docs/README.md are the navigation. The site holds every
+file that links lead to from the home page, so links work both in the source tree and on the site.
 """
 import json
 import os
@@ -18,9 +18,10 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 HOME = "README.md"
+INDEX = "docs/README.md"
 LOCAL_LINK = re.compile(r"(?<=\]\()[^):#\s]+(?=[#)])")
 LIST_MARKER = re.compile(r"(\d+\.|-) ")
-PAGE_TABLE = re.compile(r"^\| (\w+) \| \|\n\|[-|]+\n((?:\|.*\n)+)", re.M)
+PAGE_TABLE = re.compile(r"^## (\w+)\n[^|]*\|.*\n\|[-|]+\n((?:\|.*\n)+)", re.M)
 
 
 def published(path: str) -> str:
@@ -28,16 +29,21 @@ def published(path: str) -> str:
     return path if path.endswith((".md", ".png")) else path + ".txt"
 
 
+def linked(page: str, link: str) -> str:
+    """Returns the path, from the project's root, of the file that a link on @page leads to."""
+    return os.path.normpath(os.path.join(os.path.dirname(page), link))
+
+
 def subject(row: str) -> dict:
     _, title, links, _ = row.split("|")
-    return {title.strip(): [{task: published(path)}
+    return {title.strip(): [{task: published(linked(INDEX, path))}
                             for task, path in re.findall(r"\[(.+?)\]\((.+?)\)", links)]}
 
 
-def navigation(readme: str) -> list[dict]:
-    return [{"Overview": HOME},
-            *({part.capitalize(): [subject(row) for row in rows.splitlines()]}
-              for part, rows in PAGE_TABLE.findall(readme))]
+def navigation(index: str) -> list[dict]:
+    return [{"Overview": HOME}, {"All pages": INDEX},
+            *({part: [subject(row) for row in rows.splitlines()]}
+              for part, rows in PAGE_TABLE.findall(index))]
 
 
 def with_wide_lists(text: str) -> str:
@@ -73,7 +79,7 @@ def collect(path: str, folder: pathlib.Path) -> None:
     text = with_wide_lists(source.read_text(encoding="utf-8"))
     copy.write_text(LOCAL_LINK.sub(lambda link: published(link[0]), text), encoding="utf-8")
     for link in LOCAL_LINK.findall(text):
-        collect(os.path.normpath(os.path.join(os.path.dirname(path), link)), folder)
+        collect(linked(path, link), folder)
 
 
 def build(site: pathlib.Path, work: pathlib.Path) -> int:
@@ -82,7 +88,7 @@ def build(site: pathlib.Path, work: pathlib.Path) -> int:
     settings = {
         "site_name": "Godwit",
         "site_dir": str(site),
-        "nav": navigation((ROOT / HOME).read_text(encoding="utf-8")),
+        "nav": navigation((ROOT / INDEX).read_text(encoding="utf-8")),
         # The theme's own fonts would be loaded from another site.
         "theme": {"name": "material", "font": False, "features": ["navigation.sections"]},
         "extra_css": ["manual.css"],

@@ -33,11 +33,11 @@ def test_make_run_serves_the_first_object(docs, system):
                 line = make.stdout.readline()
                 assert line, printed[-6000:]
                 printed += line
-            listed = [system.sh(docs.take("README.md", f"build/godwit {verb}"))
-                      for verb in ("mb", "cp", "ls")][-1]
+            commands, shown = docs.examples("README.md")[0]
+            printed = system.sh(commands)
         finally:
             make.kill()
-    assert "README.md" in listed
+    assert printed.splitlines()[-1] == shown.splitlines()[-1]
 
 
 def test_building_and_installing(docs, system):

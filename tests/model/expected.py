@@ -16,7 +16,7 @@ def during(step):
     return f"; (?:{step})(?!.*; mend)"
 
 
-# By the feature, in the words with which the README lists it as having known faults.
+# By the feature, in the words with which docs/reference/MATURITY.md lists it among the known faults.
 EXPECTED = {
     "the end of a shared rule while a site is away": [
         Entry("That site still has the rule, so the locks that it has sent stay, as SITES.md says.",

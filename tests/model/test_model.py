@@ -125,9 +125,9 @@ def test_no_step_sleeps_over_a_fault_or_ignores_a_failure():
     assert not found, "mend the cause, or list it in tests/model/expected.py"
 
 
-def test_the_readme_names_each_feature_with_known_faults():
-    item = re.search(r"\*\*With known faults.*?\n(?! )", (ROOT / "README.md").read_text(), re.S)[0]
-    assert not [feature for feature in expected.EXPECTED if feature not in " ".join(item.split())]
+def test_the_manual_names_each_feature_with_known_faults():
+    _, section = (ROOT / "docs/reference/MATURITY.md").read_text().split("\n## Known faults\n")
+    assert not [feature for feature in expected.EXPECTED if feature not in " ".join(section.split())]
 
 
 @pytest.mark.parametrize("how", ["silent", "one_way"])

@@ -13,6 +13,7 @@ import glob
 import os
 import re
 import subprocess
+import textwrap
 import time
 
 from rig import ROOT
@@ -120,6 +121,14 @@ class Documents:
         self.taken |= {(document, c) for c in self.commands[document]
                        if not c.startswith(("make ", "docker "))}
         return text
+
+    def examples(self, document):
+        """Each indented block but those that run make, with the output that the page shows in a fence
+        directly below it, or None."""
+        blocks = re.findall(r"\n\n((?:    .*\n)+)(?:\n```\n((?:.*\n)*?)```)?", self.texts[document])
+        self.taken |= {(document, c) for c in self.commands[document] if not c.startswith("make ")}
+        return [(textwrap.dedent(block), output or None) for block, output in blocks
+                if not block.startswith("    make ")]
 
     def left(self):
         return sorted({(d, c) for d, commands in self.commands.items()

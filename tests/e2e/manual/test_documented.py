@@ -35,7 +35,7 @@ BEFORE_CLEAN_UP = "cat D.log > recovery.log\n"
 
 
 def test_the_first_hour(machines):
-    """All that the README and the tutorials show, each page pasted into a shell of its own."""
+    """All that the tutorials show, each page pasted into a shell of its own."""
     ran.add("the first hour")
     m = machines()
     shutil.copy(os.path.join(ROOT, "README.md"), m.folder)
@@ -46,7 +46,6 @@ def test_the_first_hour(machines):
                            "./data 2> log-1"], os.path.join(m.folder, "log-0"),
                           m.env, m.folder)
     ready(m, "--data ./data")
-    assert m.sh(docs.pasted("README.md")).endswith("README.md\n")
     os.symlink(readers.need(readers.DUCKDB), os.path.join(m.folder, "build/duckdb"))
     readings = WITH_SENSOR + "".join(
         docs.take("READINGS.md", command).replace("godwit", "build/godwit") + "\n"
@@ -80,7 +79,7 @@ def test_the_first_hour(machines):
     variables = m.text("APPS.md", "export AWS_ACCESS_KEY_ID", {
         "=KEY": "=" + keys["aws_access_key_id"], "HOST": "127.0.0.1",
         "=SECRET": "=" + keys["aws_secret_access_key"]})
-    assert "notes" in m.sh(f"{variables}; cd bare; "
+    assert "hello" in m.sh(f"{variables}; cd bare; "
                            "godwit ls --endpoint $AWS_ENDPOINT_URL")
     m.env["AWS_SHARED_CREDENTIALS_FILE"] = "data/credentials"
     m.sh("echo {} > reading.json; godwit cp reading.json s3://photos/")
@@ -860,5 +859,5 @@ def test_nothing_is_left():
     left = [(document, command) for document, command in docs.left()
             if not command.startswith(NEEDS_OWN_MACHINE)
             and not command.startswith("aws_")
-            and document not in ("SIGNIN.md", "APPLY.md")]  # tests/e2e runs these
+            and document not in ("README.md", "SIGNIN.md", "APPLY.md")]  # tests/e2e runs these
     assert not left, "\n".join(f"{d}: {c}" for d, c in left)

@@ -1,5 +1,5 @@
-"""Goal: base/feature.h gives every command and every guide a level, and the README, the guides and
-the help say what it says."""
+"""Goal: base/feature.h gives every command and every guide a level, and the page of maturity, the guides
+and the help say what it says."""
 import glob
 import json
 import os
@@ -61,8 +61,8 @@ def test_every_guide_has_one_level():
     assert guides - set(listed) == set(), "give it a level in base/feature.h"
 
 
-def test_the_readme_lists_the_levels_of_the_table():
-    assert reference.readme() == read("README.md"), "run tests/reference.py"
+def test_the_page_of_maturity_lists_the_levels_of_the_table():
+    assert reference.maturity_page() == read(reference_levels.PAGE), "run tests/reference.py"
 
 
 def test_only_an_area_that_has_passed_its_trials_is_stable():

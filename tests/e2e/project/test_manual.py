@@ -12,6 +12,7 @@ from rig.server import GODWIT
 import reference
 from reference import read
 
+INDEX = "docs/README.md"
 MANUAL = sorted(glob.glob("docs/*/*.md", root_dir=ROOT))
 
 
@@ -46,24 +47,24 @@ def test_the_table_of_differences_from_minio_is_current():
     assert reference.minio_page() == read("docs/reference/MINIO.md"), "run tests/reference.py"
 
 
-def test_the_readme_lists_every_page_in_the_group_of_its_folder():
+def test_the_index_lists_every_page_in_the_group_of_its_folder():
     listed = []
-    for group, rows in re.findall(r"^\| (\w+) \| \|\n((?:\|.*\n)+)", read("README.md"), re.M):
-        listed += re.findall(rf"\((docs/{group}/\w+\.md)\)", rows)
+    for group, rows in re.findall(r"^## (\w+)\n[^|]*((?:\|.*\n)+)", read(INDEX), re.M):
+        listed += [f"docs/{page}" for page in re.findall(rf"\(({group.lower()}/\w+\.md)\)", rows)]
     assert sorted(listed) == MANUAL
-    assert glob.glob("docs/*.md", root_dir=ROOT) == []
+    assert glob.glob("docs/*.md", root_dir=ROOT) == [INDEX]
 
 
 def test_only_the_pages_of_upgrades_and_formats_name_an_earlier_release():
     """The other pages state the present. The row of one alarm repeats the server's own advice,
-    which names a release."""
+    which names a release. The README's figures name the release that was measured."""
     present = re.search(r"^VERSION :?= (\S+)", read("Makefile"), re.M)[1]
     releases = re.findall(r"^\| (\d+\.\d+\.\d+) \| [^\[]", read("docs/operate/UPGRADE.md"), re.M)
     earlier = "|".join(map(re.escape, releases[:releases.index(present)]))
     assert earlier
     allowed = ("UPGRADE.md", "OLDER.md", "DISK.md", "WIRE.md", "CATALOGUE.md")
     assert [(page, line) for page in ("README.md", *MANUAL) if os.path.basename(page) not in allowed
-            for line in read(page).splitlines()
+            for line in re.sub(r"<!-- figures .*?<!-- end -->", "", read(page), flags=re.S).splitlines()
             if re.search(rf"(?<![\d.])({earlier})(?!\.?\d)", line)] == []
 
 
@@ -80,14 +81,14 @@ def texts_of_the_tree():
 
 def test_every_page_that_is_named_exists():
     """With its folder, or by its name alone."""
-    pages = {*MANUAL, *map(os.path.basename, MANUAL), "README.md", "CONTRIBUTING.md"}
+    pages = {*MANUAL, *map(os.path.basename, MANUAL), INDEX, "README.md", "CONTRIBUTING.md"}
     named = [(str(path), page) for path, text in texts_of_the_tree()
              for page in re.findall(r"\bdocs/[\w/]+\.md|(?<![\w/])[A-Z][A-Z0-9]+\.md", text)]
     assert len(named) > 300
     assert [(path, page) for path, page in named if page not in pages] == []
 
 
-@pytest.mark.parametrize("page", ["README.md", "CONTRIBUTING.md", *MANUAL,
+@pytest.mark.parametrize("page", ["README.md", "CONTRIBUTING.md", INDEX, *MANUAL,
                                   *sorted(glob.glob("bench/results/*.md", root_dir=ROOT))])
 def test_links_lead_somewhere(page):
     for path, anchor in re.findall(r"\]\(([^):#]*)#?([^):]*)\)", read(page)):
