@@ -10,9 +10,9 @@ import dataclasses
 import re
 
 AWS = "as in AWS"
-PRIVATE = "for privacy"
-KEPT = "released results stay"
-CODE = "released codes stay"
+PRIVATE = "MinIO's answer would open what is private"
+KEPT = "programs may rely on what earlier releases of Godwit did"
+CODE = "programs may test the codes that earlier releases of Godwit gave"
 LACKING = "Godwit lacks it"
 
 
