@@ -194,7 +194,7 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
     }
     damage_load(v);
     damage_load_count(s, made);
-    scrub_load(s);
+    scrub_load(s, v);
     space =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, &why);
     if (space == 0) {
@@ -580,13 +580,13 @@ static void work(struct shard_store *s, bool asked)
         keeper_housekeeping(s);
         more = compact_round(s, asked);
         more = cache_round(s) || more;
+        scrub_round(s); /* steady uploads may never let this loop end */
     } while (wipe_round(s) || more);
     pthread_mutex_lock(&s->mutex);
     idle = store_idle(s) || asked;
     pthread_mutex_unlock(&s->mutex);
     /* Who writes again gets a new one made ahead of him, step by step. */
     supply_trim(s, idle ? 0 : FREE_SEGMENTS_KEPT);
-    scrub_round(s);
     damage_save(s);
 }
 

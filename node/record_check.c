@@ -162,13 +162,12 @@ static int read_intact(const struct reading *r, bool report,
 }
 
 int record_verify(struct shard_store *s, const struct shard_key *key,
-                  bool report, uint32_t *span, struct err *err)
+                  bool report, struct err *err)
 {
     struct reading r = {.s = s};
     struct record_bytes bytes;
     int status;
 
-    *span = 0;
     pthread_mutex_lock(&s->mutex);
     status = reader_find(s, key, &r.f, err);
     s->gets_busy += status == 0;
@@ -177,7 +176,6 @@ int record_verify(struct shard_store *s, const struct shard_key *key,
         return status;
     }
     status = read_intact(&r, report, &bytes, err);
-    *span = bytes.pages != NULL ? bytes.span : 0;
     record_bytes_free(&bytes);
     pthread_mutex_lock(&s->mutex);
     reader_unref(s, &r.f);
@@ -235,6 +233,9 @@ int record_examine(struct shard_store *s, struct sweep *sweep,
     }
     record_bytes_free(&bytes);
     pthread_mutex_lock(&s->mutex);
+    if (status == 0 && !e->only_header) {
+        scrub_note_examined(s, &r.f);
+    }
     reader_unref(s, &r.f);
     return status;
 }

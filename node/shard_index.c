@@ -277,3 +277,11 @@ void shard_index_walk(struct shard_index *x, const struct shard_key *after,
         }
     }
 }
+
+struct index_entry *shard_index_last(struct shard_index *x)
+{
+    struct leaf *l = &x->leaves[x->leaf_count - 1];
+
+    CHECK(l->count > 0 || x->leaf_count == 1);
+    return l->count > 0 ? &l->entries[l->count - 1] : NULL;
+}

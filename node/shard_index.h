@@ -28,7 +28,7 @@ enum index_state {
 };
 
 #define INDEX_LENGTH_MAX ((1u << 24) - 1)
-#define INDEX_NOWHERE ((1u << 29) - 1)
+#define INDEX_NOWHERE ((1u << 27) - 1)
 #define INDEX_UNIT_MAX ((1u << 20) - 1)
 /* At this number stale is not exact any more and never falls. */
 #define INDEX_STALE_MAX ((1u << 12) - 1)
@@ -39,9 +39,11 @@ struct index_entry {
     uint32_t group;
     uint32_t length : 24;
     uint32_t slot : 8;
-    uint32_t segment : 29; /* number; INDEX_NOWHERE for what has no record */
+    uint32_t segment : 27; /* number; INDEX_NOWHERE for what has no record */
     uint32_t state : 2;
-    uint32_t damaged : 1; /* see volume_mark_damaged */
+    uint32_t damaged : 1;      /* see volume_mark_damaged */
+    uint32_t scrub_parity : 1; /* see volume.scrub_parity */
+    uint32_t examined : 1;     /* since the scrub last came by */
     uint32_t unit : 20;
     uint32_t stale : 12; /* dead shard records of this key in all segments */
 };
@@ -66,6 +68,9 @@ void shard_index_remove(struct shard_index *x, const struct shard_key *key);
  * @after (NULL: at the first). @fn must not insert or remove. */
 void shard_index_walk(struct shard_index *x, const struct shard_key *after,
                       bool (*fn)(void *arg, struct index_entry *e), void *arg);
+
+/* Returns the entry with the highest key, or NULL if the index is empty. */
+struct index_entry *shard_index_last(struct shard_index *x);
 
 struct shard_key index_entry_key(const struct index_entry *e);
 int shard_key_compare(const struct shard_key *a, const struct shard_key *b);

@@ -359,9 +359,7 @@ bool shard_store_stat(struct shard_store *s, const struct shard_key *key,
 int shard_store_verify(struct shard_store *s, const struct shard_key *key,
                        struct err *err)
 {
-    uint32_t span;
-
-    return record_verify(s, key, false, &span, err);
+    return record_verify(s, key, false, err);
 }
 
 void shard_store_stats(struct shard_store *s, struct shard_store_stats *out)

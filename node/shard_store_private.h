@@ -63,11 +63,15 @@ struct shard_copy {
 /* The keeper alone changes it. Times that are from before the machine started
  * wrap around, so only their differences mean anything. */
 struct scrub {
-    struct shard_key at; /* the last shard that was read */
-    uint64_t round_ms;   /* when the last round was */
-    uint64_t pass_ms;    /* when the pass over all shards began, ... */
-    uint64_t passed_ms;  /* ... and the last that ended */
-    uint64_t pass_bytes;
+    struct shard_key at;  /* the last key that this pass has come by, */
+    bool has_begun;       /* if there is one */
+    struct shard_key end; /* the last key when this pass began */
+    uint64_t round_ms;    /* when the last round was */
+    uint64_t pass_ms;     /* when the pass over all shards began, ... */
+    uint64_t passed_ms;   /* ... and the last that ended */
+    uint64_t pass_bytes;  /* that this pass has covered, */
+    uint64_t total_bytes; /* of so many */
+    uint64_t ahead_bytes; /* by which the last round exceeded what was due */
     uint64_t loaded_ms, saved_ms;
     bool unsaved;
 };
@@ -283,10 +287,10 @@ int record_read(struct shard_store *s, struct segment *g,
                 const struct segment_entry *e, struct record_bytes *out,
                 struct err *err);
 
-/* Read and check one shard; @span gets the bytes read. With @report, damage
+/* Read and check one shard. With @report, damage
  * goes to store_report_bad. */
 int record_verify(struct shard_store *s, const struct shard_key *key,
-                  bool report, uint32_t *span, struct err *err);
+                  bool report, struct err *err);
 
 /* Lock held but let go: fills the digest of @e, reading through @sweep unless
  * that is NULL. The caller is counted in gets_busy. */
@@ -321,12 +325,15 @@ int compact_segment(struct shard_store *s, struct segment *g, struct err *err);
 /* Does one step of shard_store_wipe. Returns false if there was none to do. */
 bool wipe_round(struct shard_store *s);
 bool wipe_is_wanted(const struct shard_store *s); /* lock held */
-/* Keeper, no lock held: goes on where the drive's scrub had stopped. */
-void scrub_load(struct shard_store *s);
+/* Keeper, no lock held: goes on where the drive's scrub had stopped. @v is the
+ * volume that is about to be used. */
+void scrub_load(struct shard_store *s, struct volume *v);
 /* Writes that place down if it has changed. Failures only cost progress. */
 void scrub_save(struct shard_store *s);
 /* Read what is due. */
 void scrub_round(struct shard_store *s);
+/* Lock held: an examination has found the whole record @f intact. */
+void scrub_note_examined(struct shard_store *s, const struct found *f);
 uint8_t scrub_percent(const struct shard_store *s); /* lock held */
 
 #endif

@@ -215,6 +215,8 @@ static void apply_shard(struct volume *v, struct segment *g,
     }
     unplace(v, x);
     x->state = INDEX_LIVE;
+    x->scrub_parity = v->scrub_parity;
+    x->examined = false;
     place(x, g, e);
     x->group = e->group;
     x->length = e->length & INDEX_LENGTH_MAX;

@@ -100,6 +100,9 @@ struct volume {
     unsigned open_readers;
     uint64_t get_turn;
     struct wipe wipe;
+    /* It changes with each pass of the scrub. An entry has this value once the
+     * pass has come by, or if its shard was put during the pass. */
+    bool scrub_parity;
 };
 
 #define VOLUME_TOMBSTONE_BYTES 32 /* what a tombstone counts as live */

@@ -13,10 +13,13 @@
 
 #include <cmocka.h>
 
+#include "base/buf.h"
+#include "base/files/fs.h"
 #include "base/log.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "tests/lib/fake_disk.h"
+#include "tests/lib/shard_inside.h"
 #include "tests/lib/shard_wait.h"
 
 #define MIB ((uint64_t)1 << 20)
@@ -166,15 +169,24 @@ static void no_interval_reads_nothing(void **state)
 
 #define DAY_MS ((uint64_t)24 * 3600 * 1000)
 
-/* Writes the record that node/scrub.c describes: the scrub stopped
+static void write_record(const void *record, size_t len)
+{
+    const struct drive_ops *ops = fake_disk_ops(disk);
+    struct iovec iov = {(void *)record, len};
+    struct drive_file *file;
+
+    assert_int_equal(
+        ops->open(ops->data, "fake", "scrub", DRIVE_CREATE, &file, NULL), 0);
+    assert_int_equal(ops->write(ops->data, file, &iov, 1, 0, NULL), 0);
+    ops->close(ops->data, file);
+}
+
+/* Writes a record of version 1 (node/scrub.c): the scrub stopped
  * @days ago after shard 24, and its last whole pass began a day earlier. */
 static void reopen_halfway(uint64_t days, uint64_t interval_ms)
 {
-    const struct drive_ops *ops = fake_disk_ops(disk);
     uint64_t then_ms = clock_real_ms() - days * DAY_MS;
     uint8_t record[64] = {'G', 'W', 'S', 'C', 1};
-    struct iovec iov = {record, sizeof record};
-    struct drive_file *file;
 
     shard_store_close(store);
     store_u64(record + 8, 24 * 0x0500000000000000u);
@@ -184,10 +196,7 @@ static void reopen_halfway(uint64_t days, uint64_t interval_ms)
     store_u64(record + 44, then_ms);
     store_u64(record + 52, then_ms - DAY_MS);
     store_u32(record + 60, crc32c(0, record, 60));
-    assert_int_equal(
-        ops->open(ops->data, "fake", "scrub", DRIVE_CREATE, &file, NULL), 0);
-    assert_int_equal(ops->write(ops->data, file, &iov, 1, 0, NULL), 0);
-    ops->close(ops->data, file);
+    write_record(record, sizeof record);
     open_store(interval_ms);
 }
 
@@ -210,6 +219,179 @@ static void the_time_before_a_start_counts_towards_a_round(void **state)
         clock_sleep_ms(10);
     }
     assert_true(scrubbed() >= 50 * SPAN);
+}
+
+/* ---- passes, in a time that the test moves ---- */
+
+#define INTERVAL_MS (1000 * DAY_MS)
+
+static struct shard_key key_of(unsigned n)
+{
+    return (struct shard_key){.hi = n * 0x0500000000000000u, .lo = n};
+}
+
+static void reopen_at_first_shard(void)
+{
+    shard_store_close(store);
+    write_record("none", 4);
+    open_store(INTERVAL_MS);
+}
+
+/* Lets this percentage of the interval pass for the scrub, and waits for the
+ * keeper's next round. */
+static void let_pass(unsigned percent)
+{
+    uint64_t ms = INTERVAL_MS / 100 * percent;
+
+    shard_store_compact_now(store);
+    pthread_mutex_lock(&store->mutex);
+    store->scrub.round_ms -= ms;
+    store->scrub.loaded_ms -= ms;
+    store->scrub.pass_ms -= ms;
+    store->scrub.passed_ms -= ms;
+    pthread_mutex_unlock(&store->mutex);
+    shard_store_compact_now(store);
+    shard_store_compact_now(store); /* the first may have been under way */
+}
+
+/* Returns the age of the last whole pass, in percent of the interval. */
+static uint64_t age_percent(void)
+{
+    struct shard_store_stats stats;
+
+    shard_store_stats(store, &stats);
+    return (stats.scrub_age_ms + DAY_MS) / (INTERVAL_MS / 100);
+}
+
+/* Puts 50 shards between two old ones, or behind the last. */
+static void upload_after(unsigned n)
+{
+    static const uint8_t data[LENGTH];
+    static unsigned count;
+
+    for (unsigned i = 0; i < 50; i++) {
+        struct shard_key key = {.hi = key_of(n).hi + ++count, .lo = 1};
+        assert_int_equal(shard_put_wait(store, key, data, LENGTH, NULL), 0);
+    }
+}
+
+static void examine_all(void)
+{
+    for (unsigned n = 0; n < 50; n++) {
+        struct shard_wait w;
+        shard_wait_init(&w);
+        w.examine = (struct shard_examine){.key = key_of(n),
+                                           .done = shard_wait_examine_done};
+        shard_store_examine(store, &w.examine);
+        assert_int_equal(shard_wait_for(&w, NULL), 0);
+    }
+}
+
+static void rot(unsigned n)
+{
+    assert_true(fake_disk_flip(disk, "00000000.seg", 4096 + n * SPAN + 3000));
+}
+
+static void uploads_do_not_hold_a_pass_up(void **state)
+{
+    (void)state;
+    reopen_at_first_shard();
+    rot(49);
+    upload_after(10);
+    upload_after(49);
+    let_pass(34); /* which pays for a third of the 150 shards */
+    assert_int_equal(reports(49), 1);
+    assert_in_range(scrubbed(), 50 * SPAN, 52 * SPAN);
+    rot(5);
+    let_pass(101);
+    assert_int_equal(reports(5), 1);
+}
+
+static void a_pass_keeps_its_end_over_a_restart(void **state)
+{
+    struct shard_store_stats stats;
+
+    (void)state;
+    reopen_at_first_shard();
+    upload_after(49);
+    upload_after(49);
+    upload_after(49);
+    shard_store_close(store);
+    open_store(INTERVAL_MS);
+    rot(49);
+    let_pass(26);
+    assert_int_equal(reports(49), 1);
+    shard_store_stats(store, &stats);
+    assert_in_range(stats.scrub_percent, 0, 2); /* of the next pass */
+}
+
+static void examined_shards_are_not_read_twice(void **state)
+{
+    (void)state;
+    reopen_at_first_shard();
+    for (unsigned pass = 1; pass <= 3; pass++) {
+        examine_all();
+        let_pass(100);
+        assert_int_equal(scrubbed(), pass * 50 * SPAN);
+        assert_int_equal(age_percent(), 100);
+    }
+    rot(30);
+    let_pass(100); /* without examinations */
+    assert_int_equal(scrubbed(), 4 * 50 * SPAN);
+    assert_int_equal(reports(30), 1);
+}
+
+static void a_shard_that_was_not_checked_holds_the_pass_up(void **state)
+{
+    (void)state;
+    reopen_at_first_shard();
+    let_pass(100);
+    rot(0);
+    fake_disk_fail(disk, 0, ERR_BUSY, true); /* too many files are open */
+    let_pass(100);
+    assert_int_equal(age_percent(), 200);
+    fake_disk_fail(disk, -1, 0, false);
+    let_pass(100);
+    assert_int_equal(reports(0), 1);
+    assert_int_equal(age_percent(), 200); /* since this pass began */
+}
+
+/* Both records have come by shard 24. Version 2 ends at shard 39. Their times
+ * are in the far future, and so count as now. */
+static void reopen_with_golden_record(const char *path)
+{
+    struct buf record = {0};
+
+    shard_store_close(store);
+    assert_int_equal(fs_read(path, 4096, &record, NULL), 0);
+    write_record(record.data, record.len);
+    buf_free(&record);
+    open_store(INTERVAL_MS);
+}
+
+static void the_golden_records_are_read(void **state)
+{
+    struct shard_store_stats stats;
+
+    (void)state;
+    reopen_with_golden_record("tests/golden/scrub-v1.bin");
+    shard_store_stats(store, &stats);
+    assert_int_equal(stats.scrub_percent, 100 * 25 / 50);
+    reopen_with_golden_record("tests/golden/scrub-v2.bin");
+    shard_store_stats(store, &stats);
+    assert_int_equal(stats.scrub_percent, 100 * 25 / 40);
+}
+
+static void a_pass_of_version_1_is_not_reported_as_whole(void **state)
+{
+    struct shard_store_stats stats;
+
+    (void)state;
+    reopen_halfway(400, INTERVAL_MS);
+    let_pass(20);
+    assert_true(scrubbed() >= 25 * SPAN);
+    shard_store_stats(store, &stats);
+    assert_int_equal((stats.scrub_age_ms + DAY_MS / 2) / DAY_MS, 601);
 }
 
 /* Holds the next read of the disk back, after it has its bytes. */
@@ -287,6 +469,12 @@ int main(void)
         TEST(no_interval_reads_nothing),
         TEST(progress_and_age_survive_a_restart),
         TEST(the_time_before_a_start_counts_towards_a_round),
+        TEST(uploads_do_not_hold_a_pass_up),
+        TEST(a_pass_keeps_its_end_over_a_restart),
+        TEST(examined_shards_are_not_read_twice),
+        TEST(a_shard_that_was_not_checked_holds_the_pass_up),
+        TEST(the_golden_records_are_read),
+        TEST(a_pass_of_version_1_is_not_reported_as_whole),
         TEST(a_late_read_does_not_condemn_the_repaired_shard),
     };
 
