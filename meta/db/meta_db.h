@@ -24,7 +24,7 @@ struct err;
 /* The page size of a new database; an older one keeps 8192 until it is copied.
  * A body of 4 KiB fills one overflow page and a little of another. */
 #define META_DB_PAGE 4096
-#define DB_FORMAT 16
+#define DB_FORMAT 17
 /* The oldest format whose programs can use a database of DB_FORMAT. Later
  * formats only add tables, indexes, and columns that stay 0 until a command
  * arrives that no older program has to apply (format.h). This matters because
@@ -46,6 +46,8 @@ struct err;
 #define DB_FORMAT_TIMELINES 13
 /* The first format whose programs keep the checksums of pages (page_sum.h). */
 #define DB_FORMAT_SUMS 13
+/* The first format whose programs all write the right global parity. */
+#define DB_FORMAT_PROOFS 17
 
 /* Bits of the column flags in the tables version and history. */
 enum {

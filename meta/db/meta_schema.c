@@ -628,6 +628,11 @@ static const char *const fetches =
     " PRIMARY KEY (fetch, name)) STRICT, WITHOUT ROWID;"
     "CREATE INDEX fetch_by_member ON fetch_member (name, listed, state);";
 
+/* Format 17. meta/tables/objects/command_proof.h. */
+static const char *const proofs =
+    "CREATE TABLE proof (kind INTEGER PRIMARY KEY, state BLOB NOT NULL) "
+    "STRICT;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -647,7 +652,8 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
      &recovered},
     {&erasure_work, &erased_keys, &remote_marks, &undone},
     {&revocations, &rule_locks, &ledger},
-    {&lock_setters, &fetches}};
+    {&lock_setters, &fetches},
+    {&proofs}};
 
 const char *meta_sql_step(int format, int n)
 {

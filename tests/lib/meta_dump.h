@@ -36,6 +36,7 @@ static const char *const dump_queries[] = {
     "SELECT 'bundle_forgotten', * FROM bundle_forgotten",
     "SELECT 'backup', * FROM backup",
     "SELECT 'recovered', * FROM recovered",
+    "SELECT 'proof', * FROM proof ORDER BY kind",
     "SELECT 'key_shares', * FROM key_shares",
     "SELECT 'spoiled', * FROM spoiled ORDER BY cause",
     "SELECT 'garbage', * FROM garbage ORDER BY id",

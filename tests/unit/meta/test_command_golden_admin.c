@@ -648,6 +648,8 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     fetches();
     COMMAND(out, UNDONE_ADD, .era = TIME, .time_ms = TIME + 1);
     sample();
+    COMMAND(out, PROOF_SET, .kind = 1, .state = bytes_of("state"));
+    sample();
     assert_samples(GOLDEN);
 }
 
