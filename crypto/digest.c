@@ -130,14 +130,16 @@ static uint64_t crc64_shift(uint64_t v, uint64_t bits)
 
 #if defined(__x86_64__)
 #define NARROW __attribute__((target("pclmul,sse4.1")))
+#define MIDDLE __attribute__((target("avx2,vpclmulqdq")))
 #define WIDE __attribute__((target("avx512f,avx512vl,vpclmulqdq")))
 
 /* Folding constants for 128 bits over a distance of d bits: x^(d+63) and
  * x^(d-1) mod P, reflected. Source: V. Gopal et al., "Fast CRC Computation for
  * Generic Polynomials Using PCLMULQDQ Instruction", Intel, 2009. */
-static uint64_t fold_512[2], fold_2048[2], fold_128[2];
-static bool crc64_fast; /* PCLMULQDQ */
-static bool crc64_wide; /* VPCLMULQDQ with AVX-512 */
+static uint64_t fold_512[2], fold_1024[2], fold_2048[2], fold_128[2];
+static bool crc64_fast;   /* PCLMULQDQ */
+static bool crc64_middle; /* VPCLMULQDQ with AVX2 */
+static bool crc64_wide;   /* VPCLMULQDQ with AVX-512 */
 
 static void fold_constants(uint64_t distance, uint64_t out[2])
 {
@@ -181,6 +183,35 @@ NARROW static uint64_t crc64_by_pclmul(uint64_t crc, const uint8_t *p,
     _mm_storeu_si128((__m128i *)(void *)last, d);
     crc = crc64_by_table(0, last, sizeof last);
     return crc64_by_table(crc, (const uint8_t *)v, len);
+}
+
+MIDDLE static __m256i fold_middle(__m256i x, __m256i k, const uint8_t *p)
+{
+    __m256i lo = _mm256_clmulepi64_epi128(x, k, 0x00);
+    __m256i hi = _mm256_clmulepi64_epi128(x, k, 0x11);
+
+    return _mm256_xor_si256(_mm256_xor_si256(lo, hi),
+                            _mm256_loadu_si256((const void *)p));
+}
+
+/* Folds the bytes into 128, and leaves those to the narrow function. */
+MIDDLE static uint64_t crc64_by_avx2(uint64_t crc, const uint8_t *p, size_t len)
+{
+    __m256i k = _mm256_broadcastsi128_si256(
+        _mm_set_epi64x((int64_t)fold_1024[1], (int64_t)fold_1024[0]));
+    __m256i sums[4];
+
+    memcpy(sums, p, sizeof sums);
+    sums[0] =
+        _mm256_xor_si256(sums[0], _mm256_set_epi64x(0, 0, 0, (int64_t)crc));
+    for (p += 128, len -= 128; len >= 128; p += 128, len -= 128) {
+        sums[0] = fold_middle(sums[0], k, p);
+        sums[1] = fold_middle(sums[1], k, p + 32);
+        sums[2] = fold_middle(sums[2], k, p + 64);
+        sums[3] = fold_middle(sums[3], k, p + 96);
+    }
+    crc = crc64_by_pclmul(0, (const uint8_t *)sums, sizeof sums);
+    return crc64_by_table(crc, p, len);
 }
 
 WIDE static __m512i fold_wide(__m512i x, __m512i k, const uint8_t *p)
@@ -235,9 +266,12 @@ static void crc64_start(void)
 #if defined(__x86_64__)
     fold_constants(128, fold_128);
     fold_constants(512, fold_512);
+    fold_constants(1024, fold_1024);
     fold_constants(2048, fold_2048);
     crc64_fast =
         __builtin_cpu_supports("pclmul") && __builtin_cpu_supports("sse4.1");
+    crc64_middle = crc64_fast && __builtin_cpu_supports("avx2") &&
+                   __builtin_cpu_supports("vpclmulqdq");
     crc64_wide = crc64_fast && __builtin_cpu_supports("avx512f") &&
                  __builtin_cpu_supports("avx512vl") &&
                  __builtin_cpu_supports("vpclmulqdq");
@@ -251,6 +285,9 @@ uint64_t crc64nvme(uint64_t crc, const void *p, size_t len)
 #if defined(__x86_64__)
     if (crc64_wide && len >= 512) {
         return ~crc64_by_vpclmul(crc, p, len);
+    }
+    if (crc64_middle && len >= 1024) {
+        return ~crc64_by_avx2(crc, p, len);
     }
     if (crc64_fast && len >= 64) {
         return ~crc64_by_pclmul(crc, p, len);
