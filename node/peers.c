@@ -394,7 +394,7 @@ void peers_get(struct peers *p, uint16_t drive, struct shard_get *get)
     }
 }
 
-bool peers_get_now(struct peers *p, uint16_t drive, const struct shard_get *get)
+bool peers_get_now(struct peers *p, uint16_t drive, struct shard_get *get)
 {
     struct shard_store *s = peers_store(p, drive);
 

@@ -130,8 +130,7 @@ void peers_put(struct peers *p, uint16_t drive, struct shard_put *put);
 void peers_get(struct peers *p, uint16_t drive, struct shard_get *get);
 void peers_delete(struct peers *p, uint16_t drive, struct shard_delete *del);
 /* Like shard_store_get_now, but returns false for a remote drive. */
-bool peers_get_now(struct peers *p, uint16_t drive,
-                   const struct shard_get *get);
+bool peers_get_now(struct peers *p, uint16_t drive, struct shard_get *get);
 
 /* Examines a shard on any drive, like shard_store_examine. done() gets the
  * errors of peers_get, but ERR_NOT_FOUND always means that the drive lacks the

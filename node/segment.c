@@ -107,6 +107,18 @@ void record_checksum(struct record_header *h, const void *data)
     }
 }
 
+uint32_t record_data_crc(const struct record_header *h)
+{
+    uint32_t crc = 0;
+
+    for (uint32_t i = 0, left = h->length; left > 0; i++) {
+        uint32_t n = left < SHARD_BLOCK ? left : SHARD_BLOCK;
+        crc = crc32c_combine(crc, h->block_crc[i], n);
+        left -= n;
+    }
+    return crc;
+}
+
 void record_header_encode(const struct record_header *h, uint8_t *out)
 {
     uint32_t bytes = record_header_bytes(h->length);

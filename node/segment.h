@@ -69,6 +69,8 @@ uint32_t record_span(uint32_t length);
 
 /* Fill @h->block_crc from the data. */
 void record_checksum(struct record_header *h, const void *data);
+/* Returns the CRC32C of the whole data, from @h->block_crc. */
+uint32_t record_data_crc(const struct record_header *h);
 /* Write record_header_bytes(@h->length). */
 void record_header_encode(const struct record_header *h, uint8_t *out);
 /* @len bytes are at hand; a header fits in SEGMENT_UNIT. ERR_CORRUPT. */

@@ -114,6 +114,7 @@ static int check_got(const struct asked *x, struct err *err)
         return err_set(err, ERR_IO,
                        "shard get: damaged in transit (wrong checksum)");
     }
+    x->get->checksum = (struct shard_checksum){true, got.body_crc};
     return 0;
 }
 
@@ -217,7 +218,8 @@ void shard_client_put(const struct shard_route *r, struct shard_put *put)
         put->done(put, ERR_LIMIT, &err);
         return;
     }
-    a.body_crc = crc32c(0, put->data, put->length);
+    a.body_crc = put->checksum.is_known ? put->checksum.crc32c
+                                        : crc32c(0, put->data, put->length);
     x = asked_new(r, &a);
     x->put = put;
     x->call.background = put->background;

@@ -419,6 +419,17 @@ static bool is_within(const struct shard_get *get, const struct found *f)
            get->length <= f->e.length - get->offset;
 }
 
+/* Call it after read_range has succeeded. */
+static struct shard_checksum checksum_of(const struct reader *r,
+                                         const struct found *f,
+                                         const struct shard_get *get)
+{
+    if (get->length < f->e.length) {
+        return (struct shard_checksum){.is_known = false};
+    }
+    return (struct shard_checksum){true, record_data_crc(&r->header)};
+}
+
 /* Lock held, let go for I/O. */
 static int serve(struct reader *r, struct shard_get *get, struct err *err)
 {
@@ -444,6 +455,9 @@ static int serve(struct reader *r, struct shard_get *get, struct err *err)
         status = read_past_cache(r, &f, file, get, err);
     } else if (status == 0) {
         status = read_range(r, &f, file, get, err);
+    }
+    if (status == 0) {
+        get->checksum = checksum_of(r, &f, get);
     }
     if (store_is_fatal(status) &&
         (status == ERR_CORRUPT || reader_check_drive(s) == 0)) {
@@ -568,7 +582,7 @@ static bool read_now(struct reader *r, const struct found *f,
     return read_range(r, f, file, get, NULL) == 0;
 }
 
-bool shard_store_get_now(struct shard_store *s, const struct shard_get *get)
+bool shard_store_get_now(struct shard_store *s, struct shard_get *get)
 {
     struct found f;
     bool good = false;
@@ -589,6 +603,9 @@ bool shard_store_get_now(struct shard_store *s, const struct shard_get *get)
         r = take_spare(s);
         pthread_mutex_unlock(&s->mutex);
         good = read_now(r, &f, file, get);
+        if (good && !get->unchecked) {
+            get->checksum = checksum_of(r, &f, get);
+        }
         pthread_mutex_lock(&s->mutex);
         give_spare(s, r);
         s->gets_busy--;

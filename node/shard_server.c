@@ -178,6 +178,7 @@ static int begin_put(struct task *t, struct err *err)
                                 .group = t->ask.group,
                                 .data = r->body,
                                 .length = t->ask.length,
+                                .checksum = {true, t->ask.body_crc},
                                 .frees = t->ask.frees,
                                 .background = t->ask.background,
                                 .done = on_put};
@@ -251,8 +252,10 @@ static void send_bytes(struct task *t)
 
     /* One that was deleted this moment is shown as if it ended here. */
     shard_store_stat(t->store, &t->ask.key, &info);
-    got = (struct shard_got){info.group, info.length,
-                             crc32c(0, t->bytes->p, t->ask.length)};
+    got = (struct shard_got){info.group, info.length, t->get.checksum.crc32c};
+    if (!t->get.checksum.is_known) {
+        got.body_crc = crc32c(0, t->bytes->p, t->ask.length);
+    }
     shard_got_encode(&got, head);
     net_reply_body_crc(t->request, got.body_crc);
     if (t->ask.background) {
@@ -275,10 +278,13 @@ static void on_sent(struct shard_put *put, int status, const struct err *err)
 
 static void put_on_target(struct task *t)
 {
+    const struct shard_checksum checksum = t->get.checksum;
+
     t->put = (struct shard_put){.key = t->ask.key,
                                 .group = t->ask.group,
                                 .data = t->bytes->p,
                                 .length = t->ask.length,
+                                .checksum = checksum,
                                 .background = true,
                                 .done = on_sent};
     peers_put(t->server->peers, t->ask.target, &t->put);

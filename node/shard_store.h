@@ -132,6 +132,13 @@ bool shard_store_close(struct shard_store *s);
  */
 void shard_store_release(struct shard_store *s);
 
+/* The CRC32C of a shard's bytes, taken where they were known to be right. It
+ * travels with them, so that a bit that flips on the way is noticed. */
+struct shard_checksum {
+    bool is_known;
+    uint32_t crc32c;
+};
+
 struct shard_put {
     struct shard_key key;
     uint32_t group; /* placement group */
@@ -139,6 +146,8 @@ struct shard_put {
      * Page-aligned memory is fastest. */
     const void *data;
     uint32_t length; /* 1..SHARD_BYTES_MAX */
+    /* If the bytes differ from a known checksum, the put gets ERR_IO. */
+    struct shard_checksum checksum;
     /* True if the put is part of an operation that frees space. Such a put may
      * use the drive's reserved free space (reserve_bytes). */
     bool frees;
@@ -153,6 +162,9 @@ struct shard_get {
     uint32_t offset; /* within the shard */
     uint32_t length;
     void *out; /* filled before done(0) */
+    /* Of the bytes in @out, once they are read. It is known at least if they
+     * are the whole shard, and were not read @unchecked. */
+    struct shard_checksum checksum;
     /* Set this to true if the caller verifies the bytes itself.
      * shard_store_get_now then skips its own checksum test. */
     bool unchecked;
@@ -204,7 +216,7 @@ void shard_store_get(struct shard_store *s, struct shard_get *g);
  * for a disk. It never calls @g->done. Returns true if the bytes were cached
  * and are intact. If it returns false, @g->out is undefined and no error is
  * reported, and the caller should fall back to shard_store_get. */
-bool shard_store_get_now(struct shard_store *s, const struct shard_get *g);
+bool shard_store_get_now(struct shard_store *s, struct shard_get *g);
 /* Queues background work that reads a whole shard from the disk, past the
  * system's cache, checks every block, and gives only its digest. Damage is
  * noted as the scrub notes it. done() can get the errors of a get, and

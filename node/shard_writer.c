@@ -379,6 +379,18 @@ static void add_shard(struct batch *b, const uint8_t *data)
     }
 }
 
+/* Fills @h but for the segment's fields. Returns false if the bytes are not
+ * those that were sent. */
+static bool describe_put(const struct shard_put *p, struct record_header *h)
+{
+    *h = (struct record_header){.type = RECORD_SHARD,
+                                .key = p->key,
+                                .group = p->group,
+                                .length = p->length};
+    record_checksum(h, p->data);
+    return !p->checksum.is_known || record_data_crc(h) == p->checksum.crc32c;
+}
+
 /* Common to puts and copies: room, then the record. */
 static int add_record(struct batch *b, struct item *item, const uint8_t *data,
                       bool inner, struct err *err)
@@ -393,21 +405,19 @@ static int add_record(struct batch *b, struct item *item, const uint8_t *data,
     if (status != 0) {
         return status;
     }
+    close_tombstones(b);
+    if (item->kind == ITEM_COPY) {
+        b->header = *item->copy->header;
+    } else if (!describe_put(item->put, &b->header)) {
+        return err_set(err, ERR_IO,
+                       "drive %u: a shard has changed in memory on its way to "
+                       "the drive (wrong checksum)",
+                       (unsigned)b->s->drive);
+    }
     if (b->count == 0) {
         begin(b);
     }
-    close_tombstones(b);
     e->unit = next_unit(b);
-    if (item->kind == ITEM_PUT) {
-        memset(&b->header, 0, sizeof b->header);
-        b->header.type = RECORD_SHARD;
-        b->header.key = e->key;
-        b->header.group = e->group;
-        b->header.length = e->length;
-        record_checksum(&b->header, data);
-    } else {
-        b->header = *item->copy->header;
-    }
     add_shard(b, data);
     b->entries++;
     b->sync = true;

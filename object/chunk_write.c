@@ -1,4 +1,7 @@
-/* Each shard is sent to its home, and the chunk is durable when the write
+/* No shard is sent unless the parity has passed its check, and each carries its
+ * checksum to its drive (chunk_code.h).
+ *
+ * Each shard is sent to its home, and the chunk is durable when the write
  * quorum is stored. If drives fail, hang or are late, their shards go to
  * substitutes, in two steps:
  *
@@ -21,14 +24,15 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "base/threads/latch.h"
 #include "base/threads/pool.h"
-#include "erasure/codec.h"
 #include "erasure/spread.h"
 #include "node/peers.h"
+#include "object/chunk_code.h"
 #include "object/drive_pulse.h"
 #include "object/object_handoff.h"
 
@@ -84,11 +88,13 @@ static void chunk_write_unref(struct chunk_write *w)
     bool last;
 
     pthread_mutex_lock(&w->mutex);
+    CHECK(w->refs > 0);
     last = --w->refs == 0;
     pthread_mutex_unlock(&w->mutex);
     if (!last) {
         return;
     }
+    CHECK(w->answered == w->sent);
     for (unsigned i = 0; i < w->sent; i++) {
         free(w->shards[i].why);
     }
@@ -161,6 +167,8 @@ static void answer(struct shard_write *shard, int status, const char *why)
     struct chunk_write *w = shard->chunk;
 
     CHECK(is_open(shard));
+    CHECK(w->answered < w->sent);
+    CHECK(shape_slots(&w->ref.shape) >> shard->copy.slot & 1);
     w->answered++;
     if (status == 0) {
         shard->state = WRITE_STORED;
@@ -191,6 +199,8 @@ static bool add_copy(struct chunk_write *w, unsigned slot, unsigned max,
                                    .avoided = avoided};
     uint16_t drive;
 
+    CHECK(home->key.slot == slot);
+    CHECK(w->buffer != NULL);
     for (unsigned i = 0; i < w->sent; i++) {
         if (w->shards[i].state > WRITE_PENDING) {
             wish.failing[wish.failing_count++] = w->shards[i].copy.drive;
@@ -208,6 +218,7 @@ static bool add_copy(struct chunk_write *w, unsigned slot, unsigned max,
                                      .group = home->group,
                                      .data = home->data,
                                      .length = home->length,
+                                     .checksum = home->checksum,
                                      .frees = home->frees,
                                      .done = on_stored}};
     w->refs++;
@@ -284,11 +295,14 @@ static void unlock_and_send(struct chunk_write *w, unsigned first)
 
 static void give_buffer_back(struct chunk_write *w)
 {
+    CHECK(w->answered == w->sent);
+    CHECK(w->buffer != NULL);
     if (w->wide.p != NULL) {
         object_bytes_free(w->store, &w->wide);
     } else {
         pool_put(w->store->options.pool, w->buffer, w->buffer_bytes);
     }
+    w->buffer = NULL;
 }
 
 static void on_stored(struct shard_put *put, int status, const struct err *err)
@@ -321,30 +335,6 @@ static void on_stored(struct shard_put *put, int status, const struct err *err)
     atomic_fetch_sub(&s->pending, 1);
 }
 
-/* Parity behind the data; data padded with zeros to whole pieces. */
-static void encode(struct chunk_write *w, uint8_t *shards[])
-{
-    const struct chunk_shape *shape = &w->ref.shape;
-    size_t s = shape->piece_bytes;
-    size_t padded = s * shape->pieces;
-    const uint8_t *data[GEOMETRY_K_MAX];
-
-    for (unsigned i = 0; i < shape->pieces; i++) {
-        data[i] = shards[i] = w->buffer + i * s;
-    }
-    if (shape->pieces == 1) {
-        for (unsigned j = 0; j < shape->m; j++) {
-            shards[1 + j] = w->buffer; /* copies: the same bytes */
-        }
-        return;
-    }
-    memset(w->buffer + shape->chunk_bytes, 0, padded - shape->chunk_bytes);
-    for (unsigned j = 0; j < shape->m; j++) {
-        shards[shape->pieces + j] = w->buffer + padded + j * s;
-    }
-    codec_encode(codec_of(shape), s, data, shards + shape->pieces);
-}
-
 /* Hung drives get no shard, as far as the quorum can do without them, because
  * they would hold the buffer and the pool would run dry. Returns true if a
  * drive hangs. */
@@ -369,15 +359,16 @@ static bool pass_over_hung(struct chunk_write *w)
     return any;
 }
 
-static void send_shards(struct chunk_write *w, bool frees)
+static void send_shards(struct chunk_write *w, const struct coded_chunk *coded,
+                        bool frees)
 {
     unsigned count = shape_shards(&w->ref.shape);
-    uint8_t *shards[GEOMETRY_SLOTS_MAX];
     bool open[SPREAD_COPIES_MAX];
 
-    encode(w, shards);
+    CHECK(w->sent == 0);
+    CHECK(count >= geometry_write_quorum(&w->ref.shape));
     w->sent = count;
-    w->refs = 1 + count;
+    w->refs += count;
     for (unsigned i = 0; i < count; i++) {
         unsigned slot = shard_slot(&w->ref.shape, i);
         w->shards[i] = (struct shard_write){
@@ -388,8 +379,9 @@ static void send_shards(struct chunk_write *w, bool frees)
             .state = WRITE_PENDING,
             .put = {.key = chunk_key(&w->ref, slot),
                     .group = w->ref.group,
-                    .data = shards[i],
+                    .data = coded->shards[i],
                     .length = geometry_shard_bytes(&w->ref.shape, slot),
+                    .checksum = {true, coded->crc32c[i]},
                     .frees = frees,
                     .done = on_stored}};
     }
@@ -411,7 +403,12 @@ struct chunk_write *chunk_write_start(struct object_store *s,
                                       const struct chunk_write_input *in)
 {
     struct chunk_write *w = mem_alloc(sizeof *w);
+    struct coded_chunk coded;
 
+    CHECK(in->ref.bytes == in->ref.shape.chunk_bytes);
+    CHECK(in->wide.p == NULL || in->wide.p == in->buffer);
+    CHECK(chunk_code_bytes(&in->ref.shape) <=
+          (in->wide.p != NULL ? in->wide.room : in->buffer_bytes));
     CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
     latch_cond_init(&w->cond);
     w->store = s;
@@ -420,7 +417,12 @@ struct chunk_write *chunk_write_start(struct object_store *s,
     w->buffer_bytes = in->buffer_bytes;
     w->wide = in->wide;
     w->turn_bytes = in->turn_bytes;
-    send_shards(w, in->frees);
+    w->refs = 1;
+    if (chunk_encode(&w->ref.shape, w->buffer, &coded)) {
+        send_shards(w, &coded, in->frees);
+    } else {
+        give_buffer_back(w);
+    }
     return w;
 }
 
@@ -440,6 +442,7 @@ static void hand_off_late(struct chunk_write *w)
 {
     unsigned first_added = w->sent;
 
+    CHECK(w->answered < w->sent);
     for (unsigned i = 0; i < w->sent; i++) {
         if (is_open(&w->shards[i])) {
             w->shards[i].state = WRITE_OVERDUE;
@@ -512,6 +515,26 @@ static int explain(struct chunk_write *w, struct err *err)
     return rc;
 }
 
+static int refuse_wrong_parity(struct err *err)
+{
+    static const char why[] =
+        "the parity of a chunk failed its check, so nothing was stored; test "
+        "this server's memory and its isa-l library";
+
+    log_errf(LOG_ERROR, "put", "%s", why);
+    return err_set(err, ERR_IO, "%s", why);
+}
+
+/* Returns 0 if the chunk may be acknowledged. */
+static int outcome_of(struct chunk_write *w, struct err *err)
+{
+    CHECK(w->full <= w->failed && w->failed <= w->answered);
+    if (w->sent == 0) {
+        return refuse_wrong_parity(err);
+    }
+    return is_durable(w) ? 0 : explain(w, err);
+}
+
 /* The run's deletion reaches only the homes. */
 static void delete_from_substitutes(struct chunk_write *w)
 {
@@ -531,8 +554,10 @@ int chunk_write_end(struct chunk_write *w, bool unwanted, struct err *err)
 
     pthread_mutex_lock(&w->mutex);
     wait_for_drives(w);
-    rc = is_durable(w) ? 0 : explain(w, err);
+    rc = outcome_of(w, err);
     stored = spread_of(w, WRITE_STORED);
+    CHECK(spread_slots(&stored, PLACEMENT_NO_DRIVE) == w->stored);
+    CHECK(rc != 0 || spread_decodes(&w->ref.shape, w->stored));
     if (rc != 0 || unwanted) {
         delete_from_substitutes(w);
     }

@@ -22,8 +22,8 @@ struct chunk_write_input {
     bool frees;               /* as in struct object_put_how */
 };
 
-/* Computes the parity and sends the shards. It takes the buffer and the turn,
- * and gives them back when the last drive has answered. */
+/* Computes and checks the parity, and sends the shards. It takes the buffer and
+ * the turn, and gives them back when the last drive has answered. */
 struct chunk_write *chunk_write_start(struct object_store *s,
                                       const struct chunk_write_input *in);
 
@@ -33,7 +33,8 @@ const struct chunk_ref *chunk_write_at_rest(struct chunk_write *w);
 
 /* Waits until the chunk is durable, and frees @w. Shards that their drives have
  * missed are queued for repair, unless the chunk is @unwanted. Returns ERR_FULL
- * or ERR_UNAVAILABLE, with the drives' reasons, if too few took a shard. */
+ * or ERR_UNAVAILABLE, with the drives' reasons, if too few took a shard.
+ * Returns ERR_IO if the parity failed its check, so that nothing was sent. */
 int chunk_write_end(struct chunk_write *w, bool unwanted, struct err *err);
 
 #endif

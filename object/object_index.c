@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "crypto/digest.h"
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/object_internal.h"
@@ -95,6 +96,8 @@ bool object_index_put(struct object_store *s, const struct manifest *m,
 {
     const struct chunk_shape copies = geometry_shape(m->policy, 1);
     struct requests *r = requests_new(s, index->len);
+    const struct shard_checksum checksum = {true,
+                                            crc32c(0, index->data, index->len)};
     bool stored;
 
     memcpy(r->bytes, index->data, index->len);
@@ -107,6 +110,7 @@ bool object_index_put(struct object_store *s, const struct manifest *m,
                                       .group = m->group,
                                       .data = r->bytes,
                                       .length = (uint32_t)index->len,
+                                      .checksum = checksum,
                                       .frees = frees,
                                       .done = on_put};
             peers_put(s->options.peers, drive, put);

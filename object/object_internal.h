@@ -168,6 +168,42 @@ static inline unsigned slot_shard(const struct chunk_shape *shape,
     return slot < shape->k ? slot : slot - shape->k + shape->pieces;
 }
 
+static inline uint32_t shape_shard_bytes(const struct chunk_shape *shape,
+                                         unsigned shard)
+{
+    return geometry_shard_bytes(shape, shard_slot(shape, shard));
+}
+/* These two masks are of the codec's shards, not of slots. */
+static inline uint32_t shape_all_shards(const struct chunk_shape *shape)
+{
+    return (1u << shape_shards(shape)) - 1;
+}
+static inline uint32_t shape_all_pieces(const struct chunk_shape *shape)
+{
+    return (1u << shape->pieces) - 1;
+}
+
+/* Runs a block with @i set to each bit of @mask, from the lowest on. */
+#define EACH_BIT(i, mask)                                        \
+    for (uint32_t rest = (mask), i;                              \
+         rest != 0 && (i = (uint32_t)__builtin_ctz(rest), true); \
+         rest &= rest - 1)
+
+/* These two turn a mask of the codec's shards into one of slots, and back. */
+static inline uint32_t shards_to_slots(const struct chunk_shape *shape,
+                                       uint32_t shards)
+{
+    return (shards & shape_all_pieces(shape)) | shards >> shape->pieces
+                                                              << shape->k;
+}
+static inline uint32_t slots_to_shards(const struct chunk_shape *shape,
+                                       uint32_t slots)
+{
+    slots &= shape_slots(shape);
+    return (slots & shape_all_pieces(shape)) | slots >> shape->k
+                                                            << shape->pieces;
+}
+
 /* ---- object_mend.c ---- */
 
 struct object_mend *object_mend_new(struct object_store *s);

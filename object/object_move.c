@@ -179,6 +179,7 @@ static int batch_run(struct batch *b, uint16_t from, uint16_t to,
                                        .group = item->group,
                                        .data = item->data,
                                        .length = item->length,
+                                       .checksum = item->get.checksum,
                                        .background = true,
                                        .done = on_stored};
         expect(item, to, PULSE_WRITE);

@@ -15,6 +15,7 @@
 #include "crypto/digest.h"
 #include "erasure/spread.h"
 #include "node/peers.h"
+#include "object/chunk_code.h"
 #include "object/chunk_write.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
@@ -353,20 +354,13 @@ static int failed(const struct object_put *p, struct err *err)
     return p->status;
 }
 
-/* Copies need no room: they are sent from where the data is. */
-static size_t room_for(const struct chunk_shape *shape)
-{
-    return shape->pieces == 1 ? mem_round_up(shape->chunk_bytes, MEM_PAGE)
-                              : geometry_buffer_bytes(shape);
-}
-
 /* A buffer is as the policy of the store needs it; another policy may need a
  * larger one. */
 static int widen(struct object_put *p, void *buffer, size_t buffer_bytes,
                  uint32_t bytes, struct object_bytes *out, struct err *err)
 {
     struct chunk_shape shape = geometry_shape(p->manifest.policy, bytes);
-    size_t need = room_for(&shape);
+    size_t need = chunk_code_bytes(&shape);
 
     *out = (struct object_bytes){0};
     if (need <= buffer_bytes) {

@@ -74,6 +74,7 @@ struct object_put *object_put_open_failed(struct object_store *s, int status,
  * - ERR_UNAVAILABLE or ERR_FULL if an earlier chunk missed its write quorum;
  * - ERR_UNAVAILABLE if this server knows no placement groups for the realm in
  *   the put's options;
+ * - ERR_IO if the parity of an earlier chunk failed its check;
  * - ERR_LIMIT if the put already has MANIFEST_CHUNKS_MAX chunks;
  * - ERR_NOMEM if there is no memory.
  *

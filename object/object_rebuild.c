@@ -52,19 +52,14 @@ struct rebuild {
     struct rebuild_result result;
 };
 
-#define EACH_BIT(i, mask)                                        \
-    for (uint32_t rest = (mask), i;                              \
-         rest != 0 && (i = (uint32_t)__builtin_ctz(rest), true); \
-         rest &= rest - 1)
-
 static uint32_t all_shards(const struct rebuild *b)
 {
-    return (1u << shape_shards(&b->chunk.shape)) - 1;
+    return shape_all_shards(&b->chunk.shape);
 }
 
 static uint32_t all_pieces(const struct rebuild *b)
 {
-    return (1u << b->chunk.shape.pieces) - 1;
+    return shape_all_pieces(&b->chunk.shape);
 }
 
 static uint32_t slot_bit(const struct rebuild *b, unsigned i)

@@ -162,6 +162,46 @@ static void shards_of_all_lengths_come_back(void **state)
     }
 }
 
+/* A get gives the checksum that a copy of the shard then carries. */
+static void check_travelling_checksum(struct peers *peers, uint16_t drive)
+{
+    const uint32_t length = 3 * SHARD_BLOCK + 77;
+    const struct shard_key key = {9, 9, 1}, other = {9, 10, 1};
+    struct shard_checksum checksum;
+    struct err err = {{0}};
+    struct shard_wait w;
+
+    assert_int_equal(put(drive, key, 1, bytes, length, NULL), 0);
+    shard_wait_init(&w);
+    w.get = (struct shard_get){
+        .key = key, .length = length, .out = back, .done = shard_wait_get_done};
+    peers_get(peers, drive, &w.get);
+    assert_int_equal(shard_wait_for(&w, NULL), 0);
+    checksum = w.get.checksum;
+    assert_true(checksum.is_known);
+    assert_int_equal(checksum.crc32c, crc32c(0, bytes, length));
+
+    back[2 * SHARD_BLOCK] ^= 4;
+    shard_wait_init(&w);
+    w.put = (struct shard_put){.key = other,
+                               .data = back,
+                               .length = length,
+                               .checksum = checksum,
+                               .done = shard_wait_put_done};
+    peers_put(peers, drive, &w.put);
+    assert_int_equal(shard_wait_for(&w, &err), ERR_IO);
+    assert_non_null(strstr(err.text, "checksum"));
+    assert_int_equal(get(drive, other, 0, 1, NULL), ERR_NOT_FOUND);
+    assert_int_equal(put(drive, other, 1, bytes, length, NULL), 0);
+}
+
+static void a_shard_that_differs_from_its_checksum_is_refused(void **state)
+{
+    (void)state;
+    check_travelling_checksum(far.peers, 21);
+    check_travelling_checksum(near.peers, 20);
+}
+
 static void ranges_come_back(void **state)
 {
     static const uint32_t ranges[][2] = {
@@ -524,6 +564,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(shards_of_all_lengths_come_back, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_shard_that_differs_from_its_checksum_is_refused, set_up,
+            tear_down),
         cmocka_unit_test_setup_teardown(ranges_come_back, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_missing_shard_is_not_found_by_any_verb, set_up, tear_down),
