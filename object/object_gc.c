@@ -373,6 +373,7 @@ uint64_t object_collect_orphans(
                                 .run = OBJECT_RUN_KNOWN,
                                 .before_ms = now > age ? now - age : 0,
                                 .found.drive = drive};
+        w.found.doomed = &w.old;
         if (search_drive(&w, store) && may_delete(arg, &w.found)) {
             collected += delete_found(&w, store);
         }

@@ -11,7 +11,8 @@
  *     3. it skips those that the catalogue refers to;
  *     4. it deletes the remaining shards that are older than the setting
  *        orphan-age, if the catalogue's history is known to cover the time when
- *        they were written (store/open/marks.h).
+ *        they were written (store/open/marks.h), and a scan of all manifests
+ *        confirms step 3 (store/garbage/unnamed_runs.h).
  *
  * ASSUMPTION: chunk ids are never used twice (48 bits of milliseconds, 56
  * random bits).
@@ -80,6 +81,9 @@ struct object_orphans {
     uint64_t runs, shards, bytes;
     uint64_t old_runs;   /* those older than orphan_age_ms, or abandoned */
     uint64_t all_shards; /* of the drive, orphans or not */
+    /* The struct shard_key of the shards that are to be deleted. Whoever is
+     * asked for permission may remove some. */
+    struct buf *doomed;
 };
 
 /* What the catalogue says of a run. */

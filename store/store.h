@@ -109,6 +109,10 @@ struct store {
     struct jobs *jobs;
     struct eraser *eraser;
     atomic_bool purge_awaits_orphans; /* so their search must not rest */
+    /* A manifest contradicts the counts on which garbage collection relies. */
+    atomic_bool runs_miscounted;
+    /* Which server may replace its catalogue (store/repair/replace_turn.h). */
+    _Atomic uint64_t replace_turn;
     struct event_sender *events;
     struct recode *recode;
     /* What that job last counted on this server (rewrite/small_shards.h). */

@@ -87,7 +87,7 @@ static int collect(struct store *store, struct job *job,
 {
     uint64_t ids[BATCH];
     size_t done = 0;
-    int rc = count == 0 || store_may_delete(store, err) ? 0 : ERR_PRECONDITION;
+    int rc = count == 0 || garbage_may_go(store, err) ? 0 : ERR_PRECONDITION;
 
     while (rc == 0 && done < count && job_goes_on(job)) {
         size_t n = count - done < TOGETHER ? count - done : TOGETHER;
@@ -198,6 +198,17 @@ void garbage_init(struct garbage *g, struct store *store, struct job *job)
 void garbage_close(struct garbage *g)
 {
     pin_poll_close(&g->poll);
+}
+
+bool garbage_may_go(struct store *store, struct err *why)
+{
+    if (atomic_load(&store->runs_miscounted)) {
+        err_set(why, ERR_UNAVAILABLE,
+                "the catalogue's counts of references contradict its "
+                "manifests");
+        return false;
+    }
+    return store_may_delete(store, why);
 }
 
 bool garbage_is_urgent(const struct garbage *g)

@@ -30,6 +30,9 @@ struct garbage {
 void garbage_init(struct garbage *g, struct store *store, struct job *job);
 void garbage_close(struct garbage *g);
 
+/* Like store_may_delete, but also false while the job "orphans" knows that the
+ * counts of references are wrong. */
+bool garbage_may_go(struct store *store, struct err *why);
 /* Returns true if the space of pinned garbage is needed, so that the next round
  * must not wait for its time. */
 bool garbage_is_urgent(const struct garbage *g);
@@ -40,7 +43,7 @@ bool garbage_is_urgent(const struct garbage *g);
 void garbage_collect_due(struct garbage *g);
 /* Collects the garbage of @partition up to the mark @last (meta_garbage_last),
  * whatever its age and its pins. Returns ERR_CLOSED if the job is stopped, and
- * ERR_PRECONDITION while deletion is paused (store_may_delete). */
+ * ERR_PRECONDITION while deletion is paused (garbage_may_go). */
 int garbage_collect_upto(struct store *store, struct job *job,
                          unsigned partition, uint64_t last, struct err *err);
 

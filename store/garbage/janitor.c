@@ -94,7 +94,7 @@ static void round_of(struct janitor *j)
     if (leader &&
         (job_is_due(j->job, j->garbage_at_ms) ||
          garbage_is_urgent(&j->garbage)) &&
-        store_may_delete(j->store, NULL)) {
+        garbage_may_go(j->store, NULL)) {
         garbage_collect_due(&j->garbage);
         j->garbage_at_ms = now + o->gc_interval_ms;
     }

@@ -2,6 +2,11 @@
  * does not know (object/object_gc.h). The witness decides whether they are
  * deleted. A search of a large store takes minutes, so it has its own thread.
  *
+ * A search that finds orphans to delete only notes them. All manifests are then
+ * read once, for all drives (unnamed_runs.h), and a second search deletes the
+ * orphans that none of them names. If a manifest does name one, the catalogue
+ * contradicts itself. All orphans then stay, and so does the garbage.
+ *
  * An orphan usually stays for --orphan-age, because its manifest may still be
  * on its way to the catalogue. A purge cannot wait that long. So the job
  * remembers the runs that were unknown, and that no server was writing. It lets
@@ -16,8 +21,10 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/monitor/deletion.h"
 #include "base/monitor/metrics.h"
 #include "meta/meta.h"
 #include "meta/tables/history/meta_timeline.h"
@@ -25,6 +32,7 @@
 #include "object/drives.h"
 #include "object/object_gc.h"
 #include "store/garbage/unknown_shards.h"
+#include "store/garbage/unnamed_runs.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/search_pace.h"
 #include "store/store.h"
@@ -40,6 +48,10 @@
 #define RUNS_MAX ((size_t)1 << 20)
 #define LEFTOVERS_EVERY_MS 2000
 #define LEFTOVERS_REST_TIMES 100 /* so the looks use at most 1% of a core */
+/* Orphans that keep coming must not keep the job reading the manifests. */
+#define PROOF_REST_TIMES 100
+/* The subject of the alarm about the manifests. Drives have lower ones. */
+#define OF_MANIFESTS ((uint64_t)1 << 16)
 
 struct orphans {
     struct store *store;
@@ -49,10 +61,13 @@ struct orphans {
     /* Of the last search: */
     uint64_t searched_ms, worked_us; /* 0: there was none */
     uint64_t forgotten;              /* when it began */
-    bool refused;         /* the witness kept the orphans of a drive */
-    bool was_paused;      /* deletion was, as after a restore */
-    struct buf unknown;   /* struct meta_run */
-    struct buf abandoned; /* the same, sorted; only during a search */
+    bool refused;           /* the witness kept the orphans of a drive */
+    bool was_paused;        /* deletion was, as after a restore */
+    size_t searched_drives; /* to their end, and with the witness's consent */
+    struct buf unknown;     /* struct meta_run */
+    struct buf abandoned;   /* the same, sorted; only during a search */
+    struct unnamed_runs unnamed; /* only during a search */
+    uint64_t proof_rest_ms;
 
     struct buf leftovers; /* struct meta_run */
     uint64_t leftovers_due_ms;
@@ -95,6 +110,30 @@ static enum object_run ask_catalogue(void *arg, uint64_t hi, uint64_t lo)
                : OBJECT_RUN_UNKNOWN;
 }
 
+static void keep_only_unnamed(const struct unnamed_runs *unnamed,
+                              struct buf *doomed)
+{
+    struct shard_key *keys = (struct shard_key *)(void *)doomed->data;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < doomed->len / sizeof *keys; i++) {
+        if (unnamed_runs_has(unnamed, &keys[i])) {
+            keys[kept++] = keys[i];
+        }
+    }
+    doomed->len = kept * sizeof *keys;
+}
+
+static void note_for_proof(struct unnamed_runs *unnamed,
+                           const struct buf *doomed)
+{
+    const struct shard_key *keys = (const void *)doomed->data;
+
+    for (size_t i = 0; i < doomed->len / sizeof *keys; i++) {
+        unnamed_runs_add(unnamed, &keys[i]);
+    }
+}
+
 static bool may_delete(void *arg, const struct object_orphans *found)
 {
     struct orphans *o = arg;
@@ -102,6 +141,11 @@ static bool may_delete(void *arg, const struct object_orphans *found)
     bool permitted = witness_permits_orphans(o->store->witness, &sweep);
 
     o->refused = o->refused || !permitted;
+    o->searched_drives += permitted;
+    if (permitted && !o->unnamed.proved) {
+        note_for_proof(&o->unnamed, found->doomed);
+    }
+    keep_only_unnamed(&o->unnamed, found->doomed);
     return permitted;
 }
 
@@ -116,18 +160,78 @@ static void abandon(struct orphans *o, struct buf *runs)
     }
 }
 
-static void search(struct orphans *o)
+/* Returns the number of deleted shards. */
+static uint64_t search_drives(struct orphans *o)
 {
-    uint64_t began_us = clock_worked_us(), count = 0;
-
     job_begin(o->job, 0, "searching the drives for orphans");
     o->refused = false;
+    o->searched_drives = 0;
     o->was_paused = !store_may_delete(o->store, NULL);
     buf_free(&o->unknown);
-    if (meta_runs_forgotten(o->store->meta, &o->forgotten, NULL) == 0) {
-        count = object_collect_orphans(o->store->objects, ask_catalogue,
-                                       may_delete, o);
+    if (meta_runs_forgotten(o->store->meta, &o->forgotten, NULL) != 0) {
+        return 0;
     }
+    return object_collect_orphans(o->store->objects, ask_catalogue, may_delete,
+                                  o);
+}
+
+static bool has_searched_all(const struct orphans *o)
+{
+    struct drives *drives = o->store->drives;
+    size_t working = 0;
+
+    for (size_t i = 0; i < drives_count(drives); i++) {
+        struct shard_store_stats stats;
+        drives_stats(drives, i, &stats);
+        working += stats.state == DRIVE_UP;
+    }
+    return o->searched_drives > 0 && o->searched_drives >= working;
+}
+
+static void end_contradiction(struct orphans *o)
+{
+    atomic_store(&o->store->runs_miscounted, false);
+    deletion_succeed(DELETER_ORPHANS, OF_MANIFESTS);
+}
+
+/* Returns true if no manifest names the orphans that were noted. */
+static bool prove(struct orphans *o)
+{
+    uint64_t began_us = clock_worked_us();
+    struct err err = {{0}};
+    int rc;
+
+    job_begin(o->job, 0, "checking that no manifest names the orphans");
+    rc = unnamed_runs_prove(&o->unnamed, o->store->meta, o->job, &err);
+    o->proof_rest_ms = (clock_worked_us() - began_us) * PROOF_REST_TIMES / 1000;
+    if (rc == 0) {
+        end_contradiction(o);
+        return true;
+    }
+    o->refused = true;
+    if (rc == ERR_CORRUPT) {
+        atomic_store(&o->store->runs_miscounted, true);
+        deletion_refuse(DELETER_ORPHANS, OF_MANIFESTS,
+                        "%s, so orphans and garbage are kept", err.text);
+    } else if (rc != ERR_CLOSED) {
+        log_errf(LOG_WARN, "orphans: could not read the manifests", "%s",
+                 err.text);
+    }
+    return false;
+}
+
+static void search(struct orphans *o)
+{
+    uint64_t began_us = clock_worked_us(), count = search_drives(o);
+
+    CHECK(count == 0); /* nothing is proved yet */
+    o->proof_rest_ms = 0;
+    if (o->unnamed.runs.len > 0) {
+        count = prove(o) ? search_drives(o) : 0;
+    } else if (has_searched_all(o)) {
+        end_contradiction(o);
+    }
+    unnamed_runs_free(&o->unnamed);
     buf_free(&o->abandoned);
     metric_add(o->collected, count);
     if (count > 0) {
@@ -138,7 +242,7 @@ static void search(struct orphans *o)
     /* Only the next search shows that the deletions have succeeded. */
     o->worked_us = count > 0 ? 0 : clock_worked_us() - began_us;
     o->search_at_ms =
-        job_clock_ms() +
+        job_clock_ms() + o->proof_rest_ms +
         search_pace_ms(o->store->options->orphan_age_ms, o->worked_us);
 }
 

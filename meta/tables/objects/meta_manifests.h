@@ -19,5 +19,9 @@ typedef bool (*meta_scan_fn)(void *arg, const void *manifest, size_t len);
  * is open while @fn runs. Returns ERR_CLOSED if @fn returns false. */
 int meta_scan_manifests(struct meta *m, meta_scan_fn fn, void *arg,
                         struct err *err);
+/* Does the same for the manifests in the list of garbage, whose chunks reads
+ * and backups may still need. */
+int meta_scan_garbage(struct meta *m, meta_scan_fn fn, void *arg,
+                      struct err *err);
 
 #endif

@@ -1,9 +1,44 @@
 #include "meta/tables/objects/meta_runs.h"
 
 #include "base/err.h"
+#include "base/wire.h"
 #include "meta/db/meta_sql.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/objects/command_object.h"
+
+/* A lost write can leave a count too low, so that it reaches 0 too early. The
+ * objects of a shared chunk are also listed in a table of their own. */
+static int find_sharer(struct meta_db *db, struct meta_run *r, struct err *err)
+{
+    uint8_t id[16]; /* as in a manifest */
+
+    store_u64(id, r->hi);
+    store_u64(id + 8, r->lo);
+    return sql_has(db, err, &r->named,
+                   SQL("SELECT 1 FROM bundled s JOIN body b ON b.id = s.body"
+                       " WHERE hi = ?1 AND lo = ?2 AND kind = ?3"
+                       " AND substr(content, 9, 16) = ?4",
+                       U64(r->hi), U64(r->lo), U64(COMMAND_MANIFEST),
+                       BLOB_OF(id, sizeof id)));
+}
+
+static int find_one(struct meta_db *db, struct meta_run *r, struct err *err)
+{
+    struct query q =
+        sql_open(db, err,
+                 SQL("SELECT refs FROM run WHERE hi = ?1 AND lo = ?2",
+                     U64(r->hi), U64(r->lo)));
+    uint64_t refs = 0;
+    bool has_row = false;
+    int rc = QUERY_ROW(q, &has_row, TO(refs));
+
+    if (rc != 0 || !has_row) {
+        return rc;
+    }
+    r->known = true;
+    r->named = refs > 0;
+    return r->named ? 0 : find_sharer(db, r, err);
+}
 
 static int find_in(struct meta *one, bool current, struct meta_run *runs,
                    size_t count, struct err *err)
@@ -18,15 +53,7 @@ static int find_in(struct meta *one, bool current, struct meta_run *runs,
         if (r > runs && r->hi == r[-1].hi && r->lo == r[-1].lo) {
             *r = r[-1];
         } else if (!r->named) {
-            struct query q =
-                sql_open(db, err,
-                         SQL("SELECT refs FROM run WHERE hi = ?1 AND lo = ?2",
-                             U64(r->hi), U64(r->lo)));
-            if (query_next(&q)) {
-                r->known = true;
-                r->named = column_u64(q.row, 0) > 0;
-            }
-            rc = query_close(&q);
+            rc = find_one(db, r, err);
         }
     }
     meta_read_end(one, db);

@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "meta/db/meta_db.h"
+#include "object/manifest.h"
 #include "store/objects/run_end.h"
 #include "store/store.h"
 #include "tests/lib/meta_store.h"
@@ -69,6 +71,19 @@ static void name_it(struct scene *s)
     buf_free(&b);
 }
 
+static void change_rows(struct scene *s, const char *sql)
+{
+    char *path = mem_printf("%s/" META_DB_FILE, s->dir);
+    struct meta_db db;
+
+    meta_close(s->store.meta);
+    assert_int_equal(meta_db_open(&db, path, META_DB_WRITER, NULL), 0);
+    assert_int_equal(meta_db_exec(&db, sql, NULL), 0);
+    meta_db_close(&db);
+    s->store.meta = must_open(s->dir);
+    free(path);
+}
+
 static void the_shards_of_a_refused_upload_go(void **state)
 {
     struct scene *s = *state;
@@ -104,6 +119,29 @@ static void a_run_is_garbage_only_once_nothing_names_it(void **state)
                      0);
 }
 
+/* The count is set as a lost write would leave it: it lacks the second object.
+ */
+static void a_shared_chunk_stays_although_its_count_is_too_low(void **state)
+{
+    struct scene *s = *state;
+    struct meta_run run;
+    struct manifest m;
+
+    assert_int_equal(
+        manifest_decode(s->manifest.data, s->manifest.len, &m, NULL), 0);
+    m.slice = (struct manifest_slice){.bytes = BYTES};
+    run = (struct meta_run){.hi = m.id_hi, .lo = m.id_lo};
+    buf_clear(&s->manifest);
+    manifest_encode(&m, &s->manifest);
+    manifest_free(&m);
+    name_it(s);
+    run_end_put(&s->store, s->put, true);
+    change_rows(s, "UPDATE run SET refs = 0, garbage = 1");
+    assert_int_equal(run_end_check(&s->store, DELETER_GARBAGE, &run, 1, NULL),
+                     ERR_CORRUPT);
+    assert_int_equal(refusals("Garbage collection"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +149,7 @@ int main(void)
         TEST(the_shards_of_a_refused_upload_go),
         TEST(an_upload_that_only_seems_to_have_failed_stays),
         TEST(a_run_is_garbage_only_once_nothing_names_it),
+        TEST(a_shared_chunk_stays_although_its_count_is_too_low),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
