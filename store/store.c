@@ -33,6 +33,7 @@
 #include "store/open/drive_set.h"
 #include "store/open/folders.h"
 #include "store/open/open.h"
+#include "store/open/self_test.h"
 #include "store/recovery/revoke_again.h"
 #include "store/remotes/guard/expiry_gate.h"
 #include "store/usage/rates_job.h"
@@ -144,9 +145,11 @@ static int check_history(struct store *store, struct err *err)
 
 int store_open(struct store *store, struct err *err)
 {
-    int rc = drive_set_check_readable(store->options->data, err);
+    int rc = self_test_store(err);
 
-    if (rc != 0 || (rc = folders_check(store->options, err)) != 0) {
+    if (rc != 0 ||
+        (rc = drive_set_check_readable(store->options->data, err)) != 0 ||
+        (rc = folders_check(store->options, err)) != 0) {
         return rc;
     }
     store->mirror = mirror_new(store);

@@ -13,6 +13,7 @@
 #include "cli/frame/result.h"
 #include "cli/transfer/unseal.h"
 #include "crypto/seal/seal_key.h"
+#include "store/open/self_test.h"
 
 struct options {
     struct cli_options common; /* only json */
@@ -33,8 +34,11 @@ static int create(const struct options *o, struct err *err)
     struct seal_identity identity;
     struct seal_recipient r;
     struct buf b = {0};
-    int rc = 0;
+    int rc = self_test_sealing(err);
 
+    if (rc != 0) {
+        return rc;
+    }
     seal_identity_new(&identity);
     seal_identity_recipient(&identity, &r);
     seal_recipient_format(&r, recipient);

@@ -17,6 +17,7 @@
 #include "crypto/seal/age.h"
 #include "crypto/seal/seal.h"
 #include "crypto/seal/seal_name.h"
+#include "store/open/self_test.h"
 
 #define FILE_MAX ((size_t)64 << 10)
 #define ARMOR "-----BEGIN AGE ENCRYPTED FILE-----"
@@ -226,15 +227,18 @@ int unseal_read_recipients(const struct config_list *list,
             return rc;
         }
     }
-    return 0;
+    return self_test_sealing(err);
 }
 
 int unseal_read_names_key(const char *path, uint8_t key[SEAL_NAMES_KEY],
                           struct err *err)
 {
     struct unseal_identities all;
-    int rc = unseal_read_identities(path, &all, err);
+    int rc = self_test_sealing(err);
 
+    if (rc == 0) {
+        rc = unseal_read_identities(path, &all, err);
+    }
     if (rc == 0) {
         seal_names_key(&all.items[0], key);
         unseal_identities_free(&all);

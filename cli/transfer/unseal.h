@@ -48,7 +48,8 @@ int unseal_require_identity_files(const struct config_list *paths,
 void unseal_identities_free(struct unseal_identities *i); /* wipes */
 
 /* Parses the values of --recipient. Returns ERR_BAD_INPUT if there are none or
- * too many, or if one is invalid. */
+ * too many, or if one is invalid. Like the functions that read a key for names,
+ * it runs the self-test, so that nothing is sealed without that. */
 int unseal_read_recipients(const struct config_list *list,
                            struct seal_recipient out[SEAL_RECIPIENTS_MAX],
                            struct err *err);

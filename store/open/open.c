@@ -34,6 +34,7 @@
 #include "store/open/marks.h"
 #include "store/open/mounts.h"
 #include "store/open/parts.h"
+#include "store/open/self_test.h"
 #include "store/store.h"
 
 #define CLUSTER_FILE_MAX 4096
@@ -46,9 +47,10 @@
 int store_lock(struct store *store, struct err *err)
 {
     const char *data = store->options->data;
-    int rc = fs_mkdirs(data, err);
+    /* The commands for a stopped store decode and write its data too. */
+    int rc = self_test_store(err);
 
-    if (rc != 0) {
+    if (rc != 0 || (rc = fs_mkdirs(data, err)) != 0) {
         return rc;
     }
     rc = folder_lock_take(&store->lock, data, err);

@@ -31,7 +31,7 @@ struct server_options;
 struct store;
 
 /* Creates DATA if needed and locks it. Returns ERR_LOCKED if another process
- * has the lock. */
+ * has the lock, and ERR_MISMATCH if the self-test fails. */
 int store_lock(struct store *store, struct err *err);
 /* These two functions read and write the file DATA/cluster. Its two lines are
  * "godwit 1" and the cluster id in hex. If the catalogue has several
