@@ -8,36 +8,14 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <string.h>
 
 #include <cmocka.h>
 
 #include "erasure/codec.h"
 #include "erasure/lrc.h"
+#include "tests/rig/storage/packed_tables.c"
 
-#define PACKED_BYTES 8
 #define LEN 333
-
-void ec_init_tables(int k, int rows, unsigned char *a, unsigned char *gftbls)
-{
-    for (int i = 0; i < k * rows; i++) {
-        memset(gftbls + PACKED_BYTES * i, a[i], PACKED_BYTES);
-    }
-}
-
-void ec_encode_data(int len, int k, int rows, unsigned char *gftbls,
-                    unsigned char **data, unsigned char **coding)
-{
-    for (int row = 0; row < rows; row++) {
-        memset(coding[row], 0, (size_t)len);
-        for (int i = 0; i < k; i++) {
-            unsigned char factor = gftbls[PACKED_BYTES * (row * k + i)];
-            for (int at = 0; at < len; at++) {
-                coding[row][at] ^= gf_mul(factor, data[i][at]);
-            }
-        }
-    }
-}
 
 static void check_code(unsigned k, unsigned l, unsigned g)
 {
