@@ -18,7 +18,7 @@ from rig.cluster import cluster as cluster_module
 from rig.cluster.cluster import Cluster, Member
 from rig.cluster.history import first_write_after, gap, judge
 from rig.cluster.mirrored_cluster import await_shares, restore, three_mirrored
-from rig.releases.release import RELEASES, V0_1, V0_2, V0_3, V0_4, V0_5, Release
+from rig.releases.release import RELEASES, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, Release
 from rig.s3.s3http import S3
 from rig.server import GODWIT
 from rig.storage.mistakes import assert_has, fill
@@ -235,7 +235,7 @@ def test_who_was_away_takes_a_copy_of_the_other(
     note(judge(load.stop(), least=500))
 
 
-@only(V0_5, LAST)  # These keep the log for a server that is away.
+@only(V0_5, V0_6, LAST)  # These keep the log for a server that is away.
 def test_a_new_server_takes_a_copy_of_the_other(released: str) -> None:
     """First the release leads, and then the present program."""
     with Cluster(1, start=False, flags=["--orphan-age", "0s"]) as c:
@@ -345,7 +345,7 @@ def test_websites_and_limits_wait_for_the_last_server(three: Cluster) -> None:
     eventually(lambda: usage() == (True, 5))
 
 
-@only(V0_2, V0_4, V0_5, LAST)
+@only(V0_2, V0_4, V0_5, V0_6, LAST)
 def test_what_the_release_could_do_works_in_a_mixed_cluster(
         three: Cluster, released: str) -> None:
     """An upgraded leader takes the commands, and is then downgraded. All copies of the
@@ -379,7 +379,7 @@ def test_what_the_release_could_do_works_in_a_mixed_cluster(
         run(member, "audit", "verify")
 
 
-@only(V0_3, V0_4, V0_5, LAST)
+@only(V0_3, V0_4, V0_5, V0_6, LAST)
 def test_a_cluster_is_recovered_from_the_drives_of_the_release(released: str) -> None:
     """All data folders are lost. The release's archive has no mirror of a cluster, because
     that would double its size."""
