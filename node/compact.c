@@ -16,7 +16,10 @@
 #define SHORT_SEGMENTS_MAX 16
 #define COPY_BYTES ((uint64_t)4 << 20)
 #define COPIES_MAX 64
-#define IN_VAIN_MS 10000 /* before it is tried again to copy to a full disk */
+/* The pause after a full disk or a failed read has stopped a compaction. While
+ * a whole drive gives errors, it would only mark one segment's shards after
+ * another as damaged. */
+#define IN_VAIN_MS 10000
 /* After a search that finds no segment to empty, the next one waits a second
  * for so many segments. */
 #define SEGMENTS_PER_S 1024
@@ -29,6 +32,7 @@ struct copies {
     unsigned count;
     unsigned left; /* not done; under the store's lock */
     int status;    /* the first that failed */
+    uint32_t kept; /* shards that stay, because they were not read intact */
     uint64_t total;
     uint64_t claimed; /* its part of all_claimed */
 };
@@ -71,6 +75,13 @@ static bool emptier(const struct segment *a, const struct segment *b)
                             (double)dead_bytes(b) * (double)a->tail;
 }
 
+/* A damaged shard keeps its segment until it is rebuilt or deleted. */
+static bool may_be_emptied(const struct segment *g)
+{
+    return g->state == SEGMENT_SEALED && g->damaged == 0 &&
+           !segment_has_unread(g);
+}
+
 static struct segment *choose(struct shard_store *s, bool asked)
 {
     struct volume *v = s->volume;
@@ -82,7 +93,7 @@ static struct segment *choose(struct shard_store *s, bool asked)
 
     for (uint32_t i = 0; i < v->segment_count; i++) {
         struct segment *g = v->segments[i];
-        if (g == NULL || g->state != SEGMENT_SEALED) {
+        if (g == NULL || !may_be_emptied(g)) {
             continue;
         }
         if (g->live_bytes == 0) {
@@ -215,37 +226,21 @@ static struct shard_copy *copies_add(struct copies *c, struct segment *g,
     return copy;
 }
 
-/* Gather one live shard. Bad blocks are copied as they are, with the checksums
- * that show them to be bad, and reported; without a header the shard is lost.
- */
+/* Gathers one live shard, if it is read intact. Any other result may be a fault
+ * of the moment, so the record stays where it is. */
 static int gather_shard(struct copies *c, struct segment *g,
                         const struct segment_entry *e)
 {
-    struct shard_store *s = c->s;
     struct record_bytes *r = &c->bytes[c->count];
     struct shard_copy *copy;
-    struct err err = {{0}};
-    int status = record_read(s, g, e, r, &err);
+    int status = record_read(c->s, g, e, r, NULL);
 
+    if (status == ERR_CORRUPT || status == ERR_IO) {
+        c->kept++;
+        return keeper_pause(c->s, 0) ? 0 : ERR_CLOSED;
+    }
     if (status != 0) {
-        if (store_is_fatal(status)) {
-            store_fail(s, &err);
-        }
         return status;
-    }
-    if (!r->header_good) {
-        record_bytes_free(r);
-        memset(r, 0, sizeof *r);
-        pthread_mutex_lock(&s->mutex);
-        if (volume_is_current(s->volume, g, e)) {
-            volume_lose(s->volume, &e->key);
-        }
-        pthread_mutex_unlock(&s->mutex);
-        store_report_bad(s, g, e);
-        return 0;
-    }
-    if (r->bad_blocks > 0) {
-        store_report_bad(s, g, e);
     }
     copy = copies_add(c, g, e);
     copy->header = &r->header;
@@ -315,11 +310,12 @@ static void unstale_all(struct shard_store *s,
     pthread_mutex_unlock(&s->mutex);
 }
 
+/* What a failed read hides from this list is still in the index, where
+ * find_leftovers finds it. */
 static int load(struct shard_store *s, struct segment *g,
                 struct segment_contents *out, struct err *err)
 {
     struct drive_file *file;
-    unsigned errors;
     int status;
 
     status =
@@ -330,8 +326,8 @@ static int load(struct shard_store *s, struct segment *g,
     status =
         recovery_read_footer(s->ops, file, &g->header, g->file_bytes, out, err);
     if (status != 0) {
-        status = recovery_scan(s->ops, file, &g->header, g->file_bytes, out,
-                               &errors, err);
+        status =
+            recovery_scan(s->ops, file, &g->header, g->file_bytes, out, err);
     }
     s->ops->close(s->ops->data, file);
     return status;
@@ -361,21 +357,49 @@ static bool add_leftover(void *arg, struct index_entry *x)
     return true;
 }
 
-/* What the index knows in @g and its contents did not show, because headers
- * went bad since. */
-static int move_leftovers(struct copies *c, struct segment *g)
+/* Gives what the index has in @g beside the tombstones of @all, once the shards
+ * of @all have left. That is nothing, unless @all lacks records whose headers
+ * have gone bad or could not be read. */
+static void find_leftovers(struct shard_store *s, struct segment *g,
+                           const struct segment_contents *all,
+                           struct segment_contents *out)
 {
-    struct shard_store *s = c->s;
-    struct segment_contents rest = {0};
-    struct leftovers l = {.number = g->number, .out = &rest};
-    int status;
+    struct leftovers l = {.number = g->number, .out = out};
+    uint64_t known_bytes = 0;
 
     pthread_mutex_lock(&s->mutex);
-    shard_index_walk(s->volume->index, NULL, add_leftover, &l);
+    for (uint32_t i = 0; i < all->count; i++) {
+        const struct segment_entry *e = &all->entries[i];
+        if (e->type == RECORD_TOMBSTONES &&
+            volume_is_current(s->volume, g, e)) {
+            known_bytes += VOLUME_TOMBSTONE_BYTES;
+        }
+    }
+    if (g->live_bytes != known_bytes) {
+        shard_index_walk(s->volume->index, NULL, add_leftover, &l);
+    }
     pthread_mutex_unlock(&s->mutex);
-    status = move_shards(c, g, &rest);
+}
+
+/* The dead records are counted off only when all shards have left, because a
+ * segment that stays is emptied again later. */
+static int move_all(struct copies *c, struct segment *g,
+                    const struct segment_contents *all)
+{
+    struct segment_contents rest = {0};
+    int status = move_shards(c, g, all);
+
+    if (status == 0 && c->kept == 0) {
+        find_leftovers(c->s, g, all, &rest);
+        status = move_shards(c, g, &rest);
+    }
+    if (status == 0 && c->kept > 0) {
+        status = ERR_CORRUPT;
+    }
     if (status == 0) {
-        unstale_all(s, &rest);
+        unstale_all(c->s, all);
+        unstale_all(c->s, &rest);
+        move_tombstones(c, g, all);
         move_tombstones(c, g, &rest);
     }
     free(rest.entries);
@@ -516,7 +540,6 @@ static int empty(struct copies *c, struct segment *g, struct err *err)
 {
     struct shard_store *s = c->s;
     struct segment_contents all = {0};
-    bool rest;
     int status = load(s, g, &all, err);
 
     if (status != 0) {
@@ -526,17 +549,7 @@ static int empty(struct copies *c, struct segment *g, struct err *err)
         return status;
     }
     status = claim_room(c, g, &all);
-    status = status == 0 ? move_shards(c, g, &all) : status;
-    if (status == 0) {
-        unstale_all(s, &all);
-        move_tombstones(c, g, &all);
-        pthread_mutex_lock(&s->mutex);
-        rest = g->live_bytes > 0;
-        pthread_mutex_unlock(&s->mutex);
-        if (rest) {
-            status = move_leftovers(c, g);
-        }
-    }
+    status = status == 0 ? move_all(c, g, &all) : status;
     if (status == 0) {
         status = check_empty(s, g, &all);
     }
@@ -551,6 +564,7 @@ int compact_segment(struct shard_store *s, struct segment *g, struct err *err)
     bool borrowed; /* from the reserve, which puts must not get this way */
     int status = keeper_confirm(s, g, err);
 
+    CHECK(!segment_has_unread(g));
     if (status != 0) {
         return status;
     }
@@ -562,7 +576,8 @@ int compact_segment(struct shard_store *s, struct segment *g, struct err *err)
     status = g->emptied ? 0 : empty(c, g, err);
     free(c);
     pthread_mutex_lock(&s->mutex);
-    s->copied_in_vain_ms = status == ERR_FULL ? clock_mono_ms() : 0;
+    s->copied_in_vain_ms =
+        status == ERR_FULL || status == ERR_CORRUPT ? clock_mono_ms() : 0;
     if (status == 0 && (s->state == DRIVE_FAILED || g->live_bytes > 0)) {
         status = ERR_IO;
     }
@@ -574,6 +589,11 @@ int compact_segment(struct shard_store *s, struct segment *g, struct err *err)
     pthread_mutex_unlock(&s->mutex);
     if (status == 0) {
         status = release(s, g);
+    }
+    if (status == ERR_CORRUPT) {
+        return err_set(err, status,
+                       "cannot be compacted until its damaged shards are "
+                       "rebuilt or deleted");
     }
     if (status != 0) {
         return err_set(err, status, "cannot be compacted: %s",

@@ -69,42 +69,55 @@ static void mark_record(struct volume *v, const uint8_t in[RECORD_BYTES])
     }
 }
 
-void damage_load(struct volume *v)
+static int mark_records(struct volume *v, struct drive_file *file,
+                        struct err *err)
 {
-    const struct drive_ops *ops = v->ops;
     uint8_t records[RECORDS_AT_ONCE * RECORD_BYTES];
     struct iovec iov = {records, sizeof records};
-    size_t found_by_recovery = v->unsaved_count, got = sizeof records;
-    struct drive_file *file;
+    size_t got = sizeof records;
 
-    if (ops->open(ops->data, v->dir, FILE_NAME, 0, &file, NULL) != 0) {
-        return;
-    }
     for (uint64_t at = 0; got == sizeof records; at += got) {
-        if (ops->read(ops->data, file, &iov, 1, at, &got, NULL) != 0) {
-            break;
+        int status = v->ops->read(v->ops->data, file, &iov, 1, at, &got, err);
+        if (status != 0) {
+            return status;
         }
         for (size_t i = 0; i + RECORD_BYTES <= got; i += RECORD_BYTES) {
             mark_record(v, records + i);
         }
     }
-    ops->close(ops->data, file);
-    v->unsaved_count = found_by_recovery;
-    v->has_damage_file = true;
+    return 0;
 }
 
-void damage_load_count(struct shard_store *s, bool is_new)
+int damage_load(struct shard_store *s, struct volume *v, struct err *err)
 {
-    const struct drive_ops *ops = s->ops;
+    const struct drive_ops *ops = v->ops;
+    size_t found_by_recovery = v->unsaved_count;
+    struct drive_file *file;
+    int status = ops->open(ops->data, v->dir, FILE_NAME, 0, &file, err);
+
+    if (status == ERR_NOT_FOUND) {
+        return 0;
+    }
+    if (status == 0) {
+        status = mark_records(v, file, err);
+        ops->close(ops->data, file);
+    }
+    v->unsaved_count = found_by_recovery;
+    v->has_damage_file = true;
+    /* It may name shards that are not marked now. */
+    v->keeps_damage_file = status != 0 || v->has_unread;
+    return store_tolerate(s, FILE_NAME, status, err);
+}
+
+int damage_load_count(struct shard_store *s, bool is_new, struct err *err)
+{
     uint8_t record[COUNT_BYTES] = {0};
     struct iovec iov = {record, sizeof record};
-    struct drive_file *file;
     uint64_t saved = 0, unsaved;
-    size_t got;
+    int status = store_read_small_file(s, COUNT_NAME, iov, err);
 
-    if (ops->open(ops->data, s->path, COUNT_NAME, 0, &file, NULL) == 0) {
-        ops->read(ops->data, file, &iov, 1, 0, &got, NULL);
-        ops->close(ops->data, file);
+    if (status != 0) {
+        return status;
     }
     if (load_u32(record + 8) == crc32c(0, record, 8)) {
         saved = load_u64(record);
@@ -115,6 +128,7 @@ void damage_load_count(struct shard_store *s, bool is_new)
     s->saved_corrupt = MIN(saved, INT64_MAX); /* so the count cannot wrap */
     s->count_corrupt = s->saved_corrupt + unsaved;
     pthread_mutex_unlock(&s->mutex);
+    return 0;
 }
 
 /* Another disk may have been mounted in the folder's place, and must stay
@@ -214,7 +228,7 @@ void damage_save(struct shard_store *s)
     pthread_mutex_lock(&s->mutex);
     v = s->state != DRIVE_FAILED ? s->volume : NULL;
     if (v != NULL && v->damaged == 0) {
-        obsolete = v->has_damage_file;
+        obsolete = v->has_damage_file && !v->keeps_damage_file;
         v->has_damage_file = false;
         v->unsaved_count = 0;
     } else if (v != NULL && v->unsaved_count > 0) {

@@ -48,7 +48,7 @@ void drive_peek(const struct drive_ops *ops, const char *dir,
         return;
     }
     out->is_drive = true;
-    out->used = names.used;
+    out->used = names.used || status != 0;
     out->id = id.drive;
     memcpy(out->cluster, id.cluster, sizeof out->cluster);
     if (note != NULL) {

@@ -17,7 +17,7 @@ struct drive_peek {
     bool is_empty; /* or missing, so that a start would make it a new drive */
     bool is_drive;
     bool is_late; /* its disk hangs, so nothing else is known */
-    bool used;    /* it is a drive, and has segments or a note */
+    bool used;    /* it is a drive, and may have segments or a note */
     uint16_t id;
     uint8_t cluster[16];
 };

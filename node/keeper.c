@@ -158,7 +158,7 @@ static int recover(struct shard_store *s, struct volume **out, bool *made,
         .dir = s->path,
         .drive = s->drive,
         .cluster = s->cluster,
-        .tolerate = s->failed_opens >= TOLERATE_AFTER,
+        .tolerate = store_tolerates(s),
         .anew = s->noted.attachment != 0,
         .cache_from_segments = s->cache_from_segments,
         .confirm_ms = s->confirm_ms,
@@ -167,6 +167,18 @@ static int recover(struct shard_store *s, struct volume **out, bool *made,
     };
 
     return recovery_open(&o, out, made, err);
+}
+
+/* Reads the small files beside the segments. The note comes last, because it
+ * counts the opening as done. */
+static int load_files(struct shard_store *s, struct volume *v, bool is_new,
+                      struct err *err)
+{
+    int status = damage_load(s, v, err);
+
+    status = status == 0 ? damage_load_count(s, is_new, err) : status;
+    status = status == 0 ? scrub_load(s, v, err) : status;
+    return status == 0 ? note_attach(s, v, err) : status;
 }
 
 /* Opens the drive's folder, and puts its volume in place. */
@@ -185,16 +197,13 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
     if (status == 0) {
         status = recover(s, &v, &made, err);
     }
-    if (status == 0 && (status = note_attach(s, v, err)) != 0) {
+    if (status == 0 && (status = load_files(s, v, made, err)) != 0) {
         volume_free(v);
     }
     if (status != 0) {
         s->failed_opens++;
         return err_wrap(err, status, "%s", s->path);
     }
-    damage_load(v);
-    damage_load_count(s, made);
-    scrub_load(s, v);
     space =
         s->ops->space(s->ops->data, s->path, &free_bytes, &size_bytes, &why);
     if (space == 0) {
@@ -414,6 +423,11 @@ static void probe(struct shard_store *s)
         status = err_set(&err, ERR_IO, "the drive's folder was replaced");
     } else if (status == 0) {
         status = watch_segments(s, &err);
+    }
+    if (status == 0 && store_can_read_more(s)) {
+        status = err_set(&err, ERR_IO,
+                         "a segment that could not be read when the drive was "
+                         "opened can be read now, so it is opened again");
     }
     if (store_is_fatal(status)) {
         store_fail(s, &err);

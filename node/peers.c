@@ -498,8 +498,12 @@ void peers_examine(struct peers *p, uint16_t drive, struct shard_examine *e)
     }
 }
 
-static int no_shard(uint16_t drive, struct err *err)
+/* A drive that has failed meanwhile shows no shards either. */
+static int no_shard(struct shard_store *s, uint16_t drive, struct err *err)
 {
+    if (shard_store_state(s) == DRIVE_FAILED) {
+        return err_set(err, ERR_IO, "drive %u has failed", (unsigned)drive);
+    }
     return err_set(err, ERR_NOT_FOUND, "drive %u: no such shard",
                    (unsigned)drive);
 }
@@ -514,7 +518,7 @@ int peers_stat(struct peers *p, uint16_t drive, const struct shard_key *key,
     if (rc == 0 && s == NULL) {
         rc = shard_client_info(&route, SHARD_STAT, key, out, err);
     } else if (rc == 0 && !shard_store_stat(s, key, out)) {
-        rc = no_shard(drive, err);
+        rc = no_shard(s, drive, err);
     }
     return rc;
 }
@@ -559,7 +563,7 @@ static int verify_local(struct peers *p, uint16_t drive, struct shard_store *s,
                        (unsigned)drive);
     }
     if (!shard_store_stat(s, key, out)) {
-        return no_shard(drive, err);
+        return no_shard(s, drive, err);
     }
     return shard_store_verify(s, key, err);
 }

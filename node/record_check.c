@@ -17,6 +17,7 @@ struct reading {
     struct sweep *sweep; /* reads for it; or NULL */
     struct found f;
     bool only_header;
+    bool report; /* wrong checksums go to store_report_bad */
 };
 
 void record_bytes_free(struct record_bytes *r)
@@ -38,22 +39,20 @@ static int read_at(const struct reading *r, struct drive_file *file,
     return reader_read_all(r->s, file, &iov, 1, offset, err);
 }
 
-/* Read unit by unit what cannot be read at once; zeros for what cannot be
- * read at all. Not 0 when it is the drive that fails. */
-static int read_piecewise(const struct reading *r, struct drive_file *file,
-                          struct record_bytes *out)
+/* A disk may give in small pieces what it has refused at once. */
+static int read_bytes(const struct reading *r, struct drive_file *file,
+                      struct record_bytes *out, struct err *err)
 {
-    bool any = false;
+    int status = 0;
 
-    for (uint32_t at = 0; at < out->span; at += SEGMENT_UNIT) {
-        struct iovec iov = {out->pages + at, SEGMENT_UNIT};
-        if (read_at(r, file, iov, at, NULL) == 0) {
-            any = true;
-        } else {
-            memset(out->pages + at, 0, SEGMENT_UNIT);
-        }
+    if (read_at(r, file, (struct iovec){out->pages, out->span}, 0, NULL) == 0) {
+        return 0;
     }
-    return any ? 0 : reader_check_drive(r->s);
+    for (uint32_t at = 0; at < out->span && status == 0; at += SEGMENT_UNIT) {
+        status = read_at(r, file, (struct iovec){out->pages + at, SEGMENT_UNIT},
+                         at, err);
+    }
+    return status;
 }
 
 static const uint8_t *data_of(const struct record_bytes *r)
@@ -75,31 +74,63 @@ static uint32_t count_bad_blocks(const struct record_bytes *r)
     return bad;
 }
 
-static void check_bytes(const struct reading *r, struct record_bytes *out)
+static void count_damage(struct shard_store *s, uint32_t blocks)
 {
-    uint32_t length = r->f.e.length;
-
-    out->header_good =
-        record_header_decode(out->pages, record_header_bytes(length),
-                             &out->header, NULL) == 0 &&
-        reader_header_is_of(&out->header, &r->f);
-    if (!out->header_good) {
-        out->bad_blocks = record_blocks(length);
-    } else if (!r->only_header) {
-        out->bad_blocks = count_bad_blocks(out);
-    }
-    if (out->bad_blocks > 0) {
-        pthread_mutex_lock(&r->s->mutex);
-        r->s->count_corrupt += out->bad_blocks;
-        pthread_mutex_unlock(&r->s->mutex);
-    }
+    pthread_mutex_lock(&s->mutex);
+    s->count_corrupt += blocks;
+    pthread_mutex_unlock(&s->mutex);
 }
 
+static int check_bytes(const struct reading *r, struct record_bytes *out,
+                       struct err *err)
+{
+    const struct found *f = &r->f;
+    uint32_t blocks = record_blocks(f->e.length), bad = blocks;
+
+    if (record_header_decode(out->pages, record_header_bytes(f->e.length),
+                             &out->header, NULL) == 0 &&
+        reader_header_is_of(&out->header, f)) {
+        bad = r->only_header ? 0 : count_bad_blocks(out);
+    }
+    if (bad == 0) {
+        return 0;
+    }
+    count_damage(r->s, bad);
+    if (r->report) {
+        store_report_bad(r->s, f->g, &f->e);
+    }
+    return err_set(err, ERR_CORRUPT,
+                   "drive %u: segment %08x at unit %u: %u of %u blocks have "
+                   "wrong checksums",
+                   (unsigned)r->s->drive, (unsigned)f->g->number,
+                   (unsigned)f->e.unit, (unsigned)bad, (unsigned)blocks);
+}
+
+/* Finds out what a read that has failed with @status stands for. Only a failure
+ * at one place of a working drive counts against the shard. It is always noted,
+ * because no caller may overwrite a shard on the strength of ERR_IO. */
+static int explain_failure(const struct reading *r, int status, struct err *err)
+{
+    int cause = store_is_fatal(status) ? reader_check_drive(r->s) : status;
+
+    if (cause == 0) {
+        count_damage(r->s, 1);
+        store_report_bad(r->s, r->f.g, &r->f.e);
+    }
+    if (cause != 0 && !store_is_fatal(cause)) {
+        status = cause;
+    } else if (status != ERR_CORRUPT) { /* which a short file gives */
+        status = ERR_IO;
+    }
+    return err_wrap(err, status, "drive %u: %s", (unsigned)r->s->drive,
+                    r->f.g->name);
+}
+
+/* Gives @out only if the record is intact. */
 static int read_record(const struct reading *r, struct record_bytes *out,
                        struct err *err)
 {
     struct shard_store *s = r->s;
-    const char *name = r->f.g->name;
     struct drive_file *file;
     int status;
 
@@ -109,62 +140,33 @@ static int read_record(const struct reading *r, struct record_bytes *out,
     if (out->pages == NULL) {
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
-    status =
-        s->ops->open(s->ops->data, s->path, name, DRIVE_DIRECT, &file, err);
+    status = s->ops->open(s->ops->data, s->path, r->f.g->name, DRIVE_DIRECT,
+                          &file, err);
     if (status == 0) {
-        struct iovec iov = {out->pages, out->span};
-
-        if (read_at(r, file, iov, 0, err) != 0) {
-            status = read_piecewise(r, file, out);
-        }
+        status = read_bytes(r, file, out, err);
         s->ops->close(s->ops->data, file);
     }
+    status = status == 0 ? check_bytes(r, out, err)
+                         : explain_failure(r, status, err);
     if (status != 0) {
         record_bytes_free(out);
-        return err_wrap(err, store_is_fatal(status) ? ERR_IO : status, "%s",
-                        name);
     }
-    check_bytes(r, out);
-    return 0;
+    return status;
 }
 
 int record_read(struct shard_store *s, struct segment *g,
                 const struct segment_entry *e, struct record_bytes *out,
                 struct err *err)
 {
-    const struct reading r = {.s = s, .f = {.g = g, .e = *e}};
+    const struct reading r = {.s = s, .f = {.g = g, .e = *e}, .report = true};
 
     return read_record(&r, out, err);
-}
-
-/* Like read_record, but damage is an error. The caller frees @out in any case.
- */
-static int read_intact(const struct reading *r, bool report,
-                       struct record_bytes *out, struct err *err)
-{
-    const struct found *f = &r->f;
-    int status = read_record(r, out, err);
-
-    if (status == 0 && out->bad_blocks > 0) {
-        status = err_set(err, ERR_CORRUPT,
-                         "drive %u: segment %08x at unit %u: %u of %u "
-                         "blocks have wrong checksums",
-                         (unsigned)r->s->drive, (unsigned)f->g->number,
-                         (unsigned)f->e.unit, (unsigned)out->bad_blocks,
-                         (unsigned)record_blocks(f->e.length));
-    } else if (status == ERR_IO) {
-        reader_check_drive(r->s);
-    }
-    if (report && (status == ERR_CORRUPT || status == ERR_IO)) {
-        store_report_bad(r->s, f->g, &f->e);
-    }
-    return status;
 }
 
 int record_verify(struct shard_store *s, const struct shard_key *key,
                   bool report, struct err *err)
 {
-    struct reading r = {.s = s};
+    struct reading r = {.s = s, .report = report};
     struct record_bytes bytes;
     int status;
 
@@ -175,7 +177,7 @@ int record_verify(struct shard_store *s, const struct shard_key *key,
     if (status != 0) {
         return status;
     }
-    status = read_intact(&r, report, &bytes, err);
+    status = read_record(&r, &bytes, err);
     record_bytes_free(&bytes);
     pthread_mutex_lock(&s->mutex);
     reader_unref(s, &r.f);
@@ -207,7 +209,6 @@ static struct shard_digest make_digest(const struct record_bytes *r,
         .length = r->header.length,
         .may_be_zeros = has_checksums_of_zeros(&r->header)};
 
-    CHECK(r->header_good && r->bad_blocks == 0);
     if (!only_header) {
         d.crc64 = crc64nvme(0, data_of(r), d.length);
         summary_add(&d.summary, 0, data_of(r), d.length);
@@ -218,7 +219,8 @@ static struct shard_digest make_digest(const struct record_bytes *r,
 int record_examine(struct shard_store *s, struct sweep *sweep,
                    struct shard_examine *e, struct err *err)
 {
-    struct reading r = {.s = s, .sweep = sweep, .only_header = e->only_header};
+    struct reading r = {
+        .s = s, .sweep = sweep, .only_header = e->only_header, .report = true};
     struct record_bytes bytes;
     int status = reader_find(s, &e->key, &r.f, err);
 
@@ -227,7 +229,7 @@ int record_examine(struct shard_store *s, struct sweep *sweep,
         return status;
     }
     pthread_mutex_unlock(&s->mutex);
-    status = read_intact(&r, true, &bytes, err);
+    status = read_record(&r, &bytes, err);
     if (status == 0) {
         e->digest = make_digest(&bytes, e->only_header);
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "base/check.h"
@@ -25,7 +26,8 @@ struct window {
     size_t room; /* so much is read at a time */
     uint64_t begin;
     size_t len;
-    unsigned errors;
+    struct segment_range *failed; /* the reads, in their order */
+    unsigned errors;              /* their number */
 };
 
 struct recovery {
@@ -46,12 +48,15 @@ static void step(const struct recovery *r)
     }
 }
 
-static bool window_fill(struct window *w, uint64_t begin, size_t len)
+/* Reads up to @len bytes, and returns false unless it has got @need. */
+static bool window_fill(struct window *w, uint64_t begin, size_t len,
+                        size_t need)
 {
     struct iovec iov = {w->bytes, len};
     size_t got;
 
-    if (w->ops->read(w->ops->data, w->file, &iov, 1, begin, &got, NULL) != 0) {
+    if (w->ops->read(w->ops->data, w->file, &iov, 1, begin, &got, NULL) != 0 ||
+        got < need) {
         return false;
     }
     w->begin = begin;
@@ -59,6 +64,8 @@ static bool window_fill(struct window *w, uint64_t begin, size_t len)
     return true;
 }
 
+/* The range lies within the size that the file had, so a short read is an error
+ * too. */
 static const uint8_t *window_read(void *arg, uint64_t offset, size_t len)
 {
     struct window *w = arg;
@@ -68,12 +75,12 @@ static const uint8_t *window_read(void *arg, uint64_t offset, size_t len)
     CHECK(len <= SHARD_BLOCK && need <= w->room);
     if (offset < w->begin || offset + len > w->begin + w->len) {
         w->len = 0;
-        if (!window_fill(w, begin, w->room) && !window_fill(w, begin, need)) {
-            w->errors++;
+        if (!window_fill(w, begin, w->room, need) &&
+            !window_fill(w, begin, need, need)) {
+            w->failed = array_grow(w->failed, w->errors, sizeof *w->failed);
+            w->failed[w->errors++] =
+                (struct segment_range){begin, (uint32_t)need};
             return NULL;
-        }
-        if (offset + len > w->begin + w->len) {
-            return NULL; /* past the end */
         }
     }
     return w->bytes + (offset - w->begin);
@@ -91,6 +98,7 @@ static int window_open(struct window *w, const struct drive_ops *ops,
 static void window_close(struct window *w)
 {
     mem_pages_free(w->bytes, w->room);
+    free(w->failed);
 }
 
 int recovery_read_footer(const struct drive_ops *ops, struct drive_file *file,
@@ -171,25 +179,29 @@ static void gather(void *arg, const struct segment_entry *e)
     c->entries[c->count++] = *e;
 }
 
-int recovery_scan(const struct drive_ops *ops, struct drive_file *file,
-                  const struct segment_header *header, uint64_t file_bytes,
-                  struct segment_contents *out, unsigned *errors,
-                  struct err *err)
+static void scan(struct window *w, const struct segment_header *header,
+                 uint64_t file_bytes, struct segment_contents *out)
 {
-    struct window w;
-    struct segment_source source = {
-        .read = window_read, .arg = &w, .size_bytes = file_bytes};
-    int status = window_open(&w, ops, file, WINDOW_BYTES, err);
+    const struct segment_source source = {
+        .read = window_read, .arg = w, .size_bytes = file_bytes};
 
-    if (status != 0) {
-        return status;
-    }
     *out = (struct segment_contents){0};
     out->tail =
         segment_scan(&source, header->sequence, header->salt, gather, out);
-    *errors = w.errors;
-    window_close(&w);
-    return 0;
+}
+
+int recovery_scan(const struct drive_ops *ops, struct drive_file *file,
+                  const struct segment_header *header, uint64_t file_bytes,
+                  struct segment_contents *out, struct err *err)
+{
+    struct window w;
+    int status = window_open(&w, ops, file, WINDOW_BYTES, err);
+
+    if (status == 0) {
+        scan(&w, header, file_bytes, out);
+        window_close(&w);
+    }
+    return status;
 }
 
 static bool is_same_use(const struct segment_header *a,
@@ -265,13 +277,15 @@ int recovery_confirm(const struct volume *v, struct segment *g, struct err *err)
 }
 
 /* The header is damaged: its sequence and salt stand also in the footer and in
- * the first record. */
+ * the first record. Either may be left from an earlier use of the file, so the
+ * later one counts. */
 static bool guess_header(struct window *w, uint64_t file_bytes,
                          struct segment_header *h)
 {
     struct segment_trailer t;
     struct record_header r;
     const uint8_t *p;
+    bool found = false;
 
     h->in_use = true;
     h->segment_bytes = file_bytes;
@@ -282,15 +296,56 @@ static bool guess_header(struct window *w, uint64_t file_bytes,
     if (p != NULL && segment_trailer_decode(p, &t, NULL) == 0) {
         h->sequence = t.sequence;
         h->salt = t.salt;
-        return true;
+        found = true;
     }
     p = window_read(w, SEGMENT_UNIT, SEGMENT_UNIT);
-    if (p != NULL && record_header_decode(p, SEGMENT_UNIT, &r, NULL) == 0) {
+    if (p != NULL && record_header_decode(p, SEGMENT_UNIT, &r, NULL) == 0 &&
+        (!found || r.sequence > h->sequence)) {
         h->sequence = r.sequence;
         h->salt = r.salt;
-        return true;
+        found = true;
     }
-    return false;
+    return found;
+}
+
+static void note_unread(struct recovery *r, struct segment *g,
+                        struct segment_range range)
+{
+    CHECK(r->tolerate && range.bytes > 0);
+    g->unread = range;
+    r->v->has_unread = true;
+    log_line(LOG_WARN,
+             "a part of a segment cannot be read, so the file is kept; shards "
+             "that are missing will be rebuilt",
+             "path", r->v->dir, "file", g->name, NULL);
+}
+
+/* Decides what a segment without a valid header is. Zeros mean an unused one
+ * only if no record or footer follows. */
+static int guess_state(struct recovery *r, struct segment *g, struct window *w,
+                       bool has_zeros, struct err *err)
+{
+    struct segment_header guess = {.drive = r->v->drive};
+    unsigned before = w->errors;
+    bool used = guess_header(w, g->file_bytes, &guess);
+    bool is_sure = w->errors == before;
+
+    if (!is_sure && !r->tolerate) {
+        return err_set(err, ERR_IO, "cannot read the segment");
+    }
+    if (!is_sure) {
+        note_unread(r, g, w->failed[before]);
+    } else if (!used && before > 0) {
+        note_unread(r, g, w->failed[0]);
+    }
+    if (used) {
+        memcpy(guess.cluster, r->v->cluster, sizeof guess.cluster);
+        g->header = guess;
+        g->state = SEGMENT_SEALED;
+    } else {
+        g->state = has_zeros && is_sure ? SEGMENT_FREE : SEGMENT_BAD;
+    }
+    return 0;
 }
 
 static int read_header(struct recovery *r, struct segment *g,
@@ -317,17 +372,7 @@ static int read_header(struct recovery *r, struct segment *g,
     } else if (status == 0) {
         g->state = g->header.in_use ? SEGMENT_SEALED : SEGMENT_FREE;
     } else if (status == ERR_NOT_FOUND || status == ERR_CORRUPT) {
-        /* Zeros mean an unused segment only if no record or footer follows. */
-        struct segment_header guess = {.drive = r->v->drive};
-        bool used = guess_header(&w, g->file_bytes, &guess);
-        memcpy(guess.cluster, r->v->cluster, sizeof guess.cluster);
-        g->header = used ? guess : g->header;
-        g->state = used                    ? SEGMENT_SEALED
-                   : status == ERR_CORRUPT ? SEGMENT_BAD
-                                           : SEGMENT_FREE;
-        status = w.errors > 0 && !r->tolerate
-                     ? err_set(err, ERR_IO, "cannot read the segment")
-                     : 0;
+        status = guess_state(r, g, &w, status == ERR_NOT_FOUND, err);
     }
 done:
     window_close(&w);
@@ -352,7 +397,7 @@ static int probe_segment(struct recovery *r, struct segment *g, struct err *err)
         status = read_header(r, g, file, err);
     }
     ops->close(ops->data, file);
-    if (g->state == SEGMENT_BAD) {
+    if (g->state == SEGMENT_BAD && !segment_has_unread(g)) {
         log_line(LOG_WARN,
                  "segment ignored: its header is damaged or belongs to another "
                  "drive",
@@ -361,11 +406,11 @@ static int probe_segment(struct recovery *r, struct segment *g, struct err *err)
     return status == 0 ? 0 : err_wrap(err, status, "%s", g->name);
 }
 
-/* Write what can be read of the file from @at up to @end again, in its place.
- */
-static int rewrite(const struct drive_ops *ops, struct drive_file *file,
+/* Writes the file from @at up to @end again, in its place. */
+static int rewrite(const struct recovery *r, struct drive_file *file,
                    uint64_t at, uint64_t end, struct err *err)
 {
+    const struct drive_ops *ops = r->ops;
     uint8_t *pages = mem_pages(WINDOW_BYTES);
     int status = 0;
 
@@ -379,11 +424,14 @@ static int rewrite(const struct drive_ops *ops, struct drive_file *file,
         if (ops->read(ops->data, file, &iov, 1, at, &got, NULL) != 0 ||
             got < iov.iov_len) {
             iov.iov_len = SEGMENT_UNIT; /* around what cannot be read */
-            got = 0;
-            (void)ops->read(ops->data, file, &iov, 1, at, &got, NULL);
+            if (ops->read(ops->data, file, &iov, 1, at, &got, NULL) != 0) {
+                got = 0;
+            }
         }
         if (got == iov.iov_len) {
             status = ops->write(ops->data, file, &iov, 1, at, err);
+        } else if (!r->tolerate) {
+            status = err_set(err, ERR_IO, "cannot read the last records");
         }
         at += iov.iov_len;
     }
@@ -409,7 +457,7 @@ static int make_safe(struct recovery *r, const char *name, uint64_t tail,
         return status;
     }
     status =
-        rewrite(ops, file,
+        rewrite(r, file,
                 tail > RECOVERY_UNSYNCED_MAX ? tail - RECOVERY_UNSYNCED_MAX : 0,
                 tail, err);
     if (status == ERR_FULL) {
@@ -444,35 +492,72 @@ static void retire_scanned(struct volume *v, struct segment *g,
     list_push(&v->retired, &g->node);
 }
 
+/* Notes the first failed read of a scan that may hide a record. One behind the
+ * end of the records does not. Nor does one within a shard that the index has
+ * taken, because that shard is marked as damaged. */
+static void find_unread(struct recovery *r, struct segment *g,
+                        const struct segment_contents *c,
+                        const struct window *w)
+{
+    uint32_t next = 0;
+
+    for (unsigned i = 0; i < w->errors && w->failed[i].offset <= c->tail; i++) {
+        uint64_t unit = w->failed[i].offset / SEGMENT_UNIT;
+        const struct segment_entry *e;
+        while (next < c->count && c->entries[next].unit <= unit) {
+            next++;
+        }
+        e = next > 0 ? &c->entries[next - 1] : NULL;
+        if (e == NULL || !e->bad || !volume_is_current(r->v, g, e) ||
+            unit >= e->unit + record_span(e->length) / SEGMENT_UNIT) {
+            note_unread(r, g, w->failed[i]);
+            return;
+        }
+    }
+}
+
+static int take_scanned(struct recovery *r, struct segment *g,
+                        struct segment_contents *c, const struct window *w,
+                        struct err *err)
+{
+    int status;
+
+    if (w->errors > 0 && !r->tolerate) {
+        return err_set(err, ERR_IO, "%u parts of the segment cannot be read",
+                       w->errors);
+    }
+    status = make_safe(r, g->name, c->tail, err);
+    if (status != 0) {
+        return status;
+    }
+    g->tail = c->tail;
+    apply_all(r->v, g, c);
+    find_unread(r, g, c, w);
+    if (!segment_has_unread(g)) { /* a footer would cut off what is hidden */
+        retire_scanned(r->v, g, c);
+    }
+    return 0;
+}
+
 static int scan_segment(struct recovery *r, struct segment *g, struct err *err)
 {
     const struct drive_ops *ops = r->ops;
     struct segment_contents c = {0};
     struct drive_file *file;
-    unsigned errors = 0;
+    struct window w;
     int status = ops->open(ops->data, r->v->dir, g->name,
                            DRIVE_DIRECT | DRIVE_FRESH, &file, err);
 
     if (status != 0) {
         return status;
     }
-    status =
-        recovery_scan(ops, file, &g->header, g->file_bytes, &c, &errors, err);
+    status = window_open(&w, ops, file, WINDOW_BYTES, err);
+    if (status == 0) {
+        scan(&w, &g->header, g->file_bytes, &c);
+        status = take_scanned(r, g, &c, &w, err);
+        window_close(&w);
+    }
     ops->close(ops->data, file);
-    if (status == 0 && errors > 0 && !r->tolerate) {
-        status = err_set(err, ERR_IO, "%u parts of the segment cannot be read",
-                         errors);
-    }
-    if (status == 0) {
-        status = make_safe(r, g->name, c.tail, err);
-    }
-    if (status == 0) {
-        g->tail = c.tail;
-        apply_all(r->v, g, &c);
-        if (errors == 0) {
-            retire_scanned(r->v, g, &c);
-        }
-    }
     free(c.entries);
     return status;
 }
@@ -482,7 +567,7 @@ static void add_to_cache(struct recovery *r, const struct segment *g,
 {
     uint64_t bytes = (uint64_t)c->count * SEGMENT_ENTRY_BYTES;
 
-    if (bytes < r->cache_room_bytes) {
+    if (bytes < r->cache_room_bytes && !segment_has_unread(g)) {
         r->cache_room_bytes -= bytes;
         footer_cache_add(r->v->cache, g, c->entries, c->count);
     }
@@ -587,6 +672,10 @@ static int load_all(struct recovery *r, struct err *err)
         } else if (g->state == SEGMENT_FREE) {
             volume_push_free(v, g);
         }
+    }
+    if (v->has_unread) {
+        /* An unread file may have a higher sequence; see open_cache. */
+        v->next_sequence = MAX(v->next_sequence, clock_real_ms());
     }
     qsort(order, count, sizeof *order, by_sequence);
     /* All while there is time, and then a sample. The newest come first,

@@ -30,8 +30,9 @@ struct recovery_options {
     const char *dir;
     uint16_t drive;
     const uint8_t *cluster; /* 16 bytes */
-    /* Parts that give read errors are skipped. Otherwise they are ERR_IO, as
-     * another try may read them. */
+    /* Parts that give read errors are skipped, and noted in segment.unread if
+     * they may hide a record. Otherwise they are ERR_IO, as another try may
+     * read them. */
     bool tolerate;
     bool anew; /* discard the cache of footers, and read every segment */
     uint32_t cache_from_segments; /* as in struct shard_store_options */
@@ -67,11 +68,11 @@ int recovery_read_footer(const struct drive_ops *ops, struct drive_file *file,
                          uint64_t file_bytes, struct segment_contents *out,
                          struct err *err);
 
-/* All records, by reading the file; *@errors counts reads that failed.
- * ERR_NOMEM. */
+/* Finds the records by reading the file. The list lacks those whose headers are
+ * damaged or cannot be read, so it is no evidence that there are no others.
+ * Returns ERR_NOMEM. */
 int recovery_scan(const struct drive_ops *ops, struct drive_file *file,
                   const struct segment_header *header, uint64_t file_bytes,
-                  struct segment_contents *out, unsigned *errors,
-                  struct err *err);
+                  struct segment_contents *out, struct err *err);
 
 #endif

@@ -198,9 +198,8 @@ static bool decode(const uint8_t record[RECORD_BYTES], struct scrub *c)
     return true;
 }
 
-void scrub_load(struct shard_store *s, struct volume *v)
+int scrub_load(struct shard_store *s, struct volume *v, struct err *err)
 {
-    const struct drive_ops *ops = s->ops;
     uint64_t now = clock_mono_ms();
     struct scrub c = {.end = last_key(v),
                       .round_ms = now,
@@ -210,21 +209,21 @@ void scrub_load(struct shard_store *s, struct volume *v)
                       .saved_ms = now};
     uint8_t record[RECORD_BYTES] = {0};
     struct iovec iov = {record, sizeof record};
-    struct drive_file *file;
-    size_t got;
+    int status;
 
     if (s->scrub_interval_ms == 0) {
-        return;
+        return 0;
     }
-    if (ops->open(ops->data, s->path, DRIVE_SCRUB_NAME, 0, &file, NULL) == 0) {
-        ops->read(ops->data, file, &iov, 1, 0, &got, NULL);
-        ops->close(ops->data, file);
+    status = store_read_small_file(s, DRIVE_SCRUB_NAME, iov, err);
+    if (status != 0) {
+        return status;
     }
     c.unsaved = !decode(record, &c);
     resume_pass(&c, v);
     pthread_mutex_lock(&s->mutex);
     s->scrub = c;
     pthread_mutex_unlock(&s->mutex);
+    return 0;
 }
 
 static uint64_t live_bytes(struct shard_store *s)

@@ -24,7 +24,6 @@ enum index_state {
     INDEX_NEW = 0, /* just inserted */
     INDEX_LIVE,
     INDEX_TOMBSTONE, /* deleted, older records may be on the drive */
-    INDEX_LOST,      /* a shard that cannot be read and has no place */
 };
 
 #define INDEX_LENGTH_MAX ((1u << 24) - 1)

@@ -59,10 +59,6 @@ int reader_find(struct shard_store *s, const struct shard_key *key,
         return err_set(err, ERR_NOT_FOUND, "drive %u: no such shard",
                        (unsigned)s->drive);
     }
-    if (x->state == INDEX_LOST) {
-        return err_set(err, ERR_CORRUPT, "drive %u: the shard is damaged",
-                       (unsigned)s->drive);
-    }
     out->g = s->volume->segments[x->segment];
     out->e = (struct segment_entry){
         .key = *key,

@@ -311,7 +311,7 @@ static void describe(const struct index_entry *x, struct shard_info *out)
 
 static bool is_shard(const struct index_entry *x)
 {
-    return x->state == INDEX_LIVE || x->state == INDEX_LOST;
+    return x->state == INDEX_LIVE;
 }
 
 static bool list_one(void *arg, struct index_entry *x)

@@ -30,6 +30,8 @@
  *   5. A crash may undo an acknowledged delete. This is harmless, because no
  *      manifest refers to the shard, so garbage collection deletes it again.
  *      If a wipe has overwritten the shard, it comes back damaged.
+ *   6. No failed or short read counts as bytes, or as their absence. What could
+ *      not be read intact stays on the disk until it is put again or deleted.
  *
  * While the writer's batches are small, new segment files are pre-filled with
  * zeros, because overwriting existing bytes needs no update of the file
@@ -244,8 +246,8 @@ size_t shard_store_list(struct shard_store *s, const struct shard_key *after,
 bool shard_store_stat(struct shard_store *s, const struct shard_key *key,
                       struct shard_info *out);
 /* Reads a whole shard and checks every block. Returns ERR_NOT_FOUND if the
- * shard is missing, ERR_CORRUPT if it is damaged, and ERR_IO if the drive
- * fails. The call blocks. */
+ * shard is missing, ERR_CORRUPT if it is damaged, and ERR_IO if it cannot be
+ * read. The call blocks. */
 int shard_store_verify(struct shard_store *s, const struct shard_key *key,
                        struct err *err);
 

@@ -152,11 +152,13 @@ struct shard_store {
     bool released;     /* and still in its folder */
     bool keeper_stop;
     bool compact_asked;         /* by a test, which waits for it */
-    uint64_t copied_in_vain_ms; /* when compaction last found no room; or 0 */
+    uint64_t copied_in_vain_ms; /* when compaction last had to give up; or 0 */
     uint64_t choose_at_ms;      /* when compaction next looks at all segments */
     unsigned failed_opens;      /* in a row */
-    bool owes_folder;           /* may_make has refused to create it so far */
-    uint32_t watched;           /* the next segment whose file is looked at */
+    /* When store_can_read_more tries next, and how long it waited last. */
+    uint64_t reread_at_ms, reread_pause_ms;
+    bool owes_folder; /* may_make has refused to create it so far */
+    uint32_t watched; /* the next segment whose file is looked at */
     pthread_cond_t keeper_cond;
     pthread_cond_t quiet_cond; /* a busy flag fell, a ref went, a round ended */
 
@@ -201,6 +203,22 @@ int store_failed(struct shard_store *s, struct err *err);
  * extended, which would hide that somebody has truncated it. */
 int store_check_length(struct shard_store *s, struct drive_file *file,
                        uint64_t bytes, struct err *err);
+
+/* read_errors.c. Keeper, no lock held, while the drive is opened: fills @bytes
+ * from the start of its small file @name. What the file lacks is left as it is,
+ * and so is everything if there is no such file. */
+int store_read_small_file(struct shard_store *s, const char *name,
+                          struct iovec bytes, struct err *err);
+/* Returns true if the opening has failed so often that it now goes on without
+ * what it cannot read. */
+bool store_tolerates(const struct shard_store *s);
+/* Returns the @status of reading the file @name, or logs it and returns 0 if
+ * the opening goes on without that file. */
+int store_tolerate(struct shard_store *s, const char *name, int status,
+                   struct err *err);
+/* Keeper, no lock held: returns true if a part of a segment that the opening
+ * could not read can be read now. It tries at growing intervals. */
+bool store_can_read_more(struct shard_store *s);
 
 /* Zeroing and new files go this far ahead at a time. */
 uint64_t supply_step(const struct shard_store *s);
@@ -275,20 +293,20 @@ struct record_bytes {
     uint8_t *pages; /* mem_pages_free(pages, span) */
     uint32_t span;
     struct record_header header;
-    bool header_good;
-    uint32_t bad_blocks;
 };
 void record_bytes_free(struct record_bytes *r);
 
-/* Read the record of @e in @g, which has a ref or is the caller's, past the
- * cache, and check it. 0 also when bad: see @out. ERR_IO, ERR_NOMEM. Blocks
- * that give read errors are zeros and count as bad. */
+/* Reads the record of @e in @g, which has a ref or is the caller's, past the
+ * cache, and gives it only if it is intact. Returns ERR_CORRUPT for wrong
+ * checksums or a short file, and ERR_IO for a failed read. After either, the
+ * shard is marked as damaged, or the drive has failed. ERR_BUSY and ERR_NOMEM
+ * say nothing about the shard. */
 int record_read(struct shard_store *s, struct segment *g,
                 const struct segment_entry *e, struct record_bytes *out,
                 struct err *err);
 
-/* Read and check one shard. With @report, damage
- * goes to store_report_bad. */
+/* Does the same for a key, and drops the bytes. Wrong checksums mark the shard
+ * only with @report. */
 int record_verify(struct shard_store *s, const struct shard_key *key,
                   bool report, struct err *err);
 
@@ -303,10 +321,10 @@ int record_examine(struct shard_store *s, struct sweep *sweep,
 void store_report_bad(struct shard_store *s, const struct segment *g,
                       const struct segment_entry *e);
 /* Marks the shards that were known to be damaged when @v was last open. */
-void damage_load(struct volume *v);
+int damage_load(struct shard_store *s, struct volume *v, struct err *err);
 /* Keeper, no lock held: reads the drive's count of damaged blocks. A drive that
  * @is_new inherits nothing from the disk that it replaces. */
-void damage_load_count(struct shard_store *s, bool is_new);
+int damage_load_count(struct shard_store *s, bool is_new, struct err *err);
 /* Makes new marks and the count durable. If that fails, the next call tries
  * again. Only the keeper may call this function. */
 void damage_save(struct shard_store *s);
@@ -320,14 +338,15 @@ bool store_idle(const struct shard_store *s);
 /* Empty one segment if it is time to; true when one was emptied. @asked: as if
  * idle, and at full speed. */
 bool compact_round(struct shard_store *s, bool asked);
-/* Empties the sealed segment @g, which may be gone afterwards. */
+/* Empties the sealed segment @g, which may be gone afterwards. Returns
+ * ERR_CORRUPT if it stays for a shard that is damaged or cannot be read. */
 int compact_segment(struct shard_store *s, struct segment *g, struct err *err);
 /* Does one step of shard_store_wipe. Returns false if there was none to do. */
 bool wipe_round(struct shard_store *s);
 bool wipe_is_wanted(const struct shard_store *s); /* lock held */
 /* Keeper, no lock held: goes on where the drive's scrub had stopped. @v is the
  * volume that is about to be used. */
-void scrub_load(struct shard_store *s, struct volume *v);
+int scrub_load(struct shard_store *s, struct volume *v, struct err *err);
 /* Writes that place down if it has changed. Failures only cost progress. */
 void scrub_save(struct shard_store *s);
 /* Read what is due. */

@@ -170,13 +170,12 @@ static void unplace(struct volume *v, struct index_entry *x)
 {
     if (x->state == INDEX_LIVE) {
         subtract_live(v, x->segment, record_span(x->length));
+        v->segments[x->segment]->damaged -= x->damaged;
         v->data_bytes -= x->length;
         v->shards--;
         grow_stale(v, x);
     } else if (x->state == INDEX_TOMBSTONE && x->segment != INDEX_NOWHERE) {
         subtract_live(v, x->segment, VOLUME_TOMBSTONE_BYTES);
-    } else if (x->state == INDEX_LOST) {
-        v->shards--;
     }
     v->damaged -= x->damaged;
     x->damaged = false;
@@ -188,11 +187,12 @@ bool volume_mark_damaged(struct volume *v, const struct shard_key *key)
 {
     struct index_entry *x = shard_index_find(v->index, key);
 
-    if (x == NULL || x->state == INDEX_TOMBSTONE || x->damaged) {
+    if (x == NULL || x->state != INDEX_LIVE || x->damaged) {
         return false;
     }
     x->damaged = true;
     v->damaged++;
+    v->segments[x->segment]->damaged++;
     v->unsaved = array_grow(v->unsaved, v->unsaved_count, sizeof *key);
     v->unsaved[v->unsaved_count++] = *key;
     return true;
@@ -303,23 +303,13 @@ bool volume_move(struct volume *v, struct segment *from, uint32_t from_unit,
     if (e->type == RECORD_SHARD) {
         bytes = record_span(e->length);
         grow_stale(v, x);
+        from->damaged -= x->damaged;
+        g->damaged += x->damaged;
     }
     subtract_live(v, from->number, bytes);
     add_live(v, g, bytes);
     place(x, g, e);
     return true;
-}
-
-void volume_lose(struct volume *v, const struct shard_key *key)
-{
-    struct index_entry *x = shard_index_find(v->index, key);
-
-    if (x == NULL || x->state != INDEX_LIVE) {
-        return;
-    }
-    unplace(v, x);
-    x->state = INDEX_LOST;
-    v->shards++;
 }
 
 void volume_unplace_tombstone(struct volume *v, const struct shard_key *key)

@@ -15,6 +15,8 @@
  * (3) Sequences rise in the order in which segments were begun, so the newest
  *     record of a key is the last by (sequence, offset).
  * (4) A segment counts as FREE only once a header that says so is durable.
+ * (5) A live record gives up its place only to a delete, to a newer put, or to
+ *     a copy that has matched all its checksums.
  *
  * Threads: none of its own; the store's lock.
  */
@@ -41,19 +43,29 @@ enum segment_state {
 
 #define SEGMENT_NAME_MAX 16
 
+/* A part of a segment's file, in whole units. */
+struct segment_range {
+    uint64_t offset;
+    uint32_t bytes;
+};
+
 struct segment {
     uint32_t number;
     char name[SEGMENT_NAME_MAX]; /* of its file */
     enum segment_state state;
-    struct segment_header header;  /* of the current use */
-    uint64_t file_bytes;           /* all of it written before */
-    uint64_t tail;                 /* end of the records */
-    uint64_t live_bytes;           /* spans of live records and tombstones */
-    struct drive_file *writer;     /* of ACTIVE and RETIRED */
-    struct drive_file *reader;     /* opened by the first get */
-    bool emptied;                  /* nothing in it is needed any more */
-    bool unconfirmed;              /* known only from the cache */
-    bool flawed;                   /* its header or its footer is damaged */
+    struct segment_header header; /* of the current use */
+    uint64_t file_bytes;          /* all of it written before */
+    uint64_t tail;                /* end of the records */
+    uint64_t live_bytes;          /* spans of live records and tombstones */
+    struct drive_file *writer;    /* of ACTIVE and RETIRED */
+    struct drive_file *reader;    /* opened by the first get */
+    bool emptied;                 /* nothing in it is needed any more */
+    bool unconfirmed;             /* known only from the cache */
+    bool flawed;                  /* its header or its footer is damaged */
+    uint32_t damaged; /* its live shards that are marked as damaged */
+    /* A part that the opening could not read, and that may hide a record which
+     * the index lacks. It has no bytes if there is no such part. */
+    struct segment_range unread;
     uint64_t wiped;                /* parts without dead bytes: segment_parts */
     unsigned refs;                 /* gets in flight */
     unsigned awaited;              /* those of them that began ... */
@@ -88,7 +100,7 @@ struct volume {
     struct list_node free_segments;
     unsigned free_count;
     struct list_node retired;
-    uint64_t shards;     /* live or lost */
+    uint64_t shards;
     uint64_t live_bytes; /* of segments' live_bytes */
     uint64_t data_bytes; /* lengths of live shards */
     uint64_t used_bytes; /* file_bytes of segments not FREE */
@@ -97,6 +109,8 @@ struct volume {
     struct shard_key *unsaved;
     size_t unsaved_count;
     bool has_damage_file;
+    bool keeps_damage_file; /* even if no shard is marked */
+    bool has_unread;        /* some segment has such a part */
     unsigned open_readers;
     uint64_t get_turn;
     struct wipe wipe;
@@ -135,8 +149,6 @@ void volume_forget(struct volume *v, const struct shard_key *key);
  * false when it was not live any more. */
 bool volume_move(struct volume *v, struct segment *from, uint32_t from_unit,
                  struct segment *g, const struct segment_entry *e);
-/* The record can no longer be read and loses its place. */
-void volume_lose(struct volume *v, const struct shard_key *key);
 /* Marks a shard as damaged, until it is put again or deleted. Returns false if
  * there is no such shard, or if it was marked already. */
 bool volume_mark_damaged(struct volume *v, const struct shard_key *key);
@@ -153,6 +165,11 @@ bool volume_is_current(struct volume *v, const struct segment *g,
 /* True when the index points to another record of @e's shard. */
 bool volume_is_superseded(struct volume *v, const struct segment *g,
                           const struct segment_entry *e);
+
+static inline bool segment_has_unread(const struct segment *g)
+{
+    return g->unread.bytes > 0;
+}
 
 void segment_add_entry(struct segment *g, const struct segment_entry *e);
 

@@ -4,7 +4,8 @@
  * with a footer, it overwrites everything except the current records, the
  * headers of dead records, and the footer. A segment that is still being
  * written is ended first. A segment that cannot be accounted for is compacted
- * instead. docs/internals/DISK.md explains why this is safe in a crash.
+ * instead, and the wipe fails if that leaves the segment.
+ * docs/internals/DISK.md explains why this is safe in a crash.
  */
 #include "node/shard_store_private.h"
 
@@ -228,6 +229,11 @@ static int wipe_step(struct shard_store *s, struct segment *g, bool *clean,
 
     if (g->state == SEGMENT_ACTIVE || g->state == SEGMENT_RETIRED) {
         seal_active(s);
+    }
+    if (segment_has_unread(g)) {
+        return err_set(err, ERR_IO,
+                       "a part of the file cannot be read; if that lasts, stop "
+                       "the server and remove the file");
     }
     if (g->state == SEGMENT_BAD) {
         return err_set(err, ERR_CORRUPT,

@@ -123,7 +123,6 @@ static void a_tombstone_of_nothing_is_nothing(void **state)
     assert_int_equal(a->live_bytes, 0);
     volume_unstale(v, &key);
     volume_forget(v, &key);
-    volume_lose(v, &key);
 }
 
 static void a_put_after_a_delete_lives(void **state)
@@ -173,18 +172,20 @@ static void a_bad_record_stands_in_for_nothing_good(void **state)
     assert_int_equal(v->shards, 1);
 }
 
-static void a_lost_shard_is_there_without_a_place(void **state)
+static void a_segment_counts_its_damaged_shards(void **state)
 {
+    struct segment_entry moved = shard(7);
+
     (void)state;
     put(a, 1);
-    volume_lose(v, &key);
-    assert_int_equal(shard_index_find(v->index, &key)->state, INDEX_LOST);
-    assert_int_equal(v->shards, 1);
-    assert_int_equal(a->live_bytes, 0);
-    assert_int_equal(v->data_bytes, 0);
-    put(b, 1);
-    assert_int_equal(v->shards, 1);
-    assert_int_equal(b->live_bytes, SPAN);
+    assert_true(volume_mark_damaged(v, &key));
+    assert_false(volume_mark_damaged(v, &key));
+    assert_int_equal(a->damaged, 1);
+    assert_true(volume_move(v, a, 1, b, &moved));
+    assert_int_equal(a->damaged, 0);
+    assert_int_equal(b->damaged, 1);
+    put(a, 9);
+    assert_int_equal(a->damaged + b->damaged + v->damaged, 0);
 }
 
 static void a_forgotten_shard_takes_its_tombstone_in_memory(void **state)
@@ -229,7 +230,7 @@ int main(void)
         TEST(a_put_after_a_delete_lives),
         TEST(a_move_is_refused_once_the_record_is_dead),
         TEST(a_bad_record_stands_in_for_nothing_good),
-        TEST(a_lost_shard_is_there_without_a_place),
+        TEST(a_segment_counts_its_damaged_shards),
         TEST(a_forgotten_shard_takes_its_tombstone_in_memory),
         TEST(numbers_of_dropped_segments_are_used_again),
     };
