@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "erasure/codec.h"
 #include "node/peers.h"
+#include "object/drive_pulse.h"
 #include "object/object_internal.h"
 
 static enum object_shard_state look(struct object_store *s, uint16_t drive,
@@ -85,6 +86,26 @@ static uint32_t found(struct object_store *s, const struct chunk_ref *chunk,
     return have;
 }
 
+/* Returns true if a shard of the chunk is on its drive, but cannot be read now.
+ * Unlike a wrong checksum, such an error may pass. */
+static bool has_unreadable_shard(struct object_store *s,
+                                 const struct chunk_ref *chunk)
+{
+    for (unsigned i = 0; i < shape_shards(&chunk->shape); i++) {
+        unsigned slot = shard_slot(&chunk->shape, i);
+        uint16_t drive = object_drive(s, chunk, slot);
+        struct shard_key key = chunk_key(chunk, slot);
+        struct shard_info info;
+        int rc = drive_is_hung(s->pulse, drive, PULSE_READ)
+                     ? ERR_TIMEOUT
+                     : peers_verify(s->options.peers, drive, &key, &info, NULL);
+        if (rc != 0 && rc != ERR_NOT_FOUND && rc != ERR_CORRUPT) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int check_chunk(struct object_store *s, const struct chunk_ref *chunk,
                        bool *silent, struct err *err)
 {
@@ -103,8 +124,11 @@ static int check_chunk(struct object_store *s, const struct chunk_ref *chunk,
     }
     rc = object_read_chunk(s, chunk, 0, chunk->bytes, bytes, err);
     mem_pages_free(bytes, chunk->bytes);
-    *silent = *silent || (rc != 0 && away);
-    return rc == 0 ? 0 : ERR_UNAVAILABLE;
+    if (rc == 0) {
+        return 0;
+    }
+    *silent = *silent || away || has_unreadable_shard(s, chunk);
+    return ERR_UNAVAILABLE;
 }
 
 int object_check(struct object_store *s, const void *manifest, size_t len,

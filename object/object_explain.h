@@ -53,8 +53,8 @@ int object_explain(struct object_store *s, const void *manifest, size_t len,
  * assigned ones.
  *
  * Returns ERR_UNAVAILABLE if a chunk is unreadable. In that case *@silent is
- * true if the missing shards may still exist on an unreachable drive. Returns
- * ERR_CORRUPT for an invalid manifest. */
+ * true if the missing shards may still exist, on a drive that is unreachable or
+ * gives read errors. Returns ERR_CORRUPT for an invalid manifest. */
 int object_check(struct object_store *s, const void *manifest, size_t len,
                  bool *silent, struct err *err);
 

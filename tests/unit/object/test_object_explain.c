@@ -79,12 +79,35 @@ static void what_a_silent_drive_may_have_is_told(void **state)
     world_close(w);
 }
 
+static void a_read_error_is_no_evidence_of_a_loss(void **state)
+{
+    struct world *w = *state;
+    struct buf run = {0};
+    bool silent = false;
+
+    world_open(w, 0);
+    assert_int_equal(world_put(w, 1, MIB, MIB, &run, NULL), 0);
+    for (unsigned i = 0; i < 6; i++) {
+        fake_disk_bad_place(w->disks[i], "00000000.seg", 20000);
+    }
+    assert_int_equal(world_get_all(w, &run, 1, NULL), ERR_UNAVAILABLE);
+    assert_int_equal(check(w, &run, &silent), ERR_UNAVAILABLE);
+    assert_true(silent);
+    for (unsigned i = 0; i < 6; i++) {
+        fake_disk_bad_place(w->disks[i], NULL, 0);
+    }
+    assert_int_equal(check(w, &run, &silent), 0);
+    buf_free(&run);
+    world_close(w);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_run_is_lost_when_no_read_gives_its_bytes),
         TEST(what_a_silent_drive_may_have_is_told),
+        TEST(a_read_error_is_no_evidence_of_a_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
