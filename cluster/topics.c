@@ -128,6 +128,13 @@ static struct topic_answer *list_servers(struct cluster *c,
 void topic_ask(struct cluster *c, const struct topic *t, void *arg,
                const struct buf *question, struct topic_answers *out)
 {
+    topic_ask_some(c, t, arg, question, SIZE_MAX, out);
+}
+
+void topic_ask_some(struct cluster *c, const struct topic *t, void *arg,
+                    const struct buf *question, size_t others_max,
+                    struct topic_answers *out)
+{
     struct topic_answer *own = list_servers(c, out);
     struct asked *asked = mem_calloc(out->count, sizeof *asked);
     struct buf head = {0};
@@ -137,12 +144,11 @@ void topic_ask(struct cluster *c, const struct topic *t, void *arg,
     buf_char(&head, (char)t->id);
     buf_append(&head, question->data, question->len);
     latch_init(&latch);
-    for (struct topic_answer *a = out->items; a < out->items + out->count;
-         a++) {
-        if (a == own) {
-            continue;
-        }
-        if (!cluster_reaches(c, a->server) && !cluster_awaits(c, a->server)) {
+    for (size_t i = 1; i < out->count; i++) {
+        struct topic_answer *a =
+            &out->items[((size_t)(own - out->items) + i) % out->count];
+        if (calls == others_max ||
+            (!cluster_reaches(c, a->server) && !cluster_awaits(c, a->server))) {
             set_status(a, ERR_UNAVAILABLE, NULL);
             continue;
         }

@@ -46,6 +46,14 @@
  *               the job
  *   8 group use u16 id of each drive to be removed; answer: u8 1 if puts may
  *               reach one of them, then u32 placement group of each open put
+ *   9 slice     u32 partition, u64 era, u64 index of the log, blob cursor
+ *               (meta/damage/row_slice.h); answer: u64 index at which the slice
+ *               was read, u32 its shape, 32 bytes its digest, u64 its bytes,
+ *               blob the next cursor; more may follow both
+ *  10 turn      u16 the asking server, u8 0 to get or renew its turn to replace
+ *               its catalogue, or 1 to end it; answer: u8 0 if another server
+ *               has the turn, 1 if it is granted, 2 if the answering server's
+ *               catalogue is damaged; more may follow both
  *
  * Threads: any.
  */
@@ -71,6 +79,8 @@ enum topic_id {
     TOPIC_PINS,
     TOPIC_JOB,
     TOPIC_GROUP_USE,
+    TOPIC_SLICE,
+    TOPIC_REPLACE_TURN,
     TOPICS
 };
 
@@ -108,6 +118,11 @@ struct topic_answers {
  * comes from @t and @arg directly. */
 void topic_ask(struct cluster *c, const struct topic *t, void *arg,
                const struct buf *question, struct topic_answers *out);
+/* Like topic_ask, but asks only the next @others_max servers after this one
+ * that can be reached. The rest are listed with ERR_UNAVAILABLE. */
+void topic_ask_some(struct cluster *c, const struct topic *t, void *arg,
+                    const struct buf *question, size_t others_max,
+                    struct topic_answers *out);
 void topic_answers_free(struct topic_answers *a);
 
 #endif

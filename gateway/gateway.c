@@ -28,7 +28,9 @@
 #include "store/logs/audit.h"
 #include "store/logs/traffic.h"
 #include "store/open/folders.h"
+#include "store/repair/copy_poll.h"
 #include "store/repair/group_use.h"
+#include "store/repair/replace_turn.h"
 
 #define STOP_GRACE_MS 10000 /* for requests at hand */
 
@@ -100,6 +102,8 @@ static int open_http(struct gateway *g, struct err *err)
     topic_serve(g->store->cluster, &pin_poll_topic, g->store);
     topic_serve(g->store->cluster, &job_request_topic, g->store);
     topic_serve(g->store->cluster, &group_use_topic, g->store);
+    topic_serve(g->store->cluster, &copy_poll_topic, g->store);
+    topic_serve(g->store->cluster, &replace_turn_topic, g->store);
     admin_trace_open(g);
     rc = http_open(g, &g->http, err);
     if (rc != 0) {

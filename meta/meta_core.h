@@ -45,6 +45,7 @@ struct meta_fed;
 struct meta_readers;
 struct meta_repair;
 struct meta_shrink;
+struct read_stop;
 
 /* The partitions of one catalogue. The struct meta that callers have is then
  * none of them: it has this as groups, and nothing else. */
@@ -175,9 +176,10 @@ struct meta {
     pthread_cond_t apply_done; /* others wait for applied */
     struct meta_entry *entries, **entries_tail;
     struct meta_proposal *refused, **refused_tail;
-    size_t behind_bytes; /* handed over, not yet applied */
-    uint64_t handed;     /* index of the last entry handed over */
-    uint64_t applied;    /* ... of the last one done */
+    size_t behind_bytes;     /* handed over, not yet applied */
+    uint64_t handed;         /* index of the last entry handed over */
+    uint64_t applied;        /* ... of the last one done */
+    struct read_stop *stops; /* meta_stops.h */
     /* meta_repair.h. Any thread may read @stalled without the lock. */
     atomic_bool stalled;
     uint64_t dropped; /* index of the last entry not applied for that */

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "meta/command/command.h"
+#include "meta/commit/meta_stops.h"
 #include "meta/damage/meta_repair.h"
 #include "meta/db/meta_era.h"
 #include "meta/disk/meta_stop.h"
@@ -482,6 +483,7 @@ static void on_tick(struct loop_timer *t)
         meta_abandon_forwards(m->net_calls);
         meta_net_tick(m->net_calls);
         meta_copy_tick(m->copy);
+        meta_stops_tick(m);
     }
     meta_trim_tick(m);
     meta_post_pump(m);

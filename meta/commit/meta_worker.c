@@ -8,6 +8,7 @@
 #include "base/monitor/metrics.h"
 #include "base/threads/loop.h"
 #include "meta/command/command_refusal.h"
+#include "meta/commit/meta_stops.h"
 #include "meta/damage/meta_damage.h"
 #include "meta/damage/meta_repair.h"
 #include "meta/db/db_damage.h"
@@ -127,6 +128,11 @@ static bool commit(struct meta *m, struct meta_entry *list, struct err *err)
     if (rc == 0) {
         return true;
     }
+    /* Rows that contradict each other, as after a lost write, are damage too.
+     * A member that ended here would meet the same entry at each start. */
+    if (rc == ERR_CORRUPT && m->net != NULL) {
+        db_damage_note(m->db_path, DB_DAMAGE_FILE, "%s", err->text);
+    }
     if ((rc != ERR_IO && rc != ERR_CORRUPT) || !meta_damaged(m) ||
         (meta_apply_rollback(&m->apply, NULL) != 0 && m->net == NULL)) {
         meta_stop("apply", err->text);
@@ -241,6 +247,18 @@ static void apply_all(struct meta *m, struct meta_entry *list)
             finish(m, e);
         }
         meta_keep_wal_short(m);
+    }
+}
+
+static void apply_between_stops(struct meta *m, struct meta_entry *list)
+{
+    while (list != NULL) {
+        bool is_low = atomic_load(&m->room) == META_ROOM_LOW; /* a short WAL */
+        struct meta_entry *rest =
+            meta_stops_cut(m, list, is_low ? list->index : UINT64_MAX);
+        apply_all(m, list);
+        meta_stops_serve(m);
+        list = rest;
     }
 }
 
@@ -413,15 +431,7 @@ void *meta_apply_main(void *arg)
         was_behind = m->behind_bytes > META_BEHIND_BYTES_MAX;
         pthread_mutex_unlock(&m->apply_mutex);
         answer(refused);
-        while (list != NULL) {
-            struct meta_entry *rest = NULL;
-            if (atomic_load(&m->room) == META_ROOM_LOW) { /* a short WAL */
-                rest = list->next;
-                list->next = NULL;
-            }
-            apply_all(m, list);
-            list = rest;
-        }
+        apply_between_stops(m, list);
         if (wipe > 0) {
             meta_wipe_wal(m, wipe);
         }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/files/fs.h"
@@ -9,10 +10,12 @@
 #include "base/monitor/alarm.h"
 #include "meta/db/db_damage.h"
 #include "meta/db/meta_era.h"
+#include "meta/db/stage.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 
 #define HAND_OVER_MS 1000 /* between two attempts; an election takes less */
+#define GO_ON_EVERY 20000 /* instructions of SQLite */
 
 static const struct alarm_kind damaged = {
     "catalogue-damaged",
@@ -208,6 +211,61 @@ int meta_repair_fetch(struct meta_repair *r, const char *path, uint64_t index,
     }
     atomic_store(&r->hopeless, hopeless);
     return rc == 0 ? 0 : hopeless ? ERR_CORRUPT : ERR_UNAVAILABLE;
+}
+
+static void note_first_defect(void *arg, const char *what)
+{
+    struct err *first = arg;
+
+    if (first->text[0] == '\0') {
+        err_set(first, ERR_CORRUPT, "%s", what);
+    }
+}
+
+static int is_closing(void *readers)
+{
+    return meta_readers_ended(readers);
+}
+
+static int verify_rows(struct meta *m, const char *path, struct err *err)
+{
+    struct err first = {{0}};
+    struct meta_db db;
+    uint64_t defects;
+    int rc = meta_db_open(&db, path, META_DB_READER, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    sqlite3_progress_handler(db.sqlite, GO_ON_EVERY, is_closing, m->readers);
+    defects = meta_verify_on(&db, note_first_defect, &first);
+    stage_end();
+    meta_db_close(&db);
+    if (meta_readers_ended(m->readers)) {
+        return err_set(err, ERR_CLOSED, "the catalogue is closing");
+    }
+    return defects == 0 ? 0
+                        : err_set(err, ERR_CORRUPT,
+                                  "it fails the checks of godwit verify: %s",
+                                  first.text);
+}
+
+int meta_repair_fetch_verified(struct meta_repair *r, uint32_t from,
+                               const char *path, uint64_t index,
+                               struct err *err)
+{
+    struct meta *m = r->m;
+    int rc;
+
+    CHECK(from != m->server);
+    rc = meta_copy_take(m->copy, from, index, path, err);
+    rc = rc == 0 ? verify_rows(m, path, err) : rc;
+    if (rc != 0) {
+        return err_wrap(err, rc, "the copy of server %u", from);
+    }
+    db_damage_note(m->db_path, DB_DAMAGE_FILE,
+                   "%s: a majority of the servers has other rows", m->db_path);
+    return 0;
 }
 
 void meta_repair_tried(struct meta_repair *r, const char *failure)

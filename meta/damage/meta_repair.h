@@ -7,7 +7,9 @@
  * an entry needs a damaged page, or if the database cannot be opened, it is
  * *stalled*: it applies nothing, refuses reads that would miss an entry, and
  * hands the lead to another voter. If all members say that they are damaged
- * too, writes are refused, so that reads can go on.
+ * too, writes are refused, so that reads can go on. A member's database also
+ * counts as damaged if an entry cannot be applied because its rows contradict
+ * each other.
  *
  * A single server has no other copy. An entry that needs a damaged page is
  * passed over, and its proposals fail. The server also tries once to rewrite
@@ -43,6 +45,13 @@ bool meta_repair_needs_log(struct meta *m);
  * Returns ERR_CORRUPT if no member has one. Keeper. */
 int meta_repair_fetch(struct meta_repair *r, const char *path, uint64_t index,
                       struct err *err);
+/* Fetches the copy of the member @from likewise, for a server whose rows a
+ * majority contradicts. If that copy passes the checks of meta_verify, this
+ * server's counts as damaged from then on. Otherwise it returns ERR_CORRUPT.
+ * Keeper. */
+int meta_repair_fetch_verified(struct meta_repair *r, uint32_t from,
+                               const char *path, uint64_t index,
+                               struct err *err);
 /* The alarm says why the last attempt failed; "" if it did not. Keeper. */
 void meta_repair_tried(struct meta_repair *r, const char *failure);
 

@@ -13,7 +13,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/monitor/alarm.h"
+#include "base/number.h"
 #include "base/text.h"
+#include "meta/damage/meta_compare.h"
 #include "meta/damage/meta_damage.h"
 #include "meta/damage/meta_repair.h"
 #include "meta/db/db_files.h"
@@ -58,8 +60,12 @@ struct meta_shrink {
     uint64_t begun_ms, look_ms; /* of the last look, and the next */
     bool was_urgent;            /* at the last look */
     /* The keeper's. */
-    bool fetched; /* the copy is another member's */
+    bool fetched;    /* the copy is another member's */
+    uint32_t source; /* that member; 0: any with an intact copy */
     /* Under apply_mutex. */
+    uint32_t wanted_source; /* meta_replace_begin; 0 once that has ended */
+    int replace_status;
+    struct err replace_why;
     bool asked;  /* ... to shrink; stands until there is room */
     bool unseen; /* ... since the keeper looked last */
     bool shrinking;
@@ -284,9 +290,13 @@ static int make_copy(struct meta_shrink *s, struct err *err)
     dropped = m->dropped;
     sums = m->has_sums || needs_sums(s);
     pthread_mutex_unlock(&m->apply_mutex);
+    if (s->source != 0) {
+        return meta_repair_fetch_verified(m->repair, s->source, s->path,
+                                          larger_u64(applied, dropped), err);
+    }
     if (s->fetched) {
         return meta_repair_fetch(m->repair, s->path,
-                                 applied > dropped ? applied : dropped, err);
+                                 larger_u64(applied, dropped), err);
     }
     rc = atomic_load(&m->stalled) ? err_set(err, ERR_IO, META_STALLED_TEXT)
                                   : copy_rows(s, sums, err);
@@ -518,16 +528,49 @@ static void copy_if_due(struct meta_shrink *s)
     }
 }
 
+static int replace_by_fetching(struct meta_shrink *s, const char *success,
+                               struct err *err)
+{
+    struct stat st;
+
+    if (!has_room(s,
+                  stat(s->m->db_path, &st) == 0 ? (uint64_t)st.st_size : 0)) {
+        return err_set(err, ERR_FULL, "the disk has no space for another copy");
+    }
+    return replace(s, true, success, err);
+}
+
+static void replace_if_wanted(struct meta_shrink *s)
+{
+    struct err err = {{0}};
+    int rc;
+
+    pthread_mutex_lock(&s->m->apply_mutex);
+    s->source = s->wanted_source;
+    pthread_mutex_unlock(&s->m->apply_mutex);
+    if (s->source == 0) {
+        return;
+    }
+    rc = replace_by_fetching(
+        s, "catalogue: the database was replaced by that of the majority",
+        &err);
+    s->source = 0;
+    pthread_mutex_lock(&s->m->apply_mutex);
+    s->wanted_source = 0;
+    s->replace_status = rc;
+    s->replace_why = err;
+    if (rc == 0) { /* a followed copy may have been made from the wrong rows */
+        meta_feed_break(&s->m->feed);
+    }
+    pthread_mutex_unlock(&s->m->apply_mutex);
+}
+
 /* Returns false if no other member has an intact copy either. */
 static bool repair(struct meta_shrink *s)
 {
     struct err err = {{0}};
-    struct stat st;
-    int rc =
-        has_room(s, stat(s->m->db_path, &st) == 0 ? (uint64_t)st.st_size : 0)
-            ? replace(s, true, "catalogue: the damaged database was replaced",
-                      &err)
-            : err_set(&err, ERR_FULL, "the disk has no space for another copy");
+    int rc = replace_by_fetching(
+        s, "catalogue: the damaged database was replaced", &err);
 
     meta_repair_tried(s->m->repair, rc == 0 ? "" : err.text);
     if (rc == 0) {
@@ -543,6 +586,7 @@ static void work_in_keeper(struct work *w)
     struct meta_shrink *s = LIST_OF(w, struct meta_shrink, work);
     struct meta *m = s->m;
 
+    replace_if_wanted(s);
     if (!(m->net != NULL && meta_damaged(m) && repair(s)) &&
         !atomic_load(&m->stalled)) {
         copy_if_due(s);
@@ -619,6 +663,33 @@ void meta_add_checksums(struct meta *m)
         part->shrink->adds_sums = true;
         pthread_mutex_unlock(&part->apply_mutex);
     }
+}
+
+void meta_replace_begin(struct meta *m, uint32_t from)
+{
+    CHECK(m->net != NULL && from != 0);
+    pthread_mutex_lock(&m->apply_mutex);
+    m->shrink->wanted_source = from;
+    m->shrink->unseen = true;
+    pthread_mutex_unlock(&m->apply_mutex);
+}
+
+bool meta_replace_ended(struct meta *m, int *status, struct err *err)
+{
+    const struct meta_shrink *s = m->shrink;
+    bool ended;
+
+    pthread_mutex_lock(&m->apply_mutex);
+    ended = s->wanted_source == 0;
+    if (ended) {
+        *status = s->replace_status;
+        err_set(err, *status, "%s", s->replace_why.text);
+    } else if (meta_readers_ended(m->readers)) {
+        ended = true;
+        *status = err_set(err, ERR_CLOSED, "the catalogue is closing");
+    }
+    pthread_mutex_unlock(&m->apply_mutex);
+    return ended;
 }
 
 void meta_shrink_stats(const struct meta_shrink *s, struct meta_stats *out)

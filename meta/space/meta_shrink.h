@@ -18,8 +18,8 @@
  * by the next start.
  *
  * The same steps give checksums to a database of an older release, and replace
- * a damaged database (meta_repair.h). In a cluster, the copy for that comes
- * from another member.
+ * one that is damaged (meta_repair.h) or that a majority contradicts
+ * (meta_compare.h). In a cluster, the copy for that comes from another member.
  *
  * Threads: as each function says.
  */

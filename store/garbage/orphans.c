@@ -18,14 +18,19 @@
  * shards left, their unknown runs, the "leftovers", are abandoned in the same
  * way.
  */
+#include "store/garbage/orphans.h"
+
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/monitor/alarm.h"
 #include "base/monitor/deletion.h"
 #include "base/monitor/metrics.h"
+#include "cluster/cluster.h"
 #include "meta/meta.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_runs.h"
@@ -72,6 +77,20 @@ struct orphans {
     struct buf leftovers; /* struct meta_run */
     uint64_t leftovers_due_ms;
 };
+
+static bool orphans_may_run(void *arg)
+{
+    struct store *store = arg;
+    struct alarms alarms = {0};
+    bool paused = false;
+
+    cluster_alarms(store->cluster, &alarms);
+    for (size_t i = 0; i < alarms.count && !paused; i++) {
+        paused = strcmp(alarms.items[i].name, ORPHANS_PAUSING_ALARM) == 0;
+    }
+    alarms_free(&alarms);
+    return !paused;
+}
 
 static int find_run(struct store *store, struct meta_run *run)
 {
@@ -138,7 +157,8 @@ static bool may_delete(void *arg, const struct object_orphans *found)
 {
     struct orphans *o = arg;
     const struct witness_sweep sweep = {found, o->forgotten};
-    bool permitted = witness_permits_orphans(o->store->witness, &sweep);
+    bool permitted = orphans_may_run(o->store) &&
+                     witness_permits_orphans(o->store->witness, &sweep);
 
     o->refused = o->refused || !permitted;
     o->searched_drives += permitted;
@@ -370,6 +390,7 @@ const struct job_kind orphans_job = {
     .purpose = "deletes shards that crashes have left behind",
     .place = JOB_EVERY_SERVER,
     .pauses_with = &janitor_job,
+    .may_run = orphans_may_run,
     JOB_STATE(struct orphans),
     .begin = orphans_begin,
     .round = orphans_round,

@@ -1,5 +1,6 @@
 /* The scrubber of the catalogue: reads every page after a start, and then once
- * per --scrub-interval. Each drive scrubs its own shards (node/scrub.c).
+ * per --scrub-interval. In a cluster it then compares the rows with the other
+ * servers' (copy_scrub.h). Each drive scrubs its own shards (node/scrub.c).
  *
  * A large catalogue takes longer than some servers stay up. So a start first
  * finishes the pass that DATA/scrubbing records. */
@@ -8,13 +9,14 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/clock.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/wire.h"
 #include "meta/damage/meta_damage.h"
 #include "meta/meta.h"
 #include "store/jobs/jobs.h"
+#include "store/repair/copy_scrub.h"
 #include "store/store.h"
 
 /* 20 MiB/s, which leaves most of a rotating disk to the Raft log. */
@@ -27,6 +29,8 @@
 struct scrubber {
     struct store *store;
     struct job *job;
+    struct copy_scrub *copies;
+    uint64_t due_ms; /* of the next pass, by job_clock_ms */
 };
 
 /* A wrong place does no harm, because a whole pass follows. */
@@ -74,20 +78,12 @@ static void read_from(struct scrubber *s, const char *path,
     }
 }
 
-static uint64_t scrubber_round(void *state)
+static void read_pages(struct scrubber *s)
 {
-    struct scrubber *s = state;
-    uint64_t interval_ms = s->store->options->scrub_interval_ms;
-    uint64_t began_ms = clock_mono_ms(), took_ms;
-    struct meta_scrub interrupted;
+    char *path = mem_printf("%s/scrubbing", s->store->options->data);
+    struct meta_scrub interrupted = load_place(path);
     struct meta_stats stats;
-    char *path;
 
-    if (interval_ms == 0) {
-        return NEVER_MS;
-    }
-    path = mem_printf("%s/scrubbing", s->store->options->data);
-    interrupted = load_place(path);
     if (interrupted.pages > 0) {
         job_begin(s->job, 0, "reading the rest of the catalogue");
         read_from(s, path, interrupted);
@@ -96,8 +92,40 @@ static uint64_t scrubber_round(void *state)
     job_begin(s->job, stats.database_bytes, "reading the catalogue");
     read_from(s, path, (struct meta_scrub){0});
     free(path);
-    took_ms = clock_mono_ms() - began_ms;
-    return interval_ms > took_ms ? interval_ms - took_ms : 0;
+}
+
+static uint64_t scrubber_round(void *state)
+{
+    struct scrubber *s = state;
+    uint64_t interval_ms = s->store->options->scrub_interval_ms, now_ms;
+
+    if (interval_ms == 0) {
+        return NEVER_MS;
+    }
+    if (job_is_due(s->job, s->due_ms)) {
+        s->due_ms = job_clock_ms() + interval_ms;
+        read_pages(s);
+        copy_scrub_run(s->copies);
+    } else {
+        copy_scrub_resume(s->copies);
+    }
+    now_ms = job_clock_ms();
+    return smaller_u64(s->due_ms > now_ms ? s->due_ms - now_ms : 0,
+                       copy_scrub_rest_ms(s->copies));
+}
+
+static void scrubber_begin(void *state)
+{
+    struct scrubber *s = state;
+
+    s->copies = copy_scrub_new(s->store, s->job, BYTES_PER_MS);
+}
+
+static void scrubber_close(void *state)
+{
+    struct scrubber *s = state;
+
+    copy_scrub_free(s->copies);
 }
 
 const struct job_kind scrubber_job = {
@@ -105,5 +133,7 @@ const struct job_kind scrubber_job = {
     .purpose = "reads this server's copy of the catalogue, to find damage",
     .place = JOB_EVERY_SERVER,
     JOB_STATE(struct scrubber),
+    .begin = scrubber_begin,
     .round = scrubber_round,
+    .close = scrubber_close,
 };

@@ -99,6 +99,12 @@ class Stores:
         eventually(lambda: estate.ask(name, "kms root")["secrets"]["clean"], timeout=120)
         assert catalogue_files_with(estate[name].data, secrets) == set()
 
+    def test_the_members_have_the_same_rows_after_their_upgrade(self, estate):
+        run_job(estate["c1"], "scrubber")
+        for name in MEMBERS:
+            eventually(lambda: estate[name].metrics()["godwit_catalogue_comparisons_total"] >= 2)
+            assert "catalogue-copies-differ" not in estate[name].log(100000)
+
     def test_each_key_has_its_rights(self, estate, expect):
         def codes(who, bucket, key):
             raw = estate.raw("one", expect["keys"][who])

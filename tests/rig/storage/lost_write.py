@@ -5,6 +5,8 @@ import sqlite3
 
 from rig.storage.damage import PAGE
 
+LEAVES = 10, 13  # the first byte of a page that has rows, but no children
+
 
 class OldPage:
     """The root page of a table or an index, as the database at @path has it now. The server is
@@ -19,6 +21,11 @@ class OldPage:
     def present(self):
         with open(self.path, "rb") as file:
             return os.pread(file.fileno(), PAGE, self.offset)
+
+    def is_stale_leaf(self):
+        """Whether the page has changed, and holds all rows of its tree both then and now."""
+        now = self.present()
+        return now != self.content and now[0] in LEAVES and self.content[0] in LEAVES
 
     def put_back(self):
         assert self.present() != self.content, "nothing was written to the page"
