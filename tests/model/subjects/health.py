@@ -58,7 +58,8 @@ def pause_job_briefly(w, job):
     w.store.order(f"job resume {job}")
 
 
-@step("job run", weight=0.3, job=("janitor", "orphans", "strays", "lifecycle", "eraser", "backups", "access-log"))
+@step("job run", weight=0.3, job=("janitor", "orphans", "strays", "lifecycle", "eraser", "backups", "access-log",
+                                  "scrubber"))
 def run_job_early(w, job):
     """It skips no safeguard, so nothing in the ledger changes."""
     w.store.order(f"job run {job}")
