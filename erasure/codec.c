@@ -190,6 +190,13 @@ int codec_plan(const struct codec *c, uint32_t have, uint32_t want,
     return rc;
 }
 
+bool codec_plan_checked(const struct codec *c, uint32_t have, uint32_t want,
+                        uint32_t *read)
+{
+    return lrc_plan_checked(c->k, c->l, (unsigned)c->m - c->l, have, want,
+                            read);
+}
+
 /* With one piece every shard is a copy. */
 static int copy_shards(const struct codec *c, size_t len,
                        uint8_t *const *shards, uint32_t have, uint32_t want,

@@ -46,6 +46,10 @@ const struct codec *codec_of(const struct chunk_shape *shape);
  * Returns ERR_UNAVAILABLE if the shards in @have are not sufficient. */
 int codec_plan(const struct codec *c, uint32_t have, uint32_t want,
                uint32_t *read, struct err *err);
+/* Does the same with the further shards that it takes to check the result
+ * (lrc_plan_checked). Returns false if those in @have are too few. */
+bool codec_plan_checked(const struct codec *c, uint32_t have, uint32_t want,
+                        uint32_t *read);
 
 /* Computes the parity shards from the data shards; each shard has @len bytes.
  * If there is only one data shard, the parity shards are copies of it. The

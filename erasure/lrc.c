@@ -118,3 +118,41 @@ int lrc_plan(unsigned k, unsigned l, unsigned g, uint32_t have, uint32_t want,
     *out = (struct lrc_plan){read, k, false};
     return 0;
 }
+
+static bool survives_a_wrong_shard(unsigned k, unsigned l, unsigned g,
+                                   uint32_t read, uint32_t want)
+{
+    for (uint32_t rest = read; rest != 0; rest &= rest - 1) {
+        struct lrc_plan plan;
+        if (lrc_plan(k, l, g, read & ~(rest & -rest), want, &plan, NULL) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool lrc_plan_checked(unsigned k, unsigned l, unsigned g, uint32_t have,
+                      uint32_t want, uint32_t *read)
+{
+    uint32_t chosen = have & ((1u << (k + l + g)) - 1);
+    const uint32_t needed = basis(k, l, chosen);
+
+    want &= ~chosen;
+    if (want == 0) {
+        *read = 0;
+        return true;
+    }
+    if (count_bits(needed) < k ||
+        !survives_a_wrong_shard(k, l, g, chosen, want)) {
+        return false;
+    }
+    for (unsigned i = k + l + g; i-- > 0;) {
+        uint32_t fewer = (chosen & ~(1u << i)) | needed;
+        if (fewer != chosen && survives_a_wrong_shard(k, l, g, fewer, want)) {
+            chosen = fewer;
+        }
+    }
+    CHECK(count_bits(chosen) > k);
+    *read = chosen;
+    return true;
+}

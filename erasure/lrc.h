@@ -31,8 +31,8 @@
  * can be decoded if and only if the total is at least k.
  *
  * The only way to rebuild a shard from fewer than k others is to use its local
- * group. Such a repair reads only that group, so it can verify each shard's own
- * checksums, but not the checksum of the whole chunk.
+ * group. Nothing in that group can check the result, so a repair also needs the
+ * checksums of the other data shards (object/object_rebuild.h).
  *
  * Sources: C. Huang et al., "Erasure Coding in Windows Azure Storage", USENIX
  * ATC 2012 (the codes, and coefficients from two subfields); P. Gopalan et al.,
@@ -78,5 +78,12 @@ bool lrc_decodes(unsigned k, unsigned l, unsigned g, uint32_t have);
  * are not sufficient. */
 int lrc_plan(unsigned k, unsigned l, unsigned g, uint32_t have, uint32_t want,
              struct lrc_plan *out, struct err *err);
+
+/* Like lrc_plan, but chooses so many shards for *@read that the wanted ones can
+ * be computed without any one of them. So if the chosen shards agree with each
+ * other, no single wrong shard has changed the result. Returns false if the
+ * available shards are too few for that. */
+bool lrc_plan_checked(unsigned k, unsigned l, unsigned g, uint32_t have,
+                      uint32_t want, uint32_t *read);
 
 #endif

@@ -111,19 +111,18 @@ static int check_chunk(struct object_store *s, const struct chunk_ref *chunk,
 {
     uint32_t all = (1u << shape_shards(&chunk->shape)) - 1, read;
     bool away = false;
-    uint8_t *bytes;
+    struct object_bytes bytes = {0};
     int rc;
 
     if (codec_plan(codec_of(&chunk->shape), found(s, chunk, &away), all, &read,
                    NULL) == 0) {
         return 0;
     }
-    bytes = mem_pages(chunk->bytes);
-    if (bytes == NULL) {
+    rc = object_read_chunk(s, chunk, &bytes, err);
+    if (rc == ERR_NOMEM) {
         return err_set(err, ERR_BUSY, "no memory to read a chunk");
     }
-    rc = object_read_chunk(s, chunk, 0, chunk->bytes, bytes, err);
-    mem_pages_free(bytes, chunk->bytes);
+    object_bytes_free(s, &bytes);
     if (rc == 0) {
         return 0;
     }

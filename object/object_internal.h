@@ -19,6 +19,7 @@
 #include "object/lost.h"
 #include "object/manifest.h"
 #include "object/object_bytes.h"
+#include "object/object_compare.h"
 #include "object/object_store.h"
 #include "object/pace.h"
 #include "object/turns.h"
@@ -101,7 +102,7 @@ struct object_store {
     struct hedges hedges;
     struct turns turns;
     atomic_ullong chunks_written, shards_missed, reads_degraded, reads_hedged,
-        shards_repaired, repairs_dropped, orphans_collected;
+        shards_repaired, shards_wrong, repairs_dropped, orphans_collected;
 };
 
 struct chunk_ref object_chunk_ref(const struct manifest *m, uint32_t chunk);
@@ -229,23 +230,33 @@ bool object_has_doubted_put(struct object_store *s);
 
 /* ---- object_read.c ---- */
 
-/* Read bytes [@offset, @offset + @length) of a chunk into @out, by any means;
- * the chunk's CRC64NVME is checked when that is all of it. Blocks for at most
- * get_timeout_ms. */
+/* Reads a whole chunk into @out, by any means, and checks its CRC64NVME. If
+ * that differs, other sets of shards are tried, and the wrong shards are queued
+ * for repair. Blocks. */
 int object_read_chunk(struct object_store *s, const struct chunk_ref *chunk,
-                      uint32_t offset, uint32_t length, uint8_t *out,
-                      struct err *err);
+                      struct object_bytes *out, struct err *err);
 
-/* The same in two steps: ask the drives now, and later wait for the bytes, or
- * drop them. Start gives NULL when there is no memory; with @only_pool also
- * when the pool has none to spare. */
+struct read_outcome {
+    /* The result is the whole chunk although less was asked for, because a part
+     * had to be decoded, and only the chunk's checksum could check that. */
+    bool was_widened;
+    bool was_decoded;
+    /* After the read of a whole chunk, these of the codec's shards are known to
+     * decode to it. The mask is 0 if the read has met a wrong shard. */
+    uint32_t trusted;
+};
+
+/* The same in two steps, and for any range: ask the drives now, and later wait
+ * for the bytes, or drop them. @trusted is from an earlier outcome, or 0. Start
+ * gives NULL when there is no memory; with @only_pool also when the pool has
+ * none to spare. */
 struct chunk_read *object_read_start(struct object_store *s,
                                      const struct chunk_ref *chunk,
                                      uint32_t offset, uint32_t length,
-                                     bool only_pool);
+                                     uint32_t trusted, bool only_pool);
 /* Gives the memory that the drives wrote to, if it can. */
 int object_read_take(struct chunk_read *r, struct object_bytes *out,
-                     struct err *err);
+                     struct read_outcome *outcome, struct err *err);
 void object_read_drop(struct chunk_read *r); /* NULL is nothing */
 
 /* Can the drive of @slot be asked, and is its shard good? As a get of the
@@ -268,6 +279,22 @@ void object_repair_after_read(struct object_store *s,
  * rebuilding of those that are not. Any thread. */
 void object_repair_suspect(struct object_store *s,
                            const struct chunk_ref *chunk);
+/* Queues a comparison of all shards of the chunk (object_compare.h), and the
+ * rebuilding of those that are wrong. A chunk that none of its decodings gives
+ * counts as lost. Any thread. */
+void object_repair_dispute(struct object_store *s,
+                           const struct chunk_ref *chunk);
+/* Queues what a comparison that ended with @status calls for. Any thread. */
+void object_repair_after_comparison(struct object_store *s,
+                                    const struct chunk_ref *chunk, int status,
+                                    const struct shard_comparison *found);
+/* Returns true while the chunk is disputed, or has wrong shards that are not
+ * yet rewritten. Only its checksum can vouch for its bytes then. Any thread. */
+bool object_repair_distrusts(struct object_store *s,
+                             const struct chunk_ref *chunk);
+/* Waits until that has ended or a try to end it has failed, but at most for as
+ * long as a read may take. */
+void object_repair_await(struct object_store *s, const struct chunk_ref *chunk);
 /* Are fewer than @enough queued? Those are not counted that only wait for
  * drives which are away, full or hung, perhaps for days. Any thread. */
 bool object_repair_has_room(struct object_store *s, size_t enough);

@@ -6,8 +6,10 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "crypto/digest.h"
 #include "erasure/codec.h"
+#include "erasure/summary.h"
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/object_internal.h"
@@ -16,16 +18,19 @@
  * read is given up only if it takes this many times as long as the others. */
 #define SLOW_TIMES 4
 
-/* The bytes of one shard, padded to a piece, and the request that a drive holds
- * for them. It lives until the drive has answered, however late. */
+/* The bytes of one shard, padded to a piece, or only its digest, and the
+ * request that a drive holds for them. It lives until the drive has answered,
+ * however late. */
 struct shard {
     struct object_store *store;
     atomic_uint refs;
-    uint8_t *data;
+    uint8_t *data; /* NULL if the shard is examined */
     size_t data_bytes;
+    uint32_t crc32c; /* of a shard that is to be written */
     union {
         struct shard_get get;
         struct shard_put put;
+        struct shard_examine examine;
     };
     struct pulse_ask pulse;
     uint16_t drive;
@@ -47,6 +52,9 @@ struct rebuild {
     uint32_t missing;
     uint32_t open; /* asked, and not answered */
     uint32_t have;
+    uint32_t examined;  /* pieces of which only the digest is at hand */
+    bool lacks_digests; /* a drive has failed to give one */
+    bool has_compared;
     uint32_t shunned; /* not to be read again */
     struct shard *shards[GEOMETRY_SLOTS_MAX];
     struct rebuild_result result;
@@ -69,8 +77,7 @@ static uint32_t slot_bit(const struct rebuild *b, unsigned i)
 
 static uint32_t bytes_of_shard(const struct rebuild *b, unsigned i)
 {
-    return geometry_shard_bytes(&b->chunk.shape,
-                                shard_slot(&b->chunk.shape, i));
+    return shape_shard_bytes(&b->chunk.shape, i);
 }
 
 static uint16_t drive_of(const struct rebuild *b, unsigned i)
@@ -116,6 +123,12 @@ static void on_put(struct shard_put *put, int status, const struct err *err)
     answered(LIST_OF(put, struct shard, put), status, err);
 }
 
+static void on_examined(struct shard_examine *e, int status,
+                        const struct err *err)
+{
+    answered(LIST_OF(e, struct shard, examine), status, err);
+}
+
 /* Lets go of the shards in @mask; their drives may still answer. */
 static void drop(struct rebuild *b, uint32_t mask)
 {
@@ -130,6 +143,7 @@ static void drop(struct rebuild *b, uint32_t mask)
     }
     b->open &= ~mask;
     b->have &= ~mask;
+    b->examined &= ~mask;
 }
 
 static void end(struct rebuild *b)
@@ -138,13 +152,23 @@ static void end(struct rebuild *b)
     b->stage = ENDED;
 }
 
+static struct shard *shard_new(struct rebuild *b, unsigned i)
+{
+    struct shard *x = mem_alloc(sizeof *x);
+
+    CHECK(b->shards[i] == NULL);
+    x->store = b->store;
+    atomic_store(&x->refs, 1);
+    b->shards[i] = x;
+    return x;
+}
+
 static int make_room(struct rebuild *b, uint32_t mask, struct err *err)
 {
+    drop(b, mask & b->examined);
     EACH_BIT (i, mask) {
-        struct shard *x = b->shards[i] = mem_alloc(sizeof *x);
+        struct shard *x = shard_new(b, i);
         uint32_t bytes = bytes_of_shard(b, i);
-        x->store = b->store;
-        atomic_store(&x->refs, 1);
         x->data_bytes = b->chunk.shape.piece_bytes;
         x->data = mem_pages_present(x->data_bytes);
         if (x->data == NULL) {
@@ -160,7 +184,7 @@ static enum pulse_verb verb_of(const struct rebuild *b)
     return b->stage == WRITING ? PULSE_WRITE : PULSE_READ;
 }
 
-/* Reads or writes the shards in @mask, as the stage says. */
+/* Reads, examines or writes the shards in @mask. */
 static void ask(struct rebuild *b, uint32_t mask)
 {
     struct object_store *s = b->store;
@@ -181,9 +205,14 @@ static void ask(struct rebuild *b, uint32_t mask)
                                         .group = b->chunk.group,
                                         .data = x->data,
                                         .length = bytes_of_shard(b, i),
+                                        .checksum = {true, x->crc32c},
                                         .background = true,
                                         .done = on_put};
             peers_put(s->options.peers, x->drive, &x->put);
+        } else if (x->data == NULL) {
+            x->examine =
+                (struct shard_examine){.key = key, .done = on_examined};
+            peers_examine(s->options.peers, x->drive, &x->examine);
         } else {
             x->get = (struct shard_get){.key = key,
                                         .length = bytes_of_shard(b, i),
@@ -195,14 +224,28 @@ static void ask(struct rebuild *b, uint32_t mask)
     }
 }
 
-static int read_shards(struct rebuild *b, uint32_t mask, struct err *err)
-{
-    int rc = make_room(b, mask, err);
+/* What a rebuild needs of the shards. */
+struct needs {
+    uint32_t bytes;
+    uint32_t digests; /* of the other pieces, for the chunk's checksum */
+};
 
-    if (rc == 0) {
-        ask(b, mask);
+/* Asks for what is not at hand yet. */
+static int read_shards(struct rebuild *b, struct needs needs, struct err *err)
+{
+    uint32_t read = needs.bytes & ~b->have;
+    uint32_t examine = needs.digests & ~b->have & ~b->examined;
+    int rc = make_room(b, read, err);
+
+    CHECK((read & examine) == 0);
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    EACH_BIT (i, examine) {
+        shard_new(b, i);
+    }
+    ask(b, read | examine);
+    return 0;
 }
 
 /* ---- answers ---- */
@@ -215,9 +258,26 @@ static bool is_missing(int status)
            status == ERR_RANGE;
 }
 
+/* Whatever has kept a drive from giving a digest, a read will tell more. */
+static void take_digest(struct rebuild *b, unsigned i, int status)
+{
+    if (status == 0 &&
+        b->shards[i]->examine.digest.length == bytes_of_shard(b, i)) {
+        b->open &= ~(1u << i);
+        b->examined |= 1u << i;
+        return;
+    }
+    b->lacks_digests = true;
+    drop(b, 1u << i);
+}
+
 static void take_answer(struct rebuild *b, unsigned i, int status,
                         const struct err *err)
 {
+    if (b->shards[i]->data == NULL) {
+        take_digest(b, i, status);
+        return;
+    }
     if (b->stage == WRITING && status == 0) {
         b->result.written |= slot_bit(b, i);
         atomic_fetch_add(&b->store->shards_repaired, 1);
@@ -294,79 +354,139 @@ static struct sources find_sources(const struct rebuild *b)
     return all;
 }
 
-/* Can the missing shards be made from those in @can? Then *@use are those that
- * it takes. */
-static bool plan(const struct rebuild *b, uint32_t can, uint32_t *use)
+/* Can the missing shards be made and checked with those in @can? Then *@needs
+ * says what that takes. */
+static bool plan(const struct rebuild *b, uint32_t can, struct needs *needs)
 {
-    const struct codec *codec = codec_of(&b->chunk.shape);
+    uint32_t make = b->missing | (all_pieces(b) & ~can);
 
-    return codec_plan(codec, can, b->missing, use, NULL) == 0;
+    if (codec_plan(codec_of(&b->chunk.shape), can, make, &needs->bytes, NULL) !=
+        0) {
+        return false;
+    }
+    needs->digests = all_pieces(b) & can & ~needs->bytes;
+    if (b->lacks_digests) {
+        needs->bytes |= needs->digests;
+        needs->digests = 0;
+    }
+    return true;
 }
 
 /* Reads other shards instead of those that are late, if there are enough. */
 static int read_around(struct rebuild *b, struct err *err)
 {
-    uint32_t use;
+    struct needs needs;
 
-    if (!plan(b, find_sources(b).prompt & ~b->open, &use)) {
+    if (!plan(b, find_sources(b).prompt & ~b->open, &needs)) {
         return 0;
     }
     b->shunned |= b->open;
     b->stalled = false;
     drop(b, b->open);
-    return (use & ~b->have) != 0 ? read_shards(b, use & ~b->have, err) : 0;
+    return read_shards(b, needs, err);
+}
+
+/* Takes the pieces from the whole @chunk, in place of all that is at hand. */
+static int take_pieces(struct rebuild *b, const uint8_t *chunk, struct err *err)
+{
+    int rc;
+
+    CHECK(b->have == 0 && b->open == 0);
+    rc = make_room(b, all_pieces(b), err);
+    if (rc != 0) {
+        return rc;
+    }
+    EACH_BIT (i, all_pieces(b)) {
+        memcpy(b->shards[i]->data,
+               chunk + (size_t)i * b->chunk.shape.piece_bytes,
+               bytes_of_shard(b, i));
+    }
+    b->have = all_pieces(b);
+    return 0;
 }
 
 /* Gets the pieces by any means, which include strays. Blocks. */
 static int read_whole(struct rebuild *b, struct err *err)
 {
-    uint8_t *data = mem_pages(b->chunk.bytes);
+    struct object_bytes chunk = {0};
     int rc;
 
-    if (data == NULL) {
+    drop(b, all_shards(b));
+    rc = object_read_chunk(b->store, &b->chunk, &chunk, err);
+    if (rc == 0) {
+        rc = take_pieces(b, chunk.p, err);
+    }
+    object_bytes_free(b->store, &chunk);
+    return rc;
+}
+
+/* Gets the pieces by a comparison of all shards, and adds the wrong ones to
+ * those that are missing. Blocks. */
+static int compare(struct rebuild *b, struct err *err)
+{
+    struct shard_comparison found;
+    struct object_bytes chunk;
+    int rc;
+
+    CHECK(b->result.is_undecided && !b->has_compared);
+    b->has_compared = true;
+    drop(b, all_shards(b));
+    if (!object_bytes_new(b->store, b->chunk.bytes, false, &chunk)) {
         return err_set(err, ERR_NOMEM, "no memory for a repair");
     }
-    drop(b, all_shards(b));
-    rc = object_read_chunk(b->store, &b->chunk, 0, b->chunk.bytes, data, err);
+    rc = object_read_compared(b->store, &b->chunk, chunk.p, &found, err);
     if (rc == 0) {
-        rc = make_room(b, all_pieces(b), err);
+        b->result.is_undecided = false;
+        b->result.wrong = found.wrong;
+        b->missing |=
+            slots_to_shards(&b->chunk.shape, found.wrong | found.missing);
+        rc = take_pieces(b, chunk.p, err);
     }
-    for (unsigned i = 0; rc == 0 && i < b->chunk.shape.pieces; i++) {
-        memcpy(b->shards[i]->data,
-               data + (size_t)i * b->chunk.shape.piece_bytes,
-               bytes_of_shard(b, i));
-        b->have |= 1u << i;
-    }
-    mem_pages_free(data, b->chunk.bytes);
+    object_bytes_free(b->store, &chunk);
     return rc;
 }
 
 /* ---- computing ---- */
 
-static int check_chunk(const struct rebuild *b, struct err *err)
+/* Returns true if the pieces have the chunk's checksum, and all shards at hand
+ * agree with them. */
+static bool is_proved(const struct rebuild *b)
 {
-    uint64_t crc = 0;
+    struct summary summaries[GEOMETRY_SLOTS_MAX];
+    uint64_t crc64 = 0;
 
-    EACH_BIT (i, all_pieces(b)) {
-        crc = crc64nvme(crc, b->shards[i]->data, bytes_of_shard(b, i));
+    CHECK((all_pieces(b) & ~b->have & ~b->examined) == 0);
+    EACH_BIT (i, b->have | b->examined) {
+        const struct shard *x = b->shards[i];
+        uint32_t bytes = bytes_of_shard(b, i);
+        if (x->data == NULL) {
+            summaries[i] = x->examine.digest.summary;
+            crc64 = crc64nvme_combine(crc64, x->examine.digest.crc64, bytes);
+            continue;
+        }
+        summaries[i] = summary_of(x->data, bytes);
+        if (i < b->chunk.shape.pieces) {
+            crc64 = crc64nvme(crc64, x->data, bytes);
+        }
     }
-    if (crc == b->chunk.crc64) {
-        return 0;
-    }
-    return err_set(
-        err, ERR_CORRUPT, "chunk %016llx%016llx: its CRC64NVME does not match",
-        (unsigned long long)b->chunk.id_hi, (unsigned long long)b->chunk.id_lo);
+    return crc64 == b->chunk.crc64 &&
+           summaries_agree(&b->chunk.shape, b->have | b->examined, summaries);
 }
 
-/* Computes the missing shards from those at hand, and writes them. The chunk's
- * checksum is checked too, unless only local groups were read. */
+/* Returns the shards that must be computed: the missing ones, and the pieces
+ * that the chunk's checksum needs. */
+static uint32_t shards_to_make(const struct rebuild *b)
+{
+    return (b->missing | (all_pieces(b) & ~b->examined)) & ~b->have;
+}
+
+/* Computes the missing shards from those at hand, and writes them if they pass
+ * the check. Their own checksums are taken before it, so that a bit cannot flip
+ * unnoticed in between. */
 static int write_missing(struct rebuild *b, struct err *err)
 {
-    const struct codec *codec = codec_of(&b->chunk.shape);
     uint8_t *data[GEOMETRY_SLOTS_MAX] = {NULL};
-    uint32_t use;
-    bool whole = codec_plan(codec, b->have, all_pieces(b), &use, NULL) == 0;
-    uint32_t make = (b->missing | (whole ? all_pieces(b) : 0)) & ~b->have;
+    uint32_t make = shards_to_make(b);
     int rc = make_room(b, make, err);
 
     if (rc != 0) {
@@ -375,41 +495,53 @@ static int write_missing(struct rebuild *b, struct err *err)
     EACH_BIT (i, b->have | make) {
         data[i] = b->shards[i]->data;
     }
-    rc = codec_rebuild(codec, b->chunk.shape.piece_bytes, data, b->have, make,
-                       err);
-    if (rc == 0 && whole) {
-        rc = check_chunk(b, err);
+    CHECK(codec_rebuild(codec_of(&b->chunk.shape), b->chunk.shape.piece_bytes,
+                        data, b->have, make, NULL) == 0);
+    b->have |= make;
+    EACH_BIT (i, b->missing) {
+        b->shards[i]->crc32c = crc32c(0, data[i], bytes_of_shard(b, i));
     }
-    if (rc == 0) {
+    if (is_proved(b)) {
         drop(b, ~b->missing);
         b->stage = WRITING;
         ask(b, b->missing);
+        return 0;
     }
-    return rc;
+    if (b->has_compared) {
+        return err_set(err, ERR_IO, "a rebuilt shard has failed its check");
+    }
+    b->result.is_undecided = true;
+    return 0;
 }
 
 /* Asks for the shards that are still needed, if any are. */
 static int read_more(struct rebuild *b, struct err *err)
 {
     struct sources can = find_sources(b);
-    uint32_t use;
+    struct needs needs;
 
-    if (plan(b, can.prompt, &use) || plan(b, can.answering, &use)) {
-        return read_shards(b, use & ~b->have, err);
+    if (plan(b, can.prompt, &needs) || plan(b, can.answering, &needs)) {
+        int rc = read_shards(b, needs, err);
+        CHECK(rc != 0 || b->open != 0);
+        return rc;
     }
-    if (plan(b, can.there, &use)) {
+    if (plan(b, can.there, &needs)) {
         return err_set(err, ERR_TIMEOUT, "a drive does not answer");
     }
     return read_whole(b, err);
 }
 
-/* No request is open, and shards are missing. */
+/* No request is open, and shards are missing or disputed. */
 static int go_on(struct rebuild *b, struct err *err)
 {
     uint32_t use;
 
     b->stage = READING;
-    if (plan(b, b->have, &use)) {
+    if (b->result.is_undecided) {
+        return compare(b, err);
+    }
+    if (codec_plan(codec_of(&b->chunk.shape), b->have, shards_to_make(b), &use,
+                   NULL) == 0) {
         return write_missing(b, err);
     }
     return read_more(b, err);
@@ -425,27 +557,19 @@ static void fail_unless_zero(struct rebuild *b, int rc)
     }
 }
 
-static uint32_t shards_of(const struct rebuild *b, uint32_t slots)
-{
-    uint32_t mask = 0;
-
-    EACH_BIT (slot, slots & shape_slots(&b->chunk.shape)) {
-        mask |= 1u << slot_shard(&b->chunk.shape, slot);
-    }
-    return mask;
-}
-
 struct rebuild *rebuild_start(struct object_store *s,
                               const struct chunk_ref *chunk, uint32_t missing,
-                              uint32_t doubted)
+                              uint32_t doubted, bool is_disputed)
 {
     struct rebuild *b = mem_alloc(sizeof *b);
+    struct needs probes = {.bytes = slots_to_shards(&chunk->shape, doubted)};
 
     CHECK((missing & doubted) == 0);
     b->store = s;
     b->chunk = *chunk;
-    b->missing = shards_of(b, missing);
-    fail_unless_zero(b, read_shards(b, shards_of(b, doubted), &b->result.err));
+    b->missing = slots_to_shards(&chunk->shape, missing);
+    b->result.is_undecided = is_disputed;
+    fail_unless_zero(b, read_shards(b, probes, &b->result.err));
     return b;
 }
 
@@ -466,7 +590,8 @@ bool rebuild_step(struct rebuild *b, bool wanted)
         }
     }
     while (b->open == 0 && b->stage != ENDED) {
-        if (b->stage == WRITING || b->missing == 0) {
+        if (b->stage == WRITING ||
+            (b->missing == 0 && !b->result.is_undecided)) {
             end(b);
         } else {
             fail_unless_zero(b, go_on(b, &b->result.err));
@@ -501,7 +626,7 @@ void rebuild_end(struct rebuild *b, struct rebuild_result *out)
 int object_repair_shard(struct object_store *s, const struct chunk_ref *chunk,
                         unsigned slot, struct err *err)
 {
-    struct rebuild *b = rebuild_start(s, chunk, 1u << slot, 0);
+    struct rebuild *b = rebuild_start(s, chunk, 1u << slot, 0, false);
     struct rebuild_result result;
     uint64_t seen = 0;
 
@@ -514,7 +639,8 @@ int object_repair_shard(struct object_store *s, const struct chunk_ref *chunk,
         pthread_mutex_unlock(&s->mutex);
     }
     rebuild_end(b, &result);
-    if (result.written != 0) {
+    atomic_fetch_add(&s->shards_wrong, count_bits(result.wrong));
+    if (result.written >> slot & 1) {
         return 0;
     }
     return result.status != 0

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/threads/latch.h"
 #include "erasure/spread.h"
 #include "node/peers.h"
@@ -47,10 +48,15 @@ struct repair {
     bool suspected;          /* no shard is known to be missing yet */
     bool held; /* all it misses waits for drives; changes out of the queue only
                 */
-    uint32_t away;         /* slots whose drives are not there */
-    uint32_t more;         /* while it is worked on: slots queued again */
-    bool more_held;        /* those wait for drives, too */
-    struct repair *next;   /* in its bucket */
+    /* Of the slots, those whose drives have a shard with good checksums that is
+     * not the chunk's. */
+    uint32_t wrong;
+    bool is_disputed;    /* its shards have disagreed, and are to be compared */
+    bool is_comparing;   /* the try that is under way does that */
+    uint32_t away;       /* slots whose drives are not there */
+    uint32_t more;       /* while it is worked on: slots queued again */
+    bool more_held;      /* those wait for drives, too */
+    struct repair *next; /* in its bucket */
     struct list_node node; /* in store->repairs or ->repairing */
 };
 
@@ -201,6 +207,8 @@ enum repair_cause {
     CAUSE_SUSPECTED,
     CAUSE_READ_AROUND,
     CAUSE_READ_FAILED,
+    CAUSE_WRONG,
+    CAUSE_DISPUTED,
 };
 
 /* Returns true if @cause is the news that the chunk of @r cannot be read. */
@@ -213,18 +221,51 @@ static bool note_read(struct repair *r, enum repair_cause cause)
            !atomic_exchange(&r->read_failed, true);
 }
 
+/* Returns true if @cause is news of wrong shards in the chunk of @r. */
+static bool note_wrong(struct object_store *s, struct repair *r, uint32_t slots,
+                       enum repair_cause cause)
+{
+    uint32_t news = slots & ~r->wrong;
+
+    if (cause == CAUSE_DISPUTED && !r->is_disputed && !r->is_comparing) {
+        r->is_disputed = true;
+        return true;
+    }
+    if (cause != CAUSE_WRONG) {
+        return false;
+    }
+    r->wrong |= news;
+    atomic_fetch_add(&s->shards_wrong, count_bits(news));
+    EACH_BIT (slot, news) {
+        log_errf(LOG_WARN, "compare",
+                 "chunk %016llx%016llx: the shard in slot %u, on drive %u, has "
+                 "good checksums but wrong bytes, and will be rebuilt",
+                 (unsigned long long)r->chunk.id_hi,
+                 (unsigned long long)r->chunk.id_lo, slot,
+                 (unsigned)object_drive(s, &r->chunk, slot));
+    }
+    return news != 0;
+}
+
+static bool is_distrusted(const struct repair *r)
+{
+    return r != NULL && (r->is_disputed || r->is_comparing || r->wrong != 0);
+}
+
 static void queue(struct object_store *s, const struct chunk_ref *chunk,
                   uint32_t slots, enum repair_cause cause)
 {
     uint32_t away = object_away_slots(s, chunk);
-    bool held = is_held(s, chunk, slots);
+    bool held = cause != CAUSE_DISPUTED && is_held(s, chunk, slots);
     bool suspected = cause == CAUSE_SUSPECTED;
     bool is_worse;
     struct repair *r;
 
     pthread_mutex_lock(&s->mutex);
     r = find(s, chunk->id_hi, chunk->id_lo);
-    is_worse = r != NULL && (note_read(r, cause) || (slots & ~r->slots) != 0);
+    is_worse =
+        r != NULL && (note_read(r, cause) || note_wrong(s, r, slots, cause) ||
+                      (slots & ~r->slots) != 0);
     if (r != NULL && !r->under_way) {
         r->suspected = r->suspected && suspected;
     }
@@ -252,6 +293,7 @@ static void queue(struct object_store *s, const struct chunk_ref *chunk,
         r->held = held;
         r->suspected = suspected;
         note_read(r, cause);
+        note_wrong(s, r, slots, cause);
         enqueue(s, r);
         pthread_cond_broadcast(&s->cond);
     }
@@ -275,6 +317,54 @@ void object_repair_suspect(struct object_store *s,
                            const struct chunk_ref *chunk)
 {
     queue(s, chunk, shape_slots(&chunk->shape), CAUSE_SUSPECTED);
+}
+
+void object_repair_dispute(struct object_store *s,
+                           const struct chunk_ref *chunk)
+{
+    queue(s, chunk, 0, CAUSE_DISPUTED);
+}
+
+void object_repair_after_comparison(struct object_store *s,
+                                    const struct chunk_ref *chunk, int status,
+                                    const struct shard_comparison *found)
+{
+    if (status != 0) {
+        object_repair_dispute(s, chunk);
+        return;
+    }
+    if (found->wrong != 0) {
+        queue(s, chunk, found->wrong, CAUSE_WRONG);
+    }
+    if (found->missing != 0) {
+        queue(s, chunk, found->missing, CAUSE_MISSING);
+    }
+}
+
+bool object_repair_distrusts(struct object_store *s,
+                             const struct chunk_ref *chunk)
+{
+    bool distrusts;
+
+    pthread_mutex_lock(&s->mutex);
+    distrusts = is_distrusted(find(s, chunk->id_hi, chunk->id_lo));
+    pthread_mutex_unlock(&s->mutex);
+    return distrusts;
+}
+
+void object_repair_await(struct object_store *s, const struct chunk_ref *chunk)
+{
+    uint64_t deadline = clock_mono_ms() + s->options.get_timeout_ms;
+
+    pthread_mutex_lock(&s->mutex);
+    while (object_now_ms(s) < deadline) {
+        const struct repair *r = find(s, chunk->id_hi, chunk->id_lo);
+        if (!is_distrusted(r) || (r->tries > 0 && !r->under_way)) {
+            break;
+        }
+        object_wait(&s->cond, &s->mutex, REBUILD_LOOK_MS);
+    }
+    pthread_mutex_unlock(&s->mutex);
 }
 
 static void add_owed(const struct repair *r, uint32_t missed, uint32_t *slots,
@@ -386,7 +476,8 @@ enum shard_need { SHARD_GOOD, SHARD_MISSING, SHARD_DOUBTED, SHARD_LATER };
 /* Does the drive of @slot want this shard, as far as its index knows, and can
  * it take it now? */
 static enum shard_need shard_need(struct object_store *s,
-                                  const struct repair *r, unsigned slot)
+                                  const struct repair *r, unsigned slot,
+                                  bool is_wrong)
 {
     const struct chunk_ref *chunk = &r->chunk;
     uint16_t drive = object_drive(s, chunk, slot);
@@ -396,11 +487,14 @@ static enum shard_need shard_need(struct object_store *s,
                  ? peers_stat(s->options.peers, drive, &key, &info, NULL)
                  : ERR_UNKNOWN;
 
-    if (rc == 0 && r->suspected && !info.damaged) {
+    if (rc == 0 && r->suspected && !info.damaged && !is_wrong) {
         return SHARD_GOOD;
     }
     if (!takes_shards(s, chunk, slot)) {
         return SHARD_LATER;
+    }
+    if (is_wrong) {
+        return SHARD_MISSING;
     }
     /* A read of a damaged shard might get a good copy from the cache. */
     return rc == ERR_NOT_FOUND || (rc == 0 && info.damaged) ? SHARD_MISSING
@@ -524,17 +618,26 @@ static void finish(struct object_store *s, struct repair *r)
         keep = false;
         r->lost = false;
     }
+    note_wrong(s, r, got.wrong, CAUSE_WRONG);
+    if (is_distrusted(r)) {
+        pthread_cond_broadcast(&s->cond); /* for object_repair_await */
+    }
     dequeue(s, r);
     lost_set(&s->lost, r->chunk.id_hi, r->chunk.id_lo, r->lost);
     r->under_way = r->suspected = false;
     r->away = away;
-    r->slots = owed | (r->more & ~got.written);
-    r->held = got.status == 0 && ((r->slots & ~owed) == 0 || r->more_held);
-    if (keep && r->slots != 0 && ++r->tries < TRIES_MAX) {
+    r->wrong &= ~got.written;
+    r->is_disputed = r->is_disputed || got.is_undecided;
+    r->is_comparing = false;
+    r->slots = owed | r->wrong | (r->more & ~got.written);
+    r->held = got.status == 0 && !r->is_disputed &&
+              ((r->slots & ~owed) == 0 || r->more_held);
+    keep = keep && (r->slots != 0 || r->is_disputed);
+    if (keep && ++r->tries < TRIES_MAX) {
         r->not_before_ms = clock_mono_ms() + delay_ms(s, level_of(r));
         enqueue(s, r);
     } else {
-        atomic_fetch_add(&s->repairs_dropped, keep && r->slots != 0);
+        atomic_fetch_add(&s->repairs_dropped, keep);
         free(r);
     }
     pthread_mutex_unlock(&s->mutex);
@@ -556,9 +659,14 @@ static void begin(struct object_store *s, struct repair *r,
                   struct rebuild_load *load)
 {
     uint32_t slots[SHARD_LATER + 1] = {0};
-    uint64_t bytes = 0;
+    const uint32_t wrong = r->wrong;
+    const bool compares = r->is_disputed;
+    uint64_t bytes = compares ? r->chunk.bytes : 0;
 
+    CHECK((wrong & ~r->slots) == 0);
     dequeue(s, r);
+    r->is_comparing = compares;
+    r->is_disputed = false;
     r->under_way = true;
     r->more = 0;
     r->more_held = true;
@@ -566,7 +674,7 @@ static void begin(struct object_store *s, struct repair *r,
     pthread_mutex_unlock(&s->mutex);
     for (uint32_t rest = r->slots; rest != 0; rest &= rest - 1) {
         unsigned slot = (unsigned)__builtin_ctz(rest);
-        enum shard_need need = shard_need(s, r, slot);
+        enum shard_need need = shard_need(s, r, slot, wrong >> slot & 1);
         slots[need] |= 1u << slot;
         if (need == SHARD_MISSING || need == SHARD_DOUBTED) {
             bytes += geometry_shard_bytes(&r->chunk.shape, slot);
@@ -578,8 +686,8 @@ static void begin(struct object_store *s, struct repair *r,
         keep_pace(s, bytes);
     }
     pthread_mutex_unlock(&s->mutex);
-    r->rebuild =
-        rebuild_start(s, &r->chunk, slots[SHARD_MISSING], slots[SHARD_DOUBTED]);
+    r->rebuild = rebuild_start(s, &r->chunk, slots[SHARD_MISSING],
+                               slots[SHARD_DOUBTED], compares);
     advance(s, r, load);
     pthread_mutex_lock(&s->mutex);
 }

@@ -308,6 +308,7 @@ void object_store_stats(struct object_store *s, struct object_store_stats *out)
     out->shards_missed = atomic_load(&s->shards_missed);
     out->reads_degraded = atomic_load(&s->reads_degraded);
     out->reads_hedged = atomic_load(&s->reads_hedged);
+    out->shards_wrong = atomic_load(&s->shards_wrong);
     out->shards_repaired = atomic_load(&s->shards_repaired);
     out->repairs_dropped = atomic_load(&s->repairs_dropped);
     out->orphans_collected = atomic_load(&s->orphans_collected);

@@ -117,6 +117,9 @@ struct object_store_stats {
     uint64_t reads_degraded;
     uint64_t reads_hedged;
     uint64_t shards_repaired; /* shards that were rebuilt and stored */
+    /* Shards that had good checksums of their own, but were found not to be
+     * those of their chunk (object_compare.h). */
+    uint64_t shards_wrong;
     uint64_t orphans_collected;
     /* Queued repairs, including those in progress. */
     uint64_t repairs_waiting;

@@ -62,7 +62,8 @@ int run_reader_open(struct store *store, const struct meta_part *run,
                                   .object = &out->stored,
                                   .offset = offset,
                                   .left = bytes - offset,
-                                  .for_store = true};
+                                  .for_store = true,
+                                  .is_copy = true};
     return 0;
 }
 

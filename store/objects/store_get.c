@@ -44,6 +44,7 @@ static void close_run(struct store_get *s)
     s->ahead_at = 0;
     s->bytes = NULL;
     s->segment_left = 0;
+    s->has_failed_to_open = false;
 }
 
 static int open_remote(struct store_get *s, const struct meta_away *a,
@@ -74,12 +75,19 @@ static int open_stored(struct store_get *s, const struct meta_away *a,
                        const struct command_bytes *manifest, uint64_t offset,
                        uint64_t length, struct err *err)
 {
-    if (a == NULL || a->copy.len > 0) {
-        close_remote(s);
-        return object_get_open(s->store->objects, manifest->p, manifest->len,
-                               offset, length, &s->get, err);
+    int rc;
+
+    if (a != NULL && a->copy.len == 0) {
+        return open_remote(s, a, offset, length, err);
     }
-    return open_remote(s, a, offset, length, err);
+    close_remote(s);
+    rc = object_get_open(s->store->objects, manifest->p, manifest->len, offset,
+                         length, &s->get, err);
+    /* Bytes that are decrypted here are checked by their tags. */
+    if (rc == 0 && s->is_copy && s->stream == NULL) {
+        object_get_check_first(s->get);
+    }
+    return rc;
 }
 
 static int take_stored(struct store_get *s, size_t max,
@@ -203,6 +211,7 @@ static int next_segment(struct store_get *s, uint8_t *whole, struct err *err)
     if (aead_stream_open(s->stream, (uint32_t)number, plain < AEAD_SEGMENT,
                          sealed, plain + AEAD_TAG,
                          whole != NULL ? whole : s->segment, err) != 0) {
+        s->has_failed_to_open = true;
         return err_wrap(err, ERR_CORRUPT, "segment %llu",
                         (unsigned long long)number);
     }
@@ -419,12 +428,26 @@ static bool follow_moved_run(struct store_get *s)
     return true;
 }
 
+/* A segment that fails to open may have come from a wrong shard. All earlier
+ * segments were right, so the read can go on once that shard is known. Returns
+ * true if it is, and the run will be opened again. */
+static bool avoid_wrong_shard(struct store_get *s)
+{
+    if (!s->has_failed_to_open || s->get == NULL ||
+        !object_get_dispute(s->get)) {
+        return false;
+    }
+    close_run(s);
+    s->run_left = 0;
+    return true;
+}
+
 int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
                    struct err *err)
 {
     int rc = take_from_run(s, max, out, err);
 
-    if (rc == 0 || !follow_moved_run(s)) {
+    if (rc == 0 || !(avoid_wrong_shard(s) || follow_moved_run(s))) {
         return rc;
     }
     if (err != NULL) {

@@ -42,10 +42,15 @@ struct store_get {
     /* True if the bytes are read for a background job and not for a client.
      * Such a job has no use for replaced bytes, so it pins nothing. */
     bool for_store;
+    /* True if the bytes will be stored again, here or elsewhere, under new
+     * checksums. Each chunk is then checked before any of its bytes is given.
+     */
+    bool is_copy;
     /* The remaining fields are private. */
-    bool begun;            /* some bytes were returned */
-    struct meta_part part; /* the current part, or a moved run */
-    struct read_plan plan; /* the parts after the first */
+    bool has_failed_to_open; /* a segment of the current run */
+    bool begun;              /* some bytes were returned */
+    struct meta_part part;   /* the current part, or a moved run */
+    struct read_plan plan;   /* the parts after the first */
     struct pin *pin;
     struct object_get *get; /* reads the current run */
     /* The reader for the current run of chunks, if that run is stored in a

@@ -825,6 +825,7 @@ static bool parse_range(struct part_copy *c)
                                         .object = &c->source.object,
                                         .offset = offset,
                                         .left = length,
+                                        .is_copy = true,
                                         .key = c->sealed ? c->key : NULL};
     return true;
 }

@@ -63,6 +63,7 @@ static void open_at(struct source *s, uint64_t at)
     *r = (struct store_get){.store = r->store,
                             .object = r->object,
                             .key = r->key,
+                            .is_copy = true,
                             .offset = s->begin + at,
                             .left = s->size - at};
     if (s->hashing && at == 0) {

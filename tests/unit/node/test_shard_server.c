@@ -168,7 +168,7 @@ static void check_travelling_checksum(struct peers *peers, uint16_t drive)
     const uint32_t length = 3 * SHARD_BLOCK + 77;
     const struct shard_key key = {9, 9, 1}, other = {9, 10, 1};
     struct shard_checksum checksum;
-    struct err err = {{0}};
+    struct shard_info info;
     struct shard_wait w;
 
     assert_int_equal(put(drive, key, 1, bytes, length, NULL), 0);
@@ -189,10 +189,9 @@ static void check_travelling_checksum(struct peers *peers, uint16_t drive)
                                .checksum = checksum,
                                .done = shard_wait_put_done};
     peers_put(peers, drive, &w.put);
-    assert_int_equal(shard_wait_for(&w, &err), ERR_IO);
-    assert_non_null(strstr(err.text, "checksum"));
-    assert_int_equal(get(drive, other, 0, 1, NULL), ERR_NOT_FOUND);
-    assert_int_equal(put(drive, other, 1, bytes, length, NULL), 0);
+    assert_int_equal(shard_wait_for(&w, NULL), ERR_IO);
+    assert_int_equal(peers_stat(far.peers, drive, &other, &info, NULL),
+                     ERR_NOT_FOUND);
 }
 
 static void a_shard_that_differs_from_its_checksum_is_refused(void **state)

@@ -4,7 +4,6 @@
  * library reads or writes. Every set of wrong shards is tried for small codes.
  */
 #include <dlfcn.h>
-#include <isa-l/erasure_code.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -28,6 +27,9 @@ enum fault {
 
 /* It strikes once. */
 static _Atomic enum fault next_fault;
+
+void ec_encode_data(int len, int k, int rows, unsigned char *gftbls,
+                    unsigned char **data, unsigned char **coding);
 
 void ec_encode_data(int len, int k, int rows, unsigned char *gftbls,
                     unsigned char **data, unsigned char **coding)
