@@ -11,44 +11,50 @@
 static const struct restore_rule rules[CHANGE_KINDS] = {
     [CHANGE_ERASURE] = {"Erasures and their receipts",
                         {KEPT, KEPT, KEPT, KEPT}},
-    [CHANGE_VERSION_LOCK] = {"Retentions and legal holds, with the later "
-                             "versions that they protect",
+    [CHANGE_VERSION_LOCK] = {"Retention periods and legal holds, with the "
+                             "later versions that they protect",
                              {KEPT, KEPT, KEPT, UNDONE}},
     [CHANGE_BUCKET_LOCK] =
-        {"Object Lock, or a policy's holds and minimums, on an older bucket",
+        {"Object Lock, or the holds and minimum retentions of a Godwit policy, "
+         "on a bucket that the backup has",
          {KEPT, REFUSED, KEPT, UNDONE}},
-    [CHANGE_LOCKED_BUCKET] = {"New buckets with Object Lock or a policy, "
-                              "without their permissions and replication",
-                              {KEPT, KEPT, KEPT, UNDONE}},
-    [CHANGE_MASTER_KEY] = {"New master keys", {KEPT, KEPT, KEPT, UNDONE}},
-    [CHANGE_DESTINATION] =
-        {"The record of where a bucket has replicated to, for receipts",
+    [CHANGE_LOCKED_BUCKET] =
+        {"New buckets with Object Lock or a Godwit policy, but without their "
+         "permissions and their replication",
          {KEPT, KEPT, KEPT, UNDONE}},
+    [CHANGE_MASTER_KEY] = {"New master keys", {KEPT, KEPT, KEPT, UNDONE}},
+    [CHANGE_DESTINATION] = {"The record of the stores to which a bucket has "
+                            "replicated, which the receipts of erasures need",
+                            {KEPT, KEPT, KEPT, UNDONE}},
     [CHANGE_REVOCATION] =
         {"Removals of users, groups, memberships and access keys",
          {KEPT, KEPT, UNDONE, KEPT}},
     [CHANGE_USER_TERMS] =
-        {"Their new names, secrets and policies, unless those only grant more",
+        {"New names, secrets and policies of users, groups and access keys, "
+         "unless the change only grants more",
          {KEPT, KEPT, UNDONE, UNDONE}},
     [CHANGE_DEVICE_REVOKED] = {"Revocations of devices",
                                {KEPT, KEPT, UNDONE, UNDONE}},
-    [CHANGE_BUCKET_ACCESS] =
-        {"Restrictions by access policies, ACLs and public access blocks",
-         {KEPT, KEPT, UNDONE, UNDONE}},
+    [CHANGE_BUCKET_ACCESS] = {"Restrictions of access by bucket policies, ACLs "
+                              "and public access blocks",
+                              {KEPT, KEPT, UNDONE, UNDONE}},
     [CHANGE_PROVIDER] =
         {"Removals and restrictions of identity providers, and sign-outs",
          {KEPT, KEPT, UNDONE, UNDONE}},
     [CHANGE_CODE_USED] =
         {"Uses and revocations of enrolment codes and join tokens",
          {KEPT, KEPT, UNDONE, UNDONE}},
-    [CHANGE_OBJECT] = {"Other writes and deletions of objects and buckets",
+    [CHANGE_OBJECT] = {"Writes and deletions of objects and buckets, except "
+                       "for erasures and for what a lock protects",
                        {UNDONE, UNDONE, UNDONE, UNDONE}},
     [CHANGE_GRANT] = {"New users, keys, memberships, devices and grants",
                       {UNDONE, UNDONE, UNDONE, UNDONE}},
-    [CHANGE_SETTING] = {"All other settings, such as ownership, rules, "
-                        "devices' rights, remotes, event targets and limits",
-                        {UNDONE, UNDONE, UNDONE, UNDONE}},
-    [CHANGE_FETCH] = {"Requests for kept recordings, and their cancellations",
+    [CHANGE_SETTING] =
+        {"Settings that this table does not name elsewhere, such as ownership, "
+         "rules, devices' rights, remotes, event targets and limits",
+         {UNDONE, UNDONE, UNDONE, UNDONE}},
+    [CHANGE_FETCH] = {"Requests for recordings that devices keep, and the "
+                      "cancellations of those requests",
                       {UNDONE, UNDONE, UNDONE, UNDONE}},
     [CHANGE_HARDWARE] = {"New servers and drives",
                          {UNDONE, UNDONE, UNDONE, UNDONE}},
