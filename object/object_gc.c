@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/monitor/deletion.h"
 #include "base/threads/latch.h"
-#include "erasure/codec.h"
+#include "erasure/spread.h"
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/manifest.h"
@@ -387,7 +387,7 @@ uint64_t object_collect_orphans(
 
 struct verify {
     struct object_store *store;
-    bool repair;
+    bool repair, compares;
     void (*report)(void *arg, enum object_defect defect,
                    const struct shard_key *key, uint16_t drive,
                    const char *why);
@@ -459,33 +459,91 @@ static bool is_elsewhere(struct object_store *s, const struct chunk_ref *chunk,
                PEER_UNKNOWN;
 }
 
+static void report_chunk(struct verify *v, const struct chunk_ref *chunk,
+                         enum object_defect defect, const char *why)
+{
+    struct shard_key key = chunk_key(chunk, 0);
+
+    v->defects++;
+    v->report(v->arg, defect, &key, 0, why);
+}
+
+static void report_slots(struct verify *v, const struct chunk_ref *chunk,
+                         uint32_t slots, enum object_defect defect,
+                         const char *why)
+{
+    EACH_BIT (slot, slots) {
+        struct shard_key key = chunk_key(chunk, slot);
+        v->defects++;
+        v->report(v->arg, defect, &key, object_drive(v->store, chunk, slot),
+                  why);
+    }
+}
+
+/* The slots in @good have passed their drives' checks, and those in @elsewhere
+ * belong to other servers. Returns the slots that it has written. */
+static uint32_t compare_shards(struct verify *v, const struct chunk_ref *chunk,
+                               uint32_t good, uint32_t elsewhere)
+{
+    struct shard_comparison found = {0};
+    struct err err = {{0}};
+    int rc = object_compare_shards(v->store, chunk, v->repair, &found, &err);
+
+    if (rc == 0) {
+        report_slots(v, chunk, found.wrong & good, OBJECT_SHARD_WRONG,
+                     "it does not fit the other shards and the manifest");
+        report_slots(v, chunk, found.unread & good, OBJECT_SHARD_UNREADABLE,
+                     "it could not be read for the comparison");
+        return found.written;
+    }
+    report_chunk(v, chunk,
+                 rc == ERR_CORRUPT && elsewhere == 0 ? OBJECT_CHUNK_LOST
+                                                     : OBJECT_CHUNK_UNPROVED,
+                 err.text);
+    return 0;
+}
+
 static void verify_chunk(struct verify *v, const struct chunk_ref *chunk)
 {
-    unsigned count = shape_shards(&chunk->shape);
-    uint32_t good = 0, bad = 0; /* shards; slots */
-    uint32_t read;
+    uint32_t good = 0, bad = 0, elsewhere = 0; /* slots */
 
-    for (unsigned i = 0; i < count; i++) {
-        unsigned slot = shard_slot(&chunk->shape, i);
-        if (is_elsewhere(v->store, chunk, slot) ||
-            verify_shard(v, chunk, slot)) {
-            good |= 1u << i;
+    EACH_BIT (slot, shape_slots(&chunk->shape)) {
+        if (is_elsewhere(v->store, chunk, slot)) {
+            elsewhere |= 1u << slot;
+        } else if (verify_shard(v, chunk, slot)) {
+            good |= 1u << slot;
         } else {
             bad |= 1u << slot;
         }
     }
-    if (codec_plan(codec_of(&chunk->shape), good, (1u << count) - 1, &read,
-                   NULL) != 0) {
-        struct shard_key key = chunk_key(chunk, 0);
-        v->defects++;
-        v->report(v->arg, OBJECT_CHUNK_LOST, &key, 0, "");
+    if (!spread_decodes(&chunk->shape, good | elsewhere)) {
+        report_chunk(v, chunk, OBJECT_CHUNK_LOST, "");
         return;
     }
-    for (unsigned slot = 0; v->repair && slot < GEOMETRY_SLOTS_MAX; slot++) {
-        if (bad >> slot & 1) {
-            object_repair_shard(v->store, chunk, slot, NULL);
-        }
+    /* This comes first, so that no rebuild starts from a wrong shard. */
+    if (v->compares && spread_decodes(&chunk->shape, good)) {
+        bad &= ~compare_shards(v, chunk, good, elsewhere);
     }
+    EACH_BIT (slot, v->repair ? bad : 0) {
+        object_repair_shard(v->store, chunk, slot, NULL);
+    }
+}
+
+static uint64_t verify_run(struct verify v, const void *manifest, size_t len)
+{
+    struct manifest m;
+    struct err err;
+
+    if (manifest_decode(manifest, len, &m, &err) != 0) {
+        v.report(v.arg, OBJECT_MANIFEST_BAD, NULL, 0, err.text);
+        return 1;
+    }
+    for (uint32_t i = 0; i < m.count; i++) {
+        struct chunk_ref chunk = object_chunk_ref(&m, i);
+        verify_chunk(&v, &chunk);
+    }
+    manifest_free(&m);
+    return v.defects;
 }
 
 uint64_t object_verify(struct object_store *s, const void *manifest, size_t len,
@@ -495,19 +553,24 @@ uint64_t object_verify(struct object_store *s, const void *manifest, size_t len,
                                       uint16_t drive, const char *why),
                        void *arg)
 {
-    struct verify v = {
+    const struct verify v = {
         .store = s, .repair = repair, .report = report, .arg = arg};
-    struct manifest m;
-    struct err err;
 
-    if (manifest_decode(manifest, len, &m, &err) != 0) {
-        report(arg, OBJECT_MANIFEST_BAD, NULL, 0, err.text);
-        return 1;
-    }
-    for (uint32_t i = 0; i < m.count; i++) {
-        struct chunk_ref chunk = object_chunk_ref(&m, i);
-        verify_chunk(&v, &chunk);
-    }
-    manifest_free(&m);
-    return v.defects;
+    return verify_run(v, manifest, len);
+}
+
+uint64_t object_verify_and_compare(
+    struct object_store *s, const void *manifest, size_t len, bool repair,
+    void (*report)(void *arg, enum object_defect defect,
+                   const struct shard_key *key, uint16_t drive,
+                   const char *why),
+    void *arg)
+{
+    const struct verify v = {.store = s,
+                             .repair = repair,
+                             .compares = true,
+                             .report = report,
+                             .arg = arg};
+
+    return verify_run(v, manifest, len);
 }

@@ -114,6 +114,13 @@ enum object_defect {
     OBJECT_SHARD_UNREADABLE, /* the drive does not answer */
     OBJECT_CHUNK_LOST,       /* too few good shards are left */
     OBJECT_MANIFEST_BAD,
+    /* The shard has good checksums, but does not belong to the chunk's bytes.
+     */
+    OBJECT_SHARD_WRONG,
+    /* The shards could not be compared, or those at hand contradict the
+     * manifest, and those of other servers might tell which are wrong. */
+    OBJECT_CHUNK_UNPROVED,
+    OBJECT_DEFECTS
 };
 
 /* Reads and checks every shard in @manifest, calls @report for each defect, and
@@ -126,5 +133,14 @@ uint64_t object_verify(struct object_store *s, const void *manifest, size_t len,
                                       const struct shard_key *key,
                                       uint16_t drive, const char *why),
                        void *arg);
+/* Like object_verify, but it also fetches the shards of each chunk, and
+ * compares them with each other and with the manifest. If @repair is true, it
+ * overwrites the wrong ones. */
+uint64_t object_verify_and_compare(
+    struct object_store *s, const void *manifest, size_t len, bool repair,
+    void (*report)(void *arg, enum object_defect defect,
+                   const struct shard_key *key, uint16_t drive,
+                   const char *why),
+    void *arg);
 
 #endif

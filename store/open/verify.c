@@ -55,6 +55,8 @@ static void report_shard(void *arg, enum object_defect defect,
         [OBJECT_SHARD_UNREADABLE] = "shard unreadable",
         [OBJECT_CHUNK_LOST] = "CHUNK LOST",
         [OBJECT_MANIFEST_BAD] = "manifest damaged",
+        [OBJECT_SHARD_WRONG] = "shard wrong",
+        [OBJECT_CHUNK_UNPROVED] = "chunk not proved",
     };
     struct verify *v = arg;
     struct buf b = {0};
@@ -68,7 +70,7 @@ static void report_shard(void *arg, enum object_defect defect,
     if (defect != OBJECT_MANIFEST_BAD && key != NULL) {
         buf_printf(&b, ": chunk %016llx%016llx", (unsigned long long)key->hi,
                    (unsigned long long)key->lo);
-        if (defect != OBJECT_CHUNK_LOST) {
+        if (defect != OBJECT_CHUNK_LOST && defect != OBJECT_CHUNK_UNPROVED) {
             buf_printf(&b, " slot %u on drive %u", key->slot, drive);
         }
     }
@@ -132,8 +134,8 @@ static bool verify_manifest(void *arg, const char *bucket, const char *key,
     v->bucket = bucket;
     v->key = key;
     v->part = part;
-    defects = object_verify(v->store->objects, manifest, len, v->repair,
-                            report_shard, v);
+    defects = object_verify_and_compare(v->store->objects, manifest, len,
+                                        v->repair, report_shard, v);
     v->defects += defects;
     if (hi != 0 && defects == 0) {
         remember(&v->good, hi, lo);

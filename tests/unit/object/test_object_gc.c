@@ -336,7 +336,7 @@ static void collecting_all_the_time_takes_nothing_that_was_put(void **state)
 /* ---- verifying ---- */
 
 struct findings {
-    unsigned count[5]; /* by defect */
+    unsigned count[OBJECT_DEFECTS]; /* by defect */
     struct shard_key key;
     uint16_t drive;
     char why[ERR_TEXT_SIZE];

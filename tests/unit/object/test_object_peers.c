@@ -204,7 +204,7 @@ static void count_defects(void *arg, enum object_defect defect,
 
 static void verify_looks_at_drives_of_all_servers(void **state)
 {
-    unsigned counts[5] = {0};
+    unsigned counts[OBJECT_DEFECTS] = {0};
     struct shard_info info;
     struct buf manifest = {0};
     struct err err;
