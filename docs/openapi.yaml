@@ -2421,6 +2421,14 @@ components:
             servers_unchecked: {type: integer, description: Servers that have not finished their check or did not answer}
             chunks_queued: {type: integer, description: "Chunks that wait for repair, summed over the servers"}
             chunks_lost: {type: integer, description: The most unreadable chunks that any server has found}
+        proof:
+          type: object
+          description: When the shards of every chunk were last compared with each other and with their manifest (STATUS.md, "The proof of redundancy")
+          required: [proved_ms, says, global_parity_unchecked]
+          properties:
+            proved_ms: {type: integer, description: "Every chunk that was stored by this time has been proved since; 0 if no pass has shown that yet"}
+            says: {type: string, description: "A sentence on what holds up the next proof; empty if nothing does"}
+            global_parity_unchecked: {type: boolean, description: "Chunks of K+L+G codes may still have the wrong global parity of a release before 0.8.0"}
         findings:
           type: array
           description: What is wrong with the store, the most severe first. Every server gives the same list (FINDINGS.md)

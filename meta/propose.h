@@ -9,6 +9,10 @@
 
 struct meta;
 
+/* A proposal of another server reaches the leader within this time. It is twice
+ * the time after which that server gives up. */
+#define META_ARRIVAL_MS 30000
+
 /* Proposes the command NAME with these members, and returns its status:
  *
  *     rc = PROPOSE(m, err, BUCKET_DELETE, .bucket = bytes_of("photos"));

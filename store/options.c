@@ -209,8 +209,8 @@ const struct config_row server_table[] = {
         "How often access logs are delivered to their target buckets."),
     ROW("scrub-interval", DURATION, scrub_interval_ms, "30d", 0, 3650 * DAY,
         "TIME",
-        "Each shard, and the catalogue, is read and checked once per TIME; 0 "
-        "means never."),
+        "Each shard, and the catalogue, is read and checked once per TIME, and "
+        "the shards of each chunk are compared; 0 means never."),
     ROW("hedge", DURATION, hedge_ms, "50ms", 1, 60 * SECOND, "TIME",
         "Minimum time a read waits for a slow drive before trying another "
         "drive."),

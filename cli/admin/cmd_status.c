@@ -294,6 +294,17 @@ static void print_rehearsal(const struct json_node *json)
     answer_print_set(json, "           {rehearsal.untested?}\n");
 }
 
+static void print_proof(const struct json_node *proof)
+{
+    answer_print(proof,
+                 answer_u64(proof, "proved_ms") != 0
+                     ? "Proved     {proved_ms:time} (the shards of every "
+                       "chunk stored by then agree with its checksum)\n"
+                     : "Proved     not yet: no pass has compared the "
+                       "shards of every chunk\n");
+    answer_print_set(proof, "           {says}\n");
+}
+
 /* Earlier releases do not report on the index. */
 static void print_index(const struct json_node *json)
 {
@@ -480,6 +491,9 @@ static bool print_status(const char *endpoint, const struct json_node *json)
     print_mirror(answer_at(json, "mirror?"), count_drives(json));
     if (answer_at(json, "rehearsal?") != NULL) {
         print_rehearsal(json);
+    }
+    if (answer_at(json, "proof?") != NULL) {
+        print_proof(answer_at(json, "proof"));
     }
     answer_print(json,
                  "Memory     {memory.pool_used:size} of "

@@ -32,6 +32,7 @@
 #include "base/monitor/metrics.h"
 #include "cluster/cluster.h"
 #include "meta/meta.h"
+#include "meta/propose.h"
 #include "meta/tables/history/meta_timeline.h"
 #include "meta/tables/objects/meta_runs.h"
 #include "object/drives.h"
@@ -44,9 +45,6 @@
 #include "store/witness/witness.h"
 
 #define ROUND_EVERY_MS 500
-/* A proposal of another server reaches the leader within this time. It is twice
- * the time after which that server gives up. */
-#define ARRIVAL_MS 30000
 #define ALONE_MS 1000    /* between urgent searches on a single server */
 #define REFUSED_MS 60000 /* the same anywhere, if the witness keeps orphans */
 /* Runs that are remembered, in 24 MiB. The next search notes the rest. */
@@ -274,7 +272,7 @@ static uint64_t shortest_rest_ms(const struct orphans *o)
     if (o->refused && !resumed) {
         return REFUSED_MS;
     }
-    return o->store->cluster != NULL ? ARRIVAL_MS : ALONE_MS;
+    return o->store->cluster != NULL ? META_ARRIVAL_MS : ALONE_MS;
 }
 
 static bool has_only_damaged_shards(struct drives *drives, size_t i)

@@ -193,6 +193,11 @@ KIND(data_moving, "data-moving", DEGRADED, DATA,
      .title = "Data is moving between drives.",
      .todo =
          "wait before you stop a server; `godwit status` shows the progress");
+KIND(proof_late, "proof-late", ADVICE, NO_CHECK,
+     .title = "The proof of redundancy is behind schedule.",
+     .todo =
+         "keep all servers and drives running, and see to any other finding; "
+         "`godwit job run prover --wait` makes a pass at once");
 KIND(too_few_drives, "too-few-drives", ADVICE, DATA,
      .title = "There are too few drives for the erasure code.",
      .todo = "add a zone, server or drive");

@@ -32,8 +32,6 @@
 #define LAG_ENTRIES 20000
 /* Renewal begins months earlier (cluster/renew.c). */
 #define CERTIFICATE_URGENT_MS (7 * DAY_MS)
-/* A punctual scrub ends two intervals after the previous one began. */
-#define SCRUB_LATE_INTERVALS 3
 
 /* While one of these is raised, the store refuses every change. */
 static const char *const critical_alarms[] = {"catalogue-rolled-back",
@@ -376,9 +374,7 @@ static const char *reason_of(const struct measured_drive *d)
 static void judge_scrub(const struct measured_drive *d, uint64_t interval_ms,
                         struct findings *f)
 {
-    if (interval_ms > 0 &&
-        d->stats.scrub_age_ms >
-            SCRUB_LATE_INTERVALS * MAX(interval_ms, DAY_MS)) {
+    if (scrub_is_late(d->stats.scrub_age_ms, interval_ms)) {
         add(f, &scrub_late, d->server,
             "drive %u has not been fully scrubbed for %" PRIu64 " days",
             d->stats.drive, d->stats.scrub_age_ms / DAY_MS);
@@ -530,6 +526,16 @@ static void judge_shards(const struct measured *m, const struct totals *t,
     }
 }
 
+static void judge_proof(const struct measured *m, struct findings *f)
+{
+    f->proof = proof_report_of(m);
+    if (f->proof.late_ms > 0) {
+        add(f, &proof_late, 0,
+            "no pass has proved every chunk for %" PRIu64 " days",
+            f->proof.late_ms / DAY_MS);
+    }
+}
+
 static void judge_moves(const struct measured *m, const struct totals *t,
                         struct findings *f)
 {
@@ -626,6 +632,7 @@ void findings_judge(const struct measured *m, struct findings *out)
         judge_drive(m, &m->drives[i], out);
     }
     judge_shards(m, &t, out);
+    judge_proof(m, out);
     judge_space(m, &t, out);
     for (size_t i = 0; i < m->alarms.count; i++) {
         judge_alarm(m, &m->alarms.items[i], out);

@@ -10,6 +10,7 @@
 #define GODWIT_STORE_FINDINGS_H
 
 #include "store/health/measured.h"
+#include "store/health/proof_report.h"
 #include "store/health/redundancy.h"
 
 enum severity {
@@ -56,6 +57,7 @@ struct findings {
     size_t count;
     struct redundancy redundancy;
     uint64_t chunks_lost;
+    struct proof_report proof;
 };
 
 /* @out borrows from @m. */

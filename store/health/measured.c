@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/threads/pool.h"
 #include "cluster/clocks.h"
@@ -314,6 +315,8 @@ void measured_gather(struct store *store, struct measured *out)
     cluster_alarms(store->cluster, &out->alarms);
     meta_stats(store->meta, &meta);
     out->garbage = meta.garbage;
+    out->proof = proof_state_look(store->meta, &out->maps);
+    out->now_ms = clock_real_ms();
 }
 
 void measured_free(struct measured *m)

@@ -10,6 +10,7 @@
 #include "cluster/survey.h"
 #include "object/drives.h"
 #include "store/health/record.h"
+#include "store/repair/proof_state.h"
 
 struct store;
 
@@ -57,6 +58,8 @@ struct measured {
     struct map_list maps;
     /* What follows from the drives' records and the catalogue. */
     struct cluster_layout layout;
+    struct proof_state proof;
+    uint64_t now_ms; /* by this server's clock */
     bool lacks_write_quorum;
     uint64_t garbage; /* deleted uploads whose space is not free yet */
     bool starting;    /* see cluster_is_starting */

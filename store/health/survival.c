@@ -130,6 +130,39 @@ static uint16_t disk_index(const struct survival_facts *f, uint64_t disk)
     return first;
 }
 
+/* Returns the code as far as it can be relied on. */
+static struct ec_policy proved_code(const struct survival_facts *f,
+                                    struct ec_policy code)
+{
+    if (f->doubts_global_parity && code.l > 0) {
+        code.m = code.l; /* The global parity has the last slots. */
+    }
+    return code;
+}
+
+/* Parity that is in doubt lowers the promises. But it is no reason to call a
+ * placement group degraded or unreadable. */
+static struct map_survival layout_survives(const struct survival_facts *f,
+                                           const struct map_drive *drives,
+                                           size_t count)
+{
+    struct map_survival result = map_list_survives(f->maps, drives, count);
+    struct map_list proved = *f->maps;
+    struct map_survival least;
+
+    if (!f->doubts_global_parity) {
+        return result;
+    }
+    for (unsigned i = 0; i < proved.count; i++) {
+        proved.maps[i].policy = proved_code(f, proved.maps[i].policy);
+    }
+    least = map_list_survives(&proved, drives, count);
+    result.drives = least.drives;
+    result.nodes = least.nodes;
+    result.zones = least.zones;
+    return result;
+}
+
 /* The drives that are not @present count as lost already. */
 static struct map_survival objects_survive(
     const struct survival_facts *f, enum node_kind nodes,
@@ -153,17 +186,18 @@ static struct map_survival objects_survive(
         }
         count++;
     }
-    result = map_list_survives(f->maps, list, count);
+    result = layout_survives(f, list, count);
     free(list);
     return result;
 }
 
-static unsigned weakest_code_tolerates(const struct map_list *maps)
+static unsigned weakest_code_tolerates(const struct survival_facts *f)
 {
     unsigned least = UINT_MAX;
 
-    for (unsigned i = 0; i < maps->count; i++) {
-        least = MIN(least, ec_policy_tolerates(maps->maps[i].policy));
+    for (unsigned i = 0; i < f->maps->count; i++) {
+        struct ec_policy code = proved_code(f, f->maps->maps[i].policy);
+        least = MIN(least, ec_policy_tolerates(code));
     }
     return least;
 }
@@ -405,8 +439,9 @@ static void promise(const struct survival_facts *f, const struct census *c,
         .zones = MIN(s->objects.zones, spare_voters(c) / c->voters_per_zone)};
     s->catalogue_limits_disks = s->store.disks < object_disks;
     s->shards_share_drives =
-        intact && s->objects.drives < weakest_code_tolerates(f->maps);
+        intact && s->objects.drives < weakest_code_tolerates(f);
     s->shards_share_servers = intact && s->is_distributed &&
+                              !f->doubts_global_parity &&
                               s->objects.drives > 0 && s->objects.nodes == 0;
 }
 

@@ -259,7 +259,8 @@ static bool is_well(const struct survival_facts *f, const struct survival *s)
             return false;
         }
     }
-    return !s->is_uncertain && !f->slots_are_moving && s->drives_down == 0 &&
+    return !s->is_uncertain && !f->slots_are_moving &&
+           !f->doubts_global_parity && s->drives_down == 0 &&
            s->objects.groups_degraded + s->objects.groups_lost == 0;
 }
 

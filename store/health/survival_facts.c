@@ -218,6 +218,7 @@ void survival_facts_gather(struct store *store, const struct health *health,
         .drives_expected = m->drive_count,
         .maps = &m->maps,
         .shards = m->shards,
+        .doubts_global_parity = m->proof.doubts_global_parity,
         .slots_are_moving = m->layout.moves_left > 0,
         .groups_lost = m->layout.groups_lost};
     out->shards.chunks_lost = health->found.chunks_lost;

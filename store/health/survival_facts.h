@@ -59,6 +59,7 @@ struct survival_facts {
     size_t drives_expected;
     const struct map_list *maps;
     struct survey shards;
+    bool doubts_global_parity; /* see struct proof_state */
     bool slots_are_moving;
     bool catalogue_is_full; /* on any server */
     uint32_t groups_lost;   /* awaited drives do not count as lost here */

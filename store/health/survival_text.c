@@ -211,6 +211,10 @@ static void put_limits(const struct survival_facts *f, const struct survival *s,
         {s->is_uncertain,
          "No more is promised until all servers have checked and repaired "
          "their shards."},
+        {f->doubts_global_parity,
+         "An earlier release may have written wrong global parity. Until the "
+         "job prover has checked it, only the local groups of K+L+G codes "
+         "count."},
         {s->shards_share_drives,
          "Some drives hold several shards of the same chunk."},
         {s->shards_share_servers,
@@ -339,7 +343,8 @@ void survival_text_json(const struct survival_facts *f,
     json_write_text(w, "summary", (const char *)summary.data);
     json_write_array(w, "details");
     put_limits(f, s, w);
-    if (f->maps->count > 0) {
+    if (f->maps->count > 0 &&
+        !(f->doubts_global_parity && f->maps->maps[0].policy.l > 0)) {
         put_code(f->maps->maps[0].policy, w);
     }
     json_write_text(w, NULL, (const char *)restore.data);

@@ -26,6 +26,7 @@ struct jobs;
     X(strays)      \
     X(scrubber)    \
     X(mender)      \
+    X(prover)      \
     X(recode)      \
     X(bundles)     \
     X(backups)     \

@@ -191,6 +191,12 @@ void admin_findings_json(struct store *store, const struct health *health,
     json_write_u64(w, "chunks_queued", shards->chunks_queued);
     json_write_u64(w, "chunks_lost", found->chunks_lost);
     json_write_end(w);
+    json_write_object(w, "proof");
+    json_write_u64(w, "proved_ms", found->proof.proved_ms);
+    json_write_text(w, "says", found->proof.says);
+    json_write_bool(w, "global_parity_unchecked",
+                    health->measured.proof.doubts_global_parity);
+    json_write_end(w);
     put_checks(w, found, own_id(store), true);
     put_findings(w, "alarms", found, true);
     put_findings(w, "findings", found, false);
@@ -219,6 +225,11 @@ void admin_findings_metrics(struct store *store, const struct findings *found,
         out, "godwit_chunks_lost",
         "Chunks that cannot be read because too many shards are missing.");
     buf_printf(out, "godwit_chunks_lost %" PRIu64 "\n", found->chunks_lost);
+    admin_gauge_head(out, "godwit_proved_timestamp_seconds",
+                     "When the last pass began that proved the redundancy of "
+                     "every chunk, as a Unix time; 0 if none has yet.");
+    buf_printf(out, "godwit_proved_timestamp_seconds %" PRIu64 "\n",
+               found->proof.proved_ms / 1000);
     admin_gauge_head(
         out, "godwit_clock_wrong",
         "1 when this machine's clock or the store's time is wrong, else 0.");

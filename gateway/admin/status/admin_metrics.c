@@ -212,6 +212,9 @@ static void take_fleet(struct store *store, struct sample *s)
       s->object.reads_hedged)                                                  \
     X(shards_repaired_total, metric_counter_fn, object, "Shards rebuilt.",     \
       s->object.shards_repaired)                                               \
+    X(shards_wrong_total, metric_counter_fn, object,                           \
+      "Shards that were found to have good checksums but wrong bytes.",        \
+      s->object.shards_wrong)                                                  \
     X(repairs_waiting, metric_gauge_fn, object,                                \
       "Shards waiting to be rebuilt.", s->object.repairs_waiting)              \
     X(repairs_dropped_total, metric_counter_fn, object,                        \

@@ -302,6 +302,33 @@ static void planning_and_tuning_are_only_advice(void **state)
         "");
 }
 
+static void only_a_proof_that_is_overdue_is_advice(void **state)
+{
+    static const struct {
+        uint64_t first_day, proved_day, interval_ms;
+        const char *list, *words;
+    } cases[] = {
+        {0, 0, WEEK_MS, "", ""}, /* no pass has begun */
+        {79, 0, WEEK_MS, "", ""},
+        {78, 0, WEEK_MS, "advice proof-late 0;", "22 days"},
+        {1, 79, WEEK_MS, "", ""},
+        {1, 70, WEEK_MS, "advice proof-late 0;", "30 days"},
+        {1, 70, 0, "", ""},
+        {1, 70, 2 * WEEK_MS, "", ""},
+        {1, 200, WEEK_MS, "", ""}, /* by a clock that was ahead */
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        m.now_ms = 100 * DAY_MS;
+        m.proof.first_ms = cases[i].first_day * DAY_MS;
+        m.proof.proved_ms = cases[i].proved_day * DAY_MS;
+        m.proof.doubts_global_parity = true;
+        second->scrub_interval_ms = cases[i].interval_ms;
+        expect(cases[i].list, cases[i].words);
+    }
+}
+
 static void root_keys_that_differ_are_advice(void **state)
 {
     (void)state;
@@ -359,6 +386,7 @@ int main(void)
         TEST(a_drive_that_is_not_in_use_is_advice),
         TEST(planning_and_tuning_are_only_advice),
         TEST(root_keys_that_differ_are_advice),
+        TEST(only_a_proof_that_is_overdue_is_advice),
         TEST(a_record_may_grow_but_not_end_early),
     };
 

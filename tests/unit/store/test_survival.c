@@ -17,7 +17,7 @@
 #include "erasure/map_plan.h"
 #include "store/health/survival_text.h"
 
-#define MOST 6
+#define MOST 10
 #define DATA_DISK 100
 
 static struct survival_server servers[MOST];
@@ -25,8 +25,9 @@ static struct survival_drive drives[MOST];
 static struct map_list maps;
 static struct survival_facts facts;
 
-/* The code is 4+2, and each server is a voter with a zone of its own. */
-static void build(uint16_t server_count, uint16_t drive_count)
+/* Each server is a voter with a zone of its own. */
+static void build_with(struct ec_policy code, uint16_t server_count,
+                       uint16_t drive_count)
 {
     struct map_drive placed[MOST];
 
@@ -55,9 +56,8 @@ static void build(uint16_t server_count, uint16_t drive_count)
                                        .free_bytes = 1};
     }
     map_list_free(&maps);
-    assert_int_equal(map_make((struct ec_policy){.k = 4, .m = 2}, 16, placed,
-                              drive_count, &maps.maps[0], NULL),
-                     0);
+    assert_int_equal(
+        map_make(code, 16, placed, drive_count, &maps.maps[0], NULL), 0);
     maps.count = 1;
     facts = (struct survival_facts){.servers = servers,
                                     .server_count = server_count,
@@ -65,6 +65,11 @@ static void build(uint16_t server_count, uint16_t drive_count)
                                     .drive_count = drive_count,
                                     .drives_expected = drive_count,
                                     .maps = &maps};
+}
+
+static void build(uint16_t server_count, uint16_t drive_count)
+{
+    build_with((struct ec_policy){.k = 4, .m = 2}, server_count, drive_count);
 }
 
 /* All @words must occur in the JSON or in the text of the layout. */
@@ -100,6 +105,20 @@ static void only_the_code_limits_a_sound_store(void **state)
         "2 drive failures or 2 disk failures or 1 server failure or 1 zone "
         "failure",
         STRINGS("\"says\":[]", "any 2 drives, or any 1 node"));
+}
+
+static void global_parity_that_is_in_doubt_does_not_count(void **state)
+{
+    (void)state;
+    build_with((struct ec_policy){.k = 6, .m = 4, .l = 2}, 1, 10);
+    assert_int_equal(survival_evaluate(&facts).store.drives, 3);
+    facts.doubts_global_parity = true;
+    expect("1 drive failure or 1 disk failure",
+           STRINGS("only the local groups", "tolerate 1 drive"));
+    assert_false(survival_evaluate(&facts).shards_share_drives);
+    drives[0].flags = drives[1].flags = drives[2].flags = 0;
+    assert_int_equal(survival_evaluate(&facts).store.drives, 0);
+    assert_int_equal(survival_evaluate(&facts).objects.groups_lost, 0);
 }
 
 static void drives_in_the_data_folder_do_not_replace_it(void **state)
@@ -243,6 +262,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_code_limits_a_sound_store),
+        cmocka_unit_test(global_parity_that_is_in_doubt_does_not_count),
         cmocka_unit_test(drives_in_the_data_folder_do_not_replace_it),
         cmocka_unit_test(each_lost_drive_lowers_every_view),
         cmocka_unit_test(in_doubt_nothing_is_promised),

@@ -1,0 +1,25 @@
+/* proof_step.h: proves the next chunks of a pass (proof_pass.h).
+ *
+ * Threads: the job "prover".
+ */
+#ifndef GODWIT_STORE_PROOF_STEP_H
+#define GODWIT_STORE_PROOF_STEP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "object/proof.h"
+
+struct err;
+struct proof_pass;
+struct store;
+
+/* Takes @pass, which must be walking, one step further through @partition, and
+ * saves it. The step ends once its cost has reached @batch_cost. Returns
+ * ERR_CLOSED if @go_on has returned false, and otherwise the errors of the
+ * catalogue. After an error, @pass must be loaded again. */
+int proof_step(struct store *store, unsigned partition, enum proof_kind kind,
+               struct proof_pass *pass, uint64_t batch_cost,
+               bool (*go_on)(void *arg), void *arg, struct err *err);
+
+#endif

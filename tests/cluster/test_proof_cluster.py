@@ -1,0 +1,77 @@
+"""Goal: a cluster proves each chunk once, without sending its shards, and goes on after an outage and under another leader.
+Beside a server of release 0.7.0 it proves nothing, and promises only what the local groups give.
+"""
+import glob
+import os
+import time
+
+import pytest
+
+from rig.cluster.cluster import Cluster, persist
+from rig.jobs import run_job
+from rig.releases.release import V0_7
+from rig.storage.proofs import proof, put_all, with_packed_tables, zeroed_shards
+from rig.storage.records import flip_before_the_drive, records
+from rig.util import MIB, eventually
+
+
+def drives_of(*members):
+    return [drive for m in members for drive in glob.glob(os.path.join(m.data, "drives", "*"))]
+
+
+def test_a_pass_mends_a_shard_of_another_server_and_outlasts_its_leader():
+    with Cluster(3, flags=["--partitions", "2", "--scrub-interval", "1d"]) as c:
+        assert c.raw(0).request("PUT", "bkt").status == 200
+        put_all(c.members[0], "bkt", {f"k{n}": MIB for n in range(6)})
+        c.settle()
+        leader = c.leader()
+        other = next(m for m in c.members if m is not leader)
+        before_ms = eventually(lambda: proof(leader)["proved_ms"])
+        other.stop()
+        flip_before_the_drive(next(record for drive in drives_of(other) for record in records(drive)))
+        run_job(leader, "prover")
+        assert proof(leader)["proved_ms"] == before_ms and "out of reach" in proof(leader)["says"]
+
+        # The leader that began the pass does no more, so another one must end it.
+        assert leader.cli("job", "pause", "prover").returncode == 0
+        stopped_ms = time.time() * 1000
+        other.start()
+        c.settle()
+        leader.stop()
+        assert c.leader() is not leader
+        leader.start()
+        eventually(lambda: all(before_ms < proof(m)["proved_ms"] < stopped_ms for m in c.members), timeout=60)
+        assert sum(m.log(1000).count("wrong bytes") for m in c.members) == 1
+
+
+@pytest.mark.skipif(bool(V0_7.why_not()), reason=V0_7.why_not() or "")
+def test_zero_parity_is_mended_once_the_last_server_is_upgraded(tmp_path):
+    with Cluster(3, flags=["--ec", "6+2+2", "--scrub-interval", "0"], start=False) as c:
+        new, packed = c.members[0].program, with_packed_tables(tmp_path)
+        for m in c.members:
+            m.program, m.env = V0_7.program(), packed
+        c.start()
+        assert c.raw(0).request("PUT", "bkt").status == 200
+        put_all(c.members[0], "bkt", {"early": MIB})
+        first, _, last = c.members
+
+        def upgrade(member):
+            member.stop()
+            member.program = new
+            member.start()
+            c.settle()
+
+        upgrade(c.members[0])
+        upgrade(c.members[1])
+        persist(lambda: last.raw().put("bkt", "late", os.urandom(MIB)))
+        c.settle()
+        said = first.cli("status")
+        assert said.returncode == 0 and "Survives   1 drive failure" in said.stdout, said.stdout
+        assert "Proofs begin once all servers are upgraded." in said.stdout
+        assert "may not run now" in first.cli("job", "run", "prover", "--wait").stderr
+        assert len(zeroed_shards(drives_of(*c.members))) == 4
+
+        upgrade(last)
+        eventually(lambda: not proof(first)["global_parity_unchecked"], timeout=90, every=0.5)
+        assert zeroed_shards(drives_of(*c.members)) == set()
+        eventually(lambda: first.status()["survives"]["drives"] == 3)

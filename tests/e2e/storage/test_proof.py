@@ -1,0 +1,145 @@
+"""Goal: a shard with good checksums but wrong bytes is found and mended, by the job prover and by `godwit verify`,
+and `godwit status` claims a proof only when a whole pass has made one.
+
+Method: bits are flipped in the records of a stopped server, as if before the drive had computed their checksums.
+"""
+import os
+import shutil
+import time
+
+from rig.jobs import run_job
+from rig.storage.mistakes import assert_has, status
+from rig.storage.proofs import proof, put_all, upload_part
+from rig.storage.records import flip_before_the_drive, records
+from rig.util import MIB, blob, eventually
+
+WRONG = "godwit_shards_wrong_total"
+
+
+def chunks_of(server):
+    """The records of each chunk by their slots, the oldest chunk first."""
+    chunks = {}
+    for drive in os.listdir(os.path.join(server.data, "drives")):
+        for record in records(server.drive(drive)):
+            chunks.setdefault(record.chunk, {})[record.slot] = record
+    return [chunks[chunk] for chunk in sorted(chunks)]
+
+
+def filled(server, **sizes):
+    assert server.raw().request("PUT", "bkt").status == 200
+    bodies = put_all(server, "bkt", sizes)
+    eventually(lambda: status(server)["redundancy"]["state"] == "complete")
+    return bodies
+
+
+def test_a_pass_mends_each_kind_of_chunk_and_says_when_it_began(make_server):
+    s = make_server("--scrub-interval", "0", "--partitions", "2")
+    bodies = filled(s, copies=5000, short=100_000, whole=MIB)
+    upload_part(s, "bkt", "unfinished", blob(MIB))
+    assert s.metrics()["godwit_proved_timestamp_seconds"] == 0
+    assert "Proved     not yet" in s.cli("status").stdout.decode()
+    assert "--scrub-interval 0" in proof(s)["says"]
+    s.stop()
+    for chunk, slot in zip(chunks_of(s), (5, 1, 4, 3), strict=True):
+        flip_before_the_drive(chunk[slot], chunk[slot].length - 1)
+    began_ms = time.time() * 1000
+    s.start().cli("job", "run", "prover", "--wait")
+    proved_ms = proof(s)["proved_ms"]
+    assert began_ms <= proved_ms <= time.time() * 1000
+    assert s.metrics()["godwit_proved_timestamp_seconds"] == proved_ms // 1000
+    assert s.metrics()[WRONG] == s.log(1000).count("wrong bytes") == 4
+    assert "Proved     2" in s.cli("status").stdout.decode()
+    assert proof(s.restart())["proved_ms"] == proved_ms
+    assert_has(s, bodies)
+    s.stop()
+    s.verify()
+
+
+def test_passes_follow_each_other_by_themselves(make_server):
+    s = make_server("--scrub-interval", "200ms")
+    filled(s, whole=MIB)
+    s.stop()
+    flip_before_the_drive(chunks_of(s)[0][5])
+    began_ms = time.time() * 1000
+    s.start()
+    eventually(lambda: proof(s)["proved_ms"] >= began_ms)
+    assert s.metrics()[WRONG] == 1
+
+
+def test_a_pass_rests_between_batches_and_goes_on_from_its_place_within_an_object(make_server):
+    s = make_server("--scrub-interval", "0", "--segment-bytes", "32MiB")
+    filled(s, large=40 * MIB)
+    s.stop()
+    first, *_, last = chunks_of(s)
+    flip_before_the_drive(last[0])
+    s.flags += ["--scrub-interval", "30d"]
+    s.start()
+    eventually(lambda: next(job for job in status(s)["jobs"] if job["name"] == "prover")["rounds"] >= 2)
+    assert proof(s)["proved_ms"] == 0 and s.metrics()[WRONG] == 0
+    s.stop()
+    flip_before_the_drive(first[0])
+    stopped_ms = time.time() * 1000
+    s.flags[-1] = "1s"
+    s.start()
+    eventually(lambda: s.log(1000).count("wrong bytes") == 2 and proof(s)["proved_ms"] > stopped_ms)
+    found = [line for line in s.log(1000).splitlines() if "wrong bytes" in line]
+    assert "%016x%016x" % last[0].chunk in found[0] and "%016x%016x" % first[0].chunk in found[1]
+
+
+def test_a_lost_chunk_prevents_the_proof_but_no_other_repair(make_server):
+    s = make_server("--scrub-interval", "0")
+    filled(s, lost=MIB, later=MIB)
+    s.stop()
+    lost, later = chunks_of(s)
+    for record in lost[0], lost[1], lost[2], later[4]:
+        flip_before_the_drive(record, record.slot)
+    assert b"bkt/lost: CHUNK LOST" in s.verify(check=False).stdout
+    run_job(s.start(), "prover")
+    assert proof(s)["proved_ms"] == 0 and "still to be proved" in proof(s)["says"]
+    assert s.metrics()[WRONG] == 1
+    eventually(lambda: status(s)["redundancy"]["chunks_lost"] == 1)
+    assert s.raw().delete("bkt", "lost").status == 204
+    run_job(s, "prover")
+    assert proof(s)["proved_ms"] > 0
+
+
+def test_a_pass_that_met_a_failed_drive_ends_after_a_restart_with_it(make_server, tmp_path):
+    s = make_server()
+    filled(s, whole=MIB)
+    before_ms = eventually(lambda: proof(s)["proved_ms"])
+    shutil.move(s.drive(3), tmp_path / "away")
+    eventually(lambda: status(s)["drives"][3]["state"] == "failed")
+    run_job(s, "prover")
+    assert proof(s)["proved_ms"] == before_ms
+    s.stop()
+    stopped_ms = time.time() * 1000
+    shutil.move(tmp_path / "away", s.drive(3))
+    s.start()
+    eventually(lambda: proof(s)["proved_ms"] > before_ms)
+    assert proof(s)["proved_ms"] < stopped_ms
+
+
+def test_verify_names_a_wrong_shard_and_mends_it_only_if_asked(make_server):
+    s = make_server("--scrub-interval", "0")
+    bodies = filled(s, whole=MIB)
+    s.stop()
+    chunk = chunks_of(s)[0]
+    flip_before_the_drive(chunk[4], 70_000)
+    drive = os.path.basename(os.path.dirname(chunk[4].path))
+    for more in (), (), ("--repair",):
+        checked = s.verify(*more, check=False)
+        assert checked.returncode == 1 and b"1 defect found" in checked.stdout
+        assert b"bkt/whole: shard wrong" in checked.stdout and f"slot 4 on drive {drive}".encode() in checked.stdout
+    s.verify()
+    for slot in 0, 1:
+        shutil.rmtree(os.path.dirname(chunk[slot].path))
+        os.mkdir(os.path.dirname(chunk[slot].path))
+    assert_has(s.start(), bodies)
+
+
+def test_a_new_store_with_local_groups_has_nothing_to_check(make_server):
+    s = make_server("--ec", "6+2+2", "--drives", "10", "--scrub-interval", "0")
+    assert not proof(s)["global_parity_unchecked"]
+    filled(s, whole=MIB)
+    assert not proof(s.restart())["global_parity_unchecked"]
+    eventually(lambda: status(s)["survives"]["drives"] == 3)
