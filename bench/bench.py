@@ -617,6 +617,11 @@ def bench_rebalancing():
     of_rebalancing.measure(Result("rebalancing", "Growing and draining behind slow links"))
 
 
+def bench_proof():
+    import of_proof
+    of_proof.measure(Result("proof", "A pass that proves every chunk"))
+
+
 def bench_peers_cluster():
     """Three servers, at two distances from each other."""
     import of_peers_cluster
@@ -748,7 +753,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "moves": bench_moves, "copies": bench_copies, "ceilings": bench_ceilings,
            "readings": bench_readings, "proxy": bench_proxy, "growth": bench_growth,
            "python": bench_python, "sync": bench_sync, "checksums": bench_checksums,
-           "hardening": bench_hardening, **SIZE}
+           "hardening": bench_hardening, "proof": bench_proof, **SIZE}
 
 
 def main():
