@@ -497,15 +497,16 @@ static bool is_renamed(const struct mirror *m)
  * was, so they wait for its own. */
 static void keep(struct mirror *m, bool brief)
 {
-    bool files_wait = is_renamed(m), changed;
-    unsigned damaged = atomic_exchange(&m->damaged, 0);
+    bool files_wait = is_renamed(m), damaged = false, changed;
 
-    if (damaged != 0) {
-        m->parts[damaged - 1].torn = true;
-        m->shared = 0;
+    for (unsigned i = 0; i < m->part_count; i++) {
+        if (atomic_exchange(&m->damaged[i], false)) {
+            m->parts[i].torn = damaged = true;
+            m->shared = 0;
+        }
     }
     mirror_keep_key(m);
-    changed = !files_wait && mirror_keep_files(m, damaged != 0);
+    changed = !files_wait && mirror_keep_files(m, damaged);
     for (unsigned i = 0; i < m->part_count && m->goes_on(m->arg); i++) {
         changed |= mirror_part_keep(m, &m->parts[i], brief);
     }

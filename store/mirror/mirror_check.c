@@ -90,5 +90,5 @@ int mirror_check(struct mirror *m, const struct mirror_status *s,
 
 void mirror_mend(struct mirror *m, unsigned partition)
 {
-    atomic_store(&m->damaged, partition + 1);
+    atomic_store(&m->damaged[partition], true);
 }

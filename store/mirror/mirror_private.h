@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 
 #include "base/buf.h"
+#include "meta/command/partition.h"
 #include "store/mirror/mirror.h"
 #include "store/mirror/plan.h"
 #include "store/mirror/stream_reader.h"
@@ -59,8 +60,8 @@ struct mirror {
     uint64_t assessed; /* sums up the listing that the prospect is of */
     struct err drive_trouble;
     struct mirror_pace pace;
-    uint64_t inside, vacated; /* as in struct mirror_status */
-    atomic_uint damaged;      /* any thread: a partition plus 1, or 0 */
+    uint64_t inside, vacated;                 /* as in struct mirror_status */
+    atomic_bool damaged[META_PARTITIONS_MAX]; /* any thread: mirror_mend */
 
     /* The root key's shares. */
     struct stream_name shares;
