@@ -49,6 +49,9 @@ int meta_db_failure(sqlite3 *db, int code, const char *what, struct err *err)
         case SQLITE_NOTADB:
             rc = malformed(db, why, NULL);
             break;
+        case SQLITE_CONSTRAINT: /* rows contradict each other */
+            rc = ERR_CORRUPT;
+            break;
         case SQLITE_FULL:
             rc = ERR_FULL;
             break;

@@ -5,6 +5,10 @@ Method: three real servers with two partitions. A page of a stopped server is pu
 earlier content. The scrubber also runs at each start.
 """
 import contextlib
+import io
+import pathlib
+import re
+import tarfile
 
 import pytest
 
@@ -50,6 +54,7 @@ def lose_writes(c, members, tree, prefix, partition=1):
     stop(*members)
     pages = [OldPage(databases(member.data)[partition], tree) for member in members]
     c.start_all()
+    persist(lambda: c.raw(0).request("PUT", prefix))  # This is audited.
     keys = [f"{prefix}{i}" for i in range(6)]
     for key in keys:
         persist(lambda: c.raw(0).put("bkt", key, BODY))
@@ -95,15 +100,19 @@ def test_without_a_majority_orphans_pause_and_nothing_is_replaced(c):
     run_job(sound, "orphans")
 
 
-def test_a_member_whose_rows_contradict_an_entry_takes_another_copy(c):
-    victim = c.members[2]
-    keys = lose_writes(c, [victim], "run", "applied")
+@pytest.mark.parametrize("tree, partition", (("run", 1), ("audit_state", 0)))
+def test_a_member_whose_rows_contradict_an_entry_takes_another_copy(c, tree, partition):
+    """A run that is released has no row, or an audit entry's number is taken already."""
+    victim, repaired = c.members[2], "the damaged database was replaced"
+    before = count(victim, repaired)
+    keys = lose_writes(c, [victim], tree, tree.replace("_", "-"), partition)
     for key in keys[1:]:
         persist(lambda: c.raw(0).delete("bkt", key))
+    persist(lambda: c.raw(0).request("PUT", f"after-{partition}"))
     victim.more = ["--scrub-interval", "0"]
     victim.start()
     victim.more = []
-    eventually(lambda: count(victim, "the damaged database was replaced") == 1)
+    eventually(lambda: count(victim, repaired) == before + 1)
     expect_calm_and_sound(c, victim, keys[:1])
 
 
@@ -154,3 +163,44 @@ def test_copies_are_compared_only_once_the_last_server_of_0_7_is_upgraded():
         run_job(victim, "scrubber")
         expect_calm_and_sound(c, victim, keys)
         assert [count(member, REPLACED) for member in c.members] == [0, 0, 1]
+
+
+@pytest.mark.slow
+def test_two_wrong_copies_of_five_are_replaced_one_after_the_other():
+    with with_bucket(Cluster(5, flags=FLAGS)) as c:
+        victims = c.members[3:]
+        keys = lose_writes(c, victims, "version", "five")
+        c.start_all()
+        eventually(lambda: all(count(victim, REPLACED) == 1 for victim in victims), timeout=120)
+        periods = []
+        for victim in victims:
+            log = victim.log(100000).rpartition("msg=serving")[2]
+            periods.append([re.search(rf"time=(\S+) .*{text}", log)[1] for text in ("taking a copy", REPLACED)])
+        first, second = sorted(periods)
+        assert first[1] <= second[0]
+        expect_calm_and_sound(c, victims[0], keys)
+
+
+@pytest.mark.slow
+def test_a_start_resumes_a_long_comparison():
+    """A dispute holds the pass up behind the table with the objects' bytes."""
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for i in range(1600):
+            info = tarfile.TarInfo(f"small{i}")
+            info.size = 3000
+            tar.addfile(info, io.BytesIO(blob(info.size, i)))
+    with with_bucket(Cluster(3, flags=[*FLAGS, "--partitions", "1"])) as c:
+        sound, away, victim = c.members
+        persist(lambda: sound.raw().put("bkt", "all.tar", archive.getvalue(),
+                                        {"x-amz-meta-snowball-auto-extract": "true"}))
+        lose_writes(c, [victim], "upload", "long", partition=0)
+        away.stop()
+        victim.start()
+        eventually(lambda: alarm_of(victim))
+        victim.stop()
+        place = pathlib.Path(victim.data, "comparing")
+        assert place.read_bytes()[8:] > b"body"
+        c.start_all()
+        eventually(lambda: not place.exists() and count(victim, REPLACED) == 1)
+        eventually(lambda: b"\ngodwit_catalogue_comparisons_total 2\n" in victim.raw().request("GET", path="/-/metrics").body)
