@@ -1,6 +1,7 @@
 """Finds the records of shards in a drive's segments, and changes them as only faulty memory would (docs/internals/DISK.md)."""
 import glob
 import os
+import pathlib
 import struct
 from typing import NamedTuple
 
@@ -19,12 +20,23 @@ class Record(NamedTuple):
     data_at: int  # from the start of the record
 
 
+def contents(path):
+    try:
+        return pathlib.Path(path).read_bytes()
+    except FileNotFoundError:  # a running server has compacted it
+        return b""
+
+
+def shard_of(record):
+    start = record.at + record.data_at
+    return contents(record.path)[start:start + record.length]
+
+
 def records(drive):
     """The records of shards in the drive's segments, including those of deleted shards."""
     found = []
     for path in sorted(glob.glob(os.path.join(drive, "*.seg"))):
-        with open(path, "rb") as file:
-            data = file.read()
+        data = contents(path)
         at = UNIT
         while at + UNIT <= len(data):
             magic, _, kind, slot, use, high, low, _, length, data_at = HEADER.unpack_from(data, at)
