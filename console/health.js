@@ -1,7 +1,5 @@
 // Renders the findings of /-/status and the store's redundancy as notices. Pure functions.
 
-import { time } from "./format.js";
-
 // The drives of a server time out before its heartbeat does.
 export const silent = (s) => (s.cluster?.servers ?? []).filter((x) => !x.awaited &&
   (!x.heard ||
@@ -15,16 +13,6 @@ export const hasParity = (s) => !/^\d+(\+0)+$/.test(s.ec);
 // ---- redundancy ----
 
 /**
- * Sentences on when the shards of every chunk were last compared. Earlier releases do not say.
- * @param {any} s the status
- */
-function proof(s) {
-  if (!s.proof) return [];
-  return [s.proof.proved_ms > 0 ? `Every chunk stored by ${time(s.proof.proved_ms)} has been proved.`
-    : "Not every chunk has been proved yet.", s.proof.says].filter(Boolean);
-}
-
-/**
  * The notice on which failures the store survives now. A healthy store may survive none.
  * @param {any} s the status
  */
@@ -34,7 +22,7 @@ export function redundancy(s) {
   }
   return { level: s.survives.disks > 0 ? "good" : "warn", title: s.survives.title,
     advice: [`The store survives ${s.survives.summary}.`, ...s.survives.details,
-      ...s.survives.service ?? [], ...proof(s)].join(" ") };
+      ...s.survives.service ?? [], ...s.proof?.details ?? []].join(" ") };
 }
 
 // ---- health ----

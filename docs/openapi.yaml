@@ -2424,10 +2424,10 @@ components:
         proof:
           type: object
           description: When the shards of every chunk were last compared with each other and with their manifest (STATUS.md, "The proof of redundancy")
-          required: [proved_ms, says, global_parity_unchecked]
+          required: [proved_ms, details, global_parity_unchecked]
           properties:
             proved_ms: {type: integer, description: "Every chunk that was stored by this time has been proved since; 0 if no pass has shown that yet"}
-            says: {type: string, description: "A sentence on what holds up the next proof; empty if nothing does"}
+            details: {type: array, items: {type: string}, description: "That time in words, and what holds up the next proof"}
             global_parity_unchecked: {type: boolean, description: "Chunks of K+L+G codes may still have the wrong global parity of a release before 0.8.0"}
         findings:
           type: array

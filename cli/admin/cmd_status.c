@@ -294,15 +294,16 @@ static void print_rehearsal(const struct json_node *json)
     answer_print_set(json, "           {rehearsal.untested?}\n");
 }
 
-static void print_proof(const struct json_node *proof)
+/* Earlier releases make no proofs. */
+static void print_proof(const struct json_node *json)
 {
-    answer_print(proof,
-                 answer_u64(proof, "proved_ms") != 0
-                     ? "Proved     {proved_ms:time} (the shards of every "
-                       "chunk stored by then agree with its checksum)\n"
-                     : "Proved     not yet: no pass has compared the "
-                       "shards of every chunk\n");
-    answer_print_set(proof, "           {says}\n");
+    const char *label = "Proof      ";
+
+    ANSWER_EACH (sentence, json, "proof.details?") {
+        fputs(label, stdout);
+        answer_print(sentence, "{}\n");
+        label = "           ";
+    }
 }
 
 /* Earlier releases do not report on the index. */
@@ -492,9 +493,7 @@ static bool print_status(const char *endpoint, const struct json_node *json)
     if (answer_at(json, "rehearsal?") != NULL) {
         print_rehearsal(json);
     }
-    if (answer_at(json, "proof?") != NULL) {
-        print_proof(answer_at(json, "proof"));
-    }
+    print_proof(json);
     answer_print(json,
                  "Memory     {memory.pool_used:size} of "
                  "{memory.pool_budget:size} for object data in transit\n");

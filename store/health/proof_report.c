@@ -2,6 +2,8 @@
 
 #include <sys/param.h>
 
+#include "base/json/json_write.h"
+#include "base/text.h"
 #include "store/health/measured.h"
 
 /* A punctual pass ends two intervals after the previous one began. */
@@ -48,7 +50,7 @@ static const char *obstacle_of(const struct proof_state *p,
         return "With --scrub-interval 0, only `godwit job run prover` makes a "
                "proof.";
     }
-    return "";
+    return NULL;
 }
 
 struct proof_report proof_report_of(const struct measured *m)
@@ -56,12 +58,39 @@ struct proof_report proof_report_of(const struct measured *m)
     const struct proof_state *p = &m->proof;
     uint64_t interval_ms = interval_of(m);
     uint64_t since_ms = p->proved_ms != 0 ? p->proved_ms : p->first_ms;
-    struct proof_report report = {.proved_ms = p->proved_ms,
-                                  .says = obstacle_of(p, interval_ms)};
+    struct proof_report report = {
+        .proved_ms = p->proved_ms,
+        .obstacle = obstacle_of(p, interval_ms),
+        .doubts_global_parity = p->doubts_global_parity};
 
     if (since_ms != 0 && since_ms < m->now_ms &&
         scrub_is_late(m->now_ms - since_ms, interval_ms)) {
         report.late_ms = m->now_ms - since_ms;
     }
     return report;
+}
+
+void proof_report_json(const struct proof_report *r, struct json_writer *w)
+{
+    char when[TEXT_TIME_MAX];
+
+    json_write_object(w, "proof");
+    json_write_u64(w, "proved_ms", r->proved_ms);
+    json_write_bool(w, "global_parity_unchecked", r->doubts_global_parity);
+    json_write_array(w, "details");
+    if (r->proved_ms == 0) {
+        json_write_text(
+            w, NULL, "The redundancy of the chunks has not been proved yet.");
+    } else {
+        text_iso8601(r->proved_ms, when);
+        json_write_textf(
+            w, NULL,
+            "The redundancy of every chunk stored by %s has been proved.",
+            when);
+    }
+    if (r->obstacle != NULL) {
+        json_write_text(w, NULL, r->obstacle);
+    }
+    json_write_end(w);
+    json_write_end(w);
 }

@@ -10,6 +10,7 @@ import pytest
 from rig.cluster.cluster import Cluster, persist
 from rig.jobs import run_job
 from rig.releases.release import V0_7
+from rig.server import run_godwit
 from rig.storage.proofs import proof, put_all, with_packed_tables, zeroed_shards
 from rig.storage.records import flip_before_the_drive, records
 from rig.util import MIB, eventually
@@ -22,15 +23,21 @@ def drives_of(*members):
 def test_a_pass_mends_a_shard_of_another_server_and_outlasts_its_leader():
     with Cluster(3, flags=["--partitions", "2", "--scrub-interval", "1d"]) as c:
         assert c.raw(0).request("PUT", "bkt").status == 200
-        put_all(c.members[0], "bkt", {f"k{n}": MIB for n in range(6)})
+        put_all(c.members[0], "bkt", {f"k{n}": MIB for n in range(6)} | {"copies": 5000})
         c.settle()
         leader = c.leader()
         other = next(m for m in c.members if m is not leader)
         before_ms = eventually(lambda: proof(leader)["proved_ms"])
         other.stop()
-        flip_before_the_drive(next(record for drive in drives_of(other) for record in records(drive)))
+        own = sorted((record for drive in drives_of(other) for record in records(drive)), key=lambda record: record.length)
+        copy, *_, piece = own
+        flip_before_the_drive(copy)
+        flip_before_the_drive(piece)
+        # Alone, a server can judge its copy of a small chunk, but not its part of a large one.
+        checked = run_godwit("verify", "--data", other.data)
+        assert "bkt/copies: chunk not proved" in checked.stdout and "1 defect found" in checked.stdout, checked
         run_job(leader, "prover")
-        assert proof(leader)["proved_ms"] == before_ms and "out of reach" in proof(leader)["says"]
+        assert proof(leader)["proved_ms"] == before_ms and "out of reach" in proof(leader)["details"][-1]
 
         # The leader that began the pass does no more, so another one must end it.
         assert leader.cli("job", "pause", "prover").returncode == 0
@@ -41,7 +48,7 @@ def test_a_pass_mends_a_shard_of_another_server_and_outlasts_its_leader():
         assert c.leader() is not leader
         leader.start()
         eventually(lambda: all(before_ms < proof(m)["proved_ms"] < stopped_ms for m in c.members), timeout=60)
-        assert sum(m.log(1000).count("wrong bytes") for m in c.members) == 1
+        assert sum(m.log(1000).count("wrong bytes") for m in c.members) == 2
 
 
 @pytest.mark.skipif(bool(V0_7.why_not()), reason=V0_7.why_not() or "")

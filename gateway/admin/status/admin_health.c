@@ -191,12 +191,7 @@ void admin_findings_json(struct store *store, const struct health *health,
     json_write_u64(w, "chunks_queued", shards->chunks_queued);
     json_write_u64(w, "chunks_lost", found->chunks_lost);
     json_write_end(w);
-    json_write_object(w, "proof");
-    json_write_u64(w, "proved_ms", found->proof.proved_ms);
-    json_write_text(w, "says", found->proof.says);
-    json_write_bool(w, "global_parity_unchecked",
-                    health->measured.proof.doubts_global_parity);
-    json_write_end(w);
+    proof_report_json(&found->proof, w);
     put_checks(w, found, own_id(store), true);
     put_findings(w, "alarms", found, true);
     put_findings(w, "findings", found, false);

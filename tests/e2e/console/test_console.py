@@ -694,14 +694,15 @@ def test_it_says_what_is_wrong_and_what_to_do(page):
 
 def test_redundancy_is_a_fact_beside_health(page):
     """The console shows the server's words, and guesses none for a server that sends only numbers."""
-    def told(**survives):
+    def told(proof=None, **survives):
         return page.driver.execute_async_script("""
             const [status, done] = arguments;
             import("/-/console/health.js").then(({redundancy}) =>
-                done(Object.values(redundancy(status)).join("|")));""", {"survives": survives})
+                done(Object.values(redundancy(status)).join("|")));""", {"survives": survives, "proof": proof})
 
     words = {"title": "Title.", "summary": "this", "details": ["A.", "B."]}
     assert told(disks=1, **words) == "good|Title.|The store survives this. A. B."
+    assert told({"details": ["Proved."]}, disks=1, **words).endswith("A. B. Proved.")
     assert told(disks=0, **words).startswith("warn|Title.|")
     assert told(disks=1).startswith("warn|Redundancy is unknown.|")
 

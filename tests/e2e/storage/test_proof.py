@@ -37,8 +37,8 @@ def test_a_pass_mends_each_kind_of_chunk_and_says_when_it_began(make_server):
     bodies = filled(s, copies=5000, short=100_000, whole=MIB)
     upload_part(s, "bkt", "unfinished", blob(MIB))
     assert s.metrics()["godwit_proved_timestamp_seconds"] == 0
-    assert "Proved     not yet" in s.cli("status").stdout.decode()
-    assert "--scrub-interval 0" in proof(s)["says"]
+    assert "has not been proved yet" in s.cli("status").stdout.decode()
+    assert "--scrub-interval 0" in proof(s)["details"][-1]
     s.stop()
     for chunk, slot in zip(chunks_of(s), (5, 1, 4, 3), strict=True):
         flip_before_the_drive(chunk[slot], chunk[slot].length - 1)
@@ -48,7 +48,7 @@ def test_a_pass_mends_each_kind_of_chunk_and_says_when_it_began(make_server):
     assert began_ms <= proved_ms <= time.time() * 1000
     assert s.metrics()["godwit_proved_timestamp_seconds"] == proved_ms // 1000
     assert s.metrics()[WRONG] == s.log(1000).count("wrong bytes") == 4
-    assert "Proved     2" in s.cli("status").stdout.decode()
+    assert "Proof      The redundancy of every chunk stored by 2" in s.cli("status").stdout.decode()
     assert proof(s.restart())["proved_ms"] == proved_ms
     assert_has(s, bodies)
     s.stop()
@@ -95,7 +95,7 @@ def test_a_lost_chunk_prevents_the_proof_but_no_other_repair(make_server):
         flip_before_the_drive(record, record.slot)
     assert b"bkt/lost: CHUNK LOST" in s.verify(check=False).stdout
     run_job(s.start(), "prover")
-    assert proof(s)["proved_ms"] == 0 and "still to be proved" in proof(s)["says"]
+    assert proof(s)["proved_ms"] == 0 and "still to be proved" in proof(s)["details"][-1]
     assert s.metrics()[WRONG] == 1
     eventually(lambda: status(s)["redundancy"]["chunks_lost"] == 1)
     assert s.raw().delete("bkt", "lost").status == 204

@@ -42,7 +42,7 @@ static const char unreported[] =
     " bucket.seen key_terms.used key_terms.service event_target.waiting"
     " event_target.sent event_target.lost event_target.sent_at"
     " event_target.trouble event_target.trouble_since follow.author"
-    " follow.since follow.copied follow.wiped follow.whole"
+    " follow.since follow.copied follow.wiped follow.whole proof"
     /* Devices and servers report these about themselves. */
     " delivered delivered_mark device_floor device_report device_kept"
     " server.address server.endpoint server.format server.fingerprint"
