@@ -214,10 +214,10 @@ def text_of(value: float | None) -> str:
 
 
 def table(names: list[str], cell: Callable[[str, str], str],
-          first: str, cases: Iterable[str] = CASES) -> list[str]:
+          first: str, cases: Iterable[str] | None = None) -> list[str]:
     lines = [f"| {first} | " + " | ".join(names) + " |",
              "|---" * (len(names) + 1) + "|"]
-    for case in cases:
+    for case in cases or CASES:
         lines.append(f"| {case} | " + " | ".join(
             cell(case, name) for name in names) + " |")
     return [*lines, ""]
@@ -230,7 +230,7 @@ def with_spread(values: list[float]) -> str:
     return f"{text_of(median(values))} ({text_of(min(values))} to {text_of(max(values))})"
 
 
-def ratios(got: Got, peers: list[Peer], cases: Iterable[str] = CASES,
+def ratios(got: Got, peers: list[Peer], cases: Iterable[str] | None = None,
            shown: Callable[[list[float]], str] = with_spread) -> list[str]:
     """@shown makes a cell of the rounds' ratios."""
     def cell(case: str, column: str) -> str:
