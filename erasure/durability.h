@@ -66,6 +66,8 @@ struct durability {
      * of losing data. Otherwise it is the number of further failures that would
      * have brought the worst-hit group to that point. */
     unsigned calculated;
+    /* @read_bytes are the shards that rebuilds decode from. They leave out the
+     * pieces that a drive reads only to tell their checksum. */
     double rebuilt_bytes, read_bytes, copied_bytes;
     /* The mean and the maximum time, in seconds, from the loss of a slot until
      * its shards were rebuilt. */
