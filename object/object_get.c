@@ -4,14 +4,16 @@
  * checksum, and serves the windows from memory. It does that
  *
  *     - for a caller that will store the bytes (object_get_check_first);
- *     - if a window had to be decoded, and no further shard could check it;
- * then also for the next chunks, for as long as they have to be decoded;
+ *     - if a window had to be decoded, and no further shard could check it,
+ *       and then for the next chunks for as long as they have to be decoded;
  *     - if a window or the running checksum turns out to be wrong;
  *     - while the repair queue distrusts the chunk.
  *
  * A slow client must not tie up memory that the pool cannot spare. So such a
  * chunk is let go after its proof, and its windows are read again from the
- * shards that the proof has found right.
+ * shards that the proof has found right. But a piece that the proof had to
+ * decode may come back with wrong bytes, so a copy or a read of a distrusted
+ * chunk keeps such a chunk.
  */
 #include "object/object_get.h"
 
@@ -54,6 +56,7 @@ struct ahead {
 struct given {
     uint32_t begin, end;
     uint64_t crc64;
+    uint64_t last_crc64; /* of the bytes that were added last */
 };
 
 /* What is known of the chunk that has the next byte. */
@@ -185,16 +188,26 @@ static struct pack_span span_of(const struct object_get *g,
     return (struct pack_span){.at = c->in_chunk, .bytes = n};
 }
 
+/* Returns the shards from which the @n plain bytes at @c may be decoded without
+ * a further one. Any will do for a whole slice, because check_slice follows. */
+static uint32_t trusted_for(const struct object_get *g, const struct cursor *c,
+                            uint32_t n)
+{
+    if (g->whole_slice && n == g->manifest.slice.bytes) {
+        return UINT32_MAX;
+    }
+    return c->chunk == g->at.chunk ? g->current.trusted : 0;
+}
+
 /* Ask for what is stored of the next @n plain bytes. */
 static struct chunk_read *start(struct object_get *g, const struct cursor *c,
                                 uint32_t n, bool only_pool)
 {
     struct chunk_ref chunk = object_chunk_ref(&g->manifest, c->chunk);
     struct pack_span span = span_of(g, c, n);
-    uint32_t trusted = c->chunk == g->at.chunk ? g->current.trusted : 0;
 
-    return object_read_start(g->store, &chunk, span.at, span.bytes, trusted,
-                             only_pool);
+    return object_read_start(g->store, &chunk, span.at, span.bytes,
+                             trusted_for(g, c, n), only_pool);
 }
 
 static struct chunk_read *start_proof(struct object_get *g, uint32_t index,
@@ -232,23 +245,29 @@ static void move_on(struct object_get *g, uint32_t n, const struct given *given)
 /* ---- checks ---- */
 
 /* Adds the @stored bytes of @span to *@given. Returns false if that is the
- * whole chunk now, and differs from its checksum. Two windows may share a
- * compressed block, which counts once. */
+ * whole chunk now, and differs from its checksum. A window that ends inside a
+ * compressed block has only that block (next_bytes). The next window reads it
+ * again, perhaps from other shards, and must get the same bytes. */
 static bool add_given(const struct object_get *g, struct pack_span span,
                       const uint8_t *stored, struct given *given)
 {
     const struct manifest_chunk *chunk = &g->manifest.chunks[g->at.chunk];
-    uint32_t end = span.at + span.bytes;
+    uint32_t end = span.at + span.bytes, shared;
 
     if (given->end == 0) {
         given->begin = given->end = span.at;
     }
     CHECK(span.at <= given->end && given->end <= end && end <= chunk->bytes);
-    if (span.bytes == chunk->bytes) { /* whoever read it has checked it */
-        given->crc64 = chunk->crc64;
-    } else {
-        given->crc64 = crc64nvme(given->crc64, stored + (given->end - span.at),
-                                 end - given->end);
+    shared = given->end - span.at;
+    if (shared > 0 && crc64nvme(0, stored, shared) != given->last_crc64) {
+        return false;
+    }
+    if (end - given->end == chunk->bytes) { /* its read has checked it */
+        given->crc64 = given->last_crc64 = chunk->crc64;
+    } else if (end > given->end) {
+        given->last_crc64 = crc64nvme(0, stored + shared, end - given->end);
+        given->crc64 = crc64nvme_combine(given->crc64, given->last_crc64,
+                                         end - given->end);
     }
     given->end = end;
     return given->begin > 0 || end < chunk->bytes ||
@@ -422,6 +441,15 @@ static int fail_after_wrong_bytes(struct object_get *g, struct err *err)
                    (unsigned long long)chunk.id_lo);
 }
 
+/* Returns true if the current chunk's bytes must not come from a shard that its
+ * proof has not seen. */
+static bool fears_other_shards(const struct object_get *g)
+{
+    struct chunk_ref chunk = object_chunk_ref(&g->manifest, g->at.chunk);
+
+    return g->checks_first || object_repair_distrusts(g->store, &chunk);
+}
+
 /* Takes the checked @chunk as the current one. */
 static int adopt(struct object_get *g, struct object_bytes chunk,
                  const struct read_outcome *outcome, struct err *err)
@@ -437,7 +465,8 @@ static int adopt(struct object_get *g, struct object_bytes chunk,
         return fail_after_wrong_bytes(g, err);
     }
     c->is_proved = true;
-    c->trusted = outcome->trusted;
+    c->trusted =
+        outcome->was_decoded && fears_other_shards(g) ? 0 : outcome->trusted;
     g->lacks_witness =
         outcome->was_decoded && (g->lacks_witness || outcome->was_widened);
     return 0;

@@ -13,7 +13,9 @@
 
 #define WORLD_DRIVES 10
 
+#include "crypto/digest.h"
 #include "object/object_internal.h"
+#include "object/pack.h"
 #include "tests/lib/object_world.h"
 
 #define PIECE (64 * KIB)
@@ -381,6 +383,162 @@ static void without_spare_memory_a_proved_chunk_is_not_kept(void **state)
     world_close(w);
 }
 
+static struct object_get *open_range(struct run *r, uint64_t offset,
+                                     uint64_t length)
+{
+    struct object_get *g;
+
+    assert_int_equal(object_get_open(r->w->objects, r->bytes.data, r->bytes.len,
+                                     offset, length, &g, NULL),
+                     0);
+    return g;
+}
+
+/* Takes the next @len bytes of @g, which are at @offset in the run. */
+static int take(struct run *r, struct object_get *g, uint64_t offset,
+                size_t len)
+{
+    struct object_bytes b;
+    int rc = object_get_take(g, len, &b, NULL);
+
+    if (rc == 0) {
+        assert_int_equal(b.len, len);
+        rc = world_compare(r->seed, offset, b.p, len) == len ? 0 : WORLD_WRONG;
+    }
+    object_bytes_free(r->w->objects, &b);
+    return rc;
+}
+
+/* Puts a compressed chunk whose first block is noise. That block is stored as
+ * it is, so it has no checksum of its own. */
+static struct run put_noise_then_zeros(struct world *w, uint32_t size)
+{
+    struct run r = {.w = w, .seed = SEED};
+    size_t room = object_buffer_bytes(w->objects, size);
+    uint8_t *buffer = pool_get_block(w->pool, room, 20000);
+    struct object_put *p;
+
+    memset(buffer, 0, size);
+    world_fill(SEED, 0, buffer, (size_t)1 << PACK_SHIFT);
+    w->how.compress = true;
+    p = object_put_open_as(w->objects, &w->how);
+    assert_int_equal(object_put_write(p, buffer, size, size, NULL, NULL), 0);
+    assert_int_equal(object_put_commit(p, size, &r.bytes, NULL), 0);
+    object_put_close(p, 1);
+    assert_int_equal(manifest_decode(r.bytes.data, r.bytes.len, &r.m, NULL), 0);
+    r.chunk = object_chunk_ref(&r.m, 0);
+    assert_int_equal(manifest_shape(&r.m, 0).blocks[0], 1u << PACK_SHIFT);
+    return r;
+}
+
+static void a_whole_chunk_does_not_vouch_for_an_earlier_window(void **state)
+{
+    struct world *w = *state;
+    struct object_bytes rest;
+    struct object_get *g;
+    struct run r;
+
+    world_open(w, 0);
+    r = put_noise_then_zeros(w, 400 * KIB);
+    spoil(&r, 0, 100);
+    g = open_range(&r, 0, 400 * KIB);
+    /* The rest is one window, and it takes both blocks. */
+    assert_int_equal(take(&r, g, 0, 200 * KIB), WORLD_WRONG);
+    assert_int_equal(object_get_take(g, 200 * KIB, &rest, NULL), ERR_CORRUPT);
+    object_get_close(g);
+    free_run(&r);
+    world_close(w);
+}
+
+static void a_block_that_two_windows_share_is_checked_in_both(void **state)
+{
+    struct world *w = *state;
+    struct object_get *g;
+    struct run r;
+
+    world_open(w, 0);
+    r = put_noise_then_zeros(w, MIB);
+    spoil(&r, 0, WINDOW + 100);
+    world_reopen(w, drive_bit(&r, 0));
+    g = open_range(&r, 0, MIB);
+    assert_int_equal(take(&r, g, 0, WINDOW), 0);
+    world_open_drive(w, world_drive_of(w, &r.m, 0));
+    /* A smaller window is not the one that was asked for in advance. */
+    assert_int_equal(take(&r, g, WINDOW, WINDOW - 1), 0);
+    object_get_close(g);
+    assert_mended(&r);
+    free_run(&r);
+    world_close(w);
+}
+
+static void a_copy_takes_nothing_from_a_shard_that_its_proof_lacked(
+    void **state)
+{
+    struct world *w = *state;
+    struct object_bytes half_of_pool;
+    struct object_get *g;
+    struct run r;
+
+    world_open(w, 0);
+    r = put_run(w, SEED, 4 * PIECE);
+    spoil(&r, 0, 150);
+    world_reopen(w, drive_bit(&r, 0));
+    assert_true(
+        object_bytes_new(w->objects, WORLD_POOL / 2, true, &half_of_pool));
+    g = open_range(&r, 0, 200);
+    object_get_check_first(g);
+    assert_int_equal(take(&r, g, 0, 100), 0);
+    world_open_drive(w, world_drive_of(w, &r.m, 0));
+    assert_int_equal(take(&r, g, 100, 100), 0);
+    object_get_close(g);
+    object_bytes_free(w->objects, &half_of_pool);
+    free_run(&r);
+    world_close(w);
+}
+
+/* Makes @r the manifest of a small object in its chunk. */
+static void cut_slice(struct run *r, uint32_t at, uint32_t len)
+{
+    uint8_t *bytes = mem_alloc(len);
+
+    world_fill(r->seed, at, bytes, len);
+    r->m.slice = (struct manifest_slice){at, len, crc64nvme(0, bytes, len)};
+    buf_clear(&r->bytes);
+    manifest_encode(&r->m, &r->bytes);
+    free(bytes);
+}
+
+static int take_slice(struct run *r)
+{
+    struct object_get *g = open_range(r, 0, r->m.slice.bytes);
+    int rc = take(r, g, r->m.slice.at, r->m.slice.bytes);
+
+    object_get_close(g);
+    return rc;
+}
+
+static void a_decoded_slice_is_checked_by_its_own_checksum(void **state)
+{
+    struct world *w = *state;
+    uint64_t before;
+    struct run r;
+
+    world_open(w, 0);
+    r = put_run(w, SEED, MIB);
+    cut_slice(&r, 1000, 4000);
+    world_reopen(w, drive_bit(&r, 0) | drive_bit(&r, 5));
+    before = world_bytes_read();
+    assert_int_equal(take_slice(&r), 0);
+    assert_in_range(world_bytes_read() - before, 4 * 4000, MIB / 2);
+    spoil(&r, 4, 2000);
+    assert_true(take_slice(&r) > 0);
+    world_reopen(w, drive_bit(&r, 0));
+    assert_int_equal(take_slice(&r), 0);
+    world_reopen(w, 0);
+    free_run(&r);
+    world_close(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -397,6 +555,10 @@ int main(void)
         TEST(parity_of_zeros_gives_no_wrong_range),
         TEST(at_the_limit_of_its_code_each_chunk_is_read_about_once),
         TEST(without_spare_memory_a_proved_chunk_is_not_kept),
+        TEST(a_whole_chunk_does_not_vouch_for_an_earlier_window),
+        TEST(a_block_that_two_windows_share_is_checked_in_both),
+        TEST(a_copy_takes_nothing_from_a_shard_that_its_proof_lacked),
+        TEST(a_decoded_slice_is_checked_by_its_own_checksum),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
