@@ -86,6 +86,10 @@ struct object_store {
     size_t repair_count;
     size_t held_count; /* of them: only for drives that take nothing now */
     struct lost lost;
+    /* Of the lost chunks, those whose shards disagree and whose repairs were
+     * given up. It is an array, and may name a chunk more than once. */
+    struct chunk_ref *unsolved;
+    size_t unsolved_count;
     struct pace pace;      /* of repairs and moves */
     struct list_node gets; /* open: struct object_get */
     atomic_bool stopping;

@@ -437,9 +437,20 @@ void object_repair_hurry(struct object_store *s)
 
 void object_repair_anew(struct object_store *s)
 {
+    struct chunk_ref *unsolved;
+    size_t count;
+
     pthread_mutex_lock(&s->mutex);
     s->lost.count = 0;
+    unsolved = s->unsolved;
+    count = s->unsolved_count;
+    s->unsolved = NULL;
+    s->unsolved_count = 0;
     pthread_mutex_unlock(&s->mutex);
+    for (size_t i = 0; i < count; i++) {
+        object_repair_dispute(s, &unsolved[i]);
+    }
+    free(unsolved);
     object_repair_hurry(s);
 }
 
@@ -512,11 +523,25 @@ static bool has_local_slot(struct object_store *s, const struct repair *r)
     return false;
 }
 
+/* A walk over the manifests finds only shards that are missing. So a chunk that
+ * is lost to wrong ones is kept for object_repair_anew to dispute again. */
+static void keep_unsolved(struct object_store *s, const struct chunk_ref *chunk)
+{
+    pthread_mutex_lock(&s->mutex);
+    if (s->unsolved == NULL) {
+        s->unsolved = mem_calloc(LOST_MAX, sizeof *s->unsolved);
+    }
+    if (s->unsolved_count < LOST_MAX) {
+        s->unsolved[s->unsolved_count++] = *chunk;
+    }
+    pthread_mutex_unlock(&s->mutex);
+}
+
 /* A chunk cannot be read. False: it is no use to try again, as it was deleted,
  * or is lost. What is lost is looked for again later, as a drive may bring it
  * back. */
 static bool judge_unreadable(struct object_store *s, struct repair *r,
-                             const struct err *err)
+                             const struct rebuild_result *got)
 {
     const struct chunk_ref *c = &r->chunk;
 
@@ -532,8 +557,12 @@ static bool judge_unreadable(struct object_store *s, struct repair *r,
     }
     log_errf(LOG_ERROR, "lost", "chunk %016llx%016llx: %s",
              (unsigned long long)c->id_hi, (unsigned long long)c->id_lo,
-             err->text);
+             got->err.text);
     object_mend_lost(s);
+    if (got->is_undecided) {
+        keep_unsolved(s, c);
+        return false;
+    }
     /* This server's own walks would not find it again. */
     atomic_fetch_add(&s->repairs_dropped, !has_local_slot(s, r));
     return false;
@@ -606,7 +635,7 @@ static void finish(struct object_store *s, struct repair *r)
     owed = r->slots & ~got.good & ~got.written;
     r->lost = false;
     if (got.status == ERR_UNAVAILABLE || got.status == ERR_CORRUPT) {
-        keep = judge_unreadable(s, r, &got.err);
+        keep = judge_unreadable(s, r, &got);
     } else {
         r->lost = waits_unreadable(s, r, owed | away);
     }
@@ -781,4 +810,7 @@ void object_repair_stop(struct object_store *s)
     pthread_cond_broadcast(&s->cond);
     pthread_mutex_unlock(&s->mutex);
     pthread_join(s->repair_thread, NULL);
+    free(s->unsolved);
+    s->unsolved = NULL;
+    s->unsolved_count = 0;
 }

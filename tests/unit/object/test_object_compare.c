@@ -539,6 +539,42 @@ static void a_decoded_slice_is_checked_by_its_own_checksum(void **state)
     world_close(w);
 }
 
+static bool is_always_wanted(void *arg, uint64_t hi, uint64_t lo)
+{
+    (void)arg;
+    (void)hi;
+    (void)lo;
+    return true;
+}
+
+/* A walk over the manifests finds every shard of this chunk in its place. */
+static void a_chunk_without_a_right_decoding_stays_lost(void **state)
+{
+    struct world *w = *state;
+    struct run r;
+
+    w->options.is_wanted = is_always_wanted;
+    w->options.retry_ms = 1;
+    world_open(w, 0);
+    r = put_run(w, SEED, 4 * PIECE);
+    for (unsigned slot = 0; slot < 3; slot++) {
+        spoil(&r, slot, slot);
+    }
+    assert_int_equal(drain(&r, NULL), ERR_CORRUPT);
+    world_await_repairs(w);
+    assert_int_equal(world_stats(w).chunks_lost, 1);
+    object_repair_anew(w->objects);
+    world_await_repairs(w);
+    assert_int_equal(world_stats(w).chunks_lost, 1);
+    assert_int_equal(world_stats(w).repairs_dropped, 0);
+    spoil(&r, 0, 0); /* flips the bit back */
+    object_repair_anew(w->objects);
+    assert_mended(&r);
+    assert_int_equal(world_stats(w).chunks_lost, 0);
+    free_run(&r);
+    world_close(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -559,6 +595,7 @@ int main(void)
         TEST(a_block_that_two_windows_share_is_checked_in_both),
         TEST(a_copy_takes_nothing_from_a_shard_that_its_proof_lacked),
         TEST(a_decoded_slice_is_checked_by_its_own_checksum),
+        TEST(a_chunk_without_a_right_decoding_stays_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
