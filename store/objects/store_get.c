@@ -442,12 +442,20 @@ static bool avoid_wrong_shard(struct store_get *s)
     return true;
 }
 
+/* A checksum that fails after the first bytes also covers some of those. No
+ * other run can make up for them, unless their tags have vouched for them. */
+static bool may_have_given_wrong_bytes(const struct store_get *s, int rc)
+{
+    return rc == ERR_CORRUPT && s->begun && s->get != NULL && s->stream == NULL;
+}
+
 int store_get_take(struct store_get *s, size_t max, struct object_bytes *out,
                    struct err *err)
 {
     int rc = take_from_run(s, max, out, err);
 
-    if (rc == 0 || !(avoid_wrong_shard(s) || follow_moved_run(s))) {
+    if (rc == 0 || may_have_given_wrong_bytes(s, rc) ||
+        !(avoid_wrong_shard(s) || follow_moved_run(s))) {
         return rc;
     }
     if (err != NULL) {
