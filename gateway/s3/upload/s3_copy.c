@@ -647,6 +647,7 @@ static void store_anew(struct object_copy *c)
                         .reader = {.store = r->store,
                                    .object = o,
                                    .left = o->size_bytes,
+                                   .is_copy = true,
                                    .key = c->sealed ? c->key : NULL}};
     /* What is the same as if it had been shared. */
     bool same = c->apart && c->sse == NULL;

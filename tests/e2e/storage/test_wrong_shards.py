@@ -1,5 +1,6 @@
 """Goal: a shard with good checksums of its own but a wrong bit reaches no whole download, no decoded range and no copy,
-and the read that meets it has it replaced (P5). The scrub is off, so that only the reads can find it."""
+and the read that meets it has it replaced (P5). The scrub is off, so that only the reads can find it.
+Hedges are put off, because a read that decodes around a slow drive does not meet its shard."""
 import glob
 import os
 
@@ -21,10 +22,10 @@ def shard(server, slot):
 
 @pytest.fixture
 def spoilt(make_server):
-    def make(slot, lost=(), **how):
-        server = make_server("--scrub-interval", "0")
+    def make(slot, lost=(), body=BODY, **how):
+        server = make_server("--scrub-interval", "0", "--hedge", "1m")
         server.client().create_bucket(Bucket="bkt")
-        server.client().put_object(**PLACE, Body=BODY, **how)
+        server.client().put_object(**PLACE, Body=body, **how)
         server.stop()
         flip_before_the_drive(shard(server, slot), 100)
         for gone in lost:
@@ -66,4 +67,13 @@ def test_a_copied_range_has_the_right_bytes(spoilt):
     s3.complete_multipart_upload(
         **upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": part["CopyPartResult"]["ETag"]}]})
     assert s3.get_object(Bucket="bkt", Key="copy")["Body"].read() == BODY[:100000]
+    assert_replaced(server, 0)
+
+
+def test_a_copy_that_is_stored_anew_has_the_right_bytes(spoilt):
+    """An encrypted chunk holds a little less than a plain one, so the copy takes the source's chunk in two windows."""
+    body = blob(8 * MIB)
+    server, s3 = spoilt(0, body=body)
+    s3.copy_object(Bucket="bkt", Key="copy", CopySource="bkt/film", ServerSideEncryption="AES256")
+    assert s3.get_object(Bucket="bkt", Key="copy")["Body"].read() == body
     assert_replaced(server, 0)
