@@ -192,7 +192,7 @@ static void start(struct proving *p, struct chunk_proof *proof)
 
 struct answers {
     uint32_t have;          /* shards */
-    uint32_t missing_slots; /* their drives answer, but have no good shard */
+    uint32_t missing_slots; /* their drives answer, but lack the shard */
     struct shard_digest digests[GEOMETRY_SLOTS_MAX];
 };
 
@@ -210,7 +210,7 @@ static void await_answers(struct probe *b, struct answers *out)
         } else if (q->status == 0) {
             out->have |= 1u << i;
             out->digests[i] = q->examine.digest;
-        } else if (q->status == ERR_NOT_FOUND || q->status == ERR_CORRUPT) {
+        } else if (q->status == ERR_NOT_FOUND) {
             out->missing_slots |= 1u << shard_slot(&b->chunk.shape, i);
         }
     }
@@ -230,6 +230,7 @@ static void judge(struct proving *p, struct probe *b)
     if (b->proof->is_settled) {
         return;
     }
+    /* A damaged shard needs nothing here: its drive has told the mender. */
     if (a.missing_slots != 0) {
         object_repair_queue(p->store, &b->chunk, a.missing_slots);
     }

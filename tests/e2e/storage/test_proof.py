@@ -119,6 +119,23 @@ def test_a_pass_that_met_a_failed_drive_ends_after_a_restart_with_it(make_server
     assert proof(s)["proved_ms"] < stopped_ms
 
 
+def test_a_damaged_shard_is_proved_only_after_the_mender_has_rebuilt_it(make_server):
+    s = make_server()
+    filled(s, whole=MIB)
+    before_ms = eventually(lambda: proof(s)["proved_ms"])
+    s.cli("job", "pause", "mender")
+    record = chunks_of(s)[0][5]
+    with open(record.path, "r+b") as file:
+        file.seek(record.at + record.data_at)
+        file.write(blob(64))
+        file.flush()
+        os.fsync(file.fileno())
+    run_job(s, "prover")
+    assert proof(s)["proved_ms"] == before_ms
+    s.cli("job", "resume", "mender")
+    eventually(lambda: proof(s)["proved_ms"] > before_ms)
+
+
 def test_verify_names_a_wrong_shard_and_mends_it_only_if_asked(make_server):
     s = make_server("--scrub-interval", "0")
     bodies = filled(s, whole=MIB)
