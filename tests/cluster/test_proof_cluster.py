@@ -79,6 +79,8 @@ def test_zero_parity_is_mended_once_the_last_server_is_upgraded(tmp_path):
         said = first.cli("status")
         assert said.returncode == 0 and "Survives   1 drive failure" in said.stdout, said.stdout
         assert "Proofs begin once all servers are upgraded." in said.stdout
+        forecast = first.raw().request("POST", path="/-/drives", query=[("drive", "0"), ("action", "forecast")])
+        assert b"global parity that has not been checked yet" in forecast.body, forecast
         assert "may not run now" in first.cli("job", "run", "prover", "--wait").stderr
         assert len(zeroed_shards(drives_of(*c.members))) == 4
 

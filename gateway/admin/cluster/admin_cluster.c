@@ -22,8 +22,10 @@
 #include "store/health/health.h"
 #include "store/health/survival_text.h"
 #include "store/jobs/job_request.h"
+#include "store/open/layout.h"
 #include "store/open/layout_move.h"
 #include "store/repair/group_use.h"
+#include "store/repair/proof_state.h"
 #include "store/store.h"
 
 #define HOUR_S 3600
@@ -304,12 +306,27 @@ static enum cluster_remove how_to_remove(const struct request *r)
                                                    : CLUSTER_REMOVE_GONE;
 }
 
+static bool doubts_global_parity(struct store *store)
+{
+    struct map_list maps = {0};
+    bool doubts;
+
+    layout_read_local(store, &maps);
+    doubts = proof_state_look(store->meta, &maps).doubts_global_parity;
+    map_list_free(&maps);
+    return doubts;
+}
+
 static void survival_json(struct json_writer *w, const char *name,
-                          const struct map_survival *s)
+                          const struct map_survival *s, bool is_in_doubt)
 {
     struct buf says = {0};
 
     survival_text_forecast(s, &says);
+    if (is_in_doubt && s->groups_lost == 0) {
+        buf_str(&says,
+                " This counts on global parity that has not been checked yet.");
+    }
     json_write_object(w, name);
     json_write_u64(w, "drives", s->drives);
     json_write_u64(w, "servers", s->nodes);
@@ -329,9 +346,10 @@ static int forecast(struct request *r, uint32_t server, uint16_t drive,
     int rc = cluster_forecast(r->store->cluster, server, drive, &f, err);
 
     if (rc == 0) {
-        survival_json(r->json, "now", &f.now);
-        survival_json(r->json, "stopped", &f.stopped);
-        survival_json(r->json, "moved", &f.moved);
+        bool is_in_doubt = doubts_global_parity(r->store);
+        survival_json(r->json, "now", &f.now, is_in_doubt);
+        survival_json(r->json, "stopped", &f.stopped, is_in_doubt);
+        survival_json(r->json, "moved", &f.moved, is_in_doubt);
         json_write_u64(r->json, "homeless", f.homeless);
     }
     return rc;
