@@ -37,7 +37,7 @@ ROWS = [
     ("inventories of a bucket", DOCUMENTS + "s3_inventory.h", "S3_INVENTORIES_MAX"),
     ("days of default retention", COMMAND, "META_LOCK_COUNT_MAX"),
     ("groups of a user", COMMAND, "META_GROUPS_OF_USER_MAX"),
-    ("keys, inline policies or attached policies of an IAM user", "store/identity/iam_record.h", "IAM_LIST_MAX"),
+    ("keys, inline policies or attached policies of an IAM user", "policy/iam_record.h", "IAM_LIST_MAX"),
     ("size of a user's policies together", COMMAND, "META_USER_POLICY_MAX"),
     ("tags of a user", "gateway/access/iam_call.h", "IAM_TAGS_MAX"),
     ("versions of a managed policy", "gateway/access/iam_call.h", "IAM_VERSIONS_MAX"),

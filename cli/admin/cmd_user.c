@@ -15,7 +15,7 @@
 #include "cli/frame/table.h"
 #include "meta/tables/users/user_row.h"
 #include "policy/iam.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 #define SECRET_FILE_MAX 4096
 #define USERS "/-/users"

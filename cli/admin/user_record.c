@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 static void print_names(const char *label, const struct iam_list *list)
 {

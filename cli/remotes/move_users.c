@@ -18,7 +18,7 @@
 #include "cli/remotes/name_index.h"
 #include "gateway/admin/admin.h"
 #include "meta/tables/users/command_user.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 #include "store/identity/minio_parts.h"
 #include "store/identity/minio_policy.h"
 

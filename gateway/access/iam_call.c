@@ -403,7 +403,7 @@ void iam_call_show_one(struct iam_call *c, struct buf *b,
     xml_time(b, "CreateDate", created_ms);
     if (kind == &iam_roles) {
         iam_call_show_document(b, TRUST,
-                               iam_list_find(&record->about, "trust"));
+                               iam_list_find(&record->about, IAM_TRUST_POLICY));
         xml_text(b, SECONDS, seconds != NULL ? seconds : "3600");
     }
     if (description != NULL) {

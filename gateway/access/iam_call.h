@@ -16,8 +16,8 @@
 #include "base/buf.h"
 #include "gateway/access/query_form.h"
 #include "meta/tables/users/meta_user.h"
+#include "policy/iam_record.h"
 #include "store/documents/s3_error.h"
-#include "store/identity/iam_record.h"
 
 struct access_keys;
 struct err;

@@ -514,7 +514,7 @@ int directory_fit(const struct record_row *p,
     struct provider_rule rule;
     size_t at = 0;
 
-    while (provider_next_rule(p, &at, &rule)) {
+    while (provider_next_rule(&p->record, &at, &rule)) {
         bool of_group = strcmp(rule.claim, "group") == 0;
         char *dn;
         if (of_group && who->groups_cut) {

@@ -390,7 +390,7 @@ static char *entry_of(const struct record_row *p, const char *match)
     struct provider_rule rule;
     size_t at = 0;
 
-    while (wanted != NULL && provider_next_rule(p, &at, &rule)) {
+    while (wanted != NULL && provider_next_rule(&p->record, &at, &rule)) {
         char *other = canonical_match(rule.match);
         if (other != NULL && strcmp(other, wanted) == 0) {
             match = rule.match;
@@ -488,7 +488,7 @@ int provider_settings_map(const struct store *store, struct record_row *p,
         give_id(p);
         rc = put_rule(p, entry, (const char *)names.data, err);
     }
-    if (rc == 0 && provider_rule_count(p) > PROVIDER_RULES_MAX) {
+    if (rc == 0 && provider_rule_count(&p->record) > PROVIDER_RULES_MAX) {
         rc = err_set(err, ERR_BAD_INPUT, "a provider has at most %d rules",
                      PROVIDER_RULES_MAX);
     }
@@ -526,7 +526,7 @@ static void show_lists(const struct record_row *p, struct json_writer *w)
     }
     json_write_end(w);
     json_write_array(w, "rules");
-    while (provider_next_rule(p, &at, &rule)) {
+    while (provider_next_rule(&p->record, &at, &rule)) {
         json_write_object(w, NULL);
         json_write_text(w, "match", rule.match);
         provider_settings_put_list(w, "policies", rule.policies);

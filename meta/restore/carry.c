@@ -6,13 +6,13 @@
 #include "base/mem.h"
 #include "erasure/map_list.h"
 #include "meta/read/meta_internal.h"
-#include "meta/restore/narrow.h"
 #include "meta/tables/buckets/command_record.h"
 #include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/replication/destinations.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/kept_locks.h"
+#include "policy/narrow.h"
 
 /* Runs @insert in @to for each row of @select, which it frees. */
 static int copy_rows(struct step *from, struct step *to, char *select,
@@ -158,31 +158,40 @@ static int narrow_setting(struct meta_db *later, uint64_t bucket,
                           struct step *s, uint64_t namesake,
                           enum meta_config_kind kind, narrow_f *narrow)
 {
-    struct buf now = {0}, then = {0}, both = {0};
+    struct buf now = {0}, then = {0}, block = {0}, both = {0};
     int rc = meta_config_append(later, bucket, kind, &now, s->err);
 
+    if (rc == 0) {
+        rc = meta_config_append(s->db, namesake, META_CONFIG_PUBLIC_ACCESS,
+                                &block, s->err);
+    }
     if (rc == 0) {
         rc = meta_config_append(s->db, namesake, kind, &then, s->err);
     }
     if (rc == 0 && !bytes_same(bytes_of_buf(&then), bytes_of_buf(&now))) {
-        narrow(bytes_of_buf(&then), bytes_of_buf(&now), &both);
+        const struct narrow_values v = {
+            narrow_text(&then), narrow_text(&now),
+            narrow_ignores_public_acls(narrow_text(&block))};
+        narrow(&v, &both);
         rc = version_config_put(s, namesake, kind, both.data, both.len);
     }
     buf_free(&now);
     buf_free(&then);
+    buf_free(&block);
     buf_free(&both);
     return rc;
 }
 
+/* The public access block comes first, because it says what an ACL means. */
 static int narrow_access(struct meta_db *later, uint64_t bucket, struct step *s,
                          uint64_t namesake)
 {
     static const struct {
         enum meta_config_kind kind;
         narrow_f *narrow;
-    } settings[] = {{META_CONFIG_POLICY, narrow_policy},
-                    {META_CONFIG_ACL, narrow_bucket_acl},
-                    {META_CONFIG_PUBLIC_ACCESS, narrow_public_access}};
+    } settings[] = {{META_CONFIG_PUBLIC_ACCESS, narrow_public_access},
+                    {META_CONFIG_POLICY, narrow_policy},
+                    {META_CONFIG_ACL, narrow_acl}};
     int rc = 0;
 
     for (size_t i = 0; i < sizeof settings / sizeof settings[0] && rc == 0;

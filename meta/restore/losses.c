@@ -10,7 +10,7 @@
 #include "meta/db/stage.h"
 #include "meta/db/stored_lock.h"
 #include "meta/read/meta_internal.h"
-#include "meta/restore/provider_rules.h"
+#include "meta/restore/provider_rows.h"
 #include "meta/restore/survivor.h"
 #include "meta/tables/erasures/ledger_id.h"
 #include "meta/tables/keys/command_secret.h"

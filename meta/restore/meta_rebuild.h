@@ -75,8 +75,7 @@ struct meta_rebuild {
     struct meta_rebuild_keys keys; /* its root keys also decrypt the backup */
     meta_readings_span_f readings_span;
     meta_arns_f arns_of;
-    const char *(*aws_policy)(const char *arn);       /* as in rights.h */
-    const char *(*built_in_policy)(const char *name); /* provider_rules.h */
+    const char *(*built_in_policy)(const char *name); /* provider_narrow.h */
     /* Allows an existing catalogue in @dir to be renamed and replaced. */
     bool replace;
     bool dry_run; /* @confirm will end the rebuild */

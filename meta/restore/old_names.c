@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/json/json_tree.h"
 #include "meta/apply/apply_step.h"
 #include "meta/command/values.h"
 #include "meta/tables/events/command_task.h"
 #include "meta/tables/replication/command_site.h"
 #include "meta/tables/users/command_user.h"
+#include "policy/iam_record.h"
 #include "policy/iam_rename.h"
 
 static int read_arns(struct step *s, meta_arns_f arns_of,
@@ -17,7 +17,9 @@ static int read_arns(struct step *s, meta_arns_f arns_of,
 {
     const char *row = site_subject(user);
     const struct command_bytes prefix = bytes_at(row, strcspn(row, "/"));
-    struct json_tree *record = json_tree_of(site_text(user));
+    const char *text = site_text(user);
+    struct iam_record record;
+    const bool is_record = iam_record_try(text, strlen(text), &record);
     char account[META_USER_MAX + 1] = "";
     uint64_t epoch = 0;
     struct query q = step_query(
@@ -27,9 +29,8 @@ static int read_arns(struct step *s, meta_arns_f arns_of,
                TEXT(prefix), U64(META_ACCOUNT_ROOT)));
     int rc = QUERY_ROW(q, NULL, TO(account), TO(epoch));
 
-    *out = arns_of(account, epoch, row,
-                   json_text_or(json_tree_root(record), "path", "/"));
-    json_tree_free(record);
+    *out = arns_of(account, epoch, row, is_record ? record.path : "/");
+    iam_record_free(&record);
     return rc;
 }
 
@@ -98,25 +99,44 @@ int old_names_follow_in_buckets(struct step *s, meta_arns_f arns_of,
     return rc;
 }
 
+/* Writes the record of a role with a new trust policy to @out. Returns false if
+ * the trust policy needs no change. */
+static bool rename_in_role(struct command_bytes stored,
+                           const struct iam_rename *names, struct buf *out)
+{
+    struct iam_record role;
+    struct buf renamed = {0};
+    const char *trust;
+    bool changes;
+
+    iam_record_try(stored.p, stored.len, &role);
+    trust = iam_list_find(&role.about, IAM_TRUST_POLICY);
+    changes = trust != NULL &&
+              iam_rename_in_policy(trust, strlen(trust), names, &renamed);
+    if (changes) {
+        CHECK(iam_list_put(&role.about, IAM_TRUST_POLICY,
+                           (const char *)renamed.data));
+        iam_record_write(&role, out);
+    }
+    buf_free(&renamed);
+    iam_record_free(&role);
+    return changes;
+}
+
 static int rewrite_trust(struct step *s, struct iam_rename names)
 {
     struct query q = step_query(
-        s,
-        SQL("SELECT name, json_extract(CAST(policy AS TEXT), '$.about.trust')"
-            " FROM user WHERE name GLOB '*/role:*'"));
+        s, SQL("SELECT name, policy FROM user WHERE name GLOB '*/role:*'"));
 
     while (query_next(&q)) {
-        const struct command_bytes old = column_bytes(q.row, 1);
-        struct buf text = {0};
-        if (old.len > 0 &&
-            iam_rename_in_policy(old.p, old.len, &names, &text)) {
-            q.status = step_run(
-                s,
-                SQL("UPDATE user SET policy = CAST(json_set(CAST(policy AS"
-                    " TEXT), '$.about.trust', ?2) AS BLOB) WHERE name = ?1",
-                    TEXT(column_bytes(q.row, 0)), TEXT(bytes_of_buf(&text))));
+        struct buf record = {0};
+        if (rename_in_role(column_bytes(q.row, 1), &names, &record)) {
+            q.status =
+                step_run(s, SQL("UPDATE user SET policy = ?2 WHERE name = ?1",
+                                TEXT(column_bytes(q.row, 0)),
+                                BLOB(bytes_of_buf(&record))));
         }
-        buf_free(&text);
+        buf_free(&record);
     }
     return query_close(&q);
 }

@@ -21,7 +21,6 @@
 #include "meta/restore/meta_aside.h"
 #include "meta/restore/meta_rebuild.h"
 #include "meta/restore/old_names.h"
-#include "meta/restore/provider_rules.h"
 #include "meta/restore/renames.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/rights.h"
@@ -30,6 +29,7 @@
 #include "meta/tables/keys/meta_retired.h"
 #include "meta/tables/replication/meta_site.h"
 #include "meta/tables/users/revocation.h"
+#include "policy/provider_narrow.h"
 
 #define NAMES_MAX 20 /* in a line of the report */
 
@@ -438,8 +438,7 @@ static int update_holder(struct carrying *c, const struct site_item *holder)
     int rc;
 
     if (strcmp(site_text(holder), site_text(later)) == 0 ||
-        rights_only_grow(holder, &c->base.present, later, &source->present,
-                         c->from->rebuild->aws_policy)) {
+        rights_only_grow(holder, &c->base.present, later, &source->present)) {
         return add_policies(c, source, holder);
     }
     rc = put_row(c, source, later, true);
@@ -854,8 +853,9 @@ static int carry(const struct survivors *r, struct renames *renames,
     survivor_close(&made);
     for (size_t i = 0; i < r->count && rc == 0; i++) {
         if (survivors_is_latest(r, &r->copies[i])) {
-            const struct rule_policies policies = {&then, &r->copies[i].present,
-                                                   r->rebuild->built_in_policy};
+            const struct rule_policies policies = {
+                rights_state(&then), rights_state(&r->copies[i].present),
+                r->rebuild->built_in_policy};
             rc = withdrawn_carry(mode_of(r), r->copies[i].dir, r->made,
                                  &policies, report, err);
         }

@@ -13,11 +13,12 @@
 #include "meta/command/values.h"
 #include "meta/meta_groups.h"
 #include "meta/read/meta_internal.h"
-#include "meta/restore/narrow.h"
-#include "meta/restore/provider_rules.h"
+#include "meta/restore/provider_rows.h"
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
+#include "meta/restore/version_acl.h"
 #include "meta/tables/users/command_user.h"
+#include "policy/provider_narrow.h"
 
 #define NAMES_MAX 20 /* in a line of the report */
 #define WRITES_MAX 3
@@ -69,7 +70,7 @@ _Static_assert(META_CONFIG_POLICY == 3 && META_CONFIG_ACL == 4 &&
 #define USES_LEFT "SELECT min(?4, ifnull(max(uses), 0)) FROM "
 #define SET_USES " SET uses = CAST(?4 AS INTEGER)"
 
-/* These kinds are found by provider_rules.h. */
+/* These kinds are found by policy/provider_narrow.h. */
 enum { PROVIDERS, RULE_POLICIES };
 
 static const struct kind kinds[] = {
@@ -98,15 +99,15 @@ static const struct kind kinds[] = {
     {CHANGE_BUCKET_ACCESS, "Bucket policies that keep later restrictions",
      false, narrow_policy, SETTING(3)},
     {CHANGE_BUCKET_ACCESS, "Bucket ACLs that keep later restrictions", false,
-     narrow_bucket_acl, SETTING(4)},
+     narrow_acl, SETTING(4)},
     {CHANGE_BUCKET_ACCESS, "Public access blocks that keep later restrictions",
      false, narrow_public_access, SETTING(6)},
     {CHANGE_BUCKET_ACCESS,
      "Object ACLs that keep later restrictions",
      true,
-     narrow_object_acl,
+     version_acl_narrow,
      VERSIONS("NULL, bucket, key, seq, attrs",
-              " WHERE instr(attrs, CAST('" NARROW_ACL_ATTRIBUTE "' AS BLOB))"),
+              " WHERE instr(attrs, CAST('" VERSION_ACL_ATTRIBUTE "' AS BLOB))"),
      VERSIONS("attrs", SAME_VERSION),
      {"UPDATE version SET attrs = ?4" SAME_VERSION,
       "UPDATE history SET attrs = ?4" SAME_VERSION}},
@@ -152,6 +153,10 @@ struct work {
     enum restore_mode mode;
     const struct rule_policies *policies;
     struct survivor heir; /* open during find_changes */
+    struct meta_db *made; /* the new catalogue, during find_changes */
+    /* The names of the buckets that ignore public ACLs in either catalogue. A
+     * newline precedes and follows each name. */
+    struct buf ignoring;
     struct change *changes;
     size_t count;
     uint64_t totals[KINDS];
@@ -160,9 +165,51 @@ struct work {
 
 /* ---- reading ---- */
 
+static struct iam_text text_of(struct command_bytes bytes)
+{
+    return (struct iam_text){.p = bytes.p, .len = bytes.len};
+}
+
+/* Only the first partition has the buckets' settings. */
+static int note_ignoring(struct work *w, struct meta_db *db, struct err *err)
+{
+    struct query q = sql_open(
+        db, err,
+        SQL("SELECT name, value FROM bucket JOIN bucket_config ON bucket = id"
+            " WHERE kind = ?1",
+            U64(META_CONFIG_PUBLIC_ACCESS)));
+
+    while (query_next(&q)) {
+        if (narrow_ignores_public_acls(text_of(column_bytes(q.row, 1)))) {
+            buf_printf(&w->ignoring, "\n%s\n",
+                       (const char *)sqlite3_column_text(q.row, 0));
+        }
+    }
+    return query_close(&q);
+}
+
+/* In doubt it returns true, which keeps less access. */
+static bool ignores_public_acls(const struct work *w, uint64_t bucket)
+{
+    struct query q;
+    bool ignores;
+
+    if (w->ignoring.len == 0) {
+        return false;
+    }
+    q = sql_open(
+        w->made, NULL,
+        SQL("SELECT instr(?2, char(10) || name || char(10)) FROM bucket"
+            " WHERE id = ?1",
+            U64(bucket), TEXT(bytes_of_buf(&w->ignoring))));
+    ignores = !query_next(&q) || column_u64(q.row, 0) > 0;
+    query_close(&q);
+    return ignores;
+}
+
 /* Returns true if the value in @out differs from the backup's. */
-static bool find_value(const struct kind *k, sqlite3_stmt *row,
-                       sqlite3_stmt *later, struct buf *out)
+static bool find_value(const struct work *w, const struct kind *k,
+                       sqlite3_stmt *row, sqlite3_stmt *later, struct buf *out)
 {
     const struct command_bytes then = column_bytes(row, VALUE),
                                now = column_bytes(later, 0);
@@ -173,7 +220,10 @@ static bool find_value(const struct kind *k, sqlite3_stmt *row,
         return false;
     }
     if (k->narrow != NULL) {
-        k->narrow(then, now, out);
+        const struct narrow_values v = {
+            text_of(then), text_of(now),
+            ignores_public_acls(w, column_u64(row, FIRST_KEY))};
+        k->narrow(&v, out);
         if (bytes_same(then, bytes_of_buf(out))) {
             return false;
         }
@@ -262,13 +312,11 @@ static void add_policy(void *arg, const char *row, const char *record)
 static bool find_provider(struct work *w, sqlite3_stmt *row,
                           sqlite3_stmt *later, struct buf *out)
 {
-    const struct command_bytes then = column_bytes(row, VALUE),
-                               now = column_bytes(later, 0);
+    const struct command_bytes then = column_bytes(row, VALUE);
+    const struct narrow_values v = {.then = text_of(then),
+                                    .now = text_of(column_bytes(later, 0))};
 
-    if (bytes_same(then, now)) {
-        return false;
-    }
-    provider_rules_narrow(w->policies, then, now, out, add_policy, w);
+    provider_narrow(w->policies, &v, out, add_policy, w);
     return !bytes_same(then, bytes_of_buf(out));
 }
 
@@ -278,7 +326,7 @@ static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
     struct change c = {.kind = &kinds[kind]};
 
     if (kind == PROVIDERS ? !find_provider(w, row, later, &c.value)
-                          : !find_value(c.kind, row, later, &c.value)) {
+                          : !find_value(w, c.kind, row, later, &c.value)) {
         buf_free(&c.value);
         return;
     }
@@ -332,6 +380,11 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
     }
     rc = meta_db_open(&made, made_path, META_DB_READER, err);
     if (rc == 0 && survivor_continues(&w->heir, &made)) {
+        w->made = &made;
+        if (partition == 0) {
+            note_ignoring(w, &w->heir.db, NULL);
+            rc = note_ignoring(w, &made, err);
+        }
         for (size_t i = 0; i < KINDS && rc == 0; i++) {
             if (i == RULE_POLICIES ||
                 (partition != 0 && !kinds[i].everywhere) ||
@@ -345,6 +398,7 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
             }
         }
     }
+    w->made = NULL;
     meta_db_close(&made);
     survivor_close(&w->heir);
     return rc;
@@ -455,5 +509,6 @@ int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
         }
         buf_free(&w.names[i]);
     }
+    buf_free(&w.ignoring);
     return rc;
 }

@@ -18,8 +18,8 @@ struct err;
 struct rule_policies;
 
 /* Narrows the catalogue in the folder @made to what that in @heir allows too
- * (narrow.h), and appends lines for the operator to @report. It passes over
- * what it cannot read in @heir, which the survey reports. */
+ * (policy/narrow.h), and appends lines for the operator to @report. It passes
+ * over what it cannot read in @heir, which the survey reports. */
 int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
                     const struct rule_policies *policies, struct buf *report,
                     struct err *err);

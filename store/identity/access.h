@@ -19,9 +19,9 @@
 #include "policy/acl.h"
 #include "policy/decision.h"
 #include "policy/iam.h"
+#include "policy/iam_record.h"
 #include "store/documents/owner_id.h"
 #include "store/documents/s3_encryption.h"
-#include "store/identity/iam_record.h"
 
 struct access;
 struct credentials;

@@ -222,7 +222,7 @@ static int review_people(const struct review *r, struct err *err)
     for (size_t i = 0; i < count && rc == 0; i++) {
         struct provider_rule rule;
         size_t at = 0;
-        while (rc == 0 && provider_next_rule(&rows[i], &at, &rule)) {
+        while (rc == 0 && provider_next_rule(&rows[i].record, &at, &rule)) {
             rc = review_grant(r, &rows[i], rule.id, rule.match, err);
         }
         if (rc == 0 && record_row_has(&rows[i], PROVIDER_POLICY_CLAIM)) {

@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "meta/tables/users/meta_account.h"
 #include "meta/tables/users/user_row.h"
+#include "policy/iam_record.h"
 #include "store/identity/access.h"
-#include "store/identity/iam_record.h"
 #include "store/store.h"
 
 static void account_of(const struct store *store, const char *name,

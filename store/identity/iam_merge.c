@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "meta/command/command.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 #define PATH "path"
 

@@ -13,7 +13,7 @@
 #include "base/text.h"
 #include "crypto/digest.h"
 #include "meta/command/command.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 #include "store/identity/minio_policy.h"
 
 #define DIGEST_BYTES 16

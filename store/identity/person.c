@@ -278,7 +278,7 @@ bool person_revise(const struct record_row *p, struct record_row *person,
     struct provider_rule rule;
     size_t at = 0;
 
-    while (provider_next_rule(p, &at, &rule)) {
+    while (provider_next_rule(&p->record, &at, &rule)) {
         if (provider_list_has(record_row_text(person, PERSON_GRANT), rule.id) &&
             !provider_list_has(grant, rule.id)) {
             record_row_set_u64(person, PERSON_GENERATION,

@@ -178,84 +178,7 @@ void provider_ca_close(struct provider_ca *ca)
     }
 }
 
-/* ---- lists with commas ---- */
-
-char *provider_list_next(const char **list)
-{
-    const char *item = *list != NULL ? *list + strspn(*list, ", ") : "";
-    size_t len = strcspn(item, ",");
-
-    *list = item + len;
-    while (len > 0 && item[len - 1] == ' ') {
-        len--;
-    }
-    return len > 0 ? mem_strndup(item, len) : NULL;
-}
-
-bool provider_list_has(const char *list, const char *item)
-{
-    bool found = false;
-    char *one;
-
-    while (!found && (one = provider_list_next(&list)) != NULL) {
-        found = strcmp(one, item) == 0;
-        free(one);
-    }
-    return found;
-}
-
-void provider_list_add(struct buf *list, const char *item)
-{
-    if (list->len == 0 || !provider_list_has((const char *)list->data, item)) {
-        buf_printf(list, "%s%s", list->len > 0 ? "," : "", item);
-    }
-}
-
-void provider_list_add_all(struct buf *list, const char *items)
-{
-    char *item;
-
-    while ((item = provider_list_next(&items)) != NULL) {
-        provider_list_add(list, item);
-        free(item);
-    }
-}
-
 /* ---- rules ---- */
-
-bool provider_next_rule(const struct record_row *p, size_t *at,
-                        struct provider_rule *out)
-{
-    const struct iam_list *l = &p->record.about;
-
-    while (*at < l->count) {
-        const struct iam_entry *e = &l->entries[(*at)++];
-        const char *equals = strchr(e->name, '=');
-        if (text_starts(e->name, PROVIDER_RULE) && equals != NULL &&
-            strlen(e->text) > PROVIDER_RULE_ID) {
-            out->match = e->name + strlen(PROVIDER_RULE);
-            out->value = equals + 1;
-            out->policies = e->text + PROVIDER_RULE_ID + 1;
-            snprintf(out->claim, sizeof out->claim, "%.*s",
-                     (int)(equals - out->match), out->match);
-            snprintf(out->id, sizeof out->id, "%.*s", PROVIDER_RULE_ID,
-                     e->text);
-            return true;
-        }
-    }
-    return false;
-}
-
-size_t provider_rule_count(const struct record_row *p)
-{
-    struct provider_rule rule;
-    size_t at = 0, count = 0;
-
-    while (provider_next_rule(p, &at, &rule)) {
-        count++;
-    }
-    return count;
-}
 
 int provider_check_claim(const struct record_row *p, const char *match,
                          struct err *err)
@@ -379,7 +302,7 @@ int provider_fit_token(const struct record_row *p, const struct web_token *t,
     struct provider_rule rule;
     size_t at = 0;
 
-    while (provider_next_rule(p, &at, &rule)) {
+    while (provider_next_rule(&p->record, &at, &rule)) {
         if (check_present(claims, rule.claim, err) != 0) {
             return ERR_DENIED;
         }
@@ -406,7 +329,7 @@ void provider_policies(const struct record_row *p, const char *grant,
     size_t at = 0;
     char *item;
 
-    while (provider_next_rule(p, &at, &rule)) {
+    while (provider_next_rule(&p->record, &at, &rule)) {
         if (provider_list_has(grant, rule.id)) {
             provider_list_add_all(out, rule.policies);
         }

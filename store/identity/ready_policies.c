@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 #define ALLOW(actions)                                                  \
     "{\"Version\":\"2012-10-17\",\"Statement\":[{\"Effect\":\"Allow\"," \

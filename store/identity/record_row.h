@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "meta/tables/users/meta_user.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 struct buf;
 struct err;

@@ -11,8 +11,8 @@
 #include "meta/tables/users/meta_group.h"
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/user_row.h"
+#include "policy/iam_record.h"
 #include "store/identity/access.h"
-#include "store/identity/iam_record.h"
 #include "store/store.h"
 
 #define IN_ROOT USER_NAMES_ROOT "/"

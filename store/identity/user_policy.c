@@ -1,6 +1,5 @@
 #include "store/identity/user_policy.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,7 +10,7 @@
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/user_row.h"
 #include "policy/iam.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 #include "store/store.h"
 
 /* Documents, of which some stand in records, and others are copies. */
@@ -25,32 +24,20 @@ struct texts {
     size_t copy_count;
 };
 
-/* The row of the policy @arn of the account that @row is of. False: no row has
- * such a name. */
-static bool row_of(const char *row, const char *arn,
-                   char out[META_USER_MAX + 1])
-{
-    const char *name = strrchr(arn, '/');
-    int account = (int)(strchr(row, '/') - row);
-
-    return name != NULL &&
-           snprintf(out, META_USER_MAX + 1, "%.*s/" IAM_POLICY "%s", account,
-                    row, name + 1) <= META_USER_MAX;
-}
-
 /* What the policy says. One that is gone is an error, and not as if it had
  * never been: it may deny. */
 static int add_managed(struct texts *t, const char *row, const char *arn,
                        struct err *err)
 {
-    char name[META_USER_MAX + 1];
+    char *name = iam_policy_row(row, arn);
     struct meta_user policy = {.policy = NULL};
     struct iam_record record = {.path = ""};
     const char *text = NULL;
-    int rc = row_of(row, arn, name)
+    int rc = strchr(arn, '/') != NULL && strlen(name) <= META_USER_MAX
                  ? meta_user_local(t->store->meta, name, &policy, err)
                  : ERR_NOT_FOUND;
 
+    free(name);
     if (rc == ERR_IO) {
         return rc;
     }

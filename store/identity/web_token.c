@@ -11,8 +11,8 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
+#include "policy/iam_record.h"
 #include "store/documents/s3_tags.h"
-#include "store/identity/iam_record.h"
 
 #define TAGS "https://aws.amazon.com/tags"
 #define REQUEST_TAG "aws:requesttag/"

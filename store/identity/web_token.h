@@ -23,6 +23,8 @@
 #include "policy/iam.h"
 #include "store/identity/access.h"
 
+#include "policy/provider_record.h"
+
 struct buf;
 struct err;
 struct iam_record;
@@ -38,7 +40,6 @@ struct json_tree;
 
 /* The names of the entries in a provider's record. */
 #define WEB_URL "url"
-#define WEB_CLIENT "client:"
 /* The maximum length in bytes of a client id, and of a provider's URL. */
 #define WEB_CLIENT_MAX 255
 #define WEB_THUMBPRINT "thumbprint:"

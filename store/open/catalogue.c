@@ -22,7 +22,6 @@
 #include "store/documents/s3_attrs.h"
 #include "store/identity/access.h"
 #include "store/identity/accounts.h"
-#include "store/identity/iam_record.h"
 #include "store/identity/ready_policies.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_source.h"
@@ -339,7 +338,6 @@ int store_catalogue_from_drives(const struct server_options *o,
     r->server = s.server != 0 ? s.server : 1;
     r->member = s.server != 0;
     r->arns_of = arns_of;
-    r->aws_policy = iam_managed_policy;
     r->built_in_policy = ready_policies_built_in;
     r->readings_span = readings_span;
     r->partitions = s.known ? s.store->partitions : 0;

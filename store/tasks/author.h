@@ -23,7 +23,7 @@
 #include <stdbool.h>
 
 #include "meta/command/command.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 struct access_user;
 struct err;

@@ -2,7 +2,7 @@
  *
  * A list has names that are separated by commas. A name is that of an account,
  * which covers its users and roles; the row of one user or role
- * (store/identity/iam_record.h); "root"; or "*" for everybody.
+ * (policy/iam_record.h); "root"; or "*" for everybody.
  *
  * Threads: any that is allowed to block.
  */

@@ -11,11 +11,11 @@
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_user.h"
 #include "policy/iam.h"
+#include "policy/iam_record.h"
 #include "policy/iam_rename.h"
 #include "store/identity/access.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
-#include "store/identity/iam_record.h"
 #include "store/identity/user_names.h"
 #include "store/objects/bucket_rules.h"
 #include "store/store.h"
@@ -168,11 +168,11 @@ static int change_trust(const struct follow *f, const struct meta_user *row,
     int rc = 0;
 
     if (iam_record_read(row->policy, row->policy_len, &role, NULL) == 0) {
-        trust = iam_list_find(&role.about, "trust");
+        trust = iam_list_find(&role.about, IAM_TRUST_POLICY);
     }
     if (trust != NULL && rewrite(f, trust, strlen(trust), &text)) {
         buf_char(&text, '\0');
-        iam_list_put(&role.about, "trust", (const char *)text.data);
+        iam_list_put(&role.about, IAM_TRUST_POLICY, (const char *)text.data);
         rc = replace_role(f->editor, row, &role, err);
     }
     buf_free(&text);

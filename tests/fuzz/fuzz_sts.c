@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "gateway/access/sts/sts_form.h"
 #include "policy/iam.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 #include "store/identity/session_token.h"
 #include "store/identity/web_token.h"
 

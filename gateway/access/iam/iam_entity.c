@@ -42,7 +42,7 @@ static bool take_trust(struct iam_call *c, const char *trust)
     if (iam_check(IAM_TRUST, trust, strlen(trust), &err) != 0) {
         return iam_call_refuse(c, S3_MalformedPolicyDocument, "%s", err.text);
     }
-    return iam_list_put(&c->record.about, "trust", trust);
+    return iam_list_put(&c->record.about, IAM_TRUST_POLICY, trust);
 }
 
 bool iam_update_trust(struct iam_call *c)

@@ -35,7 +35,7 @@ static bool take_if_named(const struct store *store,
         access_arn(account, "role", record.path, last + 1, own);
     }
     if (strcmp(own, arn) == 0) {
-        const char *trust = iam_list_find(&record.about, "trust");
+        const char *trust = iam_list_find(&record.about, IAM_TRUST_POLICY);
         const char *seconds = iam_list_find(&record.about, IAM_SECONDS);
         strcpy(out->row, row->name);
         strcpy(out->account, account);

@@ -9,8 +9,8 @@
 #include <stdint.h>
 
 #include "meta/command/command.h"
+#include "policy/iam_record.h"
 #include "store/documents/owner_id.h"
-#include "store/identity/iam_record.h"
 
 struct err;
 struct iam_policy;

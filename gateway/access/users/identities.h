@@ -2,7 +2,7 @@
  *
  * The IAM API, the admin API and MinIO's admin API share these functions. They
  * send no reply, and the caller must have authorized the request. A "row" is a
- * name in the catalogue (store/identity/iam_record.h).
+ * name in the catalogue (policy/iam_record.h).
  *
  * Threads: as request.h; on a worker.
  */

@@ -20,8 +20,8 @@
 #include "meta/tables/users/meta_user.h"
 #include "meta/tables/users/user_row.h"
 #include "policy/deny_gaps.h"
+#include "policy/iam_record.h"
 #include "store/documents/public_read.h"
-#include "store/identity/iam_record.h"
 #include "store/identity/key_terms.h"
 #include "store/identity/minio_parts.h"
 #include "store/identity/principals.h"
@@ -177,9 +177,10 @@ static void read_row(void *findings, const char *holder, const char *name,
         read_policy(f, "", stored);
     } else if (iam_record_read(stored, strlen(stored), &r, &unused) == 0) {
         const char *managed = iam_record_document(&r);
-        read_policy(
-            f, "",
-            managed != NULL ? managed : iam_list_find(&r.about, "trust"));
+        read_policy(f, "",
+                    managed != NULL
+                        ? managed
+                        : iam_list_find(&r.about, IAM_TRUST_POLICY));
         for (size_t i = 0; i < r.policies.count && managed == NULL; i++) {
             read_policy(f, r.policies.entries[i].name,
                         r.policies.entries[i].text);

@@ -27,9 +27,9 @@
 #include "meta/tables/users/meta_group.h"
 #include "meta/tables/users/user_row.h"
 #include "policy/iam_check.h"
+#include "policy/iam_record.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
-#include "store/identity/iam_record.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
 

@@ -308,7 +308,7 @@ static void put_verdict(struct request *r, const struct record_row *p,
     size_t at = 0;
 
     json_write_array(w, "rules");
-    while (provider_next_rule(p, &at, &rule)) {
+    while (provider_next_rule(&p->record, &at, &rule)) {
         if (provider_list_has(items, rule.id)) {
             json_write_text(w, NULL, rule.match);
         }
@@ -352,7 +352,7 @@ static int test_token(struct request *r, const char *text, const char *which,
             put_claim(w, t.keys[i].name, t.keys[i].values, t.keys[i].count);
         }
         json_write_end(w);
-        if (provider_rule_count(&p) > 0 ||
+        if (provider_rule_count(&p.record) > 0 ||
             record_row_has(&p, PROVIDER_POLICY_CLAIM)) { /* not only roles */
             int granted = sts_person_grant(r->store, &p, &t, &grant, err);
             put_verdict(r, &p, t.subject, &grant, granted, err);

@@ -12,6 +12,8 @@
 #include "base/wire.h"
 #include "meta/command/command_decode.h"
 #include "meta/tables/audit/audit_stamp.h"
+#include "policy/iam_record.h"
+#include "policy/provider_record.h"
 
 #define MORE " more=true"
 #define VALUE_MAX 128 /* the longest name of a policy or an access key */
@@ -86,63 +88,62 @@ static void say_actions(struct buf *out, struct command_bytes policy)
     json_tree_free(tree);
 }
 
-/* ---- users, groups, roles and providers (store/identity/iam_record.h) ---- */
+/* ---- users, groups, roles and providers (policy/iam_record.h) ---- */
 
-static void say_setting(struct buf *out, const struct json_node *entry,
+/* Says that @entry of a record's list was @set, or else that it was removed. */
+typedef void say_entry_f(struct buf *out, const struct iam_entry *entry,
+                         bool set);
+
+static void say_setting(struct buf *out, const struct iam_entry *entry,
                         bool set)
 {
     /* What follows a colon, as in a tag or a sign-in rule, can name people. */
     char *name = mem_strndup(entry->name, strcspn(entry->name, ":"));
+    struct provider_rule rule;
 
-    if (strcmp(name, "disabled") == 0) {
+    if (strcmp(name, IAM_DISABLED) == 0) {
         say(out, "state", set ? "disabled" : "enabled");
     } else {
         say(out, set ? "set" : "unset", name);
     }
-    if (set && strcmp(name, "rule") == 0) { /* its id, and then its policies */
-        const char *comma = strchr(entry->text, ',');
-        say(out, "attached", comma != NULL ? comma + 1 : "");
+    if (set && provider_read_rule(entry, &rule)) {
+        say(out, "attached", rule.policies);
     }
     free(name);
 }
 
-static void say_entry(struct buf *out, const char *list,
-                      const struct json_node *entry, bool set)
+static void say_attachment(struct buf *out, const struct iam_entry *entry,
+                           bool set)
 {
-    if (strcmp(list, "attached") == 0) {
-        say(out, set ? "attached" : "detached", name_last(entry->name));
-    } else if (strcmp(list, "inactive") == 0) {
-        say(out, set ? "disabled_key" : "enabled_key", entry->name);
-    } else if (strcmp(list, "about") == 0) {
-        say_setting(out, entry, set);
-    } else if (set) {
-        say(out, "put_policy", entry->name);
+    say(out, set ? "attached" : "detached", name_last(entry->name));
+}
+
+static void say_inactive_key(struct buf *out, const struct iam_entry *entry,
+                             bool set)
+{
+    say(out, set ? "disabled_key" : "enabled_key", entry->name);
+}
+
+static void say_inline_policy(struct buf *out, const struct iam_entry *entry,
+                              bool set)
+{
+    say(out, set ? "put_policy" : "removed_policy", entry->name);
+    if (set) {
         say_actions(out, bytes_of(entry->text));
-    } else {
-        say(out, "removed_policy", entry->name);
     }
 }
 
-static const struct json_node *first_member(const struct json_node *n)
+static void compare_lists(struct buf *out, const struct iam_list *old,
+                          const struct iam_list *new, say_entry_f *say_entry)
 {
-    return n != NULL && n->kind == JSON_OBJECT ? n->first : NULL;
-}
-
-static void compare_lists(struct buf *out, const char *list,
-                          const struct json_node *old,
-                          const struct json_node *new)
-{
-    for (const struct json_node *n = first_member(old); n != NULL;
-         n = n->next) {
-        if (json_tree_member(new, n->name) == NULL) {
-            say_entry(out, list, n, false);
+    for (size_t i = 0; i < old->count; i++) {
+        if (iam_list_find(new, old->entries[i].name) == NULL) {
+            say_entry(out, &old->entries[i], false);
         }
     }
-    for (const struct json_node *n = first_member(new); n != NULL;
-         n = n->next) {
-        const struct json_node *was = json_tree_member(old, n->name);
-        if (was == NULL || strcmp(was->text, n->text) != 0) {
-            say_entry(out, list, n, true);
+    for (size_t i = 0; i < new->count; i++) {
+        if (!iam_list_has(old, &new->entries[i])) {
+            say_entry(out, &new->entries[i], true);
         }
     }
 }
@@ -151,10 +152,10 @@ static void compare_lists(struct buf *out, const char *list,
  * has a plain policy instead. */
 static void say_user(struct buf *out, const struct command_user_put *c)
 {
-    static const char *const lists[] = {"attached", "inactive", "about",
-                                        "policies"};
-    struct json_tree *old = parse(c->read), *new = parse(c->policy);
+    struct iam_record old, new;
 
+    iam_record_try(c->read.p, c->read.len, &old);
+    iam_record_try(c->policy.p, c->policy.len, &new);
     if (c->mode != COMMAND_PUT_REPLACE) {
         say(out, c->mode == COMMAND_PUT_CREATE ? "created" : "replaced",
             "true");
@@ -162,13 +163,13 @@ static void say_user(struct buf *out, const struct command_user_put *c)
     if (c->policy.len == 0) {
         say(out, "policy", "none");
     }
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        compare_lists(out, lists[i], json_at(json_tree_root(old), lists[i]),
-                      json_at(json_tree_root(new), lists[i]));
-    }
+    compare_lists(out, &old.attached, &new.attached, say_attachment);
+    compare_lists(out, &old.inactive, &new.inactive, say_inactive_key);
+    compare_lists(out, &old.about, &new.about, say_setting);
+    compare_lists(out, &old.policies, &new.policies, say_inline_policy);
     say_actions(out, c->policy);
-    json_tree_free(old);
-    json_tree_free(new);
+    iam_record_free(&old);
+    iam_record_free(&new);
 }
 
 static void say_account(struct buf *out, const struct command_account_terms *c)

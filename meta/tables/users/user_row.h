@@ -1,7 +1,7 @@
 /* user_row.h: tells the name of an account from that of something within one.
  *
  * A row of the user table is called ACCOUNT, or ACCOUNT/NAME if it is a user,
- * role or policy of that account (store/identity/iam_record.h). Root's account
+ * role or policy of that account (policy/iam_record.h). Root's account
  * has the empty name, so root's own name, META_ROOT_USER, counts as one within
  * it. Groups are named alike: one with the name of an account holds accounts.
  *

@@ -6,8 +6,8 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "meta/tables/users/revocation.h"
+#include "policy/iam_record.h"
 #include "store/identity/iam_merge.h"
-#include "store/identity/iam_record.h"
 #include "store/remotes/sites/site_ledger.h"
 #include "store/remotes/sites/site_secret.h"
 

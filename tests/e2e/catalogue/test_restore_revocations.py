@@ -388,6 +388,24 @@ def test_a_grantee_whom_the_backup_admits_as_one_of_all_keeps_access(make_server
         assert [(grant["Grantee"].get("ID"), grant["Permission"]) for grant in grants[1:]] == [(guest, "READ")]
 
 
+def test_a_public_acl_that_is_ignored_keeps_no_grantee_of_the_backup(make_server, tmp_path):
+    s = make_server()
+    s3 = s.client()
+    s.cli("account", "add", "guest", "--access-key", "GUESTKEY", "--secret-key", "guest-secret")
+    guest = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret")
+    grantee = "id=" + guest.request("GET", path="/").xml.findtext(".//ID")
+    for bucket in "blocked", "open":
+        s3.create_bucket(Bucket=bucket, ObjectOwnership="ObjectWriter")
+        s3.put_object(Bucket=bucket, Key="k", GrantRead=grantee)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    for bucket in "blocked", "open":
+        s3.put_object_acl(Bucket=bucket, Key="k", ACL="public-read")
+    s3.put_public_access_block(Bucket="blocked", PublicAccessBlockConfiguration={"IgnorePublicAcls": True})
+    restore(s, tmp_path / "backup")
+    guest = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret")
+    assert [guest.request("GET", path=f"/{bucket}/k").status for bucket in ("blocked", "open")] == [403, 200]
+
+
 def test_sessions_that_were_ended_stay_ended(make_server, tmp_path, request):
     s, issuer = with_photos(make_server()), Issuer(algorithm="ES256")
     request.addfinalizer(issuer.stop)

@@ -37,6 +37,8 @@ static void a_stamp_ends_the_actor_and_needs_its_format(void **state)
     buf_free(&plain);
 }
 
+#define RECORD "{\"path\":\"/\",\"id\":\"A\",\"policies\":{},\"inactive\":{},"
+
 static void only_the_differences_of_a_record_are_named(void **state)
 {
     struct command c = {.type = COMMAND_USER_PUT};
@@ -44,9 +46,11 @@ static void only_the_differences_of_a_record_are_named(void **state)
 
     (void)state;
     c.as_USER_PUT.mode = COMMAND_PUT_REPLACE;
-    c.as_USER_PUT.read = bytes_of("{\"attached\":{\"p/old\":\"\"}}");
+    c.as_USER_PUT.read =
+        bytes_of(RECORD "\"attached\":{\"p/old\":\"\"},\"about\":{}}");
     c.as_USER_PUT.policy = bytes_of(
-        "{\"attached\":{\"p/old\":\"\",\"p/a "
+        RECORD
+        "\"attached\":{\"p/old\":\"\",\"p/a "
         "b=c\":\"\"},\"about\":{\"disabled\":\"\",\"rule:email=ann\":\"#1,"
         "readonly\"}}");
     audit_words(&c, &words);

@@ -12,8 +12,8 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
+#include "policy/iam_record.h"
 #include "store/identity/iam_merge.h"
-#include "store/identity/iam_record.h"
 
 #define RECORD(id)                     \
     "{\"path\":\"/\",\"id\":\"" id     \

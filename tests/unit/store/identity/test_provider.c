@@ -73,8 +73,8 @@ static void only_a_rule_that_no_longer_fits_ends_sessions(void **state)
     record_row_init(&p, PROVIDER_DIRECTORY_ROWS "office");
     record_row_set(&p, PROVIDER_RULE "group=cn=one", "#00000001,readonly");
     record_row_set(&p, PROVIDER_RULE "group=cn=two", "#00000002,writeonly");
-    assert_true(provider_next_rule(&p, &at, &one));
-    assert_true(provider_next_rule(&p, &at, &two));
+    assert_true(provider_next_rule(&p.record, &at, &one));
+    assert_true(provider_next_rule(&p.record, &at, &two));
     record_row_init(&person, PERSON_ROWS "0");
     record_row_set_u64(&person, PERSON_GENERATION, 7);
     grant = mem_printf("%s,#removed", one.id);

@@ -16,7 +16,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/text.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 #include "store/identity/web_token.h"
 
 #define NOW_MS 1000000000ull

@@ -17,7 +17,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "policy/iam.h"
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 #define READ_ONLY "arn:aws:iam::aws:policy/AmazonS3ReadOnlyAccess"
 #define DENY                                                           \

@@ -1,4 +1,4 @@
-#include "store/identity/iam_record.h"
+#include "policy/iam_record.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +8,7 @@
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "policy/iam.h"
 
@@ -35,6 +36,23 @@ const char *iam_list_find(const struct iam_list *l, const char *name)
     size_t i = place_of(l, name);
 
     return is_at(l, i, name) ? l->entries[i].text : NULL;
+}
+
+bool iam_list_has(const struct iam_list *l, const struct iam_entry *entry)
+{
+    const char *text = iam_list_find(l, entry->name);
+
+    return text != NULL && strcmp(text, entry->text) == 0;
+}
+
+bool iam_list_has_all(const struct iam_list *l, const struct iam_list *part)
+{
+    for (size_t i = 0; i < part->count; i++) {
+        if (!iam_list_has(l, &part->entries[i])) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool iam_list_put(struct iam_list *l, const char *name, const char *text)
@@ -152,6 +170,17 @@ int iam_record_read(const void *p, size_t len, struct iam_record *out,
     return rc;
 }
 
+bool iam_record_try(const void *p, size_t len, struct iam_record *out)
+{
+    *out = (struct iam_record){.path = ""};
+    if (len > 0 && iam_record_read(p, len, out, NULL) == 0) {
+        return true;
+    }
+    iam_record_free(out);
+    *out = (struct iam_record){.path = ""};
+    return false;
+}
+
 static void write_list(const char *name, const struct iam_list *l,
                        struct json_writer *w)
 {
@@ -222,6 +251,12 @@ const char *iam_managed_policy(const char *arn)
 bool iam_is_of_aws(const char *arn)
 {
     return text_starts(arn, MANAGED);
+}
+
+char *iam_policy_row(const char *holder, const char *arn)
+{
+    return mem_printf("%.*s/" IAM_POLICY "%s", (int)strcspn(holder, "/"),
+                      holder, name_last(arn));
 }
 
 bool iam_record_is_disabled(const struct iam_record *u)

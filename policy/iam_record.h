@@ -42,8 +42,8 @@
  *
  * Threads: any; a record belongs to its caller.
  */
-#ifndef GODWIT_STORE_IAM_RECORD_H
-#define GODWIT_STORE_IAM_RECORD_H
+#ifndef GODWIT_POLICY_IAM_RECORD_H
+#define GODWIT_POLICY_IAM_RECORD_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -69,6 +69,7 @@ struct iam_text;
 #define IAM_IMPORTED "imported"
 #define IAM_IMPORTED_RIGHTS "imported-rights" /* once an import is complete */
 #define IAM_IMPORTED_PARTS "imported-parts"
+#define IAM_TRUST_POLICY "trust"
 #define IAM_TAG "tag:"
 #define IAM_SECONDS "MaxSessionDuration"
 #define IAM_SECONDS_DEFAULT 3600
@@ -94,6 +95,9 @@ struct iam_record {
  * failure. */
 int iam_record_read(const void *p, size_t len, struct iam_record *out,
                     struct err *err);
+/* Like iam_record_read, for a column that may hold something else, such as an
+ * account's plain policy. Returns false then, and leaves @out empty. */
+bool iam_record_try(const void *p, size_t len, struct iam_record *out);
 void iam_record_write(const struct iam_record *u, struct buf *out);
 void iam_record_free(struct iam_record *u);
 /* Appends the record's policy documents to the array @out, and increases
@@ -105,6 +109,10 @@ void iam_record_free(struct iam_record *u);
 int iam_record_texts(const struct iam_record *u, struct iam_text *out,
                      size_t *count, struct err *err);
 
+/* Gives the name of the row of the customer managed policy @arn, which is
+ * attached to the entity in the row @holder. */
+char *iam_policy_row(const char *holder, const char *arn);
+
 bool iam_record_is_disabled(const struct iam_record *u);
 
 /* Returns the document of the default version of the managed @policy, or NULL
@@ -113,6 +121,10 @@ const char *iam_record_document(const struct iam_record *policy);
 
 /* Returns the text of the entry @name, or NULL if there is no such entry. */
 const char *iam_list_find(const struct iam_list *l, const char *name);
+/* Returns true if @l has an entry with the name and the text of @entry. */
+bool iam_list_has(const struct iam_list *l, const struct iam_entry *entry);
+/* Returns true if @l has every entry of @part. */
+bool iam_list_has_all(const struct iam_list *l, const struct iam_list *part);
 /* Adds or replaces the entry @name. Returns false if the list is full. */
 bool iam_list_put(struct iam_list *l, const char *name, const char *text);
 /* Removes the entry @name. Returns false if there is none. */

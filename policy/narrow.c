@@ -1,4 +1,4 @@
-#include "meta/restore/narrow.h"
+#include "policy/narrow.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,6 @@
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "base/wire.h"
 #include "policy/acl.h"
 #include "policy/iam.h"
 
@@ -16,21 +15,14 @@
     for (const struct json_node *item = json_tree_first(list); item != NULL; \
          item = json_tree_next(list, item))
 
-static void take(struct command_bytes value, struct buf *out)
+#define VERSION_WITH_VARIABLES "2012-10-17"
+
+static void take(struct iam_text value, struct buf *out)
 {
     buf_clear(out);
     if (value.len > 0) {
         buf_append(out, value.p, value.len);
     }
-}
-
-struct json_tree *narrow_parse(struct command_bytes text)
-{
-    struct json_tree *tree = NULL;
-
-    return text.len > 0 && json_tree_read(text.p, text.len, &tree, NULL) == 0
-               ? tree
-               : NULL;
 }
 
 static void copy_node(struct json_writer *w, const char *name,
@@ -41,7 +33,116 @@ static void copy_node(struct json_writer *w, const char *name,
     }
 }
 
-/* ---- bucket policies ---- */
+/* ---- reading policies ---- */
+
+/* The statements of some policies, all in the language that has variables. So
+ * two statements with the same text have the same meaning. */
+struct statements {
+    struct buf text;
+    struct json_tree *tree;
+    const struct json_node *list;
+    bool is_complete; /* every policy could be read */
+};
+
+/* Copies @n, and escapes what would begin a variable in its strings. */
+static void copy_literally(struct json_writer *w, const struct json_node *n)
+{
+    struct buf text = {0};
+
+    if (n->kind == JSON_OBJECT || n->kind == JSON_ARRAY) {
+        (n->kind == JSON_OBJECT ? json_write_object : json_write_array)(
+            w, n->name);
+        for (const struct json_node *m = n->first; m != NULL; m = m->next) {
+            copy_literally(w, m);
+        }
+        json_write_end(w);
+        return;
+    }
+    if (strstr(n->text, "${") == NULL) {
+        copy_node(w, n->name, n);
+        return;
+    }
+    for (const char *at = n->text; *at != '\0'; at++) {
+        if (text_starts(at, "${")) {
+            buf_str(&text, "${$}");
+        } else {
+            buf_char(&text, *at);
+        }
+    }
+    json_write_text(w, n->name, (const char *)text.data);
+    buf_free(&text);
+}
+
+static void copy_without_variables(struct json_writer *w,
+                                   const struct json_node *statement)
+{
+    json_write_object(w, NULL);
+    for (const struct json_node *m = statement->first; m != NULL; m = m->next) {
+        if (text_ends(m->name, "Resource") ||
+            strcmp(m->name, "Condition") == 0) {
+            copy_literally(w, m);
+        } else {
+            copy_node(w, m->name, m);
+        }
+    }
+    json_write_end(w);
+}
+
+/* Returns false if @policy is not a policy. */
+static bool copy_statements(struct json_writer *w,
+                            const struct json_node *policy)
+{
+    const struct json_node *list = json_at(policy, "Statement");
+
+    EACH_ITEM (s, list) {
+        if (s->kind != JSON_OBJECT) {
+            return false;
+        }
+        if (json_is_text(policy, "Version", VERSION_WITH_VARIABLES)) {
+            copy_node(w, NULL, s);
+        } else {
+            copy_without_variables(w, s);
+        }
+    }
+    return list != NULL;
+}
+
+static struct json_tree *parse(const void *p, size_t len)
+{
+    struct json_tree *tree = NULL;
+
+    if (len > 0) {
+        json_tree_read(p, len, &tree, NULL);
+    }
+    return tree;
+}
+
+/* @policies is one policy, a JSON array of policies, or empty. */
+static void statements_read(struct iam_text policies, struct statements *out)
+{
+    struct json_tree *all = parse(policies.p, policies.len);
+    struct json_writer w;
+
+    *out = (struct statements){.is_complete = all != NULL || policies.len == 0};
+    w = json_write_start(&out->text);
+    json_write_array(&w, "Statement");
+    EACH_ITEM (policy, json_tree_root(all)) {
+        out->is_complete &= copy_statements(&w, policy);
+    }
+    json_write_finish(&w);
+    json_tree_free(all);
+    out->tree = parse(out->text.data, out->text.len);
+    out->list = json_at(json_tree_root(out->tree), "Statement");
+    out->is_complete &= out->tree != NULL;
+}
+
+static void statements_free(struct statements *s)
+{
+    json_tree_free(s->tree);
+    buf_free(&s->text);
+}
+
+/* ---- comparing policies ---- */
 
 static bool is_same(const struct json_node *a, const struct json_node *b)
 {
@@ -73,12 +174,25 @@ static bool is_listed(const struct json_node *list,
 }
 
 /* Of wildcards, it knows only a final star. */
+static bool pattern_covers(const char *wide, const char *part)
+{
+    size_t head;
+
+    if (!text_ends(wide, "*")) {
+        return strcmp(wide, part) == 0;
+    }
+    head = strlen(wide) - 1;
+    if (strncmp(wide, part, head) != 0) {
+        return false;
+    }
+    /* In "a$*" the dollar sign is literal, but in "a${key}" it is not. */
+    return head == 0 || !text_starts(part + head - 1, "${");
+}
+
 static bool list_covers(const struct json_node *list, const char *pattern)
 {
     EACH_ITEM (n, list) {
-        if (strcmp(n->text, pattern) == 0 ||
-            (text_ends(n->text, "*") &&
-             strncmp(n->text, pattern, strlen(n->text) - 1) == 0)) {
+        if (pattern_covers(n->text, pattern)) {
             return true;
         }
     }
@@ -197,20 +311,24 @@ static bool is_covered(const struct json_node *statement,
     return false;
 }
 
-/* Returns true if the statements @a are known to allow no more than @b. */
-static bool is_within(const struct json_node *a, const struct json_node *b)
+/* Returns true if @wholes covers each statement of @parts that has the effect
+ * of
+ * @denying. */
+static bool are_covered(const struct json_node *parts, bool denying,
+                        const struct json_node *wholes)
 {
-    EACH_ITEM (s, a) {
-        if (!denies(s) && !is_covered(s, b)) {
-            return false;
-        }
-    }
-    EACH_ITEM (s, b) {
-        if (denies(s) && !is_covered(s, a)) {
+    EACH_ITEM (s, parts) {
+        if (denies(s) == denying && !is_covered(s, wholes)) {
             return false;
         }
     }
     return true;
+}
+
+/* Returns true if the statements @a are known to allow no more than @b. */
+static bool is_within(const struct json_node *a, const struct json_node *b)
+{
+    return are_covered(a, false, b) && are_covered(b, true, a);
 }
 
 static void write_shared_allow(struct json_writer *list,
@@ -242,15 +360,13 @@ static void write_shared_allow(struct json_writer *list,
     buf_free(&text);
 }
 
-static void merge_policies(const struct json_node *then,
-                           const struct json_node *now, struct buf *out)
+static void merge_statements(const struct json_node *old,
+                             const struct json_node *new, struct buf *out)
 {
-    const struct json_node *old = json_at(then, "Statement"),
-                           *new = json_at(now, "Statement");
     struct json_writer w = json_write_start(out);
     size_t empty_len;
 
-    copy_node(&w, "Version", json_at(then != NULL ? then : now, "Version"));
+    json_write_text(&w, "Version", VERSION_WITH_VARIABLES);
     json_write_array(&w, "Statement");
     empty_len = out->len;
     EACH_ITEM (s, old) {
@@ -275,116 +391,90 @@ static void merge_policies(const struct json_node *then,
     json_write_finish(&w);
 }
 
-void narrow_policy(struct command_bytes then, struct command_bytes now,
-                   struct buf *out)
+void narrow_policy(const struct narrow_values *v, struct buf *out)
 {
-    struct json_tree *a = narrow_parse(then), *b = narrow_parse(now);
-    const struct json_node *old = json_at(json_tree_root(a), "Statement");
-    const struct json_node *new = json_at(json_tree_root(b), "Statement");
+    struct statements old, new;
 
-    if (is_within(old, new)) {
-        take(then, out);
-    } else if (is_within(new, old)) {
-        take(now, out);
+    statements_read(v->then, &old);
+    statements_read(v->now, &new);
+    if (is_within(old.list, new.list)) {
+        take(v->then, out);
+    } else if (is_within(new.list, old.list)) {
+        take(v->now, out);
     } else {
-        merge_policies(json_tree_root(a), json_tree_root(b), out);
+        merge_statements(old.list, new.list, out);
         if (out->len > IAM_RESOURCE_BYTES_MAX) {
-            take(then, out);
+            take(v->then, out);
         }
     }
-    json_tree_free(a);
-    json_tree_free(b);
+    statements_free(&old);
+    statements_free(&new);
 }
 
-/* Returns true if each statement of @parts that has the effect of @denying is
- * covered by one of @wholes. The version decides what a variable means. */
-static bool are_covered(const struct json_node *parts, bool denying,
-                        const struct json_node *wholes)
+/* ---- sets of identity policies ---- */
+
+void narrow_add(struct buf *set, const char *policy)
 {
-    EACH_ITEM (part, parts) {
-        const struct json_node *statements = json_at(part, "Statement");
-        if (statements == NULL) {
-            return false;
-        }
-        EACH_ITEM (s, statements) {
-            bool has_variable = memchr(s->raw, '$', s->raw_len) != NULL;
-            bool covered = denies(s) != denying;
-            EACH_ITEM (whole, wholes) {
-                covered |=
-                    is_covered(s, json_at(whole, "Statement")) &&
-                    (!has_variable || is_same(json_at(part, "Version"),
-                                              json_at(whole, "Version")));
-            }
-            if (!covered) {
-                return false;
-            }
-        }
+    if (set->len == 0) {
+        buf_printf(set, "[%s]", policy);
+        return;
     }
-    return true;
+    set->len--;
+    buf_printf(set, ",%s]", policy);
 }
 
 bool narrow_is_within(const struct buf *a, const struct buf *b)
 {
-    struct json_tree *x = narrow_parse(bytes_of_buf(a)),
-                     *y = narrow_parse(bytes_of_buf(b));
-    bool within = x != NULL && y != NULL &&
-                  are_covered(json_tree_root(x), false, json_tree_root(y)) &&
-                  are_covered(json_tree_root(y), true, json_tree_root(x));
+    struct statements x, y;
+    bool within;
 
-    json_tree_free(x);
-    json_tree_free(y);
+    statements_read(narrow_text(a), &x);
+    statements_read(narrow_text(b), &y);
+    within = x.is_complete && y.is_complete && is_within(x.list, y.list);
+    statements_free(&x);
+    statements_free(&y);
     return within;
 }
 
 bool narrow_allows_no_more(const char *policy, const struct buf *others)
 {
-    struct json_tree *x = json_tree_of(policy),
-                     *y = narrow_parse(bytes_of_buf(others));
-    bool within = x != NULL && y != NULL &&
-                  are_covered(json_tree_root(x), false, json_tree_root(y));
+    struct statements x, y;
+    bool within;
 
-    json_tree_free(x);
-    json_tree_free(y);
+    statements_read((struct iam_text){.p = policy, .len = strlen(policy)}, &x);
+    statements_read(narrow_text(others), &y);
+    within = x.is_complete && are_covered(x.list, false, y.list);
+    statements_free(&x);
+    statements_free(&y);
     return within;
 }
 
-/* Returns one policy with the statements of all @policies. */
-static struct json_tree *join_policies(const struct buf *policies,
-                                       struct buf *text)
+bool narrow_may_deny(const struct buf *set)
 {
-    struct json_tree *all = narrow_parse(bytes_of_buf(policies));
-    struct json_writer w = json_write_start(text);
+    struct statements all;
+    bool may_deny;
 
-    json_write_text(&w, "Version", "2012-10-17");
-    json_write_array(&w, "Statement");
-    EACH_ITEM (policy, json_tree_root(all)) {
-        EACH_ITEM (s, json_at(policy, "Statement")) {
-            copy_node(&w, NULL, s);
-        }
-    }
-    json_write_end(&w);
-    json_write_finish(&w);
-    json_tree_free(all);
-    return narrow_parse(bytes_of_buf(text));
+    statements_read(narrow_text(set), &all);
+    may_deny = !all.is_complete || !are_covered(all.list, true, NULL);
+    statements_free(&all);
+    return may_deny;
 }
 
 void narrow_identity_policies(const struct buf *a, const struct buf *b,
                               struct buf *out)
 {
-    struct buf a_text = {0}, b_text = {0};
-    struct json_tree *x = join_policies(a, &a_text),
-                     *y = join_policies(b, &b_text);
+    struct statements x, y;
 
-    merge_policies(json_tree_root(x), json_tree_root(y), out);
-    json_tree_free(x);
-    json_tree_free(y);
-    buf_free(&a_text);
-    buf_free(&b_text);
+    statements_read(narrow_text(a), &x);
+    statements_read(narrow_text(b), &y);
+    merge_statements(x.list, y.list, out);
+    statements_free(&x);
+    statements_free(&y);
 }
 
 /* ---- public access blocks, as s3_public_access_judge writes them ---- */
 
-static bool has_flag(struct command_bytes block, const char *flag)
+static bool has_flag(struct iam_text block, const char *flag)
 {
     char *on = mem_printf("<%s>true<", flag);
     bool has =
@@ -394,8 +484,12 @@ static bool has_flag(struct command_bytes block, const char *flag)
     return has;
 }
 
-void narrow_public_access(struct command_bytes then, struct command_bytes now,
-                          struct buf *out)
+bool narrow_ignores_public_acls(struct iam_text block)
+{
+    return has_flag(block, "IgnorePublicAcls");
+}
+
+void narrow_public_access(const struct narrow_values *v, struct buf *out)
 {
     static const char *const flags[] = {"BlockPublicAcls", "IgnorePublicAcls",
                                         "BlockPublicPolicy",
@@ -406,29 +500,34 @@ void narrow_public_access(struct command_bytes then, struct command_bytes now,
             "<PublicAccessBlockConfiguration "
             "xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
-        bool was = has_flag(then, flags[i]), is = has_flag(now, flags[i]);
+        bool was = has_flag(v->then, flags[i]), is = has_flag(v->now, flags[i]);
         buf_printf(out, "<%s>%s</%s>", flags[i], was || is ? "true" : "false",
                    flags[i]);
         added |= is && !was;
     }
     buf_str(out, "</PublicAccessBlockConfiguration>");
     if (!added) {
-        take(then, out);
+        take(v->then, out);
     }
 }
 
 /* ---- ACLs ---- */
 
-/* Returns the permissions that @acl gives to the grantee of @to. */
-static unsigned granted(const struct acl *acl, const struct acl_grant *to)
+/* Returns the permissions that @acl gives to the grantee of @to. A public group
+ * that is ignored gives its members nothing. */
+static unsigned granted(const struct narrow_values *v, const struct acl *acl,
+                        const struct acl_grant *to)
 {
+    const bool groups_count =
+        !v->ignores_public_acls || to->grantee == ACL_AUTHENTICATED_USERS;
     unsigned all = 0;
 
     for (size_t i = 0; i < acl->count; i++) {
         const struct acl_grant *g = &acl->grants[i];
-        if (g->grantee == ACL_ALL_USERS ||
-            (g->grantee == ACL_AUTHENTICATED_USERS &&
-             to->grantee == ACL_USER) ||
+        const bool includes =
+            g->grantee == ACL_ALL_USERS ||
+            (g->grantee == ACL_AUTHENTICATED_USERS && to->grantee == ACL_USER);
+        if ((includes && groups_count) ||
             (g->grantee == to->grantee && strcmp(g->name, to->name) == 0)) {
             all |= g->permission;
         }
@@ -447,10 +546,10 @@ static void keep_bits(const struct acl_grant *g, unsigned bits, struct acl *out)
 }
 
 /* Returns false if some of @g is lost. */
-static bool keep_grant(const struct acl_grant *g, const struct acl *now,
-                       struct acl *out)
+static bool keep_grant(const struct narrow_values *v, const struct acl_grant *g,
+                       const struct acl *now, struct acl *out)
 {
-    unsigned left = g->permission & granted(now, g);
+    unsigned left = g->permission & granted(v, now, g);
 
     if (left == g->permission || strcmp(g->name, out->owner) == 0) {
         return acl_add(out, g->permission, g->grantee, g->name, NULL) == 0;
@@ -459,9 +558,9 @@ static bool keep_grant(const struct acl_grant *g, const struct acl *now,
     return false;
 }
 
-void narrow_bucket_acl(struct command_bytes then, struct command_bytes now,
-                       struct buf *out)
+void narrow_acl(const struct narrow_values *v, struct buf *out)
 {
+    const struct iam_text then = v->then, now = v->now;
     struct acl old = {.count = 0}, new = {.count = 0}, both = {.count = 0};
     bool whole = true;
 
@@ -469,14 +568,14 @@ void narrow_bucket_acl(struct command_bytes then, struct command_bytes now,
         (now.len == 0 || acl_decode(now.p, now.len, &new, NULL) == 0)) {
         acl_begin(&both, old.owner);
         for (size_t i = 0; i < old.count; i++) {
-            whole &= keep_grant(&old.grants[i], &new, &both);
+            whole &= keep_grant(v, &old.grants[i], &new, &both);
         }
         /* A later grantee may have been one of a group that has lost access. */
         for (size_t i = 0; i < new.count && !whole; i++) {
             struct acl_grant g = new.grants[i];
-            g.permission &= ~granted(&both, &g);
+            g.permission &= ~granted(v, &both, &g);
             if (g.permission != 0 && strcmp(g.name, old.owner) != 0) {
-                keep_bits(&g, g.permission & granted(&old, &g), &both);
+                keep_bits(&g, g.permission & granted(v, &old, &g), &both);
             }
         }
     }
@@ -488,43 +587,4 @@ void narrow_bucket_acl(struct command_bytes then, struct command_bytes now,
     acl_free(&old);
     acl_free(&new);
     acl_free(&both);
-}
-
-/* Returns the ACL in @attrs, which can be only the first attribute
- * (store/documents/s3_attrs.h), and leaves @in behind it. */
-static struct command_bytes read_acl(struct command_bytes attrs,
-                                     struct wire_reader *in)
-{
-    struct command_bytes acl = {.len = 0};
-    char *name;
-
-    wire_init(in, attrs.p, attrs.len);
-    get_u8(in);
-    name = get_text(in, attrs.len);
-    if (name != NULL && strcmp(name, NARROW_ACL_ATTRIBUTE) == 0) {
-        acl.p = get_blob(in, attrs.len, &acl.len);
-    }
-    free(name);
-    return acl;
-}
-
-void narrow_object_acl(struct command_bytes then, struct command_bytes now,
-                       struct buf *out)
-{
-    struct wire_reader rest, later;
-    const struct command_bytes old = read_acl(then, &rest);
-    struct buf acl = {0};
-
-    if (old.p == NULL) {
-        take(then, out);
-        return;
-    }
-    narrow_bucket_acl(old, read_acl(now, &later), &acl);
-    put_bytes(out, then.p, 1); /* the version */
-    if (acl.len > 0) {
-        put_text(out, NARROW_ACL_ATTRIBUTE);
-        put_blob(out, acl.data, acl.len);
-    }
-    put_bytes(out, rest.p, rest.left);
-    buf_free(&acl);
 }
