@@ -6,7 +6,7 @@ from model.subjects.servers import NUMBERS, VOTERS, pick
 from rig.storage.damage import databases
 from rig.storage.lost_write import OldPage
 
-SCOPE = Scope(excused={"lost_writes with servers=single servers=1 servers=2":
+SCOPE = Scope(excused={"lost_writes with as_minio servers=single servers=1 servers=2":
                        "Only a majority mends a copy. test_lost_write.py has the single server."})
 SIZE = 300_000  # It has a run of its own.
 
