@@ -1,8 +1,8 @@
 #include "meta/damage/meta_compare.h"
 
 #include "base/err.h"
-#include "meta/commit/meta_stops.h"
 #include "meta/damage/meta_damage.h"
+#include "meta/damage/meta_stops.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 

@@ -14,8 +14,8 @@
 
 #include "base/clock.h"
 #include "base/wire.h"
-#include "meta/commit/meta_stops.h"
 #include "meta/damage/meta_compare.h"
+#include "meta/damage/meta_stops.h"
 #include "meta/meta_core.h"
 #include "meta/read/meta_internal.h"
 #include "tests/lib/meta_store.h"

@@ -1,4 +1,4 @@
-#include "meta/commit/meta_stops.h"
+#include "meta/damage/meta_stops.h"
 
 #include "base/check.h"
 #include "base/clock.h"

@@ -6,8 +6,8 @@
  *
  * Threads: as each function says. Each takes one partition.
  */
-#ifndef GODWIT_META_COMMIT_META_STOPS_H
-#define GODWIT_META_COMMIT_META_STOPS_H
+#ifndef GODWIT_META_DAMAGE_META_STOPS_H
+#define GODWIT_META_DAMAGE_META_STOPS_H
 
 #include <stdint.h>
 
