@@ -14,6 +14,7 @@
 #include "base/units.h"
 #include "fleet/habit.h"
 #include "fleet/keep_orders.h"
+#include "fleet/key_id.h"
 #include "fleet/obedience.h"
 #include "meta/meta.h"
 #include "meta/tables/devices/meta_device.h"
@@ -22,6 +23,7 @@
 #include "meta/tables/users/meta_user.h"
 #include "store/devices/fleet_growth.h"
 #include "store/jobs/jobs.h"
+#include "store/keys/cluster_recipient.h"
 #include "store/store.h"
 
 #define PAUSE_MS 2000
@@ -31,8 +33,17 @@
 #define LOSS_SHOWN_MS DAY_MS /* whoever looks once a day sees each loss */
 #define CLOCK_ERROR_MAX_MS (5 * MINUTE_MS) /* no report travels so long */
 
+/* The last key that a round has looked up. Finding one takes a multiplication
+ * on a curve, and most devices have the same. */
+struct known_key {
+    struct store *store;
+    struct key_id id;
+    bool is_lost;
+};
+
 /* A device, and its last report. */
 struct reported {
+    struct known_key *key;
     struct meta *meta;
     const struct meta_device *device;
     const struct json_node *settings, *report;
@@ -218,6 +229,32 @@ static bool has_undated_recordings(const struct reported *r, struct buf *why)
     return count > 0 && json_is_text(r->holdings, "clock", "confirmed");
 }
 
+/* A device keeps the recipient of its enrolment until it is enrolled again, so
+ * its report counts before its settings. */
+static bool seals_to_lost_key(const struct reported *r, struct buf *why)
+{
+    const struct json_node *first = json_first(r->report, "recipients");
+    struct key_id id;
+    uint32_t number;
+
+    (void)why;
+    if (!json_is_text(r->settings, "format", EDGE_FORMAT_CLUSTER)) {
+        return false;
+    }
+    if (first == NULL) {
+        first = json_first(r->settings, "recipients");
+    }
+    id = key_id_of_recipient(json_text_or(first, "", ""));
+    if (strcmp(id.text, r->key->id.text) != 0) {
+        r->key->id = id;
+        r->key->is_lost =
+            id.text[0] != '\0' &&
+            cluster_recipient_find(r->key->store, id.text, &number) ==
+                EDGE_KEY_MAYBE_LOST;
+    }
+    return r->key->is_lost;
+}
+
 static const struct alarm_kind data_lost_alarm ALARM_IS_ADVICE = {
     "device-data-lost",
     "A device has reported in the last day that it lost data.",
@@ -337,6 +374,12 @@ static const struct alarm_kind settings_ignored_alarm = {
     "A device ignores settings that were changed after its enrolment.",
     "Enrol the device with the new code, or repeat godwit edge enroll with its "
     "old settings. If nobody changed them, check the audit log."};
+static const struct alarm_kind key_lost_alarm = {
+    "device-key-lost",
+    "A device seals its objects to a key that was lost with the root key, so "
+    "nobody can read them.",
+    "Enrol the device again with a new code from godwit edge enroll. If you "
+    "find the lost root key, add it as a second line to DATA/master.key."};
 static const struct alarm_kind parcel_failed_alarm = {
     "device-parcel-failed",
     "A device has refused a parcel, or cannot store its files.",
@@ -371,6 +414,7 @@ static const struct trouble {
      .reason = "delivery_error",
      .alarm = &cannot_deliver_alarm},
     {.test = has_foreign_policy, .alarm = &policy_unknown_alarm},
+    {.test = seals_to_lost_key, .alarm = &key_lost_alarm},
     {.test = cannot_redact, .alarm = &cannot_redact_alarm},
     {.test = cannot_keep, .alarm = &cannot_keep_alarm},
     {.test = has_endless_trigger, .alarm = &trigger_endless_alarm},
@@ -430,12 +474,13 @@ static void note_device(const struct trouble *t, const struct reported *r,
 }
 
 static void note_troubles(struct meta *m, const struct meta_device *d,
-                          struct affected *affected)
+                          struct known_key *key, struct affected *affected)
 {
     struct json_tree *report = json_tree_of(d->report);
     struct json_tree *settings = json_tree_of(d->settings);
     struct json_tree *holdings = NULL;
-    struct reported r = {.meta = m,
+    struct reported r = {.key = key,
+                         .meta = m,
                          .device = d,
                          .settings = json_tree_root(settings),
                          .report = json_tree_root(report)};
@@ -460,12 +505,13 @@ static int read_reports(struct store *store, struct affected *affected,
                         uint64_t *total)
 {
     struct device_walk walk = device_walk(store->meta, NULL);
+    struct known_key key = {.store = store};
     const struct meta_device *d;
 
     walk.local = true;
     for (; (d = device_walk_next(&walk)) != NULL; ++*total) {
         if (d->state == META_DEVICE_ENROLLED && d->report != NULL) {
-            note_troubles(store->meta, d, affected);
+            note_troubles(store->meta, d, &key, affected);
         }
     }
     return device_walk_close(&walk);

@@ -13,6 +13,7 @@
 #include "gateway/admin/privacy/root_loss.h"
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
+#include "meta/tables/devices/meta_device.h"
 #include "meta/tables/keys/meta_retired.h"
 #include "meta/tables/users/meta_user.h"
 #include "store/erase/cleanness.h"
@@ -109,6 +110,18 @@ static int show_root(struct request *r, struct json_writer *w, struct err *err)
     return rc;
 }
 
+static void warn_of_devices(struct request *r)
+{
+    struct meta_fleet fleet = {0};
+
+    if (meta_fleet_local(r->store->meta, 0, &fleet, NULL) != 0 ||
+        fleet.devices > 0) {
+        notices_add(r,
+                    "each device with --seal cluster seals to the lost key "
+                    "until you enrol it again; godwit status names them");
+    }
+}
+
 static int replace_lost_root(struct request *r, const struct command_actor *by,
                              struct err *err)
 {
@@ -125,7 +138,11 @@ static int replace_lost_root(struct request *r, const struct command_actor *by,
                      (const char *)loss.data);
     }
     buf_free(&loss);
-    return rc == 0 ? root_replace_lost(r->store, by, err) : rc;
+    rc = rc == 0 ? root_replace_lost(r->store, by, err) : rc;
+    if (rc == 0) {
+        warn_of_devices(r);
+    }
+    return rc;
 }
 
 /* The mirror's earlier states are under the old key, which may have leaked. */

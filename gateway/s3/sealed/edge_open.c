@@ -14,8 +14,6 @@
 #include "store/keys/master_keys.h"
 #include "store/store.h"
 
-#define INFO "godwit cluster recipient 1"
-
 /* A segment's root: a device seals many objects by one. */
 struct edge_opener {
     struct store *store;
@@ -27,27 +25,13 @@ struct edge_opener {
 
 /* ---- the cluster's identities ---- */
 
-/* *@number 0: the newest, whose number is given. */
-static int identity(struct store *store, uint32_t *number,
-                    struct seal_identity *out, struct err *err)
-{
-    uint8_t key[MASTER_KEY];
-    int rc = master_keys_derive(store, MASTER_S3, number, true, INFO, key, err);
-
-    if (rc == 0) {
-        seal_identity_from(key, out);
-        mem_wipe(key, sizeof key);
-    }
-    return rc;
-}
-
 int edge_open_recipient(struct store *store, char out[SEAL_RECIPIENT_TEXT],
                         struct err *err)
 {
     struct seal_identity own;
     struct seal_recipient r;
     uint32_t newest = 0;
-    int rc = identity(store, &newest, &own, err);
+    int rc = cluster_recipient_identity(store, &newest, &own, err);
 
     if (rc == 0) {
         seal_identity_recipient(&own, &r);
@@ -55,36 +39,6 @@ int edge_open_recipient(struct store *store, char out[SEAL_RECIPIENT_TEXT],
         mem_wipe(&own, sizeof own);
     }
     return rc;
-}
-
-/* Finds the version of the master key whose recipient is in the list @ids. */
-static enum edge_key_state find_version(struct store *store, const char *ids,
-                                        uint32_t *number)
-{
-    enum edge_key_state state = EDGE_KEY_FOREIGN;
-
-    *number = 0; /* The first turn replaces this by the newest number. */
-    do {
-        struct seal_identity own;
-        struct seal_recipient r;
-        uint8_t key[MASTER_KEY];
-
-        if (master_keys_derive_own(store, number, INFO, key, NULL) != 0) {
-            if (*number == 0) {
-                return EDGE_KEY_UNAVAILABLE;
-            }
-            state = EDGE_KEY_MAYBE_LOST;
-            continue;
-        }
-        seal_identity_from(key, &own);
-        seal_identity_recipient(&own, &r);
-        mem_wipe(key, sizeof key);
-        mem_wipe(&own, sizeof own);
-        if (key_id_is_in(key_id_of(&r), ids)) {
-            return EDGE_KEY_HELD;
-        }
-    } while (--*number > 0);
-    return state;
 }
 
 static enum edge_key_state find_version_of_header(struct store *store,
@@ -100,7 +54,7 @@ static enum edge_key_state find_version_of_header(struct store *store,
         text_hex(h->recipients[i], SEAL_RECIPIENT_ID, id.text);
         key_id_append(&ids, id);
     }
-    state = find_version(store, (const char *)ids.data, number);
+    state = cluster_recipient_find(store, (const char *)ids.data, number);
     buf_free(&ids);
     return state;
 }
@@ -109,7 +63,7 @@ enum edge_key_state edge_open_key_state(struct store *store, const char *ids)
 {
     uint32_t number;
 
-    return find_version(store, ids, &number);
+    return cluster_recipient_find(store, ids, &number);
 }
 
 int edge_open_identity(struct store *store, const void *header, size_t len,
@@ -129,7 +83,9 @@ int edge_open_identity(struct store *store, const void *header, size_t len,
     if (find_version_of_header(store, &h, &number) != EDGE_KEY_HELD) {
         return err_set(err, ERR_DENIED, KEY_ID_MISSING);
     }
-    return identity(store, &number, out, err) == 0 ? 0 : ERR_UNAVAILABLE;
+    return cluster_recipient_identity(store, &number, out, err) == 0
+               ? 0
+               : ERR_UNAVAILABLE;
 }
 
 bool edge_open_names_cluster(struct store *store, const void *header,

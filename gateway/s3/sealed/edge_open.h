@@ -1,10 +1,7 @@
 /* edge_open.h: what devices seal to the cluster, opened as it arrives.
  *
  * A device that was enrolled with `--seal cluster` seals to the cluster's own
- * recipient, an X25519 key that follows from the master key "s3":
- *
- *     private key = HKDF-SHA256(master key, "godwit cluster recipient 1")
- *
+ * recipient, a key that follows from the master key "s3" (cluster_recipient.h),
  * so each server that can open SSE-S3 has it, and it stands nowhere. New
  * devices are told that of the newest number; those of all numbers open. What
  * comes is opened in memory and stored as its bucket has it, or else as SSE-S3,
@@ -24,6 +21,7 @@
 #include "crypto/seal/seal_key.h"
 #include "meta/command/command.h"
 #include "store/documents/s3_xml.h"
+#include "store/keys/cluster_recipient.h"
 
 struct buf;
 struct edge_opener;
@@ -33,20 +31,10 @@ struct meta_upload;
 struct request;
 struct sse;
 
-/* How the settings of a device say that it is one of these. */
-#define EDGE_FORMAT_CLUSTER "cluster"
-
 /* To whom a device seals from now on. Errors of master_keys_check. */
 int edge_open_recipient(struct store *store, char out[SEAL_RECIPIENT_TEXT],
                         struct err *err);
 
-enum edge_key_state {
-    EDGE_KEY_HELD,
-    EDGE_KEY_FOREIGN, /* the catalogue has no such key */
-    /* It is none of the readable keys, but some were lost with a root key. */
-    EDGE_KEY_MAYBE_LOST,
-    EDGE_KEY_UNAVAILABLE, /* this server cannot read its keys now */
-};
 /* Tells whether this store has one of the keys in the list @ids
  * (fleet/key_id.h), even if that is disabled. It does not wait. */
 enum edge_key_state edge_open_key_state(struct store *store, const char *ids);

@@ -279,10 +279,13 @@ def test_a_backlog_waits_for_a_lost_root_key(make_device, old):
     old.flags += ["--master-key", "none"]
     old.start()
     del old.flags[-2:]
-    cli(old, "kms", "root", "rotate", "--accept-loss")
+    assert "enrol it again" in old.cli("kms", "root", "rotate", "--accept-loss", "--ca", old.tls_ca, text=True).stderr
     d.code()  # The device still reports the lost key, but its settings now have another.
     flush_keeps(d, 3)
+    util.eventually(lambda: b"device-key-lost" in
+                    old.cli("status", "--json", "--ca", old.tls_ca, check=False).stdout)
     key_file.write_text(key_file.read_text() + lost)
     old.restart()
     d.flush()
     assert stored(d) == BACKLOG
+    assert b"device-key-lost" not in old.cli("status", "--json", "--ca", old.tls_ca, check=False).stdout
