@@ -52,7 +52,8 @@ static const struct config_row table[] = {
              "\"2026-11-23 14:05\". A time without UTC or an offset is local."),
     CLI_FLAG("incomplete", incomplete,
              "restore: with --until, go back even if data of that time is "
-             "gone. With --from-drives, go on although mirrors are missing."),
+             "gone, or the copy does not cover that time. With --from-drives, "
+             "go on although mirrors are missing."),
     CLI_FLAG("revive-users", revive_users,
              "restore: also undo later changes to users, groups, devices, keys "
              "and all other access rights. Removed keys and former secrets "
@@ -523,25 +524,39 @@ static int sure(const struct options *o, const char *what, struct err *err)
     return rc;
 }
 
+static void describe_lead(const struct prospect *mirror, struct err *out)
+{
+    const char *remedy = "restore --from-drives brings that back";
+    char made[40];
+
+    if (mirror->order == COPY_IS_NEITHER) {
+        remedy =
+            "in another partition this catalogue is ahead, so neither copy has "
+            "all writes";
+    }
+    err_set(out, ERR_PRECONDITION,
+            "this catalogue ends with log entry %llu, but the mirror on the "
+            "drives reaches entry %llu, of %s UTC; %s",
+            (unsigned long long)mirror->lead.rival_entry,
+            (unsigned long long)mirror->lead.entry,
+            cli_time(mirror->lead.as_of_ms, made), remedy);
+    if (mirror->lead.partition > 0) {
+        err_wrap(out, ERR_PRECONDITION, "partition %u", mirror->lead.partition);
+    }
+}
+
 static int confirm_recovery(const struct meta_rebuild *r, const char *report,
                             struct err *err)
 {
     const struct options *o = r->arg;
     const struct sight *s = &o->sight;
     struct err loss = {{0}};
-    char made[40];
 
     if (s->foreign.text[0] != '\0') {
         return err_set(err, ERR_MISMATCH, "%s", s->foreign.text);
     }
     if (s->mirror.newer) {
-        err_set(&loss, ERR_PRECONDITION,
-                "this catalogue ends with log entry %llu, but the mirror on "
-                "the drives reaches entry %llu, of %s UTC; restore "
-                "--from-drives brings that back",
-                (unsigned long long)s->own.last.index,
-                (unsigned long long)s->mirror.entry,
-                cli_time(s->mirror.as_of_ms, made));
+        describe_lead(&s->mirror, &loss);
     } else if (s->mirror.status != 0 &&
                (s->unseen.text[0] != '\0' ||
                 (r->behind && s->mirror.status == ERR_DENIED))) {

@@ -473,6 +473,11 @@ static const struct wording {
     [REMEDY_RESTORE_BACKUP] = {.then = advise_backup},
     [REMEDY_USE_OTHER_SERVER] = {.say = "Continue on another server, which has "
                                         "a better copy of the catalogue."},
+    [REMEDY_COMBINE_MIRRORS] =
+        {.say = "No catalogue is the newest, because each has writes in some "
+                "partition that another lacks. Their mirrors can be combined: "
+                "run godwit diagnose again, and name the other servers' drives "
+                "with --other-drive."},
     [REMEDY_NAME_DRIVES] =
         {.say =
              "Other servers may have later writes: name all their drives with "

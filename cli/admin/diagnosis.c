@@ -39,6 +39,9 @@ enum fact {
     /* One finding: */
     HERE = 1 << 27, /* it concerns this server, or the whole store */
     ALARM = 1 << 28,
+    /* Each catalogue that is left lacks writes of another, and nobody has named
+     * the drives, whose mirrors may have them all. */
+    NONE_NEWEST = 1 << 29,
 };
 
 /* This matches every finding that is more than advice. */
@@ -106,6 +109,7 @@ static const struct rule {
     {NULL, BACKUP_NEWEST | BACKUP_LOCKED, 0, OF_CATALOGUE,
      REMEDY_PASS_BACKUP_KEY},
     {NULL, BACKUP_NEWEST, 0, OF_CATALOGUE, REMEDY_RESTORE_BACKUP},
+    {NULL, NONE_NEWEST, 0, OF_CATALOGUE, REMEDY_COMBINE_MIRRORS},
     {NULL, BEST_ELSEWHERE, 0, OF_CATALOGUE, REMEDY_USE_OTHER_SERVER},
     {NULL, MIRROR_NEWER | MIRROR_WHOLE, 0, OF_CATALOGUE, REMEDY_RESTORE_MIRROR},
     {NULL, MIRROR_NEWER | MIRRORS_UNNAMED, 0, OF_CATALOGUE, REMEDY_NAME_DRIVES},
@@ -139,16 +143,24 @@ struct census {
     bool others_run;
 };
 
-static bool is_further(const struct survivor_end *a,
-                       const struct survivor_end *b)
+static bool is_candidate(const struct inspected_server *server)
 {
-    if (a->era != b->era) {
-        return a->era > b->era;
+    const struct sight *s = &server->sight;
+
+    return !server->is_ignored && s->state == SIGHT_SOUND &&
+           s->own.voters > 0 && !s->diverged;
+}
+
+/* Returns true if another catalogue has writes that @best lacks. */
+static bool is_contested(const struct evidence *e, const struct sight *best)
+{
+    for (size_t i = 0; i < e->server_count; i++) {
+        if (is_candidate(&e->servers[i]) &&
+            (store_sight_order(&e->servers[i].sight, best) & COPY_IS_NEWER)) {
+            return true;
+        }
     }
-    if (a->last.term != b->last.term) {
-        return a->last.term > b->last.term;
-    }
-    return a->last.index > b->last.index;
+    return false;
 }
 
 static struct census take_census(const struct evidence *e)
@@ -165,8 +177,8 @@ static struct census take_census(const struct evidence *e)
         if (i > 0 && json_u64_or(server->status, "catalogue.leader", 0) != 0) {
             c.led = server;
         }
-        if (s->state == SIGHT_SOUND && s->own.voters > 0 && !s->diverged &&
-            (c.best == NULL || is_further(&s->own, &c.best->own))) {
+        if (is_candidate(server) &&
+            (c.best == NULL || store_sight_order(s, c.best) == COPY_IS_NEWER)) {
             c.best = s;
         }
     }
@@ -306,12 +318,14 @@ static unsigned backup_facts(const struct evidence *e, uint64_t rival_era,
                              uint64_t rival_entry)
 {
     const struct meta_backup_info *b = e->backup;
+    const struct copy_reach rival = {.era = rival_era, .index = rival_entry};
+    struct copy_reach reach;
 
     if (b == NULL || e->backup_status == ERR_MISMATCH) {
         return 0;
     }
-    return when(b->era > rival_era ||
-                    (b->era == rival_era && b->applied > rival_entry),
+    reach = (struct copy_reach){.era = b->era, .index = b->applied};
+    return when(copy_order_of(&reach, &rival, 1) == COPY_IS_NEWER,
                 BACKUP_NEWEST) |
            when(e->backup_status != 0, BACKUP_LOCKED);
 }
@@ -346,6 +360,8 @@ static unsigned newest_copy_facts(const struct evidence *e,
     }
     if (left != NULL) {
         return CATALOGUE_LEFT | when(left != s, BEST_ELSEWHERE) |
+               when(e->other_drive_count == 0 && is_contested(e, left),
+                    NONE_NEWEST) |
                backup_facts(e, left->own.era, left->own.last.index);
     }
     return backup_facts(e, 0, 0);

@@ -414,7 +414,7 @@ int going_back_add(struct going_back *g, const char *dir, bool is_present,
                    struct err *err)
 {
     struct visit v = {.dir = dir, .is_present = is_present, .continues = true};
-    uint64_t erased = g->erased;
+    uint64_t erased = g->erased, added = g->added;
     int rc = 0;
 
     CHECK(g->partitions > 0);
@@ -426,6 +426,12 @@ int going_back_add(struct going_back *g, const char *dir, bool is_present,
         rc = visit_partition(g, &v, i, err);
     }
     g->erased = erased > g->erased ? erased : g->erased;
+    /* An older catalogue lacks the data of the added versions too. */
+    if (v.collected > 0 && g->giver != NULL &&
+        survivor_includes(g->giver, dir, g->partitions)) {
+        v.collected = 0;
+    }
+    g->giver = g->added > added ? dir : g->giver;
     g->collected = v.collected > g->collected ? v.collected : g->collected;
     g->compared = g->compared || (rc == 0 && v.continues);
     return rc;
@@ -468,6 +474,11 @@ void going_back_print(const struct going_back *g, struct buf *out)
     if (!g->is_choice) {
         return;
     }
+    if (g->window != WINDOW_COVERS) {
+        buf_str(out,
+                "This copy does not cover that time, so changes from before it "
+                "may be undone too.\n");
+    }
     print_count(out,
                 "Objects, parts or shared chunks of that time whose data has "
                 "already been deleted",
@@ -508,7 +519,14 @@ int going_back_judge(const struct going_back *g, bool incomplete,
             "unreadable, because the %s has changed: choose a later time",
             g->moved ? "layout of the drives" : "root key");
     }
-    if (!incomplete && g->cut_short) {
+    if (!incomplete && g->window == WINDOW_HAS_GAP) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "--until: this copy of the catalogue has a gap around that time, "
+            "so it may lack earlier changes: choose another time or another "
+            "copy, or add --incomplete to accept the state before the gap");
+    }
+    if (!incomplete && g->window == WINDOW_MEMBER_LAGGED) {
         return err_set(
             err, ERR_PRECONDITION,
             "--until: this server's mirror breaks off before that time, so it "

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "meta/restore/window.h"
 
 struct err;
 
@@ -24,7 +25,7 @@ struct going_back {
     unsigned partitions;
     bool is_choice;
     bool is_member; /* of a cluster, which the earlier state may predate */
-    bool cut_short; /* the source may lack changes from before the moment */
+    enum window_verdict window;
     /* The results, which start zeroed: */
     uint64_t added, buckets;      /* later ones that were carried over */
     uint64_t namesakes, disowned; /* as in carry_namesakes */
@@ -41,17 +42,19 @@ struct going_back {
     /* Private: */
     uint64_t steps, partial;
     bool was_refused;
+    const char *giver; /* the last catalogue from which versions were added */
 };
 
 /* Compares with the catalogue in @dir. Its locks count if it continues the
  * earlier state, or if it @is_present and has changes which that state lacks.
- * Returns ERR_NOT_FOUND if it cannot be opened. */
+ * It keeps @dir until the last call. Returns ERR_NOT_FOUND if it cannot be
+ * opened. */
 int going_back_add(struct going_back *g, const char *dir, bool is_present,
                    struct err *err);
 /* Appends lines for the operator. */
 void going_back_print(const struct going_back *g, struct buf *out);
 /* Returns ERR_PRECONDITION, with the reason, if the restore must not be done.
- * With @incomplete, data that is gone is no reason. */
+ * With @incomplete, neither a gap nor data that is gone is a reason. */
 int going_back_judge(const struct going_back *g, bool incomplete,
                      struct err *err);
 void going_back_free(struct going_back *g);

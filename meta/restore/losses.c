@@ -390,19 +390,16 @@ static bool add_rules(void *arg, sqlite3_stmt *row)
     return !loses || add_row(arg, row);
 }
 
-static void add_if_freed(struct sum *s, uint64_t body, const char *name)
+static void add_without_data(void *arg, enum unreadable_cause cause,
+                             const char *name)
 {
-    bool freed = false;
+    struct losses *l = arg;
+    const struct sum freed = {.count = &l->freed_count,
+                              .names = &l->freed_names};
+    const struct sum moved = {.count = &l->moved_count,
+                              .names = &l->moved_names};
 
-    if (s->status == 0) {
-        s->status =
-            unreadable_is_freed(s->newer, s->backup, body, &freed, s->err);
-    }
-    if (freed) {
-        add_name(&(struct sum){.count = &s->all->freed_count,
-                               .names = &s->all->freed_names},
-                 name);
-    }
+    add_name(cause == UNREADABLE_SHARDS_MOVED ? &moved : &freed, name);
 }
 
 /* Counts a version unless it is erased again before anybody can list it. */
@@ -421,9 +418,11 @@ static bool add_unless_erased(void *arg, sqlite3_stmt *row)
     bool erased = query_next(&q);
 
     query_close(&q);
-    if (!erased) {
-        add_if_freed(s, column_u64(row, BODY),
-                     (const char *)sqlite3_column_text(row, PATH));
+    if (!erased && s->status == 0) {
+        s->status = unreadable_check_deleted(
+            &s->all->unreadable, s->newer, s->backup, column_u64(row, BODY),
+            (const char *)sqlite3_column_text(row, PATH), add_without_data,
+            s->all, s->err);
     }
     return erased || add_row(arg, row);
 }
@@ -526,6 +525,10 @@ bool losses_print(const struct losses *l, struct buf *out)
     }
     print_sum("those of them whose data has already been freed", l->freed_count,
               &l->freed_names, out);
+    print_sum(
+        "those of them that may be unreadable, because their shards have "
+        "moved to other drives",
+        l->moved_count, &l->moved_names, out);
     if (l->unreadable.lacks_root_key) {
         buf_str(out,
                 "  The root key was replaced. Pass the earlier one with "
@@ -548,5 +551,6 @@ void losses_free(struct losses *l)
         buf_free(&l->unreadable_names[i]);
     }
     buf_free(&l->freed_names);
+    buf_free(&l->moved_names);
     unreadable_free(&l->unreadable);
 }

@@ -23,8 +23,8 @@ struct losses {
     uint64_t count[LOSS_KINDS];
     struct buf names[LOSS_KINDS]; /* the first few */
     /* Of the versions that are listed again, those without their data. */
-    uint64_t freed_count;
-    struct buf freed_names;
+    uint64_t freed_count, moved_count;
+    struct buf freed_names, moved_names;
     struct unreadable unreadable;
     uint64_t unreadable_count[UNREADABLE_CAUSES];
     struct buf unreadable_names[UNREADABLE_CAUSES];

@@ -30,6 +30,7 @@
 #include "meta/raft/raft_snapshot.h"
 #include "meta/read/meta_internal.h"
 #include "meta/restore/backup_root.h"
+#include "meta/restore/copy_order.h"
 #include "meta/restore/first_log.h"
 #include "meta/restore/going_back.h"
 #include "meta/restore/lost_revocations.h"
@@ -40,6 +41,7 @@
 #include "meta/restore/revoked.h"
 #include "meta/restore/source.h"
 #include "meta/restore/survey.h"
+#include "meta/restore/window.h"
 #include "meta/tables/history/meta_last_backup.h"
 #include "meta/tables/history/meta_timeline.h"
 
@@ -66,7 +68,7 @@ struct sequel {
     const char *dir; /* of a log; NULL: in @source */
     const struct meta_source *source;
     uint64_t until_ms, *as_of_ms; /* as in replay_source */
-    bool *passed;
+    enum replay_end *end;
 };
 
 /* Bring the database at @path up to the end of @sequel. */
@@ -89,7 +91,7 @@ static int replay(const char *path, struct sequel sequel, unsigned partition,
         rc = sequel.dir != NULL
                  ? replay_log(&apply, sequel.dir, true, entries, err)
                  : replay_source(&apply, sequel.source, sequel.until_ms,
-                                 entries, sequel.as_of_ms, sequel.passed, err);
+                                 entries, sequel.as_of_ms, sequel.end, err);
     }
     if (rc == 0) {
         rc = meta_apply_commit(&apply, err);
@@ -194,9 +196,11 @@ struct making {
     uint64_t
         as_of_ms[META_PARTITIONS_MAX]; /* each has the changes up to then */
     struct era_used used[META_PARTITIONS_MAX];
-    uint64_t applied[META_PARTITIONS_MAX];
-    bool passed[META_PARTITIONS_MAX]; /* as in replay_source */
-    bool has_later, has_erasures;     /* as in struct era_start */
+    struct copy_reach reach[META_PARTITIONS_MAX];
+    /* These two are as in struct window_query. */
+    enum replay_end ends[META_PARTITIONS_MAX];
+    uint64_t next_changes[META_PARTITIONS_MAX];
+    bool has_later, has_erasures; /* as in struct era_start */
     struct undone undone;
 };
 
@@ -213,7 +217,7 @@ static int inspect_database(struct meta_rebuild *r, struct making *m,
         return rc;
     }
     rc = meta_state_get(&db, &state, err);
-    m->applied[partition] = state.applied;
+    m->reach[partition].index = state.applied; /* it grows across eras too */
     if (rc == 0 && partition == 0) {
         r->applied = state.applied;
         rc = check_owner(r, &db, &m->address, err);
@@ -464,11 +468,16 @@ static int fill_from_source(struct meta_rebuild *r, struct making *m,
         .source = r->source,
         .until_ms = r->until_ms != 0 ? r->until_ms : UINT64_MAX,
         .as_of_ms = &m->as_of_ms[partition],
-        .passed = &m->passed[partition]};
+        .end = &m->ends[partition]};
     int rc = r->source->base(r->source->arg, partition, sequel.until_ms, path,
                              sequel.as_of_ms, err);
 
     r->partitions = r->source->partitions;
+    m->next_changes[partition] = UINT64_MAX;
+    if (rc == 0 && r->source->next_change != NULL) {
+        m->next_changes[partition] =
+            r->source->next_change(r->source->arg, partition);
+    }
     return rc == 0 ? replay(path, sequel, partition, &r->log_unread, err) : rc;
 }
 
@@ -603,20 +612,20 @@ static bool is_own(const struct survey *s, const char *dir)
            (s->newest != NULL && strcmp(dir, s->newest) == 0);
 }
 
-/* A member that was down at the moment has either not returned, or may have got
- * a whole copy in place of the entries that it missed. Before the cluster was
- * founded, there was nothing to miss. */
-static bool is_cut_short(const struct meta_rebuild *r, const struct making *m,
-                         const struct making *newest)
+static enum window_verdict check_window(const struct meta_rebuild *r,
+                                        const struct making *m,
+                                        const struct making *newest)
 {
-    bool any = false, gap = false;
-
-    for (unsigned i = 0; i < r->partitions; i++) {
-        any = any || m->passed[i];
-        gap = gap || (!m->passed[i] && newest->applied[i] > m->applied[i]);
-    }
-    return r->source->may_lag && strcmp(m->address, ALONE) != 0 &&
-           (gap || !any);
+    return window_find(
+        &(struct window_query){.source = r->source,
+                               .until_ms = r->until_ms,
+                               .is_clustered = strcmp(m->address, ALONE) != 0,
+                               .ends = m->ends,
+                               .reach = m->reach,
+                               .next_changes = m->next_changes,
+                               .newest = newest->dir,
+                               .present = r->dir,
+                               .newest_reach = newest->reach});
 }
 
 /* The survey reports the catalogues here that cannot be read. */
@@ -728,14 +737,16 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
         if (status != 0) { /* that may be why a backup is needed */
             buf_printf(&s->report, "The mirror cannot be read: %s\n", why.text);
         }
-        r->mirror_read = status == 0 && n->rebuild.applied >= r->applied;
+        r->mirror_read =
+            status == 0 && copy_order_of(n->making.reach, m->reach,
+                                         r->partitions) != COPY_IS_OLDER;
         if (!r->mirror_read) {
             remove_made(n->making.dir, n->rebuild.partitions);
         }
     }
     s->newest = back || r->mirror_read ? n->making.dir : NULL;
     if (rc == 0 && r->from != NULL) {
-        g.cut_short = back && is_cut_short(r, m, &n->making);
+        g.window = back ? check_window(r, m, &n->making) : WINDOW_COVERS;
         rc = go_back(r, s, &g, err);
         m->has_later = g.added > 0;
     }
@@ -771,8 +782,12 @@ static int build(struct meta_rebuild *r, struct making *m, struct err *err)
 {
     struct survey s = {
         .made = m->dir, .keys = r->keys, .used = m->used, .undone = &m->undone};
-    int rc = fill(r, m, err);
+    int rc;
 
+    if (r->until_ms != 0 && r->incomplete) {
+        window_admit(r->source, &r->until_ms, &s.report);
+    }
+    rc = fill(r, m, err);
     s.partitions = r->partitions;
     m->undone =
         (struct undone){.span = r->readings_span, .as_of_ms = r->made_ms};

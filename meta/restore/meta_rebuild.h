@@ -68,7 +68,7 @@ struct meta_rebuild {
     bool mirror_read; /* Output: @mirror was read, and is not older. */
     /* Unless 0, the @source is read only up to this time. The rebuild then
      * fails with ERR_PRECONDITION, after @confirm, where going_back.h says so.
-     */
+     * With @incomplete, a time before the source's beginning is moved there. */
     uint64_t until_ms;
     bool incomplete;               /* as in going_back_judge */
     bool revives_users;            /* see revoked.h */

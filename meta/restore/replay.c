@@ -11,6 +11,7 @@
 #include "meta/raft/raft_entry.h"
 #include "meta/raft/raft_log.h"
 #include "meta/raft/raft_snapshot.h"
+#include "meta/restore/cutoff.h"
 #include "meta/restore/source.h"
 
 #define BATCH_BYTES (4u << 20)
@@ -61,41 +62,17 @@ static int replay_entry(void *arg, const struct raft_log_entry *e,
     return rc;
 }
 
-/* Returns the latest time that a command of @e carries, or 0 if none does. */
-static uint64_t date_of(const struct raft_log_entry *e)
-{
-    struct command_batch batch = {0};
-    struct command_bytes bytes;
-    struct command_clock vote;
-    struct command c;
-    uint64_t ms = 0;
-
-    if (e->type == RAFT_ENTRY_COMMAND &&
-        command_batch_open(&batch, e->data, e->len, NULL) == 0) {
-        while (command_batch_next(&batch, &bytes) &&
-               command_decode(bytes.p, bytes.len, &c, NULL) == 0) {
-            if (c.type == COMMAND_CLOCK_FOLLOW &&
-                COMMAND_NEXT(&c.as_CLOCK_FOLLOW.votes, &vote)) {
-                c.time_ms = vote.time_ms;
-            }
-            ms = c.time_ms > ms ? c.time_ms : ms;
-        }
-    }
-    return ms;
-}
-
-/* Of the entries that arrived after the moment, finds the last that was made by
- * then. The first that was made later ends the search. */
-static int find_last(void *arg, const struct raft_log_entry *e,
+static int find_last(void *cutoff, const struct raft_log_entry *e,
                      uint64_t logged_ms, struct err *err)
 {
-    struct replay *r = arg;
-    uint64_t ms = logged_ms > r->until_ms ? date_of(e) : 0;
+    struct cutoff *c = cutoff;
+    struct entry_dates dates = {.proposed_ms = 0};
 
     (void)err;
-    r->ended = ms > r->until_ms;
-    r->last = ms != 0 && !r->ended ? e->index : r->last;
-    return r->ended ? ERR_CLOSED : 0;
+    if (logged_ms > c->until_ms) { /* the others need not be decoded */
+        dates = cutoff_dates_of(e);
+    }
+    return cutoff_add(c, e->index, logged_ms, dates) ? 0 : ERR_CLOSED;
 }
 
 static int replay_dated(void *arg, const struct raft_log_entry *e,
@@ -114,27 +91,34 @@ static int replay_dated(void *arg, const struct raft_log_entry *e,
 
 int replay_source(struct meta_apply *apply, const struct meta_source *source,
                   uint64_t until_ms, uint64_t *entries, uint64_t *as_of_ms,
-                  bool *passed, struct err *err)
+                  enum replay_end *end, struct err *err)
 {
     struct replay r = {.apply = apply,
                        .commits = true,
                        .as_of_ms = *as_of_ms,
                        .until_ms = until_ms};
+    struct cutoff cutoff = {.until_ms = until_ms};
     uint64_t after = apply->state.applied;
-    int rc = source->may_lag && until_ms != UINT64_MAX
-                 ? source->entries(source->arg, apply->partition, after,
-                                   find_last, &r, err)
-                 : 0;
+    int rc = 0;
 
-    if (rc == 0 || r.ended) {
-        r.ended = false;
-        rc = source->entries(source->arg, apply->partition, after, replay_dated,
-                             &r, err);
+    if (source->may_lag && until_ms != UINT64_MAX) {
+        rc = source->entries(source->arg, apply->partition, after, find_last,
+                             &cutoff, err);
     }
+    if (rc != 0 && rc != ERR_CLOSED) {
+        return rc;
+    }
+    r.last = cutoff.last;
+    rc = source->entries(source->arg, apply->partition, after, replay_dated, &r,
+                         err);
     *entries += r.entries;
     *as_of_ms = r.as_of_ms;
-    *passed = r.ended;
-    return r.ended ? 0 : rc;
+    if (!r.ended) {
+        *end = REPLAY_EXHAUSTED;
+        return rc;
+    }
+    *end = cutoff_is_unsure(&cutoff) ? REPLAY_UNSURE : REPLAY_PASSED;
+    return 0;
 }
 
 static int snapshot_index(const char *dir, uint64_t *out, struct err *err)
@@ -187,6 +171,15 @@ int replay_read_log(const char *dir, uint64_t after, raft_log_entry_fn fn,
     raft_log_close(rc == 0 ? log : NULL);
     return rc == ERR_READ_ONLY ? 0
                                : rc; /* there is no log, and none was made */
+}
+
+int replay_scan_log(const char *dir, raft_log_entry_fn fn, void *arg,
+                    struct err *err)
+{
+    uint64_t after;
+    int rc = snapshot_index(dir, &after, err);
+
+    return rc == 0 ? replay_read_log(dir, after, fn, arg, err) : rc;
 }
 
 int replay_log(struct meta_apply *apply, const char *dir, bool commits,

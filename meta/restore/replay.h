@@ -21,6 +21,9 @@ struct meta_source;
  * files do not change. */
 int replay_read_log(const char *dir, uint64_t after, raft_log_entry_fn fn,
                     void *arg, struct err *err);
+/* The same for all entries after the log's snapshot. */
+int replay_scan_log(const char *dir, raft_log_entry_fn fn, void *arg,
+                    struct err *err);
 /* Applies the entries of the log in @dir that @apply lacks, committed or not,
  * and adds the number of those with commands to *@entries. The log's files do
  * not change. @apply must be in a transaction, and is in one afterwards. With
@@ -29,11 +32,16 @@ int replay_read_log(const char *dir, uint64_t after, raft_log_entry_fn fn,
  * needed. */
 int replay_log(struct meta_apply *apply, const char *dir, bool commits,
                uint64_t *entries, struct err *err);
-/* The same with commits, for the entries of @source that were made by
- * @until_ms. Raises *@as_of_ms to the time of the last one, and sets *@passed
- * to whether a later one follows. */
+
+enum replay_end {
+    REPLAY_EXHAUSTED, /* the source has no further entry */
+    REPLAY_PASSED,    /* the next entry was made after the moment */
+    REPLAY_UNSURE,    /* the next entries may be older than the moment */
+};
+/* Like replay_log with commits, for the entries of @source that were made by
+ * @until_ms (cutoff.h). Raises *@as_of_ms to the time of the last one. */
 int replay_source(struct meta_apply *apply, const struct meta_source *source,
                   uint64_t until_ms, uint64_t *entries, uint64_t *as_of_ms,
-                  bool *passed, struct err *err);
+                  enum replay_end *end, struct err *err);
 
 #endif

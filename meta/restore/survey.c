@@ -18,6 +18,7 @@ struct visit {
     struct lost_catalogue *lost;
     struct losses losses;
     bool foreign, empty, continues;
+    bool is_superseded;
     struct err trouble; /* the first */
 };
 
@@ -75,10 +76,13 @@ static void compare(struct survey *s, struct visit *v, unsigned partition,
         v->lost->evidence == LOST_DESCENDS) {
         undone_narrow(s->undone, &old->db);
     }
+    v->continues |= continues;
+    if (v->is_superseded) {
+        return;
+    }
     note(v, losses_add_unreadable(&v->losses, partition, &old->db, made, &err),
          &err);
     if (continues) {
-        v->continues = true;
         note(v, losses_add(&v->losses, partition, &old->db, made, &err), &err);
     }
 }
@@ -157,17 +161,35 @@ static void report(struct survey *s, const struct visit *v)
     buf_free(&lines);
 }
 
+/* The new catalogue has got locked versions and removals from the newest
+ * survivor. Compared with an older one, these would look like changes that the
+ * restore undoes. So the losses are only listed for the newest. */
+static bool is_superseded(const struct survey *s, const char *dir)
+{
+    if (s->witness != NULL &&
+        survivor_includes(s->witness, dir, s->partitions)) {
+        return true;
+    }
+    return s->newest != NULL && dir != s->newest &&
+           survivor_includes(s->newest, dir, s->partitions) &&
+           !survivor_includes(dir, s->newest, s->partitions);
+}
+
 static void add(struct survey *s, const char *dir, const char *name)
 {
     struct visit v = {.dir = dir,
                       .name = name,
                       .lost = lost_add_catalogue(&s->erasures),
+                      .is_superseded = is_superseded(s, dir),
                       .losses.keys = s->keys};
 
     for (unsigned i = 0; i < s->partitions && !v.foreign; i++) {
         visit_partition(s, &v, i);
     }
     report(s, &v);
+    if (s->witness == NULL && v.continues && v.trouble.text[0] == '\0') {
+        s->witness = mem_strdup(dir);
+    }
     losses_free(&v.losses);
 }
 
@@ -185,4 +207,5 @@ void survey_free(struct survey *s)
 {
     lost_erasures_free(&s->erasures);
     buf_free(&s->report);
+    free(s->witness);
 }

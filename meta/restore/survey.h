@@ -25,6 +25,8 @@ struct survey {
     struct lost_erasures erasures;
     struct buf report;  /* lines for the operator */
     bool found_current; /* a survivor shows what happened after the backup */
+    /* Private: */
+    char *witness; /* the first survivor that has shown that, read in full */
 };
 
 /* Adds what the catalogue in the folder @dir has. What cannot be read is

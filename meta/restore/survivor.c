@@ -181,6 +181,35 @@ bool survivor_continues(struct survivor *s, struct meta_db *other)
                   META_SQL_PASSED);
 }
 
+static int open_partition(struct survivor *s, const char *top,
+                          unsigned partition)
+{
+    char *dir = meta_partition_dir(top, partition);
+    int rc = survivor_open(s, dir, partition, NULL, NULL);
+
+    free(dir);
+    return rc;
+}
+
+bool survivor_includes(const char *top, const char *other, unsigned partitions)
+{
+    bool includes = true;
+
+    for (unsigned i = 0; i < partitions && includes; i++) {
+        struct survivor one, two;
+        if (open_partition(&one, top, i) != 0) {
+            return false;
+        }
+        includes = open_partition(&two, other, i) == 0;
+        if (includes) {
+            includes = survivor_continues(&one, &two.db);
+            survivor_close(&two);
+        }
+        survivor_close(&one);
+    }
+    return includes;
+}
+
 /* ---- without writing ---- */
 
 struct log_reading {

@@ -54,6 +54,9 @@ int survivor_peek(const char *top, unsigned partition,
 bool survivor_is_related(struct survivor *s, struct meta_db *other);
 /* Returns true if the survivor has all changes of @other, and perhaps more. */
 bool survivor_continues(struct survivor *s, struct meta_db *other);
+/* Returns true if the catalogue in the folder @top continues the one in @other,
+ * in all @partitions. Returns false if one of them cannot be opened. */
+bool survivor_includes(const char *top, const char *other, unsigned partitions);
 
 /* For each row of @select in @from, runs @probe in @in with the row's columns
  * after the first as parameters. Calls @found with the row if @probe returns a

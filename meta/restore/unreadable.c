@@ -253,18 +253,24 @@ static int check_body(struct search *s, uint64_t body)
     return query_close(&q);
 }
 
-int unreadable_is_freed(struct meta_db *newer, struct meta_db *backup,
-                        uint64_t body, bool *freed, struct err *err)
+int unreadable_check_deleted(const struct unreadable *u, struct meta_db *newer,
+                             struct meta_db *backup, uint64_t body,
+                             const char *name, unreadable_fn *found, void *arg,
+                             struct err *err)
 {
-    const struct unreadable unchanged = {.group_lost = NULL};
     struct search s = {
-        .store = &unchanged, .newer = newer, .backup = backup, .err = err};
+        .store = u, .newer = newer, .backup = backup, .err = err};
     int rc = check_body(&s, body);
 
-    if (rc == 0) {
-        *freed = s.holds[UNREADABLE_DATA_REPLACED];
+    if (rc != 0) {
+        return rc;
     }
-    return rc;
+    if (s.holds[UNREADABLE_DATA_REPLACED]) {
+        found(arg, UNREADABLE_DATA_REPLACED, name);
+    } else if (s.holds[UNREADABLE_SHARDS_MOVED]) {
+        found(arg, UNREADABLE_SHARDS_MOVED, name);
+    }
+    return 0;
 }
 
 #define VERSIONS_IN(table)                                                   \

@@ -42,9 +42,12 @@ typedef void unreadable_fn(void *arg, enum unreadable_cause cause,
 int unreadable_find(const struct unreadable *u, struct meta_db *newer,
                     struct meta_db *backup, unreadable_fn *found, void *arg,
                     struct err *err);
-/* Sets *@freed if @newer has freed any data of the @body of @backup. */
-int unreadable_is_freed(struct meta_db *newer, struct meta_db *backup,
-                        uint64_t body, bool *freed, struct err *err);
+/* Calls @found once if the data of @body in @backup is gone. That is the body
+ * of the version @name, which was deleted or overwritten in @newer. */
+int unreadable_check_deleted(const struct unreadable *u, struct meta_db *newer,
+                             struct meta_db *backup, uint64_t body,
+                             const char *name, unreadable_fn *found, void *arg,
+                             struct err *err);
 void unreadable_free(struct unreadable *u);
 
 #endif

@@ -258,6 +258,9 @@ static int read_chain(struct place *p, struct seen *s, struct err *err)
     if (c->has_head && (rc = get_label(p, head, NULL, &c->last, err)) == 0) {
         c->made_ms = c->last.written_ms;
         c->complete = s->bases == c->last.bases;
+        for (unsigned i = 0; i < c->last.partitions; i++) {
+            c->first_changes[i] = c->last.points[i].index;
+        }
     }
     if (rc == 0 && !(c->has_head && strcmp(head, s->last) == 0)) {
         rc = get_label(p, s->last, s->version, &c->last, err);

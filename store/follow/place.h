@@ -45,6 +45,8 @@ struct chain {
     uint64_t logs;    /* one more than the highest number of a log piece */
     bool has_gap;     /* a log piece is missing */
     struct piece_label last; /* of its last piece */
+    /* For each partition, the index of the last change before the head. */
+    uint64_t first_changes[META_PARTITIONS_MAX];
 };
 struct chains {
     struct chain *items; /* the caller frees them, even after a failure */

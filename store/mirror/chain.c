@@ -102,6 +102,12 @@ void chain_follow(struct chain *c)
     each_frame(c, add_terms, c, NULL);
 }
 
+struct copy_reach chain_reach(const struct chain *c)
+{
+    return (struct copy_reach){c->head.era, c->terms.last.term,
+                               c->terms.last.index};
+}
+
 /* Reads the first @bytes, which must be there, or all with UINT64_MAX. */
 static bool is_intact(const struct chain *c, const struct listed *s,
                       uint64_t bytes)
@@ -243,6 +249,8 @@ int journal_read_end(const struct mirror_folders *f, const struct listed *s,
         if (journal_frame_next(&ahead, &e) && e.type == JOURNAL_VOID) {
             continue;
         }
+        out->has_jump |=
+            out->last.index != 0 && frame.at.index > out->last.index;
         out->certain = frame.at;
         while (journal_frame_next(&frame, &e)) {
         }

@@ -5,6 +5,7 @@
 #ifndef GODWIT_STORE_MIRROR_CHAIN_H
 #define GODWIT_STORE_MIRROR_CHAIN_H
 
+#include "meta/restore/copy_order.h"
 #include "meta/restore/source.h"
 #include "store/mirror/journal_frame.h"
 #include "store/mirror/stream_reader.h"
@@ -34,6 +35,8 @@ bool chain_has_journal(const struct chain *c, const struct listed *s,
 void chain_bytes(const struct chain *c, uint64_t *base, uint64_t *journals);
 /* Finds how far the journals reach. */
 void chain_follow(struct chain *c);
+/* Returns how far it reaches, once chain_follow has found that. */
+struct copy_reach chain_reach(const struct chain *c);
 /* Reads all fragments, and returns false if any of them is damaged. */
 bool chain_is_intact(const struct chain *c);
 /* Writes the base to the new file @path. Returns ERR_CORRUPT if it is damaged
@@ -51,6 +54,7 @@ struct journal_end {
     /* Before the last frame, which the log itself may never have stored. */
     struct raft_point certain;
     bool is_whole;
+    bool has_jump; /* it leaves out entries that a snapshot has replaced */
 };
 int journal_read_end(const struct mirror_folders *f, const struct listed *s,
                      struct journal_end *out, struct err *err);

@@ -301,15 +301,11 @@ static void progress(void *arg, uint64_t bytes)
     }
 }
 
-/* Raft's rule for the log that is more up to date, within one era. */
 static bool reaches_further(const struct chain *a, const struct chain *b)
 {
-    if (a->head.era != b->head.era) {
-        return a->head.era > b->head.era;
-    }
-    return a->terms.last.term != b->terms.last.term
-               ? a->terms.last.term > b->terms.last.term
-               : a->terms.last.index > b->terms.last.index;
+    const struct copy_reach one = chain_reach(a), other = chain_reach(b);
+
+    return copy_order_of(&one, &other, 1) == COPY_IS_NEWER;
 }
 
 static bool has_server(const struct buf *servers, uint32_t server)
@@ -358,10 +354,9 @@ static unsigned choose(struct mirror_reader *r, unsigned partition,
         if (c.head.made_ms > until_ms) {
             err_set(err, ERR_NOT_FOUND,
                     "the mirror goes back only to %s; older states are deleted "
-                    "after "
-                    "--gc-delay, and by an erasure or a rotation of the root "
-                    "key. A "
-                    "backup or a continuous backup may still have one",
+                    "after --gc-delay, and by an erasure or a rotation of the "
+                    "root key. A backup or a continuous backup may still have "
+                    "one. With --incomplete, you get the oldest state instead",
                     text_iso8601(c.head.made_ms, when));
         } else if (stream_open(&r->folders, c.base, &base, err) != 0 ||
                    (r->reads_bases &&
@@ -447,12 +442,46 @@ static int give_entries(void *arg, unsigned partition, uint64_t after,
     return chain_entries(&r->chain, after, fn, fn_arg, err);
 }
 
+/* Returns the time of the oldest base of @partition that can be opened, or 0.
+ */
+static uint64_t oldest_base_ms(const struct mirror_reader *r,
+                               unsigned partition)
+{
+    const struct listing *all = &r->folders.listing;
+
+    for (size_t i = 0; i < all->count; i++) {
+        const struct listed *s = &all->items[i];
+        struct stream_reader *base;
+        if (s->name.kind == STREAM_BASE && s->finished != 0 &&
+            s->name.partition == partition &&
+            stream_open(&r->folders, s, &base, NULL) == 0) {
+            uint64_t made_ms = stream_head_of(base)->made_ms;
+            stream_reader_free(base);
+            return made_ms;
+        }
+    }
+    return 0;
+}
+
+static uint64_t give_beginning(void *arg)
+{
+    const struct mirror_reader *r = arg;
+    uint64_t begins_ms = 0;
+
+    for (unsigned i = 0; i < r->server.partitions; i++) {
+        uint64_t made_ms = oldest_base_ms(r, i);
+        begins_ms = MAX(begins_ms, made_ms);
+    }
+    return begins_ms;
+}
+
 const struct meta_source *mirror_reader_source(struct mirror_reader *r)
 {
     r->said_ms = clock_mono_ms();
     r->source = (struct meta_source){.arg = r,
                                      .partitions = r->server.partitions,
                                      .may_lag = r->server.server != 0,
+                                     .begins_ms = give_beginning,
                                      .base = give_base,
                                      .entries = give_entries};
     return &r->source;

@@ -52,6 +52,37 @@ static bool is_newer(const struct chain *c, const struct prospect_rival *own,
            (own->lacking != 0 && c->terms.last.index >= own->lacking);
 }
 
+/* An entry that only the mirror has may never have been acknowledged, so a
+ * mirror that reaches further is not always newer. */
+static enum copy_order order_of(const struct chain *c,
+                                const struct prospect_rival *own, bool several,
+                                uint64_t recovered)
+{
+    const struct copy_reach reach = chain_reach(c);
+    const struct copy_reach rival = {.era = own->era, .index = own->last};
+
+    /* Another era is newer only if nobody chose to go back with it. */
+    if (reach.era == rival.era ? is_newer(c, own, several)
+                               : recovered > rival.era) {
+        return COPY_IS_NEWER;
+    }
+    return copy_order_of(&reach, &rival, 1) == COPY_IS_OLDER ? COPY_IS_OLDER
+                                                             : COPY_IS_SAME;
+}
+
+static void add_order(const struct chain *c, const struct prospect_rival *own,
+                      enum copy_order order, struct prospect *out)
+{
+    if (order == COPY_IS_NEWER && !out->newer) {
+        out->newer = true;
+        out->lead.partition = c->head.name.partition;
+        out->lead.entry = c->terms.last.index;
+        out->lead.rival_entry = own->last;
+        out->lead.as_of_ms = c->last_ms;
+    }
+    out->order = copy_order_join(out->order, order);
+}
+
 void prospect_find(struct mirror_reader *r, struct root_keys *keys,
                    const struct prospect_rival *rivals, struct prospect *out)
 {
@@ -78,13 +109,11 @@ void prospect_find(struct mirror_reader *r, struct root_keys *keys,
             out->entry = c->terms.last.index;
             out->as_of_ms = c->last_ms;
         }
-        /* Another era is newer only if nobody chose to go back with it. */
-        out->newer |=
-            rivals != NULL && mirrors > 0 &&
-            (c->head.era == rivals[i].era
-                 ? is_newer(c, &rivals[i],
-                            mirrors > 1 || c->head.server != out->server.server)
-                 : recovered > rivals[i].era);
+        if (rivals != NULL && mirrors > 0) {
+            bool several = mirrors > 1 || c->head.server != out->server.server;
+            add_order(c, &rivals[i],
+                      order_of(c, &rivals[i], several, recovered), out);
+        }
     }
     buf_wipe(&files);
     mem_wipe(&shared, sizeof shared);

@@ -8,6 +8,7 @@
 #define GODWIT_STORE_MIRROR_PROSPECT_H
 
 #include "base/err.h"
+#include "meta/restore/copy_order.h"
 #include "store/mirror/mirror_reader.h"
 
 struct meta;
@@ -35,6 +36,14 @@ struct prospect {
     unsigned current;              /* those of them that predate no restore */
     uint64_t era, entry, as_of_ms; /* where the first partition would end */
     bool newer;                    /* it has changes that the catalogue lacks */
+    /* The mirror compared with a stopped catalogue, over all partitions. */
+    enum copy_order order;
+    /* If it is @newer, the first partition in which it is, and where the mirror
+     * and a stopped catalogue end in that partition. */
+    struct {
+        unsigned partition;
+        uint64_t entry, rival_entry, as_of_ms;
+    } lead;
 };
 
 /* Fills the zeroed @out. @keys are those at hand, and get those of the drives.

@@ -384,6 +384,20 @@ int store_catalogue_rejoin(const char *data, char **aside, struct err *err)
 
 /* ---- looking ---- */
 
+static struct copy_reach reach_of(const struct survivor_end *end)
+{
+    return (struct copy_reach){end->era, end->last.term, end->last.index};
+}
+
+enum copy_order store_sight_order(const struct sight *a, const struct sight *b)
+{
+    const struct copy_reach one = reach_of(&a->own), other = reach_of(&b->own);
+
+    return copy_order_join(
+        copy_order_of(&one, &other, 1),
+        copy_order_of(a->others, b->others, META_PARTITIONS_MAX - 1));
+}
+
 static int peek(const struct store *store, struct prospect_rival *rivals,
                 struct raft_terms *terms, struct sight *out)
 {
@@ -395,6 +409,9 @@ static int peek(const struct store *store, struct prospect_rival *rivals,
     for (unsigned i = store->partitions; rc == 0 && i-- > 0;) {
         rc = survivor_peek(dir, i, seen, count, &out->own, &out->why);
         terms[i] = out->own.terms;
+        if (i > 0) {
+            out->others[i - 1] = reach_of(&out->own);
+        }
         rivals[i] =
             (struct prospect_rival){NULL, out->own.era, out->own.last.index,
                                     out->own.lacking, &terms[i]};

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "meta/command/partition.h"
+#include "meta/restore/copy_order.h"
 #include "meta/restore/survivor.h"
 #include "store/mirror/prospect.h"
 
@@ -67,6 +69,8 @@ struct sight {
     uint8_t cluster[16];     /* of DATA or its drives, or zeros */
     bool outdated, diverged; /* as in survivor_end, for any partition */
     struct survivor_end own; /* of the first partition */
+    /* How far the other partitions reach. The unused items are zero. */
+    struct copy_reach others[META_PARTITIONS_MAX - 1];
     struct prospect mirror;
     bool has_drives, has_mirror; /* of its own */
     struct err unseen;     /* names a drive that cannot be seen, or is "" */
@@ -78,6 +82,9 @@ struct sight {
  * takes no lock and changes nothing. */
 void store_sight(const struct server_options *o,
                  const struct config_list *others, struct sight *out);
+/* Compares the catalogues of two stopped servers in all partitions. It is a
+ * pure function. */
+enum copy_order store_sight_order(const struct sight *a, const struct sight *b);
 
 /* Makes a start's checks of what lies beside a usable catalogue, and changes
  * nothing. Returns ERR_MISMATCH for the wrong drives, ERR_IO for a file that

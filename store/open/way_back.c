@@ -6,9 +6,11 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
@@ -90,7 +92,8 @@ static int get_base(void *arg, unsigned partition, uint64_t until_ms,
     if (w->chain == NULL) {
         return err_set(err, ERR_NOT_FOUND,
                        "--until: the copy goes back only to %s; older states "
-                       "are deleted after --gc-delay, and by an erasure",
+                       "are deleted after --gc-delay, and by an erasure. With "
+                       "--incomplete, you get the oldest state instead",
                        text_iso8601(w->chains.items[0].made_ms, when));
     }
     if (!w->chain->complete) {
@@ -109,6 +112,28 @@ static int get_base(void *arg, unsigned partition, uint64_t until_ms,
     }
     rc = copy_base(w, partition, fd, path, err);
     return close(fd) != 0 && rc == 0 ? err_errno(err, "%s: close", path) : rc;
+}
+
+static uint64_t get_beginning(void *arg)
+{
+    const struct way_back *w = arg;
+    uint64_t oldest_ms = UINT64_MAX;
+
+    CHECK(w->chains.count > 0);
+    for (size_t i = 0; i < w->chains.count; i++) {
+        oldest_ms = smaller_u64(oldest_ms, w->chains.items[i].made_ms);
+    }
+    return oldest_ms;
+}
+
+static uint64_t get_next_change(void *arg, unsigned partition)
+{
+    const struct way_back *w = arg;
+    const struct chain *next = w->chain + 1;
+
+    return next < w->chains.items + w->chains.count
+               ? next->first_changes[partition]
+               : UINT64_MAX;
 }
 
 static int give_entries(const struct buf *batch, unsigned partition,
@@ -293,8 +318,12 @@ int way_back_restore(const struct server_options *o, struct s3_client *client,
 {
     struct store *store = store_new(o);
     struct way_back w = {.chain = NULL};
-    struct meta_source source = {
-        .arg = &w, .base = get_base, .entries = get_entries};
+    struct meta_source source = {.arg = &w,
+                                 .has_one_log = true,
+                                 .begins_ms = get_beginning,
+                                 .base = get_base,
+                                 .entries = get_entries,
+                                 .next_change = get_next_change};
     int rc = root_source_check(o, err);
 
     rc = rc == 0 ? place_init(&w.place, path, err) : rc;

@@ -2,6 +2,8 @@
 import json
 import shutil
 import signal
+import socket
+import urllib.parse
 
 import pytest
 
@@ -256,3 +258,27 @@ def test_a_member_whose_mirror_ends_before_the_moment_is_refused(make):
     later = moment()
     assert "breaks off before that time" in go_back(s, later).stderr and not asides(s.data)
     assert go_back(s, later, "--incomplete").returncode == 0
+
+
+def test_a_running_upload_does_not_keep_a_later_setting(make):
+    s = make("--cluster", f"127.0.0.1:{free_port()}", "--partitions", "1")
+    s3 = s.client()
+    fill(s, "k", 1)
+    await_one_base(s)
+    url = urllib.parse.urlsplit(s3.generate_presigned_url("put_object", {"Bucket": "bkt", "Key": "slow"}))
+    with socket.create_connection((url.hostname, url.port)) as upload:
+        upload.sendall(f"PUT {url.path}?{url.query} HTTP/1.1\r\nHost: {url.netloc}\r\n"
+                       "Content-Length: 1\r\nExpect: 100-continue\r\n\r\n".encode())
+        answers = upload.makefile("rb")
+        assert b" 100 " in answers.readline() + answers.readline()
+        before = moment()
+        s3.put_bucket_lifecycle_configuration(Bucket="bkt", LifecycleConfiguration={
+            "Rules": [{"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}]})
+        upload.sendall(b"x")
+        assert b" 200 " in answers.readline()
+    s.stop()
+    said = go_back(s, before)
+    assert said.returncode == 0 and "bkt lifecycle" in said.stdout, said
+    s.start()
+    with pytest.raises(s3.exceptions.ClientError, match="NoSuchLifecycleConfiguration"):
+        s3.get_bucket_lifecycle_configuration(Bucket="bkt")

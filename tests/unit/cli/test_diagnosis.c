@@ -103,6 +103,26 @@ static void the_newest_copy_is_chosen(void **state)
     EXPECT(e, "wrong-folders", FIX_OPTIONS);
 }
 
+static void the_newest_catalogue_is_so_in_all_partitions(void **state)
+{
+    struct inspected_server s[] = {voter(1), voter(2), blank, blank, blank};
+    struct evidence e = {.servers = s, .server_count = 5};
+
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        s[i].sight.own.servers = s[i].sight.own.voters = 5;
+    }
+    EXPECT(e, "majority-lost", RECOVER);
+    s[1].sight.others[2].index = 1;
+    EXPECT(e, "majority-lost", USE_OTHER_SERVER);
+    s[0].sight.own.last.index++;
+    EXPECT(e, "majority-lost", COMBINE_MIRRORS);
+    e.other_drive_count = 1;
+    s[0].sight.mirror = (struct prospect){.newer = true};
+    s[0].sight.has_mirror = true;
+    EXPECT(e, "majority-lost", RESTORE_MIRROR);
+}
+
 static void an_intact_catalogue_is_kept_unless_it_is_superseded(void **state)
 {
     struct inspected_server s[] = {voter(1), voter(2), voter(3)};
@@ -194,6 +214,7 @@ int main(void)
         cmocka_unit_test(only_a_store_that_left_a_trace_is_lost),
         cmocka_unit_test(a_running_cluster_knows_whether_a_server_is_new),
         cmocka_unit_test(the_newest_copy_is_chosen),
+        cmocka_unit_test(the_newest_catalogue_is_so_in_all_partitions),
         cmocka_unit_test(an_intact_catalogue_is_kept_unless_it_is_superseded),
         cmocka_unit_test(a_cluster_is_rebuilt_only_without_a_majority),
         cmocka_unit_test(a_cause_comes_before_its_effect),
