@@ -2504,6 +2504,8 @@ components:
           required: [leader, buckets, objects, uploads, garbage, term, applied_index]
           properties:
             leader: {type: integer, description: "Number of the server that leads; 0: none is known"}
+            applied_index: {type: integer, description: "The last log entry that this server has applied in the first partition"}
+            applied_indexes: {type: array, items: {type: integer}, description: "The same for each partition, in order"}
             leaderless_ms: {type: integer, description: "For so long no leader was heard; elections take less than 5 seconds"}
             database_free_bytes: {type: integer, description: "Of database_bytes, what deleted rows have left"}
             shrinking: {type: boolean, description: "Is that being given back?"}
@@ -2524,6 +2526,7 @@ components:
             bytes: {$ref: "#/components/schemas/Count"}
             waits: {type: boolean, description: "Whether a write is acknowledged only when the drives have it; otherwise they have it within a second"}
             why: {type: string, description: "The reason for that"}
+            window: {$ref: "#/components/schemas/Window"}
         checks:
           type: array
           description: Those of /-/health?detail, but with a todo also for a check that is ok
@@ -2716,6 +2719,14 @@ components:
         age_ms: {type: integer, description: The copy has all changes that are older. Only the leader reports it}
         trouble: {type: string, description: Why the last upload failed}
         state: {type: string, enum: [starting, following, elsewhere], description: elsewhere means that this server is not the leader}
+        window: {$ref: "#/components/schemas/Window"}
+    Window:
+      type: object
+      description: The moments to which a copy of the catalogue can go back. It is left out while the server does not know them
+      required: [oldest_ms, unbroken_ms]
+      properties:
+        oldest_ms: {type: integer, description: The earliest such moment}
+        unbroken_ms: {type: integer, description: "From this moment on, the copy has no gap"}
     Trace:
       type: object
       required: [servers]

@@ -281,6 +281,7 @@ static void print_mirror(const struct json_node *mirror, size_t drives)
                   "the root key\n"
                 : "reconstructing the root key may take more than "
                   "{key_drives:n} drives: some may lack its newest shares\n");
+        follow_print_window(mirror);
     }
 }
 

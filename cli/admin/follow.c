@@ -14,6 +14,20 @@
 
 #define ROUTE "/-/catalogue/follow"
 
+void follow_print_window(const struct json_node *source)
+{
+    const struct json_node *window = answer_at(source, "window?");
+
+    if (window == NULL) {
+        return;
+    }
+    answer_print(window, "           goes back to {oldest_ms:time} UTC");
+    if (answer_u64(window, "unbroken_ms") > answer_u64(window, "oldest_ms")) {
+        answer_print(window, ", but may have gaps before {unbroken_ms:time}");
+    }
+    putchar('\n');
+}
+
 bool follow_print(const struct json_node *json)
 {
     const struct json_node *follow = answer_at(json, "follow?");
@@ -32,6 +46,7 @@ bool follow_print(const struct json_node *json)
     }
     answer_print_set(follow, "\n           {trouble}");
     putchar('\n');
+    follow_print_window(follow);
     return true;
 }
 

@@ -21,6 +21,9 @@ int follow_run(const struct cli_options *o, const char *place, bool stop,
 /* Prints the lines of `godwit status` for the member "follow" of @json. Returns
  * false if that is null or missing. */
 bool follow_print(const struct json_node *json);
+/* Prints how far back @source goes, if that is known. @source is the member
+ * "follow" or "mirror" of the status. */
+void follow_print_window(const struct json_node *source);
 
 /* Restores from @r->from, which is s3://BUCKET[/PREFIX] in the store that @o
  * names. @newest is as for way_back_restore. */

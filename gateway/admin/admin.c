@@ -135,6 +135,13 @@ static void catalogue_json(struct json_writer *w, struct meta *m)
     json_write_text(w, "catalogue_copying", s.copying);
     json_write_object(w, "catalogue");
     json_write_u64(w, "applied_index", s.applied_index);
+    json_write_array(w, "applied_indexes");
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        struct meta_stats one;
+        meta_stats(meta_partition(m, i), &one);
+        json_write_u64(w, NULL, i == 0 ? s.applied_index : one.applied_index);
+    }
+    json_write_end(w);
     json_write_u64(w, "clock_ms", s.clock_ms);
     json_write_u64(w, "term", s.term);
     json_write_u64(w, "leader", s.leader_server);
@@ -176,6 +183,9 @@ static void mirror_json(struct json_writer *w, struct mirror *m)
     json_write_u64(w, "bytes", s.bytes);
     json_write_bool(w, "waits", s.waits);
     json_write_text(w, "why", s.why);
+    if (!s.unwanted) {
+        admin_window_json(&s.window, w);
+    }
     json_write_end(w);
 }
 

@@ -156,6 +156,10 @@ void admin_recode_json(struct store *store, struct json_writer *w);
 
 /* Writes the member "follow". */
 void admin_follow_json(struct store *store, struct json_writer *w);
+/* Writes the member "window", unless the window is not known. */
+struct recovery_window;
+void admin_window_json(const struct recovery_window *window,
+                       struct json_writer *w);
 
 /* ---- admin_jobs.c ---- */
 

@@ -84,6 +84,7 @@ struct run {
     uint64_t begun_ms, flushed_ms, probed_ms;
     struct remote_marks marks; /* of the bucket, at the last probe */
     struct turn log, base, sweep;
+    struct recovery_window window; /* from the last sweep for @current */
     uint64_t erased;      /* the log index of the last erasure that is due */
     uint64_t erased_seen; /* of meta_erase_own, when no erasure waited */
     struct err log_trouble, base_trouble;
@@ -129,6 +130,7 @@ void follower_look(struct follower_state *out)
     fresh_ms = shown.fresh_ms;
     if (is_reported_lost(shown.in_use)) { /* the job may be busy, or paused */
         out->is_whole = false;
+        out->window = (struct recovery_window){0, 0};
         out->chain[0] = '\0';
         out->trouble = lost_there;
         fresh_ms = out->since_ms;
@@ -164,6 +166,7 @@ static void show(const struct follower *f)
 
     if (r != NULL) {
         s.is_whole = r->current != NULL;
+        s.window = r->window;
         s.since_ms = f->places.active->since_ms;
         s.trouble =
             r->log_trouble.text[0] != '\0' ? r->log_trouble : r->base_trouble;
@@ -369,6 +372,7 @@ static void drop_current(struct run *r)
 {
     writer_free(r->current);
     r->current = NULL;
+    r->window = (struct recovery_window){0, 0};
     r->log = (struct turn){0};
     r->log_trouble.text[0] = '\0';
 }
@@ -656,6 +660,9 @@ static void sweep(struct follower *f)
     if (s.lost) {
         lose_current(f);
         return;
+    }
+    if (r->current != NULL) { /* the sweep's pauses may drop the chain */
+        r->window = s.window;
     }
     if (rc == 0 && s.erased > (s.whole ? at->whole : at->wiped)) {
         rc = record(f, 0, s.erased, s.whole, &err);

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "meta/restore/source.h"
 #include "store/follow/place.h"
 
 struct buf;
@@ -34,7 +35,8 @@ struct follower_state {
     struct err trouble; /* of the last upload, or empty */
     /* The chain in use, or "" while there is trouble or a new one is due. */
     char chain[CHAIN_ID_LEN + 1];
-    uint64_t bases, logs; /* its pieces */
+    uint64_t bases, logs;          /* its pieces */
+    struct recovery_window window; /* known after a sweep, while it is whole */
 };
 void follower_look(struct follower_state *out);
 /* Reports that @chain lacks a piece, or has a damaged one. If it is in use, it

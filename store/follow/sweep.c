@@ -48,15 +48,15 @@ static uint64_t replaced_ms(const struct chains *all, const enum owner *owners,
     return UINT64_MAX;
 }
 
-static int delete_due(struct store *store, struct place *p,
-                      const struct chains *all, const enum owner *owners,
-                      struct sweep *s, struct err *err)
+static int delete_due(struct store *store, struct place *p, struct chains *all,
+                      const enum owner *owners, struct sweep *s,
+                      struct err *err)
 {
     uint64_t era = meta_point_now(store->meta, 0).era;
     int rc = 0;
 
     for (size_t i = 0; i < all->count && rc == 0; i++) {
-        const struct chain *c = &all->items[i];
+        struct chain *c = &all->items[i];
         uint64_t due_ms = replaced_ms(all, owners, i);
         bool has_erased = c->last.entry < s->erased;
         if (owners[i] != OWN || strcmp(c->id, s->current) == 0) {
@@ -70,11 +70,45 @@ static int delete_due(struct store *store, struct place *p,
         if (has_erased || !c->complete || due_ms <= s->now_ms) {
             rc = store_may_delete(store, err) ? place_remove(p, c->id, err)
                                               : ERR_PRECONDITION;
+            c->complete = false;
         } else if (due_ms < s->next_ms) {
             s->next_ms = due_ms;
         }
     }
     return rc;
+}
+
+/* Returns true if @c has all changes up to the head of @next. */
+static bool leads_to(const struct chain *c, const struct chain *next)
+{
+    bool leads = !c->has_gap && c->last.era == next->last.era;
+
+    for (unsigned i = 0; i < c->last.partitions && leads; i++) {
+        leads = c->last.points[i].index >= next->first_changes[i];
+    }
+    return leads;
+}
+
+static struct recovery_window find_window(const struct chains *all,
+                                          const enum owner *owners)
+{
+    struct recovery_window w = {0, 0};
+    const struct chain *before = NULL;
+
+    for (size_t i = 0; i < all->count; i++) {
+        const struct chain *c = &all->items[i];
+        if (owners[i] != OWN || !c->complete) {
+            continue;
+        }
+        if (before == NULL) {
+            w.oldest_ms = c->made_ms;
+        }
+        if (before == NULL || !leads_to(before, c)) {
+            w.unbroken_ms = c->made_ms;
+        }
+        before = c;
+    }
+    return w;
 }
 
 int sweep_run(struct store *store, struct place *p, struct sweep *s,
@@ -102,6 +136,7 @@ int sweep_run(struct store *store, struct place *p, struct sweep *s,
     s->lost = s->lost && rc == 0;
     if (rc == 0 && !s->lost) {
         rc = delete_due(store, p, &all, owners, s, err);
+        s->window = find_window(&all, owners);
     }
     s->whole = s->foreign[0] == '\0' && !p->hides_versions &&
                !s3_abilities_may_soft_delete(p->client);

@@ -10,6 +10,7 @@
 #ifndef GODWIT_STORE_FOLLOW_SWEEP_H
 #define GODWIT_STORE_FOLLOW_SWEEP_H
 
+#include "meta/restore/source.h"
 #include "store/follow/place.h"
 
 struct store;
@@ -26,6 +27,7 @@ struct sweep {
     char foreign[CHAIN_ID_LEN + 1]; /* a chain that is not its own, or "" */
     uint64_t
         next_ms; /* when another chain is due; UINT64_MAX if none will be */
+    struct recovery_window window; /* of the chains that are left */
 };
 
 /* Returns ERR_PRECONDITION while the store may not delete. */

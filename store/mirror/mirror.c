@@ -398,6 +398,7 @@ static void show(struct mirror *m)
         .waits = m->pace.wait == JOURNAL_SYNCED,
         .why = m->pace.why,
         .prospect = m->status.prospect,
+        .window = m->history.window,
         .key_shared = is_shared(m),
         .unwanted = !kept,
         .serving = m->serving,
@@ -536,6 +537,9 @@ uint64_t mirror_round(struct mirror *m, bool brief, bool (*goes_on)(void *arg),
     }
     if (goes_on(arg)) {
         destroy_old(m);
+        if (is_kept(m) && !brief) {
+            mirror_keep_history(m);
+        }
         for (unsigned i = 0; i < m->part_count; i++) {
             tell_clean(m, &m->parts[i]);
         }

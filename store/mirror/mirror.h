@@ -6,7 +6,8 @@
  * files of DATA, and shares of the root key unless the operator provides it.
  * A base is never changed. Whenever something is amiss, such as a replaced
  * drive, an erasure or a long journal, a new base is written, and only then is
- * the old one destroyed. mirror_reader.h is the way back.
+ * the old one destroyed. While an old one is kept for --gc-delay, its lost
+ * fragments are rebuilt. mirror_reader.h is the way back.
  *
  * Threads: one at a time may call the functions; any may call
  * mirror_save_files, mirror_status and those after it.
@@ -17,6 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "meta/restore/source.h"
 #include "store/mirror/folder.h"
 #include "store/mirror/prospect.h"
 
@@ -51,6 +53,7 @@ struct mirror_status {
     unsigned key_threshold; /* 0: the root key is not on the drives */
     bool key_shared;        /* the drives are known to have its newest shares */
     uint64_t bytes;
+    struct recovery_window window;
     struct prospect prospect;       /* what the drives in service really have */
     bool unwanted;                  /* "off", "no-key" or "no-drives" */
     uint64_t serving, late, shared; /* bit i stands for drive i */

@@ -63,6 +63,13 @@ struct mirror {
     uint64_t inside, vacated;                 /* as in struct mirror_status */
     atomic_bool damaged[META_PARTITIONS_MAX]; /* any thread: mirror_mend */
 
+    /* The older bases and journals. */
+    struct {
+        uint64_t sum;      /* sums up the listing that the window is of */
+        uint64_t retry_ms; /* of a repair, even if that listing stays */
+        struct recovery_window window;
+    } history;
+
     /* The root key's shares. */
     struct stream_name shares;
     unsigned threshold;
@@ -130,6 +137,11 @@ unsigned mirror_part_missing(const struct mirror *m,
                              const struct mirror_part *p);
 /* Returns true if it has changed anything on the drives. */
 bool mirror_part_keep(struct mirror *m, struct mirror_part *p, bool brief);
+
+/* ---- mirror_history.c ---- */
+
+/* Rebuilds the missing fragments of older streams, and finds the window. */
+void mirror_keep_history(struct mirror *m);
 
 /* ---- mirror_keys.c ---- */
 

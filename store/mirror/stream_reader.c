@@ -17,6 +17,7 @@
 
 struct fragment {
     int fd; /* -1: missing */
+    size_t folder;
     char *dir;
     uint64_t size;
     struct buf window;
@@ -25,6 +26,7 @@ struct fragment {
 
 struct stream_reader {
     struct stream_head head;
+    uint8_t secret[SHARE_BYTES];
     struct prim_aead *cipher;
     struct fragment fragments[GEOMETRY_SLOTS_MAX];
     uint64_t at, number; /* of the next frame */
@@ -79,6 +81,7 @@ static unsigned open_fragments(struct stream_reader *r,
         } else {
             r->fragments[shares[count++].number - 1] =
                 (struct fragment){.fd = fd,
+                                  .folder = i,
                                   .dir = mem_strdup(f->dirs[i]),
                                   .size = (uint64_t)file.st_size};
         }
@@ -92,7 +95,6 @@ int stream_open(const struct mirror_folders *f, const struct listed *s,
     struct stream_reader *r = mem_alloc(sizeof *r);
     const uint8_t *root = root_keys_find(f->roots, s->name.mark);
     struct share shares[GEOMETRY_SLOTS_MAX];
-    uint8_t secret[SHARE_BYTES];
     unsigned found;
     int rc = stream_peek(f, s, &r->head, err);
 
@@ -107,15 +109,14 @@ int stream_open(const struct mirror_folders *f, const struct listed *s,
     } else if (rc == 0 && root == NULL) {
         rc = err_set(err, ERR_DENIED, "its root key is missing");
     } else if (rc == 0) {
-        shares_combine(shares, r->head.k, secret);
-        r->cipher = stream_cipher(&r->head, root, secret);
+        shares_combine(shares, r->head.k, r->secret);
+        r->cipher = stream_cipher(&r->head, root, r->secret);
         *out = r;
     }
     if (rc != 0) {
         stream_reader_free(r);
     }
     mem_wipe(shares, sizeof shares);
-    mem_wipe(secret, sizeof secret);
     return rc;
 }
 
@@ -132,6 +133,7 @@ void stream_reader_free(struct stream_reader *r)
         free(r->fragments[i].dir);
     }
     prim_aead_free(r->cipher);
+    mem_wipe(r->secret, sizeof r->secret);
     buf_wipe(&r->frame);
     free(r);
 }
@@ -139,6 +141,24 @@ void stream_reader_free(struct stream_reader *r)
 const struct stream_head *stream_head_of(const struct stream_reader *r)
 {
     return &r->head;
+}
+
+const uint8_t *stream_secret_of(const struct stream_reader *r)
+{
+    return r->secret;
+}
+
+uint32_t stream_slots_in(const struct stream_reader *r, uint64_t folders)
+{
+    uint32_t slots = 0;
+
+    for (unsigned i = 0; i < r->head.n; i++) {
+        const struct fragment *p = &r->fragments[i];
+        if (p->fd >= 0 && (folders >> p->folder & 1)) {
+            slots |= 1u << i;
+        }
+    }
+    return slots;
 }
 
 static bool fill(struct fragment *p, uint64_t at, size_t len)

@@ -26,6 +26,11 @@ int stream_open(const struct mirror_folders *f, const struct listed *s,
                 struct stream_reader **out, struct err *err);
 void stream_reader_free(struct stream_reader *r); /* accepts NULL */
 const struct stream_head *stream_head_of(const struct stream_reader *r);
+/* Returns the SHARE_BYTES of the secret that the fragments share. */
+const uint8_t *stream_secret_of(const struct stream_reader *r);
+/* Returns a bit for each slot whose fragment was found in one of the @folders.
+ */
+uint32_t stream_slots_in(const struct stream_reader *r, uint64_t folders);
 
 /* Gets the next frame, which is valid until the next call. Returns false where
  * fewer than k fragments have it intact: at the end, or after a torn write. */

@@ -29,6 +29,7 @@ struct fragment {
 struct stream_writer {
     struct stream_head head;
     bool together;
+    bool completes; /* it adds fragments to an existing stream */
     /* The appending thread's. */
     struct prim_aead *cipher;
     uint64_t frames;
@@ -57,7 +58,7 @@ struct order {
 
 static bool has_final_name(const struct stream_writer *w)
 {
-    return w->head.name.kind == STREAM_JOURNAL;
+    return w->head.name.kind == STREAM_JOURNAL && !w->completes;
 }
 
 /* ---- on a drive's thread ---- */
@@ -67,10 +68,12 @@ static int create(const struct stream_writer *w, struct fragment *p,
 {
     const char *dir = mirror_drive_dir(p->drive);
     char *path = fragment_path(dir, &w->head.name, !has_final_name(w));
+    /* An earlier attempt to complete a stream may have left its file. */
+    int mode = w->completes ? O_TRUNC : O_EXCL;
     int rc = mirror_drive_make_dir(p->drive, err);
 
     if (rc == 0) {
-        p->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        p->fd = open(path, O_WRONLY | O_CREAT | mode | O_CLOEXEC, 0600);
         rc = p->fd >= 0 ? 0 : err_errno(err, "%s: open", path);
     }
     free(path);
@@ -274,21 +277,22 @@ static void submit(struct order *o)
     }
 }
 
-struct stream_writer *stream_create(const struct stream_head *head,
-                                    const uint8_t root[ROOT_KEY],
-                                    const struct stream_drives *drives)
+static struct stream_writer *begin(const struct stream_head *head,
+                                   const uint8_t root[ROOT_KEY],
+                                   const uint8_t secret[SHARE_BYTES],
+                                   const struct stream_drives *drives,
+                                   bool completes)
 {
     struct stream_writer *w = mem_alloc(sizeof *w);
-    uint8_t secret[SHARE_BYTES];
     struct order *o;
 
     w->head = *head;
     w->together = drives->together;
+    w->completes = completes;
     w->state.name = head->name;
     w->refs = 1;
     CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
     latch_cond_init(&w->done);
-    rng_bytes(secret, sizeof secret);
     w->cipher = stream_cipher(head, root, secret);
     o = order_new(w, MIRROR_SLOW,
                   CREATE | WRITE | (has_final_name(w) ? SYNC | NAME : 0),
@@ -301,9 +305,29 @@ struct stream_writer *stream_create(const struct stream_head *head,
                                             .fd = -1,
                                             .given_up = drives->of[i] == NULL};
     }
-    mem_wipe(secret, sizeof secret);
     submit(o);
     return w;
+}
+
+struct stream_writer *stream_create(const struct stream_head *head,
+                                    const uint8_t root[ROOT_KEY],
+                                    const struct stream_drives *drives)
+{
+    uint8_t secret[SHARE_BYTES];
+    struct stream_writer *w;
+
+    rng_bytes(secret, sizeof secret);
+    w = begin(head, root, secret, drives, false);
+    mem_wipe(secret, sizeof secret);
+    return w;
+}
+
+struct stream_writer *stream_complete(const struct stream_head *head,
+                                      const uint8_t root[ROOT_KEY],
+                                      const uint8_t secret[SHARE_BYTES],
+                                      const struct stream_drives *drives)
+{
+    return begin(head, root, secret, drives, true);
 }
 
 void stream_writer_free(struct stream_writer *w)
@@ -336,7 +360,7 @@ int stream_wait(struct stream_writer *w, enum mirror_thread thread,
                 struct err *err)
 {
     uint64_t now = clock_mono_ms(), end = now + mirror_patience_ms(thread);
-    unsigned left = 0;
+    unsigned left = 0, needed = w->completes ? 1 : w->head.k;
     int rc = 0;
 
     pthread_mutex_lock(&w->mutex);
@@ -349,10 +373,10 @@ int stream_wait(struct stream_writer *w, enum mirror_thread thread,
         }
         left += !w->fragments[i].given_up;
     }
-    if (left < w->head.k) {
+    if (left < needed) {
         rc = err_set(err, ERR_UNAVAILABLE,
                      "%u drives are needed, but only %u can be written%s%s",
-                     w->head.k, left, w->state.status != 0 ? ": " : "",
+                     needed, left, w->state.status != 0 ? ": " : "",
                      w->state.why.text);
     }
     pthread_mutex_unlock(&w->mutex);

@@ -29,6 +29,14 @@ struct stream_drives {
 struct stream_writer *stream_create(const struct stream_head *head,
                                     const uint8_t root[ROOT_KEY],
                                     const struct stream_drives *drives);
+/* The same for fragments that an existing stream lacks. It needs that stream's
+ * @secret, and exactly its frames, because their nonces are used again. The
+ * fragments get their final names from stream_finish, and one is enough for
+ * stream_wait. */
+struct stream_writer *stream_complete(const struct stream_head *head,
+                                      const uint8_t root[ROOT_KEY],
+                                      const uint8_t secret[SHARE_BYTES],
+                                      const struct stream_drives *drives);
 /* What was begun is still done. It accepts NULL. */
 void stream_writer_free(struct stream_writer *w);
 

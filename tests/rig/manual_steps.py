@@ -176,7 +176,7 @@ def recover(made, processes, lines, left):
         if i not in left:
             process.kill9()
             shutil.rmtree(os.path.join(made[i].folder, "srv"))
-    copies = {int(made[i].run(OPERATING, look).split(":")[1]): i
+    copies = {tuple(json.loads(made[i].run(OPERATING, look).split(":")[1])): i
               for i in left}
     for i in left:
         stop(processes[i])

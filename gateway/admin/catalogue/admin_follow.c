@@ -16,6 +16,18 @@
 #include "store/store.h"
 #include "store/tasks/residency.h"
 
+void admin_window_json(const struct recovery_window *window,
+                       struct json_writer *w)
+{
+    if (window->oldest_ms == 0) {
+        return;
+    }
+    json_write_object(w, "window");
+    json_write_u64(w, "oldest_ms", window->oldest_ms);
+    json_write_u64(w, "unbroken_ms", window->unbroken_ms);
+    json_write_end(w);
+}
+
 static void put_follow(struct json_writer *w, struct store *store,
                        const struct meta_follow *at)
 {
@@ -34,6 +46,7 @@ static void put_follow(struct json_writer *w, struct store *store,
     json_write_u64(w, "since_ms", at->since_ms);
     if (s.uploads) {
         json_write_u64(w, "age_ms", s.age_ms);
+        admin_window_json(&s.window, w);
     }
     json_write_text(w, "trouble", s.uploads ? s.trouble.text : "");
     json_write_text(w, "state",

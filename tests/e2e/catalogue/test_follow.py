@@ -68,6 +68,8 @@ def test_the_copy_alone_brings_the_catalogue_back(followed, far, tmp):
     assert re.search(r"Followed +to far/copies/prod, at most \d+ s behind",
                      s.cli("status", check=False).stdout.decode())
     assert "godwit_catalogue_copy_age_seconds" in s.metrics()
+    catalogue = status(s)["catalogue"]
+    assert len(catalogue["applied_indexes"]) == 3 and catalogue["applied_indexes"][0] == catalogue["applied_index"]
     assert b"FOLLOW_SET" in s.cli("audit", "ls").stdout
     before = versions(far)
     let_jobs_run(s, ("follow",))
@@ -152,6 +154,53 @@ def test_going_back_is_refused_if_it_ends_a_hold_of_a_policy(followed, far, tmp)
     s.stop()
     said = restore(s.data, far, "--until", before, "--force", "--incomplete", ok=False)
     assert "cannot be kept: 1 (bkt/k0)" in said and "followed as before: 1" in said
+
+
+def test_only_a_moment_that_the_copy_covers_is_restored(followed, far):
+    s = followed("--partitions", "2")
+    fill(s, "early", count=1, size=10)
+    await_copy(s)
+    s.stop()
+    stopped = moment()
+    s.start()
+    fill(s, "copied", count=4, size=10)
+    await_copy(s)
+    far.stop()
+    fill(s, "missed", count=1, size=10)
+    in_gap = moment()
+    s.stop()
+    far.start()
+    s.start()
+    await_copy(s)
+    idle = moment()
+    window = eventually(lambda: status(s)["follow"].get("window"))
+    assert window["oldest_ms"] < window["unbroken_ms"] and b"may have gaps" in s.cli("catalogue", "follow").stdout
+    s.stop()
+    for covered in stopped, idle:
+        assert "does not cover" not in restore(s.data, far, "--until", covered, "--dry-run")
+    assert "has a gap" in restore(s.data, far, "--until", in_gap, "--force", ok=False) and not asides(s.data)
+    said = restore(s.data, far, "--until", in_gap, "--incomplete", "--dry-run")
+    assert "does not cover that time" in said and "new versions that are lost: 1" in said
+    assert "This is the oldest one" in restore(s.data, far, "--until", "1d ago", "--incomplete", "--dry-run")
+
+
+def test_the_report_goes_by_the_newest_catalogue(followed, far):
+    s = followed()
+    s3 = s.client()
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    s.cli("user", "add", "ann")
+    fill(s, "k", count=1, size=10)
+    before = moment()
+    s3.delete_object(Bucket="bkt", Key="k0")
+    await_copy(s)
+    far.stop()
+    s3.put_object(Bucket="locked", Key="late", Body=bytes(200_000), ObjectLockLegalHoldStatus="ON")
+    s.cli("user", "remove", "ann")
+    s.stop()
+    far.start()
+    said = restore(s.data, far, "--until", before, "--dry-run")
+    assert "under retention or legal hold: 1" in said and "stay removed: 1 (ann)" in said
+    assert said.count("listed again") == 1 and "freed" not in said and "new users" not in said
 
 
 def test_going_back_says_when_the_data_is_gone(followed, far):

@@ -359,9 +359,53 @@ def test_a_mistaken_removal_is_undone_from_the_drives(store):
     s.stop()
     back = ("catalogue", "restore", "--data", s.data, "--force", "--until")
     assert "the mirror goes back only to" in run_godwit(*back, "30m ago").stderr
+    assert "This is the oldest one" in run_godwit(*back, "30m ago", "--incomplete", "--dry-run").stdout
     said = run_godwit(*back, before)
     assert said.returncode == 0, said
     assert_has(s.start(), bodies)
+
+
+def test_earlier_states_are_rebuilt_on_new_drives(store):
+    s = store("--gc-delay", "1h", "--partitions", "1")
+    s.await_well()
+    window = eventually(lambda: status(s)["mirror"].get("window"))
+    bodies = fill(s, "k", 2, 100)
+    before = moment()
+    s.cli("rm", "-r", "s3://bkt")
+    first = fragments(s.drives[0], "base")[0]
+    for drive in s.drives[:3]:
+        s.stop()
+        shutil.rmtree(f"{drive}/catalogue")
+        s.start()
+        eventually(lambda: fragments(drive, "base")[:1] == [first] and
+                   fragments(drive, "journal") == fragments(s.drives[5], "journal"))
+    eventually(lambda: status(s)["mirror"].get("window") == window)
+    assert b"goes back to" in s.cli("status", check=False).stdout
+    s.stop()
+    for drive in s.drives[4:]:  # so that all three rebuilt fragments are needed
+        shutil.rmtree(f"{drive}/catalogue")
+    said = restore(s, "--force", "--until", before)
+    assert said.returncode == 0, said
+    assert_has(s.start(), bodies)
+
+
+def test_a_gap_in_the_mirror_is_shown_and_refused(store):
+    s = store("--gc-delay", "1h", "--partitions", "1")
+    s.await_well()
+    journals = set(fragments(s.drives[0], "journal"))
+    s.restart().await_well()
+    fill(s, "missed", 1, 100)
+    in_gap = moment()
+    s.stop()
+    for drive in s.drives:
+        for name in set(fragments(drive, "journal")) - journals:
+            pathlib.Path(drive, "catalogue", name).unlink()
+        os.truncate(f"{drive}/catalogue/{max(journals)}", 128)
+    s.start().await_well()
+    window = eventually(lambda: status(s)["mirror"].get("window"))
+    assert window["oldest_ms"] < window["unbroken_ms"]
+    s.stop()
+    assert "has a gap" in restore(s, "--force", "--until", in_gap).stderr
 
 
 def test_a_rotation_of_the_root_key_ends_the_history_and_says_so(store):
