@@ -2498,6 +2498,7 @@ components:
               total: {type: integer, description: "Steps or bytes of the task; 0: nobody knows"}
               eta_s: {type: integer, description: "Until the task ends, by its pace so far"}
               rounds: {type: integer, description: "That ended since the start"}
+        applied_indexes: {type: array, items: {type: integer}, description: "For each partition of the catalogue, the last log entry that this server has applied"}
         catalogue_copying: {type: string, description: "How far this server has come with a copy of another's catalogue, or with a long part of its log; empty if it needs neither"}
         catalogue:
           type: object
@@ -2505,7 +2506,6 @@ components:
           properties:
             leader: {type: integer, description: "Number of the server that leads; 0: none is known"}
             applied_index: {type: integer, description: "The last log entry that this server has applied in the first partition"}
-            applied_indexes: {type: array, items: {type: integer}, description: "The same for each partition, in order"}
             leaderless_ms: {type: integer, description: "For so long no leader was heard; elections take less than 5 seconds"}
             database_free_bytes: {type: integer, description: "Of database_bytes, what deleted rows have left"}
             shrinking: {type: boolean, description: "Is that being given back?"}

@@ -133,8 +133,7 @@ static void catalogue_json(struct json_writer *w, struct meta *m)
 
     meta_stats(m, &s);
     json_write_text(w, "catalogue_copying", s.copying);
-    json_write_object(w, "catalogue");
-    json_write_u64(w, "applied_index", s.applied_index);
+    /* Releases have promised that new members of "catalogue" are integers. */
     json_write_array(w, "applied_indexes");
     for (unsigned i = 0; i < meta_partitions(m); i++) {
         struct meta_stats one;
@@ -142,6 +141,8 @@ static void catalogue_json(struct json_writer *w, struct meta *m)
         json_write_u64(w, NULL, i == 0 ? s.applied_index : one.applied_index);
     }
     json_write_end(w);
+    json_write_object(w, "catalogue");
+    json_write_u64(w, "applied_index", s.applied_index);
     json_write_u64(w, "clock_ms", s.clock_ms);
     json_write_u64(w, "term", s.term);
     json_write_u64(w, "leader", s.leader_server);

@@ -68,8 +68,8 @@ def test_the_copy_alone_brings_the_catalogue_back(followed, far, tmp):
     assert re.search(r"Followed +to far/copies/prod, at most \d+ s behind",
                      s.cli("status", check=False).stdout.decode())
     assert "godwit_catalogue_copy_age_seconds" in s.metrics()
-    catalogue = status(s)["catalogue"]
-    assert len(catalogue["applied_indexes"]) == 3 and catalogue["applied_indexes"][0] == catalogue["applied_index"]
+    shown = status(s)
+    assert len(shown["applied_indexes"]) == 3 and shown["applied_indexes"][0] == shown["catalogue"]["applied_index"]
     assert b"FOLLOW_SET" in s.cli("audit", "ls").stdout
     before = versions(far)
     let_jobs_run(s, ("follow",))
