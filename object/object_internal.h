@@ -90,8 +90,10 @@ struct object_store {
      * given up. It is an array, and may name a chunk more than once. */
     struct chunk_ref *unsolved;
     size_t unsolved_count;
-    struct pace pace;      /* of repairs and moves */
-    struct list_node gets; /* open: struct object_get */
+    struct pace pace;        /* of repairs and moves */
+    struct list_node gets;   /* open: struct object_get */
+    struct list_node copies; /* struct object_copy, the oldest first */
+    uint64_t copies_begun;
     atomic_bool stopping;
     pthread_t repair_thread;
 
@@ -225,6 +227,8 @@ void object_mend_came(struct object_store *s, uint32_t group, unsigned slot);
 uint64_t object_mend_due(uint64_t first_ms, uint64_t last_ms, uint64_t walk_ms);
 /* A chunk is lost: look again in an hour. Any thread. */
 void object_mend_lost(struct object_store *s);
+/* Returns true while the live data is being checked. Any thread. */
+bool object_mend_is_walking(struct object_store *s);
 
 /* ---- object_put.c ---- */
 
@@ -327,6 +331,9 @@ void object_repair_stop(struct object_store *s);
 /* Rebuild and write one shard now. Blocks. */
 int object_repair_shard(struct object_store *s, const struct chunk_ref *chunk,
                         unsigned slot, struct err *err);
+/* Does the same for all of @slots, and fails unless all were written. */
+int object_repair_shards(struct object_store *s, const struct chunk_ref *chunk,
+                         uint32_t slots, struct err *err);
 
 /* ---- object_gc.c ---- */
 

@@ -39,7 +39,7 @@ struct object_mend {
     pthread_mutex_t mutex;      /* guards covered to lost; innermost */
     struct causes covered;      /* by a walk that has begun */
     bool walking;               /* or no walk has reached its end since */
-    bool has_walked;            /* to the end, since the start */
+    uint64_t walks;             /* that reached their end, since the start */
     bool has_returned;          /* a drive, since the last walk began */
     uint64_t began_ms, took_ms; /* of the last walk */
     uint64_t dropped_ms;        /* repairs were dropped since then; 0: none */
@@ -226,7 +226,7 @@ void object_owed_look(struct object_store *s, struct object_owed *out)
         out->slots[i] |= m->came[i] | m->sought[i];
     }
     out->chunks_lost = m->lost;
-    out->unchecked = !m->has_walked;
+    out->unchecked = m->walks == 0;
     pthread_mutex_unlock(&m->mutex);
     /* After the marks: a walk that ends has queued what it found. */
     object_repair_owed(s, out->slots, out->count);
@@ -423,7 +423,7 @@ void object_mend_ended(struct object_store *s, bool whole)
     if (whole) {
         pthread_mutex_lock(&m->mutex);
         m->walking = false;
-        m->has_walked = true;
+        m->walks++;
         m->took_ms = clock_mono_ms() - m->began_ms;
         m->lost = 0;
         if (m->groups > 0) {
@@ -433,6 +433,26 @@ void object_mend_ended(struct object_store *s, bool whole)
     } else {
         look_in(s->mend, AGAIN_MS);
     }
+}
+
+uint64_t object_mend_walks(struct object_store *s)
+{
+    uint64_t walks;
+
+    pthread_mutex_lock(&s->mend->mutex);
+    walks = s->mend->walks;
+    pthread_mutex_unlock(&s->mend->mutex);
+    return walks;
+}
+
+bool object_mend_is_walking(struct object_store *s)
+{
+    bool walking;
+
+    pthread_mutex_lock(&s->mend->mutex);
+    walking = s->mend->walking;
+    pthread_mutex_unlock(&s->mend->mutex);
+    return walking;
 }
 
 /* ---- the report ---- */

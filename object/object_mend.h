@@ -56,6 +56,9 @@ uint64_t object_mend_mishaps(struct object_store *s);
  * returns true again after a pause, so that the next pass looks for the same
  * missing shards. */
 void object_mend_ended(struct object_store *s, bool whole);
+/* Returns how many passes have covered every manifest since the start. Any
+ * thread may call this function. */
+uint64_t object_mend_walks(struct object_store *s);
 
 /* Checks the shards in @manifest, and queues a repair for each shard that is
  * missing from a working local drive or was found damaged there. A damaged

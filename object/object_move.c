@@ -10,6 +10,7 @@
 #include "node/peers.h"
 #include "node/shard_wire.h"
 #include "object/drive_pulse.h"
+#include "object/object_copy.h"
 #include "object/object_index.h"
 #include "object/object_internal.h"
 
@@ -282,21 +283,54 @@ static bool copy_directly(struct slot_copy *c, const struct shard_info *shards,
     return done;
 }
 
-static int copy_batch(struct slot_copy *c, const struct shard_info *shards,
-                      size_t count, size_t bytes, struct err *err)
+/* Takes those shards out of @shards that may hold erased bytes. They stay
+ * behind as strays. */
+static int leave_out_erased(struct object_store *s, struct shard_info *shards,
+                            size_t *count, struct err *err)
+{
+    size_t copied = 0;
+
+    for (size_t i = 0; i < *count; i++) {
+        const struct shard_key *key = &shards[i].key;
+        enum run_need need;
+        int rc = object_run_need(s, key->hi, key->lo, &need, err);
+        if (rc != 0) {
+            return rc;
+        }
+        if (run_need_allows_copy(need)) {
+            shards[copied++] = shards[i];
+        }
+    }
+    *count = copied;
+    return 0;
+}
+
+static int copy_shards(struct slot_copy *c, const struct shard_info *shards,
+                       size_t count, struct err *err)
 {
     struct drive_pulse *pulse = c->store->pulse;
-    int rc = 0;
+
+    c->is_direct = c->is_direct && !drive_is_hung(pulse, c->from, PULSE_READ) &&
+                   !drive_is_hung(pulse, c->to, PULSE_WRITE) &&
+                   copy_directly(c, shards, count);
+    return c->is_direct ? 0 : copy_through_here(c, shards, count, err);
+}
+
+static int copy_batch(struct slot_copy *c, struct shard_info *shards,
+                      size_t count, size_t bytes, struct err *err)
+{
+    struct object_copy copy = {0};
+    int rc;
 
     if (!object_pace(c->store, bytes, c->go_on, c->arg)) {
         return cancelled(err);
     }
-    c->is_direct = c->is_direct && !drive_is_hung(pulse, c->from, PULSE_READ) &&
-                   !drive_is_hung(pulse, c->to, PULSE_WRITE) &&
-                   copy_directly(c, shards, count);
-    if (!c->is_direct) {
-        rc = copy_through_here(c, shards, count, err);
+    object_copy_begin(c->store, &copy);
+    rc = leave_out_erased(c->store, shards, &count, err);
+    if (rc == 0 && count > 0) {
+        rc = copy_shards(c, shards, count, err);
     }
+    object_copy_end(c->store, &copy);
     return rc == 0 && !c->go_on(c->arg, bytes) ? cancelled(err) : rc;
 }
 
@@ -458,6 +492,21 @@ static bool copy_there(struct settle *w, const struct shard_info *info,
     return false;
 }
 
+static bool copy_unless_erased(struct settle *w, const struct shard_info *info,
+                               uint16_t to)
+{
+    struct object_store *s = w->store;
+    struct object_copy copy = {0};
+    enum run_need need;
+    bool done;
+
+    object_copy_begin(s, &copy);
+    done = object_run_need(s, info->key.hi, info->key.lo, &need, NULL) == 0 &&
+           run_need_allows_copy(need) && copy_there(w, info, to);
+    object_copy_end(s, &copy);
+    return done;
+}
+
 /* Is the shard good on drive @to, or can it be made so now? What was just
  * written is read, too: the copy here is the last one that is known good. */
 static bool hand_on(struct settle *w, const struct shard_info *info,
@@ -466,7 +515,7 @@ static bool hand_on(struct settle *w, const struct shard_info *info,
     int rc = check_there(w, info, to);
 
     if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) {
-        rc = copy_there(w, info, to) ? check_there(w, info, to) : rc;
+        rc = copy_unless_erased(w, info, to) ? check_there(w, info, to) : rc;
     }
     return rc == 0;
 }
@@ -622,4 +671,20 @@ uint64_t object_settle(struct object_store *s, bool (*may_delete)(void *arg),
     strays = w->strays;
     free(w);
     return strays;
+}
+
+bool object_is_stray(const struct object_store *s, uint16_t drive,
+                     const struct shard_info *shard)
+{
+    uint16_t home = object_group_drive(s, shard->group, shard->key.slot);
+
+    return home != drive && home != PLACEMENT_NO_DRIVE;
+}
+
+void object_delete_stray(struct object_store *s, uint16_t drive,
+                         const struct shard_info *shard)
+{
+    if (object_is_stray(s, drive, shard)) {
+        object_forget_shard(s, drive, &shard->key);
+    }
 }

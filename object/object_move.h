@@ -21,6 +21,9 @@
  * drive. That shard is a stray too, and step 4 later moves it to its proper
  * drive.
  *
+ * Neither step 1 nor step 4 copies a shard that may hold erased bytes
+ * (object_copy.h). It stays where it is until store/garbage/ deletes it.
+ *
  * Two servers with different layouts may each take their own copy of a shard
  * for the stray. Each marks its copy as leaving (node/peers.h) before it asks
  * about the other, and a leaving copy is never verified. So the server that
@@ -39,6 +42,7 @@
 
 struct err;
 struct object_store;
+struct shard_info;
 
 struct object_copied {
     uint64_t shards, bytes;
@@ -88,5 +92,13 @@ uint64_t object_settle(struct object_store *s, bool (*may_delete)(void *arg),
                        bool (*ask)(void *arg, struct object_arrival *out,
                                    size_t *count),
                        void *arg);
+
+/* Returns true if the layout assigns @shard to another drive than @drive. */
+bool object_is_stray(const struct object_store *s, uint16_t drive,
+                     const struct shard_info *shard);
+/* Starts to delete @shard from @drive, if it is still a stray there. It looks
+ * for no other copy, so the caller needs evidence of the run's deletion. */
+void object_delete_stray(struct object_store *s, uint16_t drive,
+                         const struct shard_info *shard);
 
 #endif

@@ -626,7 +626,13 @@ void rebuild_end(struct rebuild *b, struct rebuild_result *out)
 int object_repair_shard(struct object_store *s, const struct chunk_ref *chunk,
                         unsigned slot, struct err *err)
 {
-    struct rebuild *b = rebuild_start(s, chunk, 1u << slot, 0, false);
+    return object_repair_shards(s, chunk, 1u << slot, err);
+}
+
+int object_repair_shards(struct object_store *s, const struct chunk_ref *chunk,
+                         uint32_t slots, struct err *err)
+{
+    struct rebuild *b = rebuild_start(s, chunk, slots, 0, false);
     struct rebuild_result result;
     uint64_t seen = 0;
 
@@ -640,7 +646,7 @@ int object_repair_shard(struct object_store *s, const struct chunk_ref *chunk,
     }
     rebuild_end(b, &result);
     atomic_fetch_add(&s->shards_wrong, count_bits(result.wrong));
-    if (result.written >> slot & 1) {
+    if ((slots & ~result.written) == 0) {
         return 0;
     }
     return result.status != 0

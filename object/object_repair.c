@@ -16,6 +16,7 @@
 #include "erasure/spread.h"
 #include "node/peers.h"
 #include "object/drive_pulse.h"
+#include "object/object_copy.h"
 #include "object/object_gc.h"
 #include "object/object_internal.h"
 #include "object/object_rebuild.h"
@@ -42,6 +43,7 @@ struct repair {
     uint64_t not_before_ms;
     bool under_way;
     struct rebuild *rebuild; /* the thread's */
+    struct object_copy copy; /* of that rebuild */
     atomic_bool forgotten;   /* while it is worked on: its chunk was deleted */
     bool lost;               /* at the last try */
     atomic_bool read_failed; /* the last read of its chunk, by anybody */
@@ -632,6 +634,7 @@ static void finish(struct object_store *s, struct repair *r)
     bool keep = true;
 
     rebuild_end(r->rebuild, &got);
+    object_copy_end(s, &r->copy);
     owed = r->slots & ~got.good & ~got.written;
     r->lost = false;
     if (got.status == ERR_UNAVAILABLE || got.status == ERR_CORRUPT) {
@@ -683,6 +686,23 @@ static void advance(struct object_store *s, struct repair *r,
     }
 }
 
+/* Returns true if the try of @r may write. Without an answer, a later try asks
+ * again. Erased data is forgotten, because only the server that deletes a run
+ * tells its own queue. */
+static bool may_write(struct object_store *s, struct repair *r)
+{
+    enum run_need need;
+
+    object_copy_begin(s, &r->copy);
+    if (object_run_need(s, r->chunk.id_hi, r->chunk.id_lo, &need, NULL) != 0) {
+        return false;
+    }
+    if (need == RUN_ERASED) {
+        atomic_store(&r->forgotten, true);
+    }
+    return run_need_allows_copy(need);
+}
+
 /* Lock held, let go to ask the drives. */
 static void begin(struct object_store *s, struct repair *r,
                   struct rebuild_load *load)
@@ -690,7 +710,8 @@ static void begin(struct object_store *s, struct repair *r,
     uint32_t slots[SHARD_LATER + 1] = {0};
     const uint32_t wrong = r->wrong;
     const bool compares = r->is_disputed;
-    uint64_t bytes = compares ? r->chunk.bytes : 0;
+    uint64_t bytes = 0;
+    bool writes;
 
     CHECK((wrong & ~r->slots) == 0);
     dequeue(s, r);
@@ -701,8 +722,9 @@ static void begin(struct object_store *s, struct repair *r,
     r->more_held = true;
     enqueue(s, r);
     pthread_mutex_unlock(&s->mutex);
-    for (uint32_t rest = r->slots; rest != 0; rest &= rest - 1) {
-        unsigned slot = (unsigned)__builtin_ctz(rest);
+    writes = may_write(s, r);
+    bytes += writes && compares ? r->chunk.bytes : 0;
+    EACH_BIT (slot, writes ? r->slots : 0) {
         enum shard_need need = shard_need(s, r, slot, wrong >> slot & 1);
         slots[need] |= 1u << slot;
         if (need == SHARD_MISSING || need == SHARD_DOUBTED) {
@@ -711,12 +733,13 @@ static void begin(struct object_store *s, struct repair *r,
     }
     pthread_mutex_lock(&s->mutex);
     r->slots &= ~slots[SHARD_GOOD];
+    r->is_disputed = r->is_disputed || (compares && !writes);
     if (bytes > 0) {
         keep_pace(s, bytes);
     }
     pthread_mutex_unlock(&s->mutex);
     r->rebuild = rebuild_start(s, &r->chunk, slots[SHARD_MISSING],
-                               slots[SHARD_DOUBTED], compares);
+                               slots[SHARD_DOUBTED], compares && writes);
     advance(s, r, load);
     pthread_mutex_lock(&s->mutex);
 }

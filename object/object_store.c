@@ -93,6 +93,7 @@ int object_store_open(const struct object_store_options *options,
     list_init(&s->puts);
     turns_init(&s->turns);
     list_init(&s->gets);
+    list_init(&s->copies);
     s->mend = object_mend_new(s);
     s->pins = pins_new();
     s->packers = packers_new();

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "erasure/placement.h"
+#include "object/run_need.h"
 
 struct err;
 struct object_store;
@@ -55,6 +56,10 @@ struct object_store_options {
      * reported as lost. If the callback is NULL, chunks are rebuilt where
      * possible and never reported as lost. */
     bool (*is_wanted)(void *arg, uint64_t hi, uint64_t lo);
+    /* A callback that is asked before shards of a run are rebuilt or moved
+     * (object_copy.h). If it is NULL, every run is live. */
+    int (*find_need)(void *arg, uint64_t hi, uint64_t lo, enum run_need *out,
+                     struct err *err);
     void *arg;
     /* If true, object_verify skips shards on drives that this store does not
      * know, and assumes that those drives belong to other servers. */

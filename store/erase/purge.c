@@ -6,8 +6,9 @@
  * through these stages:
  *
  * 1. Every server waits until its earlier reads of garbage and its earlier
- *    writes have ended. No new copy of dead bytes can be made after that. It
- *    also waits until its drives are up and deletion is not paused.
+ *    writes have ended, which include rebuilds and moves of shards. No new copy
+ *    of dead bytes can be made after that. It also waits until its drives are
+ *    up and deletion is not paused.
  * 2. The leader rewrites each shared chunk that has bytes of no body.
  * 3. It notes what garbage there is, and every server waits as in stage 1, so
  *    that no read loses its chunks.

@@ -9,11 +9,13 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "cluster/cluster.h"
+#include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/erasures/command_purge.h"
 #include "meta/tables/erasures/meta_purge.h"
 #include "meta/tables/objects/meta_runs.h"
 #include "object/drives.h"
+#include "object/object_copy.h"
 #include "object/object_get.h"
 #include "object/object_put.h"
 #include "store/garbage/unknown_shards.h"
@@ -177,13 +179,13 @@ static int keep_recent_garbage(struct store *store, struct runs *runs,
     size_t kept = 0;
 
     for (size_t i = 0; i < runs->count; i++) {
-        uint64_t since_ms;
-        int rc = meta_run_garbage_since(store->meta, &runs->items[i], &since_ms,
-                                        err);
+        struct meta_run_garbage g;
+        int rc = meta_run_garbage(store->meta, &runs->items[i], &g, err);
         if (rc != 0) {
             return rc;
         }
-        if (since_ms != 0 && now_ms < since_ms + store->options->gc_delay_ms) {
+        if (g.since_ms != 0 &&
+            now_ms < g.since_ms + store->options->gc_delay_ms) {
             runs->items[kept++] = runs->items[i];
         }
     }
@@ -211,6 +213,22 @@ static int await_reads(struct purge_step *p, struct err *err)
     return rc;
 }
 
+/* After the barrier, this server's copy of the catalogue refuses every new copy
+ * of a shard that the purge removes (object/object_copy.h). */
+static int await_copies(struct purge_step *p, struct err *err)
+{
+    struct object_store *objects = p->store->objects;
+    int rc = meta_barrier(p->store->meta, err);
+    uint64_t mark = object_copies_mark(objects);
+
+    while (rc == 0 && !object_copies_have_ended(objects, mark)) {
+        if (!purge_step_wait(p, "shards are still being rebuilt or moved")) {
+            rc = ERR_CLOSED;
+        }
+    }
+    return rc;
+}
+
 /* What was read may be written elsewhere, so the writes come second. */
 static int settle(struct purge_step *p, void *arg, struct err *err)
 {
@@ -226,6 +244,7 @@ static int settle(struct purge_step *p, void *arg, struct err *err)
                  : ERR_CLOSED;
     }
     free(earlier.items);
+    rc = rc == 0 ? await_copies(p, err) : rc;
     return rc == 0 ? await_drives(p) : rc;
 }
 

@@ -13,10 +13,8 @@
  * their proposals arrive, and commits one of its own behind them. Those that
  * are still unknown then are abandoned.
  *
- * A drain cannot wait either. A damaged shard cannot be moved, and if its
- * object is deleted, nobody rebuilds it. So once a drive has only damaged
- * shards left, their unknown runs, the "leftovers", are abandoned in the same
- * way.
+ * A drain cannot wait either. So once a drive has only shards that cannot be
+ * moved (leftovers.h), their unknown runs are abandoned in the same way.
  */
 #include "store/garbage/orphans.h"
 
@@ -37,6 +35,8 @@
 #include "meta/tables/objects/meta_runs.h"
 #include "object/drives.h"
 #include "object/object_gc.h"
+#include "store/garbage/leftovers.h"
+#include "store/garbage/pin_poll.h"
 #include "store/garbage/unknown_shards.h"
 #include "store/garbage/unnamed_runs.h"
 #include "store/jobs/jobs.h"
@@ -74,6 +74,7 @@ struct orphans {
 
     struct buf leftovers; /* struct meta_run */
     uint64_t leftovers_due_ms;
+    struct pin_poll poll;
 };
 
 static bool orphans_may_run(void *arg)
@@ -275,22 +276,6 @@ static uint64_t shortest_rest_ms(const struct orphans *o)
     return o->store->cluster != NULL ? META_ARRIVAL_MS : ALONE_MS;
 }
 
-static bool has_only_damaged_shards(struct drives *drives, size_t i)
-{
-    struct shard_info shard;
-    struct shard_key after;
-    const struct shard_key *from = NULL;
-
-    while (drives_list(drives, i, from, &shard, 1) > 0) {
-        if (!shard.damaged) {
-            return false;
-        }
-        after = shard.key;
-        from = &after;
-    }
-    return from != NULL;
-}
-
 static int note_leftover(void *arg, uint16_t drive,
                          const struct shard_info *shard, struct err *err)
 {
@@ -319,13 +304,14 @@ static void find_leftovers(struct orphans *o)
 
     for (size_t i = 0; i < drives_count(drives); i++) {
         struct shard_store_stats stats;
-        if (!has_only_damaged_shards(drives, i)) {
+        if (!leftovers_fill_drive(o->store, i)) {
             continue;
         }
         drives_stats(drives, i, &stats);
         if (stats.state == DRIVE_UP && store_may_delete(o->store, NULL)) {
             /* After an error, the next look finds the rest. */
             unknown_shards_find(&unknown, i, NULL);
+            leftovers_delete_garbage(o->store, o->job, i, &o->poll);
         }
     }
 }
@@ -381,6 +367,7 @@ static void orphans_close(void *state)
 
     buf_free(&o->unknown);
     buf_free(&o->leftovers);
+    pin_poll_close(&o->poll);
 }
 
 const struct job_kind orphans_job = {

@@ -21,9 +21,9 @@
 #include "meta/command/partition.h"
 #include "meta/meta.h"
 #include "meta/restore/meta_rebuild.h"
-#include "meta/tables/objects/meta_runs.h"
 #include "object/drives.h"
 #include "object/object_store.h"
+#include "store/jobs/needed_runs.h"
 #include "store/keys/master_keys.h"
 #include "store/mirror/mirror.h"
 #include "store/open/drive_set.h"
@@ -329,15 +329,6 @@ int parts_open_meta(struct store *store, struct err *err)
     return rc == 0 ? 0 : err_wrap(err, rc, "catalogue");
 }
 
-static bool is_wanted(void *arg, uint64_t hi, uint64_t lo)
-{
-    struct store *store = arg;
-    struct meta_run run = {.hi = hi, .lo = lo};
-
-    meta_runs_find(store->meta, &run, 1, NULL);
-    return run.named;
-}
-
 int parts_open_objects(struct store *store, const struct map_list *maps,
                        struct err *err)
 {
@@ -354,7 +345,8 @@ int parts_open_objects(struct store *store, const struct map_list *maps,
         .orphan_age_ms = store->options->orphan_age_ms,
         .repair_rate = store->options->repair_rate_mib * MIB,
         .repair_within_ms = store->options->repair_within_ms,
-        .is_wanted = is_wanted,
+        .is_wanted = needed_runs_is_live,
+        .find_need = needed_runs_find,
         .arg = store,
         .only_own = store->look_only,
     };

@@ -8,10 +8,10 @@
 #include "base/wire.h"
 #include "cluster/operate.h"
 #include "cluster/topics.h"
-#include "meta/tables/objects/meta_manifests.h"
 #include "object/manifest.h"
 #include "object/object_gc.h"
 #include "store/garbage/unknown_shards.h"
+#include "store/jobs/needed_runs.h"
 #include "store/store.h"
 
 #define ANSWER_MS 5000
@@ -165,7 +165,7 @@ static int scan_catalogue(struct scan *scan, struct err *err)
     if (rc != 0) {
         return rc;
     }
-    rc = meta_scan_manifests(meta, is_elsewhere, scan, err);
+    rc = needed_runs_scan_live(scan->store, is_elsewhere, scan, err);
     return rc == ERR_CLOSED
                ? err_set(err, ERR_PRECONDITION, "%s", scan->stakes->why.text)
                : rc;

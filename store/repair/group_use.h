@@ -6,7 +6,7 @@
  *      cannot reach the drives to be removed. A later put therefore has no
  *      shards on those drives, and an earlier one has ended.
  *   2. The proposals that have reached a leader are applied.
- *   3. No manifest in the catalogue names one of the groups.
+ *   3. No live run is in one of the groups. Deleted data blocks no removal.
  *   4. The drives have stayed out of reach meanwhile.
  * Only the server to be removed need not answer, because it can commit nothing
  * once it is removed.

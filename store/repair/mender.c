@@ -1,7 +1,7 @@
 /* The job "mender" checks that this server's drives have all their shards, and
  * queues the repairs.
  *
- * It walks all manifests when object/object_mend.h or cluster/survey.h finds a
+ * It walks all live runs when object/object_mend.h or cluster/survey.h finds a
  * reason. A walk lasts until nearly all that it finds is rebuilt, which takes
  * hours for a large drive. If a new reason comes up meanwhile, a quick walk for
  * the most endangered chunks comes in between. While too many drives are away,
@@ -12,11 +12,11 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "cluster/survey.h"
-#include "meta/tables/objects/meta_manifests.h"
 #include "object/drives.h"
 #include "object/object_mend.h"
 #include "object/object_outage.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/needed_runs.h"
 #include "store/store.h"
 
 #define LOOK_MS 500
@@ -77,7 +77,7 @@ static void walk(struct mender *m, meta_scan_fn fn)
 {
     struct err err = {{0}};
     int rc = drives_count(m->store->drives) > 0
-                 ? meta_scan_manifests(m->store->meta, fn, m, &err)
+                 ? needed_runs_scan_live(m->store, fn, m, &err)
                  : 0;
 
     if (rc != 0 && rc != ERR_CLOSED) {

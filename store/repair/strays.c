@@ -24,12 +24,16 @@
 #include "store/store.h"
 
 #define ROUND_EVERY_MS ((uint64_t)2000)
+/* Strays of erased data wait for the job "orphans", perhaps for hours. So a
+ * search that frees nothing is followed by a rest this many times as long. */
+#define VAIN_REST_TIMES 20
 #define SHORT_PARTS 10 /* a drive with less than one part free is short */
 
 struct strays {
     struct store *store;
     struct job *job;
     uint64_t look_at_ms;
+    uint64_t rest_until_ms; /* after a search in vain */
     uint32_t settled_epoch; /* of the layout that has no strays here */
     struct layout_mover mover;
     uint64_t handed_on; /* verified and free to go, during this search */
@@ -106,8 +110,10 @@ static void settle(struct strays *w, bool anyway)
     struct store *store = w->store;
     uint64_t strays, began_us;
     uint32_t own;
+    bool is_due = epoch_of(store) != w->settled_epoch &&
+                  clock_mono_ms() >= w->rest_until_ms;
 
-    if ((!anyway && epoch_of(store) == w->settled_epoch) || still_waits(w) ||
+    if ((!anyway && !is_due) || still_waits(w) ||
         (store->cluster != NULL &&
          cluster_follow_now(store->cluster, NULL) != 0)) {
         return;
@@ -121,6 +127,10 @@ static void settle(struct strays *w, bool anyway)
         w->look_at_ms =
             job_clock_ms() + search_pace_ms(store->options->orphan_age_ms,
                                             clock_worked_us() - began_us);
+    }
+    if (strays > 0 && w->handed_on == 0) {
+        w->rest_until_ms = clock_mono_ms() + (clock_worked_us() - began_us) *
+                                                 VAIN_REST_TIMES / 1000;
     }
     w->settled_epoch =
         strays == 0 || (w->keeps && !w->waits) ? own : UINT32_MAX;

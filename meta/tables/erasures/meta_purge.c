@@ -100,6 +100,33 @@ int meta_finished_each(struct meta *m,
     return query_close(&q);
 }
 
+_Static_assert(META_ERASE_RUNNING == 1, "in the statement below");
+
+int meta_erasing_get(struct meta *m, struct meta_erasing *out, struct err *err)
+{
+    struct query q = meta_query_as(
+        meta_first(m), READ_LOCAL, err,
+        SQL("SELECT EXISTS (SELECT 1 FROM erasure),"
+            " EXISTS (SELECT 1 FROM erasure WHERE state = 1),"
+            " ifnull((SELECT task FROM purge), ?1), count(*), max(done)"
+            " FROM erasure WHERE state = 3"
+            " AND entry > ifnull((SELECT max(since, upto) FROM purge), 0)",
+            U64(META_PURGE_NONE)));
+    uint64_t any = 0, running = 0, task = 0, unpurged = 0, done_ms = 0;
+    int rc = QUERY_ROW(q, NULL, TO(any), TO(running), TO(task), TO(unpurged),
+                       TO(done_ms));
+
+    if (rc == 0) {
+        *out = (struct meta_erasing){
+            .has_erasures = any != 0,
+            .is_running = running != 0,
+            .awaits_purge = unpurged > 0,
+            .done_ms = done_ms,
+            .is_purging = unpurged > 0 && task != META_PURGE_NONE};
+    }
+    return rc;
+}
+
 int meta_traces_upto(struct meta *one, uint64_t id, uint64_t *out,
                      struct err *err)
 {

@@ -52,6 +52,17 @@ int meta_finished_each(struct meta *m,
                        void (*fn)(void *arg, const struct meta_finished *e),
                        void *arg, struct err *err);
 
+/* What the erasures mean for the runs that no object has. */
+struct meta_erasing {
+    bool has_erasures; /* there has ever been one */
+    bool is_running;   /* one is taking versions out of the catalogue */
+    bool awaits_purge; /* one has finished, and has not been purged */
+    uint64_t done_ms;  /* when the last of those finished */
+    bool is_purging;   /* their purge has begun */
+};
+/* Reads this server's copy. */
+int meta_erasing_get(struct meta *m, struct meta_erasing *out, struct err *err);
+
 /* The functions below read the partition @one (meta_partition). */
 
 /* Sets *@out to the last log index at which the erasure @id, a change of the

@@ -4,6 +4,7 @@
 #include "base/wire.h"
 #include "meta/db/meta_sql.h"
 #include "meta/read/meta_internal.h"
+#include "meta/tables/erasures/clean_marks.h"
 #include "meta/tables/objects/command_object.h"
 
 /* A lost write can leave a count too low, so that it reaches 0 too early. The
@@ -103,25 +104,30 @@ int meta_runs_find_locally(struct meta *m, struct meta_run *runs, size_t count,
     return find(m, false, runs, count, err);
 }
 
-int meta_run_garbage_since(struct meta *m, const struct meta_run *run,
-                           uint64_t *since_ms, struct err *err)
+int meta_run_garbage(struct meta *m, const struct meta_run *run,
+                     struct meta_run_garbage *out, struct err *err)
 {
-    uint64_t latest_ms = 0;
+    struct meta_run_garbage all = {0};
 
     for (unsigned i = 0; i < meta_partitions(m); i++) {
         struct query q = meta_query_as(
             meta_partition(m, i), READ_LOCAL, err,
-            SQL("SELECT since % " META_SQL_KEPT " FROM run"
+            SQL("SELECT since % " META_SQL_KEPT ", EXISTS (SELECT 1"
+                " FROM bundle_left WHERE hi = ?1 AND lo = ?2 AND body = 0),"
+                " id <= ifnull((SELECT upto FROM erase_clean"
+                " WHERE server = ?3), 0) FROM run"
                 " JOIN garbage ON id = run.garbage WHERE hi = ?1 AND lo = ?2",
-                U64(run->hi), U64(run->lo)));
-        uint64_t ms;
-        int rc = query_number(q, &ms);
+                U64(run->hi), U64(run->lo), U64(META_ERASE_MOVED_GARBAGE)));
+        uint64_t ms = 0, erased = 0, moved = 0;
+        int rc = QUERY_ROW(q, NULL, TO(ms), TO(erased), TO(moved));
         if (rc != 0) {
             return rc;
         }
-        latest_ms = ms > latest_ms ? ms : latest_ms;
+        all.since_ms = ms > all.since_ms ? ms : all.since_ms;
+        all.has_erased_bytes |= erased != 0;
+        all.may_be_outside_zones |= moved != 0;
     }
-    *since_ms = latest_ms;
+    *out = all;
     return 0;
 }
 

@@ -27,10 +27,18 @@ int meta_runs_find(struct meta *m, struct meta_run *runs, size_t count,
 int meta_runs_find_locally(struct meta *m, struct meta_run *runs, size_t count,
                            struct err *err);
 
-/* Gets the cluster's time at which @run became garbage, or 0 if it is not
- * listed as garbage. It reads this server's copy, as do the functions below. */
-int meta_run_garbage_since(struct meta *m, const struct meta_run *run,
-                           uint64_t *since_ms, struct err *err);
+/* What the list of garbage says of a run. All is 0 if it is not listed. */
+struct meta_run_garbage {
+    uint64_t since_ms; /* the cluster's time at which it became garbage */
+    bool
+        has_erased_bytes; /* it is a shared chunk, with some that were erased */
+    /* It is old enough to be what an object has left behind when it moved into
+     * the zones of a residency rule (meta_residency.h). */
+    bool may_be_outside_zones;
+};
+/* It reads this server's copy, as do the functions below. */
+int meta_run_garbage(struct meta *m, const struct meta_run *run,
+                     struct meta_run_garbage *out, struct err *err);
 
 /* Gives the present manifest of @body; the caller frees it. Returns
  * ERR_NOT_FOUND if @body was deleted, or is not stored as a single run. */
