@@ -147,7 +147,7 @@ paths:
     get:
       operationId: AdminLost
       tags: [buckets]
-      summary: Objects that cannot be read, page by page
+      summary: Objects and unfinished uploads that cannot be read, page by page
       parameters:
         - {$ref: "#/components/parameters/bucket"}
         - {name: prefix, in: query, schema: {type: string}}
@@ -2772,6 +2772,12 @@ components:
           items:
             type: object
             required: [key, version, bytes, modified_ms, silent, why]
+        lost_uploads:
+          type: array
+          description: Unfinished uploads, each with the first of its parts that cannot be read. They follow the last version.
+          items:
+            type: object
+            required: [key, upload_id, part, silent, why]
         looked: {$ref: "#/components/schemas/Count"}
         healed: {$ref: "#/components/schemas/Count"}
         next: {type: ["object", "null"], required: [key, version]}

@@ -15,8 +15,8 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_FLAG("lost", lost,
-             "List the unreadable versions below a prefix, and exit with 1 if "
-             "there are any."),
+             "List the unreadable versions and unfinished uploads below a "
+             "prefix, and exit with 1 if there are any."),
     CLI_FLAG("heal", heal,
              "With --lost: first fetch them from the remote of the bucket's "
              "link, if its bytes match this store's checksums."),
@@ -101,22 +101,38 @@ static int explain(const struct options *o, const char *name, struct err *err)
 
 #define HEAL_MS 86400000 /* an answer waits for a whole version */
 
+struct losses {
+    uint64_t looked, versions, uploads;
+};
+
+static void end_lost_line(const struct json_node *item)
+{
+    puts(answer_bool(item, "silent")
+             ? "; the data may still exist on an unreachable drive or store"
+             : "");
+}
+
 static void print_lost(const struct json_node *json)
 {
     answer_print_set(json, "{healed?:n} versions were healed\n");
     ANSWER_EACH (v, json, "lost") {
-        if (!summary_shows("versions that cannot be read")) {
-            continue;
+        if (summary_shows("versions that cannot be read")) {
+            answer_print(v, "{key}  version {version}, {bytes:n} bytes: {why}");
+            end_lost_line(v);
         }
-        answer_print(v, "{key}  version {version}, {bytes:n} bytes: {why}");
-        puts(answer_bool(v, "silent")
-                 ? "; the data may still exist on an unreachable drive or store"
-                 : "");
+    }
+    ANSWER_EACH (u, json, "lost_uploads?") {
+        if (summary_shows("unfinished uploads that have lost a part")) {
+            answer_print(
+                u,
+                "{key}  unfinished upload {upload_id}, part {part:n}: {why}");
+            end_lost_line(u);
+        }
     }
 }
 
 static int show_lost_pages(const struct options *o, const struct cli_target *t,
-                           uint64_t *looked, uint64_t *lost, struct err *err)
+                           struct losses *found, struct err *err)
 {
     const struct buf empty = {0};
     struct pager p = {.list = &pager_lost,
@@ -127,10 +143,11 @@ static int show_lost_pages(const struct options *o, const struct cli_target *t,
     while (pager_next(&p, err)) {
         progress_wipe();
         answer_show(&o->common, &p.page, print_lost);
-        *lost += answer_list(p.page.root, "lost")->count;
-        *looked += answer_u64(p.page.root, "looked");
+        found->versions += answer_list(p.page.root, "lost")->count;
+        found->uploads += answer_list(p.page.root, "lost_uploads?")->count;
+        found->looked += answer_u64(p.page.root, "looked");
         if (pager_has_more(&p)) {
-            progress_looked(*looked);
+            progress_looked(found->looked);
         }
     }
     progress_wipe();
@@ -138,9 +155,34 @@ static int show_lost_pages(const struct options *o, const struct cli_target *t,
     return pager_close(&p);
 }
 
+static int sum_up(const struct options *o, const struct losses *found,
+                  struct err *err)
+{
+    const unsigned long long looked = found->looked, lost = found->versions;
+
+    if (found->uploads > 0) {
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "%llu of %llu versions cannot be read, and %llu unfinished %s lost "
+            "a part. Send such a part again, or abort its upload with aws "
+            "s3api "
+            "abort-multipart-upload",
+            lost, looked, (unsigned long long)found->uploads,
+            found->uploads == 1 ? "upload has" : "uploads have");
+    }
+    if (lost > 0) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "%llu of %llu versions cannot be read", lost, looked);
+    }
+    if (!o->common.json) {
+        printf("all %llu versions can be read\n", looked);
+    }
+    return 0;
+}
+
 static int list_lost(struct options *o, const char *name, struct err *err)
 {
-    uint64_t looked = 0, lost = 0;
+    struct losses found = {0};
     struct cli_target t;
     int rc = cli_target(name, false, &t, err);
 
@@ -148,16 +190,9 @@ static int list_lost(struct options *o, const char *name, struct err *err)
         return rc;
     }
     o->common.answer_timeout_ms = o->heal ? HEAL_MS : 0;
-    rc = show_lost_pages(o, &t, &looked, &lost, err);
+    rc = show_lost_pages(o, &t, &found, err);
     cli_target_free(&t);
-    if (rc == 0 && lost > 0) {
-        rc = err_set(err, ERR_UNAVAILABLE,
-                     "%llu of %llu versions cannot be read",
-                     (unsigned long long)lost, (unsigned long long)looked);
-    } else if (rc == 0 && !o->common.json) {
-        printf("all %llu versions can be read\n", (unsigned long long)looked);
-    }
-    return rc;
+    return rc == 0 ? sum_up(o, &found, err) : rc;
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
@@ -175,8 +210,8 @@ const struct cli_command cli_explain = {
     "show where each shard of an object is stored",
     "For each chunk of an object, show its erasure code and placement group. "
     "For each shard, show its drive, server and zone, and whether it is "
-    "present. With --lost, list the versions below a prefix that have lost too "
-    "many shards.",
+    "present. With --lost, list the versions and unfinished uploads below a "
+    "prefix that have lost too many shards.",
     table,
     CLI_ACT(act, struct options, 1, 1),
 };

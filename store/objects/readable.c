@@ -55,3 +55,13 @@ int readable_check(struct store *store, const struct meta_object *o,
     }
     return rc;
 }
+
+int readable_check_part(struct store *store, const struct meta_part *part,
+                        bool *silent, struct err *err)
+{
+    if (part->manifest == NULL) {
+        return 0; /* its bytes are in the catalogue */
+    }
+    return check_run(store, part->manifest, part->manifest_len, false, silent,
+                     err);
+}

@@ -1,5 +1,5 @@
-/* readable.h: checks that a version's bytes are still there, without reading
- * them.
+/* readable.h: checks that the bytes of a version or of an uploaded part are
+ * still there, without reading them.
  *
  * Threads: any that is allowed to block.
  */
@@ -11,6 +11,7 @@
 
 struct err;
 struct meta_object;
+struct meta_part;
 struct store;
 
 /* Checks @o, which was read with its content. Parts that begin after
@@ -23,5 +24,8 @@ struct store;
 int readable_check(struct store *store, const struct meta_object *o,
                    uint64_t max_bytes, bool asks, bool *silent,
                    struct err *err);
+/* Does the same for a @part of an unfinished upload. */
+int readable_check_part(struct store *store, const struct meta_part *part,
+                        bool *silent, struct err *err);
 
 #endif

@@ -13,7 +13,7 @@ from rig.storage.damaged_drain import damage
 from rig.storage.mirrored import Mirrored
 from rig.storage.mistakes import alarms, assert_has, copy_folder, fill, shards, status
 from rig.storage.traces import files_holding
-from rig.util import eventually
+from rig.util import blob, eventually
 
 ADVICE = "deleted-data-degraded"
 
@@ -138,3 +138,28 @@ def test_strays_of_erased_data_are_not_handed_on(start, tmp):
     eventually(lambda: status(s)["drives"][0]["shards"] == 0, timeout=90, what="the end of the strays")
     assert traces(s.drives[1:], bodies.pop(key)) == set()
     assert_has(s, bodies)
+
+
+def test_explain_lists_the_uploads_that_keep_the_store_critical(start):
+    s = start()
+    s3 = s.client()
+    lost = [s3.create_multipart_upload(Bucket="bkt", Key="dump")["UploadId"] for _ in range(2)]
+    for upload in lost:
+        s3.upload_part(Bucket="bkt", Key="dump", UploadId=upload, PartNumber=7, Body=blob(300_000))
+    replace(s, 0, 1, 2)
+    sound = s3.create_multipart_upload(Bucket="bkt", Key="sound")["UploadId"]
+    s3.upload_part(Bucket="bkt", Key="sound", UploadId=sound, PartNumber=1, Body=blob(300_000))
+    eventually(lambda: status(s)["object"]["chunks_lost"] == 2)
+
+    listed = s.cli("explain", "--lost", "s3://bkt", check=False, text=True)
+    assert listed.returncode == 1 and "2 unfinished uploads have lost a part" in listed.stderr
+    assert [line.split(":")[0] for line in listed.stdout.splitlines()] == [
+        f"dump  unfinished upload {upload}, part 7" for upload in lost]
+    rest = s.raw().request("GET", path="/-/lost", query={"bucket": "bkt", "key": "dump", "version": f"upload:{lost[0]}"})
+    assert [upload["upload_id"] for upload in json.loads(rest.body)["lost_uploads"]] == lost[1:]
+    assert s.cli("explain", "--lost", "s3://bkt/sound").returncode == 0
+
+    for upload in lost:
+        s3.abort_multipart_upload(Bucket="bkt", Key="dump", UploadId=upload)
+    assert s.cli("explain", "--lost", "s3://bkt").returncode == 0
+    s.await_well()
