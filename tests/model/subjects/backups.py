@@ -9,8 +9,10 @@ import types
 from model.ledger import BUCKET, Fate, Ledger
 from model.machines import iam_policy, refusal, succeeded
 from model.rules import Fault, Rule, begin, need, observe, prepare, step, subject_of, wait_for
+from model.subjects.drives import all_drives, claims_all_shards, replace_in_turn
 from model.subjects.rights import call_iam
 from model.subjects.servers import remove_old_catalogues
+from model.subjects.views import PROBES
 from model.world import drive_folders, start_together
 
 
@@ -226,6 +228,26 @@ def restore_to(w, point, may_fail=False):
 def restore(w, which):
     files = need(not w.troubles and w.backups.files)
     restore_to(w, files[{"newest": -1, "oldest": 0, "middle": len(files) // 2}[which]])
+
+
+@step("catalogue restore", changes=["*"], weight=1.5, first=(0, 1, 3))
+def restore_after_new_disks(w, first):
+    """An object is deleted by mistake. Before anybody notices, more disks are replaced than its code survives at once."""
+    need("drives" in w.subjects and not w.troubles and w.promise.drives and claims_all_shards(w))
+    need(not w.store.admin("erasures")["erasures"])  # their purges wipe all deleted data
+    drives = need(all_drives(w)[first:first + 3])
+    content = w.ledger.content(400_000)
+    path = f"{PROBES}/{content.name}"
+    w.store.send("PUT", path, body=content)
+    backup(w)
+    point = w.backups.files.pop()
+    w.store.send("DELETE", path)
+    replace_in_turn(w, drives)
+    restore_to(w, point)
+    if (reply := w.store.get(path)).status != 404 and reply.body != bytes(content):
+        raise Fault(Rule.KEPT, "a restore within --gc-delay brings back an object without its data", path,
+                    ends_history=True)
+    w.store.send("DELETE", path)
 
 
 @step("catalogue restore", changes=["*"], weight=0.3)

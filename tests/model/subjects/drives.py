@@ -7,6 +7,7 @@ import glob
 import os
 import re
 import shutil
+import time
 import types
 
 from model.ledger import BUCKET
@@ -18,6 +19,8 @@ from model.subjects.servers import rebalance_as_far_as_it_fits
 from model.subjects.views import readable_versions
 from model.world import SHARDS, Trouble
 from rig.storage.damage import flip
+from rig.storage.needed import needed_shards
+from rig.storage.records import records
 from rig.util import MIB
 
 SCOPE = Scope(requires="views", needs={"drives": "mount"}, settings={"disks": ("small", "large")},
@@ -307,6 +310,39 @@ def shares_follow_sizes(w):
     (least_bytes, least_slots), (most_bytes, most_slots) = shares[0], shares[-1]
     if most_bytes > least_bytes and most_slots < 1.1 * least_slots:
         yield Fault(Rule.CALM, "an enlarged disk gets no larger share", shares)
+
+
+def missing_shards(w):
+    """The shards that the store must keep, and that are on no drive."""
+    delay_s = {"1s": 1, "1h": 3600}[w.store.options["gc-delay"]]
+    needed = needed_shards(w.store.data, deleted_after_ms=(time.time() - delay_s) * 1000)
+    return needed - {(record.chunk, record.slot) for _, path in all_drives(w) for record in records(path)}
+
+
+def claims_all_shards(w):
+    result = w.store.ask("status")
+    return result.ok and "deleted-data-degraded" not in result.out
+
+
+@at_end
+def needed_data_is_as_redundant_as_status_says(w):
+    """That includes unfinished uploads and deleted data, which no client can read."""
+    if not wait_for(lambda: not claims_all_shards(w) or not missing_shards(w)):
+        yield Fault(Rule.TRUE, "status is well, but data that must be kept lacks shards", sorted(missing_shards(w))[:10])
+
+
+def replace_in_turn(w, drives):
+    """The operator waits for a status that is well before each next disk."""
+    for server, path in drives:
+        w.shell.must(f"umount --lazy {path} {disk_of(path)}")
+        if not wait_for(lambda: is_out_of_service(server, path)):
+            raise Fault(Rule.TRUE, "a drive without a disk is shown as up", path, ends_history=True)
+        new_disk(w, path)
+        if not wait_for(lambda: not is_out_of_service(server, path) and claims_all_shards(w)):
+            raise Fault(Rule.CALM, "a new disk is not rebuilt", w.store.ask("status").said, ends_history=True)
+        for fault in needed_data_is_as_redundant_as_status_says(w):
+            fault.ends_history = True
+            raise fault
 
 
 @at_end
