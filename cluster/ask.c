@@ -69,7 +69,7 @@ int cluster_ask(struct cluster *c, uint32_t server, uint8_t type,
                             .head = question->data,
                             .head_len = question->len,
                             .timeout_ms = CLUSTER_ASK_MS};
-    int rc = net_call_wait(c->net, server, &call);
+    int rc = cluster_call_wait(c, server, &call);
 
     if (rc == 0) {
         buf_append(answer, call.reply_head.data, call.reply_head.len);

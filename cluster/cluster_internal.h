@@ -21,6 +21,7 @@
 #include "erasure/map_space.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "net/net.h"
+#include "net/reach.h"
 #include "object/object_move.h"
 
 /* Another server, as this one sees it. */
@@ -301,19 +302,26 @@ bool cluster_can_spare(struct cluster *c, const struct meta_registry *r,
 
 /* ---- relay.c ---- */
 
-#define CLUSTER_RELAYED 128 /* in the type of a request for another server */
+#define CLUSTER_RELAYED 128   /* in the type of a request for another server */
+#define CLUSTER_HEARD_MS 5000 /* a server that answered within is heard */
 
 /* These two write and read the end of a pong. The second needs the mutex. */
 void cluster_put_offers(struct cluster *c, struct buf *pong);
 void cluster_take_offers(struct peer *p, struct wire_reader *pong);
-/* Returns a server that offers to relay to @server, or 0. Needs the mutex. */
-uint32_t cluster_find_offer(const struct cluster *c, uint32_t server);
-/* Does the same, but returns 0 unless @server is silent here. */
+bool cluster_peer_is_heard(const struct peer *p, uint64_t now);
+/* Returns what the pings say about the way to @p. Needs the mutex. */
+struct reach cluster_reach_of(const struct cluster *c, const struct peer *p);
+/* Returns the server through which alone @server answers, or 0. */
 uint32_t cluster_relay_of(struct cluster *c, uint32_t server);
-/* Like net_call, but through a relay if necessary. @head must be empty. Free it
- * when the call has ended. */
+/* Returns true if a request of @type can reach @server now. */
+bool cluster_can_ask(struct cluster *c, uint32_t server, uint8_t type);
+/* Like net_call, but through a relay if that is necessary, and possible for the
+ * call's type. @head must be empty. Free it when the call has ended. */
 void cluster_call(struct cluster *c, uint32_t server, struct net_call *call,
                   struct buf *head);
+/* The same for net_call_wait. */
+int cluster_call_wait(struct cluster *c, uint32_t server,
+                      struct net_call *call);
 /* Returns another server to which @server answers now, or 0. Ask this before
  * doing anything irreversible to a silent server. It blocks. */
 uint32_t cluster_witness_of(struct cluster *c, uint32_t server);
@@ -420,7 +428,6 @@ const struct peer *cluster_first_peer(struct cluster *c);
 /* Returns false if @server answers nobody, and has not answered here for some
  * seconds. It blocks for that long. Any thread. */
 bool cluster_may_run(struct cluster *c, uint32_t server);
-bool cluster_peer_is_heard(const struct peer *p, uint64_t now);
 void cluster_serve_pings(struct cluster *c);
 /* There is something to look at. Any thread. */
 void cluster_wake(struct cluster *c);

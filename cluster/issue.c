@@ -133,7 +133,8 @@ static int ask_others(struct cluster *c, const struct buf *question,
         struct buf answer = {0};
         uint32_t id = r.servers[i].id;
         if (r.servers[i].state == META_SERVER_REMOVED ||
-            id == c->identity.server || !cluster_hears(c, id)) {
+            id == c->identity.server ||
+            !cluster_can_ask(c, id, CLUSTER_ISSUE)) {
             continue;
         }
         rc = cluster_ask(c, id, CLUSTER_ISSUE, question, &answer, err);

@@ -30,7 +30,6 @@
 #define PING_TIMEOUT_MS 2000
 #define CLOCK_EVERY_MS 15000
 #define CLOCK_AGAIN_MS 1000  /* while it is not taken: too few are heard */
-#define HEARD_MS 5000        /* a server that answered within is heard */
 #define START_MS 30000       /* a start is over at the latest */
 #define SPREAD_AFTER_MS 3000 /* that leads have stayed where they are */
 
@@ -204,7 +203,7 @@ static void on_pong(struct net_call *call)
         uint64_t now = clock_mono_ms();
         uint64_t before = atomic_exchange(&p->heard_ms, now);
         read_pong(p, &call->reply_head);
-        if (before == 0 || now - before >= HEARD_MS) {
+        if (before == 0 || now - before >= CLUSTER_HEARD_MS) {
             cluster_wake(c);
         }
     }
@@ -262,23 +261,13 @@ const struct peer *cluster_first_peer(struct cluster *c)
     return p;
 }
 
-/* @heard may be later than @now. */
-static bool is_recent(uint64_t heard, uint64_t now)
-{
-    return heard > 0 && now < heard + HEARD_MS;
-}
-
-bool cluster_peer_is_heard(const struct peer *p, uint64_t now)
-{
-    return is_recent(atomic_load(&p->heard_ms), now);
-}
-
 /* While nobody leads, the others may be starting, too: after a power cut all
  * are. */
 bool cluster_start_lasts(uint64_t start_ms, uint64_t leader_ms, uint64_t now_ms)
 {
-    return start_ms == 0 || (now_ms < start_ms + START_MS &&
-                             (leader_ms == 0 || now_ms < leader_ms + HEARD_MS));
+    return start_ms == 0 ||
+           (now_ms < start_ms + START_MS &&
+            (leader_ms == 0 || now_ms < leader_ms + CLUSTER_HEARD_MS));
 }
 
 bool cluster_is_starting(const struct cluster *c)
@@ -289,51 +278,9 @@ bool cluster_is_starting(const struct cluster *c)
     return cluster_start_lasts(start_ms, leader_ms, clock_mono_ms());
 }
 
-bool cluster_hears(struct cluster *c, uint32_t server)
-{
-    bool heard = server == c->identity.server;
-
-    pthread_mutex_lock(&c->mutex);
-    for (const struct peer *p = c->peers; p != NULL && !heard; p = p->next) {
-        heard = p->id == server && cluster_peer_is_heard(p, clock_mono_ms());
-    }
-    pthread_mutex_unlock(&c->mutex);
-    return heard;
-}
-
-enum standing { HEARD, AWAITED, SILENT };
-
-/* Reads the time of the last answer only once, because an answer can arrive at
- * any moment. */
-static enum standing standing_of(const struct cluster *c, const struct peer *p,
-                                 uint64_t now)
-{
-    uint64_t heard = atomic_load(&p->heard_ms);
-    bool is_new = heard == 0 && now < p->met_ms + HEARD_MS;
-
-    if (is_recent(heard, now)) {
-        return HEARD;
-    }
-    return is_new || cluster_is_starting(c) ? AWAITED : SILENT;
-}
-
-bool cluster_awaits(struct cluster *c, uint32_t server)
-{
-    bool awaited = server != c->identity.server; /* if it was not met yet */
-
-    pthread_mutex_lock(&c->mutex);
-    for (const struct peer *p = c->peers; p != NULL; p = p->next) {
-        if (p->id == server) {
-            awaited = standing_of(c, p, clock_mono_ms()) == AWAITED;
-        }
-    }
-    pthread_mutex_unlock(&c->mutex);
-    return awaited;
-}
-
 bool cluster_may_run(struct cluster *c, uint32_t server)
 {
-    uint64_t until_ms = clock_mono_ms() + HEARD_MS + PING_TIMEOUT_MS;
+    uint64_t until_ms = clock_mono_ms() + CLUSTER_HEARD_MS + PING_TIMEOUT_MS;
 
     while (server != c->identity.server && clock_mono_ms() < until_ms &&
            cluster_goes_on(c)) {
@@ -371,15 +318,12 @@ void cluster_version(struct cluster *c, uint32_t server,
 
 void cluster_count(struct cluster *c, size_t *servers, size_t *silent)
 {
-    uint64_t now = clock_mono_ms();
-
     *servers = 0;
     *silent = 0;
     pthread_mutex_lock(&c->mutex);
     for (const struct peer *p = c->peers; p != NULL; p = p->next) {
         *servers += !p->removed;
-        *silent += !p->removed && standing_of(c, p, now) == SILENT &&
-                   cluster_find_offer(c, p->id) == 0;
+        *silent += !p->removed && cluster_reach_of(c, p).answer == REACH_SILENT;
     }
     pthread_mutex_unlock(&c->mutex);
 }
@@ -755,7 +699,7 @@ static bool round_of(struct cluster *c)
             save_addresses(c, &r);
         }
         /* Who was not asked for long could not be heard. */
-        if (c->pinged_ms - before < HEARD_MS / 2) {
+        if (c->pinged_ms - before < CLUSTER_HEARD_MS / 2) {
             more = care_for_partitions(c, &r);
             if (stats.leader && clock_mono_ms() >= c->vote_at_ms) {
                 vote_on_time(c, &r);

@@ -62,7 +62,7 @@ int cluster_rebalance(struct cluster *c, struct err *err)
         return err_set(err, ERR_UNAVAILABLE,
                        "the catalogue currently has no leader");
     }
-    rc = net_call_wait(c->net, stats.leader_server, &call);
+    rc = cluster_call_wait(c, stats.leader_server, &call);
     buf_free(&call.reply_head);
     buf_free(&call.reply_body);
     return rc == 0 ? 0

@@ -68,7 +68,7 @@ static int ask(struct cluster *c, uint32_t server, struct buf *out,
     if (server == c->identity.server) {
         return look_here(c, out, err);
     }
-    if (!cluster_hears(c, server)) {
+    if (!cluster_can_ask(c, server, CLUSTER_OWED)) {
         return err_set(err, ERR_UNAVAILABLE, "it is unreachable");
     }
     return cluster_ask(c, server, CLUSTER_OWED, &nothing, out, err);

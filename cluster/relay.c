@@ -5,28 +5,52 @@
  * offers to relay to them. A request of service 5 with the bit CLUSTER_RELAYED
  * in its type is for another server:
  *
- *   TOPIC, SURVEY or ROLL_CALL: u32 server, u32 milliseconds to wait for it,
- *      then the request; reply: that of the server, or ERR_UNAVAILABLE at once
- *      if it is not heard here either
+ *   u32 server, u32 milliseconds to wait for it, then the request; reply: that
+ *      of the server, or ERR_UNAVAILABLE at once if it is not heard here either
  *
- * None of the three depends on the connection that it arrives by.
+ * net/reach.h decides which way a request takes, and relayed_since says which
+ * requests may take a relay.
  */
+#include <stdlib.h>
+
+#include "base/array.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/wire.h"
 #include "cluster/cluster_internal.h"
+#include "meta/meta.h"
 
 /* An offer rests on two pongs of at most this age. So the offers for a dead
  * server have ended before it counts as silent, which takes five seconds. */
 #define OFFER_MS 2000
 #define WITNESS_MS 2000 /* as long as a ping may take */
 
+/* The cluster format from which every server relays a request, or 0 if none
+ * does. These are never relayed:
+ *   - a ping, which measures the link, and ADDRESSES, which searches for one;
+ *   - RENEW and ROOT_LOST, whose answers depend on who asks;
+ *   - ROOT_KEYS, because a relay need not be trusted with the root key.
+ * The roll call of cluster/voters.c stays direct too, because Raft is. */
+#define ANY_FORMAT 1 /* an older server makes no offers */
+static const uint8_t relayed_since[CLUSTER_RELAYED] = {
+    [CLUSTER_TOPIC] = ANY_FORMAT,
+    [CLUSTER_SURVEY] = ANY_FORMAT,
+    [CLUSTER_ROLL_CALL] = ANY_FORMAT,
+    [CLUSTER_REPLAN] = 14,
+    [CLUSTER_FLIGHT] = 14,
+    [CLUSTER_ISSUE] = 14,
+    [CLUSTER_ARRIVALS] = 14,
+    [CLUSTER_CA] = 14,
+    [CLUSTER_OWED] = 14,
+};
+
 /* ---- offers ---- */
 
-static bool has_just_answered(const struct peer *p)
+/* Reads the time of the last answer only once, because an answer can arrive at
+ * any moment. */
+static struct reach_link link_to(const struct peer *p)
 {
-    uint64_t heard_ms = atomic_load(&p->heard_ms);
-
-    return !p->removed && heard_ms > 0 && clock_mono_ms() < heard_ms + OFFER_MS;
+    return (struct reach_link){.answered_ms = atomic_load(&p->heard_ms)};
 }
 
 void cluster_put_offers(struct cluster *c, struct buf *pong)
@@ -35,7 +59,8 @@ void cluster_put_offers(struct cluster *c, struct buf *pong)
 
     pthread_mutex_lock(&c->mutex);
     for (const struct peer *p = c->peers; p != NULL; p = p->next) {
-        if (has_just_answered(p)) {
+        if (!p->removed &&
+            reach_is_direct(link_to(p), clock_mono_ms(), OFFER_MS)) {
             put_u32(&servers, p->id);
         }
     }
@@ -69,35 +94,99 @@ static bool offers(const struct peer *p, uint32_t server)
     return false;
 }
 
-uint32_t cluster_find_offer(const struct cluster *c, uint32_t server)
+/* ---- the way to a server ---- */
+
+bool cluster_peer_is_heard(const struct peer *p, uint64_t now)
 {
-    for (const struct peer *p = c->peers; p != NULL; p = p->next) {
-        if (has_just_answered(p) && offers(p, server)) {
-            return p->id;
-        }
-    }
-    return 0;
+    return reach_is_direct(link_to(p), now, CLUSTER_HEARD_MS);
 }
 
-uint32_t cluster_relay_of(struct cluster *c, uint32_t server)
+struct reach cluster_reach_of(const struct cluster *c, const struct peer *p)
 {
-    uint32_t relay;
+    struct reach_facts facts = {.now_ms = clock_mono_ms(),
+                                .link = link_to(p),
+                                .patience_ms = CLUSTER_HEARD_MS,
+                                .relay_patience_ms = OFFER_MS};
+    const bool is_new = facts.link.answered_ms == 0 &&
+                        facts.now_ms < p->met_ms + CLUSTER_HEARD_MS;
+    struct reach_relay *relays = NULL;
+    struct reach reach;
 
-    if (cluster_hears(c, server) || cluster_awaits(c, server)) {
-        return 0;
+    /* This is the usual case, and it needs no look at all the offers. */
+    if (reach_is_direct(facts.link, facts.now_ms, facts.patience_ms)) {
+        return (struct reach){.answer = REACH_DIRECT};
+    }
+    for (const struct peer *other = c->peers; other != NULL;
+         other = other->next) {
+        if (!other->removed && offers(other, p->id)) {
+            relays = array_grow(relays, facts.relay_count, sizeof *relays);
+            relays[facts.relay_count++] =
+                (struct reach_relay){other->id, link_to(other), REACH_OFFERS};
+        }
+    }
+    facts.relays = relays;
+    facts.is_early = is_new || cluster_is_starting(c);
+    reach = reach_decide(&facts);
+    free(relays);
+    return reach;
+}
+
+static struct reach find_way(struct cluster *c, uint32_t server)
+{
+    struct reach reach = {.answer = REACH_AWAITED}; /* if it was not met yet */
+
+    if (server == c->identity.server) {
+        return (struct reach){.answer = REACH_DIRECT};
     }
     pthread_mutex_lock(&c->mutex);
-    relay = cluster_find_offer(c, server);
+    for (const struct peer *p = c->peers; p != NULL; p = p->next) {
+        if (p->id == server) {
+            reach = cluster_reach_of(c, p);
+        }
+    }
     pthread_mutex_unlock(&c->mutex);
-    return relay;
+    return reach;
+}
+
+bool cluster_hears(struct cluster *c, uint32_t server)
+{
+    return find_way(c, server).answer == REACH_DIRECT;
+}
+
+bool cluster_awaits(struct cluster *c, uint32_t server)
+{
+    return find_way(c, server).answer == REACH_AWAITED;
 }
 
 bool cluster_reaches(struct cluster *c, uint32_t server)
 {
-    return cluster_relay_of(c, server) != 0 || cluster_hears(c, server);
+    const enum reach_answer answer = find_way(c, server).answer;
+
+    return answer == REACH_DIRECT || answer == REACH_RELAYED;
+}
+
+uint32_t cluster_relay_of(struct cluster *c, uint32_t server)
+{
+    const struct reach reach = find_way(c, server);
+
+    return reach.answer == REACH_RELAYED ? reach.relay : 0;
 }
 
 /* ---- asking ---- */
+
+static bool can_relay(const struct cluster *c, uint8_t type)
+{
+    CHECK(type < CLUSTER_RELAYED);
+    return relayed_since[type] == ANY_FORMAT ||
+           (relayed_since[type] != 0 &&
+            meta_format(c->meta) >= relayed_since[type]);
+}
+
+bool cluster_can_ask(struct cluster *c, uint32_t server, uint8_t type)
+{
+    return can_relay(c, type) ? cluster_reaches(c, server)
+                              : cluster_hears(c, server);
+}
 
 static void readdress(struct net_call *call, uint32_t server, struct buf *head)
 {
@@ -109,17 +198,33 @@ static void readdress(struct net_call *call, uint32_t server, struct buf *head)
     call->head_len = head->len;
 }
 
+/* Returns the server to which @call must be sent. */
+static uint32_t address(struct cluster *c, uint32_t server,
+                        struct net_call *call, struct buf *head)
+{
+    const uint32_t relay = cluster_relay_of(c, server);
+
+    CHECK(call->service == NET_CLUSTER);
+    if (relay == 0 || !can_relay(c, call->type)) {
+        return server;
+    }
+    readdress(call, server, head);
+    return relay;
+}
+
 void cluster_call(struct cluster *c, uint32_t server, struct net_call *call,
                   struct buf *head)
 {
-    uint32_t relay = cluster_relay_of(c, server);
+    net_call(c->net, address(c, server, call, head), call);
+}
 
-    if (relay == 0) {
-        net_call(c->net, server, call);
-        return;
-    }
-    readdress(call, server, head);
-    net_call(c->net, relay, call);
+int cluster_call_wait(struct cluster *c, uint32_t server, struct net_call *call)
+{
+    struct buf head = {0};
+    int rc = net_call_wait(c->net, address(c, server, call, &head), call);
+
+    buf_free(&head);
+    return rc;
 }
 
 /* A server that is catching up runs too, and a busy relay leaves a doubt. */
@@ -153,12 +258,6 @@ uint32_t cluster_witness_of(struct cluster *c, uint32_t server)
 
 /* ---- relaying ---- */
 
-static bool may_be_relayed(uint8_t type)
-{
-    return type == CLUSTER_TOPIC || type == CLUSTER_SURVEY ||
-           type == CLUSTER_ROLL_CALL;
-}
-
 int cluster_answer_relayed(struct cluster *c, struct net_request *r,
                            struct buf *answer, struct err *err)
 {
@@ -171,8 +270,8 @@ int cluster_answer_relayed(struct cluster *c, struct net_request *r,
     wire_init(&in, r->head, r->head_len);
     server = get_u32(&in);
     call.timeout_ms = get_u32(&in);
-    if (!wire_ok(&in) || call.timeout_ms == 0 || !may_be_relayed(call.type) ||
-        server == c->identity.server) {
+    if (!wire_ok(&in) || call.timeout_ms == 0 ||
+        relayed_since[call.type] == 0 || server == c->identity.server) {
         return err_set(err, ERR_BAD_INPUT, "this request cannot be relayed");
     }
     if (!cluster_hears(c, server)) {

@@ -5,7 +5,9 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/list.h"
+#include "base/mem.h"
 #include "base/threads/latch.h"
+#include "net/reach.h"
 #include "node/peers_private.h"
 #include "node/shard_wire.h"
 
@@ -59,46 +61,72 @@ static bool tells_nothing(struct peer_server *v, int status)
 
 /* A server that went silent at the same moment as a link has been silent for
  * longer than this when the link is given up. */
-static bool is_recent(const struct peers *p, uint64_t then_ms)
+static uint64_t patience_ms(const struct peers *p)
 {
-    return then_ms != 0 && clock_mono_ms() < then_ms + p->lost_ms * 3 / 4;
+    return p->lost_ms * 3 / 4;
 }
 
-static bool is_reached(const struct peer_server *v)
+static struct reach_link link_to(const struct peer_server *v)
 {
-    return !v->is_cut_off &&
-           is_recent(v->peers, MAX(v->polled_ms, atomic_load(&v->answered_ms)));
+    return (struct reach_link){
+        .answered_ms = MAX(v->polled_ms, atomic_load(&v->answered_ms)),
+        .called_ms = v->heard_ms,
+        .has_failed = v->is_cut_off};
 }
 
-static bool can_relay(const struct peer_server *v)
+/* Returns what is known about the present relay of @v, between its answers. */
+static enum reach_evidence evidence_of(const struct peer_server *v)
 {
-    return is_reached(v) ||
-           (!v->is_cut_off && is_recent(v->peers, v->heard_ms));
+    if (v->is_relayed) {
+        return REACH_WORKS;
+    }
+    return v->relayed.asking ? REACH_ASKED : REACH_UNTRIED;
 }
 
-/* Gives @v the next server in turn that may be able to relay for it. */
-static void change_relay(struct peer_server *v)
+/* Decides how requests go to @v, given the @evidence about its present relay.
+ * The other servers are listed from that relay on, so they are tried in turn.
+ */
+static enum reach_answer choose_route(struct peer_server *v,
+                                      enum reach_evidence evidence)
 {
     struct peers *p = v->peers;
-    struct peer_server *old = atomic_load(&v->relay), *next = NULL;
-    size_t last = 0;
+    struct peer_server *present = atomic_load(&v->relay);
+    struct reach_relay *relays = mem_calloc(p->server_count, sizeof *relays);
+    struct reach_facts facts = {.now_ms = clock_mono_ms(),
+                                .link = link_to(v),
+                                .patience_ms = patience_ms(p),
+                                .is_early = !v->is_cut_off,
+                                .relays = relays,
+                                .relay_patience_ms = patience_ms(p)};
+    struct reach reach;
+    size_t first = 0;
 
-    while (p->servers[last] != (old != NULL ? old : v)) {
-        last++;
+    while (p->servers[first] != (present != NULL ? present : v)) {
+        first++;
     }
-    for (size_t i = 1; i <= p->server_count && next == NULL; i++) {
-        struct peer_server *other = p->servers[(last + i) % p->server_count];
-        next = other != v && can_relay(other) ? other : NULL;
+    for (size_t i = 0; i < p->server_count; i++) {
+        const struct peer_server *other =
+            p->servers[(first + i) % p->server_count];
+        if (other != v) {
+            relays[facts.relay_count++] = (struct reach_relay){
+                other->id, link_to(other),
+                other == present ? evidence : REACH_UNTRIED};
+        }
     }
-    atomic_store(&v->relay, next);
+    reach = reach_decide(&facts);
+    free(relays);
+    atomic_store(&v->is_relayed, reach.answer == REACH_RELAYED);
+    atomic_store(&v->relay,
+                 reach.relay != 0 ? peers_find_server(p, reach.relay) : NULL);
+    return reach.answer;
 }
 
 /* ---- polls ---- */
 
 static void on_stats(struct net_call *c);
 
-/* Lock held, let go to ask. Returns false if it cannot ask. */
-static bool begin_poll(struct peer_poll *poll)
+/* Lock held, let go to ask. */
+static void begin_poll(struct peer_poll *poll)
 {
     struct peer_server *v = poll->server, *relay = atomic_load(&v->relay);
     struct peers *p = v->peers;
@@ -108,11 +136,9 @@ static bool begin_poll(struct peer_poll *poll)
                                 .is_relayed = poll == &v->relayed,
                                 .timeout_ms = p->lost_ms};
 
-    if (route.net == NULL || (route.is_relayed && relay == NULL)) {
-        return false;
-    }
-    if (poll->asking) {
-        return true;
+    CHECK(!route.is_relayed || relay != NULL);
+    if (route.net == NULL || poll->asking) {
+        return;
     }
     poll->asking = true;
     p->asking++;
@@ -120,14 +146,6 @@ static bool begin_poll(struct peer_poll *poll)
     pthread_mutex_unlock(&p->mutex);
     shard_client_stats(&route, &poll->call, poll->head);
     pthread_mutex_lock(&p->mutex);
-    return true;
-}
-
-/* Lock held. */
-static void give_up(struct peer_server *v)
-{
-    atomic_store(&v->is_relayed, false);
-    apply_stats(v->peers, v, ERR_UNAVAILABLE, v->why_cut.text, NULL, 0);
 }
 
 /* Lock held, let go to ask. A server counts as lost only after a relay has
@@ -135,19 +153,17 @@ static void give_up(struct peer_server *v)
 static void take_failure(struct peer_poll *poll, const struct err *why)
 {
     struct peer_server *v = poll->server;
+    const bool is_direct = poll == &v->direct;
 
-    if (poll == &v->direct) {
+    if (is_direct) {
         v->is_cut_off = true;
         v->why_cut = *why;
-        if (atomic_load(&v->relay) == NULL) {
-            change_relay(v);
-        }
-        if (!begin_poll(&v->relayed)) {
-            give_up(v);
-        }
-    } else if (v->is_cut_off) {
-        give_up(v);
-        change_relay(v);
+    }
+    if (choose_route(v, is_direct ? evidence_of(v) : REACH_FAILED) ==
+        REACH_SILENT) {
+        apply_stats(v->peers, v, ERR_UNAVAILABLE, v->why_cut.text, NULL, 0);
+    } else if (is_direct) {
+        begin_poll(&v->relayed);
     }
 }
 
@@ -161,7 +177,7 @@ static void take_stats(struct peer_poll *poll,
         v->is_cut_off = false;
         v->polled_ms = clock_mono_ms();
     }
-    atomic_store(&v->is_relayed, v->is_cut_off);
+    choose_route(v, poll == &v->direct ? evidence_of(v) : REACH_WORKS);
     apply_stats(v->peers, v, 0, "", all, count);
 }
 
@@ -215,14 +231,12 @@ static bool has_drives(struct peers *p, const struct peer_server *v)
 static void ask_servers(struct peers *p)
 {
     for (size_t i = 0; i < p->server_count && !p->stopping; i++) {
-        struct peer_server *v = p->servers[i], *relay = atomic_load(&v->relay);
+        struct peer_server *v = p->servers[i];
         if (!has_drives(p, v)) {
             continue;
         }
-        if (v->is_relayed) {
+        if (choose_route(v, evidence_of(v)) == REACH_RELAYED) {
             begin_poll(&v->relayed);
-        } else if (!v->relayed.asking && (relay == NULL || !can_relay(relay))) {
-            change_relay(v);
         }
         begin_poll(&v->direct);
     }
@@ -270,7 +284,8 @@ bool peers_reaches(struct peers *p, uint32_t server)
 
     pthread_mutex_lock(&p->mutex);
     v = peers_find_server(p, server);
-    reaches = v != NULL && is_reached(v);
+    reaches = v != NULL &&
+              reach_is_direct(link_to(v), clock_mono_ms(), patience_ms(p));
     pthread_mutex_unlock(&p->mutex);
     return reaches;
 }

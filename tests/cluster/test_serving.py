@@ -171,6 +171,22 @@ def test_a_follower_does_not_take_a_cut_link_for_a_dead_server(drives):
         assert one.cli("node", "rm", str(server), "--force", "--accept-loss").returncode == 0
 
 
+@pytest.mark.slow
+def test_a_follower_learns_across_a_cut_link_that_a_dead_server_can_be_spared():
+    with shaped("a2 b2 c2 d2") as c:
+        if not c.lab.separate:
+            pytest.skip(c.lab.why)
+        leader = c.leader()
+        one, other, dead = [member for member in c.members if member is not leader]
+        bodies = write(c, "before")
+        c.settle(120)
+        c.lab.cut(one.host, other.host)
+        dead.kill9()
+        # Without the other follower's list of missing shards, its drives would count as lost too.
+        eventually(lambda: one.cli("node", "rm", str(c.members.index(dead) + 1), "--force").returncode == 0, timeout=90)
+        assert_served(c.live(), bodies)
+
+
 def refusal(member, *command):
     result = member.cli(*command)
     assert result.returncode == 1, result.stdout
