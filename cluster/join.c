@@ -235,6 +235,18 @@ static int ask(struct cluster *c, const struct cluster_options *o,
     return rc;
 }
 
+/* The usual cause is a machine that replaces a lost server. */
+static int advise_on_clash(struct err *err)
+{
+    const struct err why = *err;
+
+    return err_set(
+        err, ERR_EXISTS,
+        "%s. If this server replaces one that is lost with its "
+        "drives, first remove that one with godwit node rm N --force",
+        why.text);
+}
+
 int cluster_join(struct cluster *c, const struct cluster_options *o,
                  struct err *err)
 {
@@ -270,7 +282,7 @@ int cluster_join(struct cluster *c, const struct cluster_options *o,
     rc = ask(c, o, &t, &question, err);
     buf_wipe(&question);
     c->is_new = rc == 0 && !o->held.any;
-    return rc;
+    return rc == ERR_EXISTS ? advise_on_clash(err) : rc;
 }
 
 /* ---- the one that lets in ---- */
