@@ -40,7 +40,8 @@
     X(BACKUPS, beta, "backups, restores and the root key",                     \
       "diagnose, catalogue, verify, kms",                                      \
       "RECOVER.md, BACKUP.md, CONTINUOUS.md, TESTRESTORE.md, MIRROR.md, "      \
-      "QUORUM.md, RESTORE.md, PITR.md, ENCRYPT.md, ROOTKEY.md")                \
+      "QUORUM.md, RESTORE.md, PITR.md, ENCRYPT.md, ROOTKEY.md, " \
+ "SITELOSS.md, FINISH.md") \
     X(DEVICES, beta, "from a device to its owner",                             \
       "godwit-edge, edge, readings, identity, seal, open, proxy",              \
       "EDGE.md, SENSOR.md, CAMERA.md, FLEET.md, SETTINGS.md, SOURCES.md, "     \

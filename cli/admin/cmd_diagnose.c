@@ -8,12 +8,14 @@
 #include "base/files/fs.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "cli/admin/diagnosis.h"
 #include "cli/admin/follow.h"
 #include "cli/admin/older_status.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/help.h"
+#include "meta/restore/meta_aside.h"
 #include "meta/restore/meta_rebuild.h"
 #include "store/follow/piece.h"
 #include "store/open/folders.h"
@@ -207,6 +209,20 @@ static void start(struct findings *f)
          "start", NULL);
 }
 
+/* A start refuses empty drives, because their disks may only be unmounted. */
+static void start_restored(struct findings *f)
+{
+    if (f->seen->sight.has_drives) {
+        start(f);
+        return;
+    }
+    step(f,
+         "Mount all disks that are left, and start the server with its usual "
+         "options. If its drives are lost, give it empty folders in their "
+         "place, and add --accept-new-drives to this one start.",
+         "start", NULL);
+}
+
 /* Adds a command that changes the catalogue, and the start that follows it. */
 static void mend(struct findings *f, const char *text, const char *const *verb)
 {
@@ -236,7 +252,7 @@ static void mend(struct findings *f, const char *text, const char *const *verb)
     option(f, "--ca", f->common.ca);
     json_write_end(f->w);
     json_write_end(f->w);
-    start(f);
+    (from ? start_restored : start)(f);
 }
 
 /* ---- the state ---- */
@@ -335,6 +351,11 @@ static void advise_start(struct findings *f)
     if (f->seen->sight.unseen.text[0] != '\0') {
         advise_mount(f);
     }
+    if (f->evidence.obstacle != 0) {
+        step(f, "Once you have dealt with that, start the server.", "start",
+             NULL);
+        return;
+    }
     start(f);
 }
 
@@ -386,6 +407,29 @@ static void advise_heal(struct findings *f)
         "until its lock ends.");
 }
 
+/* A restore into an empty data folder has set no catalogue aside. */
+static void advise_undo(struct findings *f)
+{
+    char *dir = mem_printf("%s/meta", f->server.data);
+    struct asides found = {0};
+
+    if (meta_aside_list(dir, &found, NULL) != 0 || found.count > 0) {
+        say(f,
+            "The restored catalogue cannot find data that has moved since. "
+            "To get it back, do not resume, and empty no drive: stop all "
+            "servers, and put each one's DATA/meta.aside-N back.");
+    } else {
+        say(f,
+            "The restored catalogue cannot find data that has moved since, or "
+            "whose drives are lost. If you still have a newer copy of the "
+            "catalogue, do not resume, and empty no drive, but restore that "
+            "copy.");
+    }
+    names_free(found.paths, found.count);
+    free(dir);
+    advise_heal(f);
+}
+
 static void advise_resume(struct findings *f)
 {
     step(f,
@@ -423,11 +467,7 @@ static const struct wording {
     [REMEDY_OF_FINDING] = {.then = advise_on_finding},
     [REMEDY_FIX_DRIVE] = {.then = advise_on_drive},
     [REMEDY_HEAL] = {.then = advise_heal},
-    [REMEDY_UNDO_RESTORE] =
-        {.say = "The restored catalogue cannot find data that has moved since. "
-                "To get it back, do not resume, and empty no drive: stop all "
-                "servers, and put each one's DATA/meta.aside-N back.",
-         .then = advise_heal},
+    [REMEDY_UNDO_RESTORE] = {.then = advise_undo},
     [REMEDY_RESUME] = {.then = advise_resume},
     [REMEDY_STOP] = {.then = advise_stop},
     [REMEDY_START_VOTERS] =
@@ -518,6 +558,31 @@ static void write_remedy(struct findings *f)
     json_write_end(f->w);
 }
 
+/* These are the steps of docs/operate/FINISH.md. Only a person can tell which
+ * server is lost for good, or that an old catalogue is no longer needed, so
+ * they have no command that a script would run. */
+static const char *const ending[] = {
+    "Check that the buckets and objects are as you expect. godwit explain "
+    "--lost s3://BUCKET lists the objects whose data is lost.",
+    "Remove each server or drive that is permanently lost, with godwit node rm "
+    "or godwit drive rm.",
+    "Let new servers join in the place of the removed ones, and enrol each "
+    "device again that godwit edge ls does not list.",
+    "Accept the result with godwit catalogue resume.",
+    "Take a new backup with godwit catalogue backup.",
+    "Only then remove any folders DATA/meta.aside-N, on each server.",
+    NULL,
+};
+
+static void write_ending(struct findings *f)
+{
+    json_write_array(f->w, "ending");
+    if (diagnosis_needs_ending(&f->diagnosis)) {
+        words(f, ending);
+    }
+    json_write_end(f->w);
+}
+
 /* ---- the command ---- */
 
 static void write_ways(struct findings *f)
@@ -559,6 +624,7 @@ static void advise(struct findings *f)
     cli_write_texts(f->w, STRINGS("state", f->diagnosis.state, "says",
                                   (const char *)says.data));
     write_remedy(f);
+    write_ending(f);
     buf_free(&says);
 }
 
@@ -577,11 +643,29 @@ static void print_ways(const struct json_node *json)
     }
 }
 
+static void print_ending(const struct json_node *json, const char *heading)
+{
+    unsigned number = 0;
+
+    ANSWER_EACH (sentence, json, "ending") {
+        if (number == 0) {
+            printf("\n%s\n", heading);
+        }
+        printf("  %u. %s\n", ++number, answer_text(sentence, ""));
+    }
+}
+
 static void print_advice(const struct json_node *json)
 {
+    /* The command to resume must not come before the steps that precede it. */
+    const bool is_paused = answer_is(json, "state", "paused");
+
     answer_print(json, "{state}: {says}\n");
     if (!answer_is(json, "state", "no-store")) {
         print_ways(json);
+    }
+    if (is_paused) {
+        print_ending(json, "These steps finish the recovery:");
     }
     ANSWER_EACH (s, json, "next") {
         const char *before = "\n    ";
@@ -592,6 +676,9 @@ static void print_advice(const struct json_node *json)
             before = " ";
         }
         putchar('\n');
+    }
+    if (!is_paused) {
+        print_ending(json, "After that, these steps finish the recovery:");
     }
 }
 

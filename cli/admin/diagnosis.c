@@ -461,3 +461,18 @@ struct diagnosis diagnosis_of(const struct evidence *e)
     d.remedy = r->remedy;
     return d;
 }
+
+bool diagnosis_needs_ending(const struct diagnosis *d)
+{
+    switch (d->remedy) {
+        case REMEDY_RESTORE_BACKUP:
+        case REMEDY_RESTORE_MIRROR:
+        case REMEDY_RESTORE_PARTIAL_MIRROR:
+        case REMEDY_RECOVER:
+        case REMEDY_UNDO_RESTORE:
+        case REMEDY_RESUME:
+            return true;
+        default:
+            return false;
+    }
+}

@@ -72,5 +72,8 @@ struct diagnosis {
 };
 
 struct diagnosis diagnosis_of(const struct evidence *e);
+/* Returns true if the catalogue is about to be restored or recovered, or waits
+ * to be resumed. */
+bool diagnosis_needs_ending(const struct diagnosis *d);
 
 #endif

@@ -171,7 +171,8 @@ def recover(made, processes, lines, left):
     """The steps for a lost majority in their order, up to the removal of those lost, when
     only the machines @left are left. Gives the numbers of the lost servers, a
     machine, and the two last steps for it."""
-    look, recover_, rejoin, listing, remove, accept = docs.commands["QUORUM.md"]
+    look, recover_, rejoin = docs.commands["QUORUM.md"]
+    listing, remove, accept = docs.commands["FINISH.md"][1:4]
     for i, process in enumerate(processes):
         if i not in left:
             process.kill9()
@@ -190,11 +191,24 @@ def recover(made, processes, lines, left):
     for i in left:
         made[i].until(f"curl -sf http://{made[i].host.address}:9000/-/ready")
     m = made[newest]
-    m.until(f"test $({m.text(OPERATING, listing, {})} | grep -c ' NO ') = "
+    m.until(f"test $({m.text('FINISH.md', listing, {})} | grep -c ' NO ') = "
             f"{len(made) - len(left)}")
     lost = [line.split()[0] for line in
-            m.run(OPERATING, listing).splitlines() if " NO " in line]
+            m.run("FINISH.md", listing).splitlines() if " NO " in line]
     return lost, m, remove, accept
+
+
+def finish(m, bucket, others=()):
+    """The ending of every recovery, after the removal of the lost servers."""
+    check, *_, resume, backup, status = docs.commands["FINISH.md"]
+    m.until(m.text("FINISH.md", check, {"photos": bucket}) + " | grep 'can be read'")
+    m.until_run("FINISH.md", resume)
+    m.sh("mkdir -p backup")
+    m.run("FINISH.md", backup)
+    for each in m, *others:
+        each.sh(f"rm -rf {each.here['/srv/godwit']}/meta.aside-*")
+    # Data that moves after the backup calls for another one.
+    m.until(f"{m.text('FINISH.md', status, {})} || ({m.text('FINISH.md', backup, {})}; false)")
 
 
 def drill(m):

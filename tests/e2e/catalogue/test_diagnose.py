@@ -278,6 +278,32 @@ def test_what_may_not_be_read_is_not_lost(s, tmp):
     assert not os.path.exists(f"{s.data}/meta")
 
 
+def test_after_a_total_loss_the_advice_leads_to_a_start_and_to_the_ending(s, tmp):
+    fill(s, "lost", 1)
+    s.cli("catalogue", "backup", "--output", tmp + "/backup")
+    s.more += "--master-key", shutil.copy(s.data + "/master.key", tmp + "/key")
+    s.stop()
+    for folder in s.data, *s.drives:
+        shutil.rmtree(folder)
+        os.mkdir(folder)
+    advice = diagnose(*usual(s), "--from", tmp + "/backup")
+    restore, start = advice["next"]
+    assert "--accept-new-drives" in start["say"] and "options" not in start
+    steps = "explain --lost", "node rm", "enrol", "catalogue resume", "catalogue backup", "meta.aside-N"
+    assert all(words in sentence for words, sentence in zip(steps, advice["ending"], strict=True))
+    assert "6. Only then remove" in run_godwit("diagnose", *usual(s), "--from", tmp + "/backup").stdout
+
+    assert run_godwit(*restore["run"][1:]).returncode == 0
+    obstacle, start = diagnose(*usual(s))["next"]
+    assert "--accept-new-drives" in obstacle["say"] and "as usual" not in start["say"]
+    s.more.append("--accept-new-drives")
+    s.start()
+    eventually(lambda: diagnose(*usual(s))["state"] == "lost", timeout=60)
+    advice = diagnose(*usual(s))
+    assert asides(s.data) == [] and "aside" not in str(advice["next"])
+    assert commands(advice) == [] and len(advice["ending"]) == len(steps)
+
+
 def test_a_drill_is_refused_on_the_drives_of_its_original(s, tmp):
     s.cli("catalogue", "backup", "--output", tmp + "/backup")
     s.stop()

@@ -14,8 +14,8 @@ from rig import manual_steps
 from rig.cluster import netlab
 from rig.edge import readers
 from rig.documented import BARE, DEVICES, NEEDS_OWN_MACHINE, OPERATING, ROOT
-from rig.manual_steps import (a_cluster, a_device, again, columns, docs, drill, drill_a_cluster, ready, recover,
-                              row, secrets, shrink, stop)
+from rig.manual_steps import (a_cluster, a_device, again, columns, docs, drill, drill_a_cluster, finish, ready,
+                              recover, row, secrets, shrink, stop)
 from rig.util import eventually, need
 
 pytestmark = pytest.mark.skipif(netlab.why_not() is not None,
@@ -402,8 +402,7 @@ def test_operate_the_catalogue(machines):
     processes = [again(x, y) for x, y in zip(made, lines)]
     for each in made:
         each.until("godwit cat s3://kept/k")
-    m.run("RESTORE.md", "godwit catalogue resume --data /srv/godwit")
-    ready(m)
+    finish(m, "kept", made[1:])
     assert "after" not in m.sh("godwit ls")
     m.until("test $(godwit status | grep -cE ' (votes|leads) ') = 3")
     for process in processes:
@@ -421,11 +420,10 @@ def test_recover_what_the_code_bears(machines):
     m.until("test $(godwit explain s3://kept/k | grep -c ' here ') = 3")
     lost, m, remove, _ = recover(made, processes, lines, [2])
     for number in lost:
-        m.until_run(OPERATING, remove, {"N": number})
+        m.until_run("FINISH.md", remove, {"N": number})
     m.until("godwit cat s3://kept/k | cmp - file")
     m.until("godwit cp file s3://kept/after")
-    m.sh("godwit catalogue resume --yes")
-    ready(m)
+    finish(m, "kept")
 
 
 def test_recover_with_objects_lost(machines):
@@ -437,10 +435,10 @@ def test_recover_with_objects_lost(machines):
                "for i in 1 2 3 4 5 6; do godwit cp file s3://kept/$i; done")
     made[3].until("test $(godwit status | grep -cE ' (votes|leads) ') = 5")
     lost, m, remove, accept = recover(made, processes, lines, [3, 4])
-    m.until(f"{m.text(OPERATING, remove, {'N': lost[0]})} 2>&1 | "
+    m.until(f"{m.text('FINISH.md', remove, {'N': lost[0]})} 2>&1 | "
             "grep accept-loss")
     for number in lost:
-        m.until_run(OPERATING, accept, {"N": number})
+        m.until_run("FINISH.md", accept, {"N": number})
     assert m.sh("godwit cat s3://kept/small") == "small\n"
     m.sh("echo new > new")
     m.until("godwit cp new s3://kept/after")
@@ -725,7 +723,7 @@ def test_backups_of_a_cluster(machines, lab):
         processes[:] = map(again, made, lines)
         for each in made:
             each.until("godwit cat s3://kept/ls | cmp - /bin/ls")
-        m.run("RESTORE.md", "godwit catalogue resume")
+        m.run("FINISH.md", "godwit catalogue resume")
         ready(m)
 
     for process in processes:
@@ -763,7 +761,7 @@ def test_a_lost_data_folder(machines):
     stop(server)
     m.sh("rm -r D")
     server = serve(alone)
-    m.until_run("RECOVER.md", "godwit catalogue resume")
+    m.until_run("FINISH.md", "godwit catalogue resume")
     ready(m, "--data D")
     stop(server)
     m.sh("truncate -s 100 D/meta/catalogue.db")
