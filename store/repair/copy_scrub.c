@@ -38,8 +38,9 @@ static const struct alarm_kind differ = {
     "wrong.",
     "Check the disks, and start the servers that are down. A copy that a "
     "majority contradicts is replaced by itself. If the alarm lasts, stop one "
-    "server at a time and run godwit verify there, and then run godwit "
-    "catalogue rejoin where the copy is wrong."};
+    "server at a time and run godwit verify there. If most voters are sound, "
+    "run godwit catalogue rejoin where the copy is wrong. Otherwise follow "
+    "\"A lost write\" in the manual, which uses godwit catalogue recover."};
 
 struct pass {
     struct copy_poll poll;

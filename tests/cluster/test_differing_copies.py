@@ -182,6 +182,27 @@ def test_two_wrong_copies_of_five_are_replaced_one_after_the_other():
 
 
 @pytest.mark.slow
+def test_the_alarm_names_a_remedy_that_works_if_the_only_voter_is_wrong():
+    """After a rejoin alone, the cluster would have no voter with a catalogue."""
+    with with_bucket(Cluster(2, flags=[*FLAGS, "--ec", "1+1", "--segment-bytes", "16MiB"])) as c:
+        voter, sound = c.members
+        keys = lose_writes(c, [voter], "version", "two")
+        c.start_all()
+        eventually(lambda: "No majority" in alarm_of(sound))
+        stop(voter, sound)
+        assert ["catalogue:" in run_godwit("verify", "--data", member.data, "--drives", "1").stdout
+                for member in c.members] == [True, False]
+        for verb, member in ("recover", sound), ("rejoin", voter):
+            done = run_godwit("catalogue", verb, "--data", member.data, "--yes")
+            assert done.returncode == 0, done.stderr
+            member.start()
+        for member in c.members:
+            run_job(member, "scrubber")
+            assert list(member.raw().list_keys("bkt")) == keys and not alarm_of(member)
+        assert "godwit catalogue recover" in re.search(rf"alarm={ALARM} .*todo=(.*)", voter.log(100000))[1]
+
+
+@pytest.mark.slow
 def test_a_start_resumes_a_long_comparison():
     """A dispute holds the pass up behind the table with the objects' bytes."""
     archive = io.BytesIO()
