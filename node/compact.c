@@ -502,7 +502,7 @@ static int check_empty(struct shard_store *s, struct segment *g,
 
 /* A copy that stops halfway frees nothing, and has used up the reserve that
  * every other copy needs. So it begins only if all of it fits. ERR_BUSY: not
- * beside those of other drives. */
+ * beside those of other drives. The claim replaces the earlier one of @c. */
 static int claim_room(struct copies *c, struct segment *g,
                       const struct segment_contents *all)
 {
@@ -510,6 +510,7 @@ static int claim_room(struct copies *c, struct segment *g,
     const struct segment *active;
     uint64_t need = 0, own = 0, others, free_bytes, size_bytes;
 
+    atomic_fetch_sub(&all_claimed, c->claimed);
     pthread_mutex_lock(&s->mutex);
     for (uint32_t i = 0; i < all->count; i++) {
         const struct segment_entry *e = &all->entries[i];
@@ -536,6 +537,149 @@ static int claim_room(struct copies *c, struct segment *g,
     return free_bytes >= c->claimed ? ERR_BUSY : ERR_FULL;
 }
 
+/* ---- a segment whose living records do not fit in the free space ----
+ *
+ * Its last records are moved, and the file is cut off before them, which gives
+ * back at least the space that they have taken. That is repeated until the rest
+ * fits. A file that was cut has no footer, like one that a crash has ended. */
+
+static uint64_t start_of(const struct segment_entry *e)
+{
+    return (uint64_t)e->unit * SEGMENT_UNIT;
+}
+
+/* Returns the last records of @all. Their living shards are a single one, or
+ * take at most half a step of the drive's growth. */
+static struct segment_contents last_records(struct shard_store *s,
+                                            struct segment *g,
+                                            const struct segment_contents *all)
+{
+    uint32_t first = all->count;
+    uint64_t live_bytes = 0;
+
+    pthread_mutex_lock(&s->mutex);
+    for (; first > 0; first--) {
+        const struct segment_entry *e = &all->entries[first - 1];
+        if (e->type != RECORD_SHARD || !volume_is_current(s->volume, g, e)) {
+            continue;
+        }
+        if (live_bytes > 0 &&
+            live_bytes + record_span(e->length) > supply_step(s) / 2) {
+            break;
+        }
+        live_bytes += record_span(e->length);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return (struct segment_contents){.entries = all->entries + first,
+                                     .count = all->count - first};
+}
+
+/* Returns true if all that lives in @g is among the records of @all that end
+ * at or before the offset @end. Lock held. */
+static bool lives_before(struct shard_store *s, struct segment *g,
+                         const struct segment_contents *all, uint64_t end)
+{
+    uint64_t live_bytes = 0;
+
+    for (uint32_t i = 0; i < all->count; i++) {
+        const struct segment_entry *e = &all->entries[i];
+        bool is_shard = e->type == RECORD_SHARD;
+        uint32_t span = is_shard ? record_span(e->length) : SEGMENT_UNIT;
+        if (start_of(e) + span <= end && volume_is_current(s->volume, g, e)) {
+            live_bytes += is_shard ? span : VOLUME_TOMBSTONE_BYTES;
+        }
+    }
+    return live_bytes == g->live_bytes;
+}
+
+static int truncate_segment(struct shard_store *s, struct segment *g,
+                            uint64_t end, struct err *err)
+{
+    const struct drive_ops *ops = s->ops;
+    struct drive_file *file;
+    int status = footer_cache_forget(s->volume->cache, g->number, err);
+
+    CHECK(g->state == SEGMENT_LEAVING);
+    CHECK(end >= SEGMENT_UNIT);
+    if (status == 0) {
+        status = ops->open(ops->data, s->path, g->name,
+                           DRIVE_WRITE | DRIVE_DIRECT, &file, err);
+    }
+    if (status != 0) {
+        return status;
+    }
+    status = store_check_length(s, file, g->file_bytes, err);
+    if (status == 0) {
+        status = ops->truncate(ops->data, file, end, err);
+    }
+    if (status == 0) {
+        pthread_mutex_lock(&s->mutex);
+        s->volume->used_bytes -= g->file_bytes - end;
+        g->file_bytes = g->tail = end;
+        g->flawed = true;
+        pthread_mutex_unlock(&s->mutex);
+        status = ops->sync(ops->data, file, err);
+    }
+    ops->close(ops->data, file);
+    return status;
+}
+
+/* Cuts the last records off @g and off @all. Returns ERR_FULL if not even they
+ * fit, or if @all lacks a living record, which might be among them. */
+static int cut_off_end(struct copies *c, struct segment *g,
+                       struct segment_contents *all, struct err *err)
+{
+    struct shard_store *s = c->s;
+    const struct segment_contents last = last_records(s, g, all);
+    int status = claim_room(c, g, &last);
+    uint64_t end;
+    bool may_cut;
+
+    CHECK(last.count > 0);
+    status = status == 0 ? move_shards(c, g, &last) : status;
+    if (status != 0) {
+        return status;
+    }
+    if (c->kept > 0) {
+        return ERR_CORRUPT;
+    }
+    move_tombstones(c, g, &last);
+    end = start_of(&last.entries[0]);
+    pthread_mutex_lock(&s->mutex);
+    may_cut = s->state != DRIVE_FAILED && end >= SEGMENT_UNIT &&
+              end < g->file_bytes && lives_before(s, g, all, end);
+    reader_wait_for_gets(s, g);
+    pthread_mutex_unlock(&s->mutex);
+    status = may_cut ? truncate_segment(s, g, end, err) : ERR_FULL;
+    if (store_is_fatal(status)) {
+        err_wrap(err, status, "%s", g->name);
+        store_fail(s, err);
+    }
+    if (status == 0) {
+        unstale_all(s, &last);
+        all->count -= last.count;
+    }
+    return status;
+}
+
+/* Claims the space for all that lives in @g, after cutting off as much as that
+ * takes. */
+static int make_room(struct copies *c, struct segment *g,
+                     struct segment_contents *all, struct err *err)
+{
+    int status;
+
+    while ((status = claim_room(c, g, all)) == ERR_FULL) {
+        status = cut_off_end(c, g, all, err);
+        if (status != 0) {
+            break;
+        }
+    }
+    return status;
+}
+
+/* ---- a whole segment ---- */
+
 static int empty(struct copies *c, struct segment *g, struct err *err)
 {
     struct shard_store *s = c->s;
@@ -548,7 +692,7 @@ static int empty(struct copies *c, struct segment *g, struct err *err)
         }
         return status;
     }
-    status = claim_room(c, g, &all);
+    status = make_room(c, g, &all, err);
     status = status == 0 ? move_all(c, g, &all) : status;
     if (status == 0) {
         status = check_empty(s, g, &all);

@@ -201,6 +201,69 @@ static void a_compaction_that_does_not_fit_leaves_the_reserve(void **state)
     }
 }
 
+/* Fills a drive whose reserve is half a segment, and deletes every third shard,
+ * so that no segment's living shards fit. Returns how many it has put. */
+static unsigned fill_and_delete_a_third(void)
+{
+    unsigned n;
+
+    fake_disk_set_size(disk, 4 * MIB + MIB / 2);
+    open_store(MIB / 2);
+    n = fill_up(0, NULL);
+    for (unsigned i = 0; i < n; i += 3) {
+        assert_int_equal(shard_delete_wait(store, key(i), NULL), 0);
+    }
+    return n;
+}
+
+static void check_two_thirds(unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        if (i % 3 != 0) {
+            check_all(i, i + 1);
+        }
+    }
+}
+
+static void a_reserve_below_a_segment_frees_what_was_deleted(void **state)
+{
+    struct shard_store_stats stats;
+    unsigned n = fill_and_delete_a_third(), end;
+
+    (void)state;
+    shard_store_compact_now(store);
+    end = fill_up(n, NULL);
+    assert_true(end - n >= n / 4);
+    shard_store_close(store);
+    open_store(MIB / 2);
+    check_two_thirds(n);
+    check_all(n, end);
+    shard_store_stats(store, &stats);
+    assert_int_equal(stats.shards, end - (n + 2) / 3);
+    assert_int_equal(stats.corrupt, 0);
+}
+
+static void no_power_cut_loses_a_shard_of_a_segment_that_shrinks(void **state)
+{
+    for (long call = 0; call < 120; call += 2) {
+        unsigned n = fill_and_delete_a_third();
+
+        fake_disk_cut_at(disk, call);
+        shard_store_compact_now(store);
+        shard_store_close(store);
+        fake_disk_power_on(disk);
+        open_store(MIB / 2);
+        check_two_thirds(n);
+        shard_store_compact_now(store);
+        check_two_thirds(n);
+        shard_store_close(store);
+        fake_disk_free(disk);
+        disk = fake_disk_new((uint64_t)call + 2);
+    }
+    (void)state;
+    open_store(0);
+}
+
 static void a_disk_without_a_byte_left_is_full_not_failed(void **state)
 {
     struct shard_store_stats stats;
@@ -274,6 +337,8 @@ int main(void)
         TEST(space_that_returns_brings_the_drive_up),
         TEST(deletes_of_a_full_drive_make_room_for_puts),
         TEST(a_compaction_that_does_not_fit_leaves_the_reserve),
+        TEST(a_reserve_below_a_segment_frees_what_was_deleted),
+        TEST(no_power_cut_loses_a_shard_of_a_segment_that_shrinks),
         TEST(a_disk_without_a_byte_left_is_full_not_failed),
         TEST(a_full_disk_from_the_start_refuses_the_first_put),
         TEST(the_next_segment_is_ready_before_this_one_ends),
