@@ -75,6 +75,9 @@ void cluster_learn_drives(struct cluster *c, const struct meta_registry *r)
 {
     for (size_t i = 0; i < r->drive_count; i++) {
         const struct meta_drive *d = &r->drives[i];
+        peers_note_retiring(c->drive_peers, d->id, PEER_DRAINED,
+                            d->state == META_DRIVE_DRAINING ||
+                                d->server_state == META_SERVER_DRAINING);
         if (d->server == c->identity.server) {
             continue;
         }

@@ -20,6 +20,7 @@ struct peers *peers_new(void)
     struct peers *p = mem_alloc(sizeof *p);
 
     p->table = mem_calloc(PEERS_DRIVES, sizeof *p->table);
+    p->retiring = mem_calloc(PEERS_DRIVES, sizeof *p->retiring);
     CHECK(pthread_mutex_init(&p->mutex, NULL) == 0);
     latch_cond_init(&p->cond);
     list_init(&p->leaving);
@@ -62,6 +63,7 @@ void peers_free(struct peers *p)
     free(p->list);
     free(p->servers);
     free(p->table);
+    free(p->retiring);
     pthread_cond_destroy(&p->cond);
     pthread_mutex_destroy(&p->mutex);
     free(p);
@@ -316,6 +318,21 @@ bool peers_stats(struct peers *p, uint16_t drive, struct shard_store_stats *out)
         peers_set_failed(out, drive, "its server has not answered yet");
     }
     return true;
+}
+
+void peers_note_retiring(struct peers *p, uint16_t drive,
+                         enum peer_retirement why, bool holds)
+{
+    if (holds) {
+        atomic_fetch_or(&p->retiring[drive], (unsigned char)why);
+    } else {
+        atomic_fetch_and(&p->retiring[drive], (unsigned char)~why);
+    }
+}
+
+bool peers_is_retiring(struct peers *p, uint16_t drive)
+{
+    return atomic_load(&p->retiring[drive]) != 0;
 }
 
 /* ---- verbs ---- */

@@ -116,6 +116,18 @@ bool peers_stats(struct peers *p, uint16_t drive,
 void peers_local_stats(struct peers *p, struct shard_store *s,
                        struct shard_store_stats *out);
 
+/* Why a drive is to stay empty, although it may work. */
+enum peer_retirement {
+    PEER_DRAINED = 1, /* or being drained, alone or with its server */
+    PEER_REMOVED = 2,
+};
+/* Records whether the reason @why @holds for @drive, which need not be known
+ * yet. A disk that gets a new id does not inherit the reasons of the old one.
+ */
+void peers_note_retiring(struct peers *p, uint16_t drive,
+                         enum peer_retirement why, bool holds);
+bool peers_is_retiring(struct peers *p, uint16_t drive);
+
 /* ---- verbs ---- */
 
 /* These functions put, get or delete a shard on any drive, like

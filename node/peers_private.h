@@ -56,7 +56,8 @@ struct peer {
 
 struct peers {
     _Atomic(struct peer *) *table; /* by drive id */
-    _Atomic(struct net *) net;     /* NULL: no other servers are asked */
+    atomic_uchar *retiring;    /* by drive id: bits of enum peer_retirement */
+    _Atomic(struct net *) net; /* NULL: no other servers are asked */
     uint64_t timeout_ms, refresh_ms, lost_ms;
 
     pthread_mutex_t mutex; /* guards all below */

@@ -12,6 +12,9 @@
  * Where the drives are too few for step 1, step 2 alone makes the chunk
  * durable. It is taken only while the homes that work can give the whole chunk,
  * so a store that has lost more than its code tolerates takes no such write.
+ *
+ * A drained or removed drive is to stay empty. So both steps are planned
+ * without such drives, and again with them only if that plan falls short.
  */
 #include "object/chunk_write.h"
 
@@ -74,6 +77,7 @@ struct chunk_write {
     unsigned sent, answered, failed, full;
     uint32_t stored;        /* slots that are on stable media, wherever */
     bool lacks_substitutes; /* so that step 2 must do without the quorum */
+    bool takes_retiring;    /* as substitutes, in the plan that is being made */
     struct shard_write shards[SPREAD_COPIES_MAX]; /* the homes come first */
 };
 
@@ -124,13 +128,20 @@ static struct chunk_spread spread_of(const struct chunk_write *w,
     return spread;
 }
 
+/* Returns true if the copies whose state is @worst or better are enough for an
+ * acknowledgement. */
+static bool suffice(const struct chunk_write *w, enum write_state worst)
+{
+    const struct chunk_spread copies = spread_of(w, worst);
+
+    return spread_has_quorum(&copies) ||
+           (w->lacks_substitutes && spread_survives_a_drive(&copies));
+}
+
 /* Returns true if the chunk may be acknowledged. */
 static bool is_durable(const struct chunk_write *w)
 {
-    const struct chunk_spread stored = spread_of(w, WRITE_STORED);
-
-    return spread_has_quorum(&stored) ||
-           (w->lacks_substitutes && spread_survives_a_drive(&stored));
+    return suffice(w, WRITE_STORED);
 }
 
 /* Returns true if the chunk is durable, and survives the loss of a drive unless
@@ -193,7 +204,8 @@ static bool add_copy(struct chunk_write *w, unsigned slot, unsigned max,
     const struct chunk_spread expected = spread_of(w, WRITE_PENDING);
     const struct shard_put *home =
         &w->shards[slot_shard(&w->ref.shape, slot)].put;
-    struct substitute_wish wish = {.group = w->ref.group,
+    struct substitute_wish wish = {.chunk = &w->ref,
+                                   .takes_retiring = w->takes_retiring,
                                    .held = &expected,
                                    .shards_max = max,
                                    .avoided = avoided};
@@ -267,7 +279,19 @@ static void restore_redundancy(struct chunk_write *w)
  * sends them, without the lock. */
 static void hand_off(struct chunk_write *w)
 {
+    const unsigned sent = w->sent;
+    const bool lacked_substitutes = w->lacks_substitutes;
+
+    w->takes_retiring = false;
     restore_quorum(w);
+    restore_redundancy(w);
+    w->takes_retiring = true;
+    if (!suffice(w, WRITE_PENDING)) { /* nothing of that plan was sent yet */
+        w->refs -= w->sent - sent;
+        w->sent = sent;
+        w->lacks_substitutes = lacked_substitutes;
+        restore_quorum(w);
+    }
     restore_redundancy(w);
 }
 
@@ -535,7 +559,8 @@ static int outcome_of(struct chunk_write *w, struct err *err)
     return is_durable(w) ? 0 : explain(w, err);
 }
 
-/* The run's deletion reaches only the homes. */
+/* The run's deletion reaches only the substitutes of homes that are still away.
+ */
 static void delete_from_substitutes(struct chunk_write *w)
 {
     for (unsigned i = 0; i < w->sent; i++) {

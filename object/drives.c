@@ -282,6 +282,7 @@ void drives_note_removed(struct drives *d, uint16_t id, bool removed)
 {
     struct place *p = place_of(d, id);
 
+    peers_note_retiring(d->peers, id, PEER_REMOVED, removed);
     if (p != NULL) {
         atomic_store(&p->removed, removed);
     }
@@ -301,6 +302,7 @@ void drives_note_draining(struct drives *d, size_t i, bool draining)
     CHECK(d->alone);
     CHECK(i < d->count);
     atomic_store(&d->places[i].draining, draining);
+    peers_note_retiring(d->peers, drives_id(d, i), PEER_DRAINED, draining);
 }
 
 bool drives_draining(const struct drives *d, size_t i)

@@ -13,6 +13,7 @@
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/manifest.h"
+#include "object/object_handoff.h"
 #include "object/object_internal.h"
 
 #define PAGE 1024
@@ -155,13 +156,59 @@ void object_forget_shard(struct object_store *s, uint16_t drive,
     peers_delete(s->options.peers, drive, &f->del);
 }
 
+/* The shards of a run that may be on substitutes. */
+struct displaced {
+    uint32_t slots;
+    size_t drive_count;
+    uint16_t drives[SUBSTITUTES_MAX];
+};
+
+/* A substitute hands a shard on as soon as its home takes it, so only the slots
+ * of the other homes count. A healthy store has none. */
+static struct displaced find_displaced(struct object_store *s,
+                                       const struct manifest *m)
+{
+    const struct chunk_ref first = object_chunk_ref(m, 0);
+    struct displaced out = {0};
+
+    for (unsigned slot = 0; slot < (unsigned)m->policy.k + m->policy.m;
+         slot++) {
+        if (!object_drive_is_well(s, object_drive(s, &first, slot))) {
+            out.slots |= 1u << slot;
+        }
+    }
+    if (out.slots != 0) {
+        out.drive_count = object_possible_substitutes(s, &first, out.drives);
+    }
+    return out;
+}
+
+static struct deletes *delete_displaced(struct deletes *d,
+                                        const struct chunk_ref *chunk,
+                                        const struct displaced *from)
+{
+    EACH_BIT (slot, from->slots & shape_slots(&chunk->shape)) {
+        const struct shard_key key = chunk_key(chunk, slot);
+        uint16_t home = object_drive(d->store, chunk, slot);
+        for (size_t i = 0; i < from->drive_count; i++) {
+            if (from->drives[i] != home) {
+                d = deletes_add(d, from->drives[i], &key);
+            }
+        }
+    }
+    return d;
+}
+
 static struct deletes *delete_run(struct deletes *d, const struct manifest *m)
 {
+    const struct displaced displaced = find_displaced(d->store, m);
+
     for (uint32_t i = 0; i < m->count; i++) {
         struct chunk_ref chunk = object_chunk_ref(m, i);
 
         object_repair_forget(d->store, chunk.id_hi, chunk.id_lo);
         d = delete_slots(d, &chunk, shape_slots(&chunk.shape));
+        d = delete_displaced(d, &chunk, &displaced);
     }
     return d;
 }

@@ -50,7 +50,8 @@ struct err;
 struct manifest;
 struct object_store;
 
-/* Deletes every shard that @manifest refers to. Shards on unreachable drives
+/* Deletes every shard that @manifest refers to, also from the substitutes of
+ * drives that take no shards (object_handoff.h). Shards on unreachable drives
  * are left behind as orphans, which garbage collection removes later. Returns
  * ERR_CORRUPT for an invalid manifest. */
 int object_delete(struct object_store *s, const void *manifest, size_t len,

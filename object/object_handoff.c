@@ -3,7 +3,8 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "base/rng.h"
+#include "base/mem.h"
+#include "erasure/hash.h"
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/object_internal.h"
@@ -70,30 +71,89 @@ static unsigned burden_of(const struct substitute_wish *wish,
     return on_drive * SAME_DRIVE + on_server;
 }
 
+struct candidate {
+    uint64_t rank;
+    struct peer_info info;
+};
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct candidate *x = a, *y = b;
+
+    return (x->rank > y->rank) - (x->rank < y->rank);
+}
+
+/* Returns all drives in the order of the run of @chunk. The caller frees them.
+ */
+static struct peer_info *drives_in_order(struct object_store *s,
+                                         const struct chunk_ref *chunk,
+                                         size_t *count)
+{
+    uint64_t run =
+        hash_pair(chunk->id_hi, chunk->id_lo & ~MANIFEST_CHUNK_LO_MASK);
+    struct peer_info *all = object_all_drives(s, count);
+    struct candidate *ranked = mem_calloc(*count + 1, sizeof *ranked);
+
+    for (size_t i = 0; i < *count; i++) {
+        ranked[i] = (struct candidate){hash_pair(run, all[i].drive), all[i]};
+    }
+    qsort(ranked, *count, sizeof *ranked, by_rank);
+    for (size_t i = 0; i < *count; i++) {
+        all[i] = ranked[i].info;
+    }
+    free(ranked);
+    return all;
+}
+
+static bool may_serve(struct object_store *s,
+                      const struct substitute_wish *wish, uint16_t drive)
+{
+    if (!wish->takes_retiring && peers_is_retiring(s->options.peers, drive)) {
+        return false;
+    }
+    return object_drive_is_well(s, drive) &&
+           is_in(s, object_store_realm(s, wish->chunk->group), drive);
+}
+
 uint16_t object_substitute(struct object_store *s,
                            const struct substitute_wish *wish)
 {
-    uint32_t realm = object_store_realm(s, wish->group);
     size_t count;
-    struct peer_info *all = object_all_drives(s, &count);
-    size_t first = count > 0 ? (size_t)(rng_u64() % count) : 0;
+    struct peer_info *all = drives_in_order(s, wish->chunk, &count);
     uint16_t best = PLACEMENT_NO_DRIVE;
     unsigned least = UINT_MAX;
 
-    for (size_t i = 0; i < count; i++) {
-        const struct peer_info *d = &all[(first + i) % count];
+    for (size_t i = 0; i < count && least > 0; i++) {
         unsigned burden;
-        if (!object_drive_is_well(s, d->drive) || !is_in(s, realm, d->drive)) {
+        if (!may_serve(s, wish, all[i].drive)) {
             continue;
         }
-        burden = burden_of(wish, d, all, count);
+        burden = burden_of(wish, &all[i], all, count);
         if (burden < least) {
             least = burden;
-            best = d->drive;
+            best = all[i].drive;
         }
     }
     free(all);
     return best;
+}
+
+size_t object_possible_substitutes(struct object_store *s,
+                                   const struct chunk_ref *chunk,
+                                   uint16_t out[SUBSTITUTES_MAX])
+{
+    uint32_t realm = object_store_realm(s, chunk->group);
+    size_t count, found = 0;
+    struct peer_info *all = drives_in_order(s, chunk, &count);
+
+    for (size_t i = 0; i < count && found < SUBSTITUTES_MAX; i++) {
+        if (object_drive_answers(s, all[i].drive, PULSE_WRITE) &&
+            is_in(s, realm, all[i].drive)) {
+            out[found++] = all[i].drive;
+        }
+    }
+    free(all);
+    return found;
 }
 
 uint16_t object_find_stray(struct object_store *s, const struct shard_key *key,

@@ -2,6 +2,7 @@
  *
  * Goal: a store that survives the loss of a drive takes writes while one is
  * away, if two are left, and each such write survives one more loss (P3).
+ * Deletions reach the substitutes, and drained drives stay empty if they can.
  * Method: many codes and sizes on two to six drives.
  */
 #include <setjmp.h>
@@ -172,6 +173,123 @@ static void a_single_drive_takes_no_write_for_two(void **state)
     end_world(w);
 }
 
+static void a_deletion_reaches_the_substitutes(void **state)
+{
+    static const struct {
+        unsigned drives;
+        uint32_t away;
+    } stores[] = {{3, 1}, {4, 1}, {6, 3}, {6, 7}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof stores / sizeof stores[0]; i++) {
+        struct world *w = new_world((struct ec_policy){.k = 4, .m = 2});
+        struct buf kept = {0}, gone = {0};
+        uint64_t shards;
+
+        open_on(w, stores[i].drives, stores[i].away);
+        assert_int_equal(world_put(w, 1, 300000, 300000, &kept, NULL), 0);
+        shards = world_shards(w);
+        assert_int_equal(world_put(w, 2, 605000, 300000, &gone, NULL), 0);
+        assert_int_equal(object_delete(w->objects, gone.data, gone.len, NULL),
+                         0);
+        assert_int_equal(world_shards(w), shards);
+        assert_int_equal(world_get_all(w, &kept, 1, NULL), 0);
+        buf_free(&kept);
+        buf_free(&gone);
+        end_world(w);
+    }
+}
+
+/* Opens a store whose groups use the first @drives drives. The next drive works
+ * too, and the drives in the mask @away do not. */
+static void open_with_a_spare(struct world *w, unsigned drives, uint32_t away)
+{
+    open_on(w, drives, away);
+    world_open_drive(w, drives);
+}
+
+static int put_and_forget(struct world *w, uint32_t size)
+{
+    struct buf manifest = {0};
+    int rc = world_put(w, 1, size, size, &manifest, NULL);
+
+    buf_free(&manifest);
+    return rc;
+}
+
+static void a_retiring_drive_stays_empty_while_others_can_serve(void **state)
+{
+    (void)state;
+    for (uint16_t drives = 3; drives <= 4; drives++) {
+        struct world *w = new_world((struct ec_policy){.k = 4, .m = 2});
+        enum peer_retirement why = drives == 3 ? PEER_DRAINED : PEER_REMOVED;
+
+        open_with_a_spare(w, drives, 1);
+        peers_note_retiring(w->peers, drives, why, true);
+        for (unsigned i = 0; i < 4 * SIZES; i++) {
+            assert_int_equal(put_and_forget(w, sizes[i % SIZES]), 0);
+        }
+        assert_int_equal(world_shards_on(w, drives), 0);
+        peers_note_retiring(w->peers, drives, why, false);
+        for (unsigned i = 0; i < 100 && world_shards_on(w, drives) == 0; i++) {
+            assert_int_equal(put_and_forget(w, 300000), 0);
+        }
+        assert_true(world_shards_on(w, drives) > 0);
+        end_world(w);
+    }
+}
+
+/* Returns how many puts needed the spare drive. */
+static unsigned compare_with_a_drained_spare(struct ec_policy code,
+                                             unsigned drives, uint32_t away)
+{
+    struct world *w = new_world(code);
+    unsigned needed = 0;
+
+    open_with_a_spare(w, drives, away);
+    for (uint32_t i = 0; i < WORLD_GROUPS;
+         i++) { /* so that all puts are alike */
+        memcpy(w->groups[i].slots, w->groups[0].slots,
+               i > 0 ? sizeof w->groups[i].slots : 0);
+    }
+    assert_int_equal(
+        object_store_set_groups(w->objects, w->groups, WORLD_GROUPS, NULL), 0);
+    for (unsigned i = 0; i < SIZES; i++) {
+        uint64_t before;
+        peers_note_retiring(w->peers, (uint16_t)drives, PEER_DRAINED, false);
+        if (put_and_forget(w, sizes[i]) != 0) {
+            continue;
+        }
+        before = world_shards_on(w, drives);
+        peers_note_retiring(w->peers, (uint16_t)drives, PEER_DRAINED, true);
+        if (put_and_forget(w, sizes[i]) != 0) {
+            fail_msg("%u+%u on %u drives without %x: %u bytes are refused",
+                     code.k, code.m, drives, away, sizes[i]);
+        }
+        needed += world_shards_on(w, drives) > before;
+    }
+    end_world(w);
+    return needed;
+}
+
+static void no_put_is_refused_because_a_drive_is_drained(void **state)
+{
+    static const struct ec_policy codes[] = {{1, 2, 0}, {2, 1, 0}, {2, 2, 0},
+                                             {4, 2, 0}, {6, 4, 0}, {4, 3, 2}};
+    unsigned needed = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
+        for (unsigned drives = 2; drives < WORLD_DRIVES; drives++) {
+            for (unsigned away = 1; away < drives; away++) {
+                needed += compare_with_a_drained_spare(codes[i], drives,
+                                                       (1u << away) - 1);
+            }
+        }
+    }
+    assert_true(needed > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +297,9 @@ int main(void)
         cmocka_unit_test(either_of_two_drives_gives_the_whole_object),
         cmocka_unit_test(a_drive_that_hangs_counts_as_away),
         cmocka_unit_test(a_single_drive_takes_no_write_for_two),
+        cmocka_unit_test(a_deletion_reaches_the_substitutes),
+        cmocka_unit_test(a_retiring_drive_stays_empty_while_others_can_serve),
+        cmocka_unit_test(no_put_is_refused_because_a_drive_is_drained),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
