@@ -17,7 +17,6 @@
 #include "crypto/digest.h"
 #include "meta/meta.h"
 #include "meta/propose.h"
-#include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/buckets/meta_residency.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/objects/command_object.h"
@@ -33,6 +32,7 @@
 #include "store/objects/bucket_rules.h"
 #include "store/objects/store_put.h"
 #include "store/objects/tiering/class_plan.h"
+#include "store/rewrite/recode_note.h"
 #include "store/rewrite/small_shards.h"
 #include "store/store.h"
 
@@ -46,7 +46,6 @@
 /* Before what failed is tried again; each time twice as long. */
 #define FAILED_WAIT_MS ((uint64_t)10000)
 #define FAILED_WAIT_MAX_MS (64 * FAILED_WAIT_MS)
-#define NOTE_MAX 48
 
 struct recode {
     struct store *store;
@@ -64,42 +63,6 @@ struct recode {
     uint64_t count_at_ms;   /* when to count the small shards: likewise */
     struct metric *runs;
 };
-
-/* What RECODED has of a bucket that is through: "4+2 zstd", and behind another
- * blank each the realm and what is recoded by age, if there is one. */
-static const char *note_of(const struct bucket_rule *rule, char *out)
-{
-    char policy[EC_POLICY_TEXT_MAX], realm[16] = "", ages[16] = "";
-
-    if (rule->realm != 0) {
-        snprintf(realm, sizeof realm, META_NOTE_REALM, rule->realm);
-    }
-    if (rule->recodes != 0) {
-        snprintf(ages, sizeof ages, " a%08x", rule->recodes);
-    }
-    snprintf(out, NOTE_MAX, "%s %s%s%s", ec_policy_text(rule->policy, policy),
-             bucket_compression_text(rule->compress), realm, ages);
-    return out;
-}
-
-/* What it has of a bucket of which nothing was ever said. */
-static const char *note_at(const struct store *store,
-                           const struct meta_bucket *bucket, char *out)
-{
-    const struct meta_config *c = &bucket->config[META_CONFIG_RECODED];
-    struct bucket_rule rule = {.policy = store->policy,
-                               .compress = RULES_COMPRESS};
-
-    return c->value != NULL ? (const char *)c->value : note_of(&rule, out);
-}
-
-bool recode_wanted(const struct store *store, const struct meta_bucket *bucket,
-                   const struct bucket_rule *rule)
-{
-    char is[NOTE_MAX], should[NOTE_MAX];
-
-    return strcmp(note_at(store, bucket, is), note_of(rule, should)) != 0;
-}
 
 /* ---- one run ---- */
 
@@ -591,56 +554,6 @@ static void begin(struct recode *r, const char *bucket)
     pthread_mutex_unlock(&r->mutex);
 }
 
-static int note(struct store *store, const char *bucket, const char *text,
-                struct err *err)
-{
-    return PROPOSE(store->meta, err, BUCKET_CONFIG, .bucket = bytes_of(bucket),
-                   .kind = META_CONFIG_RECODED, .value = bytes_of(text));
-}
-
-/* Was compression, when it was last gone through, as it is to be now? */
-static bool same_compression(const struct store *store,
-                             const struct meta_bucket *b,
-                             const struct bucket_rule *rule)
-{
-    char text[NOTE_MAX];
-    const char *blank = strchr(note_at(store, b, text), ' ');
-    const char *is = bucket_compression_text(rule->compress);
-
-    return blank != NULL && text_starts(blank + 1, is) &&
-           strchr(" ", blank[1 + strlen(is)]) != NULL;
-}
-
-int recode_again(struct store *store, const struct meta_bucket *bucket,
-                 struct err *err)
-{
-    struct bucket_rule rule;
-    char text[NOTE_MAX];
-
-    bucket_rule_of(store, bucket, &rule);
-    /* The time tells a running walk that the note is not the one it began with.
-     * A walk that was to change the compression may have left both forms. */
-    snprintf(text, sizeof text, "?%llu %s", (unsigned long long)clock_real_ms(),
-             same_compression(store, bucket, &rule)
-                 ? bucket_compression_text(rule.compress)
-                 : "?");
-    return note(store, bucket->name, text, err);
-}
-
-int recode_keep_wanted(struct store *store, const char *bucket, struct err *err)
-{
-    struct meta_bucket b = {0};
-    struct bucket_rule rule;
-    int rc = meta_bucket_get(store->meta, bucket, &b, err);
-
-    bucket_rule_of(store, &b, &rule);
-    if (rc == 0 && recode_wanted(store, &b, &rule)) {
-        rc = recode_again(store, &b, err);
-    }
-    meta_bucket_free(&b);
-    return rc;
-}
-
 /* Are there groups for each code that it may need? */
 static bool knows_codes(const struct recode *r, const struct pass *p)
 {
@@ -671,9 +584,10 @@ static void rest_after_failure(struct recode *r)
 static int mark_traces(struct recode *r, const struct meta_bucket *b,
                        const struct pass *p, struct err *err)
 {
-    char text[NOTE_MAX];
+    char text[RECODE_NOTE_MAX];
 
-    if (!meta_residency_is_due(note_at(r->store, b, text), p->rule->realm) ||
+    if (!meta_residency_is_due(recode_note_at(r->store, b, text),
+                               p->rule->realm) ||
         (!p->whole && r->progress.runs_recoded == 0)) {
         return 0;
     }
@@ -690,7 +604,7 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
         return err_set(err, ERR_UNAVAILABLE,
                        "this server has not received the new data layout yet");
     }
-    r->compress_known = same_compression(r->store, b, p->rule);
+    r->compress_known = recode_note_has_compression(r->store, b, p->rule);
     begin(r, b->name);
     if (!p->ages) {
         job_rest(r->job, SETTLE_MS);
@@ -705,8 +619,9 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
     }
     p->whole = p->whole && rc == 0 && job_goes_on(r->job);
     if (p->whole && !p->ages && bucket_still_has(r->store, b, &noted, 1)) {
-        char text[NOTE_MAX];
-        rc = note(r->store, b->name, note_of(p->rule, text), err);
+        char text[RECODE_NOTE_MAX];
+        rc = recode_note_set(r->store, b->name, recode_note_of(p->rule, text),
+                             err);
         log_errf(
             LOG_INFO, "recode",
             "the objects in bucket %s now match the bucket's storage settings",
