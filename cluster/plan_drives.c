@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "erasure/map_label.h"
 #include "node/peers.h"
+#include "object/object_space.h"
 
 static uint64_t *silence_of(struct plan_drives *p, uint16_t drive)
 {
@@ -28,23 +29,6 @@ static bool is_removed(const struct meta_drive *d)
            d->server_state == META_SERVER_REMOVED;
 }
 
-static void measure(struct peers *peers, struct map_drive *d)
-{
-    struct shard_store_stats s;
-    uint64_t reserve;
-
-    if (peers == NULL || !peers_stats(peers, d->id, &s) ||
-        s.state == DRIVE_FAILED || s.unwritable || s.sharing == 0) {
-        return;
-    }
-    reserve = s.reserve_bytes / s.sharing;
-    d->measured = true;
-    d->stored_bytes = s.live_bytes;
-    d->free_bytes = s.state == DRIVE_UP && s.room_bytes > reserve
-                        ? s.room_bytes - reserve
-                        : 0;
-}
-
 static struct map_drive judge(struct plan_drives *p, const struct meta_drive *d,
                               struct peers *peers, uint64_t grace_ms,
                               uint64_t now_ms)
@@ -58,7 +42,7 @@ static struct map_drive judge(struct plan_drives *p, const struct meta_drive *d,
                             .weight = d->weight,
                             .free_bytes = state == PEER_UP};
 
-    measure(peers, &out);
+    object_space_measure(peers, &out);
     if (state == PEER_UP || state == PEER_FULL) {
         *silent = 0;
     } else if (*silent == 0) {

@@ -2672,6 +2672,13 @@ components:
         bucket: {type: string}
         wanted: {type: boolean}
         here: {type: boolean, description: "Done by the server that is asked"}
+        waiting:
+          type: object
+          description: "Present at the leader while the rewriting of a bucket waits for space"
+          required: [bucket, reason]
+          properties:
+            bucket: {type: string}
+            reason: {type: string}
     Bucket:
       type: object
       required: [bucket, created_ms, compression, compression_set, ec, ec_set, configured, recoding]

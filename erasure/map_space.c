@@ -132,18 +132,30 @@ static void ledger_close(struct ledger *l)
     free(l->drives);
 }
 
+static double limit_of(const struct map_drive *d)
+{
+    return ((double)d->stored_bytes + (double)d->free_bytes) * FILL;
+}
+
+uint64_t map_space_room(const struct map_drive *d)
+{
+    if (!d->measured) {
+        return UINT64_MAX;
+    }
+    return (uint64_t)MAX(limit_of(d) - (double)d->stored_bytes, 0);
+}
+
 /* Returns by how many bytes @more would take a drive over its limit, or 0. */
 static double excess(const struct ledger *l, const struct account *a,
                      double more)
 {
     const struct map_drive *d = &l->given[a - l->accounts];
     double stored = (double)d->stored_bytes;
-    double limit = (stored + (double)d->free_bytes) * FILL;
 
     if (!d->measured || more <= 0) {
         return 0;
     }
-    return MAX(MAX(stored, a->expected) + more - limit, 0);
+    return MAX(MAX(stored, a->expected) + more - limit_of(d), 0);
 }
 
 /* ---- trial plans ---- */

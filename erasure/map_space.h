@@ -31,6 +31,10 @@
 /* Each trial takes a plan, so only the servers with the most data are tried. */
 #define MAP_LOSSES_TRIED_MAX 8
 
+/* Returns how many bytes background work may add to @d before it is at that
+ * limit, or UINT64_MAX if the drive is not measured. */
+uint64_t map_space_room(const struct map_drive *d);
+
 /* Like map_plan for map @index of @maps, but within the drives' free space. */
 int map_space_plan(const struct map_list *maps, unsigned index,
                    const struct map_drive *drives, size_t count,

@@ -66,6 +66,7 @@ struct shard_write {
 struct chunk_write {
     struct object_store *store;
     struct chunk_ref ref;
+    bool background;
     uint8_t *buffer; /* until all have answered */
     size_t buffer_bytes;
     struct object_bytes wide; /* instead of a buffer that is too small */
@@ -206,6 +207,7 @@ static bool add_copy(struct chunk_write *w, unsigned slot, unsigned max,
         &w->shards[slot_shard(&w->ref.shape, slot)].put;
     struct substitute_wish wish = {.chunk = &w->ref,
                                    .takes_retiring = w->takes_retiring,
+                                   .background = w->background,
                                    .held = &expected,
                                    .shards_max = max,
                                    .avoided = avoided};
@@ -437,6 +439,7 @@ struct chunk_write *chunk_write_start(struct object_store *s,
     latch_cond_init(&w->cond);
     w->store = s;
     w->ref = in->ref;
+    w->background = in->background;
     w->buffer = in->buffer;
     w->buffer_bytes = in->buffer_bytes;
     w->wide = in->wide;

@@ -19,7 +19,7 @@ struct chunk_write_input {
     size_t buffer_bytes;
     struct object_bytes wide; /* owns @buffer, unless that is of the pool */
     size_t turn_bytes;        /* what the chunk counts for in store->turns */
-    bool frees;               /* as in struct object_put_how */
+    bool frees, background;   /* as in struct object_put_how */
 };
 
 /* Computes and checks the parity, and sends the shards. It takes the buffer and

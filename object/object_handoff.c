@@ -23,10 +23,8 @@ static uint32_t server_of(const struct peer_info *all, size_t count,
     return UINT32_MAX;
 }
 
-/* Returns true if the drive may hold shards of @realm. That is so if one of the
- * realm's groups has a slot there. Realm 0 may also use a drive without any
- * slot, but not one that only other realms use: a class has reserved that. */
-static bool is_in(const struct object_store *s, uint32_t realm, uint16_t drive)
+bool object_realm_has(const struct object_store *s, uint32_t realm,
+                      uint16_t drive)
 {
     const struct group_table *t = s->table;
     bool unused = true;
@@ -111,8 +109,13 @@ static bool may_serve(struct object_store *s,
     if (!wish->takes_retiring && peers_is_retiring(s->options.peers, drive)) {
         return false;
     }
+    if (wish->background &&
+        !object_space_takes(s, drive, wish->chunk->shape.piece_bytes)) {
+        return false;
+    }
     return object_drive_is_well(s, drive) &&
-           is_in(s, object_store_realm(s, wish->chunk->group), drive);
+           object_realm_has(s, object_store_realm(s, wish->chunk->group),
+                            drive);
 }
 
 uint16_t object_substitute(struct object_store *s,
@@ -148,7 +151,7 @@ size_t object_possible_substitutes(struct object_store *s,
 
     for (size_t i = 0; i < count && found < SUBSTITUTES_MAX; i++) {
         if (object_drive_answers(s, all[i].drive, PULSE_WRITE) &&
-            is_in(s, realm, all[i].drive)) {
+            object_realm_has(s, realm, all[i].drive)) {
             out[found++] = all[i].drive;
         }
     }

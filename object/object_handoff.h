@@ -29,12 +29,19 @@ struct shard_key;
  * server that a write would prefer. */
 #define SUBSTITUTES_MAX 32
 
+/* Returns true if the drive may hold shards of @realm. That is so if one of the
+ * realm's groups has a slot there. Realm 0 may also use a drive without any
+ * slot, but not one that only other realms use: a class has reserved that. */
+bool object_realm_has(const struct object_store *s, uint32_t realm,
+                      uint16_t drive);
+
 struct substitute_wish {
     const struct chunk_ref *chunk;
     const struct chunk_spread *held; /* the chunk's other copies */
     unsigned shards_max;             /* of the chunk, on the substitute */
     uint16_t avoided;                /* a drive, or PLACEMENT_NO_DRIVE */
     bool takes_retiring;             /* a drained or removed drive will do */
+    bool background;                 /* the limit of object_space.h applies */
     /* Drives that have refused a shard of the chunk, or are late with one. */
     uint16_t failing[SPREAD_COPIES_MAX];
     unsigned failing_count;

@@ -20,6 +20,7 @@
 #include "object/manifest.h"
 #include "object/object_bytes.h"
 #include "object/object_compare.h"
+#include "object/object_space.h"
 #include "object/object_store.h"
 #include "object/pace.h"
 #include "object/turns.h"
@@ -94,6 +95,7 @@ struct object_store {
     struct list_node gets;   /* open: struct object_get */
     struct list_node copies; /* struct object_copy, the oldest first */
     uint64_t copies_begun;
+    struct space_claims claims;
     atomic_bool stopping;
     pthread_t repair_thread;
 

@@ -165,6 +165,10 @@ struct object_put *object_put_open_as(struct object_store *s,
     }
     p->manifest.policy = range->policy;
     p->manifest.group = choose_group(s, range);
+    if (p->status == 0 && how->background_bytes > 0) {
+        p->status = object_space_choose(s, range, how->background_bytes,
+                                        &p->manifest.group, &p->err);
+    }
     p->manifest.id_hi = clock_real_ms() << 16 | (rng_u64() & 0xffff);
     p->manifest.id_lo = rng_u64() & ~MANIFEST_CHUNK_LO_MASK;
     pthread_mutex_lock(&s->mutex);
@@ -379,7 +383,8 @@ int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
     struct chunk_write_input in = {
         .buffer = buffer,
         .buffer_bytes = object_buffer_bytes(p->store, buffer_for),
-        .frees = p->how.frees};
+        .frees = p->how.frees,
+        .background = p->how.background_bytes > 0};
     struct chunk_write *w;
     uint32_t plain = 0;
 
@@ -388,6 +393,10 @@ int object_put_write(struct object_put *p, void *buffer, uint32_t buffer_for,
     CHECK(bytes >= 1 && bytes <= buffer_for);
     if (p->in_flight_count == IN_FLIGHT_MAX) {
         settle_oldest(p, false);
+    }
+    if (p->status == 0 && in.background) {
+        p->status = object_space_claim(p->store, p->manifest.policy,
+                                       p->manifest.group, bytes, &p->err);
     }
     if (p->status != 0) {
         return failed(p, err);

@@ -44,6 +44,10 @@ struct object_put_how {
      * uses. Such a put may use the drives' reserved free space
      * (shard_store.h). */
     bool frees;
+    /* If this is not 0, the put is background work that adds about so many
+     * bytes. It then fails with ERR_FULL rather than take the space that is
+     * kept for uploads (object_space.h). */
+    uint64_t background_bytes;
     /* Restricts the shards to certain zones or labelled drives. The value is
      * the hash that identifies those drives (see struct map_zones in
      * erasure/map.h), or 0 for no restriction. The put fails with
@@ -74,6 +78,7 @@ struct object_put *object_put_open_failed(struct object_store *s, int status,
  * - ERR_UNAVAILABLE or ERR_FULL if an earlier chunk missed its write quorum;
  * - ERR_UNAVAILABLE if this server knows no placement groups for the realm in
  *   the put's options;
+ * - ERR_FULL if a background put has reached its limit on space;
  * - ERR_IO if the parity of an earlier chunk failed its check;
  * - ERR_LIMIT if the put already has MANIFEST_CHUNKS_MAX chunks;
  * - ERR_NOMEM if there is no memory.

@@ -517,6 +517,9 @@ static bool print_status(const char *endpoint, const struct json_node *json)
             ? "Recoding   {bucket}: {objects_done:n} of {objects:n} objects, "
               "about {eta_s:n} s left\n"
             : "Recoding   {bucket}: {objects_done:n} of {objects:n} objects\n");
+    answer_print_if(json, "recoding.waiting.bucket?",
+                    "Recoding   {recoding.waiting.bucket} waits for space: "
+                    "{recoding.waiting.reason}\n");
     return healthy;
 }
 

@@ -74,6 +74,11 @@ static void print_recoding(const struct json_node *json)
     if (!answer_bool(json, "recoding.wanted?")) {
         return;
     }
+    if (answer_at(json, "recoding.waiting?") != NULL) {
+        answer_print(
+            json, "recoding     waits for space: {recoding.waiting.reason}\n");
+        return;
+    }
     if (!answer_bool(json, "recoding.here")) {
         printf(
             "recoding     pending; the catalogue's leader shows the progress "

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "meta/tables/classes/command_away.h"
 #include "object/manifest.h"
+#include "object/object_put.h"
 #include "store/objects/tiering/away.h"
 #include "store/store.h"
 
@@ -92,6 +93,7 @@ int run_copy(struct store *store, const struct meta_part *run,
              struct store_put **put, struct meta_content *content,
              struct err *err)
 {
+    struct object_put_how as = *how.as;
     struct run_reader reader;
     struct store_put *p;
     int rc = run_reader_open(store, run, 0, &reader, err);
@@ -100,6 +102,8 @@ int run_copy(struct store *store, const struct meta_part *run,
         return rc;
     }
     how.size_bytes = reader.stored.size_bytes;
+    as.background_bytes = how.size_bytes;
+    how.as = &as;
     p = store_put_open(store, &how);
     rc = copy_all(&reader.get, p, pace, err);
     store_get_close(&reader.get);

@@ -40,8 +40,9 @@ struct run_reader {
 int run_reader_open(struct store *store, const struct meta_part *run,
                     uint64_t offset, struct run_reader *out, struct err *err);
 
-/* Stores the bytes of @run as @how says; it sets the size. On success, propose
- * @content and close *@put. @pace may be NULL. */
+/* Stores the bytes of @run as @how says, which must have the member "as"; it
+ * sets the size. This is background work (object/object_space.h). On success,
+ * propose @content and close *@put. @pace may be NULL. */
 int run_copy(struct store *store, const struct meta_part *run,
              struct store_put_how how, const struct away_pace *pace,
              struct store_put **put, struct meta_content *content,

@@ -25,6 +25,7 @@
 #include "object/object_gc.h"
 #include "object/object_get.h"
 #include "object/object_put.h"
+#include "object/object_space.h"
 #include "object/object_store.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
@@ -47,20 +48,30 @@
 #define FAILED_WAIT_MS ((uint64_t)10000)
 #define FAILED_WAIT_MAX_MS (64 * FAILED_WAIT_MS)
 
+/* A run for which a walk has found no space. */
+struct shortage {
+    char bucket[META_BUCKET_MAX + 1]; /* "": there is none */
+    struct bucket_rule rule;          /* of that bucket */
+    struct object_put_how put;
+    struct err reason;
+};
+
 struct recode {
     struct store *store;
     struct job *job;
-    pthread_mutex_t mutex; /* guards progress and began_ms */
+    pthread_mutex_t mutex; /* guards the next three */
     struct recode_progress progress;
     uint64_t began_ms;
-    uint64_t rest_until_ms; /* the thread's, as are the next */
-    unsigned failures;      /* one after the other */
-    bool compress_known;    /* RECODED says that compression is as it is */
-    bool stuck;             /* new shards do not get to all drives */
-    uint64_t now_ms;        /* the cluster's time as the round began */
-    uint64_t aged_ms;       /* what came to its age by then is stored so */
-    uint64_t ages_at_ms;    /* when to look for more: job_clock_ms */
-    uint64_t count_at_ms;   /* when to count the small shards: likewise */
+    struct shortage shortage;       /* only the job's thread changes it */
+    struct object_put_how last_put; /* the thread's, as are the next */
+    uint64_t rest_until_ms;
+    unsigned failures;    /* one after the other */
+    bool compress_known;  /* RECODED says that compression is as it is */
+    bool stuck;           /* new shards do not get to all drives */
+    uint64_t now_ms;      /* the cluster's time as the round began */
+    uint64_t aged_ms;     /* what came to its age by then is stored so */
+    uint64_t ages_at_ms;  /* when to look for more: job_clock_ms */
+    uint64_t count_at_ms; /* when to count the small shards: likewise */
     struct metric *runs;
 };
 
@@ -287,10 +298,13 @@ static int replace(struct copy *c, struct subject *v, uint32_t part,
 static struct copy begin_copy(struct recode *r, const struct bucket_rule *rule,
                               bool compress, uint64_t bytes)
 {
-    struct object_put_how as = {
-        .compress = compress, .policy = rule->policy, .realm = rule->realm};
+    struct object_put_how as = {.compress = compress,
+                                .policy = rule->policy,
+                                .realm = rule->realm,
+                                .background_bytes = bytes};
     struct store_put_how how = {.size_bytes = bytes, .as = &as};
 
+    r->last_put = as;
     return (struct copy){.r = r, .put = store_put_open(r->store, &how)};
 }
 
@@ -495,6 +509,46 @@ static bool is_rule_current(const struct recode *r, const struct pass *p)
            now.recodes == p->rule->recodes;
 }
 
+static void set_shortage(struct recode *r, const struct shortage *shortage)
+{
+    pthread_mutex_lock(&r->mutex);
+    r->shortage = *shortage;
+    pthread_mutex_unlock(&r->mutex);
+}
+
+static bool has_space_for(const struct recode *r, unsigned times,
+                          const struct object_put_how *put)
+{
+    return object_space_fits(r->store->objects, put->policy, put->realm,
+                             times * put->background_bytes);
+}
+
+static void note_shortage(struct recode *r, const struct pass *p,
+                          const struct err *reason)
+{
+    struct shortage found = {
+        .rule = *p->rule, .put = r->last_put, .reason = *reason};
+
+    snprintf(found.bucket, sizeof found.bucket, "%s", p->bucket);
+    set_shortage(r, &found);
+}
+
+/* Ends the wait for space, if the run fits now or its bucket has another rule.
+ * Returns true if it has ended. A run that only just fits may fail again near
+ * its end, so it waits for the next walk after a failure. */
+static bool end_shortage(struct recode *r)
+{
+    const struct shortage *s = &r->shortage;
+    const struct pass p = {.bucket = s->bucket, .rule = &s->rule};
+
+    if (s->bucket[0] == '\0' ||
+        (is_rule_current(r, &p) && !has_space_for(r, 2, &s->put))) {
+        return false;
+    }
+    set_shortage(r, &(struct shortage){0});
+    return true;
+}
+
 /* Returns false if the pass must be given up. */
 static bool recode_one(struct recode *r, struct pass *p,
                        const struct meta_list_entry *e)
@@ -514,6 +568,9 @@ static bool recode_one(struct recode *r, struct pass *p,
         } while (rc == ERR_PRECONDITION && job_goes_on(r->job));
     }
 
+    if (rc == ERR_FULL && !has_space_for(r, 1, &r->last_put)) {
+        note_shortage(r, p, &err);
+    }
     if (rc != 0 && rc != ERR_CLOSED) {
         log_errf(LOG_WARN, "recode", "%s: %s", p->bucket, err.text);
     }
@@ -627,6 +684,9 @@ static int recode_bucket(struct recode *r, const struct meta_bucket *b,
             "the objects in bucket %s now match the bucket's storage settings",
             b->name);
     }
+    if (p->whole && strcmp(r->shortage.bucket, b->name) == 0) {
+        set_shortage(r, &(struct shortage){0}); /* that run was deleted */
+    }
     if (p->whole) {
         r->failures = 0;
     } else {
@@ -730,6 +790,10 @@ static uint64_t recode_round(void *state)
 {
     struct recode *r = state;
 
+    if (end_shortage(r)) {
+        r->failures = 0;
+        r->rest_until_ms = 0;
+    }
     if (job_is_due(r->job, r->rest_until_ms)) {
         round_of(r);
     }
@@ -772,13 +836,20 @@ const struct job_kind recode_job = {
 void recode_look(struct recode *r, struct recode_progress *out)
 {
     uint64_t spent;
+    bool leads;
 
     *out = (struct recode_progress){0};
     if (r == NULL) {
         return;
     }
+    leads = store_leads(r->store);
     pthread_mutex_lock(&r->mutex);
     *out = r->progress;
+    if (leads) {
+        memcpy(out->waiting_bucket, r->shortage.bucket,
+               sizeof out->waiting_bucket);
+        out->waiting_reason = r->shortage.reason;
+    }
     spent = clock_mono_ms() - r->began_ms;
     pthread_mutex_unlock(&r->mutex);
     if (out->bytes_done > 0 && out->bytes > out->bytes_done) {

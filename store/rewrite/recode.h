@@ -24,6 +24,9 @@
  * looks for the objects that have reached that age since the previous walk.
  * A new leader checks all objects.
  *
+ * A walk ends when a run would exceed the limit on space for background work
+ * (object/object_space.h). The next one begins once there is space again.
+ *
  * INVARIANT (recoding): the catalogue always refers to one complete run of the
  * object. All shards of that run were verified before the run was committed.
  *
@@ -39,10 +42,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/err.h"
 #include "meta/command/command.h"
 
 struct bucket_rule;
-struct err;
 struct store;
 struct meta_bucket;
 struct recode;
@@ -70,6 +73,9 @@ struct recode_progress {
     uint64_t bytes_done, bytes;
     uint64_t runs_recoded, runs_failed;
     uint64_t eta_s; /* estimate; 0 if unknown */
+    /* A bucket whose rewriting waits for space, or "", and the reason. */
+    char waiting_bucket[META_BUCKET_MAX + 1];
+    struct err waiting_reason;
 };
 void recode_look(struct recode *r, struct recode_progress *out);
 

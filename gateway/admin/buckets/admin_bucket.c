@@ -1,4 +1,5 @@
 /* /-/buckets?bucket=B: how a bucket stores its bytes; shown, and set. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -9,6 +10,8 @@
 #include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/meta.h"
+#include "meta/tables/usage/meta_usage.h"
+#include "object/object_space.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/policy_walk.h"
@@ -39,6 +42,14 @@ static void progress_json(struct json_writer *w,
     json_write_u64(w, "eta_s", p->eta_s);
 }
 
+static void waiting_json(struct json_writer *w, const struct recode_progress *p)
+{
+    json_write_object(w, "waiting");
+    json_write_text(w, "bucket", p->waiting_bucket);
+    json_write_text(w, "reason", p->waiting_reason.text);
+    json_write_end(w);
+}
+
 void admin_recode_json(struct store *store, struct json_writer *w)
 {
     struct recode_progress p = {0};
@@ -49,6 +60,9 @@ void admin_recode_json(struct store *store, struct json_writer *w)
     json_write_object(w, "recoding");
     json_write_text(w, "bucket", p.bucket);
     progress_json(w, &p);
+    if (p.waiting_bucket[0] != '\0') {
+        waiting_json(w, &p);
+    }
     json_write_end(w);
 }
 
@@ -62,10 +76,13 @@ static void recode_json(struct store *store, const struct meta_bucket *bucket,
 
     recode_look(store->recode, &p);
     here = wanted && strcmp(p.bucket, bucket->name) == 0;
+    json_write_object(w, "recoding");
+    if (wanted && strcmp(p.waiting_bucket, bucket->name) == 0) {
+        waiting_json(w, &p);
+    }
     if (!here) {
         p = (struct recode_progress){0};
     }
-    json_write_object(w, "recoding");
     json_write_bool(w, "wanted", wanted);
     json_write_bool(w, "here", here);
     progress_json(w, &p);
@@ -141,6 +158,62 @@ static bool is_default(const char *text)
     return strcmp(text, "default") == 0;
 }
 
+/* Returns 0 if the size is unknown. */
+static uint64_t bytes_of_bucket(struct store *store, const char *name)
+{
+    struct meta_usage *all = NULL;
+    uint64_t bytes = 0;
+    size_t count = 0;
+
+    if (meta_usage(store->meta, true, &all, &count, NULL) != 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(all[i].bucket, name) == 0) {
+            bytes = all[i].count[META_COUNT_BYTES];
+        }
+    }
+    free(all);
+    return bytes;
+}
+
+static double overhead_of(struct ec_policy policy)
+{
+    return (double)(policy.k + policy.m) / policy.k;
+}
+
+/* The estimate takes all objects to be on the drives, uncompressed, and in the
+ * bucket's present code. */
+static void warn_of_space(struct request *r, const struct meta_bucket *b,
+                          struct ec_policy policy)
+{
+    char need_text[TEXT_SIZE_MAX], left_text[TEXT_SIZE_MAX];
+    uint64_t bytes = bytes_of_bucket(r->store, b->name), left;
+    struct bucket_rule now;
+    double need;
+
+    bucket_rule_of(r->store, b, &now);
+    if (bytes == 0 || ec_policy_same(policy, now.policy)) {
+        return;
+    }
+    need = (double)bytes * (overhead_of(policy) - overhead_of(now.policy));
+    left = object_space_left(r->store->objects, now.realm);
+    if (need > (double)left) {
+        notices_add(r,
+                    "with this erasure code, the bucket's objects need about "
+                    "%s more, but only %s can be spared; their rewriting will "
+                    "stop short of the space that uploads need, until you "
+                    "delete objects or add drives",
+                    text_size_human((uint64_t)need, need_text),
+                    text_size_human(left, left_text));
+    } else if (left == 0) {
+        notices_add(r,
+                    "the drives' remaining space is kept for uploads, so the "
+                    "bucket's objects will not be rewritten until you delete "
+                    "objects or add drives");
+    }
+}
+
 /* The layout gets groups of the policy, if the drives can hold it. */
 static int judge_policy(struct request *r, const struct meta_bucket *b,
                         const char *text, struct err *err)
@@ -160,6 +233,7 @@ static int judge_policy(struct request *r, const struct meta_bucket *b,
         layout_warn_of_sharing(store, policy,
                                demands != NULL ? demands->realm : 0, warning,
                                sizeof warning);
+        warn_of_space(r, b, policy);
     }
     if (warning[0] != '\0') {
         notices_add(r, "%s", warning);

@@ -182,6 +182,7 @@ static int try_replica(struct healing g, const struct link_transfer *t,
     const struct object_put_how as = {
         .compress = g.m.shift != 0,
         .policy = g.m.policy,
+        .background_bytes = manifest_bytes(&g.m),
         .realm = object_store_realm(t->store->objects, g.m.group)};
     const struct store_put_how how = {.size_bytes = manifest_bytes(&g.m),
                                       .as = &as};

@@ -8,7 +8,9 @@
 #include "base/list.h"
 #include "base/text.h"
 #include "crypto/digest.h"
+#include "object/object_space.h"
 #include "store/jobs/jobs.h"
+#include "store/objects/bucket_rules.h"
 #include "store/objects/store_put.h"
 #include "store/store.h"
 
@@ -146,6 +148,14 @@ static int commit_shared(struct store_put *put, uint64_t bytes,
     return c.rc;
 }
 
+static bool has_room(const struct move_page *p, uint64_t bytes)
+{
+    struct bucket_rule rule;
+
+    return bucket_rules_get(p->store, p->bucket, &rule, NULL) == 0 &&
+           object_space_fits(p->store->objects, rule.policy, rule.realm, bytes);
+}
+
 struct store_put *move_small_store(const struct move_key *k,
                                    const struct buf *bytes,
                                    struct meta_content *content)
@@ -154,9 +164,13 @@ struct store_put *move_small_store(const struct move_key *k,
         .bucket = k->page->bucket,
         .size_bytes = bytes->len,
         .key = bytes->len <= META_INLINE_MAX ? k->name : NULL};
-    struct store_put *put = store_put_open(k->page->store, &how);
     struct err err = {{0}};
+    struct store_put *put;
 
+    if (bytes->len > META_INLINE_MAX && !has_room(k->page, bytes->len)) {
+        return NULL;
+    }
+    put = store_put_open(k->page->store, &how);
     if (store_put_write(put, bytes->data, bytes->len, &err) != 0 ||
         commit_shared(put, bytes->len, content, &err) != 0) {
         store_put_close(put, false);

@@ -143,6 +143,29 @@ def test_status_says_what_frees_full_drives(make_disk, serve):
     eventually(lambda: b"--orphan-age" in s.cli("status", check=False).stdout)
 
 
+def test_a_change_of_code_that_does_not_fit_waits_and_leaves_room_for_uploads(make_disk, serve):
+    disk = make_disk()
+    s = serve(None, "--segment-bytes", "9MiB", "--reserve", str(disk.free() - 100 * MIB),
+              *(f"--drive={disk.path}/drive{i}" for i in range(6)))
+    s3, body = s3_of(s), blob(20 * MIB)
+    for bucket in "bkt", "other":
+        assert s3.request("PUT", bucket).status == 200
+    assert s3.put("other", "first", blob(MIB)).status == 200
+    assert b"can be spared" not in s.cli("bucket", "set", "other", "--ec", "1+2").stderr
+    for key in "a", "b":
+        assert s3.put("bkt", key, body).status == 200
+
+    assert b"need about 60" in s.cli("bucket", "set", "bkt", "--ec", "1+2").stderr
+    eventually(lambda: b"waits for space: drive" in s.cli("bucket", "show", "bkt").stdout)
+    assert b"Recoding   bkt waits for space" in s.cli("status", check=False).stdout
+    assert s3.put("other", "second", blob(MIB)).status == 200
+
+    s.cli("bucket", "set", "bkt", "--ec", "default")
+    eventually(lambda: b"recoding" not in s.cli("bucket", "show", "bkt").stdout)
+    assert b"waits for space" not in s.cli("status", check=False).stdout
+    assert s3.get("bkt", "a").body == body
+
+
 def test_what_is_refused_while_a_disk_fills_is_never_there(make_disk, serve):
     """And what is taken is, also when the server is killed meanwhile."""
     disk = make_disk()
