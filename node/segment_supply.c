@@ -300,6 +300,15 @@ static bool is_filled_by_others(const struct shard_store *s)
     return s->state == DRIVE_UP && s->free_bytes < s->reserve_bytes / 2;
 }
 
+/* No segment is being written after a start, so this too is known before a put
+ * fails. Lock held. */
+static bool cannot_begin_segment(const struct shard_store *s)
+{
+    return s->state == DRIVE_UP && s->volume->active == NULL &&
+           s->volume->free_count == 0 &&
+           s->free_bytes < s->reserve_bytes + supply_step(s);
+}
+
 /* Once a second: the free space, and whether a full drive is full still. That
  * there is space does not say that it can be had: a file system that an error
  * has made read-only may not say so. */
@@ -311,7 +320,7 @@ static void watch(struct shard_store *s)
 
     s->supply_busy = true;
     status = refresh_space(s, &err);
-    if (status == 0 && is_filled_by_others(s)) {
+    if (status == 0 && (is_filled_by_others(s) || cannot_begin_segment(s))) {
         say_full(s, &err);
         status = ERR_FULL;
     }

@@ -112,6 +112,21 @@ static void below_the_reserve_puts_are_refused_with_the_reason(void **state)
     check_all(20, n);
 }
 
+static void a_full_drive_says_so_after_a_restart_without_a_put(void **state)
+{
+    char reason[ERR_TEXT_SIZE];
+
+    (void)state;
+    fake_disk_set_size(disk, 4 * MIB);
+    open_store(2 * MIB);
+    fill_up(0, NULL);
+    shard_store_close(store);
+    open_store(2 * MIB);
+    assert_true(shard_wait_state(store, DRIVE_FULL, reason));
+    assert_non_null(strstr(reason, "leaves no room above the reserve"));
+    assert_int_equal(shard_put_wait(store, key(999), data, 1, NULL), ERR_FULL);
+}
+
 /* What moves out of hollow chunks takes less than it frees, but first. */
 static void a_put_that_frees_more_may_use_the_reserve(void **state)
 {
@@ -333,6 +348,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(below_the_reserve_puts_are_refused_with_the_reason),
+        TEST(a_full_drive_says_so_after_a_restart_without_a_put),
         TEST(a_put_that_frees_more_may_use_the_reserve),
         TEST(space_that_returns_brings_the_drive_up),
         TEST(deletes_of_a_full_drive_make_room_for_puts),
