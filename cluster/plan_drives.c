@@ -166,6 +166,12 @@ void plan_drives_warn_of_drain(const char *name,
         snprintf(out, size,
                  "without %s, the data %s, but not the loss of a zone", name,
                  map_survives_text(after, text));
+    } else if (after->drives < before->drives) {
+        snprintf(out, size,
+                 "without %s, the data survives the loss of only %u drive%s "
+                 "instead of %u",
+                 name, after->drives, after->drives == 1 ? "" : "s",
+                 before->drives);
     }
 }
 

@@ -199,13 +199,6 @@ static void forecast_drain(const struct store *store, uint16_t id,
     snprintf(name, sizeof name, "drive %u", id);
     plan_drives_warn_of_drain(name, &before, &after, homeless, warning,
                               CLUSTER_WARNING_MAX);
-    if (warning[0] == '\0' && after.drives < before.drives) {
-        snprintf(warning, CLUSTER_WARNING_MAX,
-                 "without %s, the data survives the loss of only %u drive%s "
-                 "instead of %u",
-                 name, after.drives, after.drives == 1 ? "" : "s",
-                 before.drives);
-    }
     plan_drives_warn_of_space(name, lacking, warning, CLUSTER_WARNING_MAX);
     plan_drives_free(&now);
     map_list_free(&maps);
