@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "base/check.h"
@@ -508,7 +509,8 @@ static int claim_room(struct copies *c, struct segment *g,
 {
     struct shard_store *s = c->s;
     const struct segment *active;
-    uint64_t need = 0, own = 0, others, free_bytes, size_bytes;
+    uint64_t need = 0, largest = 0, own = 0, waste, others, free_bytes,
+             size_bytes;
 
     atomic_fetch_sub(&all_claimed, c->claimed);
     pthread_mutex_lock(&s->mutex);
@@ -516,6 +518,7 @@ static int claim_room(struct copies *c, struct segment *g,
         const struct segment_entry *e = &all->entries[i];
         if (e->type == RECORD_SHARD && volume_is_current(s->volume, g, e)) {
             need += record_span(e->length);
+            largest = MAX(largest, record_span(e->length));
         }
     }
     LIST_EACH (node, &s->volume->free_segments) {
@@ -525,7 +528,11 @@ static int claim_room(struct copies *c, struct segment *g,
     if (active != NULL && active->file_bytes > active->tail) {
         own += active->file_bytes - active->tail;
     }
-    c->claimed = need > own ? need - own + supply_step(s) : 0;
+    /* A segment may end too early for a record, and then needs a footer. The
+     * next one grows ahead of its records. */
+    waste =
+        largest + segment_footer_bytes(all->count) + supply_borrowed_step(s);
+    c->claimed = need > own ? need - own + waste : 0;
     pthread_mutex_unlock(&s->mutex);
     others = atomic_fetch_add(&all_claimed, c->claimed);
     if (c->claimed == 0 ||

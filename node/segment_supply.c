@@ -10,6 +10,7 @@
 
 #define STEP_MIN ((uint64_t)256 << 10)
 #define STEP_MAX ((uint64_t)16 << 20)
+#define BORROWED_STEP_MAX ((uint64_t)1 << 20)
 #define ZERO_BYTES ((size_t)1 << 20)
 
 uint64_t supply_step(const struct shard_store *s)
@@ -18,6 +19,28 @@ uint64_t supply_step(const struct shard_store *s)
 
     step = step < STEP_MIN ? STEP_MIN : step;
     return step > STEP_MAX ? STEP_MAX : step;
+}
+
+uint64_t supply_borrowed_step(const struct shard_store *s)
+{
+    return MIN(supply_step(s), BORROWED_STEP_MAX);
+}
+
+/* Returns by how much a file grows, once the free space has been measured. What
+ * is taken from the reserve and not used would go to puts. Lock held. */
+static uint64_t step_now(const struct shard_store *s, bool inner)
+{
+    bool borrows = inner && s->free_bytes < s->reserve_bytes + supply_step(s);
+
+    return borrows ? supply_borrowed_step(s) : supply_step(s);
+}
+
+/* Returns the length of @g after it has grown by @step, and up to @end. */
+static uint64_t grown_length(const struct segment *g, uint64_t step,
+                             uint64_t end)
+{
+    return MIN(MAX(g->file_bytes + step, mem_round_up(end, SEGMENT_UNIT)),
+               g->header.segment_bytes);
 }
 
 /* Write zeros over [from, to) and make them durable. */
@@ -140,16 +163,15 @@ static int grow(struct shard_store *s, uint64_t end, bool inner,
 {
     struct segment *g = s->volume->active;
     uint64_t from = g->file_bytes;
-    uint64_t to = from + supply_step(s);
+    uint64_t to = grown_length(g, supply_step(s), end);
     bool in_bulk = s->batch_bytes >= s->bulk_bytes;
     int status;
 
-    to = to < end ? mem_round_up(end, SEGMENT_UNIT) : to;
-    to = to > g->header.segment_bytes ? g->header.segment_bytes : to;
     g->refs++;
     s->growing = g;
     status = check_space(s, to - from, inner, err);
     if (status == 0) {
+        to = grown_length(g, step_now(s, inner), end);
         pthread_mutex_unlock(&s->mutex);
         status = store_check_length(s, g->writer, from, err);
         if (status == 0) {
@@ -231,6 +253,7 @@ static int make_segment(struct shard_store *s, bool inner, struct err *err)
     if (status != 0) {
         return status;
     }
+    bytes = step_now(s, inner);
     g = volume_add_segment(v, volume_unused_number(v));
     pthread_mutex_unlock(&s->mutex);
     status = make_file(s, g->name, bytes, in_bulk, err);

@@ -222,6 +222,8 @@ bool store_can_read_more(struct shard_store *s);
 
 /* Zeroing and new files go this far ahead at a time. */
 uint64_t supply_step(const struct shard_store *s);
+/* They go only this far if the space comes from the reserve. */
+uint64_t supply_borrowed_step(const struct shard_store *s);
 /* Keeper: unlink free segments over @keep. */
 void supply_trim(struct shard_store *s, unsigned keep);
 /* Keeper, lock held but let go for I/O: unlinks and forgets @g, which is on the

@@ -258,6 +258,26 @@ static void a_reserve_below_a_segment_frees_what_was_deleted(void **state)
     assert_int_equal(stats.corrupt, 0);
 }
 
+static void deletes_take_little_of_the_reserve(void **state)
+{
+    struct shard_store_options o = {.path = "fake",
+                                    .segment_bytes = 32 * MIB,
+                                    .reserve_bytes = 8 * MIB,
+                                    .ops = fake_disk_ops(disk)};
+    uint64_t used;
+
+    (void)state;
+    fake_disk_set_size(disk, 13 * MIB);
+    assert_int_equal(shard_store_open(&o, &store, NULL), 0);
+    assert_int_equal(shard_put_wait(store, key(999), data, 1, NULL), 0);
+    fill_up(0, NULL);
+    shard_store_close(store); /* which leaves no room for a tombstone */
+    assert_int_equal(shard_store_open(&o, &store, NULL), 0);
+    used = fake_disk_used(disk);
+    assert_int_equal(shard_delete_wait(store, key(999), NULL), 0);
+    assert_true(fake_disk_used(disk) <= used + 2 * MIB);
+}
+
 static void no_power_cut_loses_a_shard_of_a_segment_that_shrinks(void **state)
 {
     for (long call = 0; call < 120; call += 2) {
@@ -354,6 +374,7 @@ int main(void)
         TEST(deletes_of_a_full_drive_make_room_for_puts),
         TEST(a_compaction_that_does_not_fit_leaves_the_reserve),
         TEST(a_reserve_below_a_segment_frees_what_was_deleted),
+        TEST(deletes_take_little_of_the_reserve),
         TEST(no_power_cut_loses_a_shard_of_a_segment_that_shrinks),
         TEST(a_disk_without_a_byte_left_is_full_not_failed),
         TEST(a_full_disk_from_the_start_refuses_the_first_put),
