@@ -314,7 +314,7 @@ def shares_follow_sizes(w):
 
 def missing_shards(w):
     """The shards that the store must keep, and that are on no drive."""
-    delay_s = {"1s": 1, "1h": 3600}[w.store.options["gc-delay"]]
+    delay_s = {"1s": 1, None: 60, "1h": 3600}[w.store.options.get("gc-delay")]
     needed = needed_shards(w.store.data, deleted_after_ms=(time.time() - delay_s) * 1000)
     return needed - {(record.chunk, record.slot) for _, path in all_drives(w) for record in records(path)}
 
