@@ -140,7 +140,8 @@ def replace_catalogue(w, server, source, may_fail):
     dry = server.order(f"{command} --dry-run", may_fail=True)
     if dry.ok and re.search("unreadable|cannot be read|storage class", dry.said):
         return False
-    may_fail = may_fail or "--incomplete" in dry.said  # the refusal to go back to data that has moved or gone
+    # Data may have moved or gone, and a crash may leave a gap. But the mirror must not drop a state that it should keep.
+    may_fail = may_fail or "--incomplete" in dry.said and "goes back only to" not in dry.said
     real = server.order(f"{command} --force", may_fail=True)
     if dry.ok != real.ok or undone_changes(dry) != undone_changes(real):
         w.report(Fault(Rule.TRUE, "a restore differs from its dry run", [dry.said, real.said]))
