@@ -78,8 +78,8 @@ static void draw_statement(enum iam_kind kind, struct buf *out)
         "",
         "",
         ",\"Condition\":{\"Bool\":{\"aws:SecureTransport\":\"true\"}}",
-        ",\"Condition\":{\"StringEquals\":{\"aws:username\":\"${aws:username}"
-        "\"}}"};
+        (",\"Condition\":{\"StringEquals\":"
+         "{\"aws:username\":\"${aws:username}\"}}")};
 
     buf_printf(out, "{%s,", PICK(effects));
     if (kind == IAM_RESOURCE) {
@@ -340,7 +340,8 @@ static void put_policy(struct iam_list *rows, const char *row, const char *id,
  * only grants more. */
 static void draw_history(struct world *w, const char *row, uint64_t origin)
 {
-    enum { ADDED, REMOVED, REPLACED, EDITED, NEVER } const history = draw(12);
+    enum { ADDED, REMOVED, REPLACED, EDITED, NEVER }; /* or else unchanged */
+    const size_t history = draw(12);
     struct holder old, new;
 
     if (history != ADDED && history != NEVER) {
