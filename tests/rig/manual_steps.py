@@ -208,7 +208,7 @@ def finish(m, bucket, others=()):
     for each in m, *others:
         each.sh(f"rm -rf {each.here['/srv/godwit']}/meta.aside-*")
     # Data that moves after the backup calls for another one.
-    m.until(f"{m.text('FINISH.md', status, {})} || ({m.text('FINISH.md', backup, {})}; false)")
+    m.until(f"{m.text('FINISH.md', status, {})} || ({m.text('FINISH.md', backup, {})}-$(date +%N); false)")
 
 
 def drill(m):
