@@ -75,6 +75,18 @@ static struct census take_census(struct object_store *s,
     return c;
 }
 
+static bool has_space(struct object_store *s, const struct chunk_ref *chunk,
+                      uint32_t slots)
+{
+    EACH_BIT (slot, slots) {
+        if (!object_space_takes(s, object_drive(s, chunk, slot),
+                                chunk->shape.piece_bytes)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void rebuild_chunk(struct object_store *s, const struct chunk_ref *chunk,
                           struct deleted_chunks *counts)
 {
@@ -84,7 +96,7 @@ static void rebuild_chunk(struct object_store *s, const struct chunk_ref *chunk,
         counts->unreadable++;
         return;
     }
-    if (c.missing != 0) {
+    if (c.missing != 0 && has_space(s, chunk, c.missing)) {
         object_repair_shards(s, chunk, c.missing, NULL);
     }
     if (lacking_slots(s, chunk) != 0) {

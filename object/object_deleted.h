@@ -4,6 +4,7 @@
  * store is. It is done one chunk at a time, and only while the queue has
  * nothing to do. A shard is written only to the drive that its placement group
  * assigns it to, and never to a substitute, so it stays within its zones.
+ * It never takes the space that is kept for uploads (object_space.h).
  *
  * Threads: any; calls block.
  */

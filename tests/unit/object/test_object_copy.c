@@ -20,6 +20,7 @@
 #include "tests/lib/object_world.h"
 
 #define SHARDS 6
+#define DISK_BYTES (24 * MIB)
 #define NO_ANSWER (-1)
 
 static struct {
@@ -66,6 +67,10 @@ static int setup(void **state)
     t.w = world_new((struct ec_policy){.k = 4, .m = 2});
     t.w->options.find_need = find_need;
     t.w->options.retry_ms = 1;
+    t.w->segment_bytes = 2 * MIB;
+    for (unsigned i = 0; i < WORLD_DRIVES; i++) {
+        fake_disk_set_size(t.w->disks[i], DISK_BYTES);
+    }
     world_open(t.w, 0);
     CHECK(world_put(t.w, 1, MIB, MIB, &t.manifest, NULL) == 0);
     CHECK(manifest_decode(t.manifest.data, t.manifest.len, &t.m, NULL) == 0);
@@ -195,6 +200,23 @@ static void deleted_data_waits_for_live_data(void **state)
     assert_int_equal(world_shards(t.w), SHARDS - 1);
 }
 
+static void deleted_data_leaves_the_last_space_to_uploads(void **state)
+{
+    uint16_t home = world_drive_of(t.w, &t.m, 0);
+
+    (void)state;
+    world_delete_shard(t.w, &t.m, 0);
+    while (object_space_takes(t.w->objects, home, MIB / 4)) {
+        struct buf other = {0};
+        assert_int_equal(world_put(t.w, 2, MIB, MIB, &other, NULL), 0);
+        buf_free(&other);
+    }
+    assert_int_equal(shard_store_state(t.w->stores[home]), DRIVE_UP);
+    t.need = RUN_DELETED;
+    rebuild_deleted(NULL);
+    assert_int_equal(t.counts.waiting, 1);
+}
+
 static void lost_deleted_data_is_only_counted(void **state)
 {
     (void)state;
@@ -272,6 +294,7 @@ int main(void)
         TEST(a_queued_repair_waits_for_an_answer),
         TEST(deleted_data_is_rebuilt_as_it_was),
         TEST(deleted_data_waits_for_live_data),
+        TEST(deleted_data_leaves_the_last_space_to_uploads),
         TEST(lost_deleted_data_is_only_counted),
         TEST(no_rebuild_begins_after_an_erasure),
         TEST(a_purge_waits_for_a_rebuild_of_deleted_data),
