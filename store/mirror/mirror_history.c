@@ -97,8 +97,28 @@ static int rebuild(struct mirror *m, const struct mirror_folders *folders,
     return rc;
 }
 
-/* What has erased data is about to be destroyed, and must not spread. */
-static bool needs_repair(const struct mirror *m, const struct listed *s)
+/* Returns true if @s is, or follows, a base that is known to begin at or after
+ * the log entry @index. */
+static bool begins_after(const struct mirror_folders *folders,
+                         const struct listed *s, uint64_t index)
+{
+    for (size_t i = (size_t)(s - folders->listing.items) + 1; i-- > 0;) {
+        const struct listed *base = &folders->listing.items[i];
+        struct stream_head head;
+        if (base->name.kind == STREAM_BASE && base->finished != 0 &&
+            base->name.partition == s->name.partition) {
+            return stream_peek(folders, base, &head, NULL) == 0 &&
+                   head.index >= index;
+        }
+    }
+    return false;
+}
+
+/* What has erased data must not spread. It is either about to be destroyed, or
+ * on a disk that the erasure has left out, such as a removed one. */
+static bool needs_repair(const struct mirror *m,
+                         const struct mirror_folders *folders,
+                         const struct listed *s)
 {
     uint64_t clean, erased;
 
@@ -107,7 +127,7 @@ static bool needs_repair(const struct mirror *m, const struct listed *s)
         return false;
     }
     meta_erase_own(m->parts[s->name.partition].meta, &clean, &erased);
-    return erased <= clean;
+    return erased <= clean && begins_after(folders, s, erased);
 }
 
 /* The present state comes first. */
@@ -130,7 +150,7 @@ static bool repair(struct mirror *m, const struct mirror_folders *folders)
     for (size_t i = folders->listing.count; i-- > 0;) {
         const struct listed *s = &folders->listing.items[i];
         struct err why;
-        if (!needs_repair(m, s)) {
+        if (!needs_repair(m, folders, s)) {
             continue;
         }
         if (must_yield(m)) {

@@ -389,6 +389,25 @@ def test_earlier_states_are_rebuilt_on_new_drives(store):
     assert_has(s.start(), bodies)
 
 
+def test_a_state_from_before_an_erasure_is_not_rebuilt(store, tmp):
+    s = store("--gc-delay", "1h", "--partitions", "1", drives=3)  # so each drive has a whole copy
+    s.await_well()
+    fill(s, "ann", 1, 100)
+    with frozen(s):
+        copy_folder(f"{s.drives[2]}/catalogue", f"{tmp}/before")
+    erased = {name for name in os.listdir(f"{tmp}/before") if name.startswith(("base", "journal"))}
+    s.cli("erase", "s3://bkt/ann0", "--wait")
+    s.stop()
+    later = fragments(s.drives[0], "base")[0]
+    shutil.rmtree(f"{s.drives[0]}/catalogue")
+    for name in erased:  # as on a disk that the erasure could not wipe
+        shutil.copy(f"{tmp}/before/{name}", f"{s.drives[2]}/catalogue")
+    s.start()
+    eventually(lambda: later in fragments(s.drives[0]))
+    s.cli("job", "run", "mirror", "--wait")
+    assert erased and not erased & {name for drive in s.drives[:2] for name in fragments(drive)}
+
+
 def test_a_gap_in_the_mirror_is_shown_and_refused(store):
     s = store("--gc-delay", "1h", "--partitions", "1")
     s.await_well()
