@@ -391,6 +391,51 @@ static void merge_statements(const struct json_node *old,
     json_write_finish(&w);
 }
 
+static bool is_public(struct iam_text text)
+{
+    struct iam_policy *policy = NULL;
+    const bool is =
+        text.len > 0 &&
+        iam_read(IAM_RESOURCE, NULL, text.p, text.len, &policy, NULL) == 0 &&
+        iam_is_public(policy);
+
+    iam_free(policy);
+    return is;
+}
+
+/* RestrictPublicBuckets suspends all grants to other accounts, but only while
+ * the policy is public. So @policy gets a public statement that allows no
+ * action, and the users of the bucket's own account keep their grants. */
+static void keep_public(struct buf *policy)
+{
+    struct statements all;
+    struct json_writer w;
+
+    if (is_public(narrow_text(policy))) {
+        return;
+    }
+    statements_read(narrow_text(policy), &all);
+    if (!are_covered(all.list, false, NULL)) { /* it has an Allow */
+        buf_clear(policy);
+        w = json_write_start(policy);
+        json_write_text(&w, "Version", VERSION_WITH_VARIABLES);
+        json_write_array(&w, "Statement");
+        EACH_ITEM (s, all.list) {
+            copy_node(&w, NULL, s);
+        }
+        json_write_object(&w, NULL);
+        json_write_text(&w, "Sid", "RestoredAsRestricted");
+        json_write_text(&w, "Effect", "Allow");
+        json_write_text(&w, "Principal", "*");
+        json_write_text(&w, "NotAction", "*");
+        json_write_text(&w, "Resource", "*");
+        json_write_end(&w);
+        json_write_end(&w);
+        json_write_finish(&w);
+    }
+    statements_free(&all);
+}
+
 void narrow_policy(const struct narrow_values *v, struct buf *out)
 {
     struct statements old, new;
@@ -403,9 +448,13 @@ void narrow_policy(const struct narrow_values *v, struct buf *out)
         take(v->now, out);
     } else {
         merge_statements(old.list, new.list, out);
-        if (out->len > IAM_RESOURCE_BYTES_MAX) {
-            take(v->then, out);
-        }
+    }
+    if ((v->was_restricted && is_public(v->then)) ||
+        (v->is_restricted && is_public(v->now))) {
+        keep_public(out);
+    }
+    if (out->len > IAM_RESOURCE_BYTES_MAX) {
+        take(v->then, out);
     }
     statements_free(&old);
     statements_free(&new);
@@ -487,6 +536,11 @@ static bool has_flag(struct iam_text block, const char *flag)
 bool narrow_ignores_public_acls(struct iam_text block)
 {
     return has_flag(block, "IgnorePublicAcls");
+}
+
+bool narrow_restricts_public_buckets(struct iam_text block)
+{
+    return has_flag(block, "RestrictPublicBuckets");
 }
 
 void narrow_public_access(const struct narrow_values *v, struct buf *out)

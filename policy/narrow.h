@@ -27,6 +27,8 @@ struct narrow_values {
     struct iam_text then, now;
     /* The bucket's public access block says so, in either state. */
     bool ignores_public_acls;
+    /* The public access block of that state has RestrictPublicBuckets. */
+    bool was_restricted, is_restricted;
 };
 
 /* Writes to the empty @out: the bytes of @v->then if nothing was taken away,
@@ -34,12 +36,14 @@ struct narrow_values {
 typedef void narrow_f(const struct narrow_values *v, struct buf *out);
 
 /* Keeps the Denies of both bucket policies, and what their Allows are known to
- * share. If that is too long for a policy, it keeps @v->then. */
+ * share. If either policy was public and restricted, the result admits no other
+ * account either. If it is too long for a policy, it keeps @v->then. */
 narrow_f narrow_policy;
 narrow_f narrow_public_access;
 narrow_f narrow_acl;
 
 bool narrow_ignores_public_acls(struct iam_text public_access_block);
+bool narrow_restricts_public_buckets(struct iam_text public_access_block);
 
 /* ---- sets of identity policies ---- */
 

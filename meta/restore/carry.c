@@ -158,7 +158,8 @@ static int narrow_setting(struct meta_db *later, uint64_t bucket,
                           struct step *s, uint64_t namesake,
                           enum meta_config_kind kind, narrow_f *narrow)
 {
-    struct buf now = {0}, then = {0}, block = {0}, both = {0};
+    struct buf now = {0}, then = {0}, block = {0}, later_block = {0},
+               both = {0};
     int rc = meta_config_append(later, bucket, kind, &now, s->err);
 
     if (rc == 0) {
@@ -166,31 +167,39 @@ static int narrow_setting(struct meta_db *later, uint64_t bucket,
                                 &block, s->err);
     }
     if (rc == 0) {
+        rc = meta_config_append(later, bucket, META_CONFIG_PUBLIC_ACCESS,
+                                &later_block, s->err);
+    }
+    if (rc == 0) {
         rc = meta_config_append(s->db, namesake, kind, &then, s->err);
     }
     if (rc == 0 && !bytes_same(bytes_of_buf(&then), bytes_of_buf(&now))) {
         const struct narrow_values v = {
             narrow_text(&then), narrow_text(&now),
-            narrow_ignores_public_acls(narrow_text(&block))};
+            narrow_ignores_public_acls(narrow_text(&block)),
+            narrow_restricts_public_buckets(narrow_text(&block)),
+            narrow_restricts_public_buckets(narrow_text(&later_block))};
         narrow(&v, &both);
         rc = version_config_put(s, namesake, kind, both.data, both.len);
     }
     buf_free(&now);
     buf_free(&then);
     buf_free(&block);
+    buf_free(&later_block);
     buf_free(&both);
     return rc;
 }
 
-/* The public access block comes first, because it says what an ACL means. */
+/* The policy needs the public access block of each state, and the ACL needs the
+ * combined one. */
 static int narrow_access(struct meta_db *later, uint64_t bucket, struct step *s,
                          uint64_t namesake)
 {
     static const struct {
         enum meta_config_kind kind;
         narrow_f *narrow;
-    } settings[] = {{META_CONFIG_PUBLIC_ACCESS, narrow_public_access},
-                    {META_CONFIG_POLICY, narrow_policy},
+    } settings[] = {{META_CONFIG_POLICY, narrow_policy},
+                    {META_CONFIG_PUBLIC_ACCESS, narrow_public_access},
                     {META_CONFIG_ACL, narrow_acl}};
     int rc = 0;
 

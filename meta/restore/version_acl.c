@@ -26,9 +26,10 @@ static struct iam_text read_acl(struct iam_text attrs, struct wire_reader *in)
 void version_acl_narrow(const struct narrow_values *v, struct buf *out)
 {
     struct wire_reader rest, later;
-    const struct narrow_values acls = {read_acl(v->then, &rest),
-                                       read_acl(v->now, &later),
-                                       v->ignores_public_acls};
+    const struct narrow_values acls = {
+        .then = read_acl(v->then, &rest),
+        .now = read_acl(v->now, &later),
+        .ignores_public_acls = v->ignores_public_acls};
     struct buf acl = {0};
 
     if (acls.then.p == NULL) {

@@ -207,9 +207,21 @@ static bool ignores_public_acls(const struct work *w, uint64_t bucket)
     return ignores;
 }
 
+/* In doubt it returns true, which keeps less access. */
+static bool is_restricted(struct meta_db *db, uint64_t bucket)
+{
+    struct buf block = {0};
+    const bool is = meta_config_append(db, bucket, META_CONFIG_PUBLIC_ACCESS,
+                                       &block, NULL) != 0 ||
+                    narrow_restricts_public_buckets(narrow_text(&block));
+
+    buf_free(&block);
+    return is;
+}
+
 /* Returns true if the value in @out differs from the backup's. */
-static bool find_value(const struct work *w, const struct kind *k,
-                       sqlite3_stmt *row, sqlite3_stmt *later, struct buf *out)
+static bool find_value(struct work *w, const struct kind *k, sqlite3_stmt *row,
+                       sqlite3_stmt *later, struct buf *out)
 {
     const struct command_bytes then = column_bytes(row, VALUE),
                                now = column_bytes(later, 0);
@@ -220,9 +232,14 @@ static bool find_value(const struct work *w, const struct kind *k,
         return false;
     }
     if (k->narrow != NULL) {
+        const uint64_t bucket = column_u64(row, FIRST_KEY);
+        const bool is_policy = k->narrow == narrow_policy;
         const struct narrow_values v = {
-            text_of(then), text_of(now),
-            ignores_public_acls(w, column_u64(row, FIRST_KEY))};
+            .then = text_of(then),
+            .now = text_of(now),
+            .ignores_public_acls = ignores_public_acls(w, bucket),
+            .was_restricted = is_policy && is_restricted(w->made, bucket),
+            .is_restricted = is_policy && is_restricted(&w->heir.db, bucket)};
         k->narrow(&v, out);
         if (bytes_same(then, bytes_of_buf(out))) {
             return false;

@@ -376,7 +376,8 @@ def test_a_grantee_whom_the_backup_admits_as_one_of_all_keeps_access(make_server
     s3 = s.client()
     s3.create_bucket(Bucket="bkt", ObjectOwnership="ObjectWriter")
     s.cli("account", "add", "guest", "--access-key", "GUESTKEY", "--secret-key", "guest-secret")
-    guest = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret").request("GET", path="/").xml.findtext(".//ID")
+    own = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret").request("GET", path="/")
+    guest = {"CanonicalUser": own.xml.findtext(".//ID")}
     for acl in "public-read", "authenticated-read":
         s3.put_object(Bucket="bkt", Key=acl, ACL=acl)
     s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
@@ -404,6 +405,42 @@ def test_a_public_acl_that_is_ignored_keeps_no_grantee_of_the_backup(make_server
     restore(s, tmp_path / "backup")
     guest = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret")
     assert [guest.request("GET", path=f"/{bucket}/k").status for bucket in ("blocked", "open")] == [403, 200]
+
+
+def test_an_account_that_a_restricted_public_policy_shuts_out_stays_out(make_server, tmp_path):
+    def allow(bucket, *principals):
+        s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [
+            {"Effect": "Allow", "Principal": who, "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{bucket}/*"}
+            for who in principals]}))
+
+    def restrict(bucket):
+        s3.put_public_access_block(Bucket=bucket, PublicAccessBlockConfiguration={"RestrictPublicBuckets": True})
+
+    def answers():
+        client = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret")
+        return [client.request("GET", path=f"/{bucket}/k").status for bucket in buckets]
+
+    s = make_server()
+    s3 = s.client()
+    s.cli("account", "add", "guest", "--access-key", "GUESTKEY", "--secret-key", "guest-secret")
+    own = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret").request("GET", path="/")
+    guest = {"CanonicalUser": own.xml.findtext(".//ID")}
+    buckets = "shut-later", "shut-before", "never-shut"
+    for bucket, principal in zip(buckets, (guest, "*", "*")):
+        s3.create_bucket(Bucket=bucket)
+        s3.put_object(Bucket=bucket, Key="k")
+        allow(bucket, principal)
+    restrict("shut-before")
+    assert answers() == [200, 403, 200]
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    allow("shut-later", guest, "*")
+    allow("shut-before", guest)
+    allow("never-shut", guest)
+    restrict("shut-later")
+    restrict("never-shut")
+    assert answers() == [403, 200, 200]
+    restore(s, tmp_path / "backup")
+    assert answers() == [403, 403, 200]
 
 
 def test_sessions_that_were_ended_stay_ended(make_server, tmp_path, request):

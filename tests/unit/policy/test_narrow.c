@@ -190,6 +190,21 @@ static struct iam_text text_of(const char *text)
 
 /* ---- buckets ---- */
 
+static bool is_public(const char *text)
+{
+    struct iam_policy *p;
+    bool is;
+
+    if (text[0] == '\0') {
+        return false;
+    }
+    assert_int_equal(iam_read(IAM_RESOURCE, "b", text, strlen(text), &p, NULL),
+                     0);
+    is = iam_is_public(p);
+    iam_free(p);
+    return is;
+}
+
 static void a_bucket_policy_allows_only_what_both_allow(void **state)
 {
     int possible = 0, kept = 0;
@@ -201,14 +216,21 @@ static void a_bucket_policy_allows_only_what_both_allow(void **state)
             draw(10) > 0 ? draw_policy(IAM_RESOURCE, round) : mem_strdup("");
         struct verdicts old = {0}, new = {0}, restored = {0};
         struct buf both = {0};
-        narrow_policy(
-            &(struct narrow_values){.then = text_of(then), .now = text_of(now)},
-            &both);
+        const struct narrow_values v = {.then = text_of(then),
+                                        .now = text_of(now),
+                                        .was_restricted = round % 2,
+                                        .is_restricted = round / 2 % 2};
+        narrow_policy(&v, &both);
         evaluate(IAM_RESOURCE, then, &old);
         evaluate(IAM_RESOURCE, now, &new);
         evaluate(IAM_RESOURCE, TEXT(both), &restored);
         if (!is_within(restored, old) || !is_within(restored, new)) {
             fail_msg("then %s\nnow %s\nrestored %s", then, now, TEXT(both));
+        }
+        /* Other accounts are shut out only while the policy is public. */
+        if ((v.was_restricted && is_public(then)) ||
+            (v.is_restricted && is_public(now))) {
+            assert_true(granted(restored) == 0 || is_public(TEXT(both)));
         }
         possible += __builtin_popcountll(granted(old) & granted(new));
         kept += __builtin_popcountll(granted(restored));
@@ -270,8 +292,9 @@ static void an_acl_allows_exactly_what_both_allow(void **state)
             &block);
         ignores = narrow_ignores_public_acls(narrow_text(&block));
         assert_int_equal(ignores, was || is);
-        narrow_acl(&(struct narrow_values){narrow_text(&then),
-                                           narrow_text(&now), ignores},
+        narrow_acl(&(struct narrow_values){.then = narrow_text(&then),
+                                           .now = narrow_text(&now),
+                                           .ignores_public_acls = ignores},
                    &both);
         for (size_t i = 0; i < COUNT(users); i++) {
             assert_int_equal(permissions_of(&both, users[i], ignores),
