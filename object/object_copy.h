@@ -3,9 +3,9 @@
  *
  * No such copy may bring erased bytes back (P8). So a copy first registers
  * itself, then asks whether the store needs the run, and only then reads. A
- * purge first makes the answer negative for all that it will remove, and then
- * waits for the copies that were registered by then. In either order, nothing
- * is written after the purge has gone on.
+ * purge first makes the catalogue forget all that it removes, which makes the
+ * answer negative. It then waits for the copies that were registered by then,
+ * and only then searches the drives. In either order, no copy escapes it.
  *
  * Threads: any. Only object_run_need may block.
  */

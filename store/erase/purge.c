@@ -6,17 +6,17 @@
  * through these stages:
  *
  * 1. Every server waits until its earlier reads of garbage and its earlier
- *    writes have ended, which include rebuilds and moves of shards. No new copy
- *    of dead bytes can be made after that. It also waits until its drives are
- *    up and deletion is not paused.
+ *    writes have ended. No new run can get dead bytes after that. It also waits
+ *    until its drives are up and deletion is not paused.
  * 2. The leader rewrites each shared chunk that has bytes of no body.
  * 3. It notes what garbage there is, and every server waits as in stage 1, so
  *    that no read loses its chunks.
  * 4. The leader deletes that garbage.
- * 5. Every server waits until its drives have no shard that the catalogue does
- *    not know. Such a shard may have been missed in stage 4, or be left by a
- *    failed upload. Uploads that are running have begun later, and do not
- * count.
+ * 5. Every server waits for its earlier rebuilds and moves of shards. Later
+ *    ones copy nothing of that garbage. Then it waits until its drives have no
+ *    shard that the catalogue does not know. Such a shard may have been missed
+ *    in stage 4, or be left by a failed upload. Uploads that are running have
+ *    begun later, and do not count.
  * 6. Every server checks that again, because another server may have handed it
  *    a stray meanwhile. Then it wipes the dead records of its drives.
  *

@@ -213,22 +213,6 @@ static int await_reads(struct purge_step *p, struct err *err)
     return rc;
 }
 
-/* After the barrier, this server's copy of the catalogue refuses every new copy
- * of a shard that the purge removes (object/object_copy.h). */
-static int await_copies(struct purge_step *p, struct err *err)
-{
-    struct object_store *objects = p->store->objects;
-    int rc = meta_barrier(p->store->meta, err);
-    uint64_t mark = object_copies_mark(objects);
-
-    while (rc == 0 && !object_copies_have_ended(objects, mark)) {
-        if (!purge_step_wait(p, "shards are still being rebuilt or moved")) {
-            rc = ERR_CLOSED;
-        }
-    }
-    return rc;
-}
-
 /* What was read may be written elsewhere, so the writes come second. */
 static int settle(struct purge_step *p, void *arg, struct err *err)
 {
@@ -244,7 +228,6 @@ static int settle(struct purge_step *p, void *arg, struct err *err)
                  : ERR_CLOSED;
     }
     free(earlier.items);
-    rc = rc == 0 ? await_copies(p, err) : rc;
     return rc == 0 ? await_drives(p) : rc;
 }
 
@@ -373,6 +356,23 @@ static int wipe_drives(struct purge_step *p, struct err *err)
     return rc;
 }
 
+/* After the barrier, this server's copy of the catalogue has forgotten the runs
+ * that the purge has deleted, so it refuses every new copy of their shards
+ * (object/object_copy.h). */
+static int await_copies(struct purge_step *p, struct err *err)
+{
+    struct object_store *objects = p->store->objects;
+    int rc = meta_barrier(p->store->meta, err);
+    uint64_t mark = object_copies_mark(objects);
+
+    while (rc == 0 && !object_copies_have_ended(objects, mark)) {
+        if (!purge_step_wait(p, "shards are still being rebuilt or moved")) {
+            rc = ERR_CLOSED;
+        }
+    }
+    return rc;
+}
+
 /* *@arg says whether to wipe, too. A drive that was opened again meanwhile may
  * have got deleted shards back, so that is an error. */
 static int clear_drives(struct purge_step *p, void *arg, struct err *err)
@@ -380,8 +380,9 @@ static int clear_drives(struct purge_step *p, void *arg, struct err *err)
     struct drives *drives = p->store->drives;
     size_t count = drives_count(drives);
     struct shard_store_stats *before = mem_calloc(count + 1, sizeof *before);
-    int rc = await_drives(p);
+    int rc = await_copies(p, err);
 
+    rc = rc == 0 ? await_drives(p) : rc;
     for (size_t i = 0; i < count && rc == 0; i++) {
         drives_stats(drives, i, &before[i]);
     }

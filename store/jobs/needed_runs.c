@@ -21,8 +21,9 @@ enum run_need needed_runs_decide(const struct run_facts *f)
         (erasing->awaits_purge && garbage->since_ms <= erasing->done_ms)) {
         return RUN_ERASED;
     }
-    /* The purge's safety rests on this row alone, and so on no clock. */
-    if (erasing->is_running || erasing->is_purging) {
+    /* A purge can wait for days, so it must not hold up later garbage. Its
+     * safety rests on the answer for unknown runs, and so on no clock. */
+    if (erasing->is_running) {
         return RUN_UNDECIDED;
     }
     /* A rebuild would write such data outside the zones that it has now. */

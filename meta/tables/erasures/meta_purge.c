@@ -108,21 +108,17 @@ int meta_erasing_get(struct meta *m, struct meta_erasing *out, struct err *err)
         meta_first(m), READ_LOCAL, err,
         SQL("SELECT EXISTS (SELECT 1 FROM erasure),"
             " EXISTS (SELECT 1 FROM erasure WHERE state = 1),"
-            " ifnull((SELECT task FROM purge), ?1), count(*), max(done)"
-            " FROM erasure WHERE state = 3"
-            " AND entry > ifnull((SELECT max(since, upto) FROM purge), 0)",
-            U64(META_PURGE_NONE)));
-    uint64_t any = 0, running = 0, task = 0, unpurged = 0, done_ms = 0;
-    int rc = QUERY_ROW(q, NULL, TO(any), TO(running), TO(task), TO(unpurged),
-                       TO(done_ms));
+            " count(*), max(done) FROM erasure WHERE state = 3"
+            " AND entry > ifnull((SELECT max(since, upto) FROM purge), 0)"));
+    uint64_t any = 0, running = 0, unpurged = 0, done_ms = 0;
+    int rc =
+        QUERY_ROW(q, NULL, TO(any), TO(running), TO(unpurged), TO(done_ms));
 
     if (rc == 0) {
-        *out = (struct meta_erasing){
-            .has_erasures = any != 0,
-            .is_running = running != 0,
-            .awaits_purge = unpurged > 0,
-            .done_ms = done_ms,
-            .is_purging = unpurged > 0 && task != META_PURGE_NONE};
+        *out = (struct meta_erasing){.has_erasures = any != 0,
+                                     .is_running = running != 0,
+                                     .awaits_purge = unpurged > 0,
+                                     .done_ms = done_ms};
     }
     return rc;
 }

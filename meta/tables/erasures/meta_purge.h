@@ -58,7 +58,6 @@ struct meta_erasing {
     bool is_running;   /* one is taking versions out of the catalogue */
     bool awaits_purge; /* one has finished, and has not been purged */
     uint64_t done_ms;  /* when the last of those finished */
-    bool is_purging;   /* their purge has begun */
 };
 /* Reads this server's copy. */
 int meta_erasing_get(struct meta *m, struct meta_erasing *out, struct err *err);

@@ -48,10 +48,14 @@ def replace(s, *drives):
     eventually(lambda: all(drive["state"] == "up" for drive in status(s)["drives"]), what="the new drives")
 
 
-def erase(s, key, *more):
-    s.cli("erase", f"s3://bkt/{key}", *more)
+def await_receipt(s):
     eventually(lambda: json.loads(s.raw().request("GET", path="/-/erasures").body)["erasures"][-1]["clean"],
                timeout=120, what="the receipt")
+
+
+def erase(s, key, *more):
+    s.cli("erase", f"s3://bkt/{key}", *more)
+    await_receipt(s)
 
 
 def traces(folders, body):
@@ -138,6 +142,24 @@ def test_strays_of_erased_data_are_not_handed_on(start, tmp):
     eventually(lambda: status(s)["drives"][0]["shards"] == 0, timeout=90, what="the end of the strays")
     assert traces(s.drives[1:], bodies.pop(key)) == set()
     assert_has(s, bodies)
+
+
+def test_an_erasure_that_waits_holds_up_neither_a_drain_nor_data_deleted_after_it(start):
+    """The erasure waits for a failed drive, which can take days. When that is back, no copy escapes the wiping."""
+    s = start("--ec", "1+2", drives=5)
+    kept, deleted, erased = fill(s, "kept", 3), fill(s, "deleted", 12), fill(s, "erased", 1)
+    os.rename(s.drives[4], f"{s.drives[4]}.away")
+    eventually(lambda: status(s)["drives"][4]["state"] != "up", what="the failure")
+    s.cli("erase", "s3://bkt/erased0")
+    eventually(lambda: b"drive 4 is down" in s.cli("erase", "show", "1", check=False).stdout, what="the purge's wait")
+    delete(s, deleted)
+    assert traces(s.drives[:1], b"".join(deleted.values()))
+    remove_drained(s, 0)
+
+    os.rename(f"{s.drives[4]}.away", s.drives[4])
+    await_receipt(s)
+    assert traces(s.drives[1:], b"".join([*erased.values(), *deleted.values()])) == set()
+    assert_has(s, kept)
 
 
 def test_explain_lists_the_uploads_that_keep_the_store_critical(start):

@@ -22,7 +22,7 @@ static struct run_facts just_deleted(void)
 static void a_named_run_is_live_whatever_is_being_erased(void **state)
 {
     const struct run_facts f = {.run = {.known = true, .named = true},
-                                .erasing = {true, true, true, 1, true}};
+                                .erasing = {true, true, true, 1}};
 
     (void)state;
     assert_int_equal(needed_runs_decide(&f), RUN_LIVE);
@@ -54,15 +54,14 @@ static void an_erasure_takes_earlier_garbage_off_the_list(void **state)
     assert_int_equal(needed_runs_decide(&f), RUN_ERASED);
 }
 
-static void no_garbage_is_copied_during_an_erasure_or_a_purge(void **state)
+static void no_garbage_is_copied_during_an_erasure(void **state)
 {
     (void)state;
     for (unsigned bits = 0; bits < 16; bits++) {
         struct run_facts f = just_deleted();
         f.erasing.has_erasures = true;
-        f.erasing.is_running = bits & 1;
-        f.erasing.is_purging = !f.erasing.is_running;
-        f.erasing.awaits_purge = f.erasing.is_purging;
+        f.erasing.is_running = true;
+        f.erasing.awaits_purge = bits & 1;
         f.erasing.done_ms = bits & 2 ? 1 : UINT64_MAX;
         f.now_ms += bits & 4 ? DELAY_MS : 0;
         f.garbage.may_be_outside_zones = bits & 8;
@@ -97,7 +96,7 @@ int main(void)
         cmocka_unit_test(a_named_run_is_live_whatever_is_being_erased),
         cmocka_unit_test(deleted_data_is_needed_until_the_delay_has_passed),
         cmocka_unit_test(an_erasure_takes_earlier_garbage_off_the_list),
-        cmocka_unit_test(no_garbage_is_copied_during_an_erasure_or_a_purge),
+        cmocka_unit_test(no_garbage_is_copied_during_an_erasure),
         cmocka_unit_test(an_unknown_run_may_be_erased_once_there_are_erasures),
         cmocka_unit_test(what_a_move_into_zones_has_left_is_not_rebuilt),
     };
