@@ -117,7 +117,7 @@ static void solve_all(struct chunk_shape shape, unsigned faults)
             uint32_t found = 0, have = (all & ~bad) | wrong;
             for (unsigned i = 0; i < count; i++) {
                 shards[i] = memcpy(copies[i], coded.shards[i], sizeof *copies);
-                copies[i][i] ^= bad >> i & 1;
+                copies[i][i] ^= (uint8_t)(bad >> i & 1);
             }
             assert_int_equal(
                 chunk_solve(&shape, crc64, shards, have, out, &found, NULL),
