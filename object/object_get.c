@@ -554,14 +554,18 @@ static int take_window(struct object_get *g, size_t max,
     rc = object_read_take(r, &bytes, &outcome, err);
     if (rc == 0 && outcome.was_widened) {
         rc = adopt(g, bytes, &outcome, err);
-    } else if (rc == 0) {
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if (!outcome.was_widened) {
         *out = bytes;
         if (give(g, n, out->p, out, NULL) == 0) {
             return 0;
         }
     }
     /* If the window has failed a check, the proof finds the right bytes. */
-    return rc != 0 ? rc : take_proved(g, max, out, err);
+    return take_proved(g, max, out, err);
 }
 
 int object_get_take(struct object_get *g, size_t max, struct object_bytes *out,
