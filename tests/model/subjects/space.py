@@ -3,7 +3,7 @@ from model.ledger import Content
 from model.machines import ANONYMOUS
 from model.rules import Fault, Rule, Scope, need, step, wait_for
 from model.subjects.servers import NUMBERS, VOTERS, lose_server
-from model.subjects.views import PROBES, metric
+from model.subjects.views import PROBES, REPAIR_SOON_S, metric
 
 SCOPE = Scope(requires="views", excused={"space with backups": "Replaced data is kept for an hour there."})
 DUMP = Content("dump", 400_000)
@@ -46,11 +46,16 @@ def overwrite_often(w):
     check_that_overwrites_leave_nothing(w)
 
 
+def be_slow_to_find_a_spare_part(w):
+    """With repair=soon, the absence thus outlasts --repair-after. No check relies on this time."""
+    if w.setting["repair"] == "soon":
+        w.shell.must(f"sleep {REPAIR_SOON_S + 1}")
+
+
 @step(weight=2, server=NUMBERS)
 def overwrite_during_long_absence(w, server):
-    """The server waits for a spare part. With repair=soon, it is away for longer than --repair-after."""
     need(len(w.servers) >= VOTERS and not w.troubles and w.promise.servers and collects_garbage(w))
     lose_server(w, server)
-    w.shell.must("sleep 6")
+    be_slow_to_find_a_spare_part(w)
     wait_for(lambda: all(each.is_ready() and each.get("").status == 200 for each in w.usable))
     check_that_overwrites_leave_nothing(w)

@@ -16,6 +16,7 @@ from model.world import drive_folders
 
 # A rebuild soon ends many a trouble by itself, and so would hide that the store does not serve until then.
 SCOPE = Scope(settings={"repair": ("soon", "late")})
+REPAIR_SOON_S = 5
 PROBES = "probes"  # a bucket without versions, locks or links
 PROBE = Content("probe", 150_000)
 SMALL_PROBES = 3  # for each further partition, so that all are likely to get one
@@ -120,7 +121,7 @@ def disagreements(w, server, view, others):
 
 @prepare
 def repair_and_collect_soon(w, server):
-    repair = {"repair-after": "5s"} if w.setting["repair"] == "soon" else {}
+    repair = {"repair-after": f"{REPAIR_SOON_S}s"} if w.setting["repair"] == "soon" else {}
     server.options = repair | {"gc-delay": "1s", "gc-interval": "1s"} | server.options
 
 
