@@ -272,6 +272,7 @@ def test_operate_day_by_day(machines):
     assert row(m.sh("godwit bucket show videos"), "ec") == ["6+2+2"]
     assert "recode" in op("godwit job ls")
     assert "has finished a round" in op("godwit job run lifecycle")
+    assert "has finished a round" in op("godwit job run prover --wait")
     op("godwit job pause recode")
     assert row(m.sh("godwit job ls"), "recode")[0] == "paused"
     m.sh("godwit job resume recode")
