@@ -21,8 +21,8 @@
 #include "meta/tables/devices/command_device.h"
 #include "tests/lib/commands.h"
 
-#define GOLDEN "tests/golden/commands-device-v1.bin"
-#define GOLDEN_FLEET "tests/golden/commands-fleet-v1.bin"
+#define GOLDEN "tests/golden/commands/device-v1.bin"
+#define GOLDEN_FLEET "tests/golden/commands/fleet-v1.bin"
 #define KINDS 9
 #define KINDS_FLEET 4 /* follow the others */
 

@@ -26,8 +26,8 @@
 #include "tests/lib/command_golden.h"
 #include "tests/lib/commands.h"
 
-#define GOLDEN "tests/golden/commands-all-data-v9.bin"
-#define GOLDEN_ADMIN "tests/golden/commands-all-admin-v9.bin"
+#define GOLDEN "tests/golden/commands/all-data-v9.bin"
+#define GOLDEN_ADMIN "tests/golden/commands/all-admin-v9.bin"
 
 /* Commands look only at a manifest's version, run and slice. */
 #define MANIFEST "\1 a manifest of version one, with its run"

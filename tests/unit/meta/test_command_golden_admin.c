@@ -29,7 +29,7 @@
 #include "tests/lib/command_golden.h"
 #include "tests/lib/commands.h"
 
-#define GOLDEN "tests/golden/commands-all-admin-v9.bin"
+#define GOLDEN "tests/golden/commands/all-admin-v9.bin"
 
 static const struct command_drive drives[] = {{U32(2), "one-0123456789AB"},
                                               {U32(3), "two-0123456789AB"}};

@@ -18,7 +18,7 @@
 #include "meta/tables/users/command_user.h"
 #include "tests/lib/apply_base.h"
 
-#define GOLDEN "tests/golden/commands-account-v9.bin"
+#define GOLDEN "tests/golden/commands/account-v9.bin"
 
 /* Returns the epoch that the name has afterwards. */
 static uint64_t propose(struct base *b, uint64_t epoch,

@@ -393,7 +393,7 @@ static void a_repair_is_that_of_the_golden_file(void **state)
     }
     p.time_ms = 8;
     COMMAND(&all, MOVE_REPAIR, .place = p);
-    assert_golden("tests/golden/commands-move-v9.bin", &all);
+    assert_golden("tests/golden/commands/move-v9.bin", &all);
     buf_free(&all);
 }
 
@@ -467,7 +467,7 @@ static void the_commands_are_those_of_the_golden_file(void **state)
             .remote = bytes_of("far"), .read = bytes_of("one"),
             .document = bytes_of("two"), .time_ms = 8);
     command_away_encode(&plain, &all);
-    assert_golden("tests/golden/commands-away-v8.bin", &all);
+    assert_golden("tests/golden/commands/away-v8.bin", &all);
     buf_free(&all);
     buf_free(&manifest);
 }

@@ -23,7 +23,7 @@
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 
-#define GOLDEN "tests/golden/commands-task-v9.bin"
+#define GOLDEN "tests/golden/commands/task-v9.bin"
 #define SECRET "0123456789abcdef"
 static int target(struct base *b, const char *name, const char *secret,
                   uint64_t room)

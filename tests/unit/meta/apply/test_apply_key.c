@@ -19,7 +19,7 @@
 #include "meta/tables/users/command_user.h"
 #include "tests/lib/apply_base.h"
 
-#define GOLDEN "tests/golden/commands-key-v7.bin"
+#define GOLDEN "tests/golden/commands/key-v7.bin"
 #define TERMS(text) (&(struct buf){(uint8_t *)(text), strlen(text), 0})
 #define ROWS "SELECT count(*) FROM key_terms"
 

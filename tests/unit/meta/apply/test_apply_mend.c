@@ -19,7 +19,7 @@
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 
-#define GOLDEN "tests/golden/commands-mend-v9.bin"
+#define GOLDEN "tests/golden/commands/mend-v9.bin"
 #define HERE 10
 #define THERE 11
 #define VERSIONS \

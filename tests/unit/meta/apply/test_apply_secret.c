@@ -20,7 +20,7 @@
 #include "meta/tables/users/command_user.h"
 #include "tests/lib/apply_base.h"
 
-#define GOLDEN "tests/golden/commands-secrets-v9.bin"
+#define GOLDEN "tests/golden/commands/secrets-v9.bin"
 #define STORED META_SECRET_PREFIX "AQAAAA=="
 
 static void encode(struct buf *out, const char *from, const char *to)

@@ -25,7 +25,7 @@
 #include "tests/lib/apply_base.h"
 #include "tests/lib/commands.h"
 
-#define GOLDEN "tests/golden/commands-timeline-v9.bin"
+#define GOLDEN "tests/golden/commands/timeline-v9.bin"
 #define YEAR_MS ((uint64_t)365 * 86400000)
 
 static void begin(struct base *b, uint64_t id)

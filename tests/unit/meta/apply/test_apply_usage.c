@@ -17,7 +17,7 @@
 #include "tests/lib/commands.h"
 #include "tests/lib/random_command.h"
 
-#define GOLDEN "tests/golden/commands-usage-v6.bin"
+#define GOLDEN "tests/golden/commands/usage-v6.bin"
 #define NONE META_UNLIMITED
 #define KEEP META_LIMIT_KEEP
 
