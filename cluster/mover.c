@@ -5,9 +5,9 @@
  *
  * The plan is erasure/map_space.h's; it is kept while the drives stay as they
  * were, so that no slot moves twice. A slot of a drive that is gone moves at
- * once (its new server rebuilds it: object/object_mend.h); all others are
- * copied first (copiers.h), while the mover goes on with its rounds and writes
- * down those that have arrived.
+ * once (its new server rebuilds it: object/repair/object_mend.h); all others
+ * are copied first (copiers.h), while the mover goes on with its rounds and
+ * writes down those that have arrived.
  */
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* Finds the shards that the layout has on a drive but that are not rebuilt
  * there yet. Without them a second loss would look harmless (remove.c).
  *
- * Each server knows this of its own drives (object/object_mend.h), so all
- * servers are asked.
+ * Each server knows this of its own drives (object/repair/object_mend.h), so
+ * all servers are asked.
  *
  * That happens before a server or a drive is removed by force. Each answers
  * this request of service 5 for the newest layout:
@@ -17,7 +17,7 @@
 #include "base/wire.h"
 #include "cluster/cluster_internal.h"
 #include "erasure/map_list.h"
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 
 /* This server follows the newest layout first. Otherwise the answer would lack
  * the slots that it has just been given. */

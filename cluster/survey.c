@@ -10,7 +10,7 @@
 #include "base/threads/latch.h"
 #include "base/wire.h"
 #include "cluster/cluster_internal.h"
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 
 /* A poll is repeated soon, so it need not wait long. */
 #define POLL_WAIT_MS 1000

@@ -1,9 +1,9 @@
 /* survey.h: finds out whether every object in the cluster has all its shards.
  *
  * A missing shard is known only in memory: to the server whose write skipped
- * it, or to the server whose drive lacks it (object/object_mend.h). So each
- * server has a token, which changes whenever the server may have lost shards or
- * such knowledge:
+ * it, or to the server whose drive lacks it (object/repair/object_mend.h). So
+ * each server has a token, which changes whenever the server may have lost
+ * shards or such knowledge:
  * - its process starts;
  * - one of its drives is opened;
  * - its repair queue has overflowed;

@@ -32,7 +32,7 @@
  *
  * The only way to rebuild a shard from fewer than k others is to use its local
  * group. Nothing in that group can check the result, so a repair also needs the
- * checksums of the other data shards (object/object_rebuild.h).
+ * checksums of the other data shards (object/repair/object_rebuild.h).
  *
  * Sources: C. Huang et al., "Erasure Coding in Windows Azure Storage", USENIX
  * ATC 2012 (the codes, and coefficients from two subfields); P. Gopalan et al.,

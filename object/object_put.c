@@ -20,10 +20,10 @@
 #include "object/manifest.h"
 #include "object/object_gc.h"
 #include "object/object_internal.h"
-#include "object/object_mend.h"
 #include "object/object_pins.h"
-#include "object/object_recheck.h"
 #include "object/pack.h"
+#include "object/repair/object_mend.h"
+#include "object/repair/object_recheck.h"
 
 #define PUT_MAGIC 0x474f5055u
 #define IN_FLIGHT_MAX 2

@@ -14,10 +14,10 @@
 #include "object/drive_pulse.h"
 #include "object/object_gc.h"
 #include "object/object_internal.h"
-#include "object/object_mend.h"
 #include "object/object_pins.h"
 #include "object/pace.h"
 #include "object/pack.h"
+#include "object/repair/object_mend.h"
 
 #define PACE_SLICE_US 100000ull
 #define LEAVE_LOOK_MS 100 /* between two looks at whether the store is left */

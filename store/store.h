@@ -117,7 +117,7 @@ struct store {
     struct recode *recode;
     /* What that job last counted on this server (rewrite/small_shards.h). */
     atomic_ullong shards_counted, shards_small;
-    /* What the job "mender" has counted (object/object_outage.h). */
+    /* What the job "mender" has counted (object/repair/object_outage.h). */
     atomic_ullong outage_chunks;
     /* When timekeeper_tell_soon last sent this server's time to the
      * catalogue. */

@@ -71,7 +71,7 @@ struct server_record {
     uint64_t pool_percent; /* of --memory */
     uint64_t gc_delay_ms;
     uint64_t scrub_interval_ms;
-    uint64_t outage_chunks;     /* see object/object_outage.h */
+    uint64_t outage_chunks;     /* see object/repair/object_outage.h */
     uint64_t unmirrored_drives; /* see mirror_unseen_drives */
     uint64_t
         hung_drives; /* in service, but silent at the mirror's last round */

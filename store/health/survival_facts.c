@@ -8,7 +8,7 @@
 #include "cluster/topics.h"
 #include "meta/meta.h"
 #include "object/drives.h"
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 #include "store/health/health.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/root_file.h"

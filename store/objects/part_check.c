@@ -4,7 +4,7 @@
 #include "cluster/survey.h"
 #include "meta/meta.h"
 #include "object/manifest.h"
-#include "object/object_recheck.h"
+#include "object/repair/object_recheck.h"
 #include "store/store.h"
 
 /* The job "mender" repairs parts as it does objects. So they need no check of

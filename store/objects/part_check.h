@@ -22,8 +22,8 @@ struct part_check {
 /* Begins the check of an upload that was created at @created_ms. No other
  * server is asked unless a drive may have changed since then. */
 struct part_check part_check_begin(struct store *store, uint64_t created_ms);
-/* Repairs the shards that @part lacks (object/object_recheck.h). Returns an
- * error if the part is lost. */
+/* Repairs the shards that @part lacks (object/repair/object_recheck.h). Returns
+ * an error if the part is lost. */
 int part_check_take(const struct part_check *c, const struct meta_part *part,
                     struct err *err);
 

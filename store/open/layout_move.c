@@ -18,8 +18,8 @@
 #include "erasure/map_space.h"
 #include "meta/tables/registry/meta_cluster.h"
 #include "object/drives.h"
-#include "object/object_mend.h"
 #include "object/object_move.h"
+#include "object/repair/object_mend.h"
 #include "store/open/drive_set.h"
 #include "store/open/layout.h"
 #include "store/store.h"
@@ -455,7 +455,7 @@ static bool look_again(struct store *store, struct layout_mover *v)
 }
 
 /* Returns false if the moves must stop. The shards of a drive that is gone are
- * rebuilt after the commit (object/object_mend.h). */
+ * rebuilt after the commit (object/repair/object_mend.h). */
 static bool copy_batch(struct moving *m)
 {
     uint64_t end_ms = clock_mono_ms() + BATCH_MS;

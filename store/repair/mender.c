@@ -1,11 +1,11 @@
 /* The job "mender" checks that this server's drives have all their shards, and
  * queues the repairs.
  *
- * It walks all live runs when object/object_mend.h or cluster/survey.h finds a
- * reason. A walk lasts until nearly all that it finds is rebuilt, which takes
- * hours for a large drive. If a new reason comes up meanwhile, a quick walk for
- * the most endangered chunks comes in between. While too many drives are away,
- * that walk also counts the chunks that cannot be read.
+ * It walks all live runs when object/repair/object_mend.h or cluster/survey.h
+ * finds a reason. A walk lasts until nearly all that it finds is rebuilt, which
+ * takes hours for a large drive. If a new reason comes up meanwhile, a quick
+ * walk for the most endangered chunks comes in between. While too many drives
+ * are away, that walk also counts the chunks that cannot be read.
  */
 
 #include "base/clock.h"
@@ -13,8 +13,8 @@
 #include "base/log.h"
 #include "cluster/survey.h"
 #include "object/drives.h"
-#include "object/object_mend.h"
-#include "object/object_outage.h"
+#include "object/repair/object_mend.h"
+#include "object/repair/object_outage.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/needed_runs.h"
 #include "store/store.h"

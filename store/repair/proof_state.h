@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "object/proof.h"
+#include "object/repair/proof.h"
 
 struct err;
 struct map_list;

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "meta/meta.h"
 #include "object/manifest.h"
-#include "object/object_prove.h"
+#include "object/repair/object_prove.h"
 #include "store/repair/proof_pass.h"
 #include "store/repair/proof_state.h"
 #include "store/store.h"

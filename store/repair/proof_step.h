@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "object/proof.h"
+#include "object/repair/proof.h"
 
 struct err;
 struct proof_pass;

@@ -1,5 +1,5 @@
 /* The job "prover" shows that the shards of every chunk decode to the bytes of
- * its manifest, and repairs those that do not (object/object_prove.h).
+ * its manifest, and repairs those that do not (object/repair/object_prove.h).
  *
  * It makes two kinds of passes over each partition (proof_pass.h):
  *
@@ -23,7 +23,7 @@
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/objects/meta_proof.h"
-#include "object/object_prove.h"
+#include "object/repair/object_prove.h"
 #include "store/jobs/jobs.h"
 #include "store/open/layout.h"
 #include "store/open/layout_move.h"

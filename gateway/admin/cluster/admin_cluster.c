@@ -18,7 +18,7 @@
 #include "gateway/http/request.h"
 #include "meta/command/command.h"
 #include "meta/tables/registry/meta_cluster.h"
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 #include "store/health/health.h"
 #include "store/health/survival_text.h"
 #include "store/jobs/job_request.h"

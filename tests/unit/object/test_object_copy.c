@@ -13,10 +13,10 @@
 #include <cmocka.h>
 
 #include "object/object_copy.h"
-#include "object/object_deleted.h"
 #include "object/object_internal.h"
-#include "object/object_mend.h"
 #include "object/object_move.h"
+#include "object/repair/object_deleted.h"
+#include "object/repair/object_mend.h"
 #include "tests/lib/object_world.h"
 
 #define SHARDS 6

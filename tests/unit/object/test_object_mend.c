@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "object/object_internal.h"
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 #include "tests/lib/object_world.h"
 
 #define RUNS 6

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 #include "tests/lib/object_world.h"
 #include "tests/lib/shard_site.h"
 

@@ -19,7 +19,7 @@
 #define WORLD_GROUPS 200 /* so that drives hold all slots */
 
 #include "object/object_internal.h"
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 #include "tests/lib/object_world.h"
 #include "tests/lib/sweep.h"
 

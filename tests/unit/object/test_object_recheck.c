@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "object/object_mend.h"
-#include "object/object_recheck.h"
+#include "object/repair/object_mend.h"
+#include "object/repair/object_recheck.h"
 #include "tests/lib/object_world.h"
 
 #define CHUNK ((uint32_t)300000)

@@ -18,7 +18,7 @@
 #include "crypto/digest.h"
 #include "erasure/codec.h"
 #include "object/object_internal.h"
-#include "object/proof.h"
+#include "object/repair/proof.h"
 
 #define SHORT 5000
 #define LONG (6 * GEOMETRY_CELL + 777)

@@ -19,7 +19,7 @@
 #include "object/object_copy.h"
 #include "object/object_gc.h"
 #include "object/object_internal.h"
-#include "object/object_rebuild.h"
+#include "object/repair/object_rebuild.h"
 
 #define RETRY_MS 1000
 #define RETRY_MS_MAX 60000

@@ -1,4 +1,4 @@
-#include "object/object_recheck.h"
+#include "object/repair/object_recheck.h"
 
 #include <stdlib.h>
 #include <sys/param.h>

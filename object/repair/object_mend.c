@@ -1,4 +1,4 @@
-#include "object/object_mend.h"
+#include "object/repair/object_mend.h"
 
 #include <stdio.h>
 #include <stdlib.h>

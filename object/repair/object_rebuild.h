@@ -18,8 +18,8 @@
  *
  * Threads: a rebuild belongs to one thread, which must not hold s->mutex.
  */
-#ifndef GODWIT_OBJECT_OBJECT_REBUILD_H
-#define GODWIT_OBJECT_OBJECT_REBUILD_H
+#ifndef GODWIT_OBJECT_REPAIR_OBJECT_REBUILD_H
+#define GODWIT_OBJECT_REPAIR_OBJECT_REBUILD_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,7 +2,7 @@
  * under way, and judges each chunk when its drives have answered. Then a few
  * threads compare the shards of the disputed chunks, and queue their repairs.
  */
-#include "object/object_prove.h"
+#include "object/repair/object_prove.h"
 
 #include <stdlib.h>
 #include <sys/param.h>

@@ -3,8 +3,8 @@
  *
  * Threads: any; object_recheck blocks, with deadlines.
  */
-#ifndef GODWIT_OBJECT_OBJECT_RECHECK_H
-#define GODWIT_OBJECT_OBJECT_RECHECK_H
+#ifndef GODWIT_OBJECT_REPAIR_OBJECT_RECHECK_H
+#define GODWIT_OBJECT_REPAIR_OBJECT_RECHECK_H
 
 #include <stdint.h>
 

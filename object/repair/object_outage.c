@@ -1,4 +1,4 @@
-#include "object/object_outage.h"
+#include "object/repair/object_outage.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "object/proof.h"
+#include "object/repair/proof.h"
 
 #include "base/check.h"
 #include "crypto/digest.h"

@@ -6,14 +6,14 @@
  *
  * Threads: any; the calls block, with deadlines.
  */
-#ifndef GODWIT_OBJECT_OBJECT_PROVE_H
-#define GODWIT_OBJECT_OBJECT_PROVE_H
+#ifndef GODWIT_OBJECT_REPAIR_OBJECT_PROVE_H
+#define GODWIT_OBJECT_REPAIR_OBJECT_PROVE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "object/proof.h"
+#include "object/repair/proof.h"
 
 struct manifest;
 struct object_store;

@@ -1,4 +1,4 @@
-#include "object/object_rebuild.h"
+#include "object/repair/object_rebuild.h"
 
 #include <stdlib.h>
 #include <string.h>

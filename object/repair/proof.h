@@ -9,8 +9,8 @@
  *
  * Pure functions. Threads: any.
  */
-#ifndef GODWIT_OBJECT_PROOF_H
-#define GODWIT_OBJECT_PROOF_H
+#ifndef GODWIT_OBJECT_REPAIR_PROOF_H
+#define GODWIT_OBJECT_REPAIR_PROOF_H
 
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "object/object_deleted.h"
+#include "object/repair/object_deleted.h"
 
 #include "base/check.h"
 #include "base/clock.h"

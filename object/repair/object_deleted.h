@@ -8,8 +8,8 @@
  *
  * Threads: any; calls block.
  */
-#ifndef GODWIT_OBJECT_OBJECT_DELETED_H
-#define GODWIT_OBJECT_OBJECT_DELETED_H
+#ifndef GODWIT_OBJECT_REPAIR_OBJECT_DELETED_H
+#define GODWIT_OBJECT_REPAIR_OBJECT_DELETED_H
 
 #include <stdbool.h>
 #include <stddef.h>

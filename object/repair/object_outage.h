@@ -5,8 +5,8 @@
  *
  * Threads: any; no function does I/O.
  */
-#ifndef GODWIT_OBJECT_OBJECT_OUTAGE_H
-#define GODWIT_OBJECT_OBJECT_OUTAGE_H
+#ifndef GODWIT_OBJECT_REPAIR_OBJECT_OUTAGE_H
+#define GODWIT_OBJECT_REPAIR_OBJECT_OUTAGE_H
 
 #include <stddef.h>
 #include <stdint.h>

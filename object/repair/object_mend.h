@@ -17,8 +17,8 @@
  * Threads: any, but one at a time. A new walk may be started from inside the
  * go_on callback of object_mend.
  */
-#ifndef GODWIT_OBJECT_OBJECT_MEND_H
-#define GODWIT_OBJECT_OBJECT_MEND_H
+#ifndef GODWIT_OBJECT_REPAIR_OBJECT_MEND_H
+#define GODWIT_OBJECT_REPAIR_OBJECT_MEND_H
 
 #include <stdbool.h>
 #include <stddef.h>
