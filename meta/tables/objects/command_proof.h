@@ -9,8 +9,8 @@
 
 #include "meta/command/command.h"
 
-#define META_PROOF_STATE_MAX 4096 /* it is rewritten often, so it stays small \
-                                   */
+/* The state is rewritten often, so it stays small. */
+#define META_PROOF_STATE_MAX 4096
 
 /* Replaces the state of the walk @kind in the partition to which the command is
  * proposed. It needs no condition, because each state is true by itself: a late
