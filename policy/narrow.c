@@ -312,8 +312,7 @@ static bool is_covered(const struct json_node *statement,
 }
 
 /* Returns true if @wholes covers each statement of @parts that has the effect
- * of
- * @denying. */
+ * of @denying. */
 static bool are_covered(const struct json_node *parts, bool denying,
                         const struct json_node *wholes)
 {

@@ -505,7 +505,7 @@ const struct json_node *json_tree_first(const struct json_node *list)
 const struct json_node *json_tree_next(const struct json_node *list,
                                        const struct json_node *item)
 {
-    return list->kind == JSON_ARRAY ? item->next : NULL;
+    return list != NULL && list->kind == JSON_ARRAY ? item->next : NULL;
 }
 
 /* ---- optional members ---- */

@@ -153,7 +153,7 @@ struct work {
     enum restore_mode mode;
     const struct rule_policies *policies;
     struct survivor heir; /* open during find_changes */
-    struct meta_db *made; /* the new catalogue, during find_changes */
+    struct meta_db made;  /* the new catalogue; open during find_changes */
     /* The names of the buckets that ignore public ACLs in either catalogue. A
      * newline precedes and follows each name. */
     struct buf ignoring;
@@ -189,7 +189,7 @@ static int note_ignoring(struct work *w, struct meta_db *db, struct err *err)
 }
 
 /* In doubt it returns true, which keeps less access. */
-static bool ignores_public_acls(const struct work *w, uint64_t bucket)
+static bool ignores_public_acls(struct work *w, uint64_t bucket)
 {
     struct query q;
     bool ignores;
@@ -198,7 +198,7 @@ static bool ignores_public_acls(const struct work *w, uint64_t bucket)
         return false;
     }
     q = sql_open(
-        w->made, NULL,
+        &w->made, NULL,
         SQL("SELECT instr(?2, char(10) || name || char(10)) FROM bucket"
             " WHERE id = ?1",
             U64(bucket), TEXT(bytes_of_buf(&w->ignoring))));
@@ -238,7 +238,7 @@ static bool find_value(struct work *w, const struct kind *k, sqlite3_stmt *row,
             .then = text_of(then),
             .now = text_of(now),
             .ignores_public_acls = ignores_public_acls(w, bucket),
-            .was_restricted = is_policy && is_restricted(w->made, bucket),
+            .was_restricted = is_policy && is_restricted(&w->made, bucket),
             .is_restricted = is_policy && is_restricted(&w->heir.db, bucket)};
         k->narrow(&v, out);
         if (bytes_same(then, bytes_of_buf(out))) {
@@ -389,18 +389,18 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
                         const char *made_path, struct err *err)
 {
     struct err unreadable = {{0}};
-    struct meta_db made = {0};
+    struct meta_db *made = &w->made;
     int rc;
 
     if (survivor_open(&w->heir, dir, partition, made_path, &unreadable) != 0) {
         return 0;
     }
-    rc = meta_db_open(&made, made_path, META_DB_READER, err);
-    if (rc == 0 && survivor_continues(&w->heir, &made)) {
-        w->made = &made;
+    *made = (struct meta_db){0};
+    rc = meta_db_open(made, made_path, META_DB_READER, err);
+    if (rc == 0 && survivor_continues(&w->heir, made)) {
         if (partition == 0) {
             note_ignoring(w, &w->heir.db, NULL);
-            rc = note_ignoring(w, &made, err);
+            rc = note_ignoring(w, made, err);
         }
         for (size_t i = 0; i < KINDS && rc == 0; i++) {
             if (i == RULE_POLICIES ||
@@ -411,12 +411,11 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
             if (kinds[i].probe == NULL) {
                 copy_of_kind(w, i, &w->heir.db);
             } else {
-                rc = find_of_kind(w, i, &w->heir.db, &made, err);
+                rc = find_of_kind(w, i, &w->heir.db, made, err);
             }
         }
     }
-    w->made = NULL;
-    meta_db_close(&made);
+    meta_db_close(made);
     survivor_close(&w->heir);
     return rc;
 }
