@@ -40,6 +40,7 @@ def test_a_pass_mends_a_shard_of_another_server_and_outlasts_its_leader():
         # Alone, a server can judge its copy of a small chunk, but not its part of a large one.
         checked = run_godwit("verify", "--data", other.data)
         assert "bkt/copies: " in checked.stdout and "1 defect found" in checked.stdout, checked
+        began_ms = int(time.time() * 1000)
         run_job(leader, "prover")
         assert proof(leader)["proved_ms"] == before_ms and "out of reach" in proof(leader)["details"][-1]
 
@@ -51,7 +52,7 @@ def test_a_pass_mends_a_shard_of_another_server_and_outlasts_its_leader():
         leader.stop()
         assert c.leader() is not leader
         leader.start()
-        eventually(lambda: all(before_ms < proof(m)["proved_ms"] < stopped_ms for m in c.members), timeout=60)
+        eventually(lambda: all(began_ms <= proof(m)["proved_ms"] < stopped_ms for m in c.members), timeout=60)
         assert sum(m.log(1000).count("wrong bytes") for m in c.members) == 2
 
 
