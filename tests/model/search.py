@@ -5,7 +5,6 @@ had them. GODWIT names the server, beside which the agent is.
 MODEL_PATIENCE is the number of seconds after which a lasting disagreement is a fault (90)."""
 import argparse
 import collections
-import concurrent.futures
 import itertools
 import multiprocessing
 import os
@@ -17,6 +16,8 @@ import tempfile
 import textwrap
 import threading
 import time
+# This registers hooks for fork, which must not happen while the pool of workers is forking.
+from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 sys.path[0] = str(pathlib.Path(__file__).resolve().parents[1])
@@ -154,7 +155,7 @@ class Search:
 
     def report(self):
         end = time.monotonic() + 60 * self.options.shrink_minutes
-        with concurrent.futures.ThreadPoolExecutor(self.options.jobs) as threads:
+        with ThreadPoolExecutor(self.options.jobs) as threads:
             try:
                 for text in threads.map(lambda pair: self.shrink(*pair, end), self.new.values()):
                     print(text)
