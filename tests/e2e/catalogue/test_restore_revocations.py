@@ -376,8 +376,7 @@ def test_a_grantee_whom_the_backup_admits_as_one_of_all_keeps_access(make_server
     s3 = s.client()
     s3.create_bucket(Bucket="bkt", ObjectOwnership="ObjectWriter")
     s.cli("account", "add", "guest", "--access-key", "GUESTKEY", "--secret-key", "guest-secret")
-    own = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret").request("GET", path="/")
-    guest = {"CanonicalUser": own.xml.findtext(".//ID")}
+    guest = S3(s.raw().host, s.raw().port, "GUESTKEY", "guest-secret").request("GET", path="/").xml.findtext(".//ID")
     for acl in "public-read", "authenticated-read":
         s3.put_object(Bucket="bkt", Key=acl, ACL=acl)
     s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
