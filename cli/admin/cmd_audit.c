@@ -468,6 +468,7 @@ static void print_check_json(const struct audit_check *c)
     json_write_u64(w, "last", c->last);
     json_write_u64(w, "checkpoints", c->checkpoints);
     json_write_u64(w, "lost", c->lost);
+    json_write_u64(w, "signed_ms", c->signed_ms);
     json_write_array(w, "keys");
     for (size_t i = 0; i < c->key_count; i++) {
         json_write_text(w, NULL, text_hex(c->keys[i], AUDIT_KEY, hex));
@@ -499,6 +500,15 @@ static int verify(const struct options *o, const char *path, struct err *err)
     audit_check_verdict(&c, &verdict);
     fputs((const char *)verdict.data, stdout);
     buf_free(&verdict);
+    if (path != NULL) {
+        char time[TEXT_TIME_MAX];
+
+        printf(
+            "the file reaches up to the checkpoint of %s; later entries may be "
+            "missing, because a file that was cut back to a checkpoint passes "
+            "too\n",
+            text_iso8601(c.signed_ms, time));
+    }
     if (o->key.count == 0) {
         printf(
             "no --key was given, so compare the signing key above with the "

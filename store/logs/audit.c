@@ -12,6 +12,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/monitor/metrics.h"
+#include "base/number.h"
+#include "base/units.h"
 #include "base/wire.h"
 #include "client/credentials.h"
 #include "cluster/cluster.h"
@@ -42,6 +44,8 @@
 #define POINT_LOOK_MS 1000
 #define POINT_EVERY_MS 60000
 #define POINT_EVERY 1000 /* entries */
+/* An entry that is unsigned for this long has missed its checkpoint. */
+#define MISSED_MS HOUR_MS
 #define STRANGERS_MAX 10 /* denials in a second of who has no good key */
 
 struct audit {
@@ -359,24 +363,93 @@ int audit_sign_document(struct store *store, const void *payload, size_t len,
     return 0;
 }
 
-static int sign(struct store *store, const struct meta_audit_state *state,
-                struct err *err)
+/* Signs and proposes @c, which has the number, the hash and the time. */
+static int sign_point(struct store *store, struct audit_checkpoint *c,
+                      struct err *err)
 {
-    struct audit_checkpoint c = {.number = state->number,
-                                 .server = audit_server(store)};
     uint8_t secret[SIGN_PRIVATE], text[AUDIT_SIGNED];
 
     if (!private_key(store, secret)) {
         return err_set(err, ERR_UNAVAILABLE,
                        "this server has no root key to sign with");
     }
-    c.clock_ms = meta_clock_ms(store->meta);
-    memcpy(c.hash, state->hash, AUDIT_HASH);
-    sign_public(secret, c.key);
-    audit_checkpoint_text(&c, store->cluster_id, text);
-    sign_make(secret, text, sizeof text, c.signature);
+    c->server = audit_server(store);
+    sign_public(secret, c->key);
+    audit_checkpoint_text(c, store->cluster_id, text);
+    sign_make(secret, text, sizeof text, c->signature);
     mem_wipe(secret, sizeof secret);
-    return PROPOSE(store->meta, err, AUDIT_CHECKPOINT, .point = c);
+    return PROPOSE(store->meta, err, AUDIT_CHECKPOINT, .point = *c);
+}
+
+/* Entries expire by the time of their checkpoint. So those that a server left
+ * unsigned when it stopped need one with their own time. Gets it, or leaves
+ * @out->number 0 if the entries after @after are recent. */
+static int find_missed(struct store *store, uint64_t after,
+                       struct audit_checkpoint *out, struct err *err)
+{
+    uint64_t now_ms = meta_clock_ms(store->meta), time_ms = 0;
+    struct meta_audit_row *rows = NULL;
+    size_t count = 0;
+    int rc =
+        meta_audit_list(store->meta, after, POINT_EVERY, &rows, &count, err);
+
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        struct audit_entry e;
+
+        rc = audit_entry_read(rows[i].content, rows[i].len, &e, err);
+        if (rc != 0) {
+            break;
+        }
+        /* Just after a start, the store's time may still be that of the stop.
+         */
+        time_ms = larger_u64(time_ms, larger_u64(e.clock_ms, e.time_ms));
+        if (now_ms < MISSED_MS || time_ms > now_ms - MISSED_MS) {
+            break;
+        }
+        out->number = e.number;
+        out->clock_ms = time_ms;
+        memcpy(out->hash, rows[i].hash, AUDIT_HASH);
+    }
+    for (size_t i = 0; i < count; i++) {
+        free(rows[i].content);
+    }
+    free(rows);
+    return rc;
+}
+
+/* Signs the log up to the last entry of @state. */
+static int sign(struct store *store, const struct meta_audit_state *state,
+                struct err *err)
+{
+    struct audit_checkpoint missed = {.number = 0};
+    struct audit_checkpoint c = {.number = state->number,
+                                 .clock_ms = meta_clock_ms(store->meta)};
+    int rc = find_missed(store, state->checkpoint, &missed, err);
+
+    if (rc == 0 && missed.number != 0) {
+        rc = sign_point(store, &missed, err);
+    }
+    if (rc != 0 || missed.number >= c.number) {
+        return rc;
+    }
+    memcpy(c.hash, state->hash, AUDIT_HASH);
+    return sign_point(store, &c, err);
+}
+
+/* Only a checkpoint's command expires entries, and a quiet log gets no new
+ * checkpoint. So the oldest is proposed again, unchanged, once it is due. */
+static int expire(struct store *store, const struct meta_audit_state *state,
+                  struct err *err)
+{
+    uint64_t keep_ms = state->set.keep_ms, now_ms = meta_clock_ms(store->meta);
+    int rc;
+
+    if (state->oldest.number == 0 || keep_ms == 0 || now_ms <= keep_ms ||
+        state->oldest.clock_ms > now_ms - keep_ms) {
+        return 0;
+    }
+    rc = PROPOSE(store->meta, err, AUDIT_CHECKPOINT, .point = state->oldest);
+    return rc == ERR_PRECONDITION ? 0 : rc; /* it has expired meanwhile */
 }
 
 int audit_sign(struct store *store, uint64_t *number, struct err *err)
@@ -394,9 +467,8 @@ int audit_sign(struct store *store, uint64_t *number, struct err *err)
      * and without that entry the log would look truncated. */
     for (int i = 0; rc == 0 && i < CHECKPOINTS_MAX; i++) {
         const struct meta_audit_state before = state;
-        if (state.number > state.checkpoint) {
-            rc = sign(store, &state, err);
-        }
+        rc = state.number > state.checkpoint ? sign(store, &state, err)
+                                             : expire(store, &state, err);
         if (rc == 0) {
             rc = meta_audit_state(store->meta, &state, err);
         }
@@ -414,27 +486,40 @@ int audit_sign(struct store *store, uint64_t *number, struct err *err)
 }
 
 /* A minute or a thousand entries after the last one. */
-static void sign_if_due(struct audit *a)
+static bool is_checkpoint_due(const struct audit *a,
+                              const struct meta_audit_state *state)
+{
+    return state->number > state->checkpoint &&
+           master_keys_has_root(a->store) &&
+           (state->number - state->checkpoint >= POINT_EVERY ||
+            job_is_due(a->job, a->point_ms + POINT_EVERY_MS));
+}
+
+static void sign_or_expire(struct audit *a)
 {
     uint64_t now = job_clock_ms();
     struct meta_audit_state state;
     struct err err = {{0}};
+    int rc;
 
     if (!job_is_due(a->job, a->look_at_ms)) {
         return;
     }
     a->look_at_ms = now + POINT_LOOK_MS;
-    if (!store_leads(a->store) || !master_keys_has_root(a->store) ||
-        meta_audit_state_local(a->store->meta, &state, NULL) != 0 ||
-        state.number <= state.checkpoint ||
-        (state.number - state.checkpoint < POINT_EVERY &&
-         !job_is_due(a->job, a->point_ms + POINT_EVERY_MS))) {
+    if (!store_leads(a->store) ||
+        meta_audit_state_local(a->store->meta, &state, NULL) != 0) {
         return;
     }
-    if (sign(a->store, &state, &err) != 0) {
-        log_errf(LOG_WARN, "audit checkpoint", "%s", err.text);
+    if (is_checkpoint_due(a, &state)) {
+        rc = sign(a->store, &state, &err);
+        a->point_ms = now;
+    } else {
+        rc = expire(a->store, &state, &err);
     }
-    a->point_ms = now;
+    if (rc != 0) {
+        log_errf(LOG_WARN, "audit checkpoint", "%s", err.text);
+        a->look_at_ms = now + POINT_EVERY_MS;
+    }
 }
 
 /* ---- the job ---- */
@@ -458,7 +543,7 @@ static uint64_t audit_round(void *state)
         log_errf(LOG_WARN, "audit log", "%s", err.text);
         return AGAIN_MS;
     }
-    sign_if_due(a);
+    sign_or_expire(a);
     return busy ? BUSY_MS : GATHER_MS;
 }
 

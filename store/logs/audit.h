@@ -14,7 +14,8 @@
  * logged by apply_audit.c instead, if they have an audited command.
  *
  * The leader signs a checkpoint of the log every minute, or after a thousand
- * entries. Signing is done here because the code that applies commands has no
+ * entries, and lets the entries expire when their checkpoint is old enough.
+ * Signing is done here because the code that applies commands has no
  * access to secrets. The signing key is derived from the root key
  * (crypto/root_key.h), so all servers have the same signing key:
  *

@@ -94,6 +94,7 @@ static int check_checkpoint(struct audit_check *c,
                        (unsigned long long)p->number);
     }
     c->checkpoints++;
+    c->signed_ms = p->clock_ms;
     c->at_checkpoint = true;
     return 0;
 }

@@ -1,4 +1,4 @@
-/* audit_check.h: checks that an exported audit log is complete and unaltered.
+/* audit_check.h: checks that an exported audit log is unaltered.
  *
  * A log passes if:
  *   1. the first line is the header, and every line is in a form that
@@ -12,7 +12,10 @@
  *   5. every checkpoint has the number and hash of the preceding entry;
  *   6. every checkpoint is signed by a trusted key or, if the caller gives no
  *      keys, all checkpoints are signed by the same key;
- *   7. the last line is a checkpoint, so that nothing is missing at the end.
+ *   7. the last line is a checkpoint, so that every entry is signed.
+ *
+ * A log that was cut back to an earlier checkpoint passes too. So whoever
+ * checks a file must say how far it reaches (@signed_ms).
  *
  * Threads: only one thread at a time may use a struct audit_check.
  */
@@ -45,6 +48,9 @@ struct audit_check {
     /* The number of access decisions that servers could not write to the
      * log. */
     uint64_t lost;
+    /* The time of the last checkpoint. It is not saved, because a log that
+     * passes has a checkpoint in its last part. */
+    uint64_t signed_ms;
     /* The remaining fields are private to the check. */
     bool named; /* true if the caller supplied the trusted keys */
     uint8_t cluster[16];

@@ -34,6 +34,15 @@ static int read_state(struct meta_db *db, struct meta_audit_state *out,
     if (rc != 0) {
         return rc;
     }
+    q = sql_open(db, err,
+                 SQL(CHECKPOINTS " WHERE number > ?1 ORDER BY number LIMIT 1",
+                     U64(out->base)));
+    if (query_next(&q)) {
+        point_row(q.row, &out->oldest);
+    }
+    if (query_close(&q) != 0) {
+        return q.status;
+    }
     q = sql_open(db, err, SQL(CHECKPOINTS " ORDER BY number DESC LIMIT 1"));
     return QUERY_ROW(q, NULL, TO(out->checkpoint), TO(out->checkpoint_ms));
 }

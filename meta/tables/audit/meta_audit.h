@@ -23,6 +23,8 @@ struct meta_audit_state {
     /* The entry number and the time of the latest checkpoint; 0 if there is
      * none. */
     uint64_t checkpoint, checkpoint_ms;
+    /* The first checkpoint after @base. Its number is 0 if there is none. */
+    struct audit_checkpoint oldest;
 };
 int meta_audit_state(struct meta *m, struct meta_audit_state *out,
                      struct err *err);

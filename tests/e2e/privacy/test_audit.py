@@ -18,6 +18,7 @@ import pytest
 from rig.s3.s3http import S3
 from rig.server import run_godwit
 from rig.util import eventually
+from rig.wall_clock import WallClock
 
 KINDS = {"decision": 1, "change": 2, "lost": 3, "cut": 4}
 RULES = ["", "root", "user policy", "bucket policy", "owner", "bucket acl",
@@ -281,6 +282,47 @@ def test_an_export_is_whole_and_no_line_of_it_can_be_another(store, tmp_path):
         bad.write_text("".join(changed), encoding="utf-8")
         got = run_godwit("audit", "verify", str(bad), "--key", key)
         assert got.returncode == 1, (name, got)
+
+
+def test_a_file_that_was_cut_back_says_how_far_it_reaches(store, tmp_path):
+    path = tmp_path / "log"
+    store.cli("audit", "verify")
+    store.cli("user", "add", "afterwards")
+    lines = export(store, path)
+    last = [i for i, line in enumerate(lines) if line["type"] == "checkpoint"][-2]
+    path.write_bytes(b"".join(path.read_bytes().splitlines(keepends=True)[:last + 1]))
+    signed_ms = lines[last]["clock_ms"]
+    said = run_godwit("audit", "verify", str(path)).stdout
+    assert time.strftime("checkpoint of %Y-%m-%dT%H:%M:%S", time.gmtime(signed_ms // 1000)) in said
+    assert "later entries may be missing" in said
+    assert json.loads(run_godwit("audit", "verify", str(path), "--json").stdout)["signed_ms"] == signed_ms
+
+
+@pytest.mark.parametrize("signed", [True, False])
+def test_entries_expire_in_a_quiet_log(make_server, tmp_path, signed):
+    clock, day = WallClock(str(tmp_path)), 86400
+    s = make_server(env=clock.env())
+
+    def names_on(days):
+        s.stop()
+        clock.set(days * day)
+        s.start()
+        return lambda: "".join(s.cli("audit", "ls", env=clock.env()).stdout.decode().split())
+
+    s.cli("audit", "level", "--keep", "90d")
+    s.cli("audit", "verify")  # The next checkpoint is a minute away.
+    s.cli("user", "add", "forgotten")
+    if signed:
+        s.cli("audit", "verify")
+    names = names_on(89)
+    s.cli("audit", "verify", env=clock.env())
+    assert "forgotten" in names()
+    s.cli("user", "add", "recent", env=clock.env())
+    s.cli("audit", "verify", env=clock.env())
+    names = names_on(91)
+    eventually(lambda: "forgotten" not in names())
+    assert "recent" in names()
+    assert b"are intact" in s.cli("audit", "verify", env=clock.env()).stdout
 
 
 def test_a_crash_loses_no_change_and_no_decision_of_a_second_ago(
