@@ -2,10 +2,12 @@
 
 #include <string.h>
 
+#include "base/log.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_lifecycle.h"
 #include "store/identity/access.h"
+#include "store/objects/upload_end.h"
 #include "store/store.h"
 
 /* Returns the rules of the bucket as the request found it, or NULL. */
@@ -57,18 +59,33 @@ void s3_expiry_reply_stored(struct request *r, const char *etag)
 
 void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms)
 {
-    const struct s3_lifecycle *rules = rules_of(r);
-    const struct s3_lifecycle_rule *rule = NULL;
+    const struct upload_end end = upload_end_of(
+        rules_of(r), r->store->options->upload_expiry_ms, r->key, begun_ms);
     char date[TEXT_TIME_MAX];
     struct buf id = {0};
-    uint64_t due = rules != NULL
-                       ? s3_lifecycle_upload(rules, r->key, begun_ms, &rule)
-                       : S3_LIFECYCLE_NEVER;
 
-    if (due != S3_LIFECYCLE_NEVER) {
-        text_uri_encode(&id, rule->id, strlen(rule->id), false);
-        reply_header(r, "x-amz-abort-date", "%s", text_http_date(due, date));
+    if (end.rule != NULL) {
+        text_uri_encode(&id, end.rule->id, strlen(end.rule->id), false);
+        reply_header(r, "x-amz-abort-date", "%s",
+                     text_http_date(end.at_ms, date));
         reply_header(r, "x-amz-abort-rule-id", "%s", (char *)id.data);
     }
     buf_free(&id);
+}
+
+void s3_expiry_warn(const struct request *r, const struct buf *document)
+{
+    const struct s3_lifecycle_rule *rule;
+    struct s3_lifecycle rules = {0};
+
+    s3_lifecycle_read(document->data, document->len, &rules, NULL);
+    rule =
+        upload_end_rule_too_long(&rules, r->store->options->upload_expiry_ms);
+    if (rule != NULL) {
+        log_line(LOG_WARN,
+                 "a lifecycle rule gives unfinished uploads more time than "
+                 "--upload-expiry, which aborts them first",
+                 "bucket", r->bucket, "rule", rule->id, NULL);
+    }
+    s3_lifecycle_free(&rules);
 }

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct buf;
 struct request;
 
 /* Adds x-amz-expiration if a rule of the bucket ends r->key. @tags are as the
@@ -20,7 +21,10 @@ void s3_expiry_reply(struct request *r, uint64_t size_bytes,
  * the catalogue, and adds nothing if the key has another object by now. */
 void s3_expiry_reply_stored(struct request *r, const char *etag);
 /* Adds x-amz-abort-date and x-amz-abort-rule-id if a rule ends an upload of
- * r->key. */
+ * r->key. The date is that of --upload-expiry, if that comes first. */
 void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms);
+/* Logs a warning if the lifecycle rules in @document, which the request has
+ * stored, promise uploads more time than they get. */
+void s3_expiry_warn(const struct request *r, const struct buf *document);
 
 #endif

@@ -20,6 +20,7 @@
 #include "store/jobs/policy_walk.h"
 #include "store/objects/link_status.h"
 #include "store/objects/tiering/class_plan.h"
+#include "store/objects/upload_end.h"
 #include "store/store.h"
 
 #define PAGE 1000
@@ -498,11 +499,11 @@ static bool aborts(const struct s3_lifecycle *l)
 static int see_upload(struct lifecycle_walk *w, const struct meta_list_entry *e,
                       struct err *err)
 {
+    const struct upload_end end = upload_end_of(
+        w->rules, w->store->options->upload_expiry_ms, e->name, e->modified_ms);
     int rc;
 
-    if (s3_lifecycle_upload(w->rules, e->name, e->modified_ms, NULL) >
-            w->now_ms ||
-        !w->may_expire(w->arg)) {
+    if (end.rule == NULL || end.at_ms > w->now_ms || !w->may_expire(w->arg)) {
         return 0;
     }
     rc = PROPOSE(w->store->meta, err, UPLOAD_ABORT,

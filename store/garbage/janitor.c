@@ -18,6 +18,7 @@
 #include "store/jobs/jobs.h"
 #include "store/jobs/timekeeper.h"
 #include "store/keys/root_change.h"
+#include "store/objects/upload_end.h"
 #include "store/store.h"
 
 #define BATCH 1000
@@ -46,11 +47,14 @@ static void abort_upload(struct janitor *j, const struct meta_upload *upload,
                          uint64_t now_ms)
 {
     struct store *store = j->store;
+    const struct upload_end end =
+        upload_end_of(NULL, store->options->upload_expiry_ms, upload->key,
+                      upload->created_ms);
 
     if (!job_goes_on(j->job) || !store_may_delete(store, NULL)) {
         return;
     }
-    if (upload->created_ms > now_ms - store->options->upload_expiry_ms) {
+    if (end.at_ms > now_ms) {
         deletion_refuse(
             DELETER_EXPIRY, 0,
             "an upload in the bucket %s is listed as abandoned, but "

@@ -27,6 +27,7 @@
 #include "gateway/http/request.h"
 #include "gateway/s3/replicas/s3_link.h"
 #include "gateway/s3/s3_class.h"
+#include "gateway/s3/s3_expiry.h"
 #include "meta/tables/events/event.h"
 #include "meta/tables/replication/command_link.h"
 #include "store/documents/config_judge.h"
@@ -289,6 +290,7 @@ static void set_config(struct request *r, const struct config *c,
     meta_bucket_free(&before);
     if (rc == 0 && c->kind == META_CONFIG_LIFECYCLE && value->len > 0) {
         reply_header(r, SMALLEST, SMALLEST_ALL);
+        s3_expiry_warn(r, value);
     }
     if (rc == 0 && c->kind == META_CONFIG_NOTIFICATION) {
         warn_of_read_events(r, value);
