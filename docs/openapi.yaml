@@ -3158,7 +3158,7 @@ components:
         selector: {enum: [version, key, prefix, subject, device]}
         state: {enum: [running, blocked, done, cancelled]}
         shared: {type: integer, description: "When asked by id: how many of the first 10,000 were shared with a copy, which then still had key and bytes"}
-        shared_then_erased: {type: integer, description: "Those of shared for which the request also erased the last copy of data with the same size and ETag"}
+        shared_then_erased: {type: integer, description: "Those of shared whose last copy the same request is recorded to have erased"}
         drives: {enum: [pending, wiped, not wiped], description: "Whether the bytes are gone from all drives. Not wiped: it was cancelled, or finished before all servers were upgraded from release 0.2.0"}
         interim: {type: integer, description: "The id of its newest interim receipt, which is not listed, but can be asked for like a finished erasure"}
         interim_of: {type: integer, description: "Of an interim receipt: the id of its erasure"}

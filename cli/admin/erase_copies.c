@@ -1,18 +1,14 @@
 #include "cli/admin/erase_copies.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "base/mem.h"
 #include "cli/frame/answer.h"
 
 #define KEPT                                                                \
     "data of %zu versions was kept, because copies of these objects still " \
     "used it"
-#define THEN_ERASED                                                      \
-    "%zu versions shared their data with a copy, which was erased too, " \
-    "unless the same content was stored twice"
+#define THEN_ERASED \
+    "%zu versions shared their data with a copy, which was erased too"
 
 struct copies {
     size_t kept, then_erased;
@@ -43,7 +39,9 @@ void erase_copies_warn(const struct json_node *e)
     const struct copies c = of_erasure(e);
 
     if (c.kept > 0) {
-        fprintf(stderr, "The " KEPT "; erase the copies too\n", c.kept);
+        fprintf(stderr,
+                "The " KEPT "; they may remain, so erase the copies too\n",
+                c.kept);
     }
     if (c.then_erased > 0) {
         fprintf(stderr, THEN_ERASED "\n", c.then_erased);
@@ -52,63 +50,33 @@ void erase_copies_warn(const struct json_node *e)
 
 /* ---- receipts ---- */
 
-struct content {
-    uint64_t size_bytes;
-    const char *etag;
-};
-
-static struct content content_of(const struct json_node *version)
+/* Receipts from before release 0.8.0 have only the marks in their list. */
+static void print_marks(const struct json_node *receipt)
 {
-    return (struct content){answer_u64(version, "size"),
-                            answer_text(version, "etag")};
-}
-
-static int content_order(const void *a, const void *b)
-{
-    const struct content *x = a, *y = b;
-
-    if (x->size_bytes != y->size_bytes) {
-        return x->size_bytes < y->size_bytes ? -1 : 1;
-    }
-    return strcmp(x->etag, y->etag);
-}
-
-/* Counts like meta_erased_shared, but from the signed list alone. */
-static struct copies of_receipt(const struct json_node *receipt)
-{
-    struct content *gone =
-        mem_calloc(answer_list(receipt, "erased")->count + 1, sizeof *gone);
-    struct copies c = {0};
     size_t count = 0;
 
     ANSWER_EACH (v, receipt, "erased") {
-        if (answer_is(v, "how", "key destroyed") ||
-            answer_is(v, "how", "bytes released")) {
-            gone[count++] = content_of(v);
-        }
+        count += answer_is(v, "how", ERASE_COPIES_MARK);
     }
-    qsort(gone, count, sizeof *gone, content_order);
-    ANSWER_EACH (v, receipt, "erased") {
-        if (answer_is(v, "how", ERASE_COPIES_MARK)) {
-            const struct content own = content_of(v);
-            bool erased =
-                bsearch(&own, gone, count, sizeof *gone, content_order) != NULL;
-            c.then_erased += erased;
-            c.kept += !erased;
-        }
+    if (count > 0) {
+        printf(
+            "Versions that shared their data and encryption key with a copy, "
+            "which may remain: %zu\n",
+            count);
     }
-    free(gone);
-    return c;
 }
 
 void erase_copies_print_receipt(const struct json_node *receipt)
 {
-    const struct copies c = of_receipt(receipt);
+    const struct copies c = of_erasure(receipt);
 
+    if (answer_at(receipt, "shared?") == NULL) {
+        print_marks(receipt);
+    }
     if (c.kept > 0) {
         printf(
             "Versions whose data and encryption key were kept, because a copy "
-            "of the object still uses them: %zu\n",
+            "of the object still uses them, unless it was removed later: %zu\n",
             c.kept);
     }
     if (c.then_erased > 0) {

@@ -2,7 +2,7 @@
  * shared their data with a copy.
  *
  * A version is marked when it is erased, and the same request may then erase
- * the copy. Only size and ETag show that, so the words leave room for doubt.
+ * the copy. The words say so only if the catalogue has recorded it.
  *
  * Threads: any.
  */

@@ -633,6 +633,12 @@ static const char *const proofs =
     "CREATE TABLE proof (kind INTEGER PRIMARY KEY, state BLOB NOT NULL) "
     "STRICT;";
 
+/* Format 17. ERASE_RECORDS_COPIES in meta/tables/erasures/command_erase.h. */
+static const char *const erased_copies =
+    "CREATE TABLE erased_copy ("
+    " request INTEGER NOT NULL, family INTEGER NOT NULL, n INTEGER NOT NULL,"
+    " last INTEGER, PRIMARY KEY (request, family, n)) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -653,7 +659,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&erasure_work, &erased_keys, &remote_marks, &undone},
     {&revocations, &rule_locks, &ledger},
     {&lock_setters, &fetches},
-    {&proofs}};
+    {&proofs, &erased_copies}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -359,9 +359,14 @@ int erase_pass(struct store *store, struct job *job, struct metric *selected,
 
 unsigned erase_pass_flags(struct meta *m, const struct meta_erase *erase)
 {
-    if (!meta_keeps_ledger(m)) {
-        return ERASE_SEES_COPIES;
+    unsigned flags = ERASE_SEES_COPIES;
+
+    if (meta_keeps_ledger(m)) {
+        flags |=
+            ERASE_KEEPS_LEDGER | (erase_reveals(erase) ? ERASE_REVEALS : 0);
     }
-    return ERASE_SEES_COPIES | ERASE_KEEPS_LEDGER |
-           (erase_reveals(erase) ? ERASE_REVEALS : 0);
+    if (meta_format(m) >= META_FORMAT_COPIES) {
+        flags |= ERASE_RECORDS_COPIES;
+    }
+    return flags;
 }

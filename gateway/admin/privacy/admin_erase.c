@@ -100,6 +100,12 @@ static void asked_json(struct json_writer *w, const struct meta_erase *e)
                     text_hex(e->digest, META_ERASE_DIGEST, digest));
 }
 
+static void shared_json(struct json_writer *w, struct meta_shared shared)
+{
+    json_write_u64(w, "shared", shared.count);
+    json_write_u64(w, "shared_then_erased", shared.then_erased);
+}
+
 /* Returns the time until which the removal of @e's traces waits, or 0. */
 static uint64_t start_of(const struct meta_erase *e, const struct erase_pace *p)
 {
@@ -156,8 +162,7 @@ static void erase_json(const struct request *r, const struct meta_erase *e,
     json_write_u64(w, "held", e->held);
     json_write_u64(w, "retained", e->retained);
     json_write_u64(w, "until_ms", e->until_ms);
-    json_write_u64(w, "shared", shared.count);
-    json_write_u64(w, "shared_then_erased", shared.then_erased);
+    shared_json(w, shared);
     if (interim != 0) {
         json_write_u64(w, "interim", interim);
     }
@@ -658,6 +663,7 @@ static int reply_receipt(struct request *r, const struct meta_erase *e,
                          const struct cleanness *c, struct err *err)
 {
     struct meta_erased *list = NULL;
+    struct meta_shared shared = {0};
     struct buf payload = {0};
     uint8_t seed[JWS_KEY];
     struct link_receipt links;
@@ -677,8 +683,12 @@ static int reply_receipt(struct request *r, const struct meta_erase *e,
         rc = meta_erased_list(r->store->meta, e->id, &list, &count, err);
     }
     if (rc == 0) {
+        rc = meta_erased_shared(r->store->meta, e->id, &shared, err);
+    }
+    if (rc == 0) {
         struct json_writer w = {.out = &payload};
         receipt_json(&w, e, c, &links, old_store, list, count);
+        shared_json(&w, shared);
         rc = put_left(r, e, true, false, &w, err);
         if (rc == 0) {
             rc = subject_put_keepers(r->store, e, links.reachable, &w, err);

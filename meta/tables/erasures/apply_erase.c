@@ -281,13 +281,49 @@ static int remove_erased(struct step *s, const struct command_erase_share *c,
     return rc;
 }
 
+/* Gets the number that @body has in common with all copies of its data. */
+static int family_of(struct step *s, uint64_t body, uint64_t *family)
+{
+    return step_number(
+        s, family,
+        SQL("SELECT coalesce((SELECT family FROM twin WHERE body = ?1), ?1)",
+            U64(body)));
+}
+
+/* Records that the version which @r erases now leaves the data of @family to a
+ * copy, or that it was the last copy of that data. */
+static int record_copy(struct step *s, const struct row *r,
+                       enum meta_erased_how how, uint64_t family)
+{
+    if (how != META_ERASED_SHARED) {
+        return step_run(s, SQL("UPDATE erased_copy SET last = ?3"
+                               " WHERE request = ?1 AND family = ?2",
+                               U64(r->id), U64(family), U64(r->versions)));
+    }
+    if (r->versions >= META_ERASE_LISTED_MAX) {
+        return 0;
+    }
+    return step_run(
+        s, SQL("INSERT OR REPLACE INTO erased_copy VALUES (?1, ?2, ?3, NULL)",
+               U64(r->id), U64(family), U64(r->versions)));
+}
+
 /* Removes @v, and adds it to the request's receipt. */
 static int erase_and_count(struct step *s, const struct command_erase_share *c,
                            uint64_t bucket, struct command_erased *item,
                            const struct version_row *v, struct row *r)
 {
-    int rc = remove_erased(s, c, bucket, item, v);
+    bool records =
+        has_flag(c, ERASE_RECORDS_COPIES) && item->how != META_ERASED_MARKER;
+    uint64_t family = 0;
+    int rc = records ? family_of(s, v->body, &family) : 0;
 
+    if (rc == 0) {
+        rc = remove_erased(s, c, bucket, item, v);
+    }
+    if (rc == 0 && records) {
+        rc = record_copy(s, r, item->how, family);
+    }
     if (rc == 0 && r->versions < META_ERASE_LISTED_MAX) {
         rc = list_it(s, r, item, v);
     }

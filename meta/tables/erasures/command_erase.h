@@ -8,6 +8,7 @@
 #include "meta/command/command.h"
 
 #define META_FORMAT_LEDGER 11 /* of the program: command_ledger.h */
+#define META_FORMAT_COPIES 14 /* likewise, for ERASE_RECORDS_COPIES */
 /* An interim receipt names this many of the versions that are kept. */
 #define META_ERASE_NAMED_MAX 1000
 
@@ -104,11 +105,19 @@ FIELD_LIST(erase_begin, FIELD_STRUCT(erase, erase), FIELD_TIME(time_ms))
 /* With that flag: as by DeleteObject, only the listed versions change, and an
  * older one may become current. */
 #define ERASE_REVEALS 16
-#define ERASE_ALL_FLAGS (2 * ERASE_REVEALS - 1)
+/* With ERASE_SEES_COPIES: the table erased_copy records which data each
+ * META_ERASED_SHARED version had, and whether the request erased its last copy.
+ */
+#define ERASE_RECORDS_COPIES 32
+#define ERASE_ALL_FLAGS (2 * ERASE_RECORDS_COPIES - 1)
 static inline uint32_t command_erase_format(const void *flags)
 {
-    return *(const unsigned *)flags >= ERASE_KEEPS_LEDGER ? META_FORMAT_LEDGER
-                                                          : 0;
+    unsigned set = *(const unsigned *)flags;
+
+    if (set >= ERASE_RECORDS_COPIES) {
+        return META_FORMAT_COPIES;
+    }
+    return set >= ERASE_KEEPS_LEDGER ? META_FORMAT_LEDGER : 0;
 }
 static inline unsigned command_erase_flags(bool begin, bool end)
 {

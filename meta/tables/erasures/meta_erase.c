@@ -414,9 +414,10 @@ int meta_erased_shared(struct meta *m, uint64_t id, struct meta_shared *out,
     return meta_sum(
         m, false, err, &out->then_erased,
         SQL("SELECT count(*)" LISTED_BY " AND how = ?2"
-            " AND (size, etag) IN (SELECT size, etag" LISTED_BY
-            " AND how IN (?3, ?4))",
-            U64(id), shared, U64(META_ERASED_KEY), U64(META_ERASED_BYTES)));
+            " AND d.n IN (SELECT c.n FROM erasure o CROSS JOIN erased_copy c"
+            " WHERE o.id = ?1 AND c.request = iif(o.selector = 7, o.version,"
+            " o.id) AND c.last < o.versions)",
+            U64(id), shared));
 }
 
 /* ---- who is clean ---- */

@@ -146,9 +146,9 @@ int meta_has_erasures(struct meta *m, const char *bucket, bool *has,
                       struct err *err);
 struct meta_shared {
     uint64_t count;
-    /* Those for which the request also erased the last name of a body with the
-     * same size and ETag. That was their body, unless the content was stored
-     * twice; the list does not say. */
+    /* Those whose last copy the same request is recorded to have erased. There
+     * is no such record from before format 14, or of what a restore has lost.
+     */
     uint64_t then_erased;
 };
 /* Counts the versions that a request has recorded as META_ERASED_SHARED. */

@@ -299,6 +299,23 @@ def test_data_is_not_said_to_be_kept_for_a_copy_that_went_too(
         assert ("which was erased too" in told) != stays, told
 
 
+@pytest.mark.skipif(PARTITIONS is not None,
+                    reason="a copy to another partition has a key of its own")
+def test_equal_content_does_not_pass_for_the_erased_copy(store, s3, bucket, tmp_path):
+    for key in "go/a", "go/again":
+        s3.put_object(Bucket=bucket, Key=key, Body=blob(9000, 1))
+    s3.copy_object(Bucket=bucket, Key="stay", CopySource=f"{bucket}/go/a")
+    done = erase(store, f"s3://{bucket}/go/", "--recursive", "--wait")
+    number = number_of(done)
+    path = tmp_path / "receipt"
+    path.write_text(receipt(store, number))
+    said, _ = verified(path.read_text())
+    assert (said["shared"], said["shared_then_erased"]) == (1, 0)
+    for told in (done.stderr, erase(store, "show", str(number)).stdout,
+                 run_godwit("receipt", "verify", str(path)).stdout):
+        assert "kept, because" in told and "erased too" not in told, told
+
+
 def test_a_receipt_says_what_was_erased_and_cannot_be_changed(
         store, s3, bucket, tmp_path):
     s3.put_object(Bucket=bucket, Key="a\n\"ü", Body=blob(9000, 1), **SEALED)

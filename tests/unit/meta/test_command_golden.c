@@ -582,8 +582,8 @@ static void ledger(void)
             .erase = {bytes_of("bucket"), META_ERASE_KEY, key, 4, none, none,
                       none, none});
     sample();
-    COMMAND(out, ERASE_SOME, .request = 3, .flags = ERASE_ALL_FLAGS,
-            .time_ms = TIME);
+    COMMAND(out, ERASE_SOME, .request = 3,
+            .flags = ERASE_ALL_FLAGS & ~ERASE_RECORDS_COPIES, .time_ms = TIME);
     sample();
     COMMAND(out, ERASE_RESERVE, .request = 3, .time_ms = TIME);
     sample();

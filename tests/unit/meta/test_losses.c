@@ -26,7 +26,7 @@
 static const char unreported[] =
     /* The restore keeps these, or other parts of its report name them. */
     " erasure erased erase_waiting ledger revocation root_key layout site_item"
-    " master_key.wrapped"
+    " erased_copy master_key.wrapped"
     /* These follow from versions, uploads or settings that are compared. */
     " body part run garbage bundled hollow bundle_left bundle_forgotten twin"
     " away away_count replica gone retention_stamp rule_lock lock_setter usage"
