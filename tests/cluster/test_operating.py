@@ -15,6 +15,7 @@ from rig import server as server_module
 from rig.cluster.changing import (WAIT, all_there, at_rest, body, drives_of, fill, until,
                                   whole)
 from rig.cluster.cluster import Cluster
+from rig.util import eventually
 
 pytestmark = pytest.mark.skipif(
     cluster_module.why_not() is not None,
@@ -23,6 +24,16 @@ pytestmark = pytest.mark.skipif(
 
 def await_status(member, words):
     until(lambda: words in member.cli("status").stdout, lambda: member.cli("status").stdout)
+
+
+def remove_by_force(member, number):
+    """Returns the outcome of the first try at which @member no longer hears that server. A short
+    --repair-after can take the server's slots away before that."""
+    def attempt():
+        result = member.cli("node", "remove", str(number), "--force")
+        return "reachable and healthy" not in result.stderr and result
+
+    return eventually(attempt, timeout=WAIT, what=f"the silence of server {number}")
 
 
 def test_a_fourth_server_gets_its_share(three):
@@ -141,19 +152,10 @@ def test_what_a_dead_server_had_is_rebuilt(three):
     whole(three, count)
     all_there(three, count)
     # Lost for good.
-    result = three.members[1].cli("node", "remove", "4", "--force")
+    result = remove_by_force(three.members[1], 4)
     assert result.returncode == 0, result
     three.settle()
     all_there(three, count)
-
-
-def remove_by_force(member, number):
-    """Once it is known to be gone; gives what came of it."""
-    while True:
-        result = member.cli("node", "remove", str(number), "--force")
-        if "reachable and healthy" not in result.stderr:
-            return result
-        time.sleep(0.2)
 
 
 def test_what_is_not_rebuilt_yet_keeps_the_next_lost_server():
