@@ -1,12 +1,15 @@
 /* godwit explain: where every shard of an object lies, and what is lost. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/err.h"
+#include "base/mem.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/pager.h"
 #include "cli/frame/progress.h"
 #include "cli/frame/summary.h"
+#include "cli/frame/warnings.h"
 
 struct options {
     struct cli_options common;
@@ -15,8 +18,9 @@ struct options {
 
 static const struct config_row table[] = {
     CLI_FLAG("lost", lost,
-             "List the unreadable versions and unfinished uploads below a "
-             "prefix, and exit with 1 if there are any."),
+             "List the unreadable versions below a prefix, and exit with 1 if "
+             "there are any. Unfinished uploads that have lost a part are "
+             "listed too, with a warning."),
     CLI_FLAG("heal", heal,
              "With --lost: first fetch them from the remote of the bucket's "
              "link, if its bytes match this store's checksums."),
@@ -160,15 +164,15 @@ static int sum_up(const struct options *o, const struct losses *found,
 {
     const unsigned long long looked = found->looked, lost = found->versions;
 
+    /* Scripts take the exit code for a statement about versions alone. */
     if (found->uploads > 0) {
-        return err_set(
-            err, ERR_UNAVAILABLE,
-            "%llu of %llu versions cannot be read, and %llu unfinished %s lost "
-            "a part. Send such a part again, or abort its upload with aws "
-            "s3api "
-            "abort-multipart-upload",
-            lost, looked, (unsigned long long)found->uploads,
+        char *text = mem_printf(
+            "%llu unfinished %s lost a part. Send such a part again, or abort "
+            "its upload with aws s3api abort-multipart-upload",
+            (unsigned long long)found->uploads,
             found->uploads == 1 ? "upload has" : "uploads have");
+        warnings_show(text);
+        free(text);
     }
     if (lost > 0) {
         return err_set(err, ERR_UNAVAILABLE,

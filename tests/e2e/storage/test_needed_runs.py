@@ -174,14 +174,14 @@ def test_explain_lists_the_uploads_that_keep_the_store_critical(start):
     eventually(lambda: status(s)["object"]["chunks_lost"] == 2)
 
     listed = s.cli("explain", "--lost", "s3://bkt", check=False, text=True)
-    assert listed.returncode == 1 and "2 unfinished uploads have lost a part" in listed.stderr
+    assert listed.returncode == 0 and "2 unfinished uploads have lost a part" in listed.stderr
     assert [line.split(":")[0] for line in listed.stdout.splitlines()] == [
-        f"dump  unfinished upload {upload}, part 7" for upload in lost]
+        *(f"dump  unfinished upload {upload}, part 7" for upload in lost), "all 0 versions can be read"]
     rest = s.raw().request("GET", path="/-/lost", query={"bucket": "bkt", "key": "dump", "version": f"upload:{lost[0]}"})
     assert [upload["upload_id"] for upload in json.loads(rest.body)["lost_uploads"]] == lost[1:]
-    assert s.cli("explain", "--lost", "s3://bkt/sound").returncode == 0
+    assert s.cli("explain", "--lost", "s3://bkt/sound").stderr == b""
 
     for upload in lost:
         s3.abort_multipart_upload(Bucket="bkt", Key="dump", UploadId=upload)
-    assert s.cli("explain", "--lost", "s3://bkt").returncode == 0
+    assert s.cli("explain", "--lost", "s3://bkt").stderr == b""
     s.await_well()
