@@ -333,9 +333,10 @@ void object_repair_stop(struct object_store *s);
 /* Rebuild and write one shard now. Blocks. */
 int object_repair_shard(struct object_store *s, const struct chunk_ref *chunk,
                         unsigned slot, struct err *err);
-/* Does the same for all of @slots, and fails unless all were written. */
+/* Does the same for all of @slots, and fails unless all were written. The
+ * shards in @postponed are missing too, but are neither read nor written. */
 int object_repair_shards(struct object_store *s, const struct chunk_ref *chunk,
-                         uint32_t slots, struct err *err);
+                         uint32_t slots, uint32_t postponed, struct err *err);
 
 /* ---- object_gc.c ---- */
 

@@ -75,29 +75,33 @@ static struct census take_census(struct object_store *s,
     return c;
 }
 
-static bool has_space(struct object_store *s, const struct chunk_ref *chunk,
-                      uint32_t slots)
+/* Returns those of @slots whose drives have room for background work. */
+static uint32_t slots_with_space(struct object_store *s,
+                                 const struct chunk_ref *chunk, uint32_t slots)
 {
+    uint32_t with_space = 0;
+
     EACH_BIT (slot, slots) {
-        if (!object_space_takes(s, object_drive(s, chunk, slot),
-                                chunk->shape.piece_bytes)) {
-            return false;
+        if (object_space_takes(s, object_drive(s, chunk, slot),
+                               chunk->shape.piece_bytes)) {
+            with_space |= 1u << slot;
         }
     }
-    return true;
+    return with_space;
 }
 
 static void rebuild_chunk(struct object_store *s, const struct chunk_ref *chunk,
                           struct deleted_chunks *counts)
 {
     const struct census c = take_census(s, chunk);
+    const uint32_t now = slots_with_space(s, chunk, c.missing);
 
     if (!spread_decodes(&chunk->shape, c.found)) {
         counts->unreadable++;
         return;
     }
-    if (c.missing != 0 && has_space(s, chunk, c.missing)) {
-        object_repair_shards(s, chunk, c.missing, NULL);
+    if (now != 0) {
+        object_repair_shards(s, chunk, now, c.missing & ~now, NULL);
     }
     if (lacking_slots(s, chunk) != 0) {
         counts->waiting++;

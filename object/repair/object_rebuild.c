@@ -626,16 +626,18 @@ void rebuild_end(struct rebuild *b, struct rebuild_result *out)
 int object_repair_shard(struct object_store *s, const struct chunk_ref *chunk,
                         unsigned slot, struct err *err)
 {
-    return object_repair_shards(s, chunk, 1u << slot, err);
+    return object_repair_shards(s, chunk, 1u << slot, 0, err);
 }
 
 int object_repair_shards(struct object_store *s, const struct chunk_ref *chunk,
-                         uint32_t slots, struct err *err)
+                         uint32_t slots, uint32_t postponed, struct err *err)
 {
     struct rebuild *b = rebuild_start(s, chunk, slots, 0, false);
     struct rebuild_result result;
     uint64_t seen = 0;
 
+    CHECK((slots & postponed) == 0);
+    b->shunned = slots_to_shards(&chunk->shape, postponed);
     while (!rebuild_step(b, true)) {
         pthread_mutex_lock(&s->mutex);
         if (s->answers == seen) {

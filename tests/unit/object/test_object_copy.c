@@ -200,21 +200,44 @@ static void deleted_data_waits_for_live_data(void **state)
     assert_int_equal(world_shards(t.w), SHARDS - 1);
 }
 
+static void fill_to_the_limit(uint16_t drive)
+{
+    while (object_space_takes(t.w->objects, drive, MIB / 4)) {
+        struct buf other = {0};
+        assert_int_equal(world_put(t.w, 2, MIB, MIB, &other, NULL), 0);
+        buf_free(&other);
+    }
+    assert_int_equal(shard_store_state(t.w->stores[drive]), DRIVE_UP);
+}
+
 static void deleted_data_leaves_the_last_space_to_uploads(void **state)
 {
     uint16_t home = world_drive_of(t.w, &t.m, 0);
 
     (void)state;
     world_delete_shard(t.w, &t.m, 0);
-    while (object_space_takes(t.w->objects, home, MIB / 4)) {
-        struct buf other = {0};
-        assert_int_equal(world_put(t.w, 2, MIB, MIB, &other, NULL), 0);
-        buf_free(&other);
-    }
-    assert_int_equal(shard_store_state(t.w->stores[home]), DRIVE_UP);
+    fill_to_the_limit(home);
     t.need = RUN_DELETED;
     rebuild_deleted(NULL);
     assert_int_equal(t.counts.waiting, 1);
+}
+
+static void a_full_drive_keeps_no_other_shard_from_its_rebuild(void **state)
+{
+    uint16_t full = world_drive_of(t.w, &t.m, 0);
+
+    (void)state;
+    world_delete_shard(t.w, &t.m, 0);
+    world_delete_shard(t.w, &t.m, 1);
+    for (unsigned i = 0; i < WORLD_DRIVES; i++) {
+        fake_disk_set_size(t.w->disks[i], (i == full ? 1 : 4) * DISK_BYTES);
+    }
+    fill_to_the_limit(full);
+    t.need = RUN_DELETED;
+    rebuild_deleted(NULL);
+    assert_int_equal(t.counts.waiting, 1);
+    assert_int_equal(world_defects(t.w, &t.manifest), 1);
+    assert_int_equal(world_stats(t.w).repairs_waiting, 0);
 }
 
 static void lost_deleted_data_is_only_counted(void **state)
@@ -295,6 +318,7 @@ int main(void)
         TEST(deleted_data_is_rebuilt_as_it_was),
         TEST(deleted_data_waits_for_live_data),
         TEST(deleted_data_leaves_the_last_space_to_uploads),
+        TEST(a_full_drive_keeps_no_other_shard_from_its_rebuild),
         TEST(lost_deleted_data_is_only_counted),
         TEST(no_rebuild_begins_after_an_erasure),
         TEST(a_purge_waits_for_a_rebuild_of_deleted_data),
