@@ -166,6 +166,24 @@ def test_a_change_of_code_that_does_not_fit_waits_and_leaves_room_for_uploads(ma
     assert s3.get("bkt", "a").body == body
 
 
+def test_a_move_to_a_class_that_does_not_fit_waits_and_leaves_room_for_uploads(make_disk, serve):
+    disk = make_disk()
+    s = serve(None, "--segment-bytes", "9MiB", "--reserve", str(disk.free() - 100 * MIB),
+              "--lifecycle-interval", "200ms", *(f"--drive={disk.path}/drive{i}" for i in range(6)))
+    s3, body = s3_of(s), blob(30 * MIB)
+    assert s3.request("PUT", "bkt").status == 200
+    assert s3.put("bkt", "large", body).status == 200
+    s.cli("class", "add", "COPIES", "--ec", "1+2")
+    s.client().put_bucket_lifecycle_configuration(Bucket="bkt", LifecycleConfiguration={"Rules": [{
+        "Status": "Enabled", "Filter": {"Prefix": "large"},
+        "Transitions": [{"Date": "2020-01-01T00:00:00Z", "StorageClass": "COPIES"}]}]})
+
+    eventually(lambda: b"is kept for uploads" in s.cli("class", "ls").stdout, what="the wait for space")
+    assert s3.put("bkt", "other", blob(MIB)).status == 200
+    assert b"4+2" in s.cli("explain", "s3://bkt/large").stdout
+    assert s3.get("bkt", "large").body == body
+
+
 def test_what_is_refused_while_a_disk_fills_is_never_there(make_disk, serve):
     """And what is taken is, also when the server is killed meanwhile."""
     disk = make_disk()
