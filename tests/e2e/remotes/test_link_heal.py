@@ -3,14 +3,17 @@ No other bytes take its place.
 
 Method: a linked store loses its drives once, and each test heals a bucket of its own.
 """
+import contextlib
 import json
 import os
+import pathlib
 import shutil
 
 import pytest
 
 from rig.remotes.link_ends import Ends
 from rig.remotes.moving import contents
+from rig.server import run_godwit
 from rig.util import blob, eventually, refused
 
 CLIENT_KEY = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
@@ -81,6 +84,37 @@ def loss():
         return ends.here, ends.there, made[name][1]
     yield select
     ends.close()
+
+
+@pytest.mark.slow
+def test_a_lost_site_is_recovered_from_a_backup_and_its_replicas(tmp_path):
+    """Follows "Restore a backup on new machines" in SITELOSS.md."""
+    with contextlib.closing(Ends()) as ends:
+        here, _ = ends.new_bucket()
+        bucket, server = here.bucket["Bucket"], here.server
+        here.link("godwit")
+        here.put("large", blob(200_000))
+        here.put("small")
+        here.drain()
+        before = contents(here.s3, bucket)
+        here.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+        server.stop()
+        kept = {name: pathlib.Path(server.data, name).read_bytes() for name in ("master.key", "credentials")}
+        shutil.rmtree(server.data)
+
+        os.mkdir(server.data, 0o700)
+        for name, content in kept.items():
+            pathlib.Path(server.data, name).touch(0o600)
+            pathlib.Path(server.data, name).write_bytes(content)
+        restored = run_godwit("catalogue", "restore", "--data", server.data, "--from", str(tmp_path / "backup"))
+        assert restored.returncode == 0, restored
+        server.flags.append("--accept-new-drives")
+        server.start()
+        assert explain(here).stdout.startswith("large ")
+        healed = explain(here, "--heal")
+        assert healed.returncode == 0, healed
+        here.cli("catalogue", "resume", "--yes")
+        assert contents(here.s3, bucket) == before
 
 
 def explain(end, *more, prefix=""):
