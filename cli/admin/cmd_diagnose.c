@@ -34,6 +34,7 @@ struct findings {
     struct config_list other_data, other_drive;
     char *from;
     struct meta_backup_info copy; /* where @from ends */
+    struct copy_reach copy_others[META_PARTITIONS_MAX - 1];
     struct err copy_refusal;
     struct inspected_server *seen; /* this server, and then the others */
     struct answer *statuses;       /* one for each of them */
@@ -135,6 +136,7 @@ static void gather_evidence(struct findings *f)
     }
     if (f->from != NULL) {
         e->backup = &f->copy;
+        memcpy(e->backup_others, f->copy_others, sizeof f->copy_others);
         e->backup_status =
             store_check_copy(o, &f->seen->sight, &f->copy, &f->copy_refusal);
     }
@@ -144,16 +146,24 @@ static int look_at_copy(struct findings *f, struct err *err)
 {
     struct meta_rebuild r = {.from = f->from};
     struct piece_label last = {.era = 0};
-    int rc = cli_is_remote(f->from)
-                 ? follow_restore(&f->common, &f->server, &r, &last, err)
-                 : 0;
+    int rc;
 
+    if (!cli_is_remote(f->from)) {
+        return meta_backup_check_reach(f->from, &f->copy, f->copy_others, err);
+    }
+    rc = follow_restore(&f->common, &f->server, &r, &last, err);
+    if (rc != 0) {
+        return rc;
+    }
     f->copy = (struct meta_backup_info){.era = last.era,
                                         .applied = last.points[0].index,
                                         .made_ms = last.written_ms};
     memcpy(f->copy.cluster, last.cluster, sizeof last.cluster);
-    return cli_is_remote(f->from) ? rc
-                                  : meta_backup_check(f->from, &f->copy, err);
+    for (unsigned i = 1; i < last.partitions; i++) {
+        f->copy_others[i - 1] =
+            (struct copy_reach){.era = last.era, .index = last.points[i].index};
+    }
+    return 0;
 }
 
 /* ---- writing ---- */

@@ -314,19 +314,24 @@ static unsigned folder_facts(const struct evidence *e, unsigned of_cluster)
 
 /* ---- the copies of the catalogue ---- */
 
-static unsigned backup_facts(const struct evidence *e, uint64_t rival_era,
-                             uint64_t rival_entry)
+/* Compares the backup with a rival copy, whose first partition ends at @era and
+ * @entry, and whose other partitions end at @others. */
+static unsigned backup_facts(const struct evidence *e, uint64_t era,
+                             uint64_t entry, const struct copy_reach *others)
 {
     const struct meta_backup_info *b = e->backup;
-    const struct copy_reach rival = {.era = rival_era, .index = rival_entry};
+    const struct copy_reach rival = {.era = era, .index = entry};
     struct copy_reach reach;
+    enum copy_order order;
 
     if (b == NULL || e->backup_status == ERR_MISMATCH) {
         return 0;
     }
     reach = (struct copy_reach){.era = b->era, .index = b->applied};
-    return when(copy_order_of(&reach, &rival, 1) == COPY_IS_NEWER,
-                BACKUP_NEWEST) |
+    order = copy_order_join(
+        copy_order_of(&reach, &rival, 1),
+        copy_order_of(e->backup_others, others, META_PARTITIONS_MAX - 1));
+    return when(order == COPY_IS_NEWER, BACKUP_NEWEST) |
            when(e->backup_status != 0, BACKUP_LOCKED);
 }
 
@@ -348,6 +353,7 @@ static unsigned mirror_facts(const struct sight *s, const struct census *c)
 static unsigned newest_copy_facts(const struct evidence *e,
                                   const struct census *c)
 {
+    static const struct copy_reach nothing[META_PARTITIONS_MAX - 1];
     const struct sight *s = &e->servers->sight, *left = c->best;
 
     /* A copy without entries is what a start after a rejoin has left. */
@@ -356,15 +362,17 @@ static unsigned newest_copy_facts(const struct evidence *e,
     }
     if (s->mirror.status == 0 && (left == NULL || left->mirror.newer)) {
         return MIRROR_NEWER | when(!s->has_mirror, BEST_ELSEWHERE) |
-               backup_facts(e, s->mirror.era, s->mirror.entry);
+               backup_facts(e, s->mirror.era, s->mirror.entry,
+                            s->mirror.others);
     }
     if (left != NULL) {
         return CATALOGUE_LEFT | when(left != s, BEST_ELSEWHERE) |
                when(e->other_drive_count == 0 && is_contested(e, left),
                     NONE_NEWEST) |
-               backup_facts(e, left->own.era, left->own.last.index);
+               backup_facts(e, left->own.era, left->own.last.index,
+                            left->others);
     }
-    return backup_facts(e, 0, 0);
+    return backup_facts(e, 0, 0, nothing);
 }
 
 /* ---- a running server ---- */

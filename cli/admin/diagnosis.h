@@ -27,8 +27,10 @@ struct evidence {
     bool has_peers;                   /* it finds its cluster by --peer */
     size_t other_drive_count;
     const struct meta_backup_info *backup; /* NULL if none is named */
-    int backup_status;                     /* of store_check_copy */
-    int obstacle;                          /* of store_obstacle */
+    /* How far the backup's other partitions reach. */
+    struct copy_reach backup_others[META_PARTITIONS_MAX - 1];
+    int backup_status; /* of store_check_copy */
+    int obstacle;      /* of store_obstacle */
 };
 
 enum remedy {

@@ -19,6 +19,7 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "crypto/seal/chunks.h"
+#include "meta/backup/copy_order.h"
 #include "meta/db/db_files.h"
 #include "meta/db/meta_db.h"
 #include "meta/db/meta_era.h"
@@ -797,7 +798,8 @@ static int pass(int fd, const char *path, const struct part *p,
 }
 
 static int check_parts(const char *path, bool any_format,
-                       struct meta_backup_info *out, struct err *err)
+                       struct meta_backup_info *out, struct copy_reach *others,
+                       struct err *err)
 {
     struct meta_backup_info first = {.partitions = 0};
     struct target nowhere = {.fd = -1};
@@ -812,6 +814,8 @@ static int check_parts(const char *path, bool any_format,
         }
         if (i == 0) {
             first = p.info;
+        } else if (others != NULL && i < META_PARTITIONS_MAX) {
+            others[i - 1] = (struct copy_reach){p.info.era, 0, p.info.applied};
         }
     }
     if (fd >= 0) {
@@ -826,13 +830,19 @@ static int check_parts(const char *path, bool any_format,
 int meta_backup_check(const char *path, struct meta_backup_info *out,
                       struct err *err)
 {
-    return check_parts(path, false, out, err);
+    return check_parts(path, false, out, NULL, err);
+}
+
+int meta_backup_check_reach(const char *path, struct meta_backup_info *out,
+                            struct copy_reach *others, struct err *err)
+{
+    return check_parts(path, false, out, others, err);
 }
 
 int meta_backup_check_bytes(const char *path, struct meta_backup_info *out,
                             struct err *err)
 {
-    return check_parts(path, true, out, err);
+    return check_parts(path, true, out, NULL, err);
 }
 
 int meta_backup_extract(const char *path, unsigned partition,

@@ -48,6 +48,7 @@
 
 #include "crypto/root_key.h"
 
+struct copy_reach;
 struct err;
 struct meta;
 struct meta_backup;
@@ -142,6 +143,10 @@ int meta_backup_check(const char *path, struct meta_backup_info *out,
 /* The same, but the database may have a newer format. */
 int meta_backup_check_bytes(const char *path, struct meta_backup_info *out,
                             struct err *err);
+/* Does what meta_backup_check does, and also gets how far the partitions after
+ * the first reach. @others has META_PARTITIONS_MAX - 1 items. */
+int meta_backup_check_reach(const char *path, struct meta_backup_info *out,
+                            struct copy_reach *others, struct err *err);
 /* Checks that the backup at @path is intact, and writes the database of
  * @partition durably to the new file @db_path. @roots holds the keys to try on
  * an encrypted backup, and may be NULL. If none of the keys decrypts the

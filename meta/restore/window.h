@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "meta/restore/copy_order.h"
+#include "meta/backup/copy_order.h"
 #include "meta/restore/replay.h"
 
 struct buf;

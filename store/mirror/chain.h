@@ -5,7 +5,7 @@
 #ifndef GODWIT_STORE_MIRROR_CHAIN_H
 #define GODWIT_STORE_MIRROR_CHAIN_H
 
-#include "meta/restore/copy_order.h"
+#include "meta/backup/copy_order.h"
 #include "meta/restore/source.h"
 #include "store/mirror/journal_frame.h"
 #include "store/mirror/stream_reader.h"

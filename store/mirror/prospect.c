@@ -108,6 +108,8 @@ void prospect_find(struct mirror_reader *r, struct root_keys *keys,
             out->era = c->head.era;
             out->entry = c->terms.last.index;
             out->as_of_ms = c->last_ms;
+        } else if (mirrors > 0) {
+            out->others[i - 1] = chain_reach(c);
         }
         if (rivals != NULL && mirrors > 0) {
             bool several = mirrors > 1 || c->head.server != out->server.server;

@@ -8,7 +8,8 @@
 #define GODWIT_STORE_MIRROR_PROSPECT_H
 
 #include "base/err.h"
-#include "meta/restore/copy_order.h"
+#include "meta/backup/copy_order.h"
+#include "meta/command/partition.h"
 #include "store/mirror/mirror_reader.h"
 
 struct meta;
@@ -35,7 +36,8 @@ struct prospect {
     unsigned mirrors;              /* the servers whose mirrors can be read */
     unsigned current;              /* those of them that predate no restore */
     uint64_t era, entry, as_of_ms; /* where the first partition would end */
-    bool newer;                    /* it has changes that the catalogue lacks */
+    struct copy_reach others[META_PARTITIONS_MAX - 1]; /* and the others */
+    bool newer; /* it has changes that the catalogue lacks */
     /* The mirror compared with a stopped catalogue, over all partitions. */
     enum copy_order order;
     /* If it is @newer, the first partition in which it is, and where the mirror

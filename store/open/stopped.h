@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "meta/backup/copy_order.h"
 #include "meta/command/partition.h"
-#include "meta/restore/copy_order.h"
 #include "meta/restore/survivor.h"
 #include "store/mirror/prospect.h"
 

@@ -93,7 +93,12 @@ static void the_newest_copy_is_chosen(void **state)
     s.sight.has_mirror = true;
     backup.applied = 20;
     EXPECT(e, "rolled-back", RESTORE_MIRROR);
+    e.backup_others[0].index = 6; /* it is ahead only in a later partition */
+    EXPECT(e, "rolled-back", RESTORE_BACKUP);
     backup.applied = 21;
+    s.sight.mirror.others[0].index = 7; /* each is ahead in one partition */
+    EXPECT(e, "rolled-back", RESTORE_MIRROR);
+    e.backup_others[0].index = 7;
     EXPECT(e, "rolled-back", RESTORE_BACKUP);
     e.backup_status = ERR_DENIED;
     EXPECT(e, "rolled-back", PASS_BACKUP_KEY);

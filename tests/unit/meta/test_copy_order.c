@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "meta/restore/copy_order.h"
+#include "meta/backup/copy_order.h"
 
 static void every_partition_counts(void **state)
 {

@@ -1,4 +1,4 @@
-#include "meta/restore/copy_order.h"
+#include "meta/backup/copy_order.h"
 
 static enum copy_order order_of_numbers(uint64_t a, uint64_t b)
 {

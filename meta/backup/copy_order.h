@@ -6,8 +6,8 @@
  *
  * Pure functions. Threads: any.
  */
-#ifndef GODWIT_META_RESTORE_COPY_ORDER_H
-#define GODWIT_META_RESTORE_COPY_ORDER_H
+#ifndef GODWIT_META_BACKUP_COPY_ORDER_H
+#define GODWIT_META_BACKUP_COPY_ORDER_H
 
 #include <stdint.h>
 
