@@ -26,8 +26,8 @@
  * of UNANSWERED_MAX, which is never less than UNANSWERED_MIN. */
 #define UNANSWERED_MAX ((size_t)64 << 20)
 #define UNANSWERED_MIN ((size_t)16 << 20)
-#define STUCK_MS 2000 /* so long full: what is held is not slow, it hangs */
-#define CONNECT_MS 3000
+#define STUCK_MS 2000   /* so long full: what is held is not slow, it hangs */
+#define CONNECT_MS 3000 /* for each address of a name */
 #define PING_MS 1000
 #define DEAD_MS 5000
 /* A restarted server waits so long if its old machine has vanished. */
@@ -81,8 +81,7 @@ void link_unref(struct link *l)
         return;
     }
     CHECK(l->state == LINK_CLOSED);
-    free(l->dial.address);
-    free(l->dial.numeric);
+    dial_free(&l->dial);
     free(l);
 }
 
@@ -585,6 +584,25 @@ void link_attend(struct link *l)
 
 /* ---- events ---- */
 
+/* The calls that wait for the link stay with it, because nothing was sent. */
+static void try_next_address(struct link *l, const char *why)
+{
+    int fd;
+
+    CHECK(l->state == LINK_CONNECTING);
+    dial_failed(&l->dial, why);
+    fd = dial_socket(&l->dial);
+    if (fd < 0) {
+        link_fail(l, (const char *)l->dial.reasons.data);
+        return;
+    }
+    loop_remove_fd(l->lane->loop, &l->fd);
+    close(l->fd.fd);
+    l->fd.fd = fd;
+    l->since_ms = clock_mono_ms();
+    loop_add_fd(l->lane->loop, &l->fd, l->events);
+}
+
 static void on_connected(struct link *l)
 {
     int error = 0;
@@ -592,7 +610,7 @@ static void on_connected(struct link *l)
 
     getsockopt(l->fd.fd, SOL_SOCKET, SO_ERROR, &error, &len);
     if (error != 0) {
-        link_fail(l, strerror(error));
+        try_next_address(l, strerror(error));
         return;
     }
     l->state = LINK_SHAKING;
@@ -614,7 +632,8 @@ static void on_events(struct loop_fd *f, uint32_t events)
     } else if (!is_full(l) && (events & (EPOLLIN | EPOLLERR | EPOLLHUP))) {
         on_input(l);
     }
-    if (l->state != LINK_CLOSED && (events & EPOLLOUT)) {
+    if ((l->state == LINK_SHAKING || l->state == LINK_OPEN) &&
+        (events & EPOLLOUT)) {
         l->blocked = false;
         lane_attend(l);
     }
@@ -685,7 +704,7 @@ void link_tick(struct link *l, uint64_t now)
     }
     write_off_held(l, now);
     if (l->state == LINK_CONNECTING && now - l->since_ms > CONNECT_MS) {
-        link_fail(l, "the connection attempt timed out");
+        try_next_address(l, "the connection attempt timed out");
     } else if (l->state != LINK_CLOSED && l->server == 0 && l->peer == NULL &&
                now - l->since_ms > NET_STRANGER_MS) {
         link_fail(l, "an unauthenticated peer stayed connected too long");
@@ -713,9 +732,7 @@ static struct link *link_new(struct lane *lane, int fd, struct peer *p)
 {
     struct net *n = lane->net;
     struct link *l = mem_alloc(sizeof *l);
-    int on = 1;
 
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     l->net = n;
     l->lane = lane;
     l->peer = p;
@@ -747,44 +764,22 @@ void link_evict_stranger(struct net *n)
 
 struct link *link_accept(struct net *n, int fd)
 {
+    int on = 1;
+
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     return link_new(&n->lanes[0], fd, NULL);
-}
-
-/* Returns a socket that is connecting, or -1. */
-static int dial_socket(const struct dial *d, struct err *err)
-{
-    struct addrinfo *found = NULL;
-    int rc =
-        net_names_find(d->numeric, AI_NUMERICHOST | AI_NUMERICSERV, &found);
-    int fd;
-
-    if (rc != 0) {
-        err_set(err, 0, "%s: %s", d->address, gai_strerror(rc));
-        return -1;
-    }
-    fd =
-        socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    rc = fd >= 0 ? connect(fd, found->ai_addr, found->ai_addrlen) : -1;
-    freeaddrinfo(found);
-    if (rc != 0 && errno != EINPROGRESS) {
-        err_set(err, 0, "%s: %s", d->address, strerror(errno));
-        if (fd >= 0) {
-            close(fd);
-        }
-        return -1;
-    }
-    return fd;
 }
 
 struct link *link_connect(struct net *n, struct peer *p, unsigned slot,
                           struct dial *dial, struct err *err)
 {
-    int fd = dial_socket(dial, err);
+    int fd = dial_socket(dial);
     struct link *l;
 
     if (fd < 0) {
-        free(dial->address);
-        free(dial->numeric);
+        err_set(err, 0, "%s: %s", dial->address,
+                (const char *)dial->reasons.data);
+        dial_free(dial);
         return NULL;
     }
     l = link_new(lane_of_slot(n, slot), fd, p);

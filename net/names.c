@@ -30,31 +30,45 @@ int net_names_find(const char *address, int flags, struct addrinfo **found)
     return rc;
 }
 
+static int append_numeric(struct buf *list, const struct addrinfo *a)
+{
+    char host[NI_MAXHOST], port[NI_MAXSERV];
+    int rc = getnameinfo(a->ai_addr, a->ai_addrlen, host, sizeof host, port,
+                         sizeof port, NI_NUMERICHOST | NI_NUMERICSERV);
+
+    if (rc == 0) {
+        buf_printf(list, a->ai_family == AF_INET6 ? "%s[%s]:%s" : "%s%s:%s",
+                   list->len > 0 ? " " : "", host, port);
+    }
+    return rc;
+}
+
 static int resolve(const char *address, int flags, char **numeric,
                    struct err *err)
 {
     struct addrinfo *found = NULL;
-    char host[NI_MAXHOST], port[NI_MAXSERV];
+    struct buf list = {0};
+    size_t len;
     int rc;
 
     if (strchr(address, ':') == NULL) {
         return err_set(err, ERR_BAD_INPUT, "%s is not ADDR:PORT", address);
     }
     rc = net_names_find(address, AI_NUMERICSERV | flags, &found);
-    if (rc == 0) {
-        rc = getnameinfo(found->ai_addr, found->ai_addrlen, host, sizeof host,
-                         port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV);
-    }
-    if (rc != 0) {
-        rc = err_set(err, ERR_UNAVAILABLE, "%s: %s", address, gai_strerror(rc));
-    } else {
-        *numeric = mem_printf(
-            found->ai_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
+    for (const struct addrinfo *a = found; rc == 0 && a != NULL;
+         a = a->ai_next) {
+        rc = append_numeric(&list, a);
     }
     if (found != NULL) {
         freeaddrinfo(found);
     }
-    return rc;
+    if (rc != 0) {
+        buf_free(&list);
+        return err_set(err, ERR_UNAVAILABLE, "%s: %s", address,
+                       gai_strerror(rc));
+    }
+    *numeric = (char *)buf_take(&list, &len);
+    return 0;
 }
 
 int net_names_resolve(const char *address, char **numeric, struct err *err)

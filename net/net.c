@@ -431,8 +431,7 @@ int net_call_address(struct net *n, const char *address, struct net_call *c)
         c->status = ERR_UNAVAILABLE;
         return c->status;
     }
-    op = op_new(n, 0, peer_at(n, numeric));
-    free(numeric);
+    op = op_new(n, 0, peer_at(n, address, numeric));
     return wait_for(n, op, c);
 }
 

@@ -79,10 +79,11 @@ struct net_options {
     /* The number of threads that send and receive shards, at most
      * NET_BULK_THREADS_MAX. 0 means one thread for every two cores. */
     unsigned bulk_threads;
-    /* A callback that resolves a host name to a numeric address, which the
-     * caller frees. The callback may block, because it runs either on a
-     * separate thread or on the thread that called net_call_address. If this
-     * field is NULL, the system's resolver is used. */
+    /* A callback that resolves "HOST:PORT" to its numeric addresses, with a
+     * space between them, which the caller frees. The callback may block,
+     * because it runs either on a separate thread or on the thread that called
+     * net_call_address. If this field is NULL, the system's resolver is used.
+     */
     int (*resolve)(const char *address, char **numeric, struct err *err);
     /* Called when the server @by reports that another running process has this
      * server's identity, and was there first. It may be called several times,

@@ -91,9 +91,16 @@ struct frame_body {
     bool pooled;
 };
 
+#define DIAL_MAX 8 /* addresses of one name that are tried */
+
 /* Where a link connects to. */
 struct dial {
-    char *address, *numeric;
+    char *address;
+    char *numeric[DIAL_MAX];
+    size_t count;
+    size_t first,
+        failed;          /* the one that is tried first; how many have failed */
+    struct buf reasons;  /* of those failures */
     uint32_t generation; /* of the peer at that time */
 };
 
@@ -161,7 +168,8 @@ struct lookup {
 struct peer {
     uint32_t id; /* 0: whoever is at the address */
     char *address;
-    char *numeric;         /* the same in numbers; NULL: to be looked up */
+    char *numeric;         /* its addresses (dial.c); NULL: to be looked up */
+    char *preferred;       /* the one to try first; or NULL */
     struct lookup *lookup; /* under way; or NULL */
     struct link *links[SLOTS_MAX]; /* each belongs to the lane of its slot */
     uint32_t generation;           /* rises when the links must end */
@@ -226,8 +234,8 @@ struct addrinfo;
 
 /* getaddrinfo for "HOST:PORT" or "[HOST]:PORT"; @address must have a colon. */
 int net_names_find(const char *address, int flags, struct addrinfo **found);
-/* "ADDR:PORT" in numbers, by the system's resolver; free(). ERR_BAD_INPUT,
- * ERR_UNAVAILABLE. */
+/* Lists all addresses that the system's resolver has for "HOST:PORT"; free().
+ * ERR_BAD_INPUT, ERR_UNAVAILABLE. */
 int net_names_resolve(const char *address, char **numeric, struct err *err);
 /* Returns true if the peer's address is known in numbers. Otherwise it starts
  * the look-up, and sets @err. The caller holds n->mutex. */
@@ -237,12 +245,26 @@ void net_names_forget(struct peer *p);
 /* Ends the thread. Call it after the lanes have stopped. */
 void net_names_close(struct net *n);
 
+/* ---- dial.c; the thread of the link ---- */
+
+/* The caller holds the mutex, and the addresses of @p are known. */
+void dial_init(struct dial *d, const struct peer *p);
+void dial_free(struct dial *d);
+/* Returns a socket that is connecting to the current address, or else to a
+ * later one. Returns -1 once all have failed; d->reasons then says why. */
+int dial_socket(struct dial *d);
+/* Gives up the current address. */
+void dial_failed(struct dial *d, const char *why);
+const char *dial_current(const struct dial *d);
+const char *dial_following(const struct dial *d);
+
 /* ---- peer.c; any thread ---- */
 
 /* Returns NULL if the address of server @id was never set. */
 struct peer *peer_find(struct net *n, uint32_t id);
-/* Returns a new peer for whichever server is at @address. */
-struct peer *peer_at(struct net *n, const char *address);
+/* Returns a new peer for whichever server is at @address. Takes @numeric, the
+ * list of its addresses. */
+struct peer *peer_at(struct net *n, const char *address, char *numeric);
 bool peer_is_forbidden(struct net *n, uint32_t server);
 bool peer_key_is_void(struct net *n, uint32_t server, uint64_t generation);
 /* Returns the link in @slot, which it opens if there is none. Call it on the
@@ -294,7 +316,7 @@ void lane_attend(struct link *l);
 /* ---- link.c ---- */
 
 struct link *link_accept(struct net *n, int fd);
-/* Takes the strings of @dial. Returns NULL if it cannot even begin. */
+/* Takes what @dial holds. Returns NULL if it cannot even begin. */
 struct link *link_connect(struct net *n, struct peer *p, unsigned slot,
                           struct dial *dial, struct err *err);
 /* Writes what is queued, and moves the link if it belongs to another lane. */

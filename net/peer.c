@@ -73,12 +73,13 @@ struct peer *peer_find(struct net *n, uint32_t id)
     return p;
 }
 
-struct peer *peer_at(struct net *n, const char *address)
+struct peer *peer_at(struct net *n, const char *address, char *numeric)
 {
     struct peer *p;
 
     pthread_mutex_lock(&n->mutex);
     p = add_locked(n, 0, address);
+    p->numeric = numeric;
     pthread_mutex_unlock(&n->mutex);
     return p;
 }
@@ -113,6 +114,7 @@ void peer_free_all(struct net *n)
         struct peer *p = LIST_OF(node, struct peer, node);
         free(p->address);
         free(p->numeric);
+        free(p->preferred);
         free(p);
     }
 }
@@ -233,8 +235,7 @@ static int may_dial_locked(struct net *n, struct peer *p, struct dial *out,
     if (!net_names_known(n, p, err)) {
         return ERR_UNAVAILABLE;
     }
-    *out = (struct dial){mem_strdup(p->address), mem_strdup(p->numeric),
-                         p->generation};
+    dial_init(out, p);
     return 0;
 }
 
@@ -276,6 +277,12 @@ static void on_open_links(struct loop_call *call)
     free(e);
 }
 
+static void prefer_locked(struct peer *p, const char *numeric)
+{
+    free(p->preferred);
+    p->preferred = mem_strdup(numeric);
+}
+
 /* With all links open, no call has to wait for a handshake, and a server whose
  * certificate runs out keeps every service until it has a new one. */
 void peer_answered(const struct link *l)
@@ -286,13 +293,15 @@ void peer_answered(const struct link *l)
     if (p->id != 0 && !l->spare && l->dial.generation == p->generation) {
         p->failed_ms = 0;
         p->backoff_ms = 0;
+        prefer_locked(p, dial_current(&l->dial));
         post_errands(l->net, p, on_open_links);
     }
     pthread_mutex_unlock(&l->net->mutex);
 }
 
 /* A peer that has answered on the link is tried again at once. One that only
- * let us connect is not. */
+ * let us connect is not, and its next address comes first then, because
+ * something else may listen at this one. */
 void peer_failed(const struct link *l, const struct err *why)
 {
     struct peer *p = l->peer;
@@ -304,6 +313,9 @@ void peer_failed(const struct link *l, const struct err *why)
         p->why = *why;
         p->failed_ms = l->used ? 0 : clock_mono_ms();
         p->backoff_ms = l->used ? 0 : next;
+        if (!l->used && l->dial.failed < l->dial.count) {
+            prefer_locked(p, dial_following(&l->dial));
+        }
     }
     pthread_mutex_unlock(&l->net->mutex);
 }

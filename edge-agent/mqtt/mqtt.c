@@ -89,6 +89,7 @@ struct mqtt {
     unsigned failures;
     unsigned subacks_due;
     size_t address; /* of those that its name has, the one to try */
+    size_t untried; /* of those, in this attempt */
     bool heard;     /* since the last ping */
     struct buf in, out;
     uint32_t skip;             /* bytes of a message that is too long */
@@ -102,6 +103,7 @@ struct mqtt {
 };
 
 static void on_timer(struct loop_timer *t);
+static void start(struct mqtt *m);
 
 /* ---- the connection ---- */
 
@@ -129,11 +131,16 @@ static void disconnect(struct mqtt *m)
 /* The broker sends again what was not acknowledged. */
 static void fail(struct mqtt *m, const char *why)
 {
-    uint64_t ms =
-        rng_pause_ms(m->failures++, SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS);
+    uint64_t ms;
 
     m->address += m->phase != UP ? 1 : 0;
+    m->untried = m->phase == CONNECT ? m->untried - 1 : 0;
     disconnect(m);
+    if (m->untried > 0) {
+        start(m);
+        return;
+    }
+    ms = rng_pause_ms(m->failures++, SYNC_BACKOFF_MIN_MS, SYNC_BACKOFF_MAX_MS);
     ms = ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS;
     snprintf(m->error, sizeof m->error, "%s", why);
     log_line(LOG_WARN, "no messages", "broker", m->url.authority, "err",
@@ -692,6 +699,8 @@ static void on_resolved(void *arg, int code, const struct resolved *found,
         fail(m, code != 0 ? why : "the host name has no address");
         return;
     }
+    m->phase = CONNECT;
+    m->untried = m->untried > 0 ? m->untried : found->count;
     i = m->address % found->count;
     to = (const struct sockaddr *)&found->items[i].address;
     fd = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -702,7 +711,6 @@ static void on_resolved(void *arg, int code, const struct resolved *found,
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     m->fd = (struct loop_fd){fd, on_ready};
     loop_add_fd(m->loop, &m->fd, EPOLLOUT);
-    m->phase = CONNECT;
     if (connect(fd, to, found->items[i].len) != 0 && errno != EINPROGRESS) {
         fail(m, strerror(errno));
     }

@@ -127,7 +127,9 @@ static int open_socket(amqp_connection_state_t c, const struct broker_target *t,
 {
     amqp_socket_t *socket =
         t->url.tls ? amqp_ssl_socket_new(c) : amqp_tcp_socket_new(c);
-    struct timeval left = time_left(deadline_ms);
+    char address[NI_MAXHOST];
+    const char *to = host->name;
+    struct timeval left;
     int status;
 
     if (socket == NULL) {
@@ -136,7 +138,12 @@ static int open_socket(amqp_connection_state_t c, const struct broker_target *t,
     if (t->url.tls && set_up_tls(socket, t, err) != 0) {
         return ERR_BAD_INPUT;
     }
-    status = amqp_socket_open_noblock(socket, host->name, host->port, &left);
+    /* With TLS, the library checks the certificate against what it is given. */
+    if (!t->url.tls && broker_choose_address(host, deadline_ms, address)) {
+        to = address;
+    }
+    left = time_left(deadline_ms);
+    status = amqp_socket_open_noblock(socket, to, host->port, &left);
     if (status == AMQP_STATUS_SOCKET_ERROR) { /* the library keeps no reason */
         return err_set(err, ERR_UNAVAILABLE, "cannot connect");
     }

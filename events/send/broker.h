@@ -13,6 +13,8 @@
 #ifndef GODWIT_EVENTS_SEND_BROKER_H
 #define GODWIT_EVENTS_SEND_BROKER_H
 
+#include <netdb.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -54,5 +56,11 @@ int broker_left_ms(uint64_t deadline_ms);
 int broker_timed_out(struct err *err);
 /* Waits for the poll @events on @fd. Returns ERR_TIMEOUT at the deadline. */
 int broker_await(int fd, short events, uint64_t deadline_ms, struct err *err);
+/* Writes to @out what a library should connect to: the first address of @host
+ * that accepts a connection, in numbers. Libraries give up after one address,
+ * or wait for a silent one until the deadline. Returns false, with the host's
+ * name in @out, if there is nothing to choose. */
+bool broker_choose_address(const struct broker_host *host, uint64_t deadline_ms,
+                           char out[NI_MAXHOST]);
 
 #endif

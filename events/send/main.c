@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -51,6 +52,53 @@ int broker_await(int fd, short events, uint64_t deadline_ms, struct err *err)
 }
 
 /* ---- connecting ---- */
+
+static bool accepts(const struct addrinfo *a, uint64_t deadline_ms)
+{
+    int fd =
+        socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    socklen_t len = sizeof(int);
+    int error = 0;
+    bool accepted;
+
+    if (fd < 0) {
+        return false;
+    }
+    accepted =
+        (connect(fd, a->ai_addr, a->ai_addrlen) == 0 || errno == EINPROGRESS) &&
+        broker_await(fd, POLLOUT, deadline_ms, NULL) == 0 &&
+        getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 && error == 0;
+    close(fd);
+    return accepted;
+}
+
+/* The last address is left for the library to try, which then gives the reason
+ * of a failure. */
+bool broker_choose_address(const struct broker_host *host, uint64_t deadline_ms,
+                           char out[NI_MAXHOST])
+{
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+    struct addrinfo *all = NULL, *a;
+    char port[16];
+    bool chosen;
+
+    snprintf(out, NI_MAXHOST, "%s", host->name);
+    snprintf(port, sizeof port, "%d", host->port);
+    if (getaddrinfo(host->name, port, &hints, &all) != 0) {
+        return false;
+    }
+    for (a = all; a->ai_next != NULL; a = a->ai_next) {
+        uint64_t share_ms = (uint64_t)broker_left_ms(deadline_ms) / 3;
+        if (accepts(a, clock_mono_ms() + share_ms)) {
+            break;
+        }
+    }
+    chosen = all->ai_next != NULL &&
+             getnameinfo(a->ai_addr, a->ai_addrlen, out, NI_MAXHOST, NULL, 0,
+                         NI_NUMERICHOST) == 0;
+    freeaddrinfo(all);
+    return chosen;
+}
 
 /* The libraries say little about a file that they cannot read. */
 static int check_file(const char *option, const char *path, struct err *err)

@@ -151,17 +151,23 @@ static void on_alarm(int number)
 }
 
 /* The library's connect has no timeout, so an alarm interrupts it. */
-static int open_socket(struct broker *b, const struct broker_host *host,
-                       uint64_t deadline_ms, struct err *err)
+static int open_socket(struct broker *b, const struct broker_target *t,
+                       const struct broker_host *host, uint64_t deadline_ms,
+                       struct err *err)
 {
     const struct sigaction action = {.sa_handler = on_alarm};
+    char address[NI_MAXHOST];
+    const char *to = host->name;
     int rc;
 
+    /* With TLS, the library checks the certificate against what it is given. */
+    if (!t->url.tls && broker_choose_address(host, deadline_ms, address)) {
+        to = address;
+    }
     sigaction(SIGALRM, &action, NULL);
     alarm((unsigned)(broker_left_ms(deadline_ms) + 999) / 1000);
-    rc = check(
-        b, mosquitto_connect(b->client, host->name, host->port, KEEPALIVE_S),
-        err);
+    rc = check(b, mosquitto_connect(b->client, to, host->port, KEEPALIVE_S),
+               err);
     alarm(0);
     return rc;
 }
@@ -184,7 +190,7 @@ int broker_connect(const struct broker_target *t,
     b->client = mosquitto_new(id, true, b);
     rc = check(b, b->client != NULL ? configure(b, t) : MOSQ_ERR_NOMEM, err);
     if (rc == 0) {
-        rc = open_socket(b, host, deadline_ms, err);
+        rc = open_socket(b, t, host, deadline_ms, err);
     }
     if (rc == 0) {
         rc = await_acks(b, deadline_ms, err);

@@ -106,10 +106,13 @@ static natsStatus configure(natsOptions *o, const struct broker_target *t,
                             const struct broker_host *host,
                             uint64_t deadline_ms)
 {
-    char *address = broker_url_address(host);
-    char *url = mem_printf("nats://%s", address);
-    natsStatus status = natsOptions_SetURL(o, url);
+    char chosen[NI_MAXHOST], *address, *url;
+    natsStatus status;
 
+    broker_choose_address(host, deadline_ms, chosen);
+    address = broker_url_address(&(struct broker_host){chosen, host->port});
+    url = mem_printf("nats://%s", address);
+    status = natsOptions_SetURL(o, url);
     free(url);
     free(address);
     /* These fail only for invalid arguments. */

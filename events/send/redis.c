@@ -102,10 +102,14 @@ static int open_stream(struct broker *b, const struct broker_target *t,
                        const struct broker_host *host, uint64_t deadline_ms,
                        struct err *err)
 {
-    int ms = broker_left_ms(deadline_ms);
-    struct timeval left = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
+    char address[NI_MAXHOST];
+    int ms;
 
-    b->redis = redisConnectWithTimeout(host->name, host->port, left);
+    broker_choose_address(host, deadline_ms, address);
+    ms = broker_left_ms(deadline_ms);
+    b->redis = redisConnectWithTimeout(
+        address, host->port,
+        (struct timeval){.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000});
     CHECK(b->redis != NULL);
     if (b->redis->err != 0) {
         return err_set(err, ERR_UNAVAILABLE, "%s", b->redis->errstr);

@@ -494,6 +494,105 @@ static void a_slow_resolver_stops_only_calls_to_that_name(void **state)
     free(name);
 }
 
+static const char *addresses_of_name;
+
+static int resolve_to_list(const char *address, char **numeric, struct err *err)
+{
+    (void)address;
+    (void)err;
+    *numeric = mem_strdup(addresses_of_name);
+    return 0;
+}
+
+/* Starts a third server, for which every name has the addresses of @list. */
+static struct net *start_with_addresses(struct world *w, const char *list)
+{
+    struct net_options o = {.listen = "127.0.0.1:0",
+                            .server = 4,
+                            .tls = net_world_tls(&w->w, 4),
+                            .resolve = resolve_to_list};
+    struct net *n;
+
+    addresses_of_name = list;
+    assert_int_equal(net_open(&o, &n, NULL), 0);
+    net_start(n);
+    return n;
+}
+
+/* Returns a socket that drops attempts to connect, because @filler has filled
+ * its queue. */
+static int listen_silently(unsigned *port, int *filler)
+{
+    struct sockaddr_in a = {.sin_family = AF_INET,
+                            .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t len = sizeof a;
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    *filler = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&a, len), 0);
+    assert_int_equal(listen(fd, 0), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&a, &len), 0);
+    assert_int_equal(connect(*filler, (struct sockaddr *)&a, len), 0);
+    *port = ntohs(a.sin_port);
+    return fd;
+}
+
+static void one_call_tries_every_address_of_a_name(void **state)
+{
+    struct world *w = *state;
+    unsigned port;
+    int filler, silent = listen_silently(&port, &filler);
+    char *list = mem_printf("%s 127.0.0.1:%u %s", w->closed_port, port,
+                            net_address(w->two));
+    struct net *n = start_with_addresses(w, list);
+    struct net_call c = question(ECHO, "x", 1);
+
+    net_call_address(n, "two:1", &c);
+    assert_string_equal(c.err.text, "");
+    assert_int_equal(c.status, 0);
+    forget(&c);
+    net_close(n);
+    close(filler);
+    close(silent);
+    free(list);
+}
+
+static void a_failure_names_each_address_of_a_name(void **state)
+{
+    struct world *w = *state;
+    const char *other = held_address();
+    char *list = mem_printf("%s %s", w->closed_port, other);
+    char *reasons = mem_printf("%s: Connection refused; %s: Connection refused",
+                               w->closed_port, other);
+    struct net *n = start_with_addresses(w, list);
+    struct net_call c = question(ECHO, "x", 1);
+
+    assert_int_equal(net_call_address(n, "two:1", &c), ERR_UNAVAILABLE);
+    assert_string_equal(c.err.text, reasons);
+    net_close(n);
+    free(reasons);
+    free(list);
+}
+
+static void an_address_at_which_another_server_listens_is_passed_over(
+    void **state)
+{
+    struct world *w = *state;
+    char *list = mem_printf("%s %s", net_address(w->one), net_address(w->two));
+    struct net *n = start_with_addresses(w, list);
+    struct net_call c = question(ECHO, "x", 1);
+    int rc;
+
+    net_peer(n, 2, "two:1");
+    do {
+        rc = net_call_wait(n, 2, &c);
+        forget(&c);
+    } while (rc == ERR_UNAVAILABLE);
+    assert_int_equal(rc, 0);
+    net_close(n);
+    free(list);
+}
+
 static void the_names_of_this_machine_are_known(void **state)
 {
     struct world *w = *state;
@@ -685,6 +784,9 @@ int main(void)
         TEST(another_clusters_server_is_refused),
         TEST(a_removed_server_is_cut_off),
         TEST(a_slow_resolver_stops_only_calls_to_that_name),
+        TEST(one_call_tries_every_address_of_a_name),
+        TEST(a_failure_names_each_address_of_a_name),
+        TEST(an_address_at_which_another_server_listens_is_passed_over),
         TEST(the_names_of_this_machine_are_known),
         TEST(garbage_and_idle_strangers_do_not_disturb),
         TEST(too_much_at_once_is_refused),
