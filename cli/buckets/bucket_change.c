@@ -137,12 +137,12 @@ int bucket_wishes_check(const struct bucket *b, const struct bucket_wishes *w,
     }
     rc = answer_ask(b->client, "GET", "/-/master-keys", NULL, &a, err);
     key = answer_find(a.root, "keys?", "name", name);
-    /* Other stores take that path for an invalid bucket name. */
-    if (rc == ERR_DENIED || rc == ERR_BAD_INPUT) {
+    if (answer_is_out_of_reach(rc)) {
         if (w->kms_key[0] != '\0') {
             fprintf(stderr,
-                    "warning: you may not list the keys, so it is not "
-                    "checked that %s exists\n",
+                    "warning: %s, so it is not checked that %s exists\n",
+                    rc == ERR_NOT_FOUND ? "this address does not list the keys"
+                                        : "you may not list the keys",
                     name);
         }
         rc = 0;

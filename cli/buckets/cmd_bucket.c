@@ -114,9 +114,9 @@ static void print_bucket(const struct json_node *json)
 }
 
 /* A bucket's owner may read only the settings of S3, and an administrator
- * perhaps only the others. Other stores take the admin API's path for an
- * invalid bucket name. @stored is the admin API's answer, or is empty. A change
- * that was made (@changed) does not fail for want of the right to read it. */
+ * perhaps only the others. @stored is the admin API's answer, or is empty. A
+ * change that was made (@changed) does not fail for want of the right to read
+ * it. */
 static int show(const struct options *o, const struct bucket *b, bool changed,
                 struct answer *stored, struct err *err)
 {
@@ -130,7 +130,7 @@ static int show(const struct options *o, const struct bucket *b, bool changed,
     if (rc == 0) {
         result_members(&w, stored->root, NULL);
         bucket_settings_json(b, &w, NULL);
-    } else if (rc == ERR_DENIED || rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT) {
+    } else if (answer_is_out_of_reach(rc)) {
         json_write_text(&w, "bucket", b->name);
         /* MinIO answers for some settings of a bucket that it does not have. */
         rc = s3_client_head_bucket(b->client, b->name, err);

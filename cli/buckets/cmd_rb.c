@@ -13,6 +13,7 @@
 #include "cli/transfer/filter.h"
 #include "cli/transfer/objects.h"
 #include "cli/transfer/replication.h"
+#include "client/s3_trial.h"
 #include "policy/store_policy.h"
 
 #define THREADS 16     /* each version takes a request of its own */
@@ -179,9 +180,8 @@ static bool shows_no_versioning(const struct objects *b)
         p.object_count > 0 &&
         s3_client_head_object(b->client, b->bucket, p.objects[0].key, &info,
                               NULL) == 0) {
-        shows =
-            text_ieq(http_response_text(&info.response, "server"), "Godwit") &&
-            *http_response_text(&info.response, "x-amz-version-id") == '\0';
+        shows = s3_trial_offer(&info.response) == REMOTE_GODWIT &&
+                *http_response_text(&info.response, "x-amz-version-id") == '\0';
         s3_info_free(&info);
     }
     s3_page_free(&p);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/err.h"
 #include "base/json/json_write.h"
 #include "base/mem.h"
 #include "cli/frame/cli.h"
@@ -75,6 +76,11 @@ int answer_ask(struct s3_client *c, const char *method, const char *path,
                const char *const *pairs, struct answer *out, struct err *err)
 {
     return request(c, method, path, pairs, NULL, out, err);
+}
+
+bool answer_is_out_of_reach(int rc)
+{
+    return rc == ERR_DENIED || rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT;
 }
 
 int answer_post(struct s3_client *c, const char *path, const char *const *pairs,

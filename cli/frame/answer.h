@@ -46,6 +46,11 @@ int answer_ask(struct s3_client *c, const char *method, const char *path,
                const char *const *pairs, struct answer *out, struct err *err);
 int answer_post(struct s3_client *c, const char *path, const char *const *pairs,
                 const struct buf *body, struct answer *out, struct err *err);
+/* Returns true if the result @rc of a request says that this caller has no
+ * admin API here: the user lacks the right, the address serves only S3, or
+ * another store takes the path for an invalid bucket name. A command that needs
+ * only S3 then goes on without the answer. */
+bool answer_is_out_of_reach(int rc);
 /* The same on a connection of their own. */
 int cli_ask(const struct cli_options *o, const char *method, const char *path,
             const char *const *pairs, struct answer *out, struct err *err);

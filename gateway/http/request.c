@@ -54,6 +54,18 @@ const struct s3_operation *s3_operation(enum s3_op op)
     return &operations[op];
 }
 
+const char *request_host(const struct request *r)
+{
+    const char *host = request_header(r, "host");
+
+    return host != NULL ? host : "";
+}
+
+void request_put_origin(const struct request *r, struct buf *out)
+{
+    buf_printf(out, "%s://%s", r->is_https ? "https" : "http", request_host(r));
+}
+
 bool request_is_admin(const struct request *r)
 {
     return !r->by_host && text_starts(r->path, "/-/");

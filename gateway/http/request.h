@@ -266,6 +266,12 @@ static inline const char *request_header(const struct request *r,
 /* Is it for the gateway itself, below /-/? In the host of a bucket that is the
  * beginning of a key. */
 bool request_is_admin(const struct request *r);
+/* Returns the host and port that the client asked for, or "". */
+const char *request_host(const struct request *r);
+/* Appends "SCHEME://HOST", the address by which the client reached this server.
+ * Behind a trusted proxy, that is the proxy's. Every absolute address in an
+ * answer begins with it. */
+void request_put_origin(const struct request *r, struct buf *out);
 /* Why it cannot be one (a name is a token, a value has no control bytes); NULL
  * when it can. */
 const char *request_header_bad(const char *name, const char *value);

@@ -91,7 +91,6 @@ static void put_drives(struct json_writer *w, const char *name,
 static void put_server(struct minio_call *c, const struct status *s,
                        const struct json_node *server)
 {
-    const char *host = request_header(c->r, "host");
     uint64_t id = json_u64_or(server, "id", ANY_SERVER);
     bool is_this =
         server == NULL || id == json_u64_or(s->root, "cluster.server", 0);
@@ -99,7 +98,7 @@ static void put_server(struct minio_call *c, const struct status *s,
 
     json_write_object(w, NULL);
     json_write_text(w, "endpoint",
-                    json_text_or(server, "name", host != NULL ? host : ""));
+                    json_text_or(server, "name", request_host(c->r)));
     json_write_text(
         w, "state",
         is_this || json_is_true(server, "heard") ? "online" : "offline");

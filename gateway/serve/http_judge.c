@@ -284,16 +284,26 @@ static bool is_path_of(const struct s3_operation *o, const char *path)
 static bool route_admin(struct request *r)
 {
     const char *method = strcmp(r->method, "HEAD") == 0 ? "GET" : r->method;
-    bool serves_admin = http_serves_admin(r), known = false;
+    bool serves_admin = http_serves_admin(r), known = false, elsewhere = false;
 
     for (enum s3_op op = S3_OP_NONE; op < S3_OPS_COUNT; op++) {
         const struct s3_operation *o = s3_operation(op);
-        if (o->path != NULL && is_path_of(o, r->path) &&
-            (serves_admin ||
-             (o->flags & (ROUTE_ANY_ADDRESS | ROUTE_DEVICE)) != 0)) {
+        if (o->path == NULL || !is_path_of(o, r->path)) {
+            continue;
+        }
+        if (serves_admin ||
+            (o->flags & (ROUTE_ANY_ADDRESS | ROUTE_DEVICE)) != 0) {
             known = true;
             r->op = strcmp(method, o->method) == 0 ? op : r->op;
+        } else {
+            elsewhere = true;
         }
+    }
+    if (!known && elsewhere) { /* the address itself is not for everybody */
+        return reply_refuse(
+            r, S3_NotFound,
+            "This is the server's address for S3. It serves the admin API and "
+            "the console only at the address of its option --admin-listen");
     }
     return r->op != S3_OP_NONE ||
            reply_refuse(r, known ? S3_MethodNotAllowed : S3_NotFound, NULL);

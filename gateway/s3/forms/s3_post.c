@@ -274,14 +274,13 @@ bool s3_post_fields(struct request *r, struct s3_form *f,
 
 static char *location_of(const struct request *r)
 {
-    const char *host = request_header(r, "host");
     size_t len = strlen(r->bucket);
     bool in_path = strncmp(r->path, "/", 1) == 0 &&
                    strncmp(r->path + 1, r->bucket, len) == 0;
     struct buf b = {0};
 
-    buf_printf(&b, "%s://%s/", r->is_https ? "https" : "http",
-               host != NULL ? host : "");
+    request_put_origin(r, &b);
+    buf_str(&b, "/");
     if (in_path) {
         buf_printf(&b, "%s/", r->bucket);
     }

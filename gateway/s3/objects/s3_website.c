@@ -108,12 +108,10 @@ static bool rule_redirects(struct request *r, const struct s3_website *w,
 {
     const struct s3_website_rule *rule =
         s3_website_match(w, key, (unsigned)status);
-    const char *host = request_header(r, "host");
     struct buf location = {0};
 
     if (rule != NULL) {
-        s3_website_location(rule, host != NULL ? host : "", key, r->query,
-                            &location);
+        s3_website_location(rule, request_host(r), key, r->query, &location);
         redirect(r, rule->status, &location);
     }
     return rule != NULL;

@@ -406,17 +406,14 @@ static void reply_completed(struct request *r, uint64_t version,
                             const char *etag, enum digest_kind kind,
                             const char *value, const char *type)
 {
-    const char *host = request_header(r, "host");
-    const char *endpoint = r->gateway->endpoint;
-    bool tls = endpoint != NULL && text_starts(endpoint, "https:");
     struct buf location = {0};
     struct buf *b = reply_xml(r, 200, "CompleteMultipartUploadResult");
 
     s3_version_reply_made(r, version);
     s3_expiry_reply_stored(r, etag);
     dialect_reply_etag(r, etag);
-    buf_printf(&location, "%s://%s%s", tls ? "https" : "http",
-               host != NULL ? host : "", r->path);
+    request_put_origin(r, &location);
+    buf_str(&location, r->path);
     xml_text(b, "Location", (const char *)location.data);
     xml_text(b, "Bucket", r->bucket);
     xml_text(b, "Key", r->key);

@@ -13,7 +13,7 @@ import pytest
 
 from rig import ROOT
 from rig.nginx import nginx
-from rig.server import Server, run_godwit
+from rig.server import Server, free_port, run_godwit
 
 CLIENT = "192.0.2.7"
 
@@ -94,6 +94,42 @@ def test_nginx_as_the_manual_sets_it_up(behind, tmp):
         s3 = behind.client(endpoint=f"http://127.0.0.1:{port}")
         s3.put_object(Bucket="guarded", Key="a//b +", Body=b"1", Metadata={"a_b": "2"})
         assert s3.head_object(Bucket="guarded", Key="a//b +")["Metadata"] == {"a_b": "2"}
+
+
+@pytest.mark.parametrize("scheme", ["https", "http"])
+def test_an_upload_is_at_the_address_that_the_client_used(behind, scheme):
+    upload = behind.client().create_multipart_upload(Bucket="guarded", Key="video")["UploadId"]
+    etag = behind.client().upload_part(Bucket="guarded", Key="video", UploadId=upload, PartNumber=1, Body=b"1")["ETag"]
+    parts = f"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>"
+    reply = behind.raw().request("POST", "guarded", "video", query={"uploadId": upload}, body=parts.encode(),
+                                 headers=[("X-Forwarded-Proto", scheme)])
+    assert f"<Location>{scheme}://127.0.0.1:{behind.port}/guarded/video</Location>" in reply.body.decode()
+
+
+def test_a_command_knows_godwit_although_nginx_names_itself_as_the_server(behind, tmp):
+    s3 = behind.client()
+    s3.create_bucket(Bucket="scratch")
+    s3.put_object(Bucket="scratch", Key="a", Body=b"1")
+    policy = os.path.join(tmp, "policy.json")
+    with open(policy, "w") as file:  # without the right to ask whether the bucket has versions
+        json.dump({"Statement": [{"Effect": "Allow", "Resource": "arn:aws:s3:::scratch*", "Action": [
+            "s3:ListBucket", "s3:DeleteBucket", "s3:GetObject", "s3:DeleteObject"]}]}, file)
+    behind.cli("user", "add", "ci", "--access-key", "ci-key", "--secret-key", "ci-secret-key", "--policy", policy)
+    with nginx(tmp, behind) as port:
+        behind.cli("rb", "--force", "s3://scratch", "--endpoint", f"http://127.0.0.1:{port}",
+                   env={"AWS_ACCESS_KEY_ID": "ci-key", "AWS_SECRET_ACCESS_KEY": "ci-secret-key"})
+    assert "scratch" not in [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]
+
+
+def test_the_s3_address_serves_the_settings_of_s3_and_says_where_the_rest_is(make_server):
+    store = make_server("--admin-listen", f"127.0.0.1:{free_port()}")
+    store.cli("bucket", "add", "plain")
+    store.cli("bucket", "set", "plain", "--encryption", "on")
+    assert store.client().put_object(Bucket="plain", Key="a", Body=b"1")["ServerSideEncryption"] == "AES256"
+    assert "it is not checked that other exists" in store.cli("bucket", "add", "named", "--kms-key", "other").stderr.decode()
+    for command in ["status"], ["user", "ls"], ["bucket", "set", "plain", "--compression", "on"]:
+        done = store.cli(*command, check=False)
+        assert done.returncode != 0 and b"only at the address of its option --admin-listen" in done.stderr, command
 
 
 @pytest.mark.parametrize("flags", [(), ("--trusted-proxy", "10.1.0.0/16")])
