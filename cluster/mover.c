@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/threads/latch.h"
+#include "cluster/absence.h"
 #include "cluster/cluster_internal.h"
 #include "cluster/copiers.h"
 #include "cluster/pending.h"
@@ -30,6 +31,7 @@
 struct mover {
     struct cluster *c;
     struct plan_drives drives;
+    struct absence absence;
     struct map_plan plan;
     unsigned map;            /* of the layout, that the plan is for */
     uint32_t first;          /* its first group */
@@ -331,6 +333,8 @@ static bool round_of(struct mover *v)
     if (rc == 0 && v->c->policy.k > 0) {
         plan_drives_look(&v->drives, &r, v->c->drive_peers,
                          v->c->repair_after_ms, clock_mono_ms());
+        absence_keep(&v->absence, v->c->meta, &v->drives, v->c->repair_after_ms,
+                     clock_mono_ms());
         if (r.epoch == 0) {
             rc = make_first(v, &r, &err);
         } else if (cluster_objects_take(v->c) != NULL) {
@@ -352,6 +356,7 @@ static void stand_by(struct mover *v)
 {
     drop_plan(v);
     plan_drives_forget(&v->drives);
+    absence_forget(&v->absence);
     pthread_mutex_lock(&v->c->mutex);
     v->c->progress = (struct cluster_progress){0};
     pthread_mutex_unlock(&v->c->mutex);
@@ -380,6 +385,7 @@ void *cluster_mover_main(void *arg)
     }
     drop_plan(&v);
     plan_drives_free(&v.drives);
+    absence_forget(&v.absence);
     return NULL;
 }
 

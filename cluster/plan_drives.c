@@ -11,16 +11,37 @@
 #include "node/peers.h"
 #include "object/object_space.h"
 
-static uint64_t *silence_of(struct plan_drives *p, uint16_t drive)
+static struct plan_silence *silence_of(struct plan_drives *p, uint16_t drive)
 {
     if (drive >= p->silent_count) {
         size_t count = (size_t)drive + 1;
-        p->silent_ms = mem_realloc(p->silent_ms, count * sizeof *p->silent_ms);
-        memset(&p->silent_ms[p->silent_count], 0,
-               (count - p->silent_count) * sizeof *p->silent_ms);
+        p->silent = mem_realloc(p->silent, count * sizeof *p->silent);
+        memset(&p->silent[p->silent_count], 0,
+               (count - p->silent_count) * sizeof *p->silent);
         p->silent_count = count;
     }
-    return &p->silent_ms[drive];
+    return &p->silent[drive];
+}
+
+static bool is_silent(const struct plan_drives *p, uint16_t id)
+{
+    return id < p->silent_count && p->silent[id].since_ms != 0;
+}
+
+uint64_t plan_drives_absent_ms(const struct plan_drives *p, uint16_t id,
+                               uint64_t now_ms)
+{
+    if (!is_silent(p, id)) {
+        return 0;
+    }
+    return p->silent[id].before_ms + (now_ms - p->silent[id].since_ms);
+}
+
+void plan_drives_was_absent(struct plan_drives *p, uint16_t id, uint64_t ms)
+{
+    if (is_silent(p, id)) {
+        p->silent[id].before_ms = ms;
+    }
 }
 
 static bool is_removed(const struct meta_drive *d)
@@ -34,7 +55,7 @@ static struct map_drive judge(struct plan_drives *p, const struct meta_drive *d,
                               uint64_t now_ms)
 {
     enum peer_state state = peers != NULL ? peers_state(peers, d->id) : PEER_UP;
-    uint64_t *silent = silence_of(p, d->id);
+    struct plan_silence *silent = silence_of(p, d->id);
     struct map_drive out = {.id = d->id,
                             .node = (uint16_t)d->server,
                             .zone = d->zone_id,
@@ -44,11 +65,12 @@ static struct map_drive judge(struct plan_drives *p, const struct meta_drive *d,
 
     object_space_measure(peers, &out);
     if (state == PEER_UP || state == PEER_FULL) {
-        *silent = 0;
-    } else if (*silent == 0) {
-        *silent = now_ms;
+        *silent = (struct plan_silence){0};
+    } else if (silent->since_ms == 0) {
+        silent->since_ms = now_ms;
     }
-    if (*silent != 0 && now_ms - *silent >= grace_ms) {
+    if (is_silent(p, d->id) &&
+        plan_drives_absent_ms(p, d->id, now_ms) >= grace_ms) {
         out.state = MAP_DRIVE_GONE;
     } else if (d->state == META_DRIVE_DRAINING ||
                d->server_state == META_SERVER_DRAINING) {
@@ -109,14 +131,14 @@ void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
 void plan_drives_forget(struct plan_drives *p)
 {
     if (p->silent_count > 0) {
-        memset(p->silent_ms, 0, p->silent_count * sizeof *p->silent_ms);
+        memset(p->silent, 0, p->silent_count * sizeof *p->silent);
     }
 }
 
 void plan_drives_free(struct plan_drives *p)
 {
     free(p->list);
-    free(p->silent_ms);
+    free(p->silent);
     *p = (struct plan_drives){0};
 }
 

@@ -20,18 +20,29 @@ struct buf;
 struct map_list;
 struct peers;
 
+struct plan_silence {
+    uint64_t since_ms;  /* 0: the drive answers */
+    uint64_t before_ms; /* how long it had been absent by then */
+};
+
 struct plan_drives {
     struct map_drive *list;
     size_t count;
-    bool changed;        /* more than numbers of bytes, since the last look */
-    bool upset;          /* more than which drives take shards just now */
-    uint64_t *silent_ms; /* [drive id] since when; 0: it answers */
+    bool changed; /* more than numbers of bytes, since the last look */
+    bool upset;   /* more than which drives take shards just now */
+    struct plan_silence *silent; /* by the drive's id */
     size_t silent_count;
 };
 
 /* @peers may be NULL: then all answer. */
 void plan_drives_look(struct plan_drives *p, const struct meta_registry *r,
                       struct peers *peers, uint64_t grace_ms, uint64_t now_ms);
+/* Returns how long the drive @id has been absent, or 0. */
+uint64_t plan_drives_absent_ms(const struct plan_drives *p, uint16_t id,
+                               uint64_t now_ms);
+/* Adds the @ms for which an earlier planner saw the drive @id absent, unless it
+ * answered at the last look. The next look counts them. */
+void plan_drives_was_absent(struct plan_drives *p, uint16_t id, uint64_t ms);
 /* Nobody has looked for a while: times of silence begin anew. */
 void plan_drives_forget(struct plan_drives *p);
 void plan_drives_free(struct plan_drives *p);

@@ -450,6 +450,8 @@ static bool look_again(struct store *store, struct layout_mover *v)
 {
     follow_removals(store);
     look(store, &v->drives, store->options->repair_after_ms);
+    absence_keep(&v->absence, store->meta, &v->drives,
+                 store->options->repair_after_ms, clock_mono_ms());
     v->done_epoch = v->drives.changed ? 0 : v->done_epoch;
     return v->drives.upset;
 }
@@ -574,4 +576,10 @@ bool layout_move(struct store *store, struct layout_mover *v,
     map_list_free(&maps);
     buf_free(&layout);
     return m.made > 0;
+}
+
+void layout_mover_free(struct layout_mover *v)
+{
+    plan_drives_free(&v->drives);
+    absence_forget(&v->absence);
 }

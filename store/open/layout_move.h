@@ -19,6 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster/absence.h"
 #include "cluster/operate.h"
 #include "cluster/plan_drives.h"
 
@@ -26,11 +27,13 @@ struct err;
 struct map_list;
 struct store;
 
-/* It starts zeroed. Free @drives with plan_drives_free. */
+/* It starts zeroed. */
 struct layout_mover {
     struct plan_drives drives;
+    struct absence absence;
     uint32_t done_epoch;
 };
+void layout_mover_free(struct layout_mover *v);
 
 /* Like cluster_drain, for a drive of a single server. */
 int layout_drain_drive(struct store *store, uint16_t id, bool on,

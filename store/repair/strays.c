@@ -247,7 +247,7 @@ static uint64_t strays_round(void *state)
 
 static void strays_close(void *state)
 {
-    plan_drives_free(&((struct strays *)state)->mover.drives);
+    layout_mover_free(&((struct strays *)state)->mover);
 }
 
 const struct job_kind strays_job = {

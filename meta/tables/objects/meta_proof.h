@@ -13,6 +13,9 @@ struct buf;
 struct err;
 struct meta;
 
+/* The kind whose state is no walk's, but that of cluster/absence.h. */
+#define META_STATE_ABSENCE UINT8_MAX
+
 /* Returns true once all servers can apply the command. */
 bool meta_proof_is_supported(struct meta *m);
 

@@ -1,6 +1,9 @@
 """A single server rebuilds a lost drive on spare ones, and removes it. P3."""
+import contextlib
 import os
 import shutil
+import sqlite3
+import struct
 
 import pytest
 
@@ -45,6 +48,29 @@ def test_a_lost_drive_is_rebuilt_on_a_spare_one_and_gets_its_share_again(make):
     os.unlink(s.drive(6))
     os.mkdir(s.drive(6))
     eventually(lambda: column(s, "shards")[6] > 0, timeout=60, what="a share for the new disk")
+    assert_has(s, bodies)
+
+
+def recorded_absence(s):
+    """Returns the milliseconds of each absent drive (cluster/absence.h)."""
+    with contextlib.closing(sqlite3.connect(f"file:{s.data}/meta/catalogue.db?mode=ro", uri=True)) as db:
+        row = db.execute("SELECT state FROM proof WHERE kind = 255").fetchone()
+    return dict(struct.iter_unpack("<HQ", row[0][1:])) if row else {}
+
+
+def test_a_drive_s_absence_adds_up_over_restarts_until_it_answers(make):
+    s, bodies = make(7, "3s")
+    lose(s, 6)
+
+    before = eventually(lambda: recorded_absence(s).get(6))
+    s.restart()
+    seen = []
+    eventually(lambda: seen.append(recorded_absence(s).get(6, 0)) or seen[-1] == 3000)
+    assert min(seen) >= before
+    eventually(lambda: column(s, "shards") == [12] * 6 + [0], timeout=60, what="the rebuild")
+    os.unlink(s.drive(6))
+    os.mkdir(s.drive(6))
+    eventually(lambda: recorded_absence(s) == {}, timeout=60)
     assert_has(s, bodies)
 
 
