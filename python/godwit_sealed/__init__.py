@@ -4,10 +4,10 @@
 objects of a store; its class is `godwit_sealed.filesystem.SealedFileSystem`.
 """
 from .errors import (DamagedError, DownloadError, IdentityError, NamesWarning, NotSealedError,
-                     SealError, UnsupportedError, WrongKeyError)
+                     OptionWarning, SealError, UnsupportedError, WrongKeyError)
 from .identity import Identity
 from .reader import PlainFile, open_sealed
 
 __all__ = ["DamagedError", "DownloadError", "Identity", "IdentityError", "NamesWarning",
-           "NotSealedError", "PlainFile", "SealError", "UnsupportedError", "WrongKeyError",
-           "open_sealed"]
+           "NotSealedError", "OptionWarning", "PlainFile", "SealError", "UnsupportedError",
+           "WrongKeyError", "open_sealed"]

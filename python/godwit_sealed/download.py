@@ -1,22 +1,27 @@
 """Writes plain files, each of which appears only once it is complete and authentic."""
 import os
 import stat
-import sys
 import tempfile
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import BinaryIO
+from typing import Any, BinaryIO
 
-from . import local_names
-from .errors import DownloadError, SealError
+from .errors import DownloadError
 from .identity import FilePath
 from .reader import PlainFile
 
 
-def copy(plain: PlainFile, output: BinaryIO) -> None:
+def copy(plain: PlainFile, output: BinaryIO, progress: Any = None) -> None:
+    """`progress` is one of fsspec's callbacks. It learns a compressed file's size only at the end."""
+    if progress is not None:
+        progress.set_size(None if plain.compressed else plain.size)
     while data := plain.read1():
         output.write(data)
+        if progress is not None:
+            progress.relative_update(len(data))
+    if progress is not None and plain.compressed:
+        progress.set_size(plain.size)
 
 
 class Writer:
@@ -46,7 +51,7 @@ class Writer:
         if reason is not None:
             raise DownloadError(f"{str(target)!r} is not replaced, because {reason}")
 
-    def write(self, open_plain: Callable[[], PlainFile], target: Path) -> None:
+    def write(self, open_plain: Callable[[], PlainFile], target: Path, progress: Any = None) -> None:
         """Only its owner may read the new file."""
         self._check_target(target)
         with open_plain() as plain:
@@ -54,7 +59,7 @@ class Writer:
             descriptor, temporary = tempfile.mkstemp(".godwit-part", ".", target.parent)
             try:
                 with open(descriptor, "wb") as output:
-                    copy(plain, output)
+                    copy(plain, output, progress)
                     output.flush()
                     os.fsync(descriptor)
                 self._check_target(target)
@@ -65,23 +70,3 @@ class Writer:
                 raise
         # A disk may equate further names, as Windows does with its short ones.
         self._keep(target.lstat(), "another object of this download was written to it")
-
-    def write_all(self, files: Sequence[tuple[str, Callable[[], PlainFile]]], folder: FilePath) -> list[str]:
-        """Writes each file under its relative name, and returns a line for each that was refused.
-
-        An error of the store or of the disk ends the download.
-        """
-        root = Path(folder).resolve()
-        faults = local_names.faults([name for name, _ in files], sys.platform)
-        failures = []
-        for name, open_plain in files:
-            try:
-                if name in faults:
-                    raise DownloadError(f"{name!r}: {faults[name]}")
-                target = root.joinpath(*name.split("/"))
-                if not target.parent.resolve().is_relative_to(root):
-                    raise DownloadError(f"{name!r}: a link leads out of the folder")
-                self.write(open_plain, target)
-            except SealError as error:
-                failures.append(str(error))
-        return failures

@@ -1,6 +1,7 @@
-"""The package's errors. None is an OSError, which many callers take to mean a missing file."""
+"""The package's errors. Bad data is never an OSError, which many callers take to mean a missing file."""
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Any
 
 
 class SealError(Exception):
@@ -34,8 +35,32 @@ class DownloadError(SealError):
         return "\n".join(self.args)
 
 
+class _CausedDownloadError(DownloadError):
+    kind: type[Exception]
+    errno: int | None
+
+    def __init__(self) -> None:  # With this, OSError leaves the arguments alone.
+        super().__init__()
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return download_error, (self.kind, self.errno, *self.args)
+
+
+def download_error(kind: type[Exception], errno: int | None, *lines: str) -> DownloadError:
+    """The result is also a `kind`, so that `except PermissionError` catches a denied download."""
+    if issubclass(kind, DownloadError):
+        return DownloadError(*lines)
+    error: _CausedDownloadError = type("DownloadError", (_CausedDownloadError, kind), {"kind": kind})()
+    error.args, error.errno = lines, errno
+    return error
+
+
 class NamesWarning(UserWarning):
     """A listing may be incomplete, because of names that are sealed with another key."""
+
+
+class OptionWarning(UserWarning):
+    """An option was given that has no effect here."""
 
 
 @contextmanager

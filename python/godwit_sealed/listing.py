@@ -25,7 +25,7 @@ class Listing:
 
     def warn_of_sealed(self, bucket: str, keys: Iterable[str]) -> None:
         """Without a names key, sealed names would pass for plain ones."""
-        if self._names is None and any(looks_sealed(key.partition("/")[0]) for key in islice(keys, _SAMPLE_NAMES)):
+        if self._names is None and any(looks_sealed(key.partition("/")[0]) for key in keys):
             warnings.warn(f"{bucket}: some names look sealed; to find them, pass names=, "
                           "or --names to the command", NamesWarning)
 
@@ -35,7 +35,7 @@ class Listing:
                if (name := entry.key.rstrip("/")))  # An empty name opens with every key.
         try:
             if self._names is None:
-                self.warn_of_sealed(bucket, top)
+                self.warn_of_sealed(bucket, islice(top, _SAMPLE_NAMES))
                 return
             name = ""
             for name in top:
@@ -47,18 +47,19 @@ class Listing:
             raise WrongKeyError(f"{bucket}: the names key opens none of its names. Either they are not "
                                 "sealed, or they have another key; resealing does not change it")
 
-    def not_found(self, bucket: str, key: str) -> FileNotFoundError:
+    def not_found(self, bucket: str, key: str, version_id: str | None) -> FileNotFoundError:
         self.check_names_key(bucket)
-        return FileNotFoundError(errno.ENOENT, "there is no such object or folder", f"{bucket}/{key}")
+        what = f"no version {version_id} of this object" if version_id else "no such object or folder"
+        return FileNotFoundError(errno.ENOENT, f"there is {what}", f"{bucket}/{key}")
 
-    def head(self, bucket: str, key: str) -> Entry | None:
+    def head(self, bucket: str, key: str, version_id: str | None) -> Entry | None:
         try:
-            return self._store.head(bucket, self.stored_key(key))._replace(key=key) if key else None
+            return self._store.head(bucket, self.stored_key(key), version_id)._replace(key=key) if key else None
         except FileNotFoundError:
             return None
         except PermissionError:
             # The user of one folder has no right to an object that is named like that folder.
-            if self.is_folder(bucket, key):
+            if not version_id and self.is_folder(bucket, key):
                 return None
             raise
 

@@ -4,20 +4,25 @@ from __future__ import annotations
 import io
 import operator
 import os
+import threading
 from collections.abc import Sequence
 from typing import BinaryIO
 
 from .errors import SealError, about
 from .identity import FilePath, Identities, Identity, load_identities
 from .source import FileSource, Source
-from .text import END, Piece, open_text
+from .text import END, CompressedText, Piece, open_text
 
 
 class PlainFile(io.BufferedIOBase):
-    """A binary file that can only be read, by one thread at a time. It owns its source.
+    """A binary file that can only be read. It owns its source.
 
     Every byte that it returns is authentic. It reports its end or its size only after it has
     authenticated the last chunk. A read that fails returns nothing, and keeps the position.
+
+    Threads share the position, and their calls take turns. But DuckDB's threads each seek and then
+    read, without a lock around the pair. So a read begins where its own thread has just sought,
+    unless a thread has since read on from the shared position, as one does that takes the file over.
     """
 
     mode = "rb"
@@ -28,6 +33,9 @@ class PlainFile(io.BufferedIOBase):
         self._source, self._label = source, label
         self._position, self._piece = 0, Piece(0, b"", False)
         self._size: int | None = None
+        self._lock = threading.RLock()
+        self._thread = threading.local()  # Its `sought` has a position, and the `_reads_on` of that time.
+        self._reads_on = 0
         try:
             with about(label):
                 self._text = open_text(source, identities, allow_unsealed)
@@ -35,14 +43,17 @@ class PlainFile(io.BufferedIOBase):
             self.close()
             raise
 
+    def _fetch_piece(self, position: int, until: int) -> Piece:
+        try:
+            return self._text.piece(position, until)
+        except SealError:
+            with about(self._label):  # Entering this for every chunk would cost time.
+                raise
+
     def _piece_at(self, position: int, until: int) -> Piece:
         self._check_open()
         if not self._piece.answers(position):
-            try:
-                self._piece = self._text.piece(position, until)
-            except SealError:
-                with about(self._label):  # Entering this for every chunk would cost time.
-                    raise
+            self._piece = self._fetch_piece(position, until)
             if self._piece.last:
                 self._size = self._piece.end
         return self._piece
@@ -63,63 +74,90 @@ class PlainFile(io.BufferedIOBase):
         self._position += len(data)
         return data
 
-    def _end_of(self, size: int | None) -> int:
+    def _resume(self) -> None:
+        """Moves to where this thread's call begins."""
+        position, reads_on = self._thread.__dict__.pop("sought", (0, None))
+        if reads_on == self._reads_on:
+            self._position = position
+        else:
+            self._reads_on += 1
+
+    def _begin_read(self, size: int | None) -> tuple[int, int]:
+        """Returns the start and the end of a read."""
         self._check_open()
-        return END if size is None or size < 0 else min(END, self._position + operator.index(size))
+        length = END if size is None or size < 0 else operator.index(size)
+        self._resume()
+        return self._position, min(END, self._position + length)
+
+    @property
+    def compressed(self) -> bool:
+        return isinstance(self._text, CompressedText)
 
     @property
     def size(self) -> int:
         """The plain size. To learn it, a compressed file is read to its end."""
-        if self._size is None:
-            self._check_seekable()
-            return self._piece_at(END, END).end
-        return self._size
+        with self._lock:
+            if self._size is None:
+                self._check_seekable()
+                return self._piece_at(END, END).end
+            return self._size
 
     def read(self, size: int | None = -1, /) -> bytes:
-        start, end, parts = self._position, self._end_of(size), []
-        try:
-            while self._position < end and (part := self._take(end, end)):
-                parts.append(part)
-        except BaseException:
-            self._position = start
-            raise
+        with self._lock:
+            (start, end), parts = self._begin_read(size), []
+            try:
+                while self._position < end and (part := self._take(end, end)):
+                    parts.append(part)
+            except BaseException:
+                self._position = start
+                raise
         return b"".join(parts)
 
     def read1(self, size: int = -1, /) -> bytes:
         """Without a size, this assumes that the caller will read on to the end."""
-        end = self._end_of(size)
-        return self._take(end, end) if self._position < end else b""
+        with self._lock:
+            start, end = self._begin_read(size)
+            return self._take(end, end) if start < end else b""
 
     def readline(self, size: int | None = -1, /) -> bytes:
-        start, end, parts = self._position, self._end_of(size), []
-        try:
-            while self._position < end:
-                piece = self._piece_at(self._position, 0)
-                newline = piece.data.find(b"\n", self._position - piece.start)
-                if newline >= 0:
-                    end = min(end, piece.start + newline + 1)
-                elif piece.last:
-                    end = min(end, piece.end)
-                parts.append(self._take(end, 0))
-        except BaseException:
-            self._position = start
-            raise
+        with self._lock:
+            (start, end), parts = self._begin_read(size), []
+            try:
+                while self._position < end:
+                    piece = self._piece_at(self._position, 0)
+                    newline = piece.data.find(b"\n", self._position - piece.start)
+                    if newline >= 0:
+                        end = min(end, piece.start + newline + 1)
+                    elif piece.last:
+                        end = min(end, piece.end)
+                    parts.append(self._take(end, 0))
+            except BaseException:
+                self._position = start
+                raise
         return b"".join(parts)
 
     def seek(self, offset: int, whence: int = io.SEEK_SET, /) -> int:
-        self._check_seekable()
         if whence not in (io.SEEK_SET, io.SEEK_CUR, io.SEEK_END):
             raise ValueError(f"whence: {whence} is not 0, 1 or 2")
-        origin = self.size if whence == io.SEEK_END else self._position if whence == io.SEEK_CUR else 0
-        position = origin + operator.index(offset)
-        if not 0 <= position < END:
-            raise ValueError(f"{self._label}: there is no position {position}")
-        self._position = position
-        return position
+        with self._lock:
+            self._check_seekable()
+            if whence == io.SEEK_CUR:
+                self._resume()
+            origin = self.size if whence == io.SEEK_END else self._position if whence == io.SEEK_CUR else 0
+            position = origin + operator.index(offset)
+            if not 0 <= position < END:
+                raise ValueError(f"{self._label}: there is no position {position}")
+            self._position = position
+            asks_size = (offset, whence) == (0, io.SEEK_END)  # No read belongs to such a seek.
+            self._thread.sought = position, None if asks_size else self._reads_on
+            return position
 
     def tell(self) -> int:
-        self._check_open()
-        return self._position
+        """Returns the shared position, from which this thread then reads on."""
+        with self._lock:
+            self._check_open()
+            self._thread.__dict__.pop("sought", None)
+            return self._position
 
     def readable(self) -> bool:
         return True
@@ -128,9 +166,10 @@ class PlainFile(io.BufferedIOBase):
         return self._source.size is not None
 
     def close(self) -> None:
-        if not self.closed:
-            super().close()
-            self._source.close()
+        with self._lock:
+            if not self.closed:
+                super().close()
+                self._source.close()
 
 
 def open_sealed(file: FilePath | BinaryIO, identity: Identities, *,

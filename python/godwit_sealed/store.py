@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from botocore.exceptions import BotoCoreError
+from botocore.exceptions import BotoCoreError, ConnectTimeoutError, EndpointConnectionError
 from fsspec.asyn import sync
 from s3fs import S3FileSystem
 from s3fs.core import S3_RETRYABLE_ERRORS
@@ -16,7 +16,8 @@ from s3fs.core import S3_RETRYABLE_ERRORS
 from .source import BLOCK_BYTES_MAX, Source
 
 _AHEAD_BYTES_MAX = 256 << 20  # what a request asks for beyond the read that causes it
-_BROKEN = (*S3_RETRYABLE_ERRORS, BotoCoreError, OSError)
+BROKEN: tuple[type[Exception], ...] = (*S3_RETRYABLE_ERRORS, BotoCoreError, OSError)
+UNREACHABLE = EndpointConnectionError, ConnectTimeoutError
 
 
 class Entry(NamedTuple):
@@ -26,6 +27,7 @@ class Entry(NamedTuple):
     stored_size: int = 0
     modified: datetime | None = None
     etag: str | None = None
+    version_id: str | None = None
 
     @property
     def is_folder(self) -> bool:
@@ -36,6 +38,16 @@ def _error_code(error: OSError) -> str | None:
     """s3fs keeps the store's answer as the cause of its error."""
     code: str | None = (getattr(error.__cause__, "response", None) or {}).get("Error", {}).get("Code")
     return code
+
+
+def _naming(bucket: str, key: str, version_id: str | None) -> dict[str, str]:
+    return {"Bucket": bucket, "Key": key} | ({"VersionId": version_id} if version_id else {})
+
+
+def _check_version(answer: Any, version_id: str | None, label: str) -> None:
+    """A store without versions may ignore the parameter, and answer with its only object."""
+    if version_id and answer.get("VersionId", "null") != version_id:
+        raise OSError(errno.EIO, f"the store did not answer with the version {version_id}", label)
 
 
 class Store:
@@ -53,9 +65,11 @@ class Store:
     def buckets(self) -> list[str]:
         return [bucket["Name"] for bucket in self._s3.call_s3("list_buckets")["Buckets"]]
 
-    def head(self, bucket: str, key: str) -> Entry:
-        answer = self.call("head_object", Bucket=bucket, Key=key)
-        return Entry(key, answer["ContentLength"], answer.get("LastModified"), answer.get("ETag"))
+    def head(self, bucket: str, key: str, version_id: str | None) -> Entry:
+        answer = self.call("head_object", **_naming(bucket, key, version_id))
+        _check_version(answer, version_id, f"{bucket}/{key}")
+        return Entry(key, answer["ContentLength"], answer.get("LastModified"), answer.get("ETag"),
+                     answer.get("VersionId"))
 
     def entries(self, bucket: str, prefix: str, recursive: bool) -> Iterator[Entry]:
         parameters = {"Bucket": bucket, "Prefix": prefix} | ({} if recursive else {"Delimiter": "/"})
@@ -73,13 +87,16 @@ class Store:
 class ObjectSource(Source):
     """One version of an object, of which `head_bytes` are fetched at once.
 
+    That is the newest version, unless `version_id` names one. If `etag` is given, it must match.
+
     After a seek, a request asks only for what the read needs. While reads follow each other, a
     request also asks for as much as has been read in a row. Its answer is taken in blocks.
     """
 
-    def __init__(self, store: Store, bucket: str, key: str, label: str, head_bytes: int) -> None:
-        self._store, self._label = store, label
-        self._parameters = {"Bucket": bucket, "Key": key}
+    def __init__(self, store: Store, bucket: str, key: str, label: str, head_bytes: int,
+                 version_id: str | None, etag: str | None) -> None:
+        self._store, self._label, self.version_id, self.etag = store, label, version_id, etag
+        self._parameters = _naming(bucket, key, version_id) | ({"IfMatch": etag} if etag else {})
         self._body: Any = None  # the open answer, with the bytes from _position to _end
         self._position = self._end = self._run_start = 0
         try:
@@ -90,7 +107,7 @@ class ObjectSource(Source):
             self.size = 0  # An empty object has no first byte.
             return
         if etag := answer.get("ETag"):
-            self._parameters["IfMatch"] = etag
+            self._parameters["IfMatch"] = self.etag = etag
         self._run_start = self._end
 
     def _request(self, start: int, end: int) -> Any:
@@ -105,9 +122,13 @@ class ObjectSource(Source):
         # HTTP allows a server to answer with the whole object.
         span = re.fullmatch(r"bytes (\d+)-\d+/(\d+)", answer.get("ContentRange", ""))
         first, size = (int(span[1]), int(span[2])) if span else (0, length)
-        if first != start or self.size not in (None, size):
+        try:
+            _check_version(answer, self.version_id, self._label)
+            if first != start or self.size not in (None, size):
+                raise OSError(errno.EIO, f"the store did not send the range from byte {start}", self._label)
+        except OSError:
             self.close()
-            raise OSError(errno.EIO, f"the store did not send the range from byte {start}", self._label)
+            raise
         self.size, self._position, self._end = size, start, start + length
         return answer
 
@@ -118,7 +139,7 @@ class ObjectSource(Source):
             while length > 0 and (part := await self._body.read(length)):
                 parts.append(part)
                 length -= len(part)
-        except _BROKEN:
+        except BROKEN:
             if not parts:
                 raise
         return b"".join(parts)
@@ -142,7 +163,7 @@ class ObjectSource(Source):
             try:
                 if data := self._take():
                     return data
-            except _BROKEN:
+            except BROKEN:
                 pass  # A store hangs up on a reader that pauses. The next request resumes there.
         assert self.size is not None
         ahead = min(offset - self._run_start, _AHEAD_BYTES_MAX)
@@ -150,7 +171,7 @@ class ObjectSource(Source):
         try:
             if data := self._take():
                 return data
-        except _BROKEN as error:
+        except BROKEN as error:
             raise OSError(errno.EIO, f"the answer broke off at byte {offset}: {error}", self._label) from error
         raise OSError(errno.EIO, f"the answer ended at byte {offset}", self._label)
 
