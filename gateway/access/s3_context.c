@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mem.h"
 #include "gateway/access/s3_effect.h"
+#include "gateway/access/untrusted_proxy.h"
 #include "gateway/http/request.h"
 #include "store/documents/minio_replica.h"
 #include "store/documents/replica_name.h"
@@ -159,6 +160,9 @@ static struct decision judge_in_context(const struct request *r,
     c.keys.count = c.text_count = 0;
     c.asks = asks;
     add_request(&c, r);
+    if ((asks & action_key_bit(KEY_SOURCE_IP)) != 0) {
+        untrusted_proxy_note(r);
+    }
     if (r->existing != NULL && access_needs_tags(q)) {
         s3_values_tags(&existing, KEY_EXISTING_TAG, KEY_UNKNOWN, r->existing);
     }

@@ -164,10 +164,11 @@ struct request {
     uint8_t signing_key[32];
     uint64_t content_length; /* of the HTTP body; 0 when there is none */
     bool has_length;
-    bool is_https;       /* the client used TLS, to us or to a trusted proxy */
-    bool is_private;     /* nobody between can read it: TLS, or loopback */
-    bool chunked;        /* Transfer-Encoding: chunked */
-    struct buf document; /* of XML operations */
+    bool is_https; /* the client used TLS, to us or to a trusted proxy */
+    bool by_trusted_proxy;    /* it came from an address of --trusted-proxy */
+    bool is_private;          /* nobody between can read it: TLS, or loopback */
+    bool chunked;             /* Transfer-Encoding: chunked */
+    struct buf document;      /* of XML operations */
     struct s3_upload *upload; /* of OBJECT operations */
 
     /* replied */

@@ -99,6 +99,7 @@ bool http_judge_forwarded(struct request *r)
     if (proxies->count == 0 || !is_trusted(proxies, r->peer)) {
         return true;
     }
+    r->by_trusted_proxy = true;
     if (!take_address(r, proxies)) {
         return reply_refuse(
             r, S3_BadRequest,

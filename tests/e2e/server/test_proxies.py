@@ -14,6 +14,7 @@ import pytest
 from rig import ROOT
 from rig.nginx import nginx
 from rig.server import Server, free_port, run_godwit
+from rig.util import eventually
 
 CLIENT = "192.0.2.7"
 
@@ -139,6 +140,30 @@ def test_nobody_else_is_believed(make_server, flags):
     assert get(store, "near", "X-Forwarded-For", CLIENT) == 403
     assert get(store, "near", "X-Forwarded-For", "unknown") == 403
     assert get(store, "secure", "X-Forwarded-Proto", "https") == 403
+
+
+def advice_on_proxies(store):
+    done = store.cli("status", "--json")  # advice leaves the exit code 0
+    return [finding for finding in json.loads(done.stdout)["findings"] if "proxy-untrusted" in finding.values()]
+
+
+@pytest.mark.parametrize("header", ["X-Forwarded-For", "X-Real-IP", "Forwarded"])
+def test_a_policy_that_tests_an_untrusted_proxys_address_is_pointed_out(make_server, header):
+    store = make_server("--trusted-proxy", "10.1.0.0/16")
+    store.client().create_bucket(Bucket="guarded")
+    get(store, "near", header, CLIENT)  # no policy cares
+    guarded(store)
+    get(store, "near", "X-Other", CLIENT)  # no proxy is there
+    assert advice_on_proxies(store) == [] and "proxy-untrusted" not in store.log()
+    get(store, "near", header, CLIENT)
+    [advice] = eventually(lambda: advice_on_proxies(store))
+    assert advice["severity"] == "advice" and f"from 127.0.0.1 with the header {header.lower()}" in json.dumps(advice)
+    eventually(lambda: "--trusted-proxy" in store.log())
+
+
+def test_a_trusted_proxy_needs_no_advice(behind):
+    assert get(behind, "near", "X-Forwarded-For", CLIENT) == 200
+    assert advice_on_proxies(behind) == [] and "proxy-untrusted" not in behind.log()
 
 
 def test_a_proxy_is_named_by_its_address(tmp):
