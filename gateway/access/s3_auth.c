@@ -456,12 +456,13 @@ static bool authenticate_v2(struct request *r, struct sigv4_request *s)
 
 static struct sigv4_request signed_part(const struct request *r)
 {
-    return (struct sigv4_request){.method = r->method,
-                                  .path = r->path,
-                                  .query = r->query,
-                                  .headers = r->headers,
-                                  .header_count = r->header_count,
-                                  .regionless = r->op == S3_OP_MinioAdmin};
+    return (struct sigv4_request){
+        .method = r->method,
+        .path = r->path,
+        .query = r->query,
+        .headers = r->headers,
+        .header_count = r->header_count,
+        .regionless = r->op == S3_OP_MinioAdmin || s3_is_region(r->store, "")};
 }
 
 /* MinIO ignores an upload's ACL, so web pages send one that the link does not
@@ -702,7 +703,7 @@ static bool parse_credential(struct request *r, const char *text)
         while (p > text && (i == 0 || p[-1] != '/')) {
             p--;
         }
-        if (p == end || (size_t)(end - p) >= room[i]) {
+        if ((p == end && to[i] != a->region) || (size_t)(end - p) >= room[i]) {
             return false;
         }
         memcpy(to[i], p, (size_t)(end - p));

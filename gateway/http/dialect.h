@@ -35,6 +35,19 @@ static inline bool dialect_is_mc(const struct request *r)
     return names_have(STRINGS("mc", "mcli", "minio-client", "minio-mc"), name);
 }
 
+/* Returns true for MinIO's Java SDK up to release 8.5. It discards the answer
+ * to CompleteMultipartUpload, with its ETag, if that has a checksum. */
+static inline bool dialect_is_old_minio_java(const struct request *r)
+{
+    const char *agent = request_header(r, "user-agent");
+    const char *library = agent != NULL ? strstr(agent, " minio-java/") : NULL;
+    unsigned major, minor;
+
+    return library != NULL &&
+           sscanf(library, " minio-java/%4u.%4u", &major, &minor) == 2 &&
+           (major < 8 || (major == 8 && minor <= 5));
+}
+
 /* Returns true if the version id @text stands for none. AWS refuses an empty
  * one. */
 static inline bool dialect_omits_version(const struct request *r,

@@ -418,7 +418,7 @@ static void reply_completed(struct request *r, uint64_t version,
     xml_text(b, "Bucket", r->bucket);
     xml_text(b, "Key", r->key);
     xml_etag(b, "ETag", etag);
-    if (value != NULL) {
+    if (value != NULL && !dialect_is_old_minio_java(r)) {
         xml_checksum(b, kind, value);
         if (type != NULL) {
             xml_text(b, "ChecksumType", type);
