@@ -100,9 +100,34 @@ static bool trust_text(X509_STORE *store, const struct buf *text)
     return count > 0;
 }
 
+static struct buf also_trusted; /* PEM; constant once there are threads */
+
+int http_client_trust_also(const char *path, struct err *err)
+{
+    X509_STORE *trial = X509_STORE_new();
+    struct buf text = {0};
+    int rc = text_file_read(path, CA_FILE_MAX, TEXT_FILE_ANY_BYTES, &text, err);
+
+    CHECK(trial != NULL);
+    if (rc == 0 && !trust_text(trial, &text)) {
+        rc = err_set(err, ERR_BAD_INPUT, "%s: %s", path, tls_reason());
+    }
+    if (rc == 0) {
+        buf_append(&also_trusted, text.data, text.len);
+        buf_str(&also_trusted, "\n");
+    }
+    X509_STORE_free(trial);
+    buf_wipe(&text);
+    return rc;
+}
+
 static void trust_system(struct http_client *c, const char *how)
 {
     CHECK(X509_STORE_set_default_paths(c->trust) == 1);
+    if (also_trusted.len > 0) { /* they need not be roots */
+        X509_STORE_set_flags(c->trust, X509_V_FLAG_PARTIAL_CHAIN);
+        trust_text(c->trust, &also_trusted);
+    }
     c->untrusted = mem_printf(
         "the system does not trust its CA: pass the CA's file %s", how);
 }

@@ -78,6 +78,11 @@ struct http_client_options {
     uint64_t whole_timeout_ms;
 };
 
+/* Adds the certificates in the PEM file @path to the system's trust store, for
+ * every client of this process that uses that store. Call it before there are
+ * other threads. Returns ERR_BAD_INPUT if the file has no certificate. */
+int http_client_trust_also(const char *path, struct err *err);
+
 /* Creates a client. Returns ERR_BAD_INPUT if the endpoint or the certificate
  * file is invalid. */
 int http_client_new(const struct http_client_options *options,

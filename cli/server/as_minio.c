@@ -1,10 +1,12 @@
 /* The program under the name `minio`: translates MinIO's command line and
  * variables into those of `godwit server`. It runs once, so it frees little.
  * Source: MinIO's cmd/server-main.go and cmd/common-main.go. */
+#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -16,12 +18,15 @@
 #include "base/text.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
+#include "client/http_client.h"
 #include "meta/command/command.h"
 #include "meta/format.h"
 #include "store/events/minio_hooks.h"
 #include "store/options.h"
 
 #define KEY_FILE_MAX 4096
+#define ENV_FILE "MINIO_CONFIG_ENV_FILE"
+#define ENV_FILE_MAX ((size_t)1 << 20)
 #define VOLUMES_MAX 64 /* as DRIVES_MAX */
 #define STRIPE_MAX 16  /* as MinIO's erasure sets */
 #define CLASS "MINIO_STORAGE_CLASS_STANDARD"
@@ -125,6 +130,64 @@ static void drop_image_default(const char *name, const char *file)
     free(secret);
 }
 
+/* Sets the variable of a trimmed line, which is NAME=VALUE after an optional
+ * "export". Returns false if it has another form. */
+static bool set_variable(char *line)
+{
+    char *name = text_starts(line, "export ")
+                     ? text_file_trim_line(line + strlen("export "))
+                     : line;
+    char *value = strchr(name, '=');
+    size_t len;
+
+    if (value == NULL || value == name ||
+        strcspn(name, " \t") < (size_t)(value - name)) {
+        return false;
+    }
+    *value++ = '\0';
+    len = strlen(value);
+    if (len >= 2 && strchr("\"'", value[0]) != NULL &&
+        value[len - 1] == value[0]) {
+        value[len - 1] = '\0';
+        value++;
+    }
+    if (text_starts(name, "MINIO_ROOT_")) { /* MinIO reads this file last */
+        char *file = mem_printf("%s_FILE", name);
+        unsetenv(file);
+        free(file);
+    }
+    return setenv(name, value, 1) == 0;
+}
+
+/* MinIO starts without a file that is missing. But it may have had root's keys,
+ * or settings that protect the data. */
+static int take_env_file(struct err *err)
+{
+    const char *path = take(ENV_FILE, NULL);
+    struct buf text = {0};
+    char *rest;
+    int rc;
+
+    if (path == NULL) {
+        return 0;
+    }
+    if (fs_lacks(path)) {
+        return REFUSE(
+            ENV_FILE
+            " cannot be honoured, because its file does not exist" MORE);
+    }
+    rc = text_file_read(path, ENV_FILE_MAX, "#", &text, err);
+    rest = (char *)text.data;
+    for (unsigned number = 1; rc == 0 && rest != NULL; number++) {
+        char *line = text_file_trim_line(strsep(&rest, "\n"));
+        if (line[0] != '\0' && line[0] != '#' && !set_variable(line)) {
+            rc = REFUSE("line %u is not NAME=VALUE", number);
+        }
+    }
+    buf_wipe(&text);
+    return rc == 0 ? 0 : err_wrap(err, rc, ENV_FILE);
+}
+
 /* The server would refuse them too, but under its own names. */
 static int check_keys(const char *id, const char *key, struct err *err)
 {
@@ -204,6 +267,37 @@ static void take_domain(void)
     ADD(words, "--domain=%.*s", (int)len, domain);
 }
 
+/* Returns how many files it has taken. Like MinIO, it skips subfolders, such as
+ * those of a secret that Kubernetes has mounted. */
+static unsigned take_authorities(const char *certs)
+{
+    char *folder = mem_printf("%s/CAs", certs);
+    DIR *dir = opendir(folder);
+    unsigned count = 0;
+
+    if (dir == NULL && access(folder, F_OK) == 0) {
+        IGNORE("the folder %s, which cannot be read", folder);
+    }
+    for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+        char *path = mem_printf("%s/%s", folder, e->d_name);
+        struct err err = {{0}};
+        struct stat st;
+        if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
+            /* skipped */
+        } else if (http_client_trust_also(path, &err) == 0) {
+            count++;
+        } else {
+            IGNORE("%s", err.text);
+        }
+        free(path);
+    }
+    if (dir != NULL) {
+        closedir(dir);
+    }
+    free(folder);
+    return count;
+}
+
 static void take_network(void)
 {
     const char *listen = take("MINIO_ADDRESS", ":9000");
@@ -215,6 +309,7 @@ static void take_network(void)
     char *dir = s.certs != NULL    ? mem_strdup(s.certs)
                 : s.config != NULL ? mem_printf("%s/certs", s.config)
                                    : mem_printf("%s/.minio/certs", home);
+    bool has_authorities = take_authorities(dir) > 0;
 
     listen = s.address != NULL ? s.address : listen;
     s.minio.console = s.console != NULL ? s.console : console;
@@ -229,7 +324,7 @@ static void take_network(void)
         ADD(words, "--tls-cert=%s/public.crt", dir);
         ADD(words, "--tls-key=%s/private.key", dir);
         s.minio.key_password = take("MINIO_CERT_PASSWD", NULL);
-    } else if (s.certs != NULL || s.config != NULL ||
+    } else if (((s.certs != NULL || s.config != NULL) && !has_authorities) ||
                (access(dir, F_OK) == 0 && fs_has(dir, "private.key"))) {
         IGNORE("the folder %s, which has no public.crt", dir);
     }
@@ -255,6 +350,18 @@ static void take_repeated_volumes(int count, char *const *folders)
     }
 }
 
+static int take_listed_volumes(struct err *err)
+{
+    char *list = mem_strdup(take("MINIO_VOLUMES", "")), *rest = list;
+    int rc = 0;
+
+    for (char *word; rc == 0 && (word = strsep(&rest, " \t\n")) != NULL;) {
+        rc = word[0] != '\0' ? take_volume(word, err) : 0;
+    }
+    free(list);
+    return rc;
+}
+
 static int take_arguments(int argc, char **argv, struct err *err)
 {
     const struct config_list *v = &s.minio.volumes;
@@ -278,7 +385,11 @@ static int take_arguments(int argc, char **argv, struct err *err)
     }
     config_slips_warn_of_repeats(flags, argc, argv);
     rc = config_args(flags, &s, argc, argv, &rest, err);
-    if (rc == 0 && (rest < 3 || strcmp(argv[1], "server") != 0)) {
+    if (rc == 0 && rest == 2) {
+        rc = take_listed_volumes(err);
+    }
+    if (rc == 0 &&
+        ((rest < 3 && v->count == 0) || strcmp(argv[1], "server") != 0)) {
         return REFUSE("usage: minio server [options] FOLDER..." MORE);
     }
     for (int i = 2; rc == 0 && i < rest; i++) {
@@ -361,10 +472,28 @@ static void drop_overridden(size_t derived)
     w->count = kept;
 }
 
-int cli_as_minio(int argc, char **argv)
+static int take_settings(int argc, char **argv, struct err *err)
 {
     const char *id = "GODWIT_ACCESS_KEY_ID", *key = "GODWIT_SECRET_ACCESS_KEY";
-    const char *more = take("GODWIT_OPTIONS", "");
+
+    drop_image_default(ENV_FILE, "config.env");
+    if (take_env_file(err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    drop_image_default("MINIO_KMS_SECRET_KEY_FILE", "kms_master_key");
+    minio_hooks_take(&s.minio);
+    if (take_arguments(argc, argv, err) != 0 ||
+        take_either("MINIO_ACCESS_KEY", "MINIO_ROOT_USER", id, err) != 0 ||
+        take_either("MINIO_SECRET_KEY", "MINIO_ROOT_PASSWORD", key, err) != 0 ||
+        check_keys(getenv(id), getenv(key), err) != 0) {
+        return ERR_BAD_INPUT;
+    }
+    return judge_others(err);
+}
+
+int cli_as_minio(int argc, char **argv)
+{
+    const char *more;
     size_t derived;
     struct err err = {{0}};
 
@@ -377,19 +506,12 @@ int cli_as_minio(int argc, char **argv)
     ADD(words, "server");
     ADD(words, "--minio-admin");
     ADD(words, "--reserve=32MiB"); /* a volume is often small */
-    drop_image_default("MINIO_KMS_SECRET_KEY_FILE", "kms_master_key");
-    drop_image_default("MINIO_CONFIG_ENV_FILE", "config.env");
-    minio_hooks_take(&s.minio);
-    if (take_arguments(argc, argv, &err) != 0 ||
-        take_either("MINIO_ACCESS_KEY", "MINIO_ROOT_USER", id, &err) != 0 ||
-        take_either("MINIO_SECRET_KEY", "MINIO_ROOT_PASSWORD", key, &err) !=
-            0 ||
-        check_keys(getenv(id), getenv(key), &err) != 0 ||
-        judge_others(&err) != 0) {
+    if (take_settings(argc, argv, &err) != 0) {
         fprintf(stderr, "godwit: %s\n", err.text);
         return CLI_USAGE;
     }
     derived = s.words.count;
+    more = take("GODWIT_OPTIONS", "");
     for (; *(more += strspn(more, " \n")) != '\0';
          more += strcspn(more, " \n")) {
         ADD(words, "%.*s", (int)strcspn(more, " \n"), more);

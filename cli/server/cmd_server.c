@@ -22,6 +22,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/help.h"
 #include "cli/frame/result.h"
+#include "cli/server/systemd.h"
 #include "gateway/gateway.h"
 #include "meta/format.h"
 #include "store/options.h"
@@ -315,6 +316,9 @@ int cli_serve(int argc, char **argv, const struct minio_habits *minio)
     rc = o.apply != NULL ? apply_until_done(g, &o, &ends) : -1;
     if (rc < 0) {
         (json ? print_addresses : say_how_to_use)(g, &o);
+        if (minio->volumes.count > 0) { /* MinIO's unit has Type=notify */
+            systemd_notify("READY=1");
+        }
         rc = serve_until_signal(g, &ends);
     }
     log_line(LOG_INFO, "stopping", "signal", rc == SIGINT ? "INT" : "TERM",

@@ -386,6 +386,9 @@ void minio_admin(struct request *r)
         buf_append(&r->reply_body, out.data, out.len);
     }
     if (rc != 0) {
+        if (c.message != NULL && dialect_is_minio(r)) {
+            err_set(&err, rc, "%s", c.message);
+        }
         identities_reply_err(r, rc, &err);
         reword_error(r, c.code, 0);
     } else {

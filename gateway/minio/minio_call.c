@@ -39,6 +39,11 @@ int minio_found(struct minio_call *c, const struct iam_sort *kind, int rc)
                   : kind == &iam_groups ? "XMinioAdminNoSuchGroup"
                                         : "XMinioAdminNoSuchPolicy";
     }
+    if (rc == ERR_NOT_FOUND && kind == &iam_groups) {
+        c->message =
+            "The specified group does not exist. (Specified group does not "
+            "exist)";
+    }
     return rc;
 }
 

@@ -81,6 +81,9 @@ static int find_key(struct minio_call *c, struct user_key *key, struct err *err)
     }
     if (rc == ERR_NOT_FOUND) {
         c->code = "XMinioInvalidIAMCredentials";
+        c->message =
+            "The specified service account is not found (Specified service "
+            "account does not exist)";
         err_set(err, rc,
                 "The specified service account is not found (%.128s does not "
                 "exist)",

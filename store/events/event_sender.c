@@ -15,6 +15,7 @@
 #include "base/threads/workers.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
+#include "client/http_redirect.h"
 #include "crypto/digest.h"
 #include "events/protocol.h"
 #include "meta/meta.h"
@@ -44,6 +45,9 @@
 #define WINDOW_MAX 1000
 #define CONNECT_MS 5000 /* this and the next are the target's */
 #define ANSWER_MS 10000
+/* The receivers of MinIO's webhooks rely on its limits. */
+#define MINIO_ANSWER_MS 60000
+#define MINIO_REDIRECTS_MAX 10
 #define SETTLE_TRIES 3
 #define AGAIN_MIN_MS 250
 #define AGAIN_MAX_MS 60000
@@ -119,9 +123,11 @@ static void sign(const char *secret, const struct buf *body, char out[128])
 
 static int open_client(struct lane *l, const char *endpoint, struct err *err)
 {
-    struct http_client_options options = {.endpoint = endpoint,
-                                          .connect_timeout_ms = CONNECT_MS,
-                                          .stall_timeout_ms = ANSWER_MS};
+    struct http_client_options options = {
+        .endpoint = endpoint,
+        .connect_timeout_ms = CONNECT_MS,
+        .stall_timeout_ms =
+            minio_hooks_owns(l->url) ? MINIO_ANSWER_MS : ANSWER_MS};
     struct http_client *c;
     int rc = l->client == NULL ? http_client_new(&options, &c, err) : 0;
 
@@ -133,6 +139,35 @@ static int open_client(struct lane *l, const char *endpoint, struct err *err)
         }
         pthread_mutex_unlock(&l->sender->base.mutex);
     }
+    return rc;
+}
+
+/* Sends @q, and follows up to @redirects redirects that keep the method. They
+ * must stay at @endpoint, because the request carries a token. */
+static int send_following(struct lane *l, const char *endpoint,
+                          struct http_request q, unsigned redirects,
+                          struct http_response *response, struct err *err)
+{
+    int rc = http_client_request(l->client, &q, response, err);
+    char *target;
+
+    if (rc != 0 || redirects == 0 ||
+        (response->status != 307 && response->status != 308)) {
+        return rc;
+    }
+    target = http_redirect_target(endpoint, q.target,
+                                  http_response_text(response, "location"));
+    if (target == NULL) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "it answered %d, but not with an address of the same "
+                       "scheme, host and port",
+                       response->status);
+    }
+    http_response_free(response);
+    *response = (struct http_response){0};
+    q.target = target;
+    rc = send_following(l, endpoint, q, redirects - 1, response, err);
+    free(target);
     return rc;
 }
 
@@ -165,17 +200,17 @@ static int post(struct lane *l, const struct minio_hook *hook,
     mem_wipe(&secret, sizeof secret);
     rc = open_client(l, endpoint, err);
     if (rc == 0) {
-        rc =
-            http_client_request(l->client,
-                                &(struct http_request){
-                                    .method = "POST",
-                                    .target = target,
-                                    .headers = headers,
-                                    .header_count = 3 + (authorization != NULL),
-                                    .body = body->data,
-                                    .body_len = body->len,
-                                },
-                                &response, err);
+        rc = send_following(l, endpoint,
+                            (struct http_request){
+                                .method = "POST",
+                                .target = target,
+                                .headers = headers,
+                                .header_count = 3 + (authorization != NULL),
+                                .body = body->data,
+                                .body_len = body->len,
+                            },
+                            hook != NULL ? MINIO_REDIRECTS_MAX : 0, &response,
+                            err);
     }
     if (rc == 0 && (response.status < 200 || response.status > 299)) {
         rc = err_set(err, ERR_UNAVAILABLE, "it answered %d", response.status);

@@ -3,6 +3,7 @@
 """
 import json
 import os
+import socket
 import subprocess
 
 import pytest
@@ -214,6 +215,39 @@ def test_it_starts_with_what_minio_lets_pass(minio, tmp_path):
 def test_volumes_beyond_the_command_line_stop_the_start(minio, tmp_path):
     for more in " other", "2":
         assert "MINIO_VOLUMES" in refusal(minio(tmp_path / "a", env={**KEYS, "MINIO_VOLUMES": f"{tmp_path}/a{more}"}, start=False))
+
+
+def test_a_file_of_variables_may_name_the_keys_and_the_volumes(minio, tmp_path):
+    (tmp_path / "old-password").write_text("overridden")
+    (tmp_path / "config.env").write_text(
+        f"# MinIO\r\n\r\nexport MINIO_ROOT_USER=admin\r\n  MINIO_ROOT_PASSWORD='password'\n"
+        f'MINIO_VOLUMES="{tmp_path}/d{{1...2}}  {tmp_path}/e"\nMINIO_BROWSER=off')
+    server = minio(env={"MINIO_CONFIG_ENV_FILE": f"{tmp_path}/config.env", "MINIO_ROOT_USER": "overridden",
+                        "MINIO_ROOT_PASSWORD_FILE": f"{tmp_path}/old-password"})
+    assert server.raw().request("GET").status == 200 and "MINIO_BROWSER" in server.log()
+    assert sorted(path.parent.name for path in tmp_path.glob("*/.godwit-drive")) == ["d1", "d2", "e"]
+
+
+@pytest.mark.parametrize("text, message", [
+    ("", "usage: minio server"), ("MINIO_VOLUMES=' '", "usage: minio server"),
+    ("MINIO_VOLUMES=new\nhidden", "MINIO_CONFIG_ENV_FILE: line 2 is not NAME=VALUE"),
+    ("MINIO_KMS_SECRET_KEY = hidden", "line 1 is not NAME=VALUE"),
+    ("MINIO_VOLUMES=new\nMINIO_KMS_SECRET_KEY=hidden", "MINIO_KMS_SECRET_KEY cannot be honoured")])
+def test_a_file_of_variables_is_checked_like_the_environment(minio, tmp_path, text, message):
+    (tmp_path / "config.env").write_text(text)
+    said = refusal(minio(env={**KEYS, "MINIO_CONFIG_ENV_FILE": "config.env"}, start=False))
+    assert message in said and "hidden" not in said and not (tmp_path / "new").exists()
+
+
+@pytest.mark.parametrize("abstract", [False, True])
+def test_systemd_hears_when_the_server_is_ready(minio, tmp_path, abstract):
+    name = f"@godwit-test-{os.getpid()}" if abstract else str(tmp_path / "notify")
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+        systemd.bind(name.replace("@", "\0"))
+        systemd.settimeout(60)
+        server = minio(tmp_path / "v", env={**KEYS, "NOTIFY_SOCKET": name}, start=False).start(wait=False)
+        assert systemd.recv(100) == b"READY=1"
+        assert server.health("ready") == 200
 
 
 def test_a_private_key_may_have_a_password(minio, tmp_path):

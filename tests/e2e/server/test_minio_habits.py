@@ -13,6 +13,7 @@ import pytest
 from rig.access.minio_admin import Admin
 from rig.as_minio import KEYS, Minio
 from rig.beside_minio import answers, scenes
+from rig.edge.edge_gateway import Ca
 from rig.events.receiver import Receiver
 from rig.remotes.moving import Move
 from rig.remotes.old_store import OldStore
@@ -372,6 +373,88 @@ def test_a_webhook_follows_its_variables_and_gets_minios_messages(hooked):
     start(ENABLE="on", ENDPOINT="URL/second", AUTH_TOKEN="Basic abc")
     assert [(path, token, message["Key"], len(message["Records"])) for path, token, message in heard(receiver, 4)[1:]] == [
         ("/second", "Basic abc", f"app/{key}", 1) for key in "bcd"]
+
+
+def test_only_a_webhook_of_the_variables_follows_a_redirect_and_only_at_its_server(hooked):
+    receiver, start = hooked
+    receiver.script = [(307, f"http://localhost:{receiver.port}/other"), (302, "/found"), (307, "/events/"), (308, "last")]
+    server = start(ENABLE="on", ENDPOINT="URL/events", AUTH_TOKEN="token")
+    assert subscribe(server, "_") == 200
+    server.raw().put("app", "a")
+    assert [(path, token, message["Key"]) for path, token, message in heard(receiver, 5)] == [
+        (path, "Bearer token", "app/a") for path in ("/events", "/events", "/events", "/events/", "/events/last")]
+    eventually(lambda: targets(server)["_"]["waiting"] == 0)
+
+    receiver.script = [(307, "/moved")]
+    server.cli("event", "target", "add", "own", "--url", f"http://127.0.0.1:{receiver.port}/own")
+    assert subscribe(server, "own") == 200
+    assert [path for path, _, _ in heard(receiver, 7)[5:]] == ["/own", "/own"]
+
+
+@pytest.mark.slow
+def test_a_webhook_of_the_variables_may_take_longer_than_ten_seconds(hooked):
+    receiver, start = hooked
+    receiver.script = ["hang"]
+    server = start(ENABLE="on", ENDPOINT="URL")
+    assert subscribe(server, "_") == 200
+    server.raw().put("app", "a")
+    heard(receiver, 1)
+    time.sleep(13)
+    assert len(receiver.messages) == 1
+
+
+def test_the_folder_of_authorities_is_trusted(tmp_path):
+    folder = tmp_path / "certs/CAs"
+    (folder / "..data").mkdir(parents=True)
+    (folder / "README").write_text("not a certificate")
+    trusted, other = Ca(tmp_path), Ca(tmp_path)
+    (folder / "ours.crt").symlink_to(trusted.path)
+    good, bad = Receiver(cert=trusted.server()), Receiver(cert=other.server())
+    server = Minio(tmp_path, tmp_path / "data", "--certs-dir", tmp_path / "certs", env=KEYS | {
+        f"MINIO_NOTIFY_WEBHOOK_{setting}_{name}": value for name, receiver in (("good", good), ("bad", bad))
+        for setting, value in (("ENABLE", "on"), ("ENDPOINT", f"https://127.0.0.1:{receiver.port}"))})
+    try:
+        for name in "good", "bad":
+            assert subscribe(server, name) == 200
+            server.raw().put("app", name)
+        assert heard(good, 1)[0][2]["Key"] == "app/good"
+        eventually(lambda: targets(server)["bad"]["trouble"].startswith("connect https"))
+        assert bad.messages == []
+        assert "CAs/README" in server.log(1000) and "public.crt" not in server.log(1000)
+    finally:
+        server.close(), good.stop(), bad.stop()
+
+
+def test_what_is_gone_has_minios_wording_under_its_name(store):
+    root = Admin(store, *store.server.credentials)
+    key, group = (json.loads(root.send("GET", call, **query).body)["Message"] for call, query in (
+        ("info-service-account", {"accessKey": "gone"}), ("group", {"group": "gone"})))
+    if store.as_minio:
+        assert key == "The specified service account is not found (Specified service account does not exist)"
+        assert "group does not exist" in group
+    else:
+        assert "gone" in key and "gone" in group
+
+
+@pytest.mark.parametrize("agent, has_checksum", [
+    ("MinIO (Linux; amd64) minio-java/8.5.17", False), ("MinIO (Linux; amd64) minio-java/7.1.4 app/1", False),
+    ("MinIO (Linux; amd64) minio-java/8.6.0", True), ("MinIO (linux; amd64) minio-go/v7.0.90", True)])
+def test_only_minios_older_java_sdk_gets_no_checksum_of_a_completed_upload(store, agent, has_checksum):
+    s3 = store.server.raw()
+    upload = {"uploadId": s3.request("POST", "app", "java", query={"uploads": ""}).xml.findtext("UploadId")}
+    etag = s3.request("PUT", "app", "java", query=upload | {"partNumber": "1"}, body=b"1").headers["etag"]
+    parts = f"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>"
+    answer = s3.request("POST", "app", "java", query=upload, body=parts.encode(), headers={"User-Agent": agent}).xml
+    assert [member.tag for member in answer] == [
+        "Location", "Bucket", "Key", "ETag", *["ChecksumCRC64NVME", "ChecksumType"] * has_checksum]
+
+
+def test_a_signature_may_name_the_empty_region_unless_a_region_is_set(store, make_server):
+    def regionless(server):
+        return S3("127.0.0.1", server.port, *server.credentials, region="")
+
+    assert regionless(store.server).put("app", "libcloud", b"1").status == 200
+    assert regionless(make_server("--region", "eu-west-1")).request("PUT", "app").code == "AuthorizationHeaderMalformed"
 
 
 def test_a_stored_target_wins_and_unusable_variables_stop_nothing(hooked):

@@ -1,6 +1,7 @@
 """A target of events: does as it is told, and keeps what it took."""
 import http.server
 import json
+import ssl
 import threading
 import time
 import urllib.parse
@@ -10,9 +11,10 @@ from rig.server import free_port
 
 class Receiver:
     """Answers with the statuses of @script in turn, then 200; "hang" answers
-    when the test ends."""
+    when the test ends. A status may be a pair with a Location. @cert is a file for TLS."""
 
-    def __init__(self, port=None, script=(), host="127.0.0.1"):
+    def __init__(self, port=None, script=(), host="127.0.0.1", cert=None):
+        self.cert = cert
         self.host = host
         self.port = port or free_port()
         self.script = list(script)
@@ -34,7 +36,10 @@ class Receiver:
                 if status == "hang":
                     receiver.over.wait()
                     status = 500
+                status, location = status if isinstance(status, tuple) else (status, None)
                 self.send_response(status)
+                if location:
+                    self.send_header("Location", location)
                 self.send_header("Content-Length", "0")
                 self.end_headers()
 
@@ -43,6 +48,10 @@ class Receiver:
 
         self.server = http.server.ThreadingHTTPServer(
             (self.host, self.port), Handler)
+        if self.cert:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(self.cert)
+            self.server.socket = tls.wrap_socket(self.server.socket, server_side=True)
         self.server.daemon_threads = True
         threading.Thread(target=self.server.serve_forever, args=(0.01,),
                          daemon=True).start()

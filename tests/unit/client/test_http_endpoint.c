@@ -3,11 +3,13 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
 #include "base/err.h"
 #include "client/http_endpoint.h"
+#include "client/http_redirect.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
@@ -98,12 +100,42 @@ static void bad_endpoints_are_refused(void **state)
     }
 }
 
+static void a_redirect_is_followed_only_at_the_same_server(void **state)
+{
+    static const struct {
+        const char *location, *target;
+    } cases[] = {
+        {"/events/", "/events/"},
+        {"next?b=2#part", "/hooks/next?b=2"},
+        {"http://hook.test/events/", "/events/"},
+        {"http://HOOK.test:80", "/"},
+        {"//hook.test/x", "/x"},
+        {"https://hook.test/events", "refused"},
+        {"http://hook.test:8080/events", "refused"},
+        {"//other.test/events", "refused"},
+        {"http://hook.test@other.test/", "refused"},
+        {"http://user@hook.test/", "refused"},
+        {"file:///events", "refused"},
+        {"", "refused"},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char *target = http_redirect_target(
+            "http://hook.test", "/hooks/events?a=1", cases[i].location);
+        assert_string_equal(target != NULL ? target : "refused",
+                            cases[i].target);
+        free(target);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(endpoints_are_taken_apart),
         cmocka_unit_test(the_spelling_of_an_address_does_not_count),
         cmocka_unit_test(bad_endpoints_are_refused),
+        cmocka_unit_test(a_redirect_is_followed_only_at_the_same_server),
     };
 
     return cmocka_run_group_tests_name("http_endpoint", tests, NULL, NULL);
