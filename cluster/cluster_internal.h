@@ -300,6 +300,12 @@ bool cluster_change_voters(struct cluster *c, unsigned partition,
 bool cluster_can_spare(struct cluster *c, const struct meta_registry *r,
                        uint32_t server);
 
+/* ---- spread.c ---- */
+
+#define CLUSTER_CATCH_UP 32 /* NET_CLUSTER: nothing in, nothing out */
+
+void cluster_answer_catch_up(struct cluster *c, struct net_request *r);
+
 /* ---- relay.c ---- */
 
 #define CLUSTER_RELAYED 128   /* in the type of a request for another server */

@@ -94,6 +94,8 @@ static void on_request(void *arg, struct net_request *r)
                   "not the leader", NULL, 0, NULL, 0, NULL, NULL);
     } else if (r->type == CLUSTER_ROLL_CALL) {
         cluster_answer_roll_call(c, r);
+    } else if (r->type == CLUSTER_CATCH_UP) {
+        cluster_answer_catch_up(c, r);
     } else if (r->type == CLUSTER_ADDRESSES) {
         cluster_answer_addresses(c, r);
     } else if (r->type == CLUSTER_FLIGHT) {

@@ -42,6 +42,7 @@ static const uint8_t relayed_since[CLUSTER_RELAYED] = {
     [CLUSTER_ARRIVALS] = 14,
     [CLUSTER_CA] = 14,
     [CLUSTER_OWED] = 14,
+    [CLUSTER_CATCH_UP] = 14,
 };
 
 /* ---- offers ---- */

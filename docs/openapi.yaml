@@ -528,6 +528,7 @@ paths:
         - {name: bucket, in: query, description: "Give bucket or user", schema: {type: string}}
         - {name: user, in: query, description: "Its name in root's account", schema: {type: string}}
         - {name: check, in: query, allowEmptyValue: true, description: "Change nothing", schema: {type: string}}
+        - {name: more, in: query, allowEmptyValue: true, description: "With user: the request for another user follows, so a success does not wait until all servers have the change. The last request waits for all of them", schema: {type: string}}
         - {name: ec, in: query, description: "What the bucket is to get", schema: {type: string}}
         - {name: compression, in: query, description: "What the bucket is to get", schema: {type: string}}
         - {name: unversioned, in: query, allowEmptyValue: true, description: "The bucket is to have no versioning", schema: {type: string}}

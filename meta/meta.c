@@ -594,18 +594,31 @@ static int propose_and_wait(struct meta *m, const struct buf *command,
     return w.proposal.status;
 }
 
+static _Thread_local bool has_changed_access;
+
+bool meta_take_access_change(void)
+{
+    bool has_changed = has_changed_access;
+
+    has_changed_access = false;
+    return has_changed;
+}
+
 /* The leader answers before this server's copy has the committed @command. */
 static int await_local_copy(struct meta *m, const struct buf *command,
                             const struct meta_proposal *p, struct err *err)
 {
     int type = command_peek(command->data, command->len);
+    bool is_access =
+        m->partition == 0 && command_row(type)->effect == COMMAND_ON_ACCESS;
 
+    has_changed_access = has_changed_access || is_access;
     if (p != NULL && p->needs_local_copy) {
         return meta_barrier(m, err);
     }
     /* Requests are authorized by the local copy without a barrier. The change
      * is committed, so it has succeeded even if this wait fails. */
-    if (m->partition == 0 && command_row(type)->effect == COMMAND_ON_ACCESS) {
+    if (is_access) {
         (void)meta_barrier(meta_partition(m, 0), NULL);
     }
     return 0;

@@ -32,4 +32,8 @@ void meta_doubt_access(struct meta *m, uint64_t revision);
 /* Returns 0 if the calling thread has no such doubt, or a barrier ends it. */
 int meta_settle_doubt(struct err *err);
 
+/* Returns true if the calling thread has changed what requests are judged by
+ * (COMMAND_ON_ACCESS) since its last call of this function. */
+bool meta_take_access_change(void);
+
 #endif

@@ -596,10 +596,11 @@ static int apply_user(struct declaration *d, const struct json_node *n,
                      : err_wrap(err, put_key(d, k, &w, err), "keys[%zu]", i++);
     }
     json_write_finish(&w);
-    rc = rc == 0
-             ? ask(d, STRINGS("user", n->name, "check", d->writes ? NULL : ""),
-                   body.data, body.len, &a, err)
-             : rc;
+    rc = rc == 0 ? ask(d,
+                       STRINGS("user", n->name, "check", d->writes ? NULL : "",
+                               "more", n->next != NULL ? "" : NULL),
+                       body.data, body.len, &a, err)
+                 : rc;
     if (rc == 0 && text != NULL) {
         differs(d, "policy ", json_text_or(a.root, "document", ""), text);
     }

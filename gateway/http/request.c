@@ -16,6 +16,7 @@
 #include "gateway/http/same_bucket.h"
 #include "gateway/http/sts_reply.h"
 #include "gateway/http/website_reply.h"
+#include "meta/meta_current.h"
 #include "meta/tables/buckets/command_bucket.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/version_order.h"
@@ -472,6 +473,7 @@ static void run_work(struct work *w)
     struct request *r = LIST_OF(w, struct request, work);
 
     CHECK_OBJ(r, REQUEST_MAGIC);
+    (void)meta_take_access_change(); /* It was not this request's. */
     r->work_fn(r);
 }
 

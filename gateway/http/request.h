@@ -127,6 +127,14 @@ struct request_param {
     char *value; /* decoded; "" when there was no '=' */
 };
 
+/* Whether the answer waits until the other servers have all changes so far
+ * (cluster/spread.h). */
+enum request_spreading {
+    SPREADING_IF_CHANGED, /* if the request changes how others are judged */
+    SPREADING_NOW,
+    SPREADING_LATER, /* the client's next request will wait instead */
+};
+
 struct request {
     uint32_t magic;
     struct store *store;
@@ -206,6 +214,7 @@ struct request {
      * out of date, or NULL. */
     uint64_t revision;
     const char *doubt;
+    enum request_spreading spreading;
     bool has_caught_up; /* the first partition has passed a barrier for it */
     struct loop_timer penalty; /* while it is HELD_BACK, or paced */
     uint64_t drained;          /* body bytes thrown away after a refusal */

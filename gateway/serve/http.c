@@ -23,6 +23,7 @@
 #include "base/monitor/metrics.h"
 #include "base/rng.h"
 #include "base/text.h"
+#include "cluster/spread.h"
 #include "gateway/access/audit_request.h"
 #include "gateway/access/edge_auth.h"
 #include "gateway/access/s3_access.h"
@@ -401,10 +402,22 @@ static void on_done(struct loop_call *call)
     }
 }
 
-static void post_done(struct request *r)
+static void post_on_done(void *arg)
 {
+    struct request *r = arg;
+
     r->call.fn = on_done;
     loop_post(r->http->loop, &r->call);
+}
+
+/* However many changes a request has made, it waits once, and on no thread. */
+static void post_done(struct request *r)
+{
+    if (r->spreading == SPREADING_NOW && r->store->cluster != NULL) {
+        spread_changes(r->store->cluster, post_on_done, r);
+    } else {
+        post_on_done(r);
+    }
 }
 
 static void cors_in_worker(struct work *w)
@@ -438,6 +451,9 @@ void request_done(struct request *r)
     bool on_the_spot = loop_is_owner(r->http->loop) && !request_is_still(r);
 
     CHECK(r->status != 0);
+    if (meta_take_access_change() && r->spreading == SPREADING_IF_CHANGED) {
+        r->spreading = SPREADING_NOW;
+    }
     if (cors_takes(r, on_the_spot)) {
         return;
     }

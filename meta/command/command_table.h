@@ -55,7 +55,9 @@ enum command_route {
 /* Only the proposer asks for this (meta_propose_wait). */
 enum command_effect {
     COMMAND_ON_OTHER,
-    COMMAND_ON_ACCESS, /* a client can grant or withdraw access with it */
+    /* A client can change with it how later requests are judged. Its answer
+     * waits for every server's copy (cluster/spread.h). */
+    COMMAND_ON_ACCESS,
 };
 
 /* clang-format off */
@@ -126,7 +128,7 @@ enum command_effect {
     X(AWAY_BEGIN, 70, 8, away_begin, away_begin, CHANGE, FITS, ONE, OTHER) \
     X(AWAY_CHANGE, 71, 8, away_change, away_change, CHANGE, FITS, ONE, OTHER) \
     X(VERSION_PLACE, 72, 8, version_place, version_place, CHANGE, FITS, ONE, OTHER) \
-    X(CLASS_PUT, 73, 8, class_put, class_put, AUDITED, FITS, ONE, OTHER) \
+    X(CLASS_PUT, 73, 8, class_put, class_put, AUDITED, FITS, ONE, ACCESS) \
     X(CLOCK_VOTE, 80, 1, clock_vote, clock_vote, UPKEEP, FITS, CLOCK, OTHER) \
     X(CLOCK_FOLLOW, 81, 3, clock_vote, clock_follow, UPKEEP, FITS, CLOCK, OTHER) \
     X(CLOCK_SET_BACK, 82, 3, clock_set_back, clock_set_back, AUDITED, FITS, ALL, OTHER) \
@@ -147,7 +149,7 @@ enum command_effect {
     X(OWED_HISTORY, 105, 8, owed_walk, owed_walk, AUDITED, FITS, ONE, OTHER) \
     X(SITE_ITEMS, 106, 8, site_items, site_items, AUDITED, FITS, ONE, OTHER) \
     X(USAGE_COUNT, 110, 6, usage_count, usage_count, UPKEEP, FITS, ONE, OTHER) \
-    X(LIMIT_SET, 111, 6, limit_set, limit_set, AUDITED, FITS, ONE, OTHER) \
+    X(LIMIT_SET, 111, 6, limit_set, limit_set, AUDITED, FITS, ONE, ACCESS) \
     X(ALLOWANCE_LOWER, 112, 6, allowance, allowance, UPKEEP, FITS, ONE, OTHER) \
     X(ALLOWANCE_SET, 113, 6, allowance, allowance, UPKEEP, FITS, ONE, OTHER) \
     X(KEY_SET, 130, 7, key_set, key_set, AUDITED, FITS, ONE, ACCESS) \

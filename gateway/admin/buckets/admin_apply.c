@@ -6,7 +6,8 @@
  * the policy in the body would take from them ?user=U     makes a user of
  * root's account what the body says
  *
- * With &check, it finds the same refusals and changes nothing.
+ * With &check, it finds the same refusals and changes nothing. With &more, the
+ * request for another user follows.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -372,6 +373,17 @@ static int apply_user(struct request *r, const char *name, struct err *err)
     return rc;
 }
 
+/* A file's users share one wait for the other servers. That comes with the last
+ * user or with a failure, even if this request itself has changed nothing. */
+static enum request_spreading spreading_of_user(struct request *r, int rc)
+{
+    if (request_param(r, "check") != NULL) {
+        return SPREADING_IF_CHANGED;
+    }
+    return rc == 0 && request_param(r, "more") != NULL ? SPREADING_LATER
+                                                       : SPREADING_NOW;
+}
+
 int admin_apply(struct request *r, struct err *err)
 {
     const char *bucket = request_param(r, "bucket");
@@ -379,6 +391,7 @@ int admin_apply(struct request *r, struct err *err)
 
     if (bucket == NULL) {
         rc = apply_user(r, request_param_text(r, "user"), err);
+        r->spreading = spreading_of_user(r, rc);
     } else if (request_param(r, "retain") != NULL) {
         rc = retain_versions(r, bucket, err);
     } else {
