@@ -422,6 +422,17 @@ test-some: deps $(if $(CHOSEN_PYTHON),deps-readers) ## build and run the TESTS w
 some-built: all $(if $(CHOSEN_PYTHON),tools) $(CHOSEN_UNITS:%=$(B)/%) $(CHOSEN_SIM)
 	$(Q)$(RUN_TESTS) --sim-seconds $(SIM_SECONDS) $(CHOSEN_SIM) $(CHOSEN_UNITS:%=$(B)/%) $(CHOSEN_PYTHON)
 
+# The same tests in the set-ups of tests/rig/setups.
+SETUPS := cluster proxy names
+SETUP_TESTS := $(filter $(addprefix tests/e2e/,s3/% access/% cli/% console/% test_06_auth.py),$(E2E_TESTS))
+.PHONY: test-setup list-setup
+test-setup: deps deps-readers ## the TESTS (all) of S3, access, commands and console in one SETUP: cluster, proxy or names
+	$(if $(filter $(SETUPS),$(SETUP)),,$(error SETUP=$(SETUP): it must be one of $(SETUPS)))
+	$(Q)$(MAKE) --no-print-directory $(JOBS) tools
+	$(Q)$(RUN_TESTS) $(call chosen,$(SETUP_TESTS))
+list-setup:
+	@printf '%s\n' $(SETUP_TESTS)
+
 # For tests/changed.py and the release check: each test program, with the folders that it links.
 list-tests:
 	@printf '%s\n' $(PYTHON_TESTS) 'tests/sim tests/sim $(LINK_meta)' \

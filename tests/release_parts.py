@@ -52,6 +52,8 @@ PARTS = [
     Part("histories", "test-histories", pattern=HISTORIES, follows_changes=True),
     Part("unit", "test-some TEST_SAN=address,undefined", pattern=UNIT, follows_changes=True),
     *divided(3, "tests", "test-some", pattern=f"(?!{UNIT}|{HISTORIES}).*", follows_changes=True),
+    *(Part("setups", f"test-setup SETUP={name}", f"-{name}", pattern=".*", listing="list-setup")
+      for name in ("cluster", "proxy", "names")),
     *divided(3, "released", "test-released", pattern=".*", listing="list-released"),
     *divided(6, "address", "sanitize-address", pattern=PYTHON),
     Part("python", "python-test-all"),

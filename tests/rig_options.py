@@ -29,6 +29,10 @@ ON_REQUEST = {
     "tests/rig/edge/edge_at_store.py:offline": "hours",
     "tests/rig/remotes/site_copies.py:restored": "accept-new-drives",
     "tests/rig/server.py:partitions_of_this_run": "partitions",
+    "tests/rig/setups/stores.py:SetUp": "admin-listen trusted-proxy",
+    "tests/rig/setups/stores.py:Proxy": "admin-listen trusted-proxy region",
+    "tests/rig/setups/stores.py:Three": "ec",
+    "tests/rig/setups/stores.py:Cluster": "trusted-proxy",
     "tests/rig/storage/mirrored.py:NO_MIRROR": "catalogue-mirror",
 }
 # These start the releases' archived stores, which need the options that they were made with.
@@ -109,7 +113,7 @@ def findings(root):
         if name in ARCHIVES or path.name.startswith("test_"):
             continue
         for line, definition, option in passed_options(path.read_text(), clients):
-            if option in refused and ON_REQUEST.get(f"{name}:{definition}") != option:
+            if option in refused and option not in ON_REQUEST.get(f"{name}:{definition}", "").split():
                 yield f"{name}:{line}: a shared rig may not pass --{option}; let the test that needs it pass it"
 
 

@@ -8,9 +8,14 @@ import shutil
 
 import pytest
 
-from rig import server as server_module
+from rig import server as server_module, setups
 
 _counter = 0
+
+
+def pytest_configure(config):
+    if setups.NAME:
+        config.pluginmanager.import_plugin("rig.setups.choice")
 
 
 @pytest.fixture(scope="session")

@@ -4,6 +4,7 @@ import os
 import socket
 import subprocess
 
+from rig import parent_death
 from rig.server import environment, free_port
 from rig.util import eventually, need
 
@@ -12,31 +13,41 @@ from rig.util import eventually, need
 def nginx(folder, store, listen="", more="", host="$http_host"):
     """Gives its port on 127.0.0.1. @listen: what follows that; @more: what else
     its block "server" has; @host: what the store gets for a Host."""
-    folder = str(folder)
     port = free_port()
     scheme = "https" if store.tls_ca else "http"
+    with running(str(folder), f"""
+            client_max_body_size 0;
+            upstream store {{ server 127.0.0.1:{store.port};
+                              server 127.0.0.1:{store.port}; }}
+            server {{
+                listen 127.0.0.1:{port} {listen}; {more}
+                location / {{ proxy_pass {scheme}://store;
+                              proxy_set_header Host {host}; }}
+            }}""", port):
+        yield port
+
+
+@contextlib.contextmanager
+def running(folder, http, port):
+    """Runs nginx with @http in its block "http", and waits until it answers at @port.
+    It is one process, so that none is left if the test is killed."""
     with open(f"{folder}/nginx.conf", "w") as file:
         file.write(f"""
             {"user root;" if os.getuid() == 0 else ""}
-            daemon off; pid {folder}/pid; error_log {folder}/error.log info;
+            daemon off; master_process off; pid {folder}/pid; error_log {folder}/error.log info;
             events {{}}
             http {{
-                access_log off; client_max_body_size 0;
+                access_log off;
                 client_body_temp_path {folder}/body;
                 proxy_temp_path {folder}/proxy;
                 fastcgi_temp_path {folder}/fastcgi;
                 uwsgi_temp_path {folder}/uwsgi; scgi_temp_path {folder}/scgi;
-                upstream store {{ server 127.0.0.1:{store.port};
-                                  server 127.0.0.1:{store.port}; }}
-                server {{
-                    listen 127.0.0.1:{port} {listen}; {more}
-                    location / {{ proxy_pass {scheme}://store;
-                                  proxy_set_header Host {host}; }}
-                }}
+                {http}
             }}""")
     process = subprocess.Popen(
         [need("nginx"), "-p", folder, "-e", f"{folder}/error.log", "-c",
-         f"{folder}/nginx.conf"], env=environment(), stderr=subprocess.DEVNULL)
+         f"{folder}/nginx.conf"], env=environment(), stderr=subprocess.DEVNULL,
+        preexec_fn=parent_death.with_this_process())
 
     def answers():
         assert process.poll() is None, open(f"{folder}/error.log").read()
@@ -48,7 +59,7 @@ def nginx(folder, store, listen="", more="", host="$http_host"):
 
     try:
         eventually(answers)
-        yield port
+        yield
     finally:
         process.terminate()
         process.wait(20)

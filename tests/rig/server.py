@@ -15,7 +15,7 @@ import urllib.request
 import boto3
 import botocore.config
 
-from rig import ROOT, counts, parent_death, sanitizers
+from rig import ROOT, counts, parent_death, sanitizers, setups
 from rig.ports import free_port
 from rig.s3.s3http import S3
 
@@ -45,13 +45,18 @@ def environment(**more):
            if not k.startswith(("AWS_", "GODWIT_", "S3_"))
            and k.lower() not in ("http_proxy", "https_proxy", "all_proxy")}
     env["AWS_CONFIG_FILE"] = os.devnull
-    env.update(more)
-    return env
+    return env | setups.variables | more
 
 
 class Server:
     own_session = True
     job_clock = None
+    host = "127.0.0.1"  # by which clients call it
+    replacement = None  # may give a store of this run's set-up instead (rig/setups/choice.py)
+
+    def __new__(cls, *arguments, **more):
+        replaced = cls is Server and Server.replacement and Server.replacement(*arguments, **more)
+        return replaced or super().__new__(cls)
 
     def __init__(self, data=None, flags=(), env=None, port=None, tls_ca=None,
                  start=True, job_clock=None):
@@ -76,8 +81,7 @@ class Server:
     # Life.
     def command(self, *more):
         program = self.job_clock.program(GODWIT) if self.job_clock else GODWIT
-        out = [program, "server", "--data", self.data, "--listen",
-               f"127.0.0.1:{self.port}"]
+        out = [program, "server", "--data", self.data, "--listen", self.listen]
         if not any(f.startswith("--segment-bytes") for f in self.flags):
             out += ["--segment-bytes", SEGMENT]
         if "--partitions" not in self.flags:
@@ -120,7 +124,7 @@ class Server:
                 return 0
             context = ssl.create_default_context(cafile=self.tls_ca)
         try:
-            with urllib.request.urlopen(f"{self.endpoint}/-/{what}",
+            with urllib.request.urlopen(f"{self.own_endpoint}/-/{what}",
                                         timeout=5, context=context) as reply:
                 return reply.status
         except urllib.error.HTTPError as error:
@@ -135,6 +139,9 @@ class Server:
         if self.process is None:
             return None
         self.process.send_signal(signal.SIGTERM)
+        return self.await_end(timeout)
+
+    def await_end(self, timeout):
         try:
             status = self.process.wait(timeout)
         except subprocess.TimeoutExpired:
@@ -192,7 +199,23 @@ class Server:
     @property
     def endpoint(self):
         scheme = "https" if self.tls_ca else "http"
-        return f"{scheme}://127.0.0.1:{self.port}"
+        return f"{scheme}://{self.host}:{self.port}"
+
+    @property
+    def listen(self):
+        return f"127.0.0.1:{self.port}"
+
+    @property
+    def own_endpoint(self):
+        """Where the process itself answers, even if clients go through a proxy."""
+        return self.endpoint
+
+    @property
+    def console_endpoint(self):
+        return self.endpoint
+
+    def endpoint_for(self, command):
+        return self.endpoint
 
     def log(self, lines=40):
         with open(self.log_path, errors="replace") as file:
@@ -240,7 +263,7 @@ class Server:
                 "s3", endpoint_url=endpoint or self.endpoint,
                 aws_access_key_id=access or keys[0],
                 aws_secret_access_key=secret or keys[1],
-                region_name="us-east-1", verify=self.tls_ca,
+                region_name=setups.REGION, verify=self.tls_ca,
                 config=botocore.config.Config(
                     signature_version=signature,
                     s3={"addressing_style": style},
@@ -250,7 +273,7 @@ class Server:
 
     def raw(self):
         keys = self.credentials
-        return S3("127.0.0.1", self.port, keys[0], keys[1], ca=self.tls_ca)
+        return S3(self.host, self.port, keys[0], keys[1], ca=self.tls_ca)
 
     def cli(self, *arguments, timeout=120, check=True, env=None, **more):
         """Run a godwit client command against this server."""
@@ -258,7 +281,7 @@ class Server:
         result = subprocess.run(
             [GODWIT, *arguments], stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=timeout,
-            env=environment(**{"GODWIT_ENDPOINT": self.endpoint,
+            env=environment(**{"GODWIT_ENDPOINT": self.endpoint_for(*arguments[:1] or [""]),
                                "AWS_ACCESS_KEY_ID": keys[0],
                                "AWS_SECRET_ACCESS_KEY": keys[1],
                                **(env or {})}), **more)

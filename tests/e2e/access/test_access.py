@@ -12,6 +12,7 @@ import pytest
 from rig.s3.s3http import S3
 from rig.server import run_godwit
 from rig.access.users import KEYS, code, store_with_users
+from rig.setups import REGION
 
 _count = 0
 
@@ -156,7 +157,7 @@ def test_a_deny_binds_the_owner_and_root_but_not_about_the_policy(
     ({"Bool": {"aws:SecureTransport": "false"}}, None, None, None),
     ({"StringLike": {"aws:username": "b?b"}}, None, None, None),
     ({"Null": {"s3:ResourceAccount": "false"}}, None, None, None),
-    ({"StringEquals": {"aws:RequestedRegion": "us-east-1"}}, None, None, None),
+    ({"StringEquals": {"aws:RequestedRegion": REGION}}, None, None, None),
 ))
 def test_conditions_are_of_the_request(alice, bob, names, condition, header,
                                        good, bad):

@@ -15,6 +15,7 @@ import pytest
 
 from rig.s3.s3http import S3
 from rig.access.users import KEYS, code, store_with_users
+from rig.setups import REGION
 
 ALL = "http://acs.amazonaws.com/groups/global/AllUsers"
 SIGNED = "http://acs.amazonaws.com/groups/global/AuthenticatedUsers"
@@ -35,7 +36,7 @@ def who(store):
     out = {name: store.client(*pair) for name, pair in KEYS.items()}
     out["root"] = store.client()
     out["nobody"] = boto3.client(
-        "s3", endpoint_url=store.endpoint, region_name="us-east-1",
+        "s3", endpoint_url=store.endpoint, region_name=REGION,
         config=botocore.config.Config(
             signature_version=botocore.UNSIGNED,
             s3={"addressing_style": "path"}, retries={"max_attempts": 0}))

@@ -13,6 +13,7 @@ import pytest
 
 from rig.access.iam_client import document, iam_of, key_of, trust
 from rig.access.users import KEYS, code, store_with_users
+from rig.setups import REGION
 from rig.util import refused
 
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
@@ -205,7 +206,7 @@ def test_statements_of_a_policy_have_ids_of_their_own(root, store):
         root.create_policy(PolicyName="p", PolicyDocument=text("Read"))
     # S3 itself takes them.
     s3 = boto3.client(
-        "s3", endpoint_url=store.endpoint, region_name="us-east-1",
+        "s3", endpoint_url=store.endpoint, region_name=REGION,
         aws_access_key_id=store.credentials[0],
         aws_secret_access_key=store.credentials[1])
     s3.create_bucket(Bucket="ids")
@@ -720,13 +721,13 @@ def test_who_may_call_it(store, root):
     with refused(403, "InvalidClientTokenId"):
         iam_of(store, "NOSUCHKEY", "secret-secret").list_users()
     session = boto3.client(
-        "sts", endpoint_url=store.endpoint, region_name="us-east-1",
+        "sts", endpoint_url=store.endpoint, region_name=REGION,
         aws_access_key_id=store.credentials[0],
         aws_secret_access_key=store.credentials[1]
     ).get_session_token()["Credentials"]
     with refused(403, "AccessDenied"):
         boto3.client("iam", endpoint_url=store.endpoint,
-                     region_name="us-east-1",
+                     region_name=REGION,
                      aws_access_key_id=session["AccessKeyId"],
                      aws_secret_access_key=session["SecretAccessKey"],
                      aws_session_token=session["SessionToken"]

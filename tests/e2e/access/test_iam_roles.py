@@ -9,6 +9,7 @@ import pytest
 
 from rig.access.iam_client import document, iam_of, key_of, trust
 from rig.access.users import KEYS, code, store_with_users
+from rig.setups import REGION
 from rig.util import refused
 
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
@@ -33,7 +34,7 @@ def alice(store):
 
 def sts_of(store, key, secret):
     return boto3.client(
-        "sts", endpoint_url=store.endpoint, region_name="us-east-1",
+        "sts", endpoint_url=store.endpoint, region_name=REGION,
         aws_access_key_id=key, aws_secret_access_key=secret,
         config=botocore.config.Config(retries={"total_max_attempts": 1}))
 
@@ -70,7 +71,7 @@ def test_a_role_is_whom_it_trusts_and_may_what_its_policies_say(
         ":assumed-role/reader/now")
     c = given["Credentials"]
     session = boto3.session.Session(c["AccessKeyId"], c["SecretAccessKey"],
-                                    c["SessionToken"], "us-east-1")
+                                    c["SessionToken"], REGION)
     assert session.client("sts", endpoint_url=store.endpoint) \
         .get_caller_identity()["Arn"] == given["AssumedRoleUser"]["Arn"]
     s3 = session.client("s3", endpoint_url=store.endpoint,
@@ -202,7 +203,7 @@ def test_policies_know_the_session_of_a_role(store, alice):
         given = bob.assume_role(RoleArn=role["Arn"], RoleSessionName=name)
         c = given["Credentials"]
         sessions[name] = given["AssumedRoleUser"], boto3.client(
-            "s3", endpoint_url=store.endpoint, region_name="us-east-1",
+            "s3", endpoint_url=store.endpoint, region_name=REGION,
             aws_access_key_id=c["AccessKeyId"],
             aws_secret_access_key=c["SecretAccessKey"],
             aws_session_token=c["SessionToken"],

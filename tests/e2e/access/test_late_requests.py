@@ -8,7 +8,6 @@ import contextlib
 import hashlib
 import io
 import json
-import socket
 import tarfile
 import time
 import urllib.parse
@@ -23,7 +22,7 @@ from rig.s3.s3http import S3, head_bytes, read_reply
 def held_back(caller, method, path, query, body, more=()):
     """Gives a function that sends the body, and returns the answer."""
     signed = caller.signer.presign(method, path, query, caller.netloc, 3600, time.time())
-    with socket.create_connection((caller.host, caller.port), timeout=60) as sock:
+    with caller.socket(60) as sock:
         sock.sendall(head_bytes(method, f"{path}?{signed}", [
             ("Host", caller.netloc), ("Content-Length", len(body)), ("Expect", "100-continue"), *more]))
         assert read_reply(sock).status == 100

@@ -16,6 +16,7 @@ from rig.remotes.linked import Linked, keys_of, versioned
 from rig.access.people import arn, made, policy_file, statement
 from rig.s3.s3http import S3
 from rig.access.users import code
+from rig.setups import REGION
 from rig.util import profiles
 
 UNPACK = {"snowball-auto-extract": "true"}
@@ -150,7 +151,7 @@ def test_only_who_may_replicate_sends_the_headers_of_a_replica(pair):
 def test_a_presigned_url_cannot_be_made_to_write_a_replica(pair, version):
     versioned(pair.root, "url-" + version)
     url = boto3.client(
-        "s3", endpoint_url=pair.here.endpoint, region_name="us-east-1",
+        "s3", endpoint_url=pair.here.endpoint, region_name=REGION,
         aws_access_key_id=pair.root.keys[0], aws_secret_access_key=pair.root.keys[1],
         config=botocore.config.Config(signature_version=version)).generate_presigned_url(
             "put_object", {"Bucket": "url-" + version, "Key": "k"})

@@ -22,6 +22,7 @@ from rig.s3.raw_requests import post_form
 from rig.server import Server, environment
 from rig.s3.sigv4 import Signer
 from rig.access.users import KEYS, code, store_with_users
+from rig.setups import REGION
 from rig.util import need, refused, run
 
 from rig import wall_clock
@@ -46,7 +47,7 @@ def sts_of(s, access, secret, token=None):
     return boto3.client(
         "sts", endpoint_url=s.endpoint, aws_access_key_id=access,
         aws_secret_access_key=secret, aws_session_token=token,
-        region_name="us-east-1",
+        region_name=REGION,
         config=botocore.config.Config(retries={"total_max_attempts": 1}))
 
 
@@ -60,7 +61,7 @@ def s3_of(s, c):
     return boto3.client(
         "s3", endpoint_url=s.endpoint, aws_access_key_id=c["AccessKeyId"],
         aws_secret_access_key=c["SecretAccessKey"],
-        aws_session_token=c["SessionToken"], region_name="us-east-1",
+        aws_session_token=c["SessionToken"], region_name=REGION,
         config=botocore.config.Config(
             signature_version="s3v4", s3={"addressing_style": "path"},
             retries={"total_max_attempts": 1}))
@@ -155,7 +156,7 @@ def test_awscli_takes_and_gives_sessions(store, tmp):
     program = need("aws")
     env = environment(AWS_ACCESS_KEY_ID=KEYS["alice"][0],
                       AWS_SECRET_ACCESS_KEY=KEYS["alice"][1],
-                      AWS_DEFAULT_REGION="us-east-1", AWS_PAGER="",
+                      AWS_DEFAULT_REGION=REGION, AWS_PAGER="",
                       AWS_CONFIG_FILE=os.path.join(tmp, "none"),
                       AWS_SHARED_CREDENTIALS_FILE=os.path.join(tmp, "none"),
                       AWS_EC2_METADATA_DISABLED="true", HOME=tmp,

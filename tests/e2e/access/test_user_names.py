@@ -11,6 +11,7 @@ import pytest
 from rig.access.minio_admin import Admin
 from rig.s3.s3http import S3, Signer
 from rig.server import Server
+from rig.setups import REGION
 from rig.util import eventually
 
 SECRET = "one-secret"
@@ -37,7 +38,7 @@ def add(store, words):
 
 
 def iam(store, action):
-    reply = store.raw().request("POST", signer=Signer(*store.credentials, "us-east-1", "iam"),
+    reply = store.raw().request("POST", signer=Signer(*store.credentials, REGION, "iam"),
                                 body=f"Version=2010-05-08&Action={action}".encode(),
                                 headers={"content-type": "application/x-www-form-urlencoded"})
     assert reply.status == 200, reply

@@ -16,6 +16,7 @@ import pytest
 from rig.access.iam_client import document, iam_of
 from rig.server import environment
 from rig.access.users import KEYS, code, store_with_users
+from rig.setups import REGION
 from rig.util import refused
 
 from rig.access.issuer import Issuer, Key
@@ -71,7 +72,7 @@ def role(root, issuer):
 
 def assume(store, role, token, **more):
     sts = boto3.client("sts", endpoint_url=store.endpoint,
-                       region_name="us-east-1",
+                       region_name=REGION,
                        config=botocore.config.Config(
                            retries={"total_max_attempts": 1}))
     return sts.assume_role_with_web_identity(
@@ -82,7 +83,7 @@ def assume(store, role, token, **more):
 def s3_of(store, given):
     c = given["Credentials"]
     return boto3.client(
-        "s3", endpoint_url=store.endpoint, region_name="us-east-1",
+        "s3", endpoint_url=store.endpoint, region_name=REGION,
         aws_access_key_id=c["AccessKeyId"],
         aws_secret_access_key=c["SecretAccessKey"],
         aws_session_token=c["SessionToken"],
@@ -177,7 +178,7 @@ def test_sdks_find_the_token_by_the_environment(store, issuer, role, tmp_path):
         [sys.executable, "-c", "import boto3; print(boto3.client('s3')"
          ".get_object(Bucket='photos', Key='ann/x')['Body'].read())"],
         env=environment(AWS_ENDPOINT_URL=store.endpoint,
-                        AWS_DEFAULT_REGION="us-east-1",
+                        AWS_DEFAULT_REGION=REGION,
                         AWS_ROLE_ARN=role["Arn"],
                         AWS_WEB_IDENTITY_TOKEN_FILE=str(file)),
         capture_output=True, text=True, timeout=120)

@@ -11,6 +11,7 @@ import pytest
 
 from rig.command_help import forms, helps
 from rig.server import run_godwit
+from rig.setups import REGION
 
 TWINS = {"ls": "list", "rm": "remove", "add": "create"}
 
@@ -134,7 +135,7 @@ def test_a_flag_counts_after_awscli_s_name_of_an_option(server):
 
 
 def test_user_ls_lists_only_users(server):
-    iam = boto3.client("iam", "us-east-1", endpoint_url=server.endpoint,
+    iam = boto3.client("iam", REGION, endpoint_url=server.endpoint,
                        aws_access_key_id=server.credentials[0],
                        aws_secret_access_key=server.credentials[1])
     allow = {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}

@@ -4,7 +4,6 @@ start, work as they are printed.
 Method: the links are fetched without credentials; the commands are pasted into
 a shell that has no other program.
 """
-import http.client
 import os
 import re
 import subprocess
@@ -15,12 +14,14 @@ import boto3
 import pytest
 
 from rig import wall_clock
+from rig.s3.s3http import connection_to
+from rig.setups import REGION
 from rig.util import eventually, same_clock
 
 
 def fetch(link, method="GET", body=None):
     url = urllib.parse.urlsplit(link)
-    connection = http.client.HTTPConnection(url.netloc, timeout=60)
+    connection = connection_to(url.hostname, url.port)
     connection.request(method, f"{url.path}?{url.query}", body)
     reply = connection.getresponse()
     answer = reply.status, reply.read()
@@ -56,7 +57,7 @@ def test_a_link_of_temporary_credentials(server, s3, bucket):
     s3.put_object(Bucket=bucket, Key="k", Body=b"1")
     access, secret = server.credentials[:2]
     keys = boto3.client(
-        "sts", endpoint_url=server.endpoint, region_name="us-east-1",
+        "sts", endpoint_url=server.endpoint, region_name=REGION,
         aws_access_key_id=access,
         aws_secret_access_key=secret).get_session_token()["Credentials"]
     assert fetch(share(server, f"s3://{bucket}/k", env={

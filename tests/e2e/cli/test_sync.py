@@ -19,6 +19,7 @@ from rig.remotes.linked import Linked, versioned
 from rig.s3 import refusing_proxy
 from rig.s3.site import Site
 from rig.server import GODWIT, environment
+from rig.setups import REGION
 from rig.util import ACL, MIB, blob, eventually, share_with_one_user
 
 proxy = refusing_proxy.proxy  # a fixture
@@ -730,7 +731,7 @@ def test_mv_does_not_replace_a_replica_at_the_end_of_a_chain(tmp, s3, server):
         server.cli("bucket", "add", "third", "--versioning", "on")
         pair.here.cli("link", "add", "first", "dr/second")
         pathlib.Path(tmp, "secret").write_text(server.credentials[1])
-        pair.there.cli("remote", "add", "end", "--url", server.endpoint, "--access-key",
+        pair.there.cli("remote", "add", "end", "--url", server.endpoint, "--region", REGION, "--access-key",
                        server.credentials[0], "--secret-file", f"{tmp}/secret")
         pair.there.cli("link", "add", "second", "end/third")
         t = Site(pair.here, "first", tmp)

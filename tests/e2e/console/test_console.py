@@ -21,6 +21,7 @@ from rig.edge.edge_device import AGE, Device, tls_server
 from rig.remotes.private_stores import Private
 from rig.s3.raw_requests import get
 from rig.server import free_port
+from rig.setups import REGION
 from rig.util import eventually
 
 axe = console_fixtures.axe  # a fixture
@@ -382,7 +383,7 @@ def test_a_group_gives_its_members_a_policy(page, store):
 def test_whom_the_iam_api_made_is_shown(page, store):
     """Their policies stand in a record of another form."""
     access, secret = store.credentials
-    iam = boto3.client("iam", endpoint_url=store.endpoint, region_name="us-east-1",
+    iam = boto3.client("iam", endpoint_url=store.endpoint, region_name=REGION,
                        aws_access_key_id=access, aws_secret_access_key=secret)
     iam.create_user(UserName="robot")
     iam.put_user_policy(UserName="robot", PolicyName="look", PolicyDocument=json.dumps(
@@ -480,7 +481,7 @@ def test_a_remote_is_added_and_its_link_is_shown(page, store, make_server, tmp_p
     page.go("#/replication")
     page.sees("No remotes yet")
     page.press("Add a remote")
-    page.fill(name="dr", url=store.endpoint, access_key=store.credentials[0],
+    page.fill(name="dr", url=store.endpoint, region=REGION, access_key=store.credentials[0],
               secret=store.credentials[1])
     page.press("Add")
     page.sees("No bucket is linked yet")
@@ -563,7 +564,7 @@ def test_what_devices_say_of_themselves_is_shown(axe, tmp_path):
             assert status == 204
         (tmp_path / "policy").write_text('{"hours": "22-6"}')
         s.cli("edge", "policy", "gate", "--set", str(tmp_path / "policy"), "--ca", s.tls_ca)
-        page = browser_module.Browser(s.endpoint)
+        page = browser_module.Browser(s.console_endpoint)
         try:
             page.sign_in(*s.credentials)
             page.find("nav#menu")
@@ -603,7 +604,7 @@ def test_the_console_port_of_minio_is_all_that_a_browser_needs(page, store, tmp_
         link = page.find("dialog code").text
         assert f":{port}/" in link and urllib.request.urlopen(link).read() == b"seen"
     finally:
-        page.driver.get(f"{store.endpoint}/-/console")
+        page.driver.get(f"{store.console_endpoint}/-/console")
         minio.close()
     page.find("nav#menu")
 
@@ -619,7 +620,7 @@ def test_a_server_gets_its_command(page):
 
 def test_a_server_gets_the_clusters_tls():
     with browser_module.own_network(), tls_server(["--cluster", f"127.0.0.1:{free_port()}"]) as s:
-        page = browser_module.Browser(s.endpoint)
+        page = browser_module.Browser(s.console_endpoint)
         try:
             page.sign_in(*s.credentials)
             page.find("nav#menu")
@@ -793,9 +794,9 @@ def test_a_stored_page_has_an_origin_of_its_own(page, store):
         <title>?</title><script>
         try { document.title = "read " + sessionStorage.length; }
         catch (error) { document.title = "refused"; }</script>""")
-    link = s3.generate_presigned_url("get_object", {"Bucket": "site", "Key": "a.html"})
+    link = store.client(endpoint=store.console_endpoint).generate_presigned_url("get_object", {"Bucket": "site", "Key": "a.html"})
     page.driver.get(link)
     page.until(lambda: page.driver.title != "?")
     assert page.driver.title == "refused"
-    page.driver.get(f"{store.endpoint}/-/console")
+    page.driver.get(f"{store.console_endpoint}/-/console")
     page.find("nav#menu")

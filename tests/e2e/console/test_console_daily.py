@@ -8,6 +8,7 @@ import re
 from rig import ROOT
 from rig.console import console_fixtures
 from rig.server import Server
+from rig.setups import REGION
 from rig.util import eventually
 
 
@@ -119,7 +120,7 @@ def test_replication_is_set_up_from_start_to_end(page, store, axe):
         page.sees("No bucket is linked yet")
 
         far.raw().request("POST", path="/-/remotes", body=json.dumps({
-            "name": "home", "url": store.endpoint, "region": "us-east-1",
+            "name": "home", "url": store.endpoint, "region": REGION,
             "access_key": store.credentials[0], "secret": store.credentials[1]}).encode())
         s3.create_bucket(Bucket="deeds", ObjectLockEnabledForBucket=True)
         page.press("Link a bucket")

@@ -24,7 +24,7 @@ def test_the_pages_show_a_parcel(tmp_path):
             {"parcel": "downloading", "parcel_serial": serial, "parcel_missing": 60}))[0] == 204
         device.close()
         assert "downloading 40%" in edge(s, "send", "--group", "cams")
-        page = browser_module.Browser(s.endpoint)
+        page = browser_module.Browser(s.console_endpoint)
         try:
             page.sign_in(*s.credentials)
             page.find("nav#menu")

@@ -88,7 +88,7 @@ def test_a_provider_signs_in_and_signing_out_ends_the_session(store, browser, is
     browser.press("Sign in with corp")
     browser.sees("a-shared", "main")
     assert browser.text(".me .name") == "ann"
-    assert browser.driver.current_url == f"{store.endpoint}/-/console#/buckets"
+    assert browser.driver.current_url == f"{store.console_endpoint}/-/console#/buckets"
     kept = json.loads(browser.run("return sessionStorage.getItem('godwit-session')"))
 
     def read():

@@ -319,7 +319,7 @@ def test_the_console_changes_a_store_as_the_command(page, store, make_server, tm
     far = make_server(env=keys).endpoint if "FAR" in prepare + command else ""
     typed, clicked = (Twin(make_cluster(make_server, keys, tmp_path / twin, prepare), twin, tmp_path, far)
                       for twin in (f"{name}-cli", f"{name}-web"))
-    page.base = clicked.store.endpoint
+    page.base = clicked.store.console_endpoint
     try:
         page.sign_in(*store.credentials)
         page.find("nav#menu")
@@ -329,7 +329,7 @@ def test_the_console_changes_a_store_as_the_command(page, store, make_server, tm
         assert page.text(".tray").count("Warning: ") == count, "one warning has displaced another"
     finally:
         page.run("sessionStorage.clear()")  # a later store may get the same port
-        page.base = store.endpoint
+        page.base = store.console_endpoint
         page.driver.get(f"{page.base}/-/console")
         page.find("nav#menu")
 

@@ -61,7 +61,7 @@ def store():
 
 @pytest.fixture(scope="module")
 def page(store):
-    browser = browser_module.Browser(store.endpoint)
+    browser = browser_module.Browser(store.console_endpoint)
     try:
         browser.sign_in(*store.credentials)
         browser.find("nav#menu")

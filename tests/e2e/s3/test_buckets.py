@@ -6,6 +6,7 @@ Method: boto3 on the shared store, our own client for what boto3 does not send.
 import boto3
 import pytest
 
+from rig.setups import REGION
 from rig.util import refused
 
 
@@ -36,14 +37,14 @@ def test_buckets_are_listed_by_region(raw, bucket):
                                           ("bucket-region", region)])
         assert reply.status == 200
         return reply.body.count(b"<Name>")
-    assert (names("us-east-1"), names("eu-west-1")) == (1, 0)
+    assert (names(REGION), names("eu-west-1")) == (1, 0)
 
 
 def test_a_bucket_is_of_whom_it_is_expected(server, s3, bucket):
     s3.put_object(Bucket=bucket, Key="k", Body=b"x")
     root = server.credentials
     account = boto3.client(
-        "sts", endpoint_url=server.endpoint, region_name="us-east-1",
+        "sts", endpoint_url=server.endpoint, region_name=REGION,
         aws_access_key_id=root[0], aws_secret_access_key=root[1]
     ).get_caller_identity()["Account"]
     for owner, code in ((account, None), ("123456789012", "AccessDenied"),
@@ -118,4 +119,4 @@ def test_a_stranger_is_told_the_region_of_a_bucket(raw, bucket):
     for sign, status in ((True, 200), (False, 403)):
         reply = raw.request("HEAD", bucket, sign=sign)
         assert reply.status == status
-        assert reply.headers["x-amz-bucket-region"] == "us-east-1"
+        assert reply.headers["x-amz-bucket-region"] == REGION

@@ -7,6 +7,7 @@ import urllib.request
 import pytest
 
 from rig.server import environment
+from rig.setups import REGION
 from rig.util import MIB, blob, md5, need, run
 
 FILES = {"empty.txt": 0, "small.txt": 20, "a b+c.txt": 4096,
@@ -48,7 +49,7 @@ def aws(server, tmp):
     program = need("aws")
     access, secret = server.credentials
     env = environment(AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret,
-                      AWS_DEFAULT_REGION="us-east-1", AWS_PAGER="",
+                      AWS_DEFAULT_REGION=REGION, AWS_PAGER="",
                       AWS_CONFIG_FILE=os.path.join(tmp, "none"),
                       AWS_SHARED_CREDENTIALS_FILE=os.path.join(tmp, "none"),
                       AWS_EC2_METADATA_DISABLED="true", HOME=tmp,
@@ -127,7 +128,7 @@ def test_s3cmd_copies_there_and_back(server, raw, files, tmp):
         file.write(f"[default]\naccess_key = {access}\nsecret_key = {secret}\n"
                    f"host_base = {host}\nhost_bucket = {host}\n"
                    "use_https = False\nmultipart_chunk_size_mb = 5\n"
-                   "bucket_location = us-east-1\nprogress_meter = False\n")
+                   f"bucket_location = {REGION}\nprogress_meter = False\n")
 
     def s3cmd(*arguments):
         return run(program, "-c", config, "--no-progress", *arguments,
@@ -158,7 +159,7 @@ def test_rclone_copies_and_checks(server, raw, files, tmp):
         HOME=tmp, RCLONE_CONFIG=os.path.join(tmp, "rclone.conf"),
         RCLONE_CONFIG_G_TYPE="s3", RCLONE_CONFIG_G_PROVIDER="Other",
         RCLONE_CONFIG_G_ENDPOINT=server.endpoint,
-        RCLONE_CONFIG_G_REGION="us-east-1",
+        RCLONE_CONFIG_G_REGION=REGION,
         RCLONE_CONFIG_G_ACCESS_KEY_ID=access,
         RCLONE_CONFIG_G_SECRET_ACCESS_KEY=secret,
         RCLONE_S3_UPLOAD_CUTOFF="8M", RCLONE_S3_CHUNK_SIZE="5M")
@@ -196,7 +197,7 @@ def test_curl_with_sigv4(server, raw, files, tmp):
 
     def curl(*arguments):
         return run(program, "--silent", "--show-error", "--fail",
-                   "--aws-sigv4", "aws:amz:us-east-1:s3", "--user",
+                   "--aws-sigv4", f"aws:amz:{REGION}:s3", "--user",
                    f"{access}:{secret}", "-H",
                    "x-amz-content-sha256: UNSIGNED-PAYLOAD", *arguments,
                    env=environment(HOME=tmp)).stdout

@@ -14,6 +14,7 @@ import subprocess
 import pytest
 
 from rig.server import environment
+from rig.setups import REGION
 from rig.util import MIB, blob, eventually, need
 
 pytestmark = pytest.mark.skipif(
@@ -36,7 +37,7 @@ def rclone(server, bucket, folder, tmp):
     access, secret = server.credentials
     config = os.path.join(tmp, "rclone.conf")
     with open(config, "w", encoding="ascii") as file:
-        file.write("[g]\ntype = s3\nprovider = Other\nregion = us-east-1\n"
+        file.write(f"[g]\ntype = s3\nprovider = Other\nregion = {REGION}\n"
                    f"access_key_id = {access}\nsecret_access_key = {secret}\n"
                    f"endpoint = {server.endpoint}\n")
     return [need("rclone"), "mount", f"g:{bucket}", folder, "--config", config,

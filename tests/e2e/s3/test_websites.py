@@ -7,6 +7,7 @@ import pytest
 
 from rig.nginx import nginx
 from rig.server import environment
+from rig.setups import REGION
 from rig.util import blob, etag, need, refused, run
 
 PAGES = {"index.html": b"<h1>home</h1>", "docs/index.html": b"<h1>docs</h1>",
@@ -234,7 +235,7 @@ def test_awscli_makes_a_website(store, s3, site, tmp):
         "s3://by-awscli/", "--index-document", "index.html",
         "--error-document", "error.html", env=environment(
             HOME=tmp, AWS_SHARED_CREDENTIALS_FILE=store.credentials_path,
-            AWS_DEFAULT_REGION="us-east-1"))
+            AWS_DEFAULT_REGION=REGION))
     assert site("/docs/", "by-awscli.web.test").status == 200
     assert site("/x", "by-awscli.web.test").body == PAGES["error.html"]
 

@@ -7,6 +7,7 @@ import botocore.config
 
 from rig.s3.s3http import S3
 from rig.access.users import code
+from rig.setups import REGION
 
 DENIED, UNKNOWN = "AccessDenied", "InvalidAccessKeyId"
 SESSION = boto3.session.Session()
@@ -32,7 +33,7 @@ class Key:
         return SESSION.client(
             kind, endpoint_url=self.store.endpoint, aws_access_key_id=self.access,
             aws_secret_access_key=self.secret, aws_session_token=self.token,
-            region_name="us-east-1", config=botocore.config.Config(
+            region_name=REGION, config=botocore.config.Config(
                 signature_version=signature, retries={"total_max_attempts": 1}))
 
     def admin(self, method, path, query=(), **body):

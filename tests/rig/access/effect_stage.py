@@ -16,6 +16,7 @@ from rig.access.effect_ways import BUCKET, DAY, DEFAULTS, Near, iso
 from rig.access.key_table import TABLE, has_key
 from rig.edge import edge_device
 from rig.s3.sigv4 import UNSIGNED, Signer, amz_date, mac
+from rig.setups import REGION
 
 BROWSER = {"User-Agent": "a browser", "Referer": "https://site.test/"}
 AGE = 600  # seconds since URLs and forms were signed
@@ -94,7 +95,7 @@ class Stage:
         now = int(time.time())
         keys = {"aws:SourceIp": "127.0.0.1", "aws:SecureTransport": "true", "s3:TlsVersion": "1.3",
                 "aws:CurrentTime": Near(now, DAY, "Date"), "aws:EpochTime": Near(now, DAY),
-                "aws:RequestedRegion": "us-east-1", "aws:ViaAWSService": "false",
+                "aws:RequestedRegion": REGION, "aws:ViaAWSService": "false",
                 "aws:ResourceAccount": self.account, "s3:ResourceAccount": self.account}
         if caller == "device":
             return {**keys, "aws:PrincipalIsAWSService": "false", "aws:PrincipalType": "User",

@@ -17,6 +17,7 @@ from urllib.parse import quote
 
 from rig.access.access_calls import PLAIN, xml
 from rig.s3.s3http import checksum
+from rig.setups import REGION
 
 DAY = 86400
 # The second bucket has a default retention and a default master key.
@@ -158,12 +159,12 @@ ACLS = ["canned", "grants", "public grant"]
 def new_bucket(s, name):
     headers = acls(s)[name.split(", ")[1]]
     headers["x-amz-object-ownership"] = "BucketOwnerPreferred"
-    values = {**keys_of(headers), "s3:LocationConstraint": "us-east-1",
+    values = {**keys_of(headers), "s3:LocationConstraint": REGION,
               "aws:RequestTag/team": "a", "aws:TagKeys": ["team"]}
     s.as_root("DELETE", "/spare", check=False)
     return Way("PUT", "/spare", [does(action, values) for action in (
         "CreateBucket", "PutBucketAcl", "PutBucketOwnershipControls", "TagResource")], {}, headers,
-        xml("CreateBucketConfiguration", xml("LocationConstraint", "us-east-1"),
+        xml("CreateBucketConfiguration", xml("LocationConstraint", REGION),
             tag_set("Tags", team="a")))
 
 

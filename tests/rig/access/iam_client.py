@@ -4,11 +4,13 @@ import json
 import boto3
 import botocore.config
 
+from rig.setups import REGION
+
 
 def iam_of(store, key=None, secret=None):
     keys = (key, secret) if key else store.credentials
     return boto3.client(
-        "iam", endpoint_url=store.endpoint, region_name="us-east-1",
+        "iam", endpoint_url=store.endpoint, region_name=REGION,
         aws_access_key_id=keys[0], aws_secret_access_key=keys[1],
         config=botocore.config.Config(retries={"total_max_attempts": 1}))
 

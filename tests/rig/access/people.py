@@ -6,6 +6,7 @@ import boto3
 import botocore.config
 
 from rig.access.users import code
+from rig.setups import REGION
 
 
 def statement(effect, action, resource="*", **more):
@@ -35,7 +36,7 @@ class Caller:
     def __getattr__(self, service):
         """The clients s3, iam and sts."""
         client = boto3.client(
-            service, endpoint_url=self.store.endpoint, region_name="us-east-1",
+            service, endpoint_url=self.store.endpoint, region_name=REGION,
             aws_access_key_id=self.keys[0], aws_secret_access_key=self.keys[1],
             aws_session_token=self.keys[2],
             config=botocore.config.Config(retries={"total_max_attempts": 1}))

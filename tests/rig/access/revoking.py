@@ -5,6 +5,7 @@ import boto3
 import botocore.config
 
 from rig.s3.s3http import S3
+from rig.setups import REGION
 
 DENIED, GONE = "AccessDenied", "InvalidAccessKeyId"
 
@@ -29,6 +30,6 @@ def answer(server, keys, method="GET", bucket="bkt"):
 
 def iam(server):
     key, secret = server.credentials
-    return boto3.client("iam", endpoint_url=server.endpoint, region_name="us-east-1",
+    return boto3.client("iam", endpoint_url=server.endpoint, region_name=REGION,
                         aws_access_key_id=key, aws_secret_access_key=secret,
                         config=botocore.config.Config(parameter_validation=False))  # the keys are short

@@ -9,6 +9,8 @@ import boto3
 import botocore.config
 import botocore.exceptions
 
+from rig.setups import REGION
+
 NEW = ("GWNEWROOTKEYOFTHETEST", "a-new-secret-key-of-the-test")
 LATER = ("GWLATERROOTKEYOFTEST", "a-later-secret-key-of-the-test")
 BUCKET = "work"
@@ -18,7 +20,7 @@ def client(kind, endpoint, access, secret, token=None):
     return boto3.session.Session().client(
         kind, endpoint_url=endpoint, aws_access_key_id=access,
         aws_secret_access_key=secret, aws_session_token=token,
-        region_name="us-east-1", config=botocore.config.Config(
+        region_name=REGION, config=botocore.config.Config(
             signature_version="s3v4" if kind == "s3" else None,
             retries={"total_max_attempts": 1}, connect_timeout=2,
             read_timeout=10))

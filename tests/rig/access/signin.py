@@ -11,6 +11,7 @@ from botocore.credentials import Credentials
 from rig.s3.s3http import S3
 
 from rig.documented import Documents
+from rig.setups import REGION
 
 FORM = [("Content-Type", "application/x-www-form-urlencoded")]
 PATIENT = ("--timeout", "60s")  # for a machine under load
@@ -29,7 +30,7 @@ def sts(raw, action, in_query=False, **fields):
 def signed_sts(raw, credentials, action):
     request = AWSRequest("POST", f"http://{raw.netloc}/", dict(FORM),
                          urlencode({"Action": action, **VERSION}))
-    SigV4Auth(credentials, "sts", "us-east-1").add_auth(request)
+    SigV4Auth(credentials, "sts", REGION).add_auth(request)
     return raw.request("POST", path="/", sign=False, body=request.data.encode(),
                        headers=list(request.headers.items()))
 

@@ -24,7 +24,7 @@ def store(axe):
 
 @pytest.fixture(scope="module")
 def browser(store):
-    b = browser_module.Browser(store.endpoint)
+    b = browser_module.Browser(store.console_endpoint)
     yield b
     b.close()
 

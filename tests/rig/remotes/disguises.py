@@ -5,12 +5,13 @@ Each mock of a cloud store has only the habits that its docstring names, with th
 import base64
 import collections
 import datetime
-import http.client
 import http.server
 import itertools
 import re
 import threading
 from urllib.parse import parse_qsl
+
+from rig.s3.s3http import connection_to
 
 HIDDEN = ("x-godwit-", "server", "x-amz-request-id", "transfer-encoding", "connection")
 
@@ -27,7 +28,7 @@ class Request(http.server.BaseHTTPRequestHandler):
         pass
 
     def forward(self):
-        line = http.client.HTTPConnection("127.0.0.1", self.server.behind)
+        line = connection_to("127.0.0.1", self.server.behind)
         line.request(self.command, self.path, self.body, dict(self.headers))
         reply = line.getresponse()
         headers = {name.lower(): value for name, value in reply.getheaders()

@@ -11,6 +11,8 @@ import sys
 import botocore.config
 import botocore.session
 
+from rig.setups import REGION
+
 
 class Answered(Exception):
     """Ends a call before botocore parses what may be another operation's answer."""
@@ -33,7 +35,7 @@ def main(endpoint, access, secret):
     config = botocore.config.Config(inject_host_prefix=False, parameter_validation=False,
                                     s3={"addressing_style": "path"})
     plain, probing = (session.create_client(
-        "s3", "us-east-1", endpoint_url=endpoint, aws_access_key_id=access,
+        "s3", REGION, endpoint_url=endpoint, aws_access_key_id=access,
         aws_secret_access_key=secret, config=config) for _ in range(2))
     probing.meta.events.register_first("before-parse.s3", stop)
     for number, (method, name) in enumerate(probing.meta.method_to_api_mapping.items()):

@@ -1,5 +1,4 @@
 """A proxy that calls the test before it passes a request on to the shared store."""
-import http.client
 import http.server
 import threading
 
@@ -18,7 +17,7 @@ class Forward(http.server.BaseHTTPRequestHandler):
         if any(name in self.headers for name in self.server.lacks):
             self.send_error(501)
             return
-        store = http.client.HTTPConnection(self.server.store)
+        store = self.server.store.connect()
         store.request(self.command, self.path, body, dict(self.headers))
         answer = store.getresponse()
         self.send_response_only(answer.status)
@@ -39,7 +38,7 @@ def proxy(server):
     It answers 403 if refuses(method, target) is True, or the status that it returns. @edits keeps a body's length.
     It answers 501 to the headers in @lacks."""
     made = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Forward)
-    made.store = server.endpoint.removeprefix("http://")
+    made.store = server.raw()
     threading.Thread(target=made.serve_forever, args=(0.01,), daemon=True).start()
 
     def address(refuses=lambda method, target: False, edits=lambda body: body, name="Other", lacks=()):

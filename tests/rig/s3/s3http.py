@@ -15,6 +15,7 @@ from xml.etree import ElementTree
 
 import xxhash
 
+from rig import setups
 from rig.s3.sigv4 import Signer, UNSIGNED, uri_encode
 
 NS = "{http://s3.amazonaws.com/doc/2006-03-01/}"
@@ -44,8 +45,16 @@ class Reply:
         return f"<{self.status} {self.code} {self.headers} {self.body[:300]}>"
 
 
+def connection_to(host, port, ca=None, timeout=60):
+    """With TLS if there is a @ca, or if the set-up has one for that port."""
+    if ca := ca or setups.fronts.get(port):
+        return http.client.HTTPSConnection(host, port, timeout=timeout,
+                                           context=ssl.create_default_context(cafile=ca))
+    return http.client.HTTPConnection(host, port, timeout=timeout)
+
+
 class S3:
-    def __init__(self, host, port, access, secret, region="us-east-1",
+    def __init__(self, host, port, access, secret, region=setups.REGION,
                  ca=None):
         self.host = host
         self.port = port
@@ -57,12 +66,7 @@ class S3:
         return f"{self.host}:{self.port}"
 
     def connect(self, timeout=60):
-        if self.ca:
-            return http.client.HTTPSConnection(
-                self.host, self.port, timeout=timeout,
-                context=ssl.create_default_context(cafile=self.ca))
-        return http.client.HTTPConnection(self.host, self.port,
-                                          timeout=timeout)
+        return connection_to(self.host, self.port, self.ca, timeout)
 
     @staticmethod
     def path(bucket=None, key=None):
@@ -186,6 +190,8 @@ class S3:
 
     # Raw bytes.
     def socket(self, timeout=20):
+        if self.port in setups.fronts:
+            setups.excuse("it writes bytes to a socket that nginx would answer")
         return socket.create_connection((self.host, self.port), timeout)
 
     def raw(self, data, timeout=20, more=None):

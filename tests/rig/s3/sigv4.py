@@ -9,6 +9,8 @@ import hmac
 import time
 from urllib.parse import quote
 
+from rig.setups import REGION
+
 EMPTY_SHA256 = hashlib.sha256(b"").hexdigest()
 UNSIGNED = "UNSIGNED-PAYLOAD"
 STREAMING = "STREAMING-AWS4-HMAC-SHA256-PAYLOAD"
@@ -32,7 +34,7 @@ def amz_date(now):
 class Signer:
     """Signs requests for one pair of keys."""
 
-    def __init__(self, access, secret, region="us-east-1", service="s3"):
+    def __init__(self, access, secret, region=REGION, service="s3"):
         self.access = access
         self.secret = secret
         self.region = region
