@@ -389,6 +389,12 @@ int due_forget(struct step *s, uint64_t bucket);
 #define DUE_SWEEP_MAX 5000 /* takes 50 ms, and nothing is applied meanwhile */
 int due_sweep(struct step *s);
 
+/* ---- apply_place.c: how far the jobs have walked ---- */
+
+/* Moves the places at @key back to the nearest key that has a version. */
+int walk_leave_key(struct step *s, uint64_t bucket,
+                   const struct command_bytes *key);
+
 /* ---- apply_link.c: what other stores must still hear ---- */
 
 /* @what (META_OWED_*) of a version is owed, if its bucket is linked. @version

@@ -32,6 +32,7 @@
 #include "meta/tables/moves/command_move.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/objects/command_object.h"
+#include "meta/tables/objects/command_place.h"
 #include "meta/tables/objects/command_proof.h"
 #include "meta/tables/objects/command_reseal.h"
 #include "meta/tables/registry/command_clock.h"

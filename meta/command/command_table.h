@@ -205,7 +205,8 @@ enum command_effect {
     X(FOLLOW_DONE, 237, 9, follow_done, follow_done, UPKEEP, FITS, ONE, OTHER) \
     X(SHARES_RENEW, 240, 9, shares_renew, shares_renew, UPKEEP, FITS, ONE, OTHER) \
     X(UNDONE_ADD, 241, 13, undone_add, undone_add, UPKEEP, FITS, ONE, OTHER) \
-    X(PROOF_SET, 245, 14, proof_set, proof_set, UPKEEP, FITS, ONE, OTHER)
+    X(PROOF_SET, 245, 14, proof_set, proof_set, UPKEEP, FITS, ONE, OTHER) \
+    X(WALK_SET, 248, 14, walk_set, walk_set, UPKEEP, FITS, ONE, OTHER)
 /* clang-format on */
 
 #endif

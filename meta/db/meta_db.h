@@ -48,6 +48,8 @@ struct err;
 #define DB_FORMAT_SUMS 13
 /* The first format whose programs all write the right global parity. */
 #define DB_FORMAT_PROOFS 17
+/* The first format whose programs keep erased keys out of the table walk. */
+#define DB_FORMAT_WALKS 17
 
 /* Bits of the column flags in the tables version and history. */
 enum {

@@ -639,6 +639,12 @@ static const char *const erased_copies =
     " request INTEGER NOT NULL, family INTEGER NOT NULL, n INTEGER NOT NULL,"
     " last INTEGER, PRIMARY KEY (request, family, n)) STRICT, WITHOUT ROWID;";
 
+/* Format 17. meta/tables/objects/command_place.h. */
+static const char *const walks =
+    "CREATE TABLE walk ("
+    " bucket INTEGER NOT NULL, kind INTEGER NOT NULL, key BLOB NOT NULL,"
+    " state BLOB NOT NULL, PRIMARY KEY (bucket, kind)) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -659,7 +665,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&erasure_work, &erased_keys, &remote_marks, &undone},
     {&revocations, &rule_locks, &ledger},
     {&lock_setters, &fetches},
-    {&proofs, &erased_copies}};
+    {&proofs, &walks, &erased_copies}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/monitor/deletion.h"
 #include "base/monitor/metrics.h"
+#include "base/rng.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "meta/propose.h"
@@ -16,8 +17,12 @@
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/usage/meta_usage.h"
+#include "store/documents/bucket_policy.h"
+#include "store/documents/s3_replication.h"
 #include "store/expiry/version_end.h"
+#include "store/jobs/job.h"
 #include "store/jobs/policy_walk.h"
+#include "store/jobs/walk_keys.h"
 #include "store/objects/link_status.h"
 #include "store/objects/tiering/class_plan.h"
 #include "store/objects/upload_end.h"
@@ -33,31 +38,82 @@
  * keys are looked at once more. */
 #define MEANING 1
 
-/* One partition of the bucket. */
+/* While the index of a partition is built, its id of the rules (meta_due.h)
+ * names that build. So a place belongs to one build, and is void if another
+ * has begun since. The id has the high half of the rules' id, random bits, and
+ * in its lowest bits these: */
+#define ID_KIND 3
+#define ID_BUILDING 1
+#define ID_COMPLETE 2
+#define ID_FRESH 4 /* no key had a time when the build began */
+#define ID_NOT_FILLING 8
+#define ID_RULES (~(uint64_t)UINT32_MAX)
+
+enum expiry_stage { STAGE_CHANGES, STAGE_TIMES };
+
+/* What a walk remembers between its steps. */
+struct lifecycle_memory {
+    bool has_asked, may_expire; /* the gate, in the round @round */
+    uint64_t round;
+    uint64_t total; /* versions that a walk for new rules is about */
+};
+
+struct bucket_expiry {
+    struct s3_lifecycle rules;   /* may be empty */
+    struct store_policy *policy; /* NULL: none */
+    uint64_t id;                 /* of those two, or META_DUE_NONE */
+};
+
+/* One step in one partition of the bucket. */
 struct round {
-    struct lifecycle_walk *w;
+    struct lifecycle_walks *w;
+    struct walk_step *step;
+    const struct meta_bucket *bucket;
+    struct bucket_expiry by;
+    struct s3_replication links;
+    bool has_links;
     struct meta *part;
     struct policy_walk walk;
     uint64_t now_ms; /* its own time, by which it judges what is due */
-    bool fresh;      /* no key has a time yet */
+    bool fresh;      /* no key has a time by other rules */
     bool may_keep;   /* versions may be on hold, or retained */
+    bool moves;      /* a version is due for the transition job */
     struct command_expiry due[META_DELETE_MAX];
     size_t due_count;
     struct command_due times[META_DELETE_MAX];
     size_t time_count;
-    uint64_t position; /* where the walk began */
-    bool counted; /* all versions are gone through, and their number was told */
+    uint64_t position; /* where the step began */
     /* The key at hand, and when the next of its versions is due. */
     char *key;
     uint64_t next_ms;
-    bool goes; /* some of it is proposed to go */
+    bool goes;   /* some of it is proposed to go */
+    bool failed; /* some of it could not be judged */
 };
 
-static void rest(const struct round *r, uint64_t ms)
+static bool is_to_stop(void *arg)
+{
+    const struct round *r = arg;
+
+    return r->w->stopping(r->w->arg, r->bucket);
+}
+
+static bool may_expire(const struct round *r)
+{
+    struct lifecycle_memory *m = r->step->state;
+
+    if (!m->has_asked || m->round != r->w->round) {
+        m->has_asked = true;
+        m->round = r->w->round;
+        m->may_expire = r->w->may_expire(r->w->arg, r->bucket);
+    }
+    return m->may_expire;
+}
+
+static void rest(struct round *r, uint64_t ms)
 {
     uint64_t end_ms = clock_mono_ms() + ms, now_ms;
 
-    while ((now_ms = clock_mono_ms()) < end_ms && !r->w->stopping(r->w->arg)) {
+    while ((now_ms = clock_mono_ms()) < end_ms && !is_to_stop(r)) {
         clock_sleep_ms(end_ms - now_ms < REST_STEP_MS ? end_ms - now_ms
                                                       : REST_STEP_MS);
     }
@@ -67,9 +123,8 @@ static int propose(struct round *r, struct buf *command,
                    struct meta_proposal *p, struct err *err)
 {
     uint64_t start_ms = clock_mono_ms(), spent_ms;
-    int rc = r->w->stopping(r->w->arg)
-                 ? ERR_BUSY
-                 : meta_propose_wait(r->part, command, p, err);
+    int rc =
+        is_to_stop(r) ? ERR_BUSY : meta_propose_wait(r->part, command, p, err);
 
     buf_free(command);
     spent_ms = RESTS * (clock_mono_ms() - start_ms);
@@ -84,14 +139,14 @@ static int propose(struct round *r, struct buf *command,
 static int check_due(const struct round *r, struct err *err)
 {
     bool ends =
-        s3_lifecycle_ends(r->w->rules) || store_policy_ends(r->w->policy);
+        s3_lifecycle_ends(&r->by.rules) || store_policy_ends(r->by.policy);
 
     for (size_t i = 0; i < r->due_count; i++) {
         if (!ends || r->due[i].due_ms > r->now_ms) {
             deletion_refuse(DELETER_EXPIRY, 0,
                             "no rule of the bucket %s has ended a version that "
                             "was chosen",
-                            r->w->bucket->name);
+                            r->bucket->name);
             return err_set(err, ERR_CORRUPT, "a version is not due");
         }
     }
@@ -104,7 +159,7 @@ static int flush_due(struct round *r, struct err *err)
     int rc = check_due(r, err);
 
     if (rc == 0 && r->due_count > 0) {
-        COMMAND(&command, EXPIRE, .bucket = bytes_of(r->w->bucket->name),
+        COMMAND(&command, EXPIRE, .bucket = bytes_of(r->bucket->name),
                 .items = COMMAND_LIST(r->due, r->due_count),
                 .time_ms = store_date_ms(r->w->store));
         rc = propose(r, &command, NULL, err);
@@ -135,7 +190,7 @@ static int flush_times(struct round *r, uint64_t changes, struct err *err)
     int rc = 0;
 
     if (r->time_count > 0 || changes > 0) {
-        COMMAND(&command, DUE_TIMES, .bucket = bytes_of(r->w->bucket->name),
+        COMMAND(&command, DUE_TIMES, .bucket = bytes_of(r->bucket->name),
                 .position = r->position, .changes = changes,
                 .items = COMMAND_LIST(r->times, r->time_count));
         rc = propose(r, &command, NULL, err);
@@ -154,10 +209,11 @@ static int end_key(struct round *r, struct err *err)
     bool never = r->next_ms == S3_LIFECYCLE_NEVER;
     bool has_time = r->walk.due && r->walk.by == META_DUE_BY_TIME;
     bool changes = r->goes && (has_time || !r->may_keep);
+    bool needs_time = r->failed ? !has_time : !changes && !(never && r->fresh);
     char *key = r->key;
 
     r->key = NULL;
-    if (key == NULL || changes || (never && r->fresh)) {
+    if (key == NULL || !needs_time) {
         free(key);
         return 0;
     }
@@ -170,21 +226,39 @@ static void begin_key(struct round *r, const char *key)
 {
     r->key = mem_strdup(key);
     r->next_ms = S3_LIFECYCLE_NEVER;
-    r->goes = false;
+    r->goes = r->failed = false;
+}
+
+static void look_again_at(struct round *r, uint64_t at_ms)
+{
+    at_ms = at_ms > 0 ? at_ms : 1; /* 0 is no time */
+    r->next_ms = at_ms < r->next_ms ? at_ms : r->next_ms;
+}
+
+/* The key becomes due, or keeps the time at which it became due. */
+static int set_aside(struct round *r, int rc, const struct err *why)
+{
+    if (rc == ERR_NO_BUCKET) {
+        return rc;
+    }
+    walk_set_aside(r->step, why);
+    r->failed = true;
+    look_again_at(r, r->now_ms);
+    return 0;
 }
 
 /* ---- one version ---- */
 
 static bool keeps_versions(const struct round *r)
 {
-    return r->w->bucket->config[META_CONFIG_VERSIONING].len > 0;
+    return r->bucket->config[META_CONFIG_VERSIONING].len > 0;
 }
 
 /* *@first_ms: by whichever is first. */
 static int end_of(const struct round *r, const struct policy_seen *seen,
                   struct version_end *end, uint64_t *first_ms, struct err *err)
 {
-    int rc = version_end(r->w->store, r->w->bucket->name, r->w->rules,
+    int rc = version_end(r->w->store, r->bucket->name, &r->by.rules,
                          keeps_versions(r), seen, end, err);
 
     if (rc == 0) {
@@ -205,19 +279,22 @@ static int let_go(struct round *r, const struct policy_seen *seen,
     bool needed = false;
     int rc = 0;
 
-    if (!r->w->may_expire(r->w->arg)) {
+    if (!may_expire(r)) {
         return 0;
     }
     if (by_policy && seen->verdict.at_end == STORE_END_ERASE) {
-        r->w->erases = true; /* it finds them by their times */
+        r->step->place.counts.found++; /* The eraser goes by their times. */
         return 0;
     }
-    if (r->w->links != NULL) {
-        rc = link_needs(r->w->store, r->w->links, r->w->bucket->name, e,
-                        &needed, err);
+    if (r->has_links) {
+        rc = link_needs(r->w->store, &r->links, r->bucket->name, e, &needed,
+                        err);
     }
-    if (rc != 0 || needed) {
-        return rc; /* the key stays due */
+    if (rc != 0) {
+        return set_aside(r, rc, err);
+    }
+    if (needed) {
+        return 0; /* the key stays due */
     }
     r->goes = true;
     /* It becomes history first, if the bucket has one. */
@@ -234,15 +311,12 @@ static int see_class(struct round *r, const struct policy_seen *seen,
                      struct err *err)
 {
     struct class_plan plan;
-    uint64_t at_ms;
-    int rc = version_plan(&r->walk, r->w->bucket, r->w->rules, r->w->classes,
+    int rc = version_plan(&r->walk, r->bucket, &r->by.rules, r->w->classes,
                           seen, &plan, err);
 
     if (rc == 0) {
-        at_ms =
-            plan.action != CLASS_STAY ? 1 : plan.again_ms; /* 0 is no time */
-        r->next_ms = at_ms < r->next_ms ? at_ms : r->next_ms;
-        r->w->moves = r->w->moves || plan.action != CLASS_STAY;
+        look_again_at(r, plan.action != CLASS_STAY ? 0 : plan.again_ms);
+        r->moves = r->moves || plan.action != CLASS_STAY;
     }
     return rc;
 }
@@ -256,16 +330,14 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     int rc = 0;
 
     metric_add(r->w->looked, 1);
-    if (r->counted) {
-        r->w->did(r->w->arg);
-    }
     if (seen->entry->is_latest) {
         rc = end_key(r, err);
         begin_key(r, seen->entry->name);
     }
-    if (rc == 0) {
-        rc = see_class(r, seen, err);
+    if (rc != 0) {
+        return rc;
     }
+    rc = see_class(r, seen, err);
     if (rc == 0) {
         rc = end_of(r, seen, &end, &first, err);
     }
@@ -277,71 +349,93 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
         }
     }
     if (rc != 0) {
-        return rc;
+        return set_aside(r, rc, err);
     }
-    first = first > 0 ? first : 1; /* 0 is no time */
-    r->next_ms = first < r->next_ms ? first : r->next_ms;
+    look_again_at(r, first);
     return first <= r->now_ms ? let_go(r, &locked, &end, err) : 0;
 }
 
-/* ---- one partition ---- */
-
-static bool is_to_stop(void *arg)
+/* Proposes what is left of a listing's results. @changes as for flush_times. */
+static int flush_all(struct round *r, uint64_t changes, struct err *err)
 {
-    const struct round *r = arg;
+    int rc = end_key(r, err);
 
-    return r->w->stopping(r->w->arg);
-}
-
-/* All versions that @walk is about. */
-static int go_through(struct round *r, const struct policy_walk *walk,
-                      struct err *err)
-{
-    int rc = meta_position(r->part, &r->position, err);
-
-    r->walk = *walk;
-    r->walk.store = r->w->store;
-    r->walk.bucket = r->w->bucket->name;
-    r->walk.prefix = "";
-    r->walk.policy = r->w->policy;
-    r->walk.now_ms = r->now_ms;
-    r->walk.part = r->part;
-    r->walk.stopping = is_to_stop;
-    r->walk.see = see;
-    r->walk.arg = r;
-    if (rc == 0) {
-        rc = policy_walk(&r->walk, err);
-    }
-    if (rc == 0) {
-        rc = end_key(r, err);
-    }
     if (rc == 0) {
         rc = flush_due(r, err);
     }
-    return rc == 0
-               ? flush_times(
-                     r, walk->by == META_DUE_BY_CHANGE ? walk->until : 0, err)
-               : rc;
+    if (rc == 0) {
+        rc = flush_times(r, changes, err);
+    }
+    if (rc == 0 && r->moves) {
+        atomic_store(&r->w->moves, true);
+    }
+    return rc;
 }
 
-/* What has changed, some at a time, then what is due. */
-static int go_on(struct round *r, struct err *err)
-{
-    struct policy_walk walk = {.due = true, .by = META_DUE_BY_CHANGE};
-    uint64_t end = 0;
-    int rc = meta_position(r->part, &end, err);
+/* ---- the rules, and the state of the index ---- */
 
-    do {
-        rc = rc != 0 ? rc
-                     : meta_due_changes(r->part, r->w->bucket->name, PAGE,
-                                        &walk.until, err);
-        if (rc == 0 && walk.until > 0) {
-            rc = go_through(r, &walk, err);
-        }
-    } while (rc == 0 && walk.until > 0 && walk.until < end);
-    walk.by = META_DUE_BY_TIME;
-    walk.until = r->now_ms;
-    return rc == 0 ? go_through(r, &walk, err) : rc;
+/* What the times of keys are by: META_DUE_NONE, or a hash. */
+static uint64_t id_of(const struct lifecycle_walks *w,
+                      const struct meta_bucket *bucket,
+                      const struct bucket_expiry *by)
+{
+    static const enum meta_config_kind kinds[] = {META_CONFIG_LIFECYCLE,
+                                                  META_CONFIG_STORE_POLICY};
+    uint64_t classes = classes_digest(w->classes);
+    uint8_t hash[DIGEST_MAX];
+    struct buf b = {0};
+
+    if (!s3_lifecycle_ends(&by->rules) && !store_policy_ends(by->policy) &&
+        classes == 0) {
+        return META_DUE_NONE;
+    }
+    put_u8(&b, MEANING);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        const struct meta_config *c = &bucket->config[kinds[i]];
+        put_blob(&b, c->value, c->len);
+    }
+    if (classes != 0) {
+        put_u64(&b, classes);
+    }
+    digest_of(DIGEST_SHA256, b.data, b.len, hash);
+    buf_free(&b);
+    return load_u64(hash) | ID_COMPLETE;
+}
+
+static struct bucket_expiry expiry_of(const struct lifecycle_walks *w,
+                                      const struct meta_bucket *bucket)
+{
+    const struct meta_config *c = &bucket->config[META_CONFIG_LIFECYCLE];
+    struct bucket_expiry by = {.policy = policy_of_bucket(bucket)};
+
+    if (c->value != NULL) {
+        s3_lifecycle_read(c->value, c->len, &by.rules, NULL);
+    }
+    by.id = id_of(w, bucket, &by);
+    return by;
+}
+
+static void expiry_free(struct bucket_expiry *by)
+{
+    s3_lifecycle_free(&by->rules);
+    store_policy_free(by->policy);
+}
+
+static bool is_build_for(uint64_t index, uint64_t rules)
+{
+    return (index & ID_KIND) == ID_BUILDING && index != META_DUE_FILLING &&
+           (index & ID_RULES) == (rules & ID_RULES);
+}
+
+static int read_index(struct meta *part, const char *bucket, uint64_t *index,
+                      struct err *err)
+{
+    struct meta_bucket is = {.owner = NULL};
+    int rc = meta_bucket_get(part, bucket, &is, err);
+
+    *index = is.due;
+    meta_bucket_free(&is);
+    return rc;
 }
 
 static int say_rules(struct round *r, uint64_t rules, bool *more,
@@ -351,84 +445,97 @@ static int say_rules(struct round *r, uint64_t rules, bool *more,
     struct buf command = {0};
     int rc;
 
-    COMMAND(&command, DUE_RULES, .bucket = bytes_of(r->w->bucket->name),
+    COMMAND(&command, DUE_RULES, .bucket = bytes_of(r->bucket->name),
             .rules = rules, .position = r->position);
     rc = propose(r, &command, &p, err);
     *more = rc == 0 && p.body != 0;
     return rc;
 }
 
-/* Say how many versions there are to go through: that can take hours. */
-static int count_all(struct round *r, struct err *err)
-{
-    uint64_t count;
-    int rc = meta_usage_versions(r->part, r->w->bucket->name, &count, err);
-
-    if (rc == 0) {
-        r->w->begins(r->w->arg, count);
-        r->counted = true;
-    }
-    return rc;
-}
-
-/* If no key has a time, the walk need not take any away. Otherwise it writes an
- * item to the log for every key. */
-static int see_if_fresh(struct round *r, struct err *err)
+/* If no key has a time, the build need not take any away. Otherwise it writes
+ * an item to the log for every key. */
+static int begin_build(struct round *r, uint64_t *index, struct err *err)
 {
     struct meta_due_place place = {0};
     struct meta_list first = {0};
-    int rc = meta_due_list(r->part, r->w->bucket->name, META_DUE_BY_TIME,
-                           INT64_MAX, 1, &place, &first, err);
+    bool more;
+    int rc = say_rules(r, META_DUE_FILLING, &more, err);
 
-    r->fresh = first.count == 0;
+    if (rc == 0) {
+        rc = meta_position(r->part, &r->position, err);
+    }
+    if (rc == 0) {
+        rc = meta_due_list(r->part, r->bucket->name, META_DUE_BY_TIME,
+                           INT64_MAX, 1, &place, &first, err);
+    }
+    *index = (r->by.id & ID_RULES) |
+             (rng_u64() & ~(ID_RULES | ID_FRESH | ID_KIND)) | ID_NOT_FILLING |
+             (first.count == 0 ? ID_FRESH : 0) | ID_BUILDING;
     meta_list_free(&first);
-    return rc;
+    return rc == 0 ? say_rules(r, *index, &more, err) : rc;
 }
 
-/* All keys by other rules than before. */
-static int begin_anew(struct round *r, uint64_t rules, struct err *err)
+/* Makes sure that the index of @part is complete for the bucket's rules, or is
+ * being built for them. The position comes first, so that the catalogue refuses
+ * this step's commands if another build begins after the look. */
+static int open_index_in(struct round *r, struct meta *part, uint64_t *index,
+                         struct err *err)
 {
-    bool more = true;
-    int rc = 0;
+    int rc = meta_position(part, &r->position, err);
 
-    if (rules == META_DUE_NONE) {
-        while (rc == 0 && more) {
-            rc = say_rules(r, rules, &more, err);
-        }
+    r->part = part;
+    if (rc == 0) {
+        rc = read_index(part, r->bucket->name, index, err);
+    }
+    if (rc != 0 || *index == r->by.id || is_build_for(*index, r->by.id)) {
         return rc;
     }
-    rc = count_all(r, err);
-    if (rc == 0) {
-        rc = say_rules(r, META_DUE_FILLING, &more, err);
-    }
-    if (rc == 0) {
-        rc = see_if_fresh(r, err);
-    }
-    if (rc == 0) {
-        rc = go_through(r, &(struct policy_walk){.due = false}, err);
-        r->counted = false;
-    }
-    return rc == 0 ? say_rules(r, rules, &more, err) : rc;
+    return begin_build(r, index, err);
 }
 
-static int walk_part(struct lifecycle_walk *w, struct meta *part,
-                     uint64_t rules, struct err *err)
+/* The first partition is the first to have an index, and the last. */
+static int open_index(struct round *r, uint64_t *index, struct err *err)
 {
-    struct round *r = mem_alloc(sizeof *r);
-    struct meta_bucket is = {.owner = NULL};
-    int rc = meta_bucket_get(part, w->bucket->name, &is, err);
+    int rc = 0;
 
-    r->w = w;
-    r->part = part;
-    r->now_ms = meta_clock_ms(part);
-    r->may_keep = w->bucket->config[META_CONFIG_OBJECT_LOCK].len > 0 ||
-                  store_policy_locks(w->policy);
-    if (rc == 0 && is.due != rules) {
-        rc = begin_anew(r, rules, err);
-    } else if (rc == 0 && rules != META_DUE_NONE) {
-        rc = go_on(r, err);
+    if (r->bucket->due == META_DUE_NONE) {
+        rc = open_index_in(r, meta_partition(r->w->store->meta, 0), index, err);
     }
-    meta_bucket_free(&is);
+    return rc == 0 ? open_index_in(r, r->step->part, index, err) : rc;
+}
+
+/* ---- steps ---- */
+
+static int take_step(struct walk_step *s,
+                     int (*work)(struct round *r, struct err *err),
+                     struct err *err)
+{
+    const struct meta_config *config = s->bucket->config;
+    const struct meta_config *link = &config[META_CONFIG_REPLICATION];
+    struct round *r = mem_alloc(sizeof *r);
+    int rc;
+
+    r->w = s->arg;
+    r->step = s;
+    r->bucket = s->bucket;
+    r->by = expiry_of(r->w, s->bucket);
+    r->has_links = s3_replication_read(link->value, link->len, &r->links);
+    r->part = s->part;
+    r->now_ms = meta_clock_ms(s->part);
+    r->may_keep = config[META_CONFIG_OBJECT_LOCK].len > 0 ||
+                  store_policy_locks(r->by.policy);
+    r->walk = (struct policy_walk){.store = r->w->store,
+                                   .bucket = s->bucket->name,
+                                   .prefix = "",
+                                   .policy = r->by.policy,
+                                   .now_ms = r->now_ms,
+                                   .part = s->part,
+                                   .stopping = is_to_stop,
+                                   .see = see,
+                                   .arg = r};
+    rc = work(r, err);
+    expiry_free(&r->by);
+    s3_replication_free(&r->links);
     free(r->key);
     for (size_t i = 0; i < r->due_count; i++) {
         free((char *)r->due[i].key.p);
@@ -440,99 +547,259 @@ static int walk_part(struct lifecycle_walk *w, struct meta *part,
     return rc;
 }
 
-/* What the times of keys are by: META_DUE_NONE, or a hash that is neither that
- * nor META_DUE_FILLING. */
-static uint64_t rules_of(const struct lifecycle_walk *w)
+static int erase_ended(struct walk_step *s, struct err *err)
 {
-    static const enum meta_config_kind kinds[] = {META_CONFIG_LIFECYCLE,
-                                                  META_CONFIG_STORE_POLICY};
-    uint64_t classes = classes_digest(w->classes);
-    uint8_t hash[DIGEST_MAX];
-    struct buf b = {0};
+    const struct lifecycle_walks *w = s->arg;
 
-    if (!s3_lifecycle_ends(w->rules) && !store_policy_ends(w->policy) &&
-        classes == 0) {
-        return META_DUE_NONE;
-    }
-    put_u8(&b, MEANING);
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        const struct meta_config *c = &w->bucket->config[kinds[i]];
-        put_blob(&b, c->value, c->len);
-    }
-    if (classes != 0) {
-        put_u64(&b, classes);
-    }
-    digest_of(DIGEST_SHA256, b.data, b.len, hash);
-    buf_free(&b);
-    return load_u64(hash) | 2;
+    return s->counts.found > 0 ? w->erase_ended(w->arg, s->bucket->name, err)
+                               : 0;
 }
 
-static int walk_versions(struct lifecycle_walk *w, struct err *err)
-{
-    uint64_t rules = rules_of(w);
-    unsigned count = meta_partitions(w->store->meta);
-    int rc = 0;
+/* ---- the walk through what has changed, and what is due ---- */
 
-    if (rules == META_DUE_NONE && w->bucket->due == META_DUE_NONE) {
-        return 0;
+static int plan_expiry(void *arg, const struct meta_bucket *bucket,
+                       uint64_t *tag, struct err *err)
+{
+    struct bucket_expiry by = expiry_of(arg, bucket);
+
+    (void)err;
+    *tag = by.id;
+    expiry_free(&by);
+    return 0;
+}
+
+static int see_changes(struct round *r, struct err *err)
+{
+    struct walk_place *place = &r->step->place;
+    uint64_t later = 0, index;
+    int rc =
+        meta_due_changes(r->part, r->bucket->name, PAGE, &r->walk.until, err);
+
+    r->walk.by = META_DUE_BY_CHANGE;
+    if (rc == 0 && r->walk.until > 0) {
+        rc = policy_walk(&r->walk, err);
+        rc = rc == 0 ? flush_all(r, r->walk.until, err) : rc;
     }
-    for (unsigned i = 0; i < count && rc == 0; i++) {
-        /* The first is the first to have times, and the last. */
-        unsigned n = rules != META_DUE_NONE ? i : count - 1 - i;
-        rc = walk_part(w, meta_partition(w->store->meta, n), rules, err);
+    if (rc == 0 && r->walk.until > 0) {
+        rc = meta_due_changes(r->part, r->bucket->name, 1, &later, err);
+        /* The catalogue refuses a position from before those changes. */
+        rc = rc == 0 ? open_index(r, &index, err) : rc;
+    }
+    if (later == 0 || later >= place->position) {
+        place->stage = STAGE_TIMES;
+        place->began_ms = r->now_ms; /* as set_aside has dated its keys */
     }
     return rc;
 }
 
-/* ---- uploads ---- */
-
-static bool aborts(const struct s3_lifecycle *l)
+static int expire_some(struct round *r, struct err *err)
 {
-    for (size_t i = 0; i < l->count; i++) {
-        if (l->rules[i].enabled && l->rules[i].abort_days > 0) {
-            return true;
+    uint64_t index;
+    int rc = open_index(r, &index, err);
+
+    r->walk.due = true;
+    if (rc == 0 && r->step->place.stage == STAGE_CHANGES) {
+        rc = see_changes(r, err);
+    }
+    if (rc != 0 || r->step->place.stage == STAGE_CHANGES) {
+        return rc;
+    }
+    r->walk.by = META_DUE_BY_TIME;
+    rc = policy_walk_due(&r->walk, r->step, PAGE, err);
+    return rc == 0 ? flush_all(r, 0, err) : rc;
+}
+
+static int step_expiry(struct walk_step *s, struct err *err)
+{
+    return take_step(s, expire_some, err);
+}
+
+static const struct walk_kind expiry_walk = {
+    .name = WALK_EXPIRY,
+    .state_size = sizeof(struct lifecycle_memory),
+    .plan = plan_expiry,
+    .step = step_expiry,
+    .end = erase_ended,
+};
+
+/* ---- the walk for new rules ---- */
+
+static int plan_rules(void *arg, const struct meta_bucket *bucket,
+                      uint64_t *tag, struct err *err)
+{
+    const struct lifecycle_walks *w = arg;
+    struct meta *m = w->store->meta;
+    uint64_t rules, index = bucket->due;
+    int rc = plan_expiry(arg, bucket, &rules, err);
+
+    for (unsigned i = 1; i < meta_partitions(m) && rc == 0 && index == rules &&
+                         rules != META_DUE_NONE;
+         i++) {
+        rc = read_index(meta_partition(m, i), bucket->name, &index, err);
+        if (rc == ERR_NO_BUCKET) { /* That partition has no key of it yet. */
+            index = rules;
+            rc = 0;
         }
     }
-    return false;
-}
-
-static int see_upload(struct lifecycle_walk *w, const struct meta_list_entry *e,
-                      struct err *err)
-{
-    const struct upload_end end = upload_end_of(
-        w->rules, w->store->options->upload_expiry_ms, e->name, e->modified_ms);
-    int rc;
-
-    if (end.rule == NULL || end.at_ms > w->now_ms || !w->may_expire(w->arg)) {
-        return 0;
-    }
-    rc = PROPOSE(w->store->meta, err, UPLOAD_ABORT,
-                 .bucket = bytes_of(w->bucket->name), .key = bytes_of(e->name),
-                 .upload = e->upload, .time_ms = clock_real_ms());
-    if (rc == ERR_NO_UPLOAD) {
-        return 0; /* its owner was faster */
-    }
-    metric_add(w->aborted, rc == 0);
+    *tag = index != rules ? rules | 1 : 0;
     return rc;
 }
 
-static int walk_uploads(struct lifecycle_walk *w, struct err *err)
+/* Such a walk can take hours, so its progress is shown. */
+static int count_versions(struct walk_step *s, struct err *err)
 {
-    struct meta_cursor c =
-        meta_cursor_uploads(w->store->meta, w->bucket->name, "");
-    const struct meta_list_entry *e;
+    const struct lifecycle_walks *w = s->arg;
+    struct lifecycle_memory *memory = s->state;
+    struct meta *m = w->store->meta;
     int rc = 0;
 
-    while (rc == 0 && !w->stopping(w->arg) &&
-           (e = meta_cursor_next(&c)) != NULL) {
-        rc = see_upload(w, e, err);
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        uint64_t count = 0;
+        rc = meta_usage_versions(meta_partition(m, i), s->bucket->name, &count,
+                                 err);
+        memory->total += count;
     }
-    return meta_cursor_close(&c, rc, err);
+    return rc;
 }
 
-int lifecycle_walk(struct lifecycle_walk *w, struct err *err)
+/* The first partition's steps remove all indexes, and its own last. */
+static int remove_some(struct round *r, struct err *err)
 {
-    int rc = walk_versions(w, err);
+    struct meta *m = r->w->store->meta;
+    unsigned left = r->part == meta_partition(m, 0) ? meta_partitions(m) : 0;
+    uint64_t index = META_DUE_NONE;
+    bool more = false;
+    int rc = 0;
 
-    return rc == 0 && aborts(w->rules) ? walk_uploads(w, err) : rc;
+    while (rc == 0 && left > 0 && index == META_DUE_NONE) {
+        r->part = meta_partition(m, --left);
+        rc = read_index(r->part, r->bucket->name, &index, err);
+        rc = rc == ERR_NO_BUCKET && left > 0 ? 0 : rc;
+    }
+    if (rc == 0 && index != META_DUE_NONE) {
+        rc = say_rules(r, META_DUE_NONE, &more, err);
+    }
+    r->step->place.has_ended = left == 0 && !more;
+    return rc;
+}
+
+static int build_some(struct round *r, struct err *err)
+{
+    const struct lifecycle_memory *memory = r->step->state;
+    struct walk_step *s = r->step;
+    uint64_t index, items;
+    bool more;
+    int rc = open_index(r, &index, err);
+
+    if (rc != 0 || index == r->by.id) {
+        s->place.has_ended = true;
+        return rc;
+    }
+    /* Only the changes since the build began are listed for the other walk. */
+    if (s->place.stage != index) {
+        rc = walk_place_begin(r->part, &s->place, err);
+        s->place.stage = index;
+    }
+    items = s->place.counts.items;
+    job_begin(s->job, memory->total, "applying new expiry rules to %s",
+              r->bucket->name);
+    job_continue(s->job, s->counts.items, s->counts.spent_ms);
+    r->fresh = (index & ID_FRESH) != 0;
+    if (rc == 0) {
+        rc = policy_walk_keys(&r->walk, s, err);
+    }
+    if (rc == 0) {
+        job_did(s->job, s->place.counts.items - items);
+        rc = flush_all(r, 0, err);
+    }
+    return rc == 0 && s->place.has_ended ? say_rules(r, r->by.id, &more, err)
+                                         : rc;
+}
+
+static int apply_rules(struct round *r, struct err *err)
+{
+    return r->by.id == META_DUE_NONE ? remove_some(r, err) : build_some(r, err);
+}
+
+static int step_rules(struct walk_step *s, struct err *err)
+{
+    return take_step(s, apply_rules, err);
+}
+
+static const struct walk_kind rules_walk = {
+    .name = WALK_EXPIRY_RULES,
+    .is_for_new_rule = true,
+    .state_size = sizeof(struct lifecycle_memory),
+    .plan = plan_rules,
+    .begin = count_versions,
+    .step = step_rules,
+    .end = erase_ended,
+};
+
+/* ---- the walk through uploads ---- */
+
+static int plan_uploads(void *arg, const struct meta_bucket *bucket,
+                        uint64_t *tag, struct err *err)
+{
+    const struct meta_config *c = &bucket->config[META_CONFIG_LIFECYCLE];
+    struct bucket_expiry by = expiry_of(arg, bucket);
+
+    (void)err;
+    *tag = 0;
+    for (size_t i = 0; i < by.rules.count && *tag == 0; i++) {
+        if (by.rules.rules[i].enabled && by.rules.rules[i].abort_days > 0) {
+            *tag = crc64nvme(0, c->value, c->len) | 1;
+        }
+    }
+    expiry_free(&by);
+    return 0;
+}
+
+static int see_upload(void *arg, const struct walk_item *item, struct err *err)
+{
+    const struct meta_list_entry *e = item->entry;
+    struct round *r = arg;
+    struct store *store = r->w->store;
+    const struct upload_end end =
+        upload_end_of(&r->by.rules, store->options->upload_expiry_ms, e->name,
+                      e->modified_ms);
+    int rc;
+
+    if (end.rule == NULL || end.at_ms > r->now_ms || !may_expire(r)) {
+        return 0;
+    }
+    if (is_to_stop(r)) {
+        return ERR_BUSY;
+    }
+    rc = PROPOSE(store->meta, err, UPLOAD_ABORT,
+                 .bucket = bytes_of(r->bucket->name), .key = bytes_of(e->name),
+                 .upload = e->upload, .time_ms = clock_real_ms());
+    metric_add(r->w->aborted, rc == 0);
+    /* With ERR_NO_UPLOAD, its owner was faster. */
+    return rc == 0 || rc == ERR_NO_UPLOAD ? 0 : set_aside(r, rc, err);
+}
+
+static int abort_some(struct round *r, struct err *err)
+{
+    return walk_uploads(r->step, see_upload, r, err);
+}
+
+static int step_uploads(struct walk_step *s, struct err *err)
+{
+    return take_step(s, abort_some, err);
+}
+
+static const struct walk_kind uploads_walk = {
+    .name = WALK_UPLOADS,
+    .state_size = sizeof(struct lifecycle_memory),
+    .plan = plan_uploads,
+    .step = step_uploads,
+};
+
+void lifecycle_walks_add(struct walker *walker,
+                         const struct meta_bucket *bucket)
+{
+    walker_add(walker, &expiry_walk, bucket);
+    walker_add(walker, &rules_walk, bucket);
+    walker_add(walker, &uploads_walk, bucket);
 }

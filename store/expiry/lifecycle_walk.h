@@ -1,10 +1,15 @@
-/* lifecycle_walk.h: of lifecycle.c: one bucket, gone by its rules.
+/* lifecycle_walk.h: the walks (store/jobs/walker.h) of the job lifecycle.
  *
- * Those of its lifecycle, and its policy. Proposes to let go of what is due,
- * and says of each other key when to look at it again
- * (meta/tables/expiry/meta_due.h), so the next walk reads but what is due by
- * then, or has changed. Only when the rules are others than before all versions
- * are gone through.
+ * They apply a bucket's lifecycle rules and its policy. They propose to remove
+ * what is due, and record for each other key when to look at it again
+ * (meta/tables/expiry/meta_due.h). A bucket has up to three walks:
+ *
+ * - The first reads the keys that have changed, and then those that are due.
+ * - The second reads all keys, once after each change of the rules. It leaves
+ *   later uploads to the first, which goes on meanwhile.
+ * - The third aborts unfinished uploads.
+ *
+ * A key that cannot be judged stays due, so the first walk tries it again.
  *
  * While the store has storage classes, every bucket is indexed in this way,
  * because a put may name a class. A key that needs a move stays due until the
@@ -15,6 +20,7 @@
 #ifndef GODWIT_STORE_LIFECYCLE_WALK_H
 #define GODWIT_STORE_LIFECYCLE_WALK_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -23,34 +29,28 @@ struct err;
 struct store;
 struct meta_bucket;
 struct metric;
-struct s3_lifecycle;
-struct s3_replication;
-struct store_policy;
+struct walker;
 
-struct lifecycle_walk {
+/* The walker's argument. */
+struct lifecycle_walks {
     struct store *store;
-    const struct meta_bucket *bucket;
-    const struct s3_lifecycle *rules;   /* may be empty */
-    const struct store_policy *policy;  /* NULL: none */
-    const struct s3_replication *links; /* NULL: none */
-    const struct classes *classes;      /* NULL: none */
-    uint64_t now_ms; /* the cluster's time, for uploads; versions go by that of
-                        their partition */
-    bool (*stopping)(void *arg); /* asked before each page and proposal */
-    /* Asked before anything is removed. If it refuses, the key stays due. */
-    bool (*may_expire)(void *arg);
-    /* All versions of a partition, @total, are gone through by new rules. */
-    void (*begins)(void *arg, uint64_t total);
-    void (*did)(void *arg); /* one version was looked at */
+    const struct classes *classes; /* NULL: none */
+    /* Asked before each page and proposal. */
+    bool (*stopping)(void *arg, const struct meta_bucket *bucket);
+    /* Asked before anything is removed. If it refuses, the key stays due. Each
+     * walk asks once for each value of @round. */
+    bool (*may_expire)(void *arg, const struct meta_bucket *bucket);
+    uint64_t round;
+    /* The bucket's policy has ended versions that are to leave a receipt. */
+    int (*erase_ended)(void *arg, const char *bucket, struct err *err);
     void *arg;
     struct metric *looked, *expired; /* versions */
     struct metric *aborted;          /* uploads */
-    bool erases; /* out: the policy has ended what is to leave a receipt */
-    bool moves;  /* out: a version is due for the transition job */
+    atomic_bool moves; /* out: a version is due for the transition job */
 };
 
-/* ERR_BUSY: it was asked to stop. What the catalogue gives; the rest of the
- * bucket is for the next walk. */
-int lifecycle_walk(struct lifecycle_walk *w, struct err *err);
+/* Adds the walks that @bucket needs. */
+void lifecycle_walks_add(struct walker *walker,
+                         const struct meta_bucket *bucket);
 
 #endif

@@ -78,6 +78,16 @@ bool job_is_requested(struct job *j)
     return is_requested;
 }
 
+bool job_is_woken(struct job *j)
+{
+    bool is_woken;
+
+    pthread_mutex_lock(&j->mutex);
+    is_woken = j->woken;
+    pthread_mutex_unlock(&j->mutex);
+    return is_woken;
+}
+
 bool job_is_due(struct job *j, uint64_t at_ms)
 {
     return job_clock_ms() >= at_ms || job_is_requested(j);
@@ -104,6 +114,14 @@ void job_begin(struct job *j, uint64_t total, const char *fmt, ...)
     j->progress.done = 0;
     j->progress.total = total;
     j->began_ms = clock_mono_ms();
+    pthread_mutex_unlock(&j->mutex);
+}
+
+void job_continue(struct job *j, uint64_t done, uint64_t spent_ms)
+{
+    pthread_mutex_lock(&j->mutex);
+    j->progress.done = done;
+    j->began_ms -= spent_ms; /* Only differences count, so it may wrap. */
     pthread_mutex_unlock(&j->mutex);
 }
 

@@ -119,6 +119,8 @@ bool job_is_requested(struct job *job);
 /* Returns true if work that was planned for @at_ms, by job_clock_ms, is due, or
  * if the round was requested. Never use this for a safeguard. */
 bool job_is_due(struct job *job, uint64_t at_ms);
+/* Returns true if another round was asked for since this one began. */
+bool job_is_woken(struct job *job);
 /* Returns false if the job is being stopped, so the round must end. */
 bool job_goes_on(struct job *job);
 /* Sleeps for @ms or until the job is stopped. Returns false if the job is being
@@ -132,6 +134,9 @@ void job_use_client(struct job *job, struct s3_client *client);
  * ends. */
 void job_begin(struct job *job, uint64_t total, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
+/* Reports that earlier rounds have spent @spent_ms on @done steps or bytes of
+ * the task that has just begun. */
+void job_continue(struct job *job, uint64_t done, uint64_t spent_ms);
 /* Reports that @amount more steps or bytes are done. */
 void job_did(struct job *job, uint64_t amount);
 

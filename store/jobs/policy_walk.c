@@ -1,5 +1,6 @@
 #include "store/jobs/policy_walk.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #include "meta/tables/objects/meta_cursor.h"
 #include "object/object_store.h"
 #include "store/identity/access.h"
+#include "store/jobs/walk_keys.h"
 #include "store/objects/run_copy.h"
 #include "store/store.h"
 
@@ -256,5 +258,68 @@ int policy_walk(const struct policy_walk *w, struct err *err)
         }
     }
     free(own.key);
+    return rc;
+}
+
+/* ---- steps of the walker ---- */
+
+struct stepping {
+    const struct policy_walk *walk;
+    struct policy_place at;
+    bool is_newer; /* the current version of the key at hand */
+};
+
+static int see_unless_newer(void *arg, const struct walk_item *item,
+                            struct err *err)
+{
+    struct stepping *s = arg;
+
+    if (item->entry->is_latest) {
+        s->is_newer = item->is_newer;
+    }
+    return s->is_newer ? 0
+                       : see(s->walk, &s->at, item->entry, item->is_alone, err);
+}
+
+int policy_walk_keys(const struct policy_walk *w, struct walk_step *step,
+                     struct err *err)
+{
+    struct stepping s = {.walk = w};
+    int rc = w->stopping(w->arg)
+                 ? ERR_BUSY
+                 : walk_versions(step, see_unless_newer, &s, err);
+
+    if (!step->place.has_ended) {
+        clock_sleep_ms(PAUSE_MS);
+    }
+    return rc;
+}
+
+int policy_walk_due(const struct policy_walk *w, struct walk_step *step,
+                    size_t versions, struct err *err)
+{
+    struct walk_place *place = &step->place;
+    struct meta_due_place due = {.at = place->at};
+    struct policy_place at = {.key = NULL};
+    size_t count = 0;
+    int rc;
+
+    snprintf(due.key, sizeof due.key, "%s", place->key);
+    do {
+        struct meta_list list = {0};
+        rc = w->stopping(w->arg)
+                 ? ERR_BUSY
+                 : meta_due_list(w->part, w->bucket, META_DUE_BY_TIME,
+                                 place->began_ms, versions, &due, &list, err);
+        if (rc == 0) {
+            rc = see_some(w, &at, &list, list.count, err);
+        }
+        count += list.count;
+        meta_list_free(&list);
+    } while (rc == 0 && due.version != 0);
+    place->at = due.at;
+    walk_place_move(place, due.key);
+    place->has_ended = count < versions;
+    clock_sleep_ms(PAUSE_MS * count / PAGE);
     return rc;
 }

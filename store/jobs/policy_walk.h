@@ -16,6 +16,7 @@
 struct err;
 struct store;
 struct meta_list_entry;
+struct walk_step;
 
 struct policy_seen {
     const struct meta_list_entry *entry;
@@ -78,6 +79,15 @@ struct policy_walk {
  * versions of each key from the newest to the oldest. Returns ERR_BUSY if
  * @w->stopping ended the walk early. */
 int policy_walk(const struct policy_walk *w, struct err *err);
+
+/* These two take one step of a walk (walker.h), and call @w->see as policy_walk
+ * does. A step ends between two keys. The first function passes over the keys
+ * that have got a version since the walk began. The second takes about
+ * @versions of the keys that were due by then. */
+int policy_walk_keys(const struct policy_walk *w, struct walk_step *step,
+                     struct err *err);
+int policy_walk_due(const struct policy_walk *w, struct walk_step *step,
+                    size_t versions, struct err *err);
 
 /* Returns true if the bucket's policy says that the version should be deleted
  * now. That is the case if the version has expired under one of the policy's

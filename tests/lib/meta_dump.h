@@ -38,6 +38,7 @@ static const char *const dump_queries[] = {
     "SELECT 'recovered', * FROM recovered",
     "SELECT 'proof', * FROM proof ORDER BY kind",
     "SELECT 'erased_copy', * FROM erased_copy ORDER BY request, family, n",
+    "SELECT 'walk', * FROM walk ORDER BY bucket, kind",
     "SELECT 'key_shares', * FROM key_shares",
     "SELECT 'spoiled', * FROM spoiled ORDER BY cause",
     "SELECT 'garbage', * FROM garbage ORDER BY id",

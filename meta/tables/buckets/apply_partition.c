@@ -77,6 +77,9 @@ int bucket_remove(struct step *s, uint64_t id)
         rc = due_forget(s, id);
     }
     if (rc == 0) {
+        rc = step_run(s, SQL("DELETE FROM walk WHERE bucket = ?1", U64(id)));
+    }
+    if (rc == 0) {
         rc = link_remove(s, id);
     }
     if (rc == 0) {

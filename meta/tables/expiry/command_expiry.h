@@ -47,7 +47,8 @@ FIELD_LIST(expire, FIELD_BUCKET(bucket), FIELD_TIME(time_ms),
  *   records that the index is complete for those rules. @position must be the
  *   log position (meta_position) at which the build began. The command fails
  *   with ERR_PRECONDITION if, after that position, another build has begun or
- *   the bucket was recreated. */
+ *   the bucket was recreated. The lifecycle job also stores an id of this kind
+ *   to name a build that is under way (store/expiry/lifecycle_walk.c). */
 #define META_DUE_NONE 0
 #define META_DUE_FILLING 1
 struct command_due_rules {

@@ -91,7 +91,7 @@ static int read_keys(struct reader *r, uint64_t until, struct err *err)
     if (rc == 0 && place->version != 0) {
         rc = add_key(r, err);
     }
-    if (rc != 0) {
+    if (rc != 0 || r->out->count > 0) {
         return rc;
     }
     /* A change's number is that of one key alone. */

@@ -55,7 +55,8 @@ struct meta_due_place {
  * position of its later change.
  *
  * An empty list marks the end. @out->truncated is set if the last key in the
- * list has more versions than were listed. */
+ * list has more versions than were listed. The next list then has only versions
+ * of that key, so that a caller can stop between two keys. */
 int meta_due_list(struct meta *one, const char *bucket, enum meta_due_by by,
                   uint64_t until, size_t max, struct meta_due_place *place,
                   struct meta_list *out, struct err *err);

@@ -516,6 +516,9 @@ int version_remove(struct step *s, uint64_t bucket,
     if (rc == 0 && !left && has_history(s)) {
         rc = promote(s, bucket, key, &left);
     }
+    if (rc == 0 && !left) {
+        rc = walk_leave_key(s, bucket, key);
+    }
     if (rc == 0) {
         rc = due_note(s, bucket, key, left);
     }

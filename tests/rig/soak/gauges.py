@@ -20,7 +20,7 @@ KIB = 1 << 10
 # The tables whose rows come and go with objects. All others must not gain a single row.
 OF_OBJECTS = ("body", "bundle_left", "bundled", "changed", "delivered", "delivered_mark", "due",
               "garbage", "history", "hollow", "owed", "part", "replica", "run", "twin", "upload",
-              "version")
+              "version", "walk")
 
 # What fills up to a bound of the program.
 WAL_MAX = 64 * MIB  # WAL_LIMIT_BYTES

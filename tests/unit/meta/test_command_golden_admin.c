@@ -650,6 +650,9 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     sample();
     COMMAND(out, PROOF_SET, .kind = 1, .state = bytes_of("state"));
     sample();
+    COMMAND(out, WALK_SET, .bucket = bytes_of("bucket"), .kind = 1,
+            .key = bytes_of("key"), .state = bytes_of("state"));
+    sample();
     assert_samples(GOLDEN);
 }
 

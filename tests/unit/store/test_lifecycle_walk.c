@@ -30,7 +30,9 @@
 #include "store/erase/erase_walk.h"
 #include "store/expiry/lifecycle_walk.h"
 #include "store/expiry/version_end.h"
+#include "store/jobs/job_steps.h"
 #include "store/jobs/policy_walk.h"
+#include "store/jobs/walker.h"
 #include "store/objects/bucket_rules.h"
 #include "store/store.h"
 #include "tests/lib/meta_store.h"
@@ -52,11 +54,7 @@ struct world {
     uint64_t now_ms;
     unsigned depth;  /* of walks in walks */
     bool calm;       /* nothing happens within walks */
-    uint64_t told;   /* versions that the last pass by new rules is about */
-    uint64_t passed; /* of these */
-    /* Looks at the rules, one before each page and proposal: all of them, and
-     * those before that pass was told. */
-    uint64_t looks, silent_looks;
+    struct job *job; /* has no thread */
     /* From the next look at the rules to that after it the catalogue is this:
      * it has no such bucket. */
     struct meta *instead;
@@ -135,6 +133,8 @@ static void pass_time_in_first(struct world *w, uint64_t ms)
     buf_free(&b);
 }
 
+static const struct job_kind job_of_test = {JOB_NAME("lifecycle")};
+
 static void world_new(struct world *w, uint64_t seed, unsigned partitions)
 {
     *w = (struct world){
@@ -142,6 +142,7 @@ static void world_new(struct world *w, uint64_t seed, unsigned partitions)
     w->looked = metric_counter("looked", NULL, "");
     w->expired = metric_counter("expired", NULL, "");
     w->aborted = metric_counter("aborted", NULL, "");
+    w->job = job_new(&job_of_test, NULL, NULL);
     random_command_init(&w->r, seed);
     world_open(w);
     assert_int_equal(bucket_create(w->g.meta, "b"), 0);
@@ -150,6 +151,7 @@ static void world_new(struct world *w, uint64_t seed, unsigned partitions)
 
 static void world_free(struct world *w)
 {
+    job_free(w->job);
     verify(w->g.meta);
     meta_close(w->g.meta);
     temp_dir_free(w->dir);
@@ -255,27 +257,28 @@ static void some_things(struct world *w)
 struct walking {
     struct world *w;
     struct meta *meta;
-    const struct meta_bucket *bucket;
+    bool erases;
+    bool has_left; /* as a server that stops, or loses the lead */
 };
 
 /* Things happen after the look at the rules, and before what it was for. */
-static bool stops(void *arg)
+static bool stops(void *arg, const struct meta_bucket *bucket)
 {
     static const enum meta_config_kind kinds[] = {META_CONFIG_LIFECYCLE,
                                                   META_CONFIG_STORE_POLICY};
-    const struct walking *walking = arg;
+    struct walking *walking = arg;
     struct world *w = walking->w;
     bool stop;
 
-    w->looks++;
     w->g.meta = walking->meta;
-    stop = !bucket_still_has(&w->g, walking->bucket, kinds, 2);
+    stop = !bucket_still_has(&w->g, bucket, kinds, 2);
     if (w->instead != NULL) {
         w->g.meta = w->instead;
         w->instead = NULL;
     }
     some_things(w);
-    return stop || (!w->calm && draw(w, 30) == 0);
+    walking->has_left = walking->has_left || (!w->calm && draw(w, 30) == 0);
+    return stop || walking->has_left;
 }
 
 static int erase_it(void *arg, const struct meta_list_entry *e,
@@ -294,9 +297,10 @@ static int erase_it(void *arg, const struct meta_list_entry *e,
     return 0;
 }
 
-static bool may_expire(void *arg)
+static bool may_expire(void *arg, const struct meta_bucket *bucket)
 {
     (void)arg;
+    (void)bucket;
     return true;
 }
 
@@ -306,60 +310,61 @@ static bool goes_on(void *arg)
     return false;
 }
 
-static void begins(void *arg, uint64_t total)
+static int erase_ended(void *arg, const char *bucket, struct err *err)
 {
-    const struct walking *walking = arg;
+    struct walking *walking = arg;
 
-    walking->w->told = total;
-    walking->w->passed = 0;
-    walking->w->silent_looks = walking->w->looks;
+    (void)bucket;
+    (void)err;
+    walking->erases = true;
+    return 0;
 }
 
-static void did(void *arg)
+static bool may_walk(void *arg)
 {
-    const struct walking *walking = arg;
+    const struct walking *walking = ((struct lifecycle_walks *)arg)->arg;
 
-    walking->w->passed++;
+    return !walking->has_left;
 }
 
+static int find_walks(void *arg, struct walker *walks, struct err *err)
+{
+    (void)arg;
+    return walker_each_bucket(walks, lifecycle_walks_add, err);
+}
+
+/* One round of a new leader. Returns ERR_BUSY if a walk is left for later. */
 static int walk(struct world *w)
 {
-    struct meta_bucket bucket = {.owner = NULL};
-    const struct meta_config *c = &bucket.config[META_CONFIG_LIFECYCLE];
-    struct walking walking = {w, w->g.meta, &bucket};
-    struct s3_lifecycle rules = {0};
+    struct walking walking = {.w = w, .meta = w->g.meta};
     struct meta_erase ended = {.bucket = (char *)"b",
                                .selector = META_ERASE_POLICY};
-    struct lifecycle_walk l = {.store = &w->g,
-                               .bucket = &bucket,
-                               .rules = &rules,
-                               .now_ms = w->now_ms,
-                               .looked = w->looked,
-                               .expired = w->expired,
-                               .aborted = w->aborted,
-                               .stopping = stops,
-                               .may_expire = may_expire,
-                               .begins = begins,
-                               .did = did,
-                               .arg = &walking};
-    struct store_policy *policy;
-    int rc = meta_bucket_get(w->g.meta, "b", &bucket, NULL);
+    struct lifecycle_walks l = {.store = &w->g,
+                                .looked = w->looked,
+                                .expired = w->expired,
+                                .aborted = w->aborted,
+                                .stopping = stops,
+                                .may_expire = may_expire,
+                                .erase_ended = erase_ended,
+                                .arg = &walking};
+    struct walker *walks =
+        walker_new(&(struct walker_options){.store = &w->g,
+                                            .job = w->job,
+                                            .arg = &l,
+                                            .find = find_walks,
+                                            .may_walk = may_walk,
+                                            .retry_first_ms = HOUR,
+                                            .retry_most_ms = HOUR});
+    int rc;
 
-    if (rc != 0) {
-        return rc;
-    }
-    policy = policy_of_bucket(&bucket);
-    l.policy = policy;
-    if (c->value != NULL) {
-        s3_lifecycle_read(c->value, c->len, &rules, NULL);
-    }
     w->depth++;
     walker = w;
-    rc = lifecycle_walk(&l, NULL);
+    rc = walker_round(walks, DAY) == DAY ? 0 : ERR_BUSY;
+    walker_free(walks);
     w->g.meta = walking.meta;
     w->depth--;
     walker = w->depth > 0 ? w : NULL;
-    if (rc == 0 && l.erases && w->calm) {
+    if (rc == 0 && walking.erases && w->calm) {
         rc = erase_walk(&(struct erase_walk){.store = &w->g,
                                              .erase = &ended,
                                              .stopping = goes_on,
@@ -367,9 +372,6 @@ static int walk(struct world *w)
                                              .arg = w},
                         NULL);
     }
-    s3_lifecycle_free(&rules);
-    store_policy_free(policy);
-    meta_bucket_free(&bucket);
     return rc;
 }
 
@@ -729,7 +731,8 @@ static void what_cannot_be_read_is_not_forgotten(void **state)
     command_add_more(&b, 0, &tags);
     propose(&w, &b);
     w.instead = empty.g.meta;
-    assert_int_not_equal(walk(&w), 0);
+    walk(&w);
+    assert_null(w.instead);
     assert_int_equal(walk(&w), 0);
     pass_time(&w, 3 * DAY);
     assert_int_equal(walk(&w), 0);
@@ -810,15 +813,11 @@ static void a_key_with_many_versions_is_looked_at_few_times(void **state)
     config(&w, META_CONFIG_LIFECYCLE, rules, strlen(rules));
     assert_int_equal(walk(&w), 0);
     assert_int_equal(metric_value(w.expired), expired);
-    assert_int_equal(w.told, MANY);
-    /* No page was read to find that number. */
-    assert_int_equal(w.silent_looks, 0);
-    assert_int_equal(w.passed, MANY);
+    assert_int_equal(metric_value(w.looked) - looked, MANY);
     pass_time(&w, 3 * DAY);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(walk(&w), 0);
     }
-    assert_int_equal(w.passed, MANY); /* that was the only pass */
     assert_int_equal(metric_value(w.expired) - expired, MANY - KEPT - 1);
     assert_in_range(metric_value(w.looked) - looked, 2 * MANY, 3 * MANY);
     for (int i = 0; i < MANY; i++) {
