@@ -41,11 +41,14 @@ bool known_sources_admit(const char *data, const char *source, bool opened)
     char *path = mem_printf("%s/known-sources", data);
     uint8_t digest[PRIM_SHA256];
     struct buf list = {0};
+    int code = small_file_load(&format, path, &list, NULL);
     bool known;
 
     prim_sha256(source, strlen(source), digest);
-    known = small_file_load(&format, path, &list, NULL) == 0 && list.len > 0 &&
-            memmem(list.data, list.len, digest, ENTRY_BYTES) != NULL;
+    /* A list that cannot be read may name any source, and is not replaced. */
+    known = code == ERR_IO ||
+            (list.len > 0 &&
+             memmem(list.data, list.len, digest, ENTRY_BYTES) != NULL);
     if (opened && !known) {
         add(data, path, &list, digest);
     }

@@ -95,11 +95,26 @@ static void drop_branch(struct watch_tree *t, struct branch *b)
     *b = t->branches[--t->branch_count];
 }
 
+/* Other programs may hold all instances of inotify. Scans then find the files,
+ * and each of them tries again. */
+static bool open_events(struct watch_tree *t)
+{
+    if (t->events.fd < 0) {
+        t->events.fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+        if (t->events.fd >= 0) {
+            loop_add_fd(t->loop, &t->events, EPOLLIN);
+        }
+    }
+    return t->events.fd >= 0;
+}
+
 static bool add_watch(struct watch_tree *t, struct branch *b)
 {
     char *path = mem_printf("%s/%s", t->roots[b->root].dir, b->path);
 
-    b->descriptor = inotify_add_watch(t->events.fd, path, EVENTS);
+    b->descriptor = open_events(t)
+                        ? inotify_add_watch(t->events.fd, path, EVENTS)
+                        : NO_WATCH;
     free(path);
     t->may_miss |= b->descriptor == NO_WATCH;
     return b->descriptor != NO_WATCH;
@@ -460,17 +475,12 @@ int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
         return err_set(err, ERR_LIMIT, "the agent can watch at most %d folders",
                        WATCH_DIRS_MAX);
     }
-    if (t->events.fd < 0) {
-        t->events.fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-        if (t->events.fd < 0) {
-            return err_errno(
-                err, errno == EMFILE
-                         ? "inotify, which fs.inotify.max_user_instances limits"
-                         : "inotify");
-        }
-        loop_add_fd(t->loop, &t->events, EPOLLIN);
-    }
-    if (inotify_add_watch(t->events.fd, dir, EVENTS) < 0) {
+    if (!open_events(t)) {
+        code = err_errno(
+            err, errno == EMFILE
+                     ? "inotify, which fs.inotify.max_user_instances limits"
+                     : "inotify");
+    } else if (inotify_add_watch(t->events.fd, dir, EVENTS) < 0) {
         /* The kernel calls its limit a lack of space. */
         code = err_errno(
             err, "watch %s%s", dir,
@@ -495,6 +505,9 @@ const char *watch_tree_trouble(const struct watch_tree *t, unsigned root)
 
     if (r->error != 0) {
         return strerror(r->error);
+    }
+    if (t->events.fd < 0) {
+        return "inotify is not available, so only scans find new files";
     }
     if (r->hides) {
         return "a subfolder cannot be read; see the agent's log";
