@@ -49,3 +49,9 @@ uint64_t cert_time_sure(uint64_t clock_ms, uint64_t heard_ms)
     return clock_ms >= CERT_TIME_FLOOR_MS && clock_ms < heard ? clock_ms
                                                               : heard;
 }
+
+uint64_t cert_time_agreed(uint64_t clock_ms, uint64_t heard_ms)
+{
+    return clock_ms < CERT_TIME_FLOOR_MS ? CERT_TIME_FLOOR_MS
+                                         : cert_time_sure(clock_ms, heard_ms);
+}

@@ -24,11 +24,14 @@ uint64_t cert_time_ms(int year, int month, int day, int hour, int minute,
 uint64_t cert_time_now(uint64_t clock_ms, int64_t skew_ms, uint64_t floor_ms,
                        bool *known);
 
-/* The time by which the cluster's own certificates expire: the earlier of the
- * system's clock, if it is set, and the cluster's time as last heard (0:
- * never). Either may be years ahead, and that alone must not stop the delivery.
- */
+/* Returns the earlier of the system's clock, if it is set, and the store's time
+ * as last heard (0: never). */
 uint64_t cert_time_sure(uint64_t clock_ms, uint64_t heard_ms);
+
+/* Returns the time by which a store's certificates expire. Either clock may be
+ * years ahead, and a refused store cannot correct what was heard from it. So
+ * this is later than CERT_TIME_FLOOR_MS only as far as both clocks agree. */
+uint64_t cert_time_agreed(uint64_t clock_ms, uint64_t heard_ms);
 
 /* Returns true if a device's certificate is to be renewed: after two thirds of
  * its life, which leaves more than a year (PKI_DEVICE_DAYS). Servers of release
