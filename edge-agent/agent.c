@@ -13,14 +13,13 @@
 #include "base/err.h"
 #include "base/files/folder_lock.h"
 #include "base/files/fs.h"
-#include "base/files/text_file.h"
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/names.h"
 #include "base/text.h"
 #include "base/threads/loop.h"
 #include "crypto/seal/seal_name.h"
+#include "edge-agent/flags.h"
 #include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/keep/erase_file.h"
@@ -42,8 +41,7 @@
 #include "edge-agent/update/parcel_state.h"
 #include "edge-agent/watch/watch.h"
 
-#define TOKEN_MAX 256
-#define TOKEN_MIN 16
+#define POLICY_AGAIN_MS 10000 /* between attempts to read a lost policy */
 #define COMPANY_BYTES (4 * SPOOL_BLOCK) /* a write of so many wastes little */
 
 struct agent {
@@ -67,6 +65,12 @@ struct agent {
     struct fetch *fetch;
     struct mqtt *mqtt;
     struct sources *sources;
+    /* The policy is lost (orders.h), so nothing is taken or delivered, and no
+     * source is open yet. */
+    bool halted;
+    struct loop_timer policy_timer;
+    int code;        /* of a failure that ends the loop */
+    struct err *err; /* receives its text */
     struct outages_told outages_told;
     uint64_t accounts_told; /* accounts_news at the last report */
     size_t gathered;        /* objects that wait for a commit */
@@ -94,116 +98,6 @@ char *agent_socket(const struct agent_config *c)
 }
 
 /* ---- settings ---- */
-
-static int parse_full(const char *text, enum spool_full *out, struct err *err)
-{
-    static const char *const names[] = {[SPOOL_REFUSE] = "refuse",
-                                        [SPOOL_OLDEST] = "oldest",
-                                        [SPOOL_LOWEST] = "class",
-                                        NULL};
-
-    if (!names_have(names, text)) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--when-full \"%s\": must be refuse, oldest or class",
-                       text);
-    }
-    *out = (enum spool_full)names_find(names, text);
-    return 0;
-}
-
-/* By mbedtls ChaCha20 is the faster one even where the processor has AES. */
-static int parse_cipher(const char *text, enum prim_algorithm *out,
-                        struct err *err)
-{
-    if (strcmp(text, "aes") == 0) {
-        *out = PRIM_AES_256_GCM;
-    } else if (strcmp(text, "chacha") == 0 || strcmp(text, "auto") == 0) {
-        *out = PRIM_CHACHA20_POLY1305;
-    } else {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--cipher \"%s\": must be aes, chacha or auto", text);
-    }
-    return 0;
-}
-
-/* "cluster" is what the settings say when the cluster opens what it gets: it
- * unfolds nothing. */
-static int parse_format(const struct agent_config *c, struct intake_options *o,
-                        struct err *err)
-{
-    o->age = strcmp(c->format, "age") == 0;
-    o->no_zstd = o->age || strcmp(c->format, "cluster") == 0;
-    if (!o->no_zstd && strcmp(c->format, "godwit") != 0) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--format \"%s\": must be godwit or age", c->format);
-    }
-    if (c->zstd && o->no_zstd) {
-        return err_set(err, ERR_BAD_INPUT, "--zstd requires --format godwit");
-    }
-    if (o->age && c->local_read) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--local-read requires --format godwit");
-    }
-    return 0;
-}
-
-static int intake_options(const struct agent_config *c, bool names,
-                          struct seal_recipient *recipients,
-                          struct intake_options *out, struct err *err)
-{
-    struct intake_options o = {
-        .names = names,
-        .recipients = recipients,
-        .recipient_count = c->recipient.count,
-        .local_read = c->local_read,
-        .max_bytes = c->max_bytes,
-        .max_objects = c->max_objects,
-    };
-    int code = parse_full(c->when_full, &o.when_full, err);
-
-    if (code == 0) {
-        code = parse_cipher(c->cipher, &o.algorithm, err);
-    }
-    if (code == 0) {
-        code = parse_format(c, &o, err);
-    }
-    if (code == 0 && (c->recipient.count == 0 ||
-                      c->recipient.count > INTAKE_RECIPIENTS_MAX)) {
-        code = err_set(err, ERR_BAD_INPUT,
-                       "--recipient: give 1 to %d public keys (godwit identity "
-                       "add makes one), or enrol the device",
-                       INTAKE_RECIPIENTS_MAX);
-    }
-    for (size_t i = 0; code == 0 && i < c->recipient.count; i++) {
-        code = seal_recipient_parse(c->recipient.items[i], &recipients[i], err);
-        if (code != 0) {
-            return err_wrap(err, code, "--recipient");
-        }
-    }
-    *out = o;
-    return code;
-}
-
-static int read_token(const char *path, char **out, struct err *err)
-{
-    struct buf b = {0};
-    int code;
-
-    if (path == NULL) {
-        return 0;
-    }
-    code = text_file_value(path, TOKEN_MAX, &b, err);
-    if (code == 0 && b.len < TOKEN_MIN) {
-        code = err_set(err, ERR_BAD_INPUT,
-                       "%s: the token must have at least %d bytes", path,
-                       TOKEN_MIN);
-    }
-    if (code == 0) {
-        *out = mem_strndup((char *)b.data, b.len);
-    }
-    buf_wipe(&b);
-    return code;
-}
 
 /* Deliver to a store that is no cluster of ours. */
 static int use_store(struct agent *a, struct err *err)
@@ -235,7 +129,7 @@ static int read_flags(struct agent *a, struct err *err)
 {
     const struct agent_config *c = &a->c;
     struct rules *r = &a->flags;
-    int code = parse_full(c->when_full, &r->intake.spool.when_full, err);
+    int code = flags_when_full(c->when_full, &r->intake.spool.when_full, err);
 
     if (code == 0) {
         code = sync_hours_parse(c->hours, &r->sync.hours, err);
@@ -372,7 +266,7 @@ static int open_spool(struct agent *a, const struct agent_config *c,
     struct seal_recipient recipients[INTAKE_RECIPIENTS_MAX];
     struct intake_options options;
     char *path = agent_path(c->data, "spool");
-    int code = intake_options(c, a->settings.names, recipients, &options, err);
+    int code = flags_intake(c, a->settings.names, recipients, &options, err);
 
     if (code == 0) {
         code = spool_disk_open(path, &a->disk, err);
@@ -431,6 +325,9 @@ static struct outages find_outages(const struct agent *a)
 {
     struct outages o = {0};
 
+    if (a->halted) {
+        return o;
+    }
     if (a->mqtt != NULL) {
         mqtt_outages(a->mqtt, &o);
     }
@@ -452,7 +349,7 @@ static void on_status(void *arg, struct json_writer *w)
 {
     struct agent *a = arg;
     const struct outages outages = find_outages(a);
-    struct watch_status st;
+    struct watch_status st = {0};
 
     if (a->sync != NULL) {
         sync_status(a->sync, w);
@@ -474,8 +371,11 @@ static void on_status(void *arg, struct json_writer *w)
         mqtt_status(a->mqtt, w);
     }
     outages_put(&outages, w);
-    json_write_u64(w, "lines_waiting", sources_waiting(a->sources));
-    watch_status(a->watch, &st);
+    json_write_u64(w, "lines_waiting",
+                   a->halted ? 0 : sources_waiting(a->sources));
+    if (!a->halted) {
+        watch_status(a->watch, &st);
+    }
     json_write_u64(w, "watch_taken", st.taken);
     json_write_u64(w, "watch_refused", st.refused);
     json_write_u64(w, "watch_waiting", st.waiting);
@@ -504,9 +404,12 @@ static int open_sources(struct agent *a, struct err *err)
 static struct unspooled find_unspooled(void *arg)
 {
     const struct agent *a = arg;
-    struct unspooled sum = watch_backlog(a->watch);
+    struct unspooled sum = {0};
 
-    sources_backlog(a->sources, &sum);
+    if (!a->halted) {
+        sum = watch_backlog(a->watch);
+        sources_backlog(a->sources, &sum);
+    }
     keep_backlog(a->keep, &sum);
     return sum;
 }
@@ -528,6 +431,9 @@ static void on_flush(void *arg)
 {
     struct agent *a = arg;
 
+    if (a->halted) {
+        return;
+    }
     watch_flush(a->watch);
     keep_flush(a->keep);
     sources_flush(a->sources);
@@ -627,6 +533,8 @@ static void obey(struct agent *a)
     if (a->orders == NULL) { /* @none goes */
         r.intake.drop_metadata = NULL;
         r.intake.drop_json = NULL;
+    } else if (a->halted) {
+        r.intake.barrier = r.sync.barrier = ORDERS_LOST;
     } else {
         orders_apply_keep(a->orders, a->intake, a->c.fetch_limit == 0);
     }
@@ -637,11 +545,44 @@ static void obey(struct agent *a)
     }
 }
 
+/* The policy that was lost is known. */
+static void resume(struct agent *a)
+{
+    loop_timer_clear(&a->policy_timer);
+    a->halted = false;
+    obey(a);
+    a->code = open_sources(a, a->err);
+    if (a->code != 0) { /* as at any start */
+        a->halted = true;
+        obey(a);
+        loop_stop(a->loop);
+    } else if (sync_is_flushing(a->sync)) {
+        on_flush(a);
+    }
+}
+
+static void on_policy_timer(struct loop_timer *t)
+{
+    struct agent *a = LIST_OF(t, struct agent, policy_timer);
+
+    orders_load(a->orders);
+    if (orders_lost(a->orders)) {
+        loop_timer_set(a->loop, t, POLICY_AGAIN_MS);
+    } else {
+        resume(a);
+    }
+}
+
 static void on_settings(void *arg, const struct buf *json)
 {
     struct agent *a = arg;
 
-    if (orders_take(a->orders, json)) {
+    if (!orders_take(a->orders, json)) {
+        return;
+    }
+    if (a->halted) {
+        resume(a);
+    } else {
         obey(a);
     }
 }
@@ -660,11 +601,13 @@ static void on_report(void *arg, struct json_writer *w)
     struct agent *a = arg;
     const struct outages outages = find_outages(a);
     struct spool_status st;
-    struct watch_status watched;
+    struct watch_status watched = {0};
 
     spool_status(intake_spool(a->intake), &st);
     json_write_u64(w, "expired", st.expired);
-    watch_status(a->watch, &watched);
+    if (!a->halted) {
+        watch_status(a->watch, &watched);
+    }
     json_write_u64(w, "watch_waiting", watched.unstored);
     outages_put(&outages, w);
     outages_tell(&a->outages_told, &outages, clock_elapsed_ms());
@@ -699,6 +642,7 @@ static int start_sync(struct agent *a, struct err *err)
             a->c.s3_endpoint == NULL ? orders_new(a->c.data, &a->id) : NULL;
     }
     if (a->orders != NULL) {
+        a->halted = orders_lost(a->orders);
         code = keep_new(a->loop, a->intake, a->c.data, a->c.fetch_limit,
                         &a->keep, err);
     }
@@ -735,7 +679,7 @@ static int open_cache(struct agent *a, struct err *err)
         return err_set(err, ERR_BAD_INPUT,
                        "--cache: must be at least 1MiB, or 0");
     }
-    code = parse_cipher(c->cipher, &algorithm, err);
+    code = flags_cipher(c->cipher, &algorithm, err);
     if (code == 0) {
         path = agent_path(c->data, "cache");
         code =
@@ -775,12 +719,12 @@ static int start(struct agent *a, const struct agent_config *given,
     int code = fs_mkdirs(given->data, err);
 
     a->c = *given;
-
+    loop_timer_init(&a->policy_timer, on_policy_timer);
     if (code == 0) {
         code = folder_lock_take(&a->lock, given->data, err);
     }
     if (code == 0) {
-        code = read_token(c->token_file, &a->token, err);
+        code = flags_token(c->token_file, &a->token, err);
     }
     if (code == 0) {
         code = use_settings(a, err);
@@ -818,7 +762,9 @@ static int start(struct agent *a, const struct agent_config *given,
     a->s3 = local_s3_new(a->intake, &options, &handler);
     a->http = http_server_new(a->loop, &handler);
     code = watch_signals(a, err);
-    if (code == 0) {
+    if (a->halted) {
+        loop_timer_set(a->loop, &a->policy_timer, POLICY_AGAIN_MS);
+    } else if (code == 0) {
         code = open_sources(a, err);
     }
     return code == 0 ? listen_all(a, c, err) : code;
@@ -826,6 +772,7 @@ static int start(struct agent *a, const struct agent_config *given,
 
 static void stop(struct agent *a)
 {
+    loop_timer_clear(&a->policy_timer);
     sources_free(a->sources);
     http_server_free(a->http);
     local_s3_free(a->s3);
@@ -861,7 +808,7 @@ static void stop(struct agent *a)
 
 int agent_run(const struct agent_config *c, int *signo, struct err *err)
 {
-    struct agent a = {.signals = {.fd = -1}};
+    struct agent a = {.signals = {.fd = -1}, .err = err};
     uint64_t begun = clock_mono_ms();
     struct spool_status st;
     int code = start(&a, c, err);
@@ -875,6 +822,7 @@ int agent_run(const struct agent_config *c, int *signo, struct err *err)
         intake_flush(a.intake);
         intake_commit(a.intake); /* who waited is answered */
         log_line(LOG_INFO, "stopped", NULL);
+        code = a.code;
     }
     stop(&a);
     *signo = a.signo;

@@ -18,6 +18,7 @@
 #include "crypto/seal/seal_name.h"
 #include "edge-agent/intake/gather.h"
 #include "edge-agent/intake/intake_internal.h"
+#include "edge-agent/intake/known_answer.h"
 
 #define OBJECT_KEY_MAX 1024 /* S3: without its bucket */
 
@@ -52,26 +53,24 @@ struct waiter {
 
 /* ---- the spool's calls ---- */
 
-int intake_fresh_segment(struct intake *in, struct seal_segment **to,
-                         struct err *err)
+int intake_renew_root(struct intake *in, struct intake_root *root,
+                      struct err *err)
 {
     struct seal_segment *segment;
-    int code = seal_segment_new(in->recipients, in->recipient_count,
-                                in->algorithm, &segment, err);
+    int code;
 
+    if (root->segment != NULL &&
+        seal_segment_links(root->segment) < ROOT_LINKS &&
+        clock_elapsed_ms() - root->made_ms < ROOT_MS) {
+        return 0;
+    }
+    code = seal_segment_new(in->recipients, in->recipient_count, in->algorithm,
+                            &segment, err);
     if (code == 0) {
-        seal_segment_free(*to);
-        *to = segment;
+        seal_segment_free(root->segment);
+        *root = (struct intake_root){segment, clock_elapsed_ms()};
     }
     return code;
-}
-
-/* Is the root that is in use good for one more segment? */
-static bool root_serves(const struct intake *in)
-{
-    return in->segment != NULL &&
-           seal_segment_links(in->segment) < ROOT_LINKS &&
-           clock_elapsed_ms() - in->segment_ms < ROOT_MS;
 }
 
 static int on_segment(void *arg, uint64_t sequence, uint8_t *header,
@@ -79,15 +78,11 @@ static int on_segment(void *arg, uint64_t sequence, uint8_t *header,
 {
     struct intake *in = arg;
     const uint8_t *p;
-    int code = 0;
+    int code = intake_renew_root(in, &in->shared, err);
 
     (void)sequence;
-    if (!root_serves(in)) {
-        code = intake_fresh_segment(in, &in->segment, err);
-        in->segment_ms = clock_elapsed_ms();
-    }
     if (code == 0) {
-        p = seal_segment_header(in->segment, len);
+        p = seal_segment_header(in->shared.segment, len);
         CHECK(*len <= SPOOL_HEADER_MAX);
         memcpy(header, p, *len);
     }
@@ -151,9 +146,9 @@ static void on_shed(void *arg, const struct spool_object *o, const char *why)
 /* Makes the next object begin a segment, for the present recipients. */
 static void end_segments(struct intake *in)
 {
-    seal_segment_free(in->apart);
-    seal_segment_free(in->segment);
-    in->apart = in->segment = NULL;
+    seal_segment_free(in->apart.segment);
+    seal_segment_free(in->shared.segment);
+    in->apart.segment = in->shared.segment = NULL;
     if (in->spool != NULL) {
         (void)spool_end_segment(in->spool, NULL); /* on_committed hears */
     }
@@ -220,6 +215,12 @@ int intake_new(const struct spool_disk *disk, const struct intake_options *o,
         return err_set(err, ERR_BAD_INPUT, "1 to %d recipients are required",
                        INTAKE_RECIPIENTS_MAX);
     }
+    /* The format age has only one cipher. */
+    code =
+        known_answer_check(o->age ? PRIM_CHACHA20_POLY1305 : o->algorithm, err);
+    if (code != 0) {
+        return code;
+    }
     in = mem_alloc(sizeof *in);
     list_init(&in->waiting);
     list_init(&in->settled);
@@ -274,8 +275,8 @@ void intake_free(struct intake *in)
     }
     accounts_close(&in->accounts);
     spool_close(in->spool);
-    seal_segment_free(in->segment);
-    seal_segment_free(in->apart);
+    seal_segment_free(in->shared.segment);
+    seal_segment_free(in->apart.segment);
     budget_free(&in->budget);
     shrink_free(in->shrink);
     mem_wipe(in, sizeof *in);
@@ -577,6 +578,9 @@ int intake_judge_key(const struct intake *in, const char *key, size_t len,
     const char *slash = memchr(key, '/', len);
     size_t own = slash != NULL ? len - (size_t)(slash - key) - 1 : 0;
 
+    if (in->rules.barrier != NULL) {
+        return err_set(err, ERR_UNAVAILABLE, "%s", in->rules.barrier);
+    }
     if (len == 0 || len > SPOOL_KEY_MAX || own > OBJECT_KEY_MAX) {
         return err_set(err, ERR_LIMIT, "a key must have 1 to %d bytes",
                        OBJECT_KEY_MAX);

@@ -63,6 +63,7 @@ struct intake_options {
 /* What may change while it runs; at first as the options have it. */
 struct intake_rules {
     struct spool_rules spool;
+    const char *barrier;     /* why nothing is taken now; or NULL */
     uint64_t flash_budget;   /* bytes a day; 0: no bound */
     const char *budget_path; /* keeps what was written today; NULL: nothing */
     bool local_read; /* sealed from now on also to a key of this process */
@@ -82,7 +83,8 @@ struct intake_rules {
     const char *gather_below;
 };
 
-/* Open the spool in @disk (kept, not owned). */
+/* Tests the cipher (known_answer.h), and only then opens the spool in @disk,
+ * which is kept but not owned. */
 int intake_new(const struct spool_disk *disk, const struct intake_options *o,
                struct intake **out, struct err *err);
 /* Commits nothing; saves the cursor if it can. */

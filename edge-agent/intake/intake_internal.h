@@ -24,6 +24,12 @@ enum intake_event {
     INTAKE_EVENTS
 };
 
+/* What the keys of objects are derived from (docs/internals/SEAL.md). */
+struct intake_root {
+    struct seal_segment *segment; /* NULL: none yet */
+    uint64_t made_ms;             /* clock_elapsed_ms */
+};
+
 struct intake {
     struct spool *spool;
     struct keeping keeping;
@@ -33,10 +39,9 @@ struct intake {
     enum prim_algorithm algorithm;
     bool age, no_zstd, names;
     bool local_read;
-    struct seal_identity local;   /* of this process alone */
-    struct seal_segment *segment; /* of the spool's, for small objects */
-    uint64_t segment_ms;          /* when it was made, monotonic */
-    struct seal_segment *apart;   /* for large ones */
+    struct seal_identity local; /* of this process alone */
+    struct intake_root shared;  /* by the small objects of the spool */
+    struct intake_root apart;   /* for large and kept ones */
     uint8_t mask[INTAKE_SECRET];
     uint64_t first_id;        /* of this process */
     struct list_node waiting; /* for the round */
@@ -68,9 +73,10 @@ int intake_meta_write(struct buf *b, const struct intake_what *what,
                       const struct intake_rules *rules, struct err *err);
 /* Returns the content type that @what declares or its key implies, or NULL. */
 const char *intake_meta_type(const struct intake_what *what);
-/* In place of *@to. */
-int intake_fresh_segment(struct intake *in, struct seal_segment **to,
-                         struct err *err);
+/* Replaces @root if it is too old, or has given too many keys. */
+int intake_renew_root(struct intake *in, struct intake_root *root,
+                      struct err *err);
+/* Returns ERR_UNAVAILABLE for any key while the rules have a barrier. */
 int intake_judge_key(const struct intake *in, const char *key, size_t len,
                      struct err *err);
 /* Both return ERR_BUSY: if today's flash is used up for this class; if no more

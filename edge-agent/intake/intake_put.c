@@ -14,8 +14,7 @@
 #include "fleet/edge_policy.h"
 
 #define PART INTAKE_SMALL
-#define CHUNK_OVERHEAD 32   /* its tag, and the head of a block of zstd */
-#define KEPT_LINKS_MAX 2048 /* so that an opener walks few links */
+#define CHUNK_OVERHEAD 32 /* its tag, and the head of a block of zstd */
 
 _Static_assert(PART == RING_RUN, "a part is a run of the ring");
 _Static_assert(INTAKE_SMALL + SEAL_SALT + PRIM_TAG <= SPOOL_PAYLOAD_MAX,
@@ -346,20 +345,15 @@ static int begin_envelope(struct intake_put *p, bool shrunk, struct err *err)
     struct seal_key key;
     const uint8_t *header;
     size_t header_len;
-    int code = in->apart != NULL ? seal_segment_next(in->apart, &key, NULL)
-                                 : ERR_LIMIT;
+    int code = intake_renew_root(in, &in->apart, err);
 
-    if (code == ERR_LIMIT ||
-        (is_kept(p) && seal_segment_links(in->apart) > KEPT_LINKS_MAX)) {
-        code = intake_fresh_segment(in, &in->apart, err);
-        if (code == 0) {
-            code = seal_segment_next(in->apart, &key, err);
-        }
+    if (code == 0) {
+        code = seal_segment_next(in->apart.segment, &key, err);
     }
     if (code != 0) {
         return code;
     }
-    header = seal_segment_header(in->apart, &header_len);
+    header = seal_segment_header(in->apart.segment, &header_len);
     buf_reserve(&p->sealed, SEAL_HEAD + header_len);
     p->sealed.len =
         seal_head_write(flags, key.link, header, header_len, p->sealed.data);
@@ -613,7 +607,7 @@ static int finish_small(struct intake_put *p, struct err *err)
         return code;
     }
     /* A segment has room for fewer records than a root has links. */
-    CHECK(seal_segment_next(in->segment, &key, err) == 0);
+    CHECK(seal_segment_next(in->shared.segment, &key, err) == 0);
     o.link = key.link;
     seal_body(&key, o.seal_flags, text->data, text->len, payload);
     intake_mask_md5(in, spool_coming_id(in->spool), p->digest, o.etag);

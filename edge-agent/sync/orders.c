@@ -3,14 +3,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/decimal.h"
 #include "base/err.h"
+#include "base/files/fs.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "crypto/tls/pki.h"
 #include "edge-agent/intake/intake_keep.h"
@@ -20,8 +23,15 @@
 #include "edge-agent/link/small_file.h"
 #include "fleet/obedience.h"
 
+#define COPIES 2
+
+static const char *const copy_names[COPIES] = {"policy.json",
+                                               "policy-copy.json"};
+
 struct orders {
-    char *data, *path, *device;
+    char *data, *device;
+    char *paths[COPIES];
+    bool lost; /* see orders_lost */
     uint64_t number;
     struct buf ca;
     struct edge_policy policy;
@@ -83,9 +93,13 @@ static int judge(const struct orders *o, const struct sheet *s,
 void orders_save(struct orders *o)
 {
     struct buf *b = &o->unsaved;
+    bool failed = false;
 
-    if (b->len > 0 &&
-        reserve_write(o->data, o->path, b, 0600, &o->why_unsaved) != 0) {
+    for (size_t i = 0; b->len > 0 && i < COPIES; i++) {
+        failed |=
+            reserve_write(o->data, o->paths[i], b, 0600, &o->why_unsaved) != 0;
+    }
+    if (failed) {
         log_line(LOG_ERROR, "could not save the policy", "err",
                  o->why_unsaved.text, NULL);
     } else {
@@ -138,6 +152,7 @@ static bool take(struct orders *o, const struct json_node *json, bool keep)
         o->version = version;
         obedience_mark(s.document, o->mark);
         o->refused[0] = '\0';
+        o->lost = false;
         log_line(LOG_INFO, "applied the cluster's policy", "version",
                  DECIMAL(version), NULL);
         if (keep) {
@@ -177,7 +192,8 @@ static bool take_settings(struct orders *o, const struct buf *settings,
     note_ignored(o, settings);
     o->write_only = json_is_true(json_tree_root(tree), "write_only");
     /* The enrolment's policy stays on the disk when later ones replace it. */
-    if (of_enrolment && json_u64_or(sheet, "version", 0) < o->version) {
+    if (of_enrolment &&
+        (o->lost || json_u64_or(sheet, "version", 0) < o->version)) {
         sheet = NULL;
     }
     obedience_mark(json_text_or(sheet, "document", ""), mark);
@@ -187,6 +203,12 @@ static bool take_settings(struct orders *o, const struct buf *settings,
         changed = take(o, sheet, true);
     } else if (sheet != NULL) {
         o->refused[0] = '\0';
+    } else if (o->lost && !of_enrolment) { /* the device has no policy */
+        for (size_t i = 0; i < COPIES; i++) {
+            (void)unlink(o->paths[i]);
+        }
+        o->lost = false;
+        changed = true;
     }
     json_tree_free(tree);
     return changed;
@@ -197,33 +219,101 @@ bool orders_take(struct orders *o, const struct buf *settings)
     return take_settings(o, settings, false);
 }
 
-static void load(struct orders *o)
-{
-    struct json_tree *tree = small_file_load_json(o->path, DEVICE_ID_JSON_MAX);
+/* What the two copies on the disk hold. */
+struct saved {
+    struct json_tree *newest; /* of those that are signed; or NULL */
+    unsigned count;           /* of the copies that hold its version */
+    bool failed;              /* a copy exists, but is unreadable or damaged */
+};
 
-    if (tree != NULL &&
-        json_u64_or(json_tree_root(tree), "number", 0) == o->number) {
-        (void)take(o, json_tree_root(tree), false);
+static bool is_signed(const struct json_node *json, const struct buf *ca)
+{
+    struct sheet s = {.document = NULL};
+
+    return sheet_read(json, &s, NULL) &&
+           edge_tls_policy_check(ca, s.document, strlen(s.document),
+                                 s.signature, s.signature_len, NULL) == 0;
+}
+
+static void read_copy(const char *path, uint64_t number, const struct buf *ca,
+                      struct saved *out)
+{
+    struct buf text = {0};
+    int code = fs_read(path, DEVICE_ID_JSON_MAX, &text, NULL);
+    struct json_tree *tree = code == 0 ? json_tree_of((char *)text.data) : NULL;
+    const struct json_node *root = json_tree_root(tree);
+    uint64_t version = json_u64_or(root, "version", 0);
+    uint64_t newest = json_u64_or(json_tree_root(out->newest), "version", 0);
+    bool is_ours =
+        code != ERR_NOT_FOUND && json_u64_or(root, "number", number) == number;
+
+    buf_free(&text);
+    if (is_ours && !is_signed(root, ca)) {
+        out->failed = true;
+    } else if (is_ours && version > newest) {
+        json_tree_free(out->newest);
+        out->newest = tree;
+        out->count = 1;
+        return;
+    } else if (is_ours) {
+        out->count += version == newest;
     }
     json_tree_free(tree);
 }
 
+static struct saved read_copies(const char *data, uint64_t number,
+                                const struct buf *ca)
+{
+    struct saved saved = {.newest = NULL};
+
+    for (size_t i = 0; i < COPIES; i++) {
+        char *path = mem_printf("%s/%s", data, copy_names[i]);
+
+        read_copy(path, number, ca, &saved);
+        free(path);
+    }
+    return saved;
+}
+
+void orders_load(struct orders *o)
+{
+    struct saved saved = read_copies(o->data, o->number, &o->ca);
+
+    if (saved.newest != NULL) {
+        o->lost = false;
+        (void)take(o, json_tree_root(saved.newest), saved.count < COPIES);
+    } else if (saved.failed && !o->lost) {
+        o->lost = true;
+        log_line(LOG_ERROR, ORDERS_LOST, NULL);
+    }
+    json_tree_free(saved.newest);
+}
+
+bool orders_lost(const struct orders *o)
+{
+    return o->lost;
+}
+
 char *orders_stored_document(const char *data, const struct device_id *id)
 {
-    char *path = mem_printf("%s/policy.json", data), *document;
-    struct json_tree *file = small_file_load_json(path, DEVICE_ID_JSON_MAX);
+    struct saved saved = read_copies(data, id->number, &id->ca);
     struct json_tree *settings = device_id_parse((char *)id->settings.data);
-    const struct json_node *saved = json_tree_root(file);
+    const struct json_node *file = json_tree_root(saved.newest);
     const struct json_node *sheet = json_at(json_tree_root(settings), "policy");
+    char *document;
 
-    if (json_u64_or(saved, "number", 0) == id->number &&
-        json_u64_or(saved, "version", 0) > json_u64_or(sheet, "version", 0)) {
-        sheet = saved;
+    if (json_u64_or(file, "version", 0) > json_u64_or(sheet, "version", 0)) {
+        sheet = file;
+    }
+    if (file == NULL && saved.failed) {
+        log_line(LOG_WARN,
+                 "the saved policy cannot be read, so the new store does not "
+                 "learn what it redacts; check that with godwit edge policy",
+                 NULL);
     }
     document = mem_strdup(json_text_or(sheet, "document", ""));
     json_tree_free(settings);
-    json_tree_free(file);
-    free(path);
+    json_tree_free(saved.newest);
     return document;
 }
 
@@ -233,13 +323,15 @@ struct orders *orders_new(const char *data, const struct device_id *id)
 
     reserve_fill(data);
     o->data = mem_strdup(data);
-    o->path = mem_printf("%s/policy.json", data);
+    for (size_t i = 0; i < COPIES; i++) {
+        o->paths[i] = mem_printf("%s/%s", data, copy_names[i]);
+    }
     o->device = mem_strdup(id->device);
     o->number = id->number;
     buf_append(&o->ca, id->ca.data, id->ca.len);
     edge_policy_init(&o->policy);
     (void)device_id_settings_read(&id->settings, &o->enrolled, NULL);
-    load(o);
+    orders_load(o);
     (void)take_settings(o, &id->settings, true);
     buf_clear(&o->unsaved); /* the next start finds the same settings */
     return o;
@@ -254,7 +346,7 @@ void orders_free(struct orders *o)
         device_id_settings_free(&o->enrolled);
         buf_free(&o->ca);
         free(o->data);
-        free(o->path);
+        names_free_each(o->paths, COPIES);
         free(o->device);
         free(o);
     }
@@ -291,6 +383,8 @@ void orders_report(const struct orders *o, struct json_writer *w)
     }
     if (o->refused[0] != '\0') {
         json_write_text(w, "policy_error", o->refused);
+    } else if (o->lost) {
+        json_write_text(w, "policy_error", ORDERS_LOST);
     }
     if (o->unsaved.len > 0) {
         json_write_u64(w, "policy_unsaved", 1);

@@ -10,7 +10,8 @@
  *                         "signature":"<base64>"}
  *
  * is the one that counts; it is checked again at each start. Of another number
- * of the device it is of no account.
+ * of the device it is of no account. DATA/policy-copy.json has the same bytes,
+ * and a start repairs either file from the other.
  *
  * The policy is all that a device takes from later settings. It keeps the
  * recipients, seal mode, names setting, bucket and prefix of its enrolment.
@@ -32,12 +33,23 @@ struct json_writer;
 struct intake;
 struct orders;
 
+#define ORDERS_LOST                                                     \
+    "the saved policy cannot be read, so the agent takes and delivers " \
+    "nothing "                                                          \
+    "until it has fetched the policy"
+
 /* Read DATA/policy.json and what @id's settings hold, the newest that counts.
  * Copies what it needs of @id. */
 struct orders *orders_new(const char *data, const struct device_id *id);
 void orders_free(struct orders *o); /* NULL is nothing */
 
-/* Returns the newest document of those two, or "", without checking it. The
+/* Returns true if a policy was saved, but no copy of it can be read. The one of
+ * the enrolment must not stand in, because it may redact less. This lasts until
+ * orders_take, or until orders_load can read a copy. */
+bool orders_lost(const struct orders *o);
+void orders_load(struct orders *o);
+
+/* Returns the newest document that is saved or in @id's settings, or "". The
  * caller frees it. */
 char *orders_stored_document(const char *data, const struct device_id *id);
 

@@ -53,18 +53,18 @@ uint64_t sync_now(const struct sync *s, bool *known)
                          known);
 }
 
-/* Another store's authority is not pinned, so the best guess counts for it. */
+/* Another store's authority is not pinned, so the best guess of its time counts
+ * even before it was heard. */
 void sync_set_trust_time(struct sync *s)
 {
     bool known;
     uint64_t now = sync_now(s, &known);
 
-    if (s->store == NULL) {
-        now =
-            cert_time_sure(clock_real_ms(), s->heard ? now : s->memory.seen_ms);
+    if (s->store == NULL && !s->heard) {
+        now = s->memory.seen_ms;
     }
     if (s->trust != NULL) {
-        edge_tls_trust_time(s->trust, now);
+        edge_tls_trust_time(s->trust, cert_time_agreed(clock_real_ms(), now));
     }
 }
 
@@ -520,7 +520,7 @@ static void start_flight(struct flight *f, uint8_t priority_min)
     bool turn = sync_is_slow(s) && s->large_went; /* one flight for both */
     uint64_t large = 0;
 
-    if (sync_care_start(f, true)) {
+    if (sync_care_start(f, s->barrier == NULL) || s->barrier != NULL) {
         return;
     }
     s->large_went = false;
@@ -813,6 +813,7 @@ void sync_set_rules(struct sync *s, const struct sync_rules *r)
     if (r->rate != s->rate.per_second) {
         set_rate(s, r->rate);
     }
+    s->barrier = r->barrier;
     s->hours = r->hours;
     s->budget = r->budget;
     s->wanted_bytes = 0;

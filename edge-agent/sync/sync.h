@@ -74,6 +74,8 @@ struct sync_options {
 
 /* What may change while it runs. */
 struct sync_rules {
+    /* Why no object may go until the settings have come; or NULL. */
+    const char *barrier;
     struct sync_order order;
     uint64_t rate;
     struct sync_hours hours;

@@ -112,7 +112,8 @@ static void look_for_policy(struct sync *s, const struct http_head *head)
         version != sync_care_policy_version(s)) {
         s->settings_due = true;
     }
-    if (clock_elapsed_ms() - s->settings_ms >= SETTINGS_MS) {
+    if (s->barrier != NULL ||
+        clock_elapsed_ms() - s->settings_ms >= SETTINGS_MS) {
         s->settings_due = true; /* while the connection is open */
     }
 }

@@ -105,6 +105,12 @@ static void judge_waiter(struct sync *s, struct flush_waiter *w)
     char why[SYNC_ERROR_MAX];
     const struct index_entry *oldest;
 
+    if (s->barrier != NULL) {
+        if (!s->settings_due && !s->telling) {
+            settle(w, ERR_UNAVAILABLE, s->barrier);
+        }
+        return;
+    }
     if (!w->collected && !sync_listen_awaits_orders(s->listen)) {
         collect(s, w);
     }
@@ -201,6 +207,7 @@ void sync_flush(struct sync *s, sync_done done, void *arg)
     w->done = done;
     w->arg = arg;
     list_push(&s->waiters, &w->node);
+    s->settings_due |= s->barrier != NULL;
     sync_retry_refused(s);
     sync_listen_flush(s->listen);
     s->pause_until_ms = 0;

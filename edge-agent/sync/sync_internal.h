@@ -115,6 +115,7 @@ struct sync {
     struct seal_names names;
     struct edge_tls_trust *trust; /* NULL for http */
     struct edge_tls_trust *next;  /* once no flight is under way */
+    const char *barrier;          /* see struct sync_rules */
     struct rate rate;
     struct sync_hours hours;
     struct metered metered;

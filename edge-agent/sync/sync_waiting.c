@@ -58,6 +58,9 @@ const char *sync_waiting_reason(const struct sync *s)
     const struct index_entry *oldest =
         spool_index_after(spool_held(s->spool), 0);
 
+    if (s->barrier != NULL) {
+        return s->barrier;
+    }
     if (oldest != NULL && oldest->class_id == SPOOL_REFERENCE_CLASS &&
         !s->copied) {
         const char *why = sync_reference_waiting(

@@ -267,8 +267,9 @@ def test_a_policy_file_that_was_changed_does_not_count(fake):
         text = f.read()
     for changed in (text.replace("newest", "oldest"), text[:-20], "",
                     text.replace('"number":1', '"number":2')):
-        with open(path, "w", encoding="utf-8") as f:
-            f.write(changed)
+        for copy in path, os.path.join(device.data, "policy-copy.json"):
+            with open(copy, "w", encoding="utf-8") as f:
+                f.write(changed)
         settings = os.path.join(device.data, "identity", "settings.json")
         with open(settings, "w", encoding="utf-8") as f:
             json.dump({k: v for k, v in gateway.settings.items()

@@ -1,0 +1,147 @@
+"""Goal: a device gives up nothing for an error that passes, and goes on despite one that stays.
+
+Method: an agent at a fake gateway, with a library that makes its reads and writes fail, and with a clock that skips.
+"""
+import pathlib
+import subprocess
+
+import pytest
+
+from rig import util
+from rig.edge import edge_gateway
+from rig.edge.edge_agent import FakeDevice
+from rig.edge.failing_card import FailingCard
+from rig.edge.skip_clock import SkipClock
+
+KIB = 1024
+
+
+@pytest.fixture(scope="module")
+def libraries(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("libraries")
+    return FailingCard(folder), SkipClock(folder)
+
+
+class Device(FakeDevice):
+    def __init__(self, folder, gateway, card, clock):
+        self.card, self.clock = card, clock
+        super().__init__(folder, gateway)
+
+    def arguments(self):
+        env = self.card.env() | self.clock.env()
+        env["LD_PRELOAD"] = f"{self.card.library} {env['LD_PRELOAD']}"
+        return ["env", *(f"{name}={value}" for name, value in env.items()), *super().arguments()]
+
+    def restart(self, *flags):
+        self.stop()
+        self.flags = list(flags)
+        self.start()
+
+    def stored(self):
+        return {key: self.open(versions[-1][1]) for key, versions in self.gateway.objects.items()}
+
+
+@pytest.fixture
+def device(tmp_path, libraries):
+    gateway = edge_gateway.Gateway(tmp_path)
+    d = Device(tmp_path, gateway, *libraries)
+    yield d
+    d.card.mend()
+    d.process.kill()
+    d.process.wait()
+    gateway.stop()
+
+
+# ---- the policy ----
+
+NOWHERE = ("--gateway", "https://127.0.0.1:1")
+READING, REDACTED = b'{"t":1,"gps":2}', b'{"t":1}'
+
+
+def redact(device):
+    device.gateway.order_policy(5, {"redact": {"json": ["gps"]}})
+    device.flush()
+    device.wait(lambda: device.status()["policy_version"] == 5)
+
+
+@pytest.mark.parametrize("name", ["policy.json", "policy-copy.json"])
+def test_either_copy_of_the_policy_serves_and_repairs_the_other(device, name):
+    redact(device)
+    device.stop()
+    copy = pathlib.Path(device.data, name)
+    whole = copy.read_bytes()
+    copy.write_bytes(whole.replace(b"gps", b"gqs"))
+    device.restart(*NOWHERE)
+    assert (device.status()["policy_version"], copy.read_bytes()) == (5, whole)
+
+
+@pytest.mark.parametrize("way_out", ["the store", "the card"])
+def test_without_its_policy_an_agent_takes_nothing(device, tmp_path, way_out):
+    redact(device)
+    device.stop()
+    folder = tmp_path / "camera"
+    folder.mkdir()
+    (folder / "a.json").write_bytes(READING)
+    device.card.fail("unreadable", "/policy")
+    device.gateway.stop()
+    device.restart("--watch", str(folder))
+    for method in "PUT", "DELETE":
+        status, text, _ = device.ask(method, "/inbox/b", READING if method == "PUT" else None)
+        assert status == 503 and b"the saved policy cannot be read" in text
+    assert "the saved policy cannot be read" in device.status()["policy_error"]
+    assert "the saved policy cannot be read" in device.command("flush").stderr
+    if way_out == "the card":
+        device.card.mend()
+        device.clock.skip(10)
+        device.wait(lambda: device.status()["policy_version"] == 5)
+    device.gateway.start(device.gateway.port)
+    device.flush()
+    assert list(device.stored().values()) == [REDACTED]
+    assert "policy_error" not in device.status()
+
+
+def test_a_damaged_policy_that_the_store_has_not_either_is_forgotten(device):
+    device.stop()
+    pathlib.Path(device.data, "policy.json").write_text("{")
+    device.start()
+    device.flush()
+    device.restart(*NOWHERE)
+    device.put("inbox/a", READING)
+
+
+# ---- the start ----
+
+def test_an_agent_with_a_faulty_cipher_does_not_start(device):
+    device.stop()
+    before = device.spool()
+    device.card.fail("cipher")
+    out = subprocess.run(device.arguments(), capture_output=True, text=True, timeout=60)
+    assert out.returncode == 1 and "fails its known-answer test for ChaCha20-Poly1305" in out.stderr
+    assert device.spool() == before
+
+
+def test_a_folder_that_has_worked_is_only_down_without_inotify(device, tmp_path):
+    folder = tmp_path / "camera"
+    folder.mkdir()
+    device.restart("--watch", str(folder))
+    (folder / "a").write_bytes(b"a")
+    device.card.fail("inotify")
+    device.restart("--watch", str(folder))
+    assert "inotify is not available" in device.status()["source_error"]
+    (folder / "b").write_bytes(b"b")
+    device.flush()
+    assert sorted(device.stored().values()) == [b"a", b"b"]
+    device.card.mend()
+    device.flush()
+    assert device.status()["sources_down"] == 0
+
+
+# ---- keys ----
+
+def test_large_objects_get_a_new_root_after_a_minute(device):
+    for name in "ab":
+        device.put(f"inbox/{name}", util.blob(70 * KIB))
+        device.clock.skip(61)
+    device.flush()
+    first, second = (versions[0][1][12:108] for versions in device.gateway.objects.values())
+    assert first[:4] == b"GWSK" and first != second
