@@ -1,10 +1,9 @@
 """Decides where in the target folder `get` puts the objects that one source has led to."""
-import os
 import posixpath
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from fsspec.utils import other_paths
+from fsspec.utils import common_prefix, other_paths
 
 
 class Found(NamedTuple):
@@ -17,7 +16,7 @@ class Found(NamedTuple):
 
 def by_default(found: Found, only_contents: bool) -> list[str]:
     """Whatever matches keeps its name, unless `only_contents` of a folder are wanted."""
-    base = posixpath.dirname(os.path.commonprefix(list(found.matches)))
+    base = common_prefix([posixpath.dirname(path) for path in found.matches])
     if only_contents and not found.is_pattern and found.files != found.matches:
         base = found.matches[0]
     return [path[len(base) + 1:] if base else path for path in found.files]

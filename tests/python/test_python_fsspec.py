@@ -77,7 +77,7 @@ def test_the_same_calls_on_s3fs_give_the_same_results(fs, s3, store, put, bucket
     def get(system, source, **more):
         shutil.rmtree(tmp_path / "got", ignore_errors=True)
         system.get(source, f"{tmp_path}/got/", **more)
-        return files_in(tmp_path / "got")
+        return sorted(files_in(tmp_path / "got").items())
 
     refused = ["fs.ls(b + '/x')", "fs.info(b + '/x')", "fs.cat(b + '/x')", "fs.cat(b + '/x*')", "fs.open(b + '/x')",
                "fs.get_mapper(b)['x']", "get(fs, b + '/x')"]
