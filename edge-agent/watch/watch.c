@@ -267,13 +267,17 @@ static bool may_drop_for(const struct watched *f)
            clock_mono_ms() - f->changed_ms >= WATCH_GRACE_MS;
 }
 
-/* An old file is past its deadline as soon as it is spooled. It must not give
+/* Only --watch-drop lets a file displace objects by the rule for a full spool.
+ * An old file is past its deadline as soon as it is spooled. It must not give
  * way to the next one while deliveries make room. */
 static bool may_shed_for(const struct watched *f)
 {
     const struct watch *w = f->watch;
     bool flushing = w->sync != NULL && sync_is_flushing(w->sync);
 
+    if (!w->drops && spool_sheds(intake_spool(w->intake))) {
+        return false;
+    }
     return may_drop_for(f) || !(flushing || is_delivering(w));
 }
 

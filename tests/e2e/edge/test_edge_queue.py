@@ -133,6 +133,18 @@ def test_files_wait_in_order_without_writes_and_a_flush_delivers_them(make_devic
         assert head["Metadata"]["godwit-device-time"] == f"2020-09-13T12:26:{second}.000Z"
 
 
+@pytest.mark.parametrize("size, count, limit", [(700_000, 9, "--max-bytes=4MiB"), (60_000, 90, "--max-bytes=4MiB"), (1, 9, "--max-objects=4")])
+def test_files_wait_although_a_full_spool_may_drop_objects(make_device, cam, offline, size, count, limit):
+    d = make_device(f"--watch={cam}", "--when-full=oldest", limit, offline)
+    files = record(cam, dict.fromkeys(map(str, range(count)), size))
+    eventually(lambda: d.status()["watch_refused"])
+    d.stop()
+    d.flags.remove(offline)
+    d.start()
+    flush(d)
+    assert (d.status()["shed_objects"], d.versions()) == (0, dict.fromkeys(files, 1))
+
+
 def test_the_store_counts_more_files_than_the_agent_has_entries_for(make_device, cam, store):
     d = make_device(f"--watch={cam}", "--max-objects=100", "--data-day=1")
     d.stop()
