@@ -180,6 +180,15 @@ void account_doubt(struct account *a)
              text_iso8601(a->previous_ms, after), NULL);
 }
 
+/* A power cut takes stored lines from a log that nobody has synced, which loses
+ * nothing. Whether it can have taken others, the start has judged already. */
+void account_note_lost_end(struct account *a, bool is_same_log)
+{
+    if (a->start != ACCOUNT_CUT || !is_same_log) {
+        account_doubt(a);
+    }
+}
+
 /* ---- volumes ---- */
 
 static struct account_volume *find_absent(struct account *a, uint32_t volume)
@@ -397,7 +406,8 @@ struct account *account_open(struct losses *totals, enum source_kind kind,
     if (may_have_lost) {
         account_doubt(a);
     }
-    save(a, may_have_lost);
+    /* After a power cut, the next start must look for files that are back. */
+    save(a, may_have_lost || (kind == SOURCE_WATCH && a->start != ACCOUNT_CUT));
     a->unsynced = a->failed;
     return a;
 }

@@ -121,6 +121,9 @@ void account_set_held(struct account *a, struct account_held held);
 void account_expose(struct account *a);
 /* Notes that the previous run's end may have lost something, once a start. */
 void account_doubt(struct account *a);
+/* Notes that a log lacks lines that were stored. @is_same_log says that it
+ * cannot be a new log which begins alike. */
+void account_note_lost_end(struct account *a, bool is_same_log);
 
 /* Notes the volume of a watched folder, or 0 if it has none. The files that
  * wait on another one become absent, and those of this one no longer are. */

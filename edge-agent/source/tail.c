@@ -378,7 +378,10 @@ static bool resume(struct tail *t)
             "a followed file has lost its end; going on after the last stored "
             "line that it still has",
             "path", t->path, NULL);
-        account_doubt(account);
+        account_note_lost_end(account,
+                              (f.inode == t->at.inode &&
+                               file_birth_ns(f.fd, "") == t->at.born_ns) ||
+                                  f.changed_ns <= t->at.changed_ns);
     }
     if (t->unread > 0) {
         lose_file(t, t->unread);

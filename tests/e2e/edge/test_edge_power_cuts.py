@@ -170,7 +170,7 @@ def test_a_log_goes_on_after_the_lines_that_a_cut_has_left(make_device, make_car
         assert wanted[-1] not in log.read_text()
         d.start()
     flush(d)
-    assert sorted(lines_of(d)) == sorted(wanted)
+    assert sorted(lines_of(d)) == sorted(wanted) and "possible_losses" not in d.status()
 
 
 def test_a_cut_after_a_clean_stop_takes_no_stored_line_from_a_log(make_device, make_card):

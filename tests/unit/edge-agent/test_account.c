@@ -97,6 +97,33 @@ static void only_a_cut_of_an_exposed_source_is_a_possible_loss(void **state)
     assert_int_equal(totals.count[LOSS_POSSIBLE], 1);
 }
 
+static void a_cut_that_takes_only_stored_lines_is_no_loss(void **state)
+{
+    (void)state;
+    start(SOURCE_TAIL);
+    account_expose(account);
+    assert_false(flush_says("may have lost"));
+    restart(ACCOUNT_CUT);
+    account_note_lost_end(account, true);
+    assert_int_equal(totals.count[LOSS_POSSIBLE], 0);
+    account_note_lost_end(account, false);
+    assert_int_equal(totals.count[LOSS_POSSIBLE], 1);
+    restart(ACCOUNT_KILLED);
+    account_note_lost_end(account, true);
+    assert_int_equal(totals.count[LOSS_POSSIBLE], 2);
+}
+
+static void the_start_of_a_folder_outlasts_a_cut(void **state)
+{
+    (void)state;
+    start(SOURCE_WATCH);
+    restart(ACCOUNT_REBOOTED);
+    account_close(account);
+    syncs = 0;
+    start(SOURCE_WATCH);
+    assert_int_equal(syncs, 1);
+}
+
 static void a_kill_is_a_possible_loss_of_messages(void **state)
 {
     (void)state;
@@ -150,6 +177,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(only_a_cut_of_an_exposed_source_is_a_possible_loss),
+        TEST(a_cut_that_takes_only_stored_lines_is_no_loss),
+        TEST(the_start_of_a_folder_outlasts_a_cut),
         TEST(a_kill_is_a_possible_loss_of_messages),
         TEST(many_items_and_losses_share_two_syncs),
         TEST(waiting_files_follow_their_volume),
