@@ -63,6 +63,15 @@ static uint64_t reach_end(const struct readings_name *n, uint64_t received_ms)
     return end_ms > next_ms ? end_ms : next_ms;
 }
 
+bool readings_object_ends_before(const struct readings_object *o,
+                                 uint64_t time_ms)
+{
+    struct readings_name n;
+
+    return readings_name_parse(o->name, &n) && n.end_ms != 0 &&
+           n.end_ms <= time_ms;
+}
+
 /* Returns the key after which a listing that has reached @key should continue,
  * or NULL if it has nothing to skip. The caller frees it. A skip stays within
  * one year's months. A longer one could pass over a folder with a name such as

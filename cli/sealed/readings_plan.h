@@ -93,6 +93,11 @@ struct readings_plan {
     char undone[64]; /* as in struct s3_page */
 };
 
+/* Returns true if the name of @o says that its agent had taken all its lines
+ * before @time_ms. */
+bool readings_object_ends_before(const struct readings_object *o,
+                                 uint64_t time_ms);
+
 /* Returns ERR_LIMIT for more than READINGS_OBJECTS_MAX objects. */
 int readings_plan_make(struct s3_client *c, const struct readings_source *s,
                        struct readings_plan *out, struct err *err);

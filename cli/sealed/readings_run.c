@@ -273,8 +273,13 @@ static bool stops_hour(const struct readings_job *job,
     if (o->kind != READINGS_LINES) {
         return outcome == READINGS_FAILED;
     }
-    return outcome == READINGS_FAILED || outcome == READINGS_DENIED ||
-           (outcome == READINGS_UNREADABLE && !job->skip_unreadable);
+    if (outcome != READINGS_UNREADABLE) {
+        return outcome == READINGS_FAILED || outcome == READINGS_DENIED;
+    }
+    /* An earlier object is fetched only in case its lines' times are ahead. */
+    return !job->skip_unreadable &&
+           !(job->by_time.is_set &&
+             readings_object_ends_before(o, job->by_time.since_ms));
 }
 
 /* Only an object with readings of the period may fail its hour. With

@@ -627,6 +627,20 @@ def test_an_unreadable_object_outside_the_period_fails_nothing(place, store, tmp
     place.update(*period(2000, 20000), "--whole-hours", status=1)
 
 
+def test_log_lines_from_before_the_period_need_no_key(place, store, tmp_path):
+    owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
+    for key, ms in (other, NINE + 1000), (owner, NINE + 9000):
+        name = place.name(ms, "app/").replace(".jsonl", f"{2:05}{ms:018}.jsonl")  # Its lines span three seconds.
+        store.boto.put_object(Bucket="sensors", Key=name, Body=key.seal(json.dumps({"time": iso(ms), "line": "a"}) + "\n"),
+                              Metadata={"godwit-device": "d"})
+    for more in (), ("--by-time",):
+        done = place.run("--identity", owner.key, "--since", iso(NINE + 4000), *more)
+        assert [json.loads(line)["time"] for line in done.stdout.splitlines()] == [iso(NINE + 9000)]
+        assert (b"skipped 1 unreadable object" in done.stderr) == bool(more)
+        failed = place.run("--identity", owner.key, "--since", iso(NINE + 3999), *more, status=1)
+        assert b"not encrypted for this identity" in failed.stderr
+
+
 def test_an_unreadable_object_fails_its_hour_alone(place, store, tmp_path):
     owner, other = Owner(tmp_path / "key"), Owner(tmp_path / "other")
     key = "--identity", owner.key
