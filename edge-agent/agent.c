@@ -33,6 +33,7 @@
 #include "edge-agent/local/http.h"
 #include "edge-agent/local/local_s3.h"
 #include "edge-agent/mqtt/mqtt.h"
+#include "edge-agent/mqtt/mqtt_session.h"
 #include "edge-agent/source/outage.h"
 #include "edge-agent/source/sources.h"
 #include "edge-agent/sync/orders.h"
@@ -720,6 +721,9 @@ static int start(struct agent *a, const struct agent_config *given,
 
     a->c = *given;
     loop_timer_init(&a->policy_timer, on_policy_timer);
+    if (given->mqtt != NULL) {
+        mqtt_session_adopt(given->data);
+    }
     if (code == 0) {
         code = folder_lock_take(&a->lock, given->data, err);
     }

@@ -1,11 +1,14 @@
 #include "edge-agent/intake/accounts.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/json/json_write.h"
+#include "base/mem.h"
 #include "base/number.h"
 #include "edge-agent/intake/account_file.h"
+#include "edge-agent/link/reserve.h"
 
 #define NOTICES_BYTES_MAX 2048 /* Clients limit the head of an answer. */
 
@@ -21,6 +24,11 @@ static bool has_any(const struct accounts *all)
 
 void accounts_load(struct accounts *all, const char *data)
 {
+    char *folder = mem_printf("%s/accounts", data);
+
+    /* It also shows that this release has run here (mqtt_session_adopt). */
+    (void)reserve_mkdirs(data, folder, NULL);
+    free(folder);
     losses_load(&all->totals, data);
     list_init(&all->all);
     all->mount = account_file_mount(data);

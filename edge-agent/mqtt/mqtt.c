@@ -848,8 +848,8 @@ int mqtt_new(struct loop *loop, struct intake *in, struct keep *keep,
     }
     m->account =
         accounts_open(intake_accounts(in), SOURCE_MQTT, m->url.authority);
-    mqtt_session_open(&m->session, c->data,
-                      spool_coming_id(intake_spool(in)) <= 1, &m->topics.all);
+    mqtt_session_open(&m->session, c->data, m->account->previous_ms == 0,
+                      &m->topics.all);
     m->login.client =
         *c->mqtt_client != '\0' ? c->mqtt_client : m->session.client;
     m->login.keep_alive_s = MQTT_KEEP_ALIVE_S;

@@ -102,6 +102,27 @@ void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
     free(path);
 }
 
+static bool has_file(const char *data, const char *name)
+{
+    char *path = mem_printf("%s/%s", data, name);
+    bool has = access(path, F_OK) == 0;
+
+    free(path);
+    return has;
+}
+
+void mqtt_session_adopt(const char *data)
+{
+    struct mqtt_session s;
+
+    if (has_file(data, "spool") && !has_file(data, "mqtt-session") &&
+        !has_file(data, "accounts") && !has_file(data, "reserve") &&
+        !has_file(data, "watch-keys")) {
+        mqtt_session_open(&s, data, false, &(struct config_list){0});
+        mqtt_session_close(&s);
+    }
+}
+
 void mqtt_session_close(struct mqtt_session *s)
 {
     free(s->client);

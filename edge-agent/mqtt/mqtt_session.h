@@ -38,10 +38,14 @@ struct mqtt_session {
 };
 
 /* Loads the session from the folder @data, and saves it with @topics, which
- * must outlive it. A folder that @is_new gets an identifier of its own. Any
- * other may already have a session under the host's name. */
+ * must outlive it. If the file is missing, a source that @is_new gets an
+ * identifier of its own. Any other has a session under the host's name. */
 void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
                        const struct config_list *topics);
+/* Release 0.2.0 has used the host's name, and has left no record of it. This
+ * makes that record, unless the folder @data shows that a later release has run
+ * in it. Call it before this start adds anything to the folder. */
+void mqtt_session_adopt(const char *data);
 void mqtt_session_close(struct mqtt_session *s);
 
 /* Returns the number that is XORed with the checksum after @name. A checksum in

@@ -39,6 +39,9 @@ def make_agent(tmp_path):
     def make(port, *flags, scheme="mqtt", folder=tmp_path):
         login = tmp_path / "login"
         login.write_bytes(b"\xef\xbb\xbfedge \r\nsecret\r\n")
+        if port is None:
+            agents.append(edge_agent.Agent(folder, "--local-read", *flags))
+            return agents[-1]
         agents.append(edge_agent.Agent(
             folder, "--mqtt", f"{scheme}://127.0.0.1:{port}", "--mqtt-topic",
             "sensors/#", "--mqtt-login-file", str(login), "--local-read",
@@ -103,13 +106,34 @@ def test_two_agents_of_one_host_have_a_session_each(broker, make_agent, tmp_path
     util.eventually(lambda: bodies(first) == ["one"])
 
 
-def test_an_upgraded_agent_keeps_its_session(broker, make_agent, tmp_path):
+def test_agents_that_get_mqtt_later_have_a_session_each(broker, make_agent, tmp_path):
+    agents = []
+    for name in "barn", "house":
+        (tmp_path / name).mkdir()
+        a = make_agent(None, folder=tmp_path / name)
+        assert a.ask("PUT", "/inbox/first", b"first")[0] == 200
+        a.kill()
+        a.flags += ["--mqtt", f"mqtt://127.0.0.1:{broker.port}", "--mqtt-topic=sensors/#", f"--mqtt-login-file={tmp_path}/login"]
+        a.start()
+        util.eventually(lambda: a.status()["mqtt"] == "up")
+        a.kill()
+        agents.append(a)
+    broker.publish("sensors/a", ["queued"])
+    for a in agents:
+        a.start()
+        util.eventually(lambda: "queued" in bodies(a))
+
+
+@pytest.mark.parametrize("newer_files", [(), ("reserve", "watch-keys", "accounts/*", "accounts")], ids=("unsaved", "0.2.0"))
+def test_an_upgraded_agent_keeps_its_session(broker, make_agent, tmp_path, newer_files):
     a = make_agent(broker.port, "--mqtt-client", f"godwit-edge-{socket.gethostname()}")
     broker.publish("sensors/a", ["one"])
     util.eventually(lambda: bodies(a) == ["one"])
     a.kill()
     broker.publish("sensors/a", ["two"])
-    next(tmp_path.rglob("mqtt-session")).unlink()
+    session = next(tmp_path.rglob("mqtt-session"))
+    for path in session, *(path for pattern in newer_files for path in session.parent.glob(pattern)):
+        path.rmdir() if path.is_dir() else path.unlink()
     at = a.flags.index("--mqtt-client")
     del a.flags[at:at + 2]
     a.start()
