@@ -18,6 +18,7 @@
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/redact.h"
 #include "edge-agent/intake/unspooled.h"
+#include "edge-agent/source/line_nesting.h"
 #include "fleet/readings_name.h"
 
 #define WRAPPING_MAX 512 /* the time, and the names of members */
@@ -36,6 +37,7 @@ struct lines {
     struct account_held left;
     uint64_t first_ms; /* when the oldest line came */
     bool blocked;      /* the spool refused them; the timer tries again */
+    uint8_t nesting;   /* see line_nesting.h */
     struct intake_arrival arrival;
     struct loop_timer timer;
     void (*on_store)(void *arg, uint64_t id);
@@ -262,19 +264,6 @@ void lines_reject(struct lines *l, const char *why)
                      why);
 }
 
-/* Returns true for a line of indented JSON, such as `  "gps": 5,`. */
-static bool is_member(const struct line *line)
-{
-    size_t at = 0;
-
-    while (at < line->len &&
-           (line->text[at] == ' ' || line->text[at] == '\t')) {
-        at++;
-    }
-    return at > 0 && at < line->len && line->text[at] == '"' &&
-           memmem(line->text, line->len, "\":", 2) != NULL;
-}
-
 /* Redacts the JSON in a line such as `12:00 app[7]: {"gps":5}`. The line as a
  * whole has passed as unreadable, so it stays as it is if this fails. */
 static void redact_ending(struct lines *l, struct buf *text)
@@ -301,14 +290,29 @@ static void redact_ending(struct lines *l, struct buf *text)
     }
 }
 
-/* Nobody can tell what the piece of a split line or a lone member belongs to,
- * so they are treated like broken JSON. */
+/* Nobody can tell what the piece of a split line or of an indented value
+ * belongs to, so it is treated like broken JSON. An item may be valid by
+ * itself, so it is checked with an ending that no JSON has. */
 static bool redact(struct lines *l, const struct line *line, struct buf *out)
 {
-    if (intake_redact_text(l->o.intake, l->folder, line->text, line->len,
-                           line->split || is_member(line), out) != 0) {
+    enum line_part part = line_nesting_step(&l->nesting, line->text, line->len);
+    size_t ending = part == LINE_ITEM ? 2 : 0;
+    struct buf text = {0};
+    int code;
+
+    buf_append(&text, line->text, line->len);
+    buf_append(&text, " :", ending);
+    code = intake_redact_text(l->o.intake, l->folder, (const char *)text.data,
+                              text.len, line->split || part != LINE_WHOLE, out);
+    buf_wipe(&text);
+    if (code != 0) {
         lines_reject(l, "a line cannot be redacted: it is not valid JSON");
         return false;
+    }
+    if (ending > 0) {
+        CHECK(out->len >= ending);
+        out->len -= ending;
+        out->data[out->len] = '\0';
     }
     redact_ending(l, out);
     return true;
@@ -417,8 +421,10 @@ uint64_t lines_left_behind(const struct lines *l, struct account_held *held)
     return l->left_count;
 }
 
-void lines_set_place(struct lines *l, uint64_t offset, uint64_t check)
+void lines_set_place(struct lines *l, uint64_t offset, uint64_t check,
+                     uint8_t nesting)
 {
+    l->nesting = nesting;
     l->held.offset = offset;
     l->held.check = check;
 }

@@ -57,8 +57,10 @@ struct account *lines_account(const struct lines *l);
 /* For a log: returns how many lines the previous run had read and not stored,
  * apart from those that it knew to be gone. *@held says where they end. */
 uint64_t lines_left_behind(const struct lines *l, struct account_held *held);
-/* For a log: notes that the lines end at this place. */
-void lines_set_place(struct lines *l, uint64_t offset, uint64_t check);
+/* For a log: notes that the lines end at this place with the next one, which
+ * begins in the state @nesting (line_nesting.h). */
+void lines_set_place(struct lines *l, uint64_t offset, uint64_t check,
+                     uint8_t nesting);
 /* For a log: notes that no file has the waiting lines any more. */
 void lines_orphan(struct lines *l);
 bool lines_has_orphans(const struct lines *l);

@@ -1,4 +1,4 @@
-/* rotated.h: finds the rotated files of a log, and remembers the old ones.
+/* rotated.h: lists the files beside a log, and remembers the old ones.
  *
  * Modification times alone cannot tell which rotated files are still unread,
  * because a device's clock may go back. So DATA/tail/NAME.old holds a
@@ -22,17 +22,18 @@
 #include <sys/types.h>
 
 #include "base/buf.h"
-
-struct tail_place;
+#include "edge-agent/source/log_name.h"
 
 /* An open regular file. */
 struct log_file {
     int fd; /* -1 if there is none */
     uint64_t device, inode, size, changed_ns;
+    uint64_t named_ns;   /* when it was last written or renamed */
+    uint64_t born_ns;    /* 0 if that is not known */
     struct gunzip *gzip; /* or NULL; with it, @size counts modulo 4 GiB */
 };
 
-/* Updates the size and the time. Returns false if @f is not a regular file. */
+/* Updates the size and the times. Returns false if @f is not a regular file. */
 bool log_file_stat(struct log_file *f);
 /* Follows a link. Sets errno if there is no regular file. */
 struct log_file log_file_open(const char *path);
@@ -42,10 +43,6 @@ ssize_t log_file_read(const struct log_file *f, void *out, size_t len,
                       uint64_t offset);
 /* Returns true if both have the same size and the same first bytes. */
 bool log_file_is_copy(const struct log_file *a, const struct log_file *b);
-
-/* Returns true if @a was last written or renamed before @b was. */
-bool log_file_was_named_before(const struct log_file *a,
-                               const struct log_file *b);
 /* Returns true if @a is not empty, and @b begins with @a's first bytes. */
 bool log_file_shares_head(const struct log_file *a, const struct log_file *b);
 
@@ -55,35 +52,32 @@ bool log_file_is_abandoned(const struct log_file *f);
 /* Returns a hash of the path to which the links in @path lead. */
 uint32_t log_target_hash(const char *path);
 
-/* The numbers follow the whole name, as in app.log.1 and app.log-20261225. */
-#define ROTATED_SUFFIX 1
-
-/* Calls @fn for each file that has a rotated name or the number @inode (0:
- * none), beside the absolute @path and beside its target if it is a link.
- * The file is closed afterwards, unless @fn sets its fd to -1. A file
- * may come more than once. */
-void rotated_each(const char *path, uint64_t inode,
-                  void (*fn)(void *arg, struct log_file *f, char style),
-                  void *arg);
-
-/* The time between two files of a log. A file that begins and ends in it may be
- * of the log too, whatever its name. */
-struct rotated_gap {
-    const struct log_file *left, *next; /* either may be closed */
-    const struct tail_place *place;     /* in @left */
-    uint64_t seen_ns; /* when @left was last seen as the log, or 0 */
-    char style;
+/* A regular file beside a log. */
+struct candidate {
+    struct log_file file;
+    const char *name; /* without the suffix of its compression */
+    enum log_name kind;
+    bool is_denied;    /* it may not be read */
+    bool is_opaque;    /* it is compressed, and not with gzip */
+    bool has_own_time; /* it cannot be read, and has its compression's time */
 };
 
-/* Calls @fn, as rotated_each does, for the files in the gap whose names differ
- * from that of g->left only in the numbers that the rotation has given it. */
-void rotated_each_in_gap(const char *log, const struct rotated_gap *g,
-                         void (*fn)(void *arg, struct log_file *f, char style),
-                         void *arg);
-/* Logs a file that is left in the gap, and returns true, unless there is none
- * or the rotation has given a rotated name. It may be another program's file,
- * so it is not uploaded. */
-bool rotated_warn_of_gap(const char *log, const struct rotated_gap *g);
+struct rotated_visitor {
+    /* The file is closed afterwards, unless @fn sets its fd to -1. */
+    void (*fn)(void *arg, struct candidate *c);
+    void *arg;
+    const char *model; /* see log_name_classify */
+    uint64_t inode;    /* of a file that is wanted under any name, or 0 */
+    bool wants_all;    /* and not only the names from NAME_RENUMBERED on */
+};
+
+/* Visits the files beside the absolute @path, and beside its target if it is a
+ * link. A file may come more than once. Returns false if a folder may not be
+ * listed. */
+bool rotated_each(const char *path, const struct rotated_visitor *v);
+
+/* The content is the size and the first bytes. Compression keeps only that. */
+enum old_match { OLD_EXACTLY, OLD_BY_CONTENT, OLD_BY_TIME };
 
 struct old_files {
     const char *data;
@@ -101,28 +95,8 @@ void old_files_renew(struct old_files *old, const char *log,
                      uint64_t changed_ns);
 /* Adds the open file @f, and saves the old files in the same way. */
 void old_files_add(struct old_files *old, const struct log_file *f);
-bool old_files_have(const struct old_files *old, const struct log_file *f);
-/* The same by its size and its first bytes alone, whatever its time. */
-bool old_files_have_like(const struct old_files *old, const struct log_file *f);
-/* Adds the rotated files that the agent cannot decompress, and whose last line
- * was written between the two times. Returns how many of them are new. */
-size_t old_files_skip_opaque(struct old_files *old, const char *log, char style,
-                             uint64_t after_ns, uint64_t before_ns);
+bool old_files_have(const struct old_files *old, const struct log_file *f,
+                    enum old_match by);
 void old_files_free(struct old_files *old);
-
-/* A search for rotated files with unread lines that the agent cannot open. */
-struct denied_search {
-    struct old_files *old;
-    char style;
-    uint64_t inode, offset;      /* of the place that was reached */
-    bool is_open;                /* the place's file is, and so can be read */
-    uint64_t after_ns, until_ns; /* the last line was written between these */
-    bool skips;                  /* the files are added to the old ones */
-    bool expects_copy;           /* of the place's file, which was truncated */
-    size_t count;
-};
-
-/* Sets s->count. Returns false if a folder of @log may not be listed. */
-bool rotated_count_denied(const char *log, struct denied_search *s);
 
 #endif

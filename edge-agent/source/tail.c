@@ -6,59 +6,22 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/number.h"
 #include "base/threads/loop.h"
 #include "edge-agent/intake/intake_keep.h"
-#include "edge-agent/link/file_times.h"
 #include "edge-agent/source/gunzip.h"
-#include "edge-agent/source/rotated.h"
-#include "edge-agent/source/tail_backlog.h"
+#include "edge-agent/source/line_nesting.h"
+#include "edge-agent/source/tail_find.h"
 #include "edge-agent/source/tail_hole.h"
-#include "edge-agent/source/tail_place.h"
-#include "edge-agent/source/tail_resume.h"
-#include "edge-agent/source/tail_trail.h"
 
-#define COPY_NS ((uint64_t)60 * 1000000000) /* see holds_place */
 #define TICK_MS 20 /* by which a file's time may lag behind the clock */
 #define READ_BYTES (2 * LINES_TEXT_MAX)
 
 _Static_assert(TAIL_CHECK_BYTES + READ_BYTES <= GUNZIP_WINDOW_BYTES,
                "a read can be repeated without decoding the file again");
-
-struct tail {
-    struct loop *loop;
-    struct intake *intake;
-    struct lines *lines;
-    char *data, *name, *path;
-    struct loop_timer timer;
-    struct log_file file;     /* the one being read, if any */
-    struct tail_place at;     /* in that file */
-    struct tail_place taken;  /* after the last line that was added */
-    struct tail_place stored; /* after the last line that is in the spool */
-    struct tail_place before; /* the same before the latest object */
-    struct tail_place left;   /* the end of the previous file */
-    uint64_t unrotated_ns;    /* when the log last had t->at; 0 if not seen */
-    uint64_t started_ns;
-    uint64_t opened_ns; /* when the file was opened */
-    uint32_t target;    /* log_target_hash at that time */
-    bool released;      /* the file of t->at was deleted, and read to its end */
-    uint64_t cut_inode; /* of the truncated log, while its copy is open; or 0 */
-    struct tail_backlog backlog;
-    struct old_files old;
-    struct tail_trail *trail;
-    size_t skipped; /* files counted as lost that the backlog may have too */
-    char style;     /* of the name that the file was seen to get when rotated */
-    bool leaving;   /* the next file has begun */
-    bool begun;     /* the saved place is in the open file */
-    uint32_t listed;        /* if not, its hash among the later files, or 0 */
-    uint64_t unread;        /* bytes of lines that the latest read has left */
-    int error;              /* the errno that was logged last */
-    bool flushing, stepped; /* a flush has begun; the file was read since */
-    struct log_file goal;   /* the log when that flush began; closed */
-};
 
 const char *tail_outage(const struct tail *t)
 {
@@ -83,152 +46,7 @@ static void lose_file(struct tail *t, uint64_t unread_bytes)
     intake_lost_log(t->intake, lines_account(t->lines), t->path, unread_bytes);
 }
 
-/* ---- finding the file ---- */
-
-/* A search among the rotated files. */
-struct search {
-    struct tail *tail;
-    bool went_back; /* the clock did, since the file of t->at last changed */
-    struct log_file best;
-};
-
-static void choose(struct search *s, struct log_file *f)
-{
-    log_file_close(&s->best);
-    s->best = *f;
-    f->fd = -1;
-}
-
-/* Chooses the file that holds t->at. A copy may be older than the last line
- * that was read, if the log grew between logrotate's copying and truncating. */
-static void holds_place(void *arg, struct log_file *f, char style)
-{
-    struct search *s = arg;
-    const struct tail_place *at = &s->tail->at;
-    bool same = f->inode == at->inode;
-    uint64_t known_ns = larger_u64(at->changed_ns, s->tail->unrotated_ns);
-    /* The first copy since then is the rotation's; otherwise the last one. */
-    bool is_nearer =
-        s->best.changed_ns < known_ns
-            ? f->changed_ns > s->best.changed_ns
-            : f->changed_ns >= known_ns && f->changed_ns < s->best.changed_ns;
-
-    if (f->gzip != NULL && old_files_have(&s->tail->old, f)) {
-        return; /* This spares decoding it. */
-    }
-    if ((same || f->changed_ns + COPY_NS >= at->changed_ns) &&
-        (same || s->best.fd < 0 || (s->best.inode != at->inode && is_nearer)) &&
-        tail_place_is_in(at, f)) {
-        s->tail->style = style;
-        choose(s, f);
-    }
-}
-
-/* The first file of each card has the same number. */
-static bool has_open_inode(const struct tail *t, const struct log_file *f)
-{
-    return f->inode == t->at.inode && f->device == t->file.device;
-}
-
-/* Returns true if @f is the open file, or what gzip or `cp -p` made of it. */
-static bool is_open_file(const struct tail *t, const struct log_file *f)
-{
-    if (t->file.fd < 0) {
-        return false;
-    }
-    return has_open_inode(t, f) ||
-           ((f->gzip != NULL || f->changed_ns == t->file.changed_ns) &&
-            log_file_is_copy(f, &t->file));
-}
-
-/* Returns true if @f is the previous file, which may have grown since. */
-static bool is_previous_file(const struct tail *t, const struct log_file *f)
-{
-    bool may_be = f->gzip != NULL ? t->left.offset >= TAIL_CHECK_BYTES &&
-                                        f->size > t->left.offset
-                                  : f->inode == t->left.inode;
-
-    return may_be && tail_place_is_in(&t->left, f);
-}
-
-/* Returns true if @f is a copy that somebody has made of the open file, or has
- * unpacked from an old one. Contents alone cannot tell, since a program may
- * write the same lines again. But a later file of the log is written after the
- * open one was last seen as the log, and gets its rotated name after that one.
- */
-static bool is_spare_copy(const struct tail *t, const struct log_file *f)
-{
-    bool was_there = f->changed_ns < t->unrotated_ns;
-    bool named_before;
-
-    if (t->file.fd < 0) {
-        return (was_there || t->at.offset == 0) &&
-               f->size >= TAIL_CHECK_BYTES && old_files_have_like(&t->old, f);
-    }
-    named_before = log_file_was_named_before(f, &t->file);
-    if (log_file_is_copy(f, &t->file)) {
-        return (was_there || named_before) && tail_place_is_in(&t->at, f);
-    }
-    /* Of an old file, only the size and the first bytes are known. Those may be
-     * a heading. Otherwise enough of them suffice, because an unpacked file is
-     * renamed together with the others. */
-    return old_files_have_like(&t->old, f) &&
-           (was_there || ((named_before || f->size >= TAIL_CHECK_BYTES) &&
-                          !log_file_shares_head(&t->file, f)));
-}
-
-static void learn_style(void *arg, struct log_file *f, char style)
-{
-    struct tail *t = arg;
-
-    if (is_open_file(t, f)) {
-        t->style = style;
-    }
-}
-
-/* Chooses the first file that was written after the file of t->at. A name such
- * as worker-2.log may belong to another log, so it counts only if this log was
- * seen to get such a name. The subtraction wraps around, which puts files from
- * after a step back of the clock last. */
-static void comes_next(void *arg, struct log_file *f, char style)
-{
-    struct search *s = arg;
-    const struct tail *t = s->tail;
-    uint64_t since = t->at.changed_ns;
-    /* Files that are compressed in one go may get the same time. */
-    bool later =
-        f->changed_ns > since || (f->changed_ns == since && t->file.fd >= 0);
-
-    if ((style == ROTATED_SUFFIX || style == t->style) &&
-        (later || s->went_back) &&
-        (s->best.fd < 0 ||
-         f->changed_ns - since < s->best.changed_ns - since) &&
-        !is_open_file(t, f) && !old_files_have(&t->old, f) &&
-        !is_previous_file(t, f) && (s->went_back || !is_spare_copy(t, f))) {
-        choose(s, f);
-    }
-}
-
-static struct rotated_gap gap_before(const struct tail *t,
-                                     const struct log_file *f)
-{
-    return (struct rotated_gap){&t->file, f, &t->at, t->unrotated_ns, t->style};
-}
-
-static struct log_file find_rotated(struct tail *t, const struct log_file *live,
-                                    void (*fn)(void *, struct log_file *, char))
-{
-    struct search s = {
-        t, live->fd >= 0 && live->changed_ns < t->at.changed_ns, {.fd = -1}};
-
-    /* The file that was being read is known under any name. */
-    rotated_each(t->path, fn == holds_place ? t->at.inode : 0, fn, &s);
-    if (fn == comes_next && t->file.fd >= 0 && s.best.fd < 0) {
-        const struct rotated_gap gap = gap_before(t, live);
-        rotated_each_in_gap(t->path, &gap, fn, &s);
-    }
-    return s.best;
-}
+/* ---- changing files ---- */
 
 static void unlist_open_file(struct tail *t)
 {
@@ -246,84 +64,19 @@ static void count_missing_files(struct tail *t)
     tail_backlog_clear(&t->backlog);
 }
 
-/* Returns how many files after t->at have lines that the agent may not read. */
-static size_t count_denied_files(struct tail *t, const struct log_file *live,
-                                 uint64_t until_ns, bool skips)
-{
-    struct denied_search s = {
-        .old = &t->old,
-        .style = t->style,
-        .inode = t->at.inode,
-        .offset = t->at.offset,
-        .is_open = t->file.fd >= 0,
-        .after_ns = t->at.changed_ns != 0 ? t->at.changed_ns : t->started_ns,
-        .until_ns = until_ns,
-        .skips = skips,
-        .expects_copy = t->file.fd < 0 && live->inode == t->at.inode};
-
-    if (!rotated_count_denied(t->path, &s) && !s.is_open && s.offset > 0) {
-        log_line(
-            LOG_WARN,
-            "cannot list a followed file's folder; rotated lines may be lost",
-            "path", t->path, NULL);
-        account_doubt(lines_account(t->lines));
-    }
-    return s.count;
-}
-
-/* Waiting for the right to read them would hold up all later lines. */
-static void lose_denied_files(struct tail *t, const struct log_file *live,
-                              uint64_t until_ns)
-{
-    size_t count = count_denied_files(t, live, until_ns, true);
-
-    if (count > 0) {
-        log_line(LOG_WARN, "cannot open a rotated file; check its rights",
-                 "path", t->path, NULL);
-    }
-    /* The known rest of the file of t->at is counted already. */
-    for (size_t i = t->file.fd < 0 && t->unread > 0; i < count; i++) {
-        lose_file(t, 0);
-        t->skipped++;
-    }
-}
-
-/* Counts the files after t->at that cannot be decompressed. */
-static void count_opaque_files(struct tail *t, uint64_t until_ns,
-                               const struct log_file *live)
-{
-    size_t count = old_files_skip_opaque(&t->old, t->path, t->style,
-                                         t->at.changed_ns, until_ns);
-    /* The first may be the file of t->at. Its known rest is counted already,
-     * and copytruncate gives it a new time even without new lines. */
-    bool spares_first =
-        t->file.fd < 0 && (t->unread > 0 || live->inode == t->at.inode);
-
-    for (size_t i = spares_first; i < count; i++) {
-        lose_file(t, 0);
-        t->skipped++;
-    }
-}
-
 /* Leaves the open file. With @from_start, all its lines must be in the spool.
  */
 static void go_to(struct tail *t, const struct log_file *f, bool from_start)
 {
     struct log_file live = log_file_open(t->path);
-    uint64_t until_ns = f->inode == live.inode ? UINT64_MAX : f->changed_ns;
 
+    CHECK(f->fd >= 0);
     if (t->file.gzip != NULL && gunzip_is_damaged(t->file.gzip)) {
         lose_file(t, 0);
     }
-    if (from_start && t->at.changed_ns != 0) {
-        const struct rotated_gap gap = gap_before(t, f);
-        count_opaque_files(t, until_ns, &live);
-        if (rotated_warn_of_gap(t->path, &gap)) {
-            account_doubt(lines_account(t->lines));
-        }
-    }
-    if (from_start) {
-        lose_denied_files(t, &live, until_ns);
+    for (size_t n = from_start ? tail_pass_gap(t, &live, f) : 0; n > 0; n--) {
+        lose_file(t, 0);
+        t->skipped++;
     }
     unlist_open_file(t);
     tail_backlog_remove(&t->backlog, f);
@@ -346,13 +99,14 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
     tail_trail_change_file(t->trail);
     if (from_start) {
         t->at = (struct tail_place){.changed_ns = f->changed_ns,
-                                    .marks = t->at.marks};
+                                    .marks = t->at.marks,
+                                    .nesting = t->at.nesting};
         t->begun = false;
         t->unrotated_ns = t->cut_inode = 0;
         tail_backlog_set_current(&t->backlog, 0, 0);
     }
     t->at.inode = f->inode;
-    t->at.born_ns = file_birth_ns(f->fd, "");
+    t->at.born_ns = f->born_ns;
 }
 
 /* Call if no file has the saved place. Goes on after the last line that was
@@ -361,33 +115,40 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
 static bool resume(struct tail *t)
 {
     struct account *account = lines_account(t->lines);
-    const struct tail_resume search = {
-        t->trail, &t->old, t->at,
-        account->is_recovering && account_was_sudden(account),
-        account->is_recovering ? account->previous_ms * 1000000 : UINT64_MAX};
-    struct tail_place place = {0};
-    bool is_short = false;
-    struct log_file f = tail_resume_find(&search, t->path, &place, &is_short);
+    struct log_file live = log_file_open(t->path);
+    struct tail_found found = tail_find(t, &live, true);
+    struct log_file *f = &found.file;
+    struct tail_place place = {.inode = f->inode,
+                               .offset = found.match.offset,
+                               .changed_ns = f->changed_ns,
+                               .marks = t->at.marks,
+                               .nesting = t->at.nesting};
 
-    if (f.fd < 0) {
+    log_file_close(&live);
+    if (found.verdict == LOG_MARKED && found.match.is_short) {
+        tail_pass_torn_bytes(&place, f, t->trail,
+                             f->changed_ns > t->at.changed_ns);
+    }
+    if (found.verdict != LOG_MARKED ||
+        !tail_place_read_check(f, place.offset, &place.check)) {
+        log_file_close(f);
         return false;
     }
-    if (is_short) {
+    if (found.match.is_short) {
         log_line(
             LOG_WARN,
             "a followed file has lost its end; going on after the last stored "
             "line that it still has",
             "path", t->path, NULL);
-        account_note_lost_end(account,
-                              (f.inode == t->at.inode &&
-                               file_birth_ns(f.fd, "") == t->at.born_ns) ||
-                                  f.changed_ns <= t->at.changed_ns);
+        account_note_lost_end(
+            account, (f->inode == t->at.inode && f->born_ns == t->at.born_ns) ||
+                         f->changed_ns <= t->at.changed_ns);
     }
     if (t->unread > 0) {
         lose_file(t, t->unread);
         t->unread = 0;
     }
-    go_to(t, &f, false);
+    go_to(t, f, false);
     place.born_ns = t->at.born_ns;
     t->at = t->taken = t->stored = place;
     tail_place_save(t->data, t->name, &place, 0, &place);
@@ -410,30 +171,21 @@ static void begin_trail(struct tail *t)
 /* No file is open: opens the one that holds t->at, or else the next one. */
 static void locate(struct tail *t)
 {
-    struct log_file live = log_file_open(t->path), f = {.fd = -1};
-    int error = live.fd < 0 ? errno : 0;
-    bool holds = live.fd >= 0 && tail_place_is_in(&t->at, &live);
+    struct log_file live = log_file_open(t->path);
+    struct tail_found found;
+    bool holds;
 
-    note_error(t, error);
-    if (t->at.offset > 0 && (!holds || live.inode != t->at.inode)) {
-        f = find_rotated(t, &live, holds_place);
-        holds = holds || f.fd >= 0;
-        t->cut_inode = f.fd >= 0 && live.inode == t->at.inode ? live.inode : 0;
-    }
-    if (!holds && lines_account(t->lines)->is_recovering && resume(t)) {
-        log_file_close(&live);
-        return;
-    }
-    if (!holds) {
-        f = find_rotated(t, &live, comes_next);
-    }
-    if (f.fd >= 0) {
-        log_file_close(&live);
-        live = f;
-    }
-    /* An empty file may yet be filled with a copy of the released one. */
-    if (live.fd < 0 || (t->released && live.size == 0)) {
-        log_file_close(&live);
+    CHECK(t->file.fd < 0);
+    note_error(t, live.fd < 0 ? errno : 0);
+    found = tail_find(t, &live, false);
+    holds = found.verdict <= LOG_RESTORED;
+    t->cut_inode = found.verdict == LOG_COPIED && live.inode == t->at.inode
+                       ? live.inode
+                       : 0;
+    log_file_close(&live);
+    if ((!holds && lines_account(t->lines)->is_recovering && resume(t)) ||
+        found.file.fd < 0) {
+        log_file_close(&found.file);
         return;
     }
     if (t->at.offset > 0 && !holds && !t->released) {
@@ -448,125 +200,43 @@ static void locate(struct tail *t)
     if (!holds && t->at.offset > 0) {
         lines_orphan(t->lines);
     }
-    go_to(t, &live, !holds);
+    go_to(t, &found.file, !holds);
     begin_trail(t);
     t->unread = 0;
 }
 
 /* Returns the file after the open one, once its writer has moved on to it. */
-static struct log_file find_next(struct tail *t)
+static struct tail_found find_next(struct tail *t)
 {
     uint64_t now_ms = clock_real_ms();
-    struct log_file live = log_file_open(t->path), next;
+    struct log_file live = log_file_open(t->path);
+    struct tail_found next = {.file.fd = -1, .verdict = LOG_SKIP};
     int error = live.fd < 0 ? errno : 0;
 
-    if (live.fd >= 0 && has_open_inode(t, &live)) {
-        note_error(t, 0);
-        if (live.changed_ns == t->at.changed_ns && now_ms > TICK_MS) {
-            t->unrotated_ns = (now_ms - TICK_MS) * 1000000;
-        }
-        log_file_close(&live);
-        return live;
+    CHECK(t->file.fd >= 0);
+    if (live.fd < 0 || !tail_has_open_inode(t, &live)) {
+        next = tail_find(t, &live, false);
+    } else if (live.changed_ns == t->at.changed_ns && now_ms > TICK_MS) {
+        t->unrotated_ns = (now_ms - TICK_MS) * 1000000;
     }
-    rotated_each(t->path, 0, learn_style, t);
-    next = find_rotated(t, &live, comes_next);
     /* Until the log goes on, the rights of such a file can still be mended. */
-    if (next.fd < 0 && live.size == 0 &&
-        count_denied_files(t, &live, UINT64_MAX, false) > 0) {
-        error = EACCES;
-    }
-    note_error(t, error);
-    if (next.fd >= 0 || live.size == 0) {
-        log_file_close(&live);
-        return next;
-    }
-    return live;
-}
-
-static void same_file(void *arg, struct log_file *f, char style)
-{
-    struct search *s = arg;
-
-    (void)style;
-    if (is_open_file(s->tail, f)) {
-        choose(s, f);
-    }
-}
-
-/* Returns true if the open file can only be an early copy of @next, which began
- * after the previous file and before the open one. */
-static bool is_original(const struct tail *t, const struct log_file *next)
-{
-    uint64_t born_ns = file_birth_ns(next->fd, "");
-
-    return t->left.born_ns != 0 && t->left.born_ns < born_ns &&
-           born_ns < t->at.born_ns;
-}
-
-/* After a truncation every rotated file is a copy, and their times prove
- * nothing. Returns true if @next begins with all lines of the open copy, and
- * these are more than a heading (tail_resume.h). */
-static bool is_later_copy(struct tail *t, const struct log_file *next)
-{
-    struct trail_match m;
-
-    if (t->cut_inode == 0 || next->inode == t->cut_inode ||
-        !tail_place_is_in(&t->at, next)) {
-        return false;
-    }
-    tail_trail_sync(t->trail);
-    m = tail_trail_match(t->trail, t->at.marks, next);
-    return m.offset == t->at.offset && m.different >= TAIL_RESUME_LINES_MIN;
-}
-
-/* Returns true if @next is the original of the open file, or a copy that has
- * replaced it, and has what was read of it. A file that was rotated is not
- * replaced, however alike the two are. Until a line is complete, the beginning
- * of that line decides. */
-static bool replaces(struct tail *t, const struct log_file *next)
-{
-    struct tail_place place = t->at;
-    struct log_file rotated;
-    bool gone;
-
-    if (next->gzip != NULL || t->file.gzip != NULL) {
-        return false;
-    }
-    if (place.offset == 0) {
-        char bytes[TAIL_CHECK_BYTES];
-        ssize_t n = pread(t->file.fd, bytes, sizeof bytes, 0);
-        place.offset = n > 0 ? (uint64_t)n : 0;
-        place.check = spool_hash(bytes, (size_t)place.offset);
-    }
-    if (!tail_place_is_in(&place, next)) {
-        return false;
-    }
-    if (is_original(t, next)) {
-        return true;
-    }
-    rotated = find_rotated(t, next, same_file);
-    gone = rotated.fd < 0;
-    log_file_close(&rotated);
-    return gone;
+    note_error(t, next.file.fd < 0 && next.has_denied ? EACCES : error);
+    log_file_close(&live);
+    return next;
 }
 
 /* An editor leaves nothing of the open file, whereas a rotation keeps it. */
-static void tell_of_rewrite(struct tail *t, const struct log_file *next)
+static void tell_of_rewrite(struct tail *t, const struct tail_found *next)
 {
-    struct log_file rotated;
     struct stat st;
 
-    if (t->at.offset == 0 || fstat(t->file.fd, &st) != 0 || st.st_nlink > 0) {
-        return;
-    }
-    rotated = find_rotated(t, next, same_file);
-    if (rotated.fd < 0) {
+    if (next->has_vanished && t->at.offset > 0 && fstat(t->file.fd, &st) == 0 &&
+        st.st_nlink == 0) {
         log_line(LOG_WARN,
                  "a followed file was replaced; any lines that both files have "
                  "are stored twice",
                  "path", t->path, NULL);
     }
-    log_file_close(&rotated);
 }
 
 /* ---- reading ---- */
@@ -607,8 +277,9 @@ static enum progress take_lines(struct tail *t, const char *bytes, size_t at,
         t->at.offset += used;
         back = tail_place_check_len(t->at.offset);
         t->at.check = spool_hash(bytes + at - back, back);
+        lines_set_place(t->lines, t->at.offset, t->at.check, t->at.nesting);
+        (void)line_nesting_step(&t->at.nesting, line.text, line.len);
         t->taken = t->at;
-        lines_set_place(t->lines, t->at.offset, t->at.check);
         lines_add(t->lines, &line);
     }
 }
@@ -683,7 +354,7 @@ static void note_backlog(struct tail *t)
         t->listed = tail_backlog_add(&t->backlog, &t->file);
     }
     live = log_file_open(t->path);
-    if (live.fd >= 0 && !has_open_inode(t, &live)) {
+    if (live.fd >= 0 && !tail_has_open_inode(t, &live)) {
         tail_backlog_add(&t->backlog, &live);
     }
     log_file_close(&live);
@@ -695,7 +366,7 @@ static bool may_be_back(const struct tail *t, const struct log_file *next)
 {
     return next->device != t->file.device ||
            (log_target_hash(t->path) != t->target &&
-            file_birth_ns(next->fd, "") < t->opened_ns);
+            next->born_ns < t->opened_ns);
 }
 
 /* Frees the space of a deleted file, once all its lines are in the spool. */
@@ -715,7 +386,7 @@ static void release(struct tail *t)
 static bool step(struct tail *t)
 {
     enum progress progress;
-    struct log_file next;
+    struct tail_found next;
 
     if (t->file.fd < 0) {
         locate(t);
@@ -734,29 +405,29 @@ static bool step(struct tail *t)
         return progress == READ_MORE;
     }
     next = find_next(t);
-    if (next.fd < 0 && log_file_is_abandoned(&t->file)) {
+    if (next.file.fd < 0 && log_file_is_abandoned(&t->file)) {
         release(t);
         return false;
     }
-    if (next.fd >= 0 && (replaces(t, &next) || is_later_copy(t, &next))) {
-        go_to(t, &next, false);
+    if (next.verdict == LOG_REPLACES) {
+        go_to(t, &next.file, false);
         return true;
     }
-    if (next.fd >= 0 && t->leaving) {
+    if (next.file.fd >= 0 && t->leaving) {
         lines_flush(t->lines);
     }
-    if (next.fd >= 0 && t->leaving && lines_waiting(t->lines) == 0) {
-        if (may_be_back(t, &next) && resume(t)) {
-            log_file_close(&next);
+    if (next.file.fd >= 0 && t->leaving && lines_waiting(t->lines) == 0) {
+        if (may_be_back(t, &next.file) && resume(t)) {
+            log_file_close(&next.file);
         } else {
             tell_of_rewrite(t, &next);
-            go_to(t, &next, true);
+            go_to(t, &next.file, true);
         }
         return true;
     }
-    t->leaving = next.fd >= 0;
+    t->leaving = next.file.fd >= 0;
     t->flushing = t->flushing && t->leaving;
-    log_file_close(&next);
+    log_file_close(&next.file);
     return false;
 }
 
@@ -793,7 +464,7 @@ void tail_flush(struct tail *t)
 /* The goal ends a flush of a log that grows as fast as it is read. */
 bool tail_is_behind(const struct tail *t)
 {
-    return t->flushing && (!has_open_inode(t, &t->goal) ||
+    return t->flushing && (!tail_has_open_inode(t, &t->goal) ||
                            t->at.offset < t->goal.size || !t->stepped);
 }
 
@@ -827,7 +498,7 @@ static void count_vanished_lines(struct tail *t)
     const struct tail_place end = {
         .inode = t->at.inode, .offset = held.offset, .check = held.check};
 
-    if (count > 0 && !tail_resume_has(t->path, &end)) {
+    if (count > 0 && !tail_has_place(t, &end)) {
         account_enter(lines_account(t->lines), ENTRY_VANISHED, count);
     }
 }

@@ -58,6 +58,9 @@ static void put_place(struct json_writer *w, const char *name,
     if (p->is_torn) {
         json_write_bool(w, "torn", true);
     }
+    if (p->nesting != 0) {
+        json_write_u64(w, "nesting", p->nesting);
+    }
     json_write_end(w);
 }
 
@@ -101,11 +104,14 @@ bool tail_place_load(const char *data, const char *name, struct intake *in,
     const struct json_node *place =
         json_at(json_tree_root(tree), id != 0 && stored ? "after" : "before");
 
-    *out = (struct tail_place){
-        json_u64_or(place, "inode", 0),   json_u64_or(place, "offset", 0),
-        json_u64_or(place, "check", 0),   json_u64_or(place, "changed_ns", 0),
-        json_u64_or(place, "born_ns", 0), json_u64_or(place, "marks", 0),
-        json_is_true(place, "torn")};
+    *out = (struct tail_place){json_u64_or(place, "inode", 0),
+                               json_u64_or(place, "offset", 0),
+                               json_u64_or(place, "check", 0),
+                               json_u64_or(place, "changed_ns", 0),
+                               json_u64_or(place, "born_ns", 0),
+                               json_u64_or(place, "marks", 0),
+                               json_is_true(place, "torn"),
+                               (uint8_t)json_u64_or(place, "nesting", 0)};
     json_tree_free(tree);
     free(path);
     return !stored;

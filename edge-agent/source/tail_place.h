@@ -42,7 +42,8 @@ struct tail_place {
     uint64_t changed_ns; /* the file's modification time when it was read */
     uint64_t born_ns; /* tells it from a file of another card; 0 if not known */
     uint64_t marks;   /* of lines so far (tail_trail.h) */
-    bool is_torn; /* it ends the rest of a lost line; saved as "torn":true */
+    bool is_torn;    /* it ends the rest of a lost line; saved as "torn":true */
+    uint8_t nesting; /* see line_nesting.h; saved as "nesting":N unless 0 */
 };
 
 /* Returns how many bytes before @offset are checked. */

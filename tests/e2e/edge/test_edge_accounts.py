@@ -227,6 +227,33 @@ def test_rotated_names_that_differ_only_in_numbers_are_read(make_device, tmp_pat
     assert flush(d) == "" and lines_of(d) == ["read"] + written
 
 
+@pytest.mark.parametrize("is_link", (True, False))
+def test_the_files_of_a_neighbouring_log_are_not_read(make_device, tmp_path, is_link):
+    """Only a link shows that the other camera's number is no part of the log's own names."""
+    logs = tmp_path / "logs"
+    logs.mkdir()
+
+    def begin_day(day):
+        for camera, name in ("cam1", "front.log"), ("cam2", "back.log"):
+            next_tick(tmp_path)
+            if is_link:
+                (logs / name).unlink(missing_ok=True)
+                (logs / name).symlink_to(f"{camera}-2020030{day}.log")
+            elif day > 1:
+                (logs / name).rename(logs / f"{camera}-2020030{day - 1}.log")
+            append(logs / name, f"{camera} on day {day}")
+
+    begin_day(1)
+    d = make_device(f"--tail=app={logs}/front.log", seal="cluster")
+    flush(d)
+    d.stop()
+    begin_day(2)
+    begin_day(3)
+    d.start()
+    assert ("may have lost" in flush(d)) != is_link
+    assert lines_of(d) == [f"cam1 on day {day}" for day in (1, 2, 3)]
+
+
 @pytest.mark.parametrize("how", (os.rename, shutil.copy))
 def test_rotated_files_with_any_other_names_are_reported(make_device, tmp_path, how):
     d, log = followed(make_device, tmp_path, "app.log")

@@ -457,6 +457,23 @@ def test_lines_are_redacted_one_by_one(make_device, tmp_path):
     assert (status["rejected_objects"], status["unredacted_objects"]) == (5, 1)
 
 
+def test_indented_json_carries_no_value_past_redaction(make_device, tmp_path):
+    log, report = tmp_path / "app.log", tmp_path / "report"
+    document = json.dumps({"gps": [52.52, "north", {"lat": 13.41}, 13.42]}, indent=2) + "\n"
+    append(report, "modem ready\n" + document + "  7\n")
+    d = make_device("--tail", f"f={log}")
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    head, middle, rest = document.partition("    13.42")
+    append(log, "modem ready\n" + head)
+    d.flush()
+    d.stop()  # The next run begins within the array.
+    append(log, middle + rest + "  7\n")
+    d.flags += ["--command", f"c@1h=cat {report}"]
+    d.start()
+    for name in "fc":
+        assert [line["line"].strip() for line in wait_for(d, name, 7)] == ["modem ready", "{", "{", "},", "]", "}", "7"]
+
+
 @pytest.mark.parametrize("flags, reason", [
     (("--tail", "a=relative"), "absolute path"),
     (("--tail", "/no/name"), "must begin with a name"),

@@ -1,0 +1,81 @@
+#include "edge-agent/source/line_nesting.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#define DEPTH 0x3f
+#define FLAT 0x40
+#define AWAITS 0x80
+/* Numbers, true, false and null; and NaN and Infinity, as Python writes them.
+ */
+#define UNQUOTED "+-.0123456789EINaefilnrstuy"
+
+struct shape {
+    unsigned depth; /* after the line */
+    bool has_text, has_value, has_member;
+    char first, last; /* that are not blank */
+};
+
+static bool is_one_of(char c, const char *set)
+{
+    return c != '\0' && strchr(set, c) != NULL;
+}
+
+static struct shape scan(unsigned depth, const char *p, size_t len)
+{
+    struct shape s = {.depth = depth};
+
+    for (size_t i = 0; i < len; i++) {
+        char c = p[i];
+
+        if (is_one_of(c, " \t\r")) {
+            continue;
+        }
+        while (c == '"' && ++i < len && p[i] != '"') {
+            i += p[i] == '\\';
+        }
+        s.depth += is_one_of(c, "{[") && s.depth < DEPTH;
+        s.depth -= is_one_of(c, "}]") && s.depth > 0;
+        s.has_member |= c == ':' && s.last == '"';
+        s.has_value |= is_one_of(c, "\"" UNQUOTED);
+        s.has_text |= !is_one_of(c, "{}[]:,\"" UNQUOTED);
+        s.last = c;
+        if (s.first == '\0') {
+            s.first = c;
+        }
+    }
+    return s;
+}
+
+enum line_part line_nesting_step(uint8_t *state, const char *p, size_t len)
+{
+    bool is_indented = len > 0 && is_one_of(*p, " \t");
+    bool is_item;
+    struct shape s;
+
+    /* A new record ends a value that was broken off, and so does the last line
+     * of an indented one. */
+    if ((len > 1 && p[0] == '{' && p[1] == '"') ||
+        (len == 1 && is_one_of(*p, "}]") && (*state & FLAT) == 0)) {
+        *state = 0;
+    }
+    s = scan(*state & DEPTH, p, len);
+    if (s.first == '\0') {
+        return LINE_WHOLE;
+    }
+    is_item = s.has_value && !s.has_text && *state != 0 &&
+              (is_indented || (*state & FLAT) != 0);
+    if (*state != 0 || (s.has_member && is_one_of(s.last, "{[,:"))) {
+        bool is_flat =
+            *state == 0 ? !is_indented : (*state & FLAT) != 0 && !s.has_text;
+        unsigned open = s.depth | (s.last == ':' && s.has_member ? AWAITS : 0);
+
+        *state = (uint8_t)(open | (open != 0 && is_flat ? FLAT : 0));
+    }
+    if (is_item) {
+        return LINE_ITEM;
+    }
+    return s.has_member && (!s.has_text || (is_indented && s.first == '"'))
+               ? LINE_MEMBER
+               : LINE_WHOLE;
+}
