@@ -27,7 +27,8 @@ struct walk {
     /* How many ends of this walk are to come, and how many of them the round
      * waits for. The walk is dropped when none is to come. */
     unsigned passes, awaited;
-    unsigned fails;    /* in a row */
+    /* Steps that have failed in a row, and passes that have left items. */
+    unsigned fails, incomplete;
     uint64_t retry_ms; /* it rests until then, by job_clock_ms */
 };
 
@@ -136,7 +137,7 @@ static void adopt_tag(const struct walker *w, struct walk *k, uint64_t tag)
         close_walk(w, k);
         k->tag = tag;
         k->passes = (unsigned)smaller_u64(k->passes, 1);
-        k->fails = 0;
+        k->fails = k->incomplete = 0;
         k->retry_ms = 0;
     }
 }
@@ -192,6 +193,11 @@ int walker_each_bucket(struct walker *w,
     return rc != 0 ? rc : s.rc;
 }
 
+bool walker_has_walks(const struct walker *w)
+{
+    return w->count > 0;
+}
+
 void walker_retry_now(struct walker *w)
 {
     for (size_t i = 0; i < w->count; i++) {
@@ -206,10 +212,10 @@ static bool goes_on(const struct walker *w)
     return job_goes_on(w->o.job) && w->o.may_walk(w->o.arg);
 }
 
-static void rest(const struct walker *w, struct walk *k)
+static void rest(const struct walker *w, struct walk *k, unsigned earlier)
 {
-    k->retry_ms = job_clock_ms() + backoff_ms(k->fails++, w->o.retry_first_ms,
-                                              w->o.retry_most_ms);
+    k->retry_ms = job_clock_ms() +
+                  backoff_ms(earlier, w->o.retry_first_ms, w->o.retry_most_ms);
     k->awaited = 0;
 }
 
@@ -314,7 +320,9 @@ static int take_step(const struct walker *w, struct walk *k,
     *place = s.place;
     place->counts.spent_ms += clock_mono_ms() - began_ms;
     if (s.rests && !place->has_ended) {
-        rest(w, k);
+        rest(w, k, k->fails++);
+    } else {
+        k->fails = 0;
     }
     /* A walk that needs only one step in each partition writes nothing. */
     if (place->has_ended && (!place->is_stored || !find_partition(w, k))) {
@@ -344,9 +352,9 @@ static int end_walk(const struct walker *w, struct walk *k,
     close_walk(w, k);
     if (s.counts.failed > 0) {
         k->passes = 1;
-        rest(w, k);
+        rest(w, k, k->incomplete++);
     } else {
-        k->fails = 0;
+        k->incomplete = 0;
         k->passes--;
         k->awaited -= k->awaited > 0;
     }
@@ -412,7 +420,7 @@ static void take_turn(const struct walker *w, struct walk *k)
     } else if (rc != 0 && goes_on(w) && !has_other_rules(w, k)) {
         log_errf(LOG_WARN, job_kind(w->o.job)->name, "%s: %s", k->bucket,
                  err.text[0] != '\0' ? err.text : err_text(rc));
-        rest(w, k);
+        rest(w, k, k->fails++);
     }
 }
 

@@ -90,6 +90,8 @@ int walker_each_bucket(struct walker *w,
                        void (*add)(struct walker *w,
                                    const struct meta_bucket *bucket),
                        struct err *err);
+/* Returns true if a walk is under way, or rests. */
+bool walker_has_walks(const struct walker *w);
 /* Ends the rests of all walks, because the cause of their failures is gone. */
 void walker_retry_now(struct walker *w);
 

@@ -5,35 +5,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/backoff.h"
-#include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/monitor/metrics.h"
-#include "base/text.h"
 #include "base/units.h"
 #include "crypto/digest.h"
 #include "meta/meta.h"
-#include "meta/propose.h"
 #include "meta/tables/buckets/meta_residency.h"
-#include "meta/tables/classes/command_away.h"
-#include "meta/tables/objects/command_object.h"
-#include "meta/tables/objects/meta_cursor.h"
-#include "object/manifest.h"
-#include "object/object_gc.h"
-#include "object/object_get.h"
-#include "object/object_put.h"
+#include "meta/tables/usage/meta_usage.h"
 #include "object/object_space.h"
 #include "object/object_store.h"
 #include "policy/store_policy.h"
 #include "store/documents/bucket_policy.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/walk_keys.h"
 #include "store/objects/bucket_rules.h"
-#include "store/objects/store_put.h"
-#include "store/objects/tiering/class_plan.h"
 #include "store/rewrite/recode_note.h"
+#include "store/rewrite/recode_version.h"
 #include "store/rewrite/small_shards.h"
 #include "store/store.h"
 
@@ -62,451 +52,47 @@ struct recode {
     pthread_mutex_t mutex; /* guards the next three */
     struct recode_progress progress;
     uint64_t began_ms;
-    struct shortage shortage;       /* only the job's thread changes it */
-    struct object_put_how last_put; /* the thread's, as are the next */
-    uint64_t rest_until_ms;
-    unsigned failures;    /* one after the other */
-    bool compress_known;  /* RECODED says that compression is as it is */
-    bool stuck;           /* new shards do not get to all drives */
-    uint64_t now_ms;      /* the cluster's time as the round began */
-    uint64_t aged_ms;     /* what came to its age by then is stored so */
-    uint64_t ages_at_ms;  /* when to look for more: job_clock_ms */
-    uint64_t count_at_ms; /* when to count the small shards: likewise */
+    struct shortage shortage; /* only the job's thread changes it */
+    struct walker *walker;    /* the thread's, as are the next */
+    uint64_t
+        ages_day;    /* of the cluster's time, when ages were last looked at */
+    bool wants_ages; /* an operator has asked for that look */
+    uint64_t count_at_ms; /* when to count the small shards: job_clock_ms */
     struct metric *runs;
 };
 
-/* ---- one run ---- */
-
-/* The version that is being recoded. */
-struct subject {
-    const char *bucket, *key;
-    uint64_t which;
-    uint64_t body;  /* changes when the version parts from its copies */
-    bool replaced;  /* it was deleted, or has another body now */
-    bool is_placed; /* a storage class has chosen its code and drives */
+/* What a walk remembers between its steps. */
+struct recode_memory {
+    uint64_t objects, bytes; /* that the bucket had when the walk began */
+    bool is_short;           /* it has found a run that does not fit */
 };
 
-static bool is_cut_small(const struct recode *r, const struct manifest *m)
-{
-    return small_shards_in(
-        m, store_put_chunk_room(r->store, false, STORE_PUT_UNKNOWN));
-}
-
-/* Does the manifest not accord with the rule? */
-static bool is_other(const struct recode *r, const struct manifest *m,
-                     const struct bucket_rule *rule)
-{
-    if (!bucket_rule_fits(r->store, rule, m) ||
-        (!rule->compress && m->shift > 0)) {
-        return true;
-    }
-    return rule->compress && m->shift == 0 && !r->compress_known;
-}
-
-struct copy {
-    struct recode *r;
-    struct store_put *put;
-    uint64_t bytes, crc64;
-    struct meta_content content; /* the new one */
-    bool suits_all; /* it is stored like the old one, so copies may have it */
-};
-
-/* Pace: as long for @bytes as --recode-rate has it. */
-static void pace(struct recode *r, uint64_t bytes, uint64_t began_ms)
-{
-    uint64_t rate = r->store->options->recode_rate_mib << 20;
-    uint64_t should = bytes * 1000 / rate;
-    uint64_t spent = clock_mono_ms() - began_ms;
-
-    if (spent < should) {
-        job_rest(r->job, should - spent);
-    }
-}
-
-/* Read as many bytes as there is room for, and store them. */
-static int copy_some(struct copy *c, struct object_get *get, uint64_t left,
-                     struct err *err)
-{
-    uint64_t began = clock_mono_ms();
-    size_t room, len = 0;
-    uint8_t *to;
-    int rc = store_put_room(c->put, &to, &room, err);
-
-    if (rc == 0) {
-        room = left < room ? (size_t)left : room;
-        rc = object_get_read(get, to, room, &len, err);
-    }
-    if (rc == 0 && len == 0) {
-        rc = err_set(err, ERR_CORRUPT,
-                     "the stored data is shorter than the object");
-    }
-    if (rc != 0) {
-        return rc;
-    }
-    c->crc64 = crc64nvme(c->crc64, to, len);
-    c->bytes += len;
-    rc = store_put_add(c->put, len, err);
-    c->r->stuck = rc != 0;
-    if (rc != 0) {
-        return rc;
-    }
-    pace(c->r, len, began);
-    return job_goes_on(c->r->job) ? 0 : err_set(err, ERR_CLOSED, "stopping");
-}
-
-static int write_anew(struct copy *c, const void *manifest, size_t len,
-                      uint64_t bytes, struct err *err)
-{
-    struct object_get *get;
-    int rc = object_get_open(c->r->store->objects, manifest, len, 0, bytes,
-                             &get, err);
-
-    while (rc == 0 && c->bytes < bytes) {
-        rc = copy_some(c, get, bytes - c->bytes, err);
-    }
-    if (rc == 0) {
-        rc = store_put_commit(c->put, bytes, &c->content, err);
-        c->r->stuck = rc != 0;
-    }
-    object_get_close(get);
-    return rc;
-}
-
-static void on_defect(void *arg, enum object_defect defect,
-                      const struct shard_key *key, uint16_t drive,
-                      const char *why)
-{
-    struct err *err = arg;
-
-    (void)defect;
-    (void)key;
-    err_set(err, ERR_UNAVAILABLE,
-            "could not verify a new shard on drive %u: %s", (unsigned)drive,
-            why != NULL ? why : "it is missing");
-}
-
-/* Read what was written back, and look at every shard of it. */
-static int check_anew(struct copy *c, struct err *err)
-{
-    struct store *store = c->r->store;
-    uint64_t crc64 = 0, left = c->bytes;
-    struct object_get *get;
-    int rc = object_get_open(store->objects, c->content.manifest,
-                             c->content.manifest_len, 0, c->bytes, &get, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    while (rc == 0 && left > 0) {
-        struct object_bytes b;
-        rc = object_get_take(get, (size_t)1 << 20, &b, err);
-        if (rc == 0) {
-            crc64 = crc64nvme(crc64, b.p, b.len);
-            left -= b.len;
-            object_bytes_free(store->objects, &b);
-        }
-    }
-    object_get_close(get);
-    if (rc == 0 && crc64 != c->crc64) {
-        rc = err_set(err, ERR_CORRUPT,
-                     "the new data does not read back correctly");
-    }
-    if (rc == 0 &&
-        object_verify(store->objects, c->content.manifest,
-                      c->content.manifest_len, false, on_defect, err) > 0) {
-        rc = ERR_UNAVAILABLE;
-    }
-    return rc;
-}
-
-/* Does the new one accord better? When compression was tried for nothing, the
- * old one stays. */
-static bool is_gain(const struct manifest *old, const struct copy *c,
-                    const struct bucket_rule *rule)
-{
-    struct manifest now;
-    bool gain;
-
-    CHECK(manifest_decode(c->content.manifest, c->content.manifest_len, &now,
-                          NULL) == 0);
-    gain = bucket_rule_fits(c->r->store, rule, &now) &&
-           (!bucket_rule_fits(c->r->store, rule, old) || now.shift > 0 ||
-            old->shift > 0 || is_cut_small(c->r, old));
-    manifest_free(&now);
-    return gain;
-}
-
-/* Gives the version @o a body of its own, with the new run. */
-static int replace_for_one(struct copy *c, struct subject *v,
-                           const struct meta_object *o,
-                           const struct command_body_recode *run,
-                           struct err *err)
-{
-    struct meta_proposal answer = {0};
-    struct buf command = {0};
-    int rc;
-
-    COMMAND(&command, VERSION_PLACE, .bucket = bytes_of(v->bucket),
-            .key = bytes_of(v->key),
-            .version = o->version != 0 ? o->version : META_VERSION_NULL,
-            .body = v->body, .read_attrs = bytes_at(o->attrs, o->attrs_len),
-            .attrs = bytes_at(o->attrs, o->attrs_len), .part = run->part,
-            .run_hi = run->run_hi, .run_lo = run->run_lo,
-            .manifest = run->content.bytes, .time_ms = run->time_ms);
-    rc = meta_propose_wait(c->r->store->meta, &command, &answer, err);
-    buf_wipe(&command);
-    if (rc == 0) {
-        v->body = answer.body;
-    }
-    /* The version may still need it, so the walk must be repeated. */
-    return rc == ERR_PRECONDITION ? ERR_BUSY : rc;
-}
-
-/* @old NULL: the bytes stood in the row. A copy that shares the body may be in
- * a bucket with other settings, so it keeps the old run. */
-static int replace(struct copy *c, struct subject *v, uint32_t part,
-                   const struct manifest *old, struct err *err)
-{
-    struct meta *m = c->r->store->meta;
-    const struct command_body_recode run = {
-        .body = v->body,
-        .part = part,
-        .run_hi = old != NULL ? old->id_hi : 0,
-        .run_lo = old != NULL ? old->id_lo : 0,
-        .content = command_content(&c->content),
-        .time_ms = clock_real_ms()};
-    struct meta_object o = {0};
-    uint64_t names = 0;
-    int rc = meta_body_names(m, v->body, &names, err);
-
-    rc = rc != 0
-             ? rc
-             : meta_version_get(m, v->bucket, v->key, v->which, false, &o, err);
-    if (rc == ERR_NO_KEY || rc == ERR_NO_VERSION ||
-        (rc == 0 && o.body != v->body)) {
-        v->replaced = true;
-        rc = err_set(err, ERR_PRECONDITION, "the version was replaced");
-    } else if (rc == 0 && names > 1 && !c->suits_all) {
-        rc = replace_for_one(c, v, &o, &run, err);
-    } else if (rc == 0) {
-        rc = propose_fields(m, COMMAND_BODY_RECODE, &run, err);
-    }
-    meta_object_free(&o);
-    return rc;
-}
-
-static struct copy begin_copy(struct recode *r, const struct bucket_rule *rule,
-                              bool compress, uint64_t bytes)
-{
-    struct object_put_how as = {.compress = compress,
-                                .policy = rule->policy,
-                                .realm = rule->realm,
-                                .background_bytes = bytes};
-    struct store_put_how how = {.size_bytes = bytes, .as = &as};
-
-    r->last_put = as;
-    return (struct copy){.r = r, .put = store_put_open(r->store, &how)};
-}
-
-/* What was written is good: let the catalogue name it. */
-static int end_copy(struct copy *c, struct subject *v, uint32_t part,
-                    const struct manifest *old, struct err *err)
-{
-    struct recode *r = c->r;
-    int rc = check_anew(c, err);
-
-    r->stuck = rc != 0;
-    if (rc == 0) {
-        rc = replace(c, v, part, old, err);
-        metric_add(r->runs, rc == 0);
-        pthread_mutex_lock(&r->mutex);
-        r->progress.runs_recoded += rc == 0;
-        pthread_mutex_unlock(&r->mutex);
-    }
-    store_put_close(c->put, rc == 0 || rc == ERR_UNKNOWN);
-    return rc;
-}
-
-static int write_row(struct copy *c, const void *bytes, size_t len,
-                     struct err *err)
-{
-    int rc = store_put_write(c->put, bytes, len, err);
-
-    c->crc64 = crc64nvme(0, bytes, len);
-    c->bytes = len;
-    return rc == 0 ? store_put_commit(c->put, len, &c->content, err) : rc;
-}
-
-/* Bytes that stand in the catalogue, and so on every server, go to drives of
- * the zones that the bucket keeps to. */
-static int recode_row(struct recode *r, struct subject *v, uint32_t part,
-                      const void *bytes, uint64_t len,
-                      const struct bucket_rule *rule, struct err *err)
-{
-    struct copy c;
-    int rc;
-
-    if (bytes == NULL || len == 0 || rule->realm == 0) {
-        return 0;
-    }
-    c = begin_copy(r, rule, false, len);
-    rc = write_row(&c, bytes, (size_t)len, err);
-    if (rc != 0) {
-        r->stuck = true;
-        store_put_close(c.put, false);
-        return rc;
-    }
-    rc = end_copy(&c, v, part, NULL, err);
-    return rc == ERR_PRECONDITION ? 0 : rc;
-}
-
-/* Write one run anew: by @rule, or as it is stored now if that is NULL.
- * ERR_PRECONDITION: somebody replaced it meanwhile. */
-static int recode_run(struct recode *r, struct subject *v, uint32_t part,
-                      const void *manifest, size_t len,
-                      const struct manifest *old,
-                      const struct bucket_rule *rule, struct err *err)
-{
-    const struct bucket_rule same = {
-        .policy = old->policy,
-        .realm = object_store_realm(r->store->objects, old->group),
-        .compress = old->shift > 0};
-    const struct bucket_rule *by = rule != NULL ? rule : &same;
-    uint64_t bytes = manifest_bytes(old);
-    struct copy c = begin_copy(r, by, by->compress, bytes);
-    int rc = write_anew(&c, manifest, len, bytes, err);
-
-    c.suits_all = rule == NULL;
-    if (rc != 0 || !is_gain(old, &c, by)) {
-        store_put_close(c.put, false);
-        return rc;
-    }
-    return end_copy(&c, v, part, old, err);
-}
-
-/* ---- one object ---- */
-
-/* Returns ERR_PRECONDITION if the object must be looked at again. */
-static int judge_run(struct recode *r, struct subject *v, uint32_t part,
-                     const void *manifest, size_t len,
-                     const struct bucket_rule *rule, struct err *err)
-{
-    struct manifest m;
-    bool shared = false;
-    int rc;
-
-    if (manifest == NULL || command_is_away(manifest, len)) {
-        return 0;
-    }
-    rc = manifest_decode(manifest, len, &m, err);
-    if (rc == 0) {
-        shared = m.slice.bytes > 0;
-        if (!v->is_placed && is_other(r, &m, rule)) {
-            rc = recode_run(r, v, part, manifest, len, &m, rule, err);
-        } else if (is_cut_small(r, &m)) {
-            rc = recode_run(r, v, part, manifest, len, &m, NULL, err);
-        }
-        manifest_free(&m);
-    }
-    /* If it was overwritten or deleted, nothing is left to do. But compaction
-     * moves a slice to a chunk with the same old code and zones. */
-    return rc == ERR_PRECONDITION && !shared ? 0 : rc;
-}
-
-static int recode_version(struct recode *r, const char *bucket,
-                          const struct meta_list_entry *e,
-                          const struct bucket_rule *rule, struct err *err)
-{
-    struct meta *m = r->store->meta;
-    struct meta_object o = {0};
-    struct subject v = {.bucket = bucket, .key = e->name, .which = e->version};
-    struct class_marks marks;
-    int rc = meta_listed_get(m, bucket, e, true, &o, err);
-
-    if (rc != 0) {
-        return rc == ERR_NO_KEY || rc == ERR_NO_VERSION ? 0 : rc;
-    }
-    v.body = o.body;
-    /* A storage class overrides the bucket's code, but not its zones. */
-    class_marks_read(o.attrs, o.attrs_len, &marks);
-    v.is_placed = marks.placed[0] != '\0' && rule->realm == 0;
-    rc = judge_run(r, &v, 0, o.manifest, o.manifest_len, rule, err);
-    if (rc == 0) {
-        rc = recode_row(r, &v, 0, o.inline_bytes, o.size_bytes, rule, err);
-    }
-    for (uint32_t n = 1;
-         rc == 0 && !v.replaced && n <= o.parts && job_goes_on(r->job); n++) {
-        struct meta_part part = {0};
-        rc = meta_part_get(m, v.body, n, &part, err);
-        if (rc == 0) {
-            rc = judge_run(r, &v, part.number, part.manifest, part.manifest_len,
-                           rule, err);
-            rc = rc == 0 ? recode_row(r, &v, part.number, part.inline_bytes,
-                                      part.size_bytes, rule, err)
-                         : rc;
-        } else if (rc == ERR_NOT_FOUND) { /* deleted meanwhile */
-            rc = 0;
-            n = o.parts;
-        }
-        meta_part_free(&part);
-    }
-    meta_object_free(&o);
-    return v.replaced ? ERR_PRECONDITION : rc;
-}
-
-/* ---- one bucket ---- */
-
-static int count_all(struct recode *r, const char *bucket, struct err *err)
-{
-    struct meta_cursor c = meta_cursor_versions(r->store->meta, bucket, "");
-    const struct meta_list_entry *e;
-
-    while (job_goes_on(r->job) && (e = meta_cursor_next(&c)) != NULL) {
-        pthread_mutex_lock(&r->mutex);
-        r->progress.objects++;
-        r->progress.bytes += e->size_bytes;
-        pthread_mutex_unlock(&r->mutex);
-    }
-    return meta_cursor_close(&c, 0, err);
-}
-
+/* One step of a walk. */
 struct pass {
-    const char *bucket;
-    const struct bucket_rule *rule;
-    const struct store_policy *demands; /* may want another code from an age on;
-                                           NULL: none */
-    bool ages;  /* only what came to its age since the last walk for that */
-    bool whole; /* nothing failed, nothing changed, it was not stopped */
+    struct recode *r;
+    struct walk_step *step;
+    struct recoder recoder;
+    struct bucket_rule rule;
+    /* It may want another code from an age on. NULL: none. */
+    struct store_policy *demands;
+    uint64_t now_ms; /* the cluster's time */
+    bool ages;       /* only what has reached such an age is looked at */
+    size_t newer;    /* versions that have come since the walk began */
 };
 
-/* By which rule is it to be stored? False: it need not be looked at. */
-static bool rule_of(const struct recode *r, const struct pass *p,
-                    const struct meta_list_entry *e, struct bucket_rule *out)
-{
-    uint64_t age_ms =
-        r->now_ms > e->modified_ms ? r->now_ms - e->modified_ms : 0;
-    const struct store_rule *by =
-        store_policy_recode(p->demands, e->name, strlen(e->name), age_ms);
-    bool aged = by != NULL && by->recode_ms <= age_ms;
+/* ---- the wait for space ---- */
 
-    *out = *p->rule;
-    if (aged) {
-        out->policy = by->recode;
-    }
-    return !e->is_marker &&
-           (!p->ages || (aged && e->modified_ms + by->recode_ms > r->aged_ms));
-}
-
-/* Since the pass began, the rule may have changed, or another bucket may have
+/* Since a step began, the rule may have changed, or another bucket may have
  * taken the name. */
-static bool is_rule_current(const struct recode *r, const struct pass *p)
+static bool is_rule_current(const struct recode *r, const char *bucket,
+                            const struct bucket_rule *rule)
 {
     struct bucket_rule now;
 
-    return bucket_rules_get(r->store, p->bucket, &now, NULL) == 0 &&
-           ec_policy_same(now.policy, p->rule->policy) &&
-           now.compress == p->rule->compress && now.realm == p->rule->realm &&
-           now.recodes == p->rule->recodes;
+    return bucket_rules_get(r->store, bucket, &now, NULL) == 0 &&
+           ec_policy_same(now.policy, rule->policy) &&
+           now.compress == rule->compress && now.realm == rule->realm &&
+           now.recodes == rule->recodes;
 }
 
 static void set_shortage(struct recode *r, const struct shortage *shortage)
@@ -523,14 +109,15 @@ static bool has_space_for(const struct recode *r, unsigned times,
                              times * put->background_bytes);
 }
 
-static void note_shortage(struct recode *r, const struct pass *p,
-                          const struct err *reason)
+static void note_shortage(struct pass *p, const struct err *reason)
 {
+    struct recode_memory *memory = p->step->state;
     struct shortage found = {
-        .rule = *p->rule, .put = r->last_put, .reason = *reason};
+        .rule = p->rule, .put = p->recoder.last_put, .reason = *reason};
 
-    snprintf(found.bucket, sizeof found.bucket, "%s", p->bucket);
-    set_shortage(r, &found);
+    snprintf(found.bucket, sizeof found.bucket, "%s", p->step->bucket->name);
+    set_shortage(p->r, &found);
+    memory->is_short = p->recoder.is_short = true;
 }
 
 /* Ends the wait for space, if the run fits now or its bucket has another rule.
@@ -539,84 +126,145 @@ static void note_shortage(struct recode *r, const struct pass *p,
 static bool end_shortage(struct recode *r)
 {
     const struct shortage *s = &r->shortage;
-    const struct pass p = {.bucket = s->bucket, .rule = &s->rule};
 
-    if (s->bucket[0] == '\0' ||
-        (is_rule_current(r, &p) && !has_space_for(r, 2, &s->put))) {
+    if (s->bucket[0] == '\0' || (is_rule_current(r, s->bucket, &s->rule) &&
+                                 !has_space_for(r, 2, &s->put))) {
         return false;
     }
     set_shortage(r, &(struct shortage){0});
     return true;
 }
 
-/* Returns false if the pass must be given up. */
-static bool recode_one(struct recode *r, struct pass *p,
-                       const struct meta_list_entry *e)
+/* ---- progress ---- */
+
+static void show_walk(struct recode *r, const struct walk_step *s)
 {
-    struct bucket_rule rule;
-    struct err err = {{0}};
-    int rc = 0;
+    const struct recode_memory *memory = s->state;
 
-    r->stuck = false;
-    if (!is_rule_current(r, p)) {
-        p->whole = false;
-        return false;
-    }
-    if (rule_of(r, p, e, &rule)) {
-        do {
-            rc = recode_version(r, p->bucket, e, &rule, &err);
-        } while (rc == ERR_PRECONDITION && job_goes_on(r->job));
-    }
-
-    if (rc == ERR_FULL && !has_space_for(r, 1, &r->last_put)) {
-        note_shortage(r, p, &err);
-    }
-    if (rc != 0 && rc != ERR_CLOSED) {
-        log_errf(LOG_WARN, "recode", "%s: %s", p->bucket, err.text);
-    }
-    p->whole = p->whole && rc == 0;
     pthread_mutex_lock(&r->mutex);
-    r->progress.objects_done++;
-    r->progress.bytes_done += e->size_bytes;
-    r->progress.runs_failed += rc != 0;
+    r->progress = (struct recode_progress){.objects_done = s->counts.items,
+                                           .objects = memory->objects,
+                                           .bytes_done = s->counts.bytes,
+                                           .bytes = memory->bytes,
+                                           .runs_recoded = s->counts.found,
+                                           .runs_failed = s->counts.failed};
+    snprintf(r->progress.bucket, sizeof r->progress.bucket, "%s",
+             s->bucket->name);
+    r->began_ms = clock_mono_ms() - s->counts.spent_ms;
     pthread_mutex_unlock(&r->mutex);
-    job_did(r->job, e->size_bytes);
-    /* What cannot be written now need not be tried with each object. */
-    if (r->stuck || !is_rule_current(r, p) || !store_leads(r->store)) {
-        p->whole = false;
-        return false;
-    }
-    return true;
+    job_begin(r->job, memory->bytes, "rewriting %s", s->bucket->name);
+    job_continue(r->job, s->counts.bytes, s->counts.spent_ms);
 }
 
-static int recode_all(struct recode *r, struct pass *p, struct err *err)
+static void show_version(struct recode *r, const struct walk_item *item,
+                         uint64_t runs, bool failed)
 {
-    struct meta_cursor c = meta_cursor_versions(r->store->meta, p->bucket, "");
-    const struct meta_list_entry *e;
+    uint64_t bytes = item->is_newer ? 0 : item->entry->size_bytes;
 
-    while (job_goes_on(r->job) && (e = meta_cursor_next(&c)) != NULL) {
-        if (!recode_one(r, p, e)) {
-            meta_cursor_skip_rest(&c); /* p->whole is false */
-        }
-    }
-    return meta_cursor_close(&c, 0, err);
+    pthread_mutex_lock(&r->mutex);
+    r->progress.objects_done += !item->is_newer;
+    r->progress.bytes_done += bytes;
+    r->progress.runs_recoded += runs;
+    r->progress.runs_failed += failed;
+    pthread_mutex_unlock(&r->mutex);
+    job_did(r->job, bytes);
 }
 
-static void begin(struct recode *r, const char *bucket)
+static void show_nothing(struct recode *r)
 {
     pthread_mutex_lock(&r->mutex);
     r->progress = (struct recode_progress){0};
-    snprintf(r->progress.bucket, sizeof r->progress.bucket, "%s", bucket);
-    r->began_ms = clock_mono_ms();
     pthread_mutex_unlock(&r->mutex);
 }
 
-/* Are there groups for each code that it may need? */
-static bool knows_codes(const struct recode *r, const struct pass *p)
+/* ---- one step ---- */
+
+/* By which rule is it to be stored? False: it need not be looked at. */
+static bool rule_of(const struct pass *p, const struct meta_list_entry *e,
+                    struct bucket_rule *out)
 {
-    struct object_store *objects = r->store->objects;
-    uint32_t realm = p->rule->realm;
-    bool known = object_store_knows(objects, p->rule->policy, realm);
+    uint64_t age_ms =
+        p->now_ms > e->modified_ms ? p->now_ms - e->modified_ms : 0;
+    const struct store_rule *by =
+        store_policy_recode(p->demands, e->name, strlen(e->name), age_ms);
+    bool aged = by != NULL && by->recode_ms <= age_ms;
+
+    *out = p->rule;
+    if (aged) {
+        out->policy = by->recode;
+    }
+    return !e->is_marker && (aged || !p->ages);
+}
+
+static int check_goes_on(const struct pass *p, struct err *err)
+{
+    if (!job_goes_on(p->r->job) || !store_leads(p->r->store)) {
+        return err_set(err, ERR_CLOSED, "stopping");
+    }
+    return is_rule_current(p->r, p->step->bucket->name, &p->rule)
+               ? 0
+               : err_set(err, ERR_BUSY, "the bucket's settings have changed");
+}
+
+/* A run that does not fit holds up no smaller one. But while no new shard gets
+ * to all drives, each further object would only be read for nothing. */
+static void note_failure(struct pass *p, int rc, const struct err *why)
+{
+    walk_set_aside(p->step, why);
+    if (!p->recoder.stuck) {
+        return;
+    }
+    if (rc == ERR_FULL && !has_space_for(p->r, 1, &p->recoder.last_put)) {
+        note_shortage(p, why);
+    } else {
+        p->step->rests = true;
+    }
+}
+
+static int see_version(void *pass, const struct walk_item *item,
+                       struct err *err)
+{
+    struct pass *p = pass;
+    struct bucket_rule rule;
+    struct err why = {{0}};
+    int rc, status = 0;
+
+    /* A newer version can have old runs: those of a copy, or of a slow upload.
+     * So a step looks at as many of them as of the others. */
+    if (item->is_newer && p->newer++ >= WALK_STEP_ITEMS) {
+        return 0;
+    }
+    if (!rule_of(p, item->entry, &rule)) {
+        show_version(p->r, item, 0, false);
+        return 0;
+    }
+    if (p->step->rests) { /* another version of the key that has failed */
+        p->step->place.counts.failed++;
+        return 0;
+    }
+    p->recoder.stuck = false;
+    p->recoder.runs_recoded = 0;
+    rc = check_goes_on(p, err);
+    for (bool again = rc == 0; again;) {
+        status = recode_version(&p->recoder, p->step->bucket->name, item->entry,
+                                &rule, &why);
+        rc = check_goes_on(p, err);
+        again = rc == 0 && status == ERR_PRECONDITION;
+    }
+    if (rc == 0 && status != 0) {
+        note_failure(p, status, &why);
+    }
+    p->step->place.counts.found += p->recoder.runs_recoded;
+    show_version(p->r, item, p->recoder.runs_recoded, status != 0);
+    return rc;
+}
+
+/* Are there groups for each code that it may need? */
+static bool knows_codes(const struct pass *p)
+{
+    struct object_store *objects = p->r->store->objects;
+    uint32_t realm = p->rule.realm;
+    bool known = object_store_knows(objects, p->rule.policy, realm);
 
     for (size_t i = 0; known && p->demands != NULL && i < p->demands->count;
          i++) {
@@ -627,149 +275,246 @@ static bool knows_codes(const struct recode *r, const struct pass *p)
     return known;
 }
 
-/* An object that cannot be read must not have the rest of its bucket written
- * anew every ten seconds. */
-static void rest_after_failure(struct recode *r)
+static int take_step(struct walk_step *s, bool ages, struct err *err)
 {
-    r->rest_until_ms =
-        job_clock_ms() +
-        backoff_ms(r->failures++, FAILED_WAIT_MS, FAILED_WAIT_MAX_MS);
+    const struct recode_memory *memory = s->state;
+    struct recode *r = s->arg;
+    struct pass p = {.r = r,
+                     .step = s,
+                     .recoder = {.store = r->store,
+                                 .job = r->job,
+                                 .runs = r->runs,
+                                 .is_short = memory->is_short},
+                     .demands = policy_of_bucket(s->bucket),
+                     .now_ms = meta_clock_ms(r->store->meta),
+                     .ages = ages};
+    int rc;
+
+    bucket_rule_of(r->store, s->bucket, &p.rule);
+    p.recoder.compress_known =
+        recode_note_has_compression(r->store, s->bucket, &p.rule);
+    show_walk(r, s);
+    rc = knows_codes(&p)
+             ? walk_versions(s, see_version, &p, err)
+             : err_set(err, ERR_UNAVAILABLE,
+                       "this server has not received the new data layout yet");
+    store_policy_free(p.demands);
+    return rc;
+}
+
+/* ---- what both walks have ---- */
+
+/* It changes with the rule, and whenever a new walk is asked for. */
+static uint64_t tag_of(const struct recode *r, const struct meta_bucket *b,
+                       const struct bucket_rule *rule)
+{
+    char text[RECODE_NOTE_MAX];
+    const char *is = recode_note_at(r->store, b, text), *should;
+    uint64_t tag = crc64nvme(0, is, strlen(is) + 1);
+
+    should = recode_note_of(rule, text);
+    return crc64nvme(tag, should, strlen(should)) | 1;
+}
+
+static int count_versions(struct walk_step *s, struct err *err)
+{
+    struct recode_memory *memory = s->state;
+    struct recode *r = s->arg;
+    struct meta_usage *all = NULL;
+    size_t count = 0;
+    int rc = meta_usage(r->store->meta, false, &all, &count, err);
+
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        const uint64_t *n = all[i].count;
+        if (strcmp(all[i].bucket, s->bucket->name) == 0) {
+            memory->objects = n[META_COUNT_VERSIONS] + n[META_COUNT_MARKERS];
+            memory->bytes = n[META_COUNT_BYTES] - n[META_COUNT_UPLOAD_BYTES];
+        }
+    }
+    free(all);
+    return rc;
 }
 
 /* Records what a walk into the bucket's zones has left outside them. A bucket
  * that is empty now may have had small objects, too. */
-static int mark_traces(struct recode *r, const struct meta_bucket *b,
-                       const struct pass *p, struct err *err)
+static int mark_traces(struct recode *r, const struct walk_step *s,
+                       struct err *err)
 {
+    struct bucket_rule rule;
     char text[RECODE_NOTE_MAX];
 
-    if (!meta_residency_is_due(recode_note_at(r->store, b, text),
-                               p->rule->realm) ||
-        (!p->whole && r->progress.runs_recoded == 0)) {
+    bucket_rule_of(r->store, s->bucket, &rule);
+    if (!meta_residency_is_due(recode_note_at(r->store, s->bucket, text),
+                               rule.realm) ||
+        (s->counts.failed > 0 && s->counts.found == 0)) {
         return 0;
     }
-    return meta_residency_moved(r->store->meta, r->progress.objects > 0, err);
+    return meta_residency_moved(r->store->meta, s->counts.items > 0, err);
 }
 
-static int recode_bucket(struct recode *r, const struct meta_bucket *b,
-                         struct pass *p, struct err *err)
+static int end_walk(struct walk_step *s, struct err *err)
+{
+    struct recode *r = s->arg;
+
+    if (s->counts.failed == 0 &&
+        strcmp(r->shortage.bucket, s->bucket->name) == 0) {
+        set_shortage(r, &(struct shortage){0}); /* that run was deleted */
+    }
+    if (s->counts.found > 0 && atomic_load(&r->store->shards_small) > 0) {
+        r->count_at_ms = 0;
+    }
+    show_nothing(r);
+    return mark_traces(r, s, err);
+}
+
+/* ---- the walk for a new rule ---- */
+
+static int plan_rule(void *arg, const struct meta_bucket *b, uint64_t *tag,
+                     struct err *err)
+{
+    const struct recode *r = arg;
+    struct bucket_rule rule;
+
+    (void)err;
+    bucket_rule_of(r->store, b, &rule);
+    *tag = recode_wanted(r->store, b, &rule) ? tag_of(r, b, &rule) : 0;
+    return 0;
+}
+
+static int begin_rule(struct walk_step *s, struct err *err)
+{
+    show_walk(s->arg, s);
+    if (!job_rest(s->job, SETTLE_MS)) {
+        return err_set(err, ERR_CLOSED, "stopping");
+    }
+    return count_versions(s, err);
+}
+
+static int step_rule(struct walk_step *s, struct err *err)
+{
+    return take_step(s, false, err);
+}
+
+static int end_rule(struct walk_step *s, struct err *err)
 {
     const enum meta_config_kind noted = META_CONFIG_RECODED;
-    int rc;
+    struct recode *r = s->arg;
+    struct bucket_rule rule;
+    char text[RECODE_NOTE_MAX];
+    int rc = end_walk(s, err);
 
-    if (!knows_codes(r, p)) {
-        return err_set(err, ERR_UNAVAILABLE,
-                       "this server has not received the new data layout yet");
+    bucket_rule_of(r->store, s->bucket, &rule);
+    if (rc != 0 || s->counts.failed > 0 ||
+        !is_rule_current(r, s->bucket->name, &rule) ||
+        !bucket_still_has(r->store, s->bucket, &noted, 1)) {
+        return rc;
     }
-    r->compress_known = recode_note_has_compression(r->store, b, p->rule);
-    begin(r, b->name);
-    if (!p->ages) {
-        job_rest(r->job, SETTLE_MS);
-    }
-    rc = count_all(r, b->name, err);
+    rc = recode_note_set(r->store, s->bucket->name, recode_note_of(&rule, text),
+                         err);
     if (rc == 0) {
-        job_begin(r->job, r->progress.bytes, "rewriting %s", b->name);
-        rc = recode_all(r, p, err);
-    }
-    if (rc == 0 && job_goes_on(r->job)) {
-        rc = mark_traces(r, b, p, err);
-    }
-    p->whole = p->whole && rc == 0 && job_goes_on(r->job);
-    if (p->whole && !p->ages && bucket_still_has(r->store, b, &noted, 1)) {
-        char text[RECODE_NOTE_MAX];
-        rc = recode_note_set(r->store, b->name, recode_note_of(p->rule, text),
-                             err);
         log_errf(
             LOG_INFO, "recode",
             "the objects in bucket %s now match the bucket's storage settings",
-            b->name);
+            s->bucket->name);
     }
-    if (p->whole && strcmp(r->shortage.bucket, b->name) == 0) {
-        set_shortage(r, &(struct shortage){0}); /* that run was deleted */
-    }
-    if (p->whole) {
-        r->failures = 0;
-    } else {
-        rest_after_failure(r);
-    }
-    if (r->progress.runs_recoded > 0 &&
-        atomic_load(&r->store->shards_small) > 0) {
-        r->count_at_ms = 0;
-    }
-    begin(r, "");
     return rc;
 }
 
-/* @ages: look for what came to its age, too. False: not all of it was done. */
-static bool judge_bucket(struct recode *r, const char *name, bool ages)
-{
-    struct store *store = r->store;
-    struct meta_bucket b = {0};
-    struct bucket_rule rule;
-    struct pass p = {.bucket = name, .rule = &rule, .whole = true};
-    struct store_policy *demands;
-    struct err err = {{0}};
+static const struct walk_kind rule_walk = {
+    .name = WALK_RECODE_RULE,
+    .is_for_new_rule = true,
+    .state_size = sizeof(struct recode_memory),
+    .plan = plan_rule,
+    .begin = begin_rule,
+    .step = step_rule,
+    .end = end_rule,
+};
 
-    if (meta_bucket_get(store->meta, name, &b, NULL) == 0) {
-        bucket_rule_of(store, &b, &rule);
-        demands = policy_of_bucket(&b);
-        p.demands = demands;
-        p.ages = !recode_wanted(store, &b, &rule);
-        if ((!p.ages || (ages && rule.recodes != 0)) &&
-            recode_bucket(r, &b, &p, &err) != 0 && job_goes_on(r->job)) {
-            log_errf(LOG_WARN, "recode", "%s: %s", name, err.text);
-            if (p.whole) { /* it did not begin */
-                rest_after_failure(r);
-            }
-            p.whole = false;
-        }
-        store_policy_free(demands);
-    }
-    meta_bucket_free(&b);
-    return p.whole;
+/* ---- the walk for ages ---- */
+
+/* A walk for a new rule looks at the ages, too. */
+static int plan_ages(void *arg, const struct meta_bucket *b, uint64_t *tag,
+                     struct err *err)
+{
+    const struct recode *r = arg;
+    struct bucket_rule rule;
+
+    (void)err;
+    bucket_rule_of(r->store, b, &rule);
+    *tag = rule.recodes != 0 && !recode_wanted(r->store, b, &rule)
+               ? tag_of(r, b, &rule)
+               : 0;
+    return 0;
 }
 
-/* False: not all was done. */
-static bool judge_buckets(struct recode *r, bool ages)
+static int step_ages(struct walk_step *s, struct err *err)
 {
+    return take_step(s, true, err);
+}
+
+static const struct walk_kind ages_walk = {
+    .name = WALK_RECODE_AGES,
+    .state_size = sizeof(struct recode_memory),
+    .plan = plan_ages,
+    .begin = count_versions,
+    .step = step_ages,
+    .end = end_walk,
+};
+
+/* ---- rounds ---- */
+
+static int add_walks(struct recode *r, const char *name, bool ages,
+                     struct err *err)
+{
+    struct meta_bucket b = {0};
+    int rc = meta_bucket_get(r->store->meta, name, &b, err);
+
+    if (rc == 0) {
+        walker_add(r->walker, &rule_walk, &b);
+    }
+    if (rc == 0 && ages) {
+        walker_add(r->walker, &ages_walk, &b);
+    }
+    meta_bucket_free(&b);
+    return rc == ERR_NO_BUCKET ? 0 : rc;
+}
+
+/* Ages need a walk of the bucket, so they are looked at daily or on request. */
+static int find_walks(void *arg, struct walker *walker, struct err *err)
+{
+    struct recode *r = arg;
+    uint64_t day = meta_clock_ms(r->store->meta) / DAY_MS;
+    bool ages = r->wants_ages || day != r->ages_day;
     char after[META_BUCKET_MAX + 1] = "";
     size_t count = PAGE;
-    bool whole = true;
+    int rc = 0, failed = 0;
 
-    while (count == PAGE && job_goes_on(r->job)) {
+    (void)walker;
+    while (rc == 0 && count == PAGE) {
         struct meta_bucket *told = NULL;
         count = 0;
-        if (meta_buckets_told(r->store->meta, after, PAGE, &told, &count,
-                              NULL) != 0) {
-            return false;
-        }
+        rc = meta_buckets_told(r->store->meta, after, PAGE, &told, &count, err);
         for (size_t i = 0; i < count; i++) {
-            whole = job_goes_on(r->job) &&
-                    judge_bucket(r, told[i].name, ages) && whole;
+            int one = add_walks(r, told[i].name, ages, err);
+            failed = one != 0 ? one : failed;
             snprintf(after, sizeof after, "%s", told[i].name);
             meta_bucket_free(&told[i]);
         }
         free(told);
     }
-    return whole && job_goes_on(r->job);
+    r->ages_day = day;
+    r->wants_ages = ages && (rc != 0 || failed != 0);
+    return rc != 0 ? rc : failed;
 }
 
-static void round_of(struct recode *r)
+/* The walker then drops its walks, so those for ages must be added again. */
+static bool may_walk(void *arg)
 {
-    bool ages;
+    struct recode *r = arg;
+    bool may = store_leads(r->store) && store_may_delete(r->store, NULL);
 
-    r->now_ms = meta_clock_ms(r->store->meta);
-    /* That needs a walk of the bucket, so it is done daily or on request. */
-    ages = job_is_requested(r->job) ||
-           (r->now_ms / DAY_MS != r->aged_ms / DAY_MS &&
-            job_is_due(r->job, r->ages_at_ms));
-    if (judge_buckets(r, ages) && ages) {
-        r->aged_ms = r->now_ms;
-    }
-    if (ages) { /* what has failed waits for the next one, too */
-        r->ages_at_ms =
-            job_clock_ms() + r->store->options->lifecycle_interval_ms;
-    }
+    r->wants_ages = r->wants_ages || !may;
+    return may;
 }
 
 static void count_small_shards(struct recode *r)
@@ -789,18 +534,20 @@ static void count_small_shards(struct recode *r)
 static uint64_t recode_round(void *state)
 {
     struct recode *r = state;
+    uint64_t rest_ms;
 
     if (end_shortage(r)) {
-        r->failures = 0;
-        r->rest_until_ms = 0;
+        walker_retry_now(r->walker);
     }
-    if (job_is_due(r->job, r->rest_until_ms)) {
-        round_of(r);
+    r->wants_ages = r->wants_ages || job_is_requested(r->job);
+    rest_ms = walker_round(r->walker, ROUND_MS);
+    if (rest_ms > 0) {
+        show_nothing(r);
     }
     if (job_is_due(r->job, r->count_at_ms)) {
         count_small_shards(r);
     }
-    return ROUND_MS;
+    return rest_ms;
 }
 
 static void recode_begin(void *state)
@@ -811,6 +558,14 @@ static void recode_begin(void *state)
                              "Uploads whose chunks were rewritten to match "
                              "their bucket's settings.");
     CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
+    r->walker = walker_new(
+        &(struct walker_options){.store = r->store,
+                                 .job = r->job,
+                                 .arg = r,
+                                 .find = find_walks,
+                                 .may_walk = may_walk,
+                                 .retry_first_ms = FAILED_WAIT_MS,
+                                 .retry_most_ms = FAILED_WAIT_MAX_MS});
     r->store->recode = r;
 }
 
@@ -819,6 +574,7 @@ static void recode_close(void *state)
     struct recode *r = state;
 
     r->store->recode = NULL;
+    walker_free(r->walker);
     pthread_mutex_destroy(&r->mutex);
 }
 

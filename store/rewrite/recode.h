@@ -15,23 +15,26 @@
  * these runs when it starts, after a walk, and now and then.
  *
  * When the walk is complete, the job records the completion in the bucket's
- * configuration (RECODED). Until then, a restart or a change of leader makes
- * the walk start over, but the new walk quickly skips the runs that are already
- * recoded.
+ * configuration (RECODED). Buckets take turns, and a walk keeps its place
+ * through restarts (store/jobs/walker.h). If an object has failed, another walk
+ * follows, which quickly skips the runs that are already recoded.
  *
  * A bucket's policy can also ask for objects to be recoded at a certain age,
- * and every walk applies those rules too. At most once a day, an extra walk
- * looks for the objects that have reached that age since the previous walk.
- * A new leader checks all objects.
+ * and every walk applies those rules too. Once a day, and when a server has
+ * started, an extra walk looks at all objects that have reached that age. An
+ * object may be that old when it arrives, so its time does not tell whether an
+ * earlier walk has seen it.
  *
- * A walk ends when a run would exceed the limit on space for background work
- * (object/object_space.h). The next one begins once there is space again.
+ * A run that would exceed the limit on space for background work
+ * (object/object_space.h) is left to the next walk, which begins once there is
+ * space again.
  *
  * INVARIANT (recoding): the catalogue always refers to one complete run of the
  * object. All shards of that run were verified before the run was committed.
  *
  * The walk does not recode the parts of unfinished uploads. It also misses an
- * upload that began before the settings changed but finished after the walk.
+ * upload that began before the settings changed but finished after the walk,
+ * or during it behind its place or among very many other uploads.
  * No upload is completed with a part outside the bucket's zones, though.
  *
  * Threads: any.

@@ -1,10 +1,13 @@
 /* The job that moves versions between storage classes, and restores them.
  *
  * The lifecycle job records when each key needs a move (lifecycle_walk.h), and
- * this job reads the keys whose time has come. It is a job of its own so that a
- * slow remote delays no expiry. A version that fails stays due, and is tried
- * again after a pause that grows; nothing is kept only in memory but that
- * pause.
+ * this job walks through the keys whose time has come (store/jobs/walker.h). It
+ * is a job of its own so that a slow remote delays no expiry.
+ *
+ * A version that fails stays due, and is set aside for a pause that grows. Many
+ * failures in a row do not show whether the versions or their class are to
+ * blame. So the job then asks the remote, and leaves the class alone for the
+ * rest of the pass only if that fails, too.
  */
 #include <pthread.h>
 #include <stdlib.h>
@@ -15,21 +18,24 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/monitor/metrics.h"
-#include "base/rng.h"
+#include "base/number.h"
 #include "base/threads/latch.h"
 #include "base/threads/workers.h"
 #include "crypto/digest.h"
-#include "meta/tables/objects/meta_cursor.h"
+#include "meta/meta.h"
 #include "store/documents/bucket_policy.h"
 #include "store/expiry/lifecycle.h"
 #include "store/expiry/version_end.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/policy_walk.h"
+#include "store/jobs/set_aside.h"
+#include "store/jobs/walker.h"
 #include "store/objects/bucket_rules.h"
 #include "store/objects/tiering/away.h"
 #include "store/objects/tiering/away_put.h"
 #include "store/objects/tiering/class_move.h"
 #include "store/open/labels.h"
+#include "store/remotes/classes/away_sweep.h"
 #include "store/remotes/classes/class_tidy.h"
 #include "store/store.h"
 
@@ -37,19 +43,16 @@
 #define ROUND_MS 1000
 #define TICK_MS 60000 /* between looks for new work, and the first pause */
 #define PAUSE_TICKS_MAX 60
-#define PAUSES 4096 /* more failures than these are tried again sooner */
-/* After this many failures in a row a class is left alone for the pass. */
+#define STEP_VERSIONS 64 /* then the next bucket has its turn */
+/* After this many failures in a row, the remote is asked, and further failures
+ * are not logged one by one. */
 #define FAILS_MAX 8
 
-struct pause {
-    uint64_t version; /* a digest of its name */
-    uint64_t until_ms;
-    unsigned fails;
-};
-
-/* How a class fared in this pass. */
+/* How a class has fared in this pass. */
 struct outcome {
     unsigned fails;  /* in a row */
+    unsigned asked;  /* the value of @fails when the remote last answered */
+    bool is_down;    /* its remote takes nothing */
     bool unfinished; /* some of its versions failed or were left out */
     struct err trouble;
 };
@@ -62,8 +65,12 @@ struct transition {
     uint64_t reserve_at_ms; /* after a failure: when to try again */
     uint64_t tick_at_ms;
     struct metric *moved, *failed;
+    struct walker *walker;
+    /* A pass walks all buckets, and may take many rounds. */
+    bool wants_pass, is_passing;
+    bool has_overlooked; /* the pass could not look at some bucket */
 
-    /* Of the pass: */
+    /* Of the round: */
     struct classes classes;
     struct workers *movers;
     struct latch done;
@@ -72,7 +79,7 @@ struct transition {
     pthread_mutex_t mutex; /* guards all below */
     uint64_t free_us;      /* when the rate allows the next bytes */
     struct outcome outcomes[META_CLASSES_MAX];
-    struct pause pauses[PAUSES];
+    struct set_aside aside;
 };
 
 struct task {
@@ -131,14 +138,18 @@ static bool is_as_planned(const struct task *k, const struct meta_object *o)
 }
 
 /* Keeps the version here if the remote would let its only copy expire. */
-static int check_destination(const struct task *k, struct err *err)
+static int check_destination(struct store *store,
+                             const struct storage_class *to, struct err *err)
 {
-    const struct storage_class *to = k->plan.to;
-
-    return k->plan.action == CLASS_MOVE && to != NULL && class_is_remote(to) &&
-                   away_check_rules(k->t->store, to, TICK_MS, err) != 0
+    return to != NULL && class_is_remote(to) &&
+                   away_check_rules(store, to, TICK_MS, err) != 0
                ? ERR_DENIED
                : 0;
+}
+
+static const struct storage_class *destination_of(const struct task *k)
+{
+    return k->plan.action == CLASS_MOVE ? k->plan.to : NULL;
 }
 
 static int carry_out(const struct task *k, struct err *err)
@@ -159,7 +170,7 @@ static int carry_out(const struct task *k, struct err *err)
         (rc == 0 && !is_as_planned(k, &o))) {
         rc = ERR_PRECONDITION;
     } else if (rc == 0) {
-        rc = check_destination(k, err);
+        rc = check_destination(move.store, destination_of(k), err);
         rc = rc == 0 ? class_move(&move, err) : rc;
     }
     meta_object_free(&o);
@@ -169,31 +180,29 @@ static int carry_out(const struct task *k, struct err *err)
 static void note_result(const struct task *k, int rc, const struct err *err)
 {
     struct transition *t = k->t;
-    struct pause *p = &t->pauses[k->digest % PAUSES];
+    struct outcome *o = k->outcome;
     bool failed = rc != 0 && rc != ERR_PRECONDITION && rc != ERR_LOCKED;
+    bool is_news;
 
     metric_add(t->moved, rc == 0);
     metric_add(t->failed, failed);
-    if (failed) {
+    pthread_mutex_lock(&t->mutex);
+    is_news = failed && (o == NULL || o->fails < FAILS_MAX);
+    if (rc != 0) {
+        set_aside_add(&t->aside, k->digest, job_clock_ms());
+    }
+    if (o != NULL && failed) {
+        o->fails++;
+        o->unfinished = true;
+        o->trouble = *err;
+    } else if (o != NULL) {
+        o->fails = o->asked = 0;
+    }
+    pthread_mutex_unlock(&t->mutex);
+    if (is_news) {
         log_errf(LOG_WARN, "could not move an object to its storage class",
                  "%s: %s", k->bucket, err->text);
     }
-    pthread_mutex_lock(&t->mutex);
-    if (rc != 0) {
-        p->fails = p->version == k->digest ? p->fails + 1 : 0;
-        p->version = k->digest;
-        p->until_ms =
-            job_clock_ms() +
-            rng_pause_ms(p->fails, tick_ms(t), tick_ms(t) * PAUSE_TICKS_MAX);
-    }
-    if (k->outcome != NULL && failed) {
-        k->outcome->fails++;
-        k->outcome->unfinished = true;
-        k->outcome->trouble = *err;
-    } else if (k->outcome != NULL) {
-        k->outcome->fails = 0;
-    }
-    pthread_mutex_unlock(&t->mutex);
 }
 
 static void move_in_worker(struct work *w)
@@ -211,14 +220,26 @@ static void move_in_worker(struct work *w)
     latch_signal(&t->done);
 }
 
-/* ---- one bucket ---- */
+/* ---- one step ---- */
 
 struct walking {
     struct transition *t;
-    struct meta_bucket bucket;
+    struct walk_step *step;
+    const struct meta_bucket *bucket;
     struct s3_lifecycle rules;
     struct policy_walk walk;
+    bool has_stopped;
 };
+
+static bool has_same_classes(const struct transition *t)
+{
+    struct classes now = {0};
+    bool same = classes_read(t->store, true, &now, NULL) == 0 &&
+                classes_digest(&now) == t->digest;
+
+    classes_free(&now);
+    return same;
+}
 
 static bool stops(void *arg)
 {
@@ -226,29 +247,44 @@ static bool stops(void *arg)
                                                   META_CONFIG_STORE_POLICY};
     const struct walking *w = arg;
     struct store *store = w->t->store;
-    struct classes now = {0};
-    bool same = classes_read(store, true, &now, NULL) == 0 &&
-                classes_digest(&now) == w->t->digest;
 
-    classes_free(&now);
-    return !same || !job_goes_on(w->t->job) || !store_leads(store) ||
-           !bucket_still_has(store, &w->bucket, kinds, 2);
+    return !has_same_classes(w->t) || !job_goes_on(w->t->job) ||
+           !store_leads(store) || !bucket_still_has(store, w->bucket, kinds, 2);
 }
 
-/* Returns false if the version is paused, or its class has failed too often. */
+/* Returns true if the class's remote can take versions at all. */
+static bool is_class_up(const struct task *k)
+{
+    const struct transition *t = k->t;
+    const struct storage_class *c = &t->classes.items[k->outcome - t->outcomes];
+    struct err err = {{0}};
+
+    return !class_is_remote(c) ||
+           (check_destination(t->store, destination_of(k), &err) == 0 &&
+            away_try_listing(t->store, c, &err) == 0);
+}
+
+/* Returns false if the version is set aside, or its class is down. */
 static bool may_start(const struct task *k)
 {
     struct transition *t = k->t;
-    const struct pause *p = &t->pauses[k->digest % PAUSES];
-    bool may;
+    struct outcome *o = k->outcome;
+    bool may, asks = false;
 
     pthread_mutex_lock(&t->mutex);
-    may = (p->version != k->digest || job_is_due(t->job, p->until_ms)) &&
-          (k->outcome == NULL || k->outcome->fails < FAILS_MAX);
-    if (!may && k->outcome != NULL) {
-        k->outcome->unfinished = true;
+    may = job_is_requested(t->job) ||
+          !set_aside_rests(&t->aside, k->digest, job_clock_ms());
+    if (o != NULL) {
+        may = may && !o->is_down;
+        asks = may && o->fails >= o->asked + FAILS_MAX;
+        o->asked = asks ? o->fails : o->asked;
+        o->unfinished = o->unfinished || !may;
     }
     pthread_mutex_unlock(&t->mutex);
+    if (asks) {
+        o->is_down = !is_class_up(k); /* No mover uses that field. */
+        return !o->is_down;
+    }
     return may;
 }
 
@@ -274,7 +310,7 @@ static struct task *task_new(const struct walking *w,
                        .version = e->version,
                        .modified_ms = e->modified_ms,
                        .plan = *plan};
-    memcpy(k->bucket, w->bucket.name, sizeof k->bucket);
+    memcpy(k->bucket, w->bucket->name, sizeof k->bucket);
     k->digest = crc64nvme(e->order, k->key, strlen(k->key)) ^ plan->action;
     class_marks_read(e->attrs, e->attrs_len, &k->marks);
     c = c != NULL ? c : classes_find(&t->classes, k->marks.shown);
@@ -286,13 +322,13 @@ static struct task *task_new(const struct walking *w,
 static int is_expired(const struct walking *w, const struct policy_seen *seen,
                       bool *goes, struct err *err)
 {
-    bool versioned = w->bucket.config[META_CONFIG_VERSIONING].len > 0;
+    bool versioned = w->bucket->config[META_CONFIG_VERSIONING].len > 0;
     struct policy_seen locked = *seen;
     struct version_end end = {.rule = NULL};
     int rc = policy_see_lock(&w->walk, seen, &locked.verdict, err);
 
     if (rc == 0) {
-        rc = version_end(w->t->store, w->bucket.name, &w->rules, versioned,
+        rc = version_end(w->t->store, w->bucket->name, &w->rules, versioned,
                          &locked, &end, err);
     }
     *goes = rc == 0 && (end.by_policy_ms <= w->walk.now_ms ||
@@ -300,14 +336,14 @@ static int is_expired(const struct walking *w, const struct policy_seen *seen,
     return rc;
 }
 
-static int see(void *arg, const struct policy_seen *seen, struct err *err)
+static int start_move(struct walking *w, const struct policy_seen *seen,
+                      struct err *err)
 {
-    struct walking *w = arg;
     struct transition *t = w->t;
     struct class_plan plan;
     struct task *k;
     bool goes = false;
-    int rc = version_plan(&w->walk, &w->bucket, &w->rules, &t->classes, seen,
+    int rc = version_plan(&w->walk, w->bucket, &w->rules, &t->classes, seen,
                           &plan, err);
 
     if (rc != 0 || plan.action == CLASS_STAY ||
@@ -318,7 +354,8 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     k = task_new(w, seen->entry, &plan);
     wait_for_movers(t, MOVERS - 1);
     if (may_start(k)) {
-        rc = stops(w) ? ERR_BUSY : is_expired(w, seen, &goes, err);
+        w->has_stopped = stops(w);
+        rc = w->has_stopped ? ERR_BUSY : is_expired(w, seen, &goes, err);
         if (rc == 0 && !goes) {
             t->started++;
             CHECK(workers_run(t->movers, &k->work));
@@ -330,65 +367,126 @@ static int see(void *arg, const struct policy_seen *seen, struct err *err)
     return rc;
 }
 
-static int walk_bucket(void *arg, const char *name, struct err *err)
+static int see(void *arg, const struct policy_seen *seen, struct err *err)
 {
-    struct walking w = {.t = arg};
-    struct meta *m = w.t->store->meta;
-    const struct meta_config *c = &w.bucket.config[META_CONFIG_LIFECYCLE];
-    struct store_policy *policy;
-    int rc = meta_bucket_get(m, name, &w.bucket, err);
+    struct walking *w = arg;
+    int rc = start_move(w, seen, err);
 
-    if (rc != 0) {
+    if (rc == 0 || rc == ERR_NO_BUCKET || w->has_stopped) {
         return rc;
     }
-    policy = policy_of_bucket(&w.bucket);
+    walk_set_aside(w->step, err);
+    return 0;
+}
+
+/* The place may pass a move that is under way, because its key stays due. */
+static int take_step(struct walk_step *s, struct err *err)
+{
+    const struct meta_config *c = &s->bucket->config[META_CONFIG_LIFECYCLE];
+    struct walking w = {.t = s->arg, .step = s, .bucket = s->bucket};
+    struct store_policy *policy = policy_of_bucket(s->bucket);
+    int rc;
+
     if (c->value != NULL) {
         s3_lifecycle_read(c->value, c->len, &w.rules, NULL);
     }
-    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        uint64_t now_ms = meta_clock_ms(meta_partition(m, i));
-        w.walk = (struct policy_walk){.store = w.t->store,
-                                      .bucket = name,
-                                      .policy = policy,
-                                      .now_ms = now_ms,
-                                      .part = meta_partition(m, i),
-                                      .due = true,
-                                      .by = META_DUE_BY_TIME,
-                                      .until = now_ms,
-                                      .stopping = stops,
-                                      .see = see,
-                                      .arg = &w};
-        rc = policy_walk(&w.walk, err);
-    }
+    w.walk = (struct policy_walk){.store = w.t->store,
+                                  .bucket = s->bucket->name,
+                                  .policy = policy,
+                                  .now_ms = meta_clock_ms(s->part),
+                                  .part = s->part,
+                                  .stopping = stops,
+                                  .see = see,
+                                  .arg = &w};
+    rc = policy_walk_due(&w.walk, s, STEP_VERSIONS, err);
     s3_lifecycle_free(&w.rules);
     store_policy_free(policy);
-    meta_bucket_free(&w.bucket);
-    /* New rules of one bucket do not hold up the others. */
-    return rc == ERR_BUSY && job_goes_on(w.t->job) ? 0 : rc;
+    return rc;
 }
+
+static int plan_walk(void *arg, const struct meta_bucket *bucket, uint64_t *tag,
+                     struct err *err)
+{
+    const struct transition *t = arg;
+    const struct meta_config *rules = &bucket->config[META_CONFIG_LIFECYCLE];
+    const struct meta_config *policy =
+        &bucket->config[META_CONFIG_STORE_POLICY];
+
+    (void)err;
+    *tag = crc64nvme(t->digest, rules->value, rules->len);
+    *tag = crc64nvme(*tag, policy->value, policy->len) | 1;
+    return 0;
+}
+
+static const struct walk_kind moves_walk = {
+    .name = WALK_TRANSITIONS, .plan = plan_walk, .step = take_step};
 
 /* ---- the round ---- */
 
-static void pass(struct transition *t)
+static void add_walk(struct walker *walker, const struct meta_bucket *bucket)
 {
-    struct err err = {{0}};
+    walker_add(walker, &moves_walk, bucket);
+}
+
+/* A class that was down gets another chance, also while a long walk goes on. */
+static int find_walks(void *arg, struct walker *walker, struct err *err)
+{
+    struct transition *t = arg;
     int rc;
 
-    memset(t->outcomes, 0, sizeof t->outcomes);
-    job_begin(t->job, 0, "moving objects between storage classes");
-    t->movers = workers_new("transition", MOVERS, MOVERS);
-    rc = meta_each_bucket(t->store->meta, walk_bucket, t, &err);
-    wait_for_movers(t, 0);
-    workers_free(t->movers);
-    if (rc != 0 && rc != ERR_BUSY && rc != ERR_CLOSED) {
-        log_errf(LOG_WARN, "transition", "%s", err.text);
+    if (!t->wants_pass) {
+        return 0;
     }
-    for (size_t i = 0; i < t->classes.count && rc == 0; i++) {
+    for (size_t i = 0; i < META_CLASSES_MAX; i++) {
+        t->outcomes[i].is_down = false;
+    }
+    rc = walker_each_bucket(walker, add_walk, err);
+    t->wants_pass = false;
+    t->has_overlooked = rc != 0;
+    return rc;
+}
+
+/* The classes of a round are fixed, so it ends when they change. */
+static bool may_walk(void *arg)
+{
+    struct transition *t = arg;
+
+    return store_leads(t->store) && store_may_delete(t->store, NULL) &&
+           has_same_classes(t);
+}
+
+/* A trouble is shown at once, but only a whole pass shows that it is over. */
+static void note_outcomes(struct transition *t, bool is_whole)
+{
+    for (size_t i = 0; i < t->classes.count; i++) {
         const struct outcome *o = &t->outcomes[i];
-        if (!o->unfinished || o->trouble.text[0] != '\0') {
+        if (o->trouble.text[0] != '\0' || (is_whole && !o->unfinished)) {
             class_note_trouble(t->store, &t->classes.items[i], o->trouble.text);
         }
     }
+}
+
+/* Returns the time until the pass can go on. */
+static uint64_t go_on(struct transition *t)
+{
+    uint64_t rest_ms;
+
+    if (!t->is_passing) {
+        memset(t->outcomes, 0, sizeof t->outcomes);
+    }
+    job_begin(t->job, 0, "moving objects between storage classes");
+    t->movers = workers_new("transition", MOVERS, MOVERS);
+    rest_ms = walker_round(t->walker, tick_ms(t));
+    wait_for_movers(t, 0);
+    workers_free(t->movers);
+    t->is_passing = walker_has_walks(t->walker);
+    if (job_goes_on(t->job) && may_walk(t)) {
+        note_outcomes(t, !t->is_passing && !t->has_overlooked);
+    } else {
+        t->wants_pass = true;
+    }
+    t->wants_pass = t->wants_pass || t->has_overlooked;
+    return rest_ms;
 }
 
 static bool has_trouble(const struct classes *all)
@@ -421,6 +519,7 @@ static uint64_t transition_round(void *state)
 {
     struct transition *t = state;
     uint64_t now_ms = job_clock_ms(), before = t->digest;
+    uint64_t rest_ms = smaller_u64(tick_ms(t), ROUND_MS);
 
     if (classes_read(t->store, true, &t->classes, NULL) == 0) {
         t->digest = classes_digest(&t->classes);
@@ -435,14 +534,21 @@ static uint64_t transition_round(void *state)
         }
         /* The versions that failed may be gone; a pass finds that out. */
         if (moves || (ticks && has_trouble(&t->classes))) {
-            pass(t);
+            t->wants_pass = true;
+        }
+        /* The outcomes are kept by the places of the classes in the list. */
+        if (t->digest != before) {
+            memset(t->outcomes, 0, sizeof t->outcomes);
+        }
+        if (t->wants_pass || t->is_passing) {
+            rest_ms = smaller_u64(rest_ms, go_on(t));
         }
         if (ticks || moves) {
             class_tidy(t->store, t->job, &t->classes);
         }
     }
     classes_free(&t->classes);
-    return tick_ms(t) < ROUND_MS ? tick_ms(t) : ROUND_MS;
+    return rest_ms;
 }
 
 static void transition_begin(void *state)
@@ -454,6 +560,16 @@ static void transition_begin(void *state)
                        "Versions moved to a storage class, or restored.");
     t->failed = metric_counter("godwit_transition_failures_total", NULL,
                                "Failed attempts to move or restore a version.");
+    t->aside.first_ms = tick_ms(t);
+    t->aside.most_ms = tick_ms(t) * PAUSE_TICKS_MAX;
+    t->walker =
+        walker_new(&(struct walker_options){.store = t->store,
+                                            .job = t->job,
+                                            .arg = t,
+                                            .find = find_walks,
+                                            .may_walk = may_walk,
+                                            .retry_first_ms = tick_ms(t),
+                                            .retry_most_ms = tick_ms(t)});
     latch_init(&t->done);
     CHECK(pthread_mutex_init(&t->mutex, NULL) == 0);
 }
@@ -462,6 +578,8 @@ static void transition_close(void *state)
 {
     struct transition *t = state;
 
+    walker_free(t->walker);
+    set_aside_free(&t->aside);
     latch_close(&t->done);
     pthread_mutex_destroy(&t->mutex);
 }
