@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/buf.h"
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/files/text_file.h"
@@ -321,6 +322,34 @@ static const char *region_of(const struct request *r,
                : r->store->region;
 }
 
+/* Some clients sign these headers, although they concern only one connection. A
+ * proxy drops them when it has read the body itself. Each has only one value,
+ * and changes nothing about the request. */
+static const struct sigv4_header HOP_HEADERS[] = {
+    {"transfer-encoding", "chunked"},
+    {"expect", "100-continue"},
+};
+
+static enum sigv4_status verify_as_before_proxy(struct request *r,
+                                                const struct sigv4_request *s,
+                                                struct err *err)
+{
+    enum { HOPS = sizeof HOP_HEADERS / sizeof HOP_HEADERS[0] };
+    struct sigv4_header headers[REQUEST_HEADERS_MAX + HOPS];
+    struct sigv4_request before = *s;
+
+    CHECK(s->header_count <= REQUEST_HEADERS_MAX);
+    memcpy(headers, s->headers, s->header_count * sizeof headers[0]);
+    before.headers = headers;
+    for (size_t i = 0; i < HOPS; i++) {
+        if (request_header(r, HOP_HEADERS[i].name) == NULL) {
+            headers[before.header_count++] = HOP_HEADERS[i];
+        }
+    }
+    return sigv4_verify(&before, &r->auth, region_of(r, s), r->signing_key,
+                        r->time_ms, err);
+}
+
 /* Judge the signature. SDKs encode paths of the S3 Control API once more before
  * they sign them, and some do not. */
 static enum sigv4_status judge_signature(struct request *r,
@@ -332,6 +361,9 @@ static enum sigv4_status judge_signature(struct request *r,
     enum sigv4_status status = sigv4_verify(s, &r->auth, region_of(r, s),
                                             r->signing_key, r->time_ms, err);
 
+    if (status == SIGV4_MISMATCH) {
+        status = verify_as_before_proxy(r, s, err);
+    }
     if (status == SIGV4_MISMATCH && s3_control_is(r)) {
         text_uri_encode(&path, s->path, strlen(s->path), true);
         buf_char(&path, '\0');

@@ -16,6 +16,7 @@ import pytest
 
 from rig.s3.s3http import S3, checksum
 from rig.s3.sigv4 import Signer, STREAMING, UNSIGNED, amz_date
+from rig.setups import REGION
 from rig.util import blob, error_field, refused
 
 
@@ -121,6 +122,20 @@ def test_changed_or_unsigned_headers(raw, bucket):
     assert plain.status == 200
 
 
+@pytest.mark.parametrize("name,value,status", [
+    ("Transfer-Encoding", "chunked", 200), ("Expect", "100-continue", 200), ("Expect", "", 200),
+    ("Transfer-Encoding", "gzip", 403), ("Content-Encoding", "chunked", 403)])
+def test_a_proxy_may_drop_the_signed_headers_of_one_connection(raw, bucket, name, value, status):
+    path, date = f"/{bucket}/k", amz_date(time.time())
+    head = [("Host", raw.netloc), ("x-amz-date", date), ("x-amz-content-sha256", UNSIGNED)]
+    signed = sorted(each.lower() for each, _ in [*head, (name, value)])
+    signature = raw.signer.signature("PUT", path, [], [*head, (name, value)], signed, UNSIGNED, date)
+    authorization = (f"AWS4-HMAC-SHA256 Credential={raw.signer.access}/{raw.signer.scope(date)}, "
+                     f"SignedHeaders={';'.join(signed)}, Signature={signature}")
+    reply = raw.exchange("PUT", path, [*head, ("Authorization", authorization), ("Content-Length", "1")], b"x")
+    assert (reply.status, reply.code) == (status, None if status == 200 else "SignatureDoesNotMatch")
+
+
 def test_missing_and_malformed_authorization(raw, bucket):
     head = dict(raw.signed_head("GET", f"/{bucket}"))
     good = head["Authorization"]
@@ -130,7 +145,7 @@ def test_missing_and_malformed_authorization(raw, bucket):
         good.replace("Credential=", "Credentia="),
         good.replace("SignedHeaders=", "Signed="),
         good.replace("Signature=", "Sig="),
-        good.replace("/s3/", "/ec2/"), good.replace("us-east-1", "mars-1"),
+        good.replace("/s3/", "/ec2/"), good.replace(REGION, "mars-1"),
         good.replace("aws4_request", "aws5_request"),
         good.replace("/s3/aws4_request", ""), good[:-1], good + "00",
         good.replace("host;", ""), good.replace(amz_date(time.time())[:8],
