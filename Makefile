@@ -425,11 +425,18 @@ some-built: all $(if $(CHOSEN_PYTHON),tools) $(CHOSEN_UNITS:%=$(B)/%) $(CHOSEN_S
 # The same tests in the set-ups of tests/rig/setups.
 SETUPS := cluster proxy names
 SETUP_TESTS := $(filter $(addprefix tests/e2e/,s3/% access/% cli/% console/% test_06_auth.py),$(E2E_TESTS))
-.PHONY: test-setup list-setup
+SETUP_SAMPLE := $(addprefix tests/e2e/,s3/test_buckets.py access/test_iam_roles.py cli/test_daily_options.py \
+    console/test_console_api.py)
+.PHONY: test-setup test-setup-samples list-setup
 test-setup: deps deps-readers ## the TESTS (all) of S3, access, commands and console in one SETUP: cluster, proxy or names
 	$(if $(filter $(SETUPS),$(SETUP)),,$(error SETUP=$(SETUP): it must be one of $(SETUPS)))
 	$(Q)$(MAKE) --no-print-directory $(JOBS) tools
 	$(Q)$(RUN_TESTS) $(call chosen,$(SETUP_TESTS))
+# What CI runs of them.
+test-setup-samples: all
+	$(Q)failed=0; for name in $(SETUPS); do \
+	    echo "In the set-up $$name:"; SETUP=$$name $(RUN_TESTS) $(SETUP_SAMPLE) || failed=1; \
+	done; exit $$failed
 list-setup:
 	@printf '%s\n' $(SETUP_TESTS)
 

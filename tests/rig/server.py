@@ -214,7 +214,13 @@ class Server:
     def console_endpoint(self):
         return self.endpoint
 
-    def endpoint_for(self, command):
+    @property
+    def endpoint_as_remote(self):
+        """Only at the loopback address may a remote or a target of events speak plain HTTP."""
+        return self.endpoint.replace(self.host, "127.0.0.1")
+
+    def endpoint_for(self, arguments):
+        """The address for the command with these @arguments."""
         return self.endpoint
 
     def log(self, lines=40):
@@ -281,7 +287,7 @@ class Server:
         result = subprocess.run(
             [GODWIT, *arguments], stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=timeout,
-            env=environment(**{"GODWIT_ENDPOINT": self.endpoint_for(*arguments[:1] or [""]),
+            env=environment(**{"GODWIT_ENDPOINT": self.endpoint_for(arguments),
                                "AWS_ACCESS_KEY_ID": keys[0],
                                "AWS_SECRET_ACCESS_KEY": keys[1],
                                **(env or {})}), **more)

@@ -14,6 +14,7 @@ from rig.access.people import Caller, arn, document, made, policy_file, statemen
 from rig.events.receiver import Receiver
 from rig.access.signin import PATIENT, by_token
 from rig.s3.tasks import inventory, link, log, notify
+from rig.setups import REGION
 from rig.util import error_field, eventually
 
 from rig.access.issuer import Issuer
@@ -76,7 +77,7 @@ def add_loop(pair, name):
     secret = pair.here.data + "/own-secret"
     with open(secret, "w") as file:
         file.write(pair.here.credentials[1])
-    pair.here.cli("remote", "add", name, "--url", pair.here.endpoint, "--users", "*",
+    pair.here.cli("remote", "add", name, "--url", pair.here.endpoint_as_remote, "--region", REGION, "--users", "*",
                   "--access-key", pair.here.credentials[0], "--secret-file", secret)
 
 

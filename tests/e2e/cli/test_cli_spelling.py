@@ -100,7 +100,7 @@ def test_du_takes_h_beside_a_name(server, bucket):
 
 
 def test_errors_name_the_endpoint_but_not_its_password(server):
-    place = server.endpoint.removeprefix("http://")
+    place = server.endpoint_for(["ls"]).partition("://")[2]
     told = server.cli("ls", "--endpoint", f"http://ann:hunter2@{place}", check=False).stderr
     assert b"has a user or password" in told and b"hunter2" not in told
     told = server.cli("ls", env={"AWS_ACCESS_KEY_ID": "OFANOTHERSTORE"}, check=False).stderr

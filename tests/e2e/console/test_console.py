@@ -481,7 +481,7 @@ def test_a_remote_is_added_and_its_link_is_shown(page, store, make_server, tmp_p
     page.go("#/replication")
     page.sees("No remotes yet")
     page.press("Add a remote")
-    page.fill(name="dr", url=store.endpoint, region=REGION, access_key=store.credentials[0],
+    page.fill(name="dr", url=store.endpoint_as_remote, region=REGION, access_key=store.credentials[0],
               secret=store.credentials[1])
     page.press("Add")
     page.sees("No bucket is linked yet")
@@ -659,7 +659,7 @@ def test_an_erasure_says_that_a_copy_kept_the_data(page, store):
     s3.copy_object(Bucket="copied", Key="b", CopySource="copied/a")
     store.cli("erase", "s3://copied/a")
     page.go("#/erasures/copied")
-    page.sees("Copies still used the data of 1 version.", "table")
+    page.sees("Copies still used the data of 1 version, and may remain.", "table")
     page.look("erasure-with-a-copy")
 
 

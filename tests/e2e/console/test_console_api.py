@@ -119,7 +119,7 @@ def test_a_bucket_at_a_remote_is_made_fit_for_a_link(store):
     s3 = store.client()
     s3.create_bucket(Bucket="plain")
     assert store.raw().request("POST", path="/-/remotes", body=json.dumps({
-        "name": "self", "url": store.endpoint, "region": REGION,
+        "name": "self", "url": store.endpoint_as_remote, "region": REGION,
         "access_key": store.credentials[0], "secret": store.credentials[1]}).encode()).status == 200
     for bucket, created in ("plain", False), ("fresh", True), ("fresh", False):
         assert json.loads(prepare(bucket, lock="true").body) == {"created": created}

@@ -120,7 +120,7 @@ def test_replication_is_set_up_from_start_to_end(page, store, axe):
         page.sees("No bucket is linked yet")
 
         far.raw().request("POST", path="/-/remotes", body=json.dumps({
-            "name": "home", "url": store.endpoint, "region": REGION,
+            "name": "home", "url": store.endpoint_as_remote, "region": REGION,
             "access_key": store.credentials[0], "secret": store.credentials[1]}).encode())
         s3.create_bucket(Bucket="deeds", ObjectLockEnabledForBucket=True)
         page.press("Link a bucket")

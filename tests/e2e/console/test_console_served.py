@@ -7,6 +7,7 @@ import os
 import time
 import urllib.error
 import urllib.request
+from urllib.parse import urlsplit
 
 import pytest
 
@@ -47,7 +48,7 @@ def test_every_file_is_served_packed_and_small(store):
 
 def test_the_sandbox_of_an_object_depends_only_on_its_type(store):
     """A cache may answer a later request of another kind."""
-    raw = store.raw()
+    raw = S3(store.host, urlsplit(store.console_endpoint).port, *store.credentials)
     store.client().create_bucket(Bucket="pages")
     active = "image/svg+xml", "Text/HTML", "text/xsl", "unknown/unknown", "page"
     for kind in *active, "image/png", "application/pdf":
@@ -71,7 +72,7 @@ def test_the_page_allows_nothing_from_elsewhere(store):
 
 def test_who_types_the_address_finds_it(store):
     reply = get(store, "/", Accept="text/html,*/*")
-    assert reply.url == f"{store.endpoint}/-/console"
+    assert reply.url == f"{store.console_endpoint}/-/console"
     assert get(store, "/").status == 403
 
 

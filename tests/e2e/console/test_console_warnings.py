@@ -231,7 +231,7 @@ class Twin:
 
     def own(self, text):
         access, secret = self.store.credentials
-        words = {"@": self.name, "ENDPOINT": self.store.endpoint, "FAR": self.far, "ACCESS": access, "SECRET": secret, "ID": self.id}
+        words = {"@": self.name, "ENDPOINT": self.store.endpoint_as_remote, "FAR": self.far, "ACCESS": access, "SECRET": secret, "ID": self.id}
         return re.sub("|".join(words), lambda found: words[found[0]], text)
 
     def run(self, line, check=True):

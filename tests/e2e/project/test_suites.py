@@ -3,6 +3,7 @@ Method: the lists of tests are compared with the files."""
 import re
 
 from rig import ROOT, slow_cases
+from rig.setups import excused, stores
 
 TESTS = ROOT / "tests"
 
@@ -35,3 +36,16 @@ def test_a_line_covers_a_whole_test_or_the_cases_that_it_names():
     names = ("test_a", "test_a[1-x]", "test_a[4-x]", "test_ab")
     assert [slow_cases.has(whole, name) for name in names] == [True, True, True, False]
     assert [slow_cases.has(some, name) for name in names] == [False, False, True, False]
+
+
+def test_each_excuse_names_set_ups_and_a_test_that_exist():
+    for excuse in excused.read():
+        assert set(excuse.setups) <= set(stores.BY_NAME), excuse
+        any_case = excuse._replace(test=excuse.test.partition("[")[0])
+        assert any(map(any_case.covers, re.findall(r"^def (test_\w+)", excuse.file.read_text(), re.M))), excuse
+
+
+def test_an_excuse_covers_only_the_cases_that_it_names():
+    names = ("test_a", "test_a[1-x]", "test_a[4-x]", "test_ab")
+    for pattern, covered in ("test_a", names[:3]), ("test_a[4-*", names[2:3]), ("test_a*", names):
+        assert tuple(filter(excused.Excuse([], "", TESTS, pattern).covers, names)) == covered

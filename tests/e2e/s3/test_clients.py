@@ -1,6 +1,7 @@
 """Goal: the clients people use work unchanged. Method: awscli, s3cmd, rclone
 and curl move real files of several sizes there and back; bytes are compared."""
 import filecmp
+import json
 import os
 import urllib.request
 
@@ -106,8 +107,8 @@ def test_awscli_sync_moves_only_what_changed(raw, aws, files, tmp):
 
 def test_awscli_api_commands(aws, raw):
     aws("s3api", "create-bucket", "--bucket", "aws-api")
-    assert '"LocationConstraint": null' in aws(
-        "s3api", "get-bucket-location", "--bucket", "aws-api")
+    location = json.loads(aws("s3api", "get-bucket-location", "--bucket", "aws-api"))
+    assert location == {"LocationConstraint": None if REGION == "us-east-1" else REGION}
     assert "aws-api" in aws("s3api", "list-buckets")
     aws("s3api", "head-bucket", "--bucket", "aws-api")
     aws("s3api", "put-object", "--bucket", "aws-api", "--key", "k",
@@ -123,11 +124,11 @@ def test_s3cmd_copies_there_and_back(server, raw, files, tmp):
     program = need("s3cmd")
     access, secret = server.credentials
     config = os.path.join(tmp, "s3cfg")
-    host = f"127.0.0.1:{server.port}"
+    host = server.raw().netloc
     with open(config, "w") as file:
         file.write(f"[default]\naccess_key = {access}\nsecret_key = {secret}\n"
                    f"host_base = {host}\nhost_bucket = {host}\n"
-                   "use_https = False\nmultipart_chunk_size_mb = 5\n"
+                   f"use_https = {bool(server.tls_ca)}\nmultipart_chunk_size_mb = 5\n"
                    f"bucket_location = {REGION}\nprogress_meter = False\n")
 
     def s3cmd(*arguments):

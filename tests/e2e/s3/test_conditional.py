@@ -105,8 +105,8 @@ def test_a_counter_by_compare_and_set_loses_no_step(raw, bucket):
 def start(server, *arguments):
     access, secret = server.credentials
     worker = subprocess.Popen(
-        [*as_program("s3.race_worker"), "127.0.0.1",
-         str(server.port), access, secret, *arguments],
+        [*as_program("s3.race_worker"), server.host,
+         str(server.port), server.tls_ca or "", access, secret, *arguments],
         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     return worker
 

@@ -4,6 +4,7 @@ import os
 
 from rig.access.people import root_of
 from rig.server import Server
+from rig.setups import REGION
 from rig.util import eventually
 
 
@@ -36,7 +37,7 @@ class Linked:
         path = os.path.join(self.here.data, "remote-secret")
         with open(path, "w") as file:
             file.write(keys[1])
-        return self.here.cli("remote", "add", name, "--url", self.there.endpoint,
+        return self.here.cli("remote", "add", name, "--url", self.there.endpoint_as_remote, "--region", REGION,
                              "--access-key", keys[0], "--secret-file", path, *flags)
 
     def state(self, bucket):

@@ -1,9 +1,9 @@
 """One process of test_conditional: a worker with a connection of its own.
 
-usage: race_worker.py HOST PORT ACCESS SECRET COMMAND ARGUMENT ...
+usage: race_worker.py HOST PORT CA ACCESS SECRET COMMAND ARGUMENT ...
   square BUCKET INDEX       put key INDEX with value INDEX * INDEX
   choose BUCKET KEY VALUE   put KEY with If-None-Match: *
-Waits for a line on stdin before it sends, then prints the status.
+CA is empty for plain HTTP. Waits for a line on stdin before it sends, then prints the status.
 """
 import sys
 
@@ -11,8 +11,8 @@ from rig.s3.s3http import S3
 
 
 def main():
-    host, port, access, secret, command, bucket, *rest = sys.argv[1:]
-    s3 = S3(host, int(port), access, secret)
+    host, port, ca, access, secret, command, bucket, *rest = sys.argv[1:]
+    s3 = S3(host, int(port), access, secret, ca=ca)
     conn = s3.connect()
     conn.connect()
     print("here", flush=True)

@@ -35,7 +35,7 @@ def post_form(raw, bucket, fields, content, **more):
 
 
 def get(store, path, **headers):
-    request = urllib.request.Request(store.endpoint + path, headers=headers)
+    request = urllib.request.Request(store.console_endpoint + path, headers=headers)
     try:
         return urllib.request.urlopen(request)
     except urllib.error.HTTPError as error:

@@ -21,7 +21,7 @@ from rig.util import eventually
 
 CLONE_NEWNS = 0x20000
 HOSTS = ("one.godwit.test", "two.godwit.test", "three.godwit.test")
-# These commands need nothing but S3.
+# These commands need nothing but S3, unless they search for a subject.
 S3_COMMANDS = "ls cp mv sync cat rm stat du mb rb".split()
 
 
@@ -98,8 +98,9 @@ class Proxy(SetUp):
         cls.folder = folder
         (folder / "ca.crt").write_bytes(authority.pem)
         (folder / "server.pem").write_bytes(server.pem + server.key_bytes())
-        trust = dict.fromkeys(("AWS_CA_BUNDLE", "SSL_CERT_FILE", "CURL_CA_BUNDLE"), str(folder / "ca.crt"))
-        os.environ.update(trust)
+        names = "SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE"
+        trust = dict.fromkeys(names, str(folder / "ca.crt"))
+        os.environ.update(trust, AWS_CA_BUNDLE=str(folder / "ca.crt"))  # rclone does not start with that one
         setups.variables.update(trust, AWS_DEFAULT_REGION=setups.REGION)
 
     def __init__(self, *arguments: Any, **more: Any) -> None:
@@ -125,8 +126,9 @@ class Proxy(SetUp):
     def console_endpoint(self) -> str:
         return f"https://127.0.0.1:{self.console_port}"
 
-    def endpoint_for(self, command: str) -> str:
-        return f"https://127.0.0.1:{self.s3_port}" if command in S3_COMMANDS else self.endpoint
+    def endpoint_for(self, arguments: Sequence[str]) -> str:
+        needs_only_s3 = arguments and arguments[0] in S3_COMMANDS and "--subject" not in arguments
+        return f"https://127.0.0.1:{self.s3_port}" if needs_only_s3 else self.endpoint
 
 
 class Three(SetUp):
