@@ -9,9 +9,11 @@ const KEPT = "godwit-session";
 const STS = "2011-06-15";
 const SESSION_SECONDS = 12 * 3600; // as long as GetSessionToken gives
 const PATIENCE_MS = 15000; // with a server that took the question
+const ATTEMPTS = 4;
+const PAUSE_MAX_MS = 30000;
 const OVER = ["ExpiredToken", "InvalidToken", "InvalidAccessKeyId"];
 
-export class ApiError extends Error {
+class ApiError extends Error {
   constructor(status, code, message, request) {
     super(message);
     Object.assign(this, { status, code, request });
@@ -191,14 +193,39 @@ export function failed(reply, body) {
   return error;
 }
 
+// Repeats an attempt after the failures that the command line repeats. A transfer, which can
+// @tell the user and be stopped, waits for as long as the server is away.
+export async function retrying({ signal, tell }, attempt) {
+  for (let tried = 1; ; tried++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const isAway = [0, 429, 502, 503, 504].includes(error.status);
+      const mayPass = isAway || [408, 500].includes(error.status) || error.code === "RequestTimeout";
+      if (!mayPass || tried >= ATTEMPTS && !(tell && isAway)) throw error;
+    }
+    tell?.("Waiting for the server…");
+    await new Promise((wake) => {
+      setTimeout(wake, Math.min(100 * 2 ** tried, PAUSE_MAX_MS));
+      signal?.addEventListener("abort", wake);
+    });
+    signal?.throwIfAborted();
+  }
+}
+
+// Reads of S3 are retried. The pages that read the admin API ask again by themselves.
 /** @param {string} method @param {string} path @param {More} more */
 export async function send(method, path, more = {}) {
-  const { url, headers } = prepare(method, path, more);
-  const reply = await reach(url, {
-    method, headers, body: more.body, signal: more.signal,
-    credentials: "omit", redirect: "error",
-  });
-  if (!reply.ok) throw failed(reply, await reply.text());
+  const { body, signal } = more;
+  const once = async () => {
+    const { url, headers } = prepare(method, path, more);
+    const reply = await reach(url,
+      { method, headers, body, signal, credentials: "omit", redirect: "error" });
+    if (!reply.ok) throw failed(reply, await reply.text());
+    return reply;
+  };
+  const isRead = ["GET", "HEAD"].includes(method) && !path.startsWith("/-/");
+  const reply = await (isRead ? retrying({ signal }, once) : once());
   const denied = reply.headers.get("x-godwit-denied-rights");
   if (denied) warn([denied]);
   const warning = reply.headers.get("x-godwit-warning");
@@ -297,6 +324,10 @@ export async function setting(bucket, what, isSet) {
       error.status === 404 && error.code !== "NoSuchBucket" ? "" : Promise.reject(error));
 }
 
+/** @param {string} bucket @param {string} what @param {string} body "" removes the setting */
+export const saveSetting = (bucket, what, body, headers = {}) => s3(body ? "PUT" : "DELETE", bucket,
+  undefined, { query: { [what]: "" }, body: body || undefined, headers });
+
 // "Enabled", "Suspended" or "".
 /** @param {string} bucket */
 export const versioningOf = async (bucket) =>
@@ -335,7 +366,7 @@ export async function deleteObjects(bucket, which) {
   const answer = await s3("POST", bucket, undefined, { query: { delete: "" },
     headers: { "x-amz-checksum-sha256": sum }, body });
   const error = all(answer, "Error")[0];
-  if (error) throw new Error(`${text(error, "Key")}: ${text(error, "Message")}`);
+  if (error) throw new ApiError(200, text(error, "Code"), `${text(error, "Key")}: ${text(error, "Message")}`);
 }
 
 // A link that reads an object, for at most as long as this session lasts.

@@ -1,7 +1,7 @@
 // The settings of a bucket. Each section reads and saves its own setting.
 
-import { admin, adminMaybe, all, may, parseXml, s3, setting, settingNotices, text, unchanged, xml,
-  xmlText } from "./api.js";
+import { admin, adminMaybe, all, may, parseXml, s3, saveSetting, setting, settingNotices, text,
+  unchanged, xml, xmlText } from "./api.js";
 import { remove, tabs, usageOf, visibleBuckets } from "./buckets.js";
 import { ask, badge, button, card, changed, choice, Declined, div, facts, field, h, hint, notice,
   pageOf, panel, para, say, small, table, told, warnings } from "./dom.js";
@@ -16,10 +16,6 @@ const GIB = 2 ** 30;
 const CIPHERS = [["", "None"], ["AES256", "SSE-S3, with the default master key"],
   ["aws:kms", "SSE-KMS, with a master key that you name"]];
 
-const put = (bucket, what, body) =>
-  s3("PUT", bucket, undefined, { query: { [what]: "" }, body });
-const drop = (bucket, what) =>
-  s3("DELETE", bucket, undefined, { query: { [what]: "" } });
 /**
  * A dialog that changes one setting.
  * @param {Parameters<typeof ask>[0]} dialog
@@ -40,7 +36,7 @@ async function versioning(bucket) {
     body: [para(on ? "Existing versions stay. New uploads are no longer kept when they are " +
       "overwritten or deleted." : "Overwritten and deleted objects will be kept as old versions."),
     !now && warnings(await settingNotices({ versioning: "" }))],
-    act: () => put(bucket, "versioning", xml("VersioningConfiguration",
+    act: () => saveSetting(bucket, "versioning", xml("VersioningConfiguration",
       xmlText("Status", on ? "Suspended" : "Enabled"))) });
 
   return panel("Versioning", small(verb, "versioning", turn),
@@ -59,7 +55,7 @@ async function lock(bucket, isSet) {
       verb: "Use it", danger: true, act: () => true,
       body: warnings(await settingNotices({ compliance: period, unit })) })) throw new Declined();
     await unchanged(loaded, setting(bucket, "object-lock"));
-    await put(bucket, "object-lock", xml("ObjectLockConfiguration",
+    await saveSetting(bucket, "object-lock", xml("ObjectLockConfiguration",
       xmlText("ObjectLockEnabled", "Enabled"), period && xml("Rule", xml("DefaultRetention",
         xmlText("Mode", mode), xmlText(unit, period)))));
   };
@@ -98,8 +94,8 @@ async function encryption(bucket, isSet) {
     const id = how === "aws:kms" && name ? xmlText("KMSMasterKeyID", name) : "";
     const chosen = how && xml("ApplyServerSideEncryptionByDefault", xmlText("SSEAlgorithm", how), id);
     return chosen || block
-      ? put(bucket, "encryption", xml("ServerSideEncryptionConfiguration", xml("Rule", chosen, block)))
-      : drop(bucket, "encryption");
+      ? saveSetting(bucket, "encryption", xml("ServerSideEncryptionConfiguration", xml("Rule", chosen, block)))
+      : saveSetting(bucket, "encryption", "");
   } });
 
   return panel("Default encryption", small("Edit", "default encryption", edit),
@@ -151,7 +147,7 @@ function limits(bucket, usage) {
 }
 
 const policy = async (bucket, isSet) => bucketPolicy(bucket, await setting(bucket, "policy", isSet),
-  (words) => words ? put(bucket, "policy", words) : drop(bucket, "policy"));
+  (words) => saveSetting(bucket, "policy", words));
 
 /** @param {string} bucket @param {{ public_policy: boolean, public_acl: boolean }} seen */
 function publicNotice(bucket, { public_policy, public_acl }) {

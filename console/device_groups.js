@@ -71,9 +71,13 @@ async function code(name) {
     await gatherBelow({ group: name }, gather.trim(), () => storedPolicy(name));
     return answer;
   } });
-  if (!made) return;
-  await ask({ title: `Enrol devices in ${name}`, body: [
-    para("Run this on each device. The code is shown only now, and expires ",
+  if (made) await showCode(`devices in ${name}`, made, "each");
+}
+
+/** @param {string} whom @param {any} made @param {string} which */
+export async function showCode(whom, made, which, uses = "") {
+  await ask({ title: `Enrol ${whom}`, body: [
+    para(`Run this on ${which} device. The code is shown only now, ${uses}and expires `,
       `${time(made.expires_ms)}.`),
     command(`godwit-edge enroll --gateway ${location.origin} --code ${made.code}`)] });
   changed();

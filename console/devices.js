@@ -2,9 +2,9 @@
 
 import { admin, adminMaybe } from "./api.js";
 import { newestObjects, recentReadings } from "./device_data.js";
-import { allGroups, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
+import { allGroups, showCode, tabs, termFields, termsOf, warnOfPattern } from "./device_groups.js";
 import { gatherBelow, gatherField, policyCard } from "./device_policy.js";
-import { aside, ask, badge, button, card, changed, choice, command, crumbs, Declined, div, empty,
+import { aside, ask, badge, button, card, changed, choice, crumbs, Declined, div, empty,
   facts, field, h, head, hint, notice, pageOf, para, sure, table, told } from "./dom.js";
 import { ago, count, size, some, span, time } from "./format.js";
 import { adminAll, ROWS } from "./pages.js";
@@ -77,12 +77,7 @@ async function enroll() {
       });
     },
   });
-  if (!made) return;
-  await ask({ title: `Enrol ${made.name}`, body: [
-    para("Run this on the device. The code is shown only now, works once, and ",
-      `expires ${time(made.expires_ms)}.`),
-    command(`godwit-edge enroll --gateway ${location.origin} --code ${made.code}`)] });
-  changed();
+  if (made) await showCode(made.name, made, "the", "works once, ");
 }
 
 const revoke = (name) => sure("Revoke", name, "Its uploads are refused from now on. It " +

@@ -1,6 +1,6 @@
 // Links a bucket to a remote: the versioning on both sides, the rule, and a first check.
 
-import { admin, adminMaybe, may, s3, unchanged, versioningOf, xml, xmlText } from "./api.js";
+import { admin, adminMaybe, may, saveSetting, unchanged, versioningOf, xml, xmlText } from "./api.js";
 import { bucketField, nameField, namesOf } from "./bucket_fields.js";
 import { ask, changed, check, choice, Declined, div, field, h, say, warn } from "./dom.js";
 
@@ -31,8 +31,6 @@ export const startCheck = (bucket) => admin("POST", "links/check", { bucket });
 async function steps(form) {
   const { bucket, remote, target } = form;
   const there = `${remote}/${target}`;
-  const put = (/** @type {string} */ what, /** @type {string} */ body, headers = {}) =>
-    s3("PUT", bucket, undefined, { query: { [what]: "" }, body, headers });
   const versioning = await versioningOf(bucket);
   const lock = (await adminMaybe("AdminBucket", "buckets", { bucket }))
     ?.configured.includes("object-lock");
@@ -43,14 +41,14 @@ async function steps(form) {
     () => admin("POST", "remotes/bucket", { name: remote, bucket: target, lock })],
     versioning !== "Enabled" && [`Enable versioning in ${bucket}. Overwritten ` +
       "and deleted objects then stay as old versions, which take up space.",
-    () => put("versioning", status("VersioningConfiguration"))],
+    () => saveSetting(bucket, "versioning", status("VersioningConfiguration"))],
     [`Replicate the existing and future objects of ${bucket}${
       form.prefix && ` below ${form.prefix}`} to ${there}${form.both ? " and back" : ""}, ${
       form.removals || form.both ? "with" : "without"} permanent deletions.`,
     async () => {
       await unchanged(false, (await admin("GET", "links")).links
         .some((/** @type {Form} */ l) => l.bucket === bucket));
-      await put("replication", rule(form), { "x-godwit-try-rights": "true" });
+      await saveSetting(bucket, "replication", rule(form), { "x-godwit-try-rights": "true" });
     }],
     may("AdminLinkCheck") && ["Start a check that compares both buckets.",
       () => startCheck(bucket)],

@@ -1,6 +1,6 @@
 // The event notifications of a bucket. Rules that the form cannot make are kept as they are.
 
-import { adminMaybe, all, parseXml, s3, setting, text, unchanged, xml, xmlText } from "./api.js";
+import { adminMaybe, all, parseXml, saveSetting, setting, text, unchanged, xml, xmlText } from "./api.js";
 import { ask, button, changed, choice, field, h, hint, panel, small, sure, table } from "./dom.js";
 
 const KINDS = [["ObjectCreated:*", "created"], ["ObjectRemoved:*", "deleted"],
@@ -25,8 +25,8 @@ const written = ({ event, target, prefix, suffix }) => xml("QueueConfiguration",
 export async function notifications(bucket) {
   const read = () => setting(bucket, "notification", true);
   const [loaded, known] = await Promise.all([read(), adminMaybe("AdminEvents", "events", {})]);
-  const save = (next) => unchanged(loaded, read()).then(() => s3("PUT", bucket, undefined,
-    { query: { notification: "" }, body: xml("NotificationConfiguration", ...next) }));
+  const save = (next) => unchanged(loaded, read()).then(() =>
+    saveSetting(bucket, "notification", xml("NotificationConfiguration", ...next)));
   const rules = [...parseXml(loaded).children];
   const raw = rules.map((rule) => rule.outerHTML);
   const add = () => ask({ title: "Add an event notification", verb: "Add", body: [

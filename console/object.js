@@ -143,12 +143,15 @@ async function versionsOf(bucket, key, after) {
     decodeURIComponent(text(n, "Key")) === key);
 }
 
-// Takes away all markers that now lie above the newest version.
+// Takes away all markers that now lie above the newest version. A user who may not delete versions
+// gets a copy of that version instead.
 async function undelete(bucket, key) {
   const list = await versionsOf(bucket, key);
   const top = list.findIndex((n) => n.localName === "Version");
   await deleteObjects(bucket, list.slice(0, top < 0 ? undefined : top)
-    .map((n) => [key, text(n, "VersionId")]));
+    .map((n) => [key, text(n, "VersionId")])).then(changed, (error) =>
+    error.code === "AccessDenied" && top > 0 ? restore(bucket, key, text(list[top], "VersionId"))
+      : Promise.reject(error));
 }
 
 // Unless versioning is enabled, the copy takes the place of the version "null".
@@ -182,7 +185,7 @@ async function versions(bucket, key, shown, after) {
           : latest ? badge("good", "Current")
             : id === shown ? badge("warn", "Shown here") : "Old version",
         [!marker && act("Download", () => download(bucket, key, id)),
-          latest === marker && act("Restore", () => (marker ? undelete(bucket, key).then(changed)
+          latest === marker && act("Restore", () => (marker ? undelete(bucket, key)
             : restore(bucket, key, id)).catch(told)),
           act("Delete", () => remove(bucket, key, id, () => id === "null" && unchanged(true,
             versionsOf(bucket, key, after).then((now) => now.some((n) => n.isEqualNode(node))))))],

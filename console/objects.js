@@ -290,7 +290,11 @@ export async function show([bucket, prefix = ""], signal, deleted = false) {
     if (find.value) again();
   });
   order.addEventListener("change", () => again());
-  await look();
+  await look().catch((error) => {
+    if (error.code !== "AccessDenied" || deleted) throw error;
+    body.append(empty("You do not have permission to list these objects",
+      para("If you may upload, drop files or folders here.")));
+  });
   const tools = !deleted && uploadButtons(place);
 
   return {

@@ -10,7 +10,9 @@ import { badge, card, choice, field, h, hint, table, warnings } from "./dom.js";
 const S3 = "arn:aws:s3:::";
 const ANY_OWNER = "GodwitAnyOwner"; // as a Sid, it also covers the objects of other accounts
 const IS_EXACT = /^(arn:|\*$)/; // a principal that is no name
-const READ = ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging"];
+// Restore needs it. The levels in policies from before 0.8.0 lack it, and keep their names.
+const VERSION_TAGS = "s3:GetObjectVersionTagging";
+const READ = ["s3:GetObject", "s3:GetObjectVersion", "s3:GetObjectTagging", VERSION_TAGS];
 const LIST = ["s3:ListBucket", "s3:ListBucketVersions", "s3:GetBucketLocation"];
 const WRITE = ["s3:PutObject", "s3:AbortMultipartUpload", "s3:ListMultipartUploadParts"];
 const CHANGE = ["s3:PutObjectTagging", "s3:DeleteObject"];
@@ -68,7 +70,8 @@ const either = (s, name, words) => s[`Not${name}`]
 /** @param {any} p @returns {string[]} */
 const principals = (p) => typeof p === "string" ? [p] : Object.values(p ?? {}).flatMap(listOf);
 /** @param {Statement} s @param {string[]} actions */
-const means = (s, actions) => String(actionsFor(s.Effect, actions)) === String(listOf(s.Action));
+const means = (s, actions) => [actions, actions.filter((action) => action !== VERSION_TAGS)]
+  .some((list) => String(actionsFor(s.Effect, list)) === String(listOf(s.Action)));
 /** @param {Statement} s */
 const levelOf = (s) => Object.keys(LEVELS).find((level) => means(s, LEVELS[level]));
 

@@ -1,6 +1,6 @@
 // The lifecycle rules, CORS rules and tags of a bucket. What a form has no field for is kept.
 
-import { all, parseXml, s3, setting, text, xml, xmlText } from "./api.js";
+import { all, parseXml, s3, saveSetting, setting, text, xml, xmlText } from "./api.js";
 import { difference, editor, onlyIn } from "./document.js";
 import { badge, check, field, h, hint } from "./dom.js";
 import { count, size, some } from "./format.js";
@@ -36,7 +36,6 @@ const group = (name, content) => content && xml(name, content);
  *   "reread">} kind
  */
 async function xmlEditor(bucket, isSet, what, path, kind) {
-  const query = { [what]: "" };
   const current = await setting(bucket, what, isSet);
 
   return editor({ ...kind, syntax: "XML", reread: () => setting(bucket, what),
@@ -51,8 +50,7 @@ async function xmlEditor(bucket, isSet, what, path, kind) {
     },
     write: (rules) => rules.length === 0 ? "" : pretty(parseXml(path.slice(0, -1).reduceRight(
       (inner, name) => xml(name, inner), rules.map((rule) => pretty(rule, "")).join(""))), ""),
-    save: (body) => s3(body ? "PUT" : "DELETE", bucket, undefined,
-      { query, body: body || undefined }),
+    save: (body) => saveSetting(bucket, what, body),
   }, current);
 }
 
@@ -87,7 +85,11 @@ function scopeOf(rule) {
 function actionsOf(rule) {
   const r = lifecycleOf(rule);
   const after = (/** @type {string} */ days) => `after ${some(Number(days), "day")}`;
-  return [r.days && `delete objects ${after(r.days)}`,
+  const moves = (/** @type {string} */ name, /** @type {string} */ what) => all(rule, name)
+    .map((t) => `move ${what} to ${text(t, "StorageClass")} ${text(t, "Date")
+      ? `from ${text(t, "Date").slice(0, 10)}` : after(text(t, "Days") || text(t, "NoncurrentDays"))}`);
+  return [...moves("Transition", "objects"), ...moves("NoncurrentVersionTransition", "old versions"),
+    r.days && `delete objects ${after(r.days)}`,
     r.date && `delete objects from ${r.date.slice(0, 10)}`,
     r.markers && "remove delete markers without versions",
     r.old && `delete old versions ${after(r.old)}${r.newer && `, except the newest ${r.newer}`}`,

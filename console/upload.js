@@ -1,7 +1,7 @@
 // Uploads, which continue while the user visits other pages. A large file is sent in parts,
 // and resumes where it stopped if the user chooses it again.
 
-import { all, failed, parseXml, pathOf, prepare, s3, send, text, xml, xmlText, ApiError }
+import { all, failed, parseXml, pathOf, prepare, retrying, s3, send, text, xml, xmlText }
   from "./api.js";
 import { ask, para, say, transfer } from "./dom.js";
 import { size, some } from "./format.js";
@@ -12,63 +12,36 @@ const MIB = 1 << 20;
 const PART = 8 * MIB;
 const PARTS_MAX = 9000;
 const AT_ONCE = 3; // files, and parts of one file
-const WAIT_MAX_MS = 30000;
 const SKIP = "Skip existing";
 const ENCRYPTION = ["x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id"];
 
 // ---- one request with a body, and how far it is ----
 
-function put(path, options, blob, onprogress, signal) {
-  return new Promise((resolve, reject) => {
-    const request = new XMLHttpRequest();
-    const { url, headers } = prepare("PUT", path, options);
-    const gone = () => reject(new ApiError(0, "Unreachable", "no answer"));
+const put = (task, options, blob, onprogress) => retrying(task, () => new Promise((resolve, reject) => {
+  const { signal } = task;
+  const request = new XMLHttpRequest();
+  const { url, headers } = prepare("PUT", pathOf(task.bucket, task.key), options);
+  const abort = () => request.abort();
 
-    request.open("PUT", url);
-    for (const [name, value] of Object.entries(headers)) {
-      request.setRequestHeader(name, value);
-    }
-    request.upload.onprogress = (event) => onprogress(event.loaded);
-    request.onerror = gone;
-    request.ontimeout = gone;
-    request.onabort = () => reject(new DOMException("stopped", "AbortError"));
-    request.onload = () => {
-      if (request.status === 200) {
-        resolve(request.getResponseHeader("etag"));
-      } else {
-        reject(failed({ status: request.status, statusText: request.statusText },
-          request.responseText));
-      }
-    };
-    const abort = () => request.abort();
-    signal.throwIfAborted();
-    signal.addEventListener("abort", abort);
-    request.onloadend = () => signal.removeEventListener("abort", abort);
-    request.send(blob);
-  });
-}
+  request.open("PUT", url);
+  for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+  request.upload.onprogress = (event) => onprogress(event.loaded);
+  request.onloadend = () => { // without an answer, the status is 0
+    signal.removeEventListener("abort", abort);
+    if (request.status === 200) resolve(request.getResponseHeader("etag"));
+    else reject(signal.reason ?? failed(request, request.responseText));
+  };
+  signal.throwIfAborted();
+  signal.addEventListener("abort", abort);
+  request.send(blob);
+}));
 
-const pause = (ms, signal) => new Promise((resolve, reject) => {
-  const timer = setTimeout(resolve, ms);
-  signal.addEventListener("abort", () => {
-    clearTimeout(timer);
-    reject(new DOMException("stopped", "AbortError"));
-  }, { once: true });
-});
-
-// The link may be away for long: go on when it is back.
-async function patiently(task, attempt) {
-  for (let wait = 1000; ; wait = Math.min(2 * wait, WAIT_MAX_MS)) {
-    try {
-      const result = await attempt();
-      task.tell("");
-      return result;
-    } catch (error) {
-      if (!(error.status === 0 || error.status === 503)) throw error;
-      task.tell("Waiting for the server…");
-      await pause(wait, task.signal);
-    }
-  }
+// Runs @work on all @items, a few at a time.
+function each(items, work) {
+  const queue = items.entries();
+  return Promise.all(Array.from({ length: AT_ONCE }, async () => {
+    for (const [i, item] of queue) await work(item, i);
+  }));
 }
 
 // ---- in parts ----
@@ -78,92 +51,78 @@ const keptAs = (task) => `godwit-upload ${task.bucket}/${task.key}`;
 const abortUpload = (task, id) =>
   s3("DELETE", task.bucket, task.key, { query: { uploadId: id } });
 
-// The parts that the server has of an upload of this very file, by number.
-async function findBegun(task) {
-  const kept = JSON.parse(localStorage.getItem(keptAs(task)) ?? "null");
-  const { file } = task;
+// The ETags of the parts that the server has, by number. Null if the upload has ended, or if the
+// user may not list its parts.
+async function partsOf(task, uploadId) {
   const have = new Map();
-
-  if (!kept || kept.size !== file.size || kept.modified !== file.lastModified) {
-    return null;
-  }
   try {
     for (let marker = ""; marker !== null;) {
       const list = await s3("GET", task.bucket, task.key, { query: {
-        uploadId: kept.id, "part-number-marker": marker || undefined } });
+        uploadId, "part-number-marker": marker || undefined } });
       for (const part of all(list, "Part")) {
         have.set(Number(text(part, "PartNumber")), text(part, "ETag"));
       }
-      marker = text(list, "IsTruncated") === "true"
-        ? text(list, "NextPartNumberMarker") : null;
+      marker = text(list, "IsTruncated") === "true" ? text(list, "NextPartNumberMarker") : null;
     }
   } catch (error) {
-    if (error.status === 404) return null; // it was ended meanwhile
+    if ([403, 404].includes(error.status)) return null;
     throw error;
   }
-  return { ...kept, have };
+  return have;
 }
 
 // An upload keeps the encryption that it began with. Only a new one shows which the bucket
 // gives now, so one is begun even if the old one can then be resumed.
 async function beginOrResume(task) {
   const { file } = task;
-  const old = await findBegun(task);
+  const old = JSON.parse(localStorage.getItem(keptAs(task)));
+  const have = old?.size === file.size && old.modified === file.lastModified &&
+    await partsOf(task, old.id);
   const least = Math.ceil(file.size / PARTS_MAX / MIB) * MIB;
   const reply = await send("POST", pathOf(task.bucket, task.key), {
     query: { uploads: "" }, headers: { "content-type": task.type } });
   const fresh = { id: text(parseXml(await reply.text()), "UploadId"), size: file.size,
     modified: file.lastModified, part: Math.max(PART, least),
     encryption: ENCRYPTION.map((name) => reply.headers.get(name) ?? "").join("") };
-  const resumes = old !== null && (old.encryption ?? "") === fresh.encryption;
+  const resumes = have && (old.encryption ?? "") === fresh.encryption;
 
   if (!resumes) localStorage.setItem(keptAs(task), JSON.stringify(fresh));
-  if (old !== null) await abortUpload(task, (resumes ? fresh : old).id).catch(() => {});
-  return resumes ? old : { ...fresh, have: new Map() };
+  if (old) await abortUpload(task, (resumes ? fresh : old).id).catch(() => {});
+  return resumes ? { ...old, have } : { ...fresh, have: new Map() };
 }
 
 async function inParts(task) {
-  const { file, signal } = task;
-  const upload = await patiently(task, () => beginOrResume(task));
+  const { file } = task;
+  const upload = await retrying(task, () => beginOrResume(task));
   const count = Math.ceil(file.size / upload.part);
-  const sent = new Array(count).fill(0);
-  const todo = [];
-  const lengthOf = (i) => Math.min(upload.part, file.size - i * upload.part);
-
-  for (let i = 0; i < count; i++) {
-    if (upload.have.has(i + 1)) sent[i] = lengthOf(i);
-    else todo.push(i);
-  }
+  const blobs = Array.from({ length: count },
+    (_, i) => file.slice(i * upload.part, (i + 1) * upload.part));
+  const sent = blobs.map((blob, i) => upload.have.has(i + 1) ? blob.size : 0);
   const tell = () => task.progress(sent.reduce((a, b) => a + b, 0));
-  const worker = async () => {
-    for (let i = todo.shift(); i !== undefined; i = todo.shift()) {
-      const blob = file.slice(i * upload.part, i * upload.part + lengthOf(i));
-      const query = { uploadId: upload.id, partNumber: i + 1 };
-      upload.have.set(i + 1, await patiently(task, () =>
-        put(pathOf(task.bucket, task.key), { query }, blob, (n) => {
-          sent[i] = n;
-          tell();
-        }, signal)));
-    }
-  };
+
   task.abandon = () => {
     localStorage.removeItem(keptAs(task));
     return abortUpload(task, upload.id);
   };
   tell();
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
-  await patiently(task, () => s3("POST", task.bucket, task.key, {
+  await each(blobs, async (blob, i) => {
+    if (upload.have.has(i + 1)) return;
+    const query = { uploadId: upload.id, partNumber: i + 1 };
+    upload.have.set(i + 1, await put(task, { query }, blob, (n) => {
+      sent[i] = n;
+      tell();
+    }));
+  });
+  await retrying(task, () => s3("POST", task.bucket, task.key, {
     query: { uploadId: upload.id },
-    body: xml("CompleteMultipartUpload",
-      ...Array.from({ length: count }, (_, i) => xml("Part",
-        xmlText("PartNumber", i + 1), xmlText("ETag", upload.have.get(i + 1))))),
+    body: xml("CompleteMultipartUpload", ...blobs.map((_, i) => xml("Part",
+      xmlText("PartNumber", i + 1), xmlText("ETag", upload.have.get(i + 1))))),
   }));
   localStorage.removeItem(keptAs(task));
 }
 
-const whole = (task) => patiently(task, () =>
-  put(pathOf(task.bucket, task.key), { headers: { "content-type": task.type } },
-    task.file, task.progress, task.signal));
+const whole = (task) =>
+  put(task, { headers: { "content-type": task.type } }, task.file, task.progress);
 
 // ---- before objects are replaced ----
 
@@ -173,21 +132,20 @@ const whole = (task) => patiently(task, () =>
  */
 async function findTaken(bucket, prefix, names) {
   const job = transfer("Looking for existing objects");
-  const [queue, taken] = [names.entries(), new Set()];
+  const taken = new Set();
   let isSure = true;
 
-  await Promise.all(Array.from({ length: AT_ONCE }, async () => {
-    for (const [i, name] of queue) {
-      if (job.signal.aborted) return;
-      const task = { signal: job.signal, tell: (words) => job.progress(i / names.length, words) };
-      try {
-        if (await patiently(task, () => exists(bucket, prefix + name, job.signal))) taken.add(name);
-      } catch { // a user may be allowed to write what they cannot list
-        isSure = false;
-        taken.add(name);
-      }
+  await each(names, async (name, i) => {
+    if (job.signal.aborted) return;
+    const task = { signal: job.signal, tell: (words) => job.progress(i / names.length, words) };
+    task.tell("");
+    try {
+      if (await retrying(task, () => exists(bucket, prefix + name, job.signal))) taken.add(name);
+    } catch { // a user may be allowed to write what they cannot list
+      isSure = false;
+      taken.add(name);
     }
-  }));
+  });
   job.end();
   return job.signal.aborted ? null : { taken, isSure };
 }
@@ -224,32 +182,29 @@ export async function upload(bucket, prefix, files) {
   const what = files.length === 1 ? files[0][0] : some(files.length, "file");
   const job = transfer(`Uploading ${what}`);
   const total = files.reduce((sum, [, file]) => sum + file.size, 0);
-  const [queue, errors] = [files.values(), []];
+  const errors = [];
   let sent = 0, stored = 0;
   const tell = (words) => job.progress(sent / (total || 1),
     words || `${size(sent)} of ${size(total)}`);
 
-  const worker = async () => {
-    for (const [name, file] of queue) {
-      if (job.signal.aborted) return;
-      let mine = 0;
-      const task = { bucket, key: prefix + name, file, signal: job.signal, tell,
-        type: file.type || "application/octet-stream",
-        progress: (bytes) => {
-          sent += bytes - mine;
-          mine = bytes;
-          tell();
-        } };
-      try {
-        await (file.size > PART ? inParts(task) : whole(task));
-        stored++;
-      } catch (error) {
-        if (error.name === "AbortError") await task.abandon?.().catch(() => {});
-        else errors.push(`${name}: ${error.message}`);
-      }
+  await each(files, async ([name, file]) => {
+    if (job.signal.aborted) return;
+    let mine = 0;
+    const task = { bucket, key: prefix + name, file, signal: job.signal, tell,
+      type: file.type || "application/octet-stream",
+      progress: (bytes) => {
+        sent += bytes - mine;
+        mine = bytes;
+        tell();
+      } };
+    try {
+      await (file.size > PART ? inParts(task) : whole(task));
+      stored++;
+    } catch (error) {
+      if (error.name === "AbortError") await task.abandon?.().catch(() => {});
+      else errors.push(`${name}: ${error.message}`);
     }
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  });
   job.end();
   if (errors.length > 0) {
     say(`${errors.length} of ${some(files.length, "file")} could not be uploaded. ${errors[0]}`,
