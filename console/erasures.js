@@ -117,8 +117,8 @@ const cancel = (id) => ask({ title: `Cancel erasure ${id}?`, verb: "Cancel the e
 const state = (e) => [badge(LEVELS[e.state], e.state),
   e.state === "blocked" && aside(` ${count(e.held)} on legal hold, ${
     count(e.retained)} under retention${e.until_ms ? ` until ${time(e.until_ms)}` : ""}`),
-  e.shared > 0 && aside(` Copies still used the data of ${some(e.shared, "version")}${
-    e.shared === e.shared_then_erased ? ", but were erased too" : ", and may remain"}.`),
+  e.shared > 0 && aside(` Copies still used the data of ${some(e.shared, "version")}. They ${
+    e.shared === e.shared_then_erased ? "were erased too" : "may remain"}.`),
   e.state === "done" && !e.clean &&
     aside(e.aside ? ` To finish, delete the old catalogue ${e.aside}.`
       : e.waiting ? ` The drives are not yet wiped (${e.waiting}).`
