@@ -622,6 +622,11 @@ def bench_proof():
     of_proof.measure(Result("proof", "A pass that proves every chunk"))
 
 
+def bench_level():
+    import of_level
+    of_level.measure(Result("level", "A bucket with a short lifetime under steady PUTs"))
+
+
 def bench_peers_cluster():
     """Three servers, at two distances from each other."""
     import of_peers_cluster
@@ -753,7 +758,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
            "moves": bench_moves, "copies": bench_copies, "ceilings": bench_ceilings,
            "readings": bench_readings, "proxy": bench_proxy, "growth": bench_growth,
            "python": bench_python, "sync": bench_sync, "checksums": bench_checksums,
-           "hardening": bench_hardening, "proof": bench_proof, **SIZE}
+           "hardening": bench_hardening, "proof": bench_proof, "level": bench_level, **SIZE}
 
 
 def main():

@@ -5,7 +5,7 @@
 # NAME: codec small large memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves copies peers peers-plain
 # peers-costs peers-cluster ceilings growth readings proxy python sync checksums hardening fleet
-# fetch listening listeners failures rebalancing proof;
+# fetch listening listeners failures rebalancing proof level;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.

@@ -2499,6 +2499,18 @@ components:
               total: {type: integer, description: "Steps or bytes of the task; 0: nobody knows"}
               eta_s: {type: integer, description: "Until the task ends, by its pace so far"}
               rounds: {type: integer, description: "That ended since the start"}
+        oldest_due:
+          type: array
+          description: The oldest due item for each job and each value of waits_for. It is empty except on the leader.
+          items:
+            type: object
+            required: [job, age_s, bucket, waits_for, late]
+            properties:
+              job: {type: string}
+              age_s: {type: integer, description: "For so long the item has been due"}
+              bucket: {type: string, description: "Empty for deleted data"}
+              waits_for: {enum: [nothing, pause, lock, remote], description: "What the item waits for, besides its job"}
+              late: {type: boolean, description: "Whether the finding job-late names the job"}
         applied_indexes: {type: array, items: {type: integer}, description: "For each partition of the catalogue, the last log entry that this server has applied"}
         catalogue_copying: {type: string, description: "How far this server has come with a copy of another's catalogue, or with a long part of its log; empty if it needs neither"}
         catalogue:

@@ -488,6 +488,9 @@ struct meta_garbage {
 int meta_garbage_list(struct meta *m, uint64_t before_ms, size_t max,
                       struct meta_garbage **out, size_t *count,
                       struct err *err);
+/* Gets the earliest time at which one of those runs lost its last reference, or
+ * 0 if there are none. */
+int meta_garbage_oldest(struct meta *m, uint64_t *since_ms, struct err *err);
 void meta_garbage_free(struct meta_garbage *g);
 
 /* Calls @fn for every manifest in the catalogue, in no defined order, until @fn

@@ -37,6 +37,7 @@ struct expiry_gate;
 struct issuers;
 struct job;
 struct jobs;
+struct lateness;
 struct lifecycle;
 struct master_keys;
 struct meta;
@@ -104,13 +105,15 @@ struct store {
     /* The data folder is a copy, and the catalogue does not know that yet. */
     atomic_bool copied;
     struct mirror *mirror; /* NULL unless store_open has opened the store */
-    /* All background jobs. @eraser, @events and @recode each point to the state
-     * of one of these jobs. */
+    /* All background jobs. @eraser, @lateness, @events and @recode each point
+     * to the state of one of these jobs. */
     struct jobs *jobs;
     struct eraser *eraser;
+    struct lateness *lateness;
     atomic_bool purge_awaits_orphans; /* so their search must not rest */
     /* A manifest contradicts the counts on which garbage collection relies. */
     atomic_bool runs_miscounted;
+    atomic_bool garbage_is_pinned; /* its last collection left some for reads */
     /* Which server may replace its catalogue (store/repair/replace_turn.h). */
     _Atomic uint64_t replace_turn;
     struct event_sender *events;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/settings/typed.h"
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/table.h"
@@ -18,6 +19,21 @@ static const struct config_row table[] = {
     CLI_ADMIN_ROWS(struct options),
     CLI_ROWS_END,
 };
+
+static void print_oldest_due(const struct json_node *item)
+{
+    char age[TYPED_WORDS_MAX];
+
+    printf("; %soldest item due for %s",
+           answer_bool(item, "late") ? "LATE, " : "",
+           typed_duration_words(answer_u64(item, "age_s") * 1000, age));
+    answer_print_set(item, " in {bucket}");
+    if (answer_is(item, "waits_for", "pause")) {
+        printf(" (paused)");
+    } else if (!answer_is(item, "waits_for", "nothing")) {
+        answer_print(item, " (waits for a {waits_for})");
+    }
+}
 
 static void print_jobs(const struct json_node *status)
 {
@@ -37,6 +53,11 @@ static void print_jobs(const struct json_node *status)
             printf(", %llu%%", done < total ? done * 100 / total : 100);
         }
         answer_print_set(job, ", about {eta_s?:n} s left");
+        ANSWER_EACH (item, status, "oldest_due?") {
+            if (answer_is(item, "job", answer_text(job, "name"))) {
+                print_oldest_due(item);
+            }
+        }
         putchar('\n');
     }
 }
@@ -107,7 +128,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
 static const struct cli_verb verbs[] = {
     {"ls",
      "Show each job's progress and state. The state is running, idle, paused, "
-     "or elsewhere (the job runs on another server)."},
+     "or elsewhere (the job runs on another server). The leader also shows "
+     "how long each job's oldest item has been due, and what it waits for."},
     {"pause JOB",
      "Stop a job at its next step, to free drives and processors. The job "
      "continues after resume or a restart. While a job is paused, its work is "

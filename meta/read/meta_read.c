@@ -656,6 +656,27 @@ int meta_kept_list(struct meta *m, uint64_t before_ms, size_t max,
     return list_garbage(m, true, before_ms, max, out, count, err);
 }
 
+int meta_garbage_oldest(struct meta *m, uint64_t *since_ms, struct err *err)
+{
+    int rc = 0;
+
+    *since_ms = 0;
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        uint64_t oldest_ms = 0;
+
+        rc = query_number(
+            meta_query(
+                meta_partition(m, i), err,
+                SQL("SELECT since FROM garbage WHERE since > 0"
+                    " AND since < " META_SQL_KEPT " ORDER BY since LIMIT 1")),
+            &oldest_ms);
+        if (oldest_ms != 0 && (*since_ms == 0 || oldest_ms < *since_ms)) {
+            *since_ms = oldest_ms;
+        }
+    }
+    return rc;
+}
+
 void meta_garbage_free(struct meta_garbage *g)
 {
     free(g->manifest);

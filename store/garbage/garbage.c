@@ -232,6 +232,7 @@ void garbage_collect_due(struct garbage *g)
     if (object_space_is_short(store->objects, store->options->reserve_bytes)) {
         collect_page(g, &early);
     }
+    atomic_store(&store->garbage_is_pinned, g->has_pinned);
     if (g->has_pinned) {
         pin_poll_announce(store);
     }

@@ -78,6 +78,11 @@ KIND(events_undelivered, "events-undelivered", ADVICE, EVENTS,
 KIND(job_paused, "job-paused", ADVICE, NO_CHECK,
      .title = "A background job is paused, so its work is not done.",
      .todo = "run `godwit job resume JOB` at that server");
+KIND(job_late, "job-late", ADVICE, NO_CHECK, .is_private = true,
+     .title = "A background job is late with work that is due.",
+     .todo =
+         "check this server's log for errors of that job; if there are none, "
+         "work arrives faster than the job can do it");
 KIND(scrub_late, "scrub-late", ADVICE, NO_CHECK,
      .title = "The scrub, which detects bit rot, is behind schedule.",
      .todo =

@@ -239,6 +239,9 @@ static void judge_upkeep(const struct measured_server *s, struct findings *f)
     if (r->paused_jobs.text[0] != '\0') {
         add(f, &job_paused, s->id, "paused: %s", r->paused_jobs.text);
     }
+    if (r->late_jobs.text[0] != '\0') {
+        add(f, &job_late, s->id, "%s", r->late_jobs.text);
+    }
 }
 
 static bool fails_requests(const struct findings *f, uint32_t server)

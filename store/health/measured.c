@@ -16,6 +16,7 @@
 #include "object/object_put.h"
 #include "object/repair/object_outage.h"
 #include "store/events/event_sender.h"
+#include "store/health/lateness.h"
 #include "store/identity/credentials.h"
 #include "store/jobs/jobs.h"
 #include "store/keys/root_source.h"
@@ -150,6 +151,7 @@ static void measure(struct store *store, struct server_record *r)
     }
     r->root_keys_mark = credentials_mark(store);
     name_paused_jobs(store->jobs, &r->paused_jobs);
+    lateness_name_jobs(store->lateness, &r->late_jobs);
     /* A server without the role node opens none of its drives. */
     r->drives_given =
         MAX(store->options->drive.count, drives_count(store->drives));

@@ -64,6 +64,7 @@ void record_encode(const struct server_record *r, struct buf *out)
     put_text(out, r->frontend.directory_outage.text);
     put_u64(out, r->root_keys_mark);
     put_text(out, r->paused_jobs.text);
+    put_text(out, r->late_jobs.text);
 }
 
 static bool get_reason(struct wire_reader *in, struct err *out)
@@ -99,6 +100,9 @@ bool record_decode(const void *p, size_t len, struct server_record *out)
     if (valid && in.left > 0) { /* a record of release 0.6.0 ends here */
         r.root_keys_mark = get_u64(&in);
         valid = get_reason(&in, &r.paused_jobs);
+    }
+    if (valid && in.left > 0) { /* a record of release 0.7.0 ends here */
+        valid = get_reason(&in, &r.late_jobs);
     }
     valid = valid && wire_ok(&in) && r.service.phase < PHASES &&
             r.key_source < KEY_SOURCES;

@@ -81,6 +81,7 @@ struct server_record {
     /* Equal on servers with the same root keys, and 0 if it is not known. */
     uint64_t root_keys_mark;
     struct err paused_jobs; /* their names, cut off if there are very many */
+    struct err late_jobs;   /* lateness.h; only the leader has any */
 };
 
 void record_encode(const struct server_record *r, struct buf *out);

@@ -45,6 +45,7 @@ struct jobs;
     X(link_alarms)  \
     X(inventory)    \
     X(tasks)        \
+    X(lateness)     \
     X(usage)        \
     X(move_names)   \
     X(move_bytes)   \

@@ -193,6 +193,14 @@ static int see_some(const struct policy_walk *w, struct policy_place *at,
     return rc;
 }
 
+int policy_walk_list(const struct policy_walk *w, const struct meta_list *list,
+                     struct err *err)
+{
+    struct policy_place at = {.key = NULL};
+
+    return see_some(w, &at, list, list->count, err);
+}
+
 static int walk_all(const struct policy_walk *w, struct policy_place *at,
                     bool *more, struct err *err)
 {

@@ -98,6 +98,10 @@ int policy_walk_due(const struct policy_walk *w, struct walk_step *step,
  * version. */
 bool policy_is_due(const struct policy_seen *seen, uint64_t now_ms);
 
+/* Calls @w->see for each version of @list, which begins with a key's newest. */
+int policy_walk_list(const struct policy_walk *w, const struct meta_list *list,
+                     struct err *err);
+
 /* Reads the legal hold and the retention period of the version @e into @v. A
  * listing does not include them. */
 int policy_read_lock(struct store *store, const char *bucket,

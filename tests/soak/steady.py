@@ -153,6 +153,7 @@ class Load:
                         clients.Expirer(servers, seed)]
         self.eraser = clients.Eraser(servers, world.remote, seed)
         self.operator = clients.Session(servers[:1], random.Random(seed))
+        self.observers = [clients.Session([server], random.Random(seed)) for server in servers]
         self.kills = 0
 
     def erase_and_watch(self, turn: int) -> None:
@@ -162,10 +163,18 @@ class Load:
         self.eraser.follow_receipts()
         self.operator.ask("GET", path=("/-/status", "/-/metrics")[turn % 2])
 
+    def lateness(self) -> list[Reading]:
+        """Only the leader measures it. The zeros of the others would hide its floor."""
+        for session in self.observers:
+            status = json.loads(session.ask("GET", path="/-/status").body)
+            if any(job["name"] == "recode" and job["state"] != "elsewhere" for job in status["jobs"]):
+                return gauges.of_jobs(status)
+        return []
+
     def measure(self) -> list[Reading]:
         flux, asked = round(self.options.rate * SAMPLE_EVERY), self.eraser.asked
         erased = asked[self.eraser.store] * len(clients.SIZES)
-        return self.world.measure(
+        return self.lateness() + self.world.measure(
             gauges.Causes(len(self.world.servers) + self.kills, asked[self.eraser.store], erased, flux),
             # The remote's bucket has no link of its own, so each erasure there adds a fact too.
             gauges.Causes(1, asked[self.eraser.remote], erased + asked[self.eraser.remote], flux))

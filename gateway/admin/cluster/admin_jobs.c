@@ -9,6 +9,7 @@
 #include "base/rng.h"
 #include "gateway/admin/admin.h"
 #include "gateway/http/request.h"
+#include "store/health/lateness.h"
 #include "store/jobs/job_request.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
@@ -34,7 +35,8 @@ static const char *const states[] = {
     [JOB_ELSEWHERE] = "elsewhere",
 };
 
-static void job_json(struct json_writer *w, struct job *job)
+static void job_json(struct json_writer *w,
+                     struct job *job)
 {
     const struct job_kind *kind = job_kind(job);
     struct job_progress p;
@@ -66,6 +68,7 @@ void admin_jobs_json(struct store *store, struct json_writer *w)
         job_json(w, job);
     }
     json_write_end(w);
+    lateness_json(atomic_load(&store->ready) ? store->lateness : NULL, w);
 }
 
 /* Returns NULL, with a message in @err, if the request names no job. */

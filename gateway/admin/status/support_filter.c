@@ -18,7 +18,8 @@ static const char status_texts[] =
     " cluster.servers.state cluster.servers.catalogue cluster.drives.zone"
     " cluster.drives.label cluster.drives.state cluster.drives.reason"
     " cluster.drives.holds cluster.layout.survives labels.name jobs.name"
-    " jobs.purpose jobs.runs_on jobs.state redundancy.state redundancy.says"
+    " jobs.purpose jobs.runs_on jobs.state oldest_due.job"
+    " oldest_due.waits_for redundancy.state redundancy.says"
     " redundancy.todo alarms.name alarms.title alarms.todo catalogue.no_room"
     " follow.state mirror.state mirror.why mirror.restores"
     " clock.says clock.todo checks.name"
@@ -31,7 +32,7 @@ static const char setting_texts[] =
     " data listen admin-listen drive catalogue-mirror ec cluster advertise join"
     " peer zone name roles region domain tls tls-name trusted-proxy log-level ";
 
-static const char metric_labels[] = " op outcome le drive job kind severity ";
+static const char metric_labels[] = " op outcome le drive job kind severity waits_for ";
 
 static bool is_listed(const char *list, const char *word, size_t len)
 {

@@ -166,6 +166,7 @@ void class_plan(const struct classes *all, const struct s3_lifecycle *rules,
     }
     choose(&c, rules, is->restore_days > 0 || is->restored_ms > 0);
     out->to = c.best;
+    out->due_ms = c.best_ms;
     if (c.best != NULL) {
         memcpy(then->shown, c.best->name, sizeof then->shown);
         memcpy(then->placed, c.best->name, sizeof then->placed);

@@ -99,6 +99,7 @@ struct class_plan {
     /* If the action is CLASS_STAY, this field says when class_plan should be
      * called for the version again. It may be S3_LIFECYCLE_NEVER. */
     uint64_t again_ms;
+    uint64_t due_ms; /* since when it belongs to @to; 0 if it always has */
 };
 
 void class_plan(const struct classes *all, const struct s3_lifecycle *rules,

@@ -260,6 +260,25 @@ bool expiry_gate_permits(struct expiry_gate *g, struct job *job,
     return permits;
 }
 
+bool expiry_gate_waits(struct expiry_gate *g, const struct meta_bucket *bucket)
+{
+    bool waits = false, follows_move = false;
+    struct move_state move;
+
+    if (bucket->config[META_CONFIG_OBJECT_LOCK].len > 0 &&
+        read_move(g->store, bucket, &move, &follows_move) == 0 &&
+        follows_move && move_state_follows_deletions(&move)) {
+        return true;
+    }
+    pthread_mutex_lock(&g->mutex);
+    for (size_t i = 0; i < g->count && !waits; i++) {
+        waits = g->list[i].verdict == EXPIRY_WAITS &&
+                strcmp(g->list[i].bucket, bucket->name) == 0;
+    }
+    pthread_mutex_unlock(&g->mutex);
+    return waits;
+}
+
 bool expiry_gate_report(struct expiry_gate *g, uint64_t since_ms)
 {
     const struct waiting *first = NULL;

@@ -34,4 +34,8 @@ bool expiry_gate_permits(struct expiry_gate *g, struct job *job,
                          const struct meta_bucket *bucket, uint64_t since_ms);
 bool expiry_gate_report(struct expiry_gate *g, uint64_t since_ms);
 
+/* Returns true if the expiry of @bucket waits for another store, or is left to
+ * one. It asks no store. */
+bool expiry_gate_waits(struct expiry_gate *g, const struct meta_bucket *bucket);
+
 #endif

@@ -11,7 +11,7 @@ import re
 import sqlite3
 import struct
 import subprocess
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from rig.soak.growth import Reading
 from rig.util import MIB, preload
@@ -28,6 +28,7 @@ WRITER_CACHE_MAX = 4 * MIB  # WRITER_CACHE_KIB
 READERS_MAX = 8 * 6  # META_READERS_MAX in each lane (base/threads/lane.h), with --io-threads 2
 READER_BYTES_MAX = 768 * KIB  # READER_CACHE_KIB, and the connection's schema and statements
 
+LATENESS_GRAIN = 15  # seconds; a step of the store's time
 INLINE_MAX, SEGMENT_BYTES = 4 * KIB, 4 * MIB
 
 
@@ -67,6 +68,14 @@ class Catalogue:
         self.readings = [Reading(f"rows of {table}", count, causes.flux * (table in OF_OBJECTS),
                                  min(count, ledger.get(table, 0)))
                          for table, count in rows.items()]
+
+
+def of_jobs(status: Any) -> list[Reading]:
+    """Gives the lateness of each job in a leader's status, whatever its items wait for."""
+    ages = {job["name"]: 0 for job in status["jobs"]}
+    for item in status["oldest_due"]:
+        ages[item["job"]] = max(ages[item["job"]], item["age_s"])
+    return [Reading(f"lateness of {name}, in seconds", age, LATENESS_GRAIN) for name, age in ages.items()]
 
 
 def sizes_in(folder: str, names: list[str]) -> dict[str, int]:
