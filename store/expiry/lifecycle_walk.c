@@ -29,9 +29,13 @@
 #include "store/store.h"
 
 #define PAGE 1000
-/* After a proposal it rests so many times as long as that took: all writes go
- * through one thread, which has the other nine tenths for requests. */
-#define RESTS 9
+/* All writes go through one thread, so a walk rests after each proposal, so
+ * many times as long as that took. What is due must keep up with the clients,
+ * and takes up to half of that thread. As it commits a thousand keys at once,
+ * that is worth more than their half. A new rule's walk only has to end some
+ * time, and takes a tenth. */
+#define RESTS_IF_DUE 1
+#define RESTS_IF_NEW_RULE 9
 #define REST_MAX_MS 2000
 #define REST_STEP_MS 100 /* between two looks at whether to stop */
 /* Another number when the same rules are understood in another way: then all
@@ -127,7 +131,8 @@ static int propose(struct round *r, struct buf *command,
         is_to_stop(r) ? ERR_BUSY : meta_propose_wait(r->part, command, p, err);
 
     buf_free(command);
-    spent_ms = RESTS * (clock_mono_ms() - start_ms);
+    spent_ms = (r->walk.due ? RESTS_IF_DUE : RESTS_IF_NEW_RULE) *
+               (clock_mono_ms() - start_ms);
     rest(r, spent_ms < REST_MAX_MS ? spent_ms : REST_MAX_MS);
     return rc;
 }

@@ -35,8 +35,7 @@ static const char *const states[] = {
     [JOB_ELSEWHERE] = "elsewhere",
 };
 
-static void job_json(struct json_writer *w,
-                     struct job *job)
+static void job_json(struct json_writer *w, struct job *job)
 {
     const struct job_kind *kind = job_kind(job);
     struct job_progress p;

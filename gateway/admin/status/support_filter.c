@@ -32,7 +32,8 @@ static const char setting_texts[] =
     " data listen admin-listen drive catalogue-mirror ec cluster advertise join"
     " peer zone name roles region domain tls tls-name trusted-proxy log-level ";
 
-static const char metric_labels[] = " op outcome le drive job kind severity waits_for ";
+static const char metric_labels[] =
+    " op outcome le drive job kind severity waits_for ";
 
 static bool is_listed(const char *list, const char *word, size_t len)
 {
