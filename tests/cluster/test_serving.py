@@ -13,6 +13,7 @@ import pytest
 
 from rig.cluster.changing import at_rest
 from rig.cluster.cluster import Cluster, persist
+from rig.storage.absence import recorded_absence
 from rig.util import blob, eventually
 
 SIZES = (100, 20_000, 300_000, 5_000_000)  # in the catalogue, in a shared chunk, in a chunk of its own, in several
@@ -71,6 +72,22 @@ def test_an_upload_to_two_of_three_drives_survives_the_loss_of_either(lost):
         c.members[lost].kill9()
         away.start()
         assert_served(c.live(), bodies)
+
+
+@pytest.mark.slow
+def test_a_new_leader_goes_on_counting_a_drive_s_absence():
+    with shaped("a1 b1 c1", "--repair-after", "20s") as c:
+        leader = c.leader()
+        away, witness = [member for member in c.members if member is not leader]
+        away.kill9()
+        drive, before = eventually(lambda: [each for each in recorded_absence(witness).items() if each[1] > 6000], timeout=60)[0]
+        leader.kill9()
+        leader.start()
+        seen = []
+        eventually(lambda: seen.append(recorded_absence(witness).get(drive, 0)) or seen[-1] == 20000, timeout=60)
+        assert min(seen) >= before
+        away.start()
+        eventually(lambda: recorded_absence(witness) == {}, timeout=60)
 
 
 SLOW_SHAPES = ("a2 b2 c2", "a1 a1 a1", "a1 b1 c1 d1", "a3 b2 c2", "a1 b1 c1 d1 e1", "a1 a1 b1 b1 c1 c1",

@@ -1,12 +1,10 @@
 """A single server rebuilds a lost drive on spare ones, and removes it. P3."""
-import contextlib
 import os
 import shutil
-import sqlite3
-import struct
 
 import pytest
 
+from rig.storage.absence import recorded_absence
 from rig.storage.mirrored import Mirrored, fragments
 from rig.storage.mistakes import assert_has, fill, frozen, let_jobs_run, status
 from rig.util import eventually
@@ -49,13 +47,6 @@ def test_a_lost_drive_is_rebuilt_on_a_spare_one_and_gets_its_share_again(make):
     os.mkdir(s.drive(6))
     eventually(lambda: column(s, "shards")[6] > 0, timeout=60, what="a share for the new disk")
     assert_has(s, bodies)
-
-
-def recorded_absence(s):
-    """Returns the milliseconds of each absent drive (cluster/absence.h)."""
-    with contextlib.closing(sqlite3.connect(f"file:{s.data}/meta/catalogue.db?mode=ro", uri=True)) as db:
-        row = db.execute("SELECT state FROM proof WHERE kind = 255").fetchone()
-    return dict(struct.iter_unpack("<HQ", row[0][1:])) if row else {}
 
 
 def test_a_drive_s_absence_adds_up_over_restarts_until_it_answers(make):
