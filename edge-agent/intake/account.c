@@ -191,69 +191,101 @@ void account_note_lost_end(struct account *a, bool is_same_log)
 
 /* ---- volumes ---- */
 
-static struct account_volume *find_absent(struct account *a, uint32_t volume)
+static bool is_among(uint32_t id, const struct account_mount *mounts,
+                     size_t count)
 {
-    for (size_t i = 0; volume != 0 && i < ACCOUNT_VOLUMES_MAX; i++) {
-        if (a->now.absent[i].id == volume) {
-            return &a->now.absent[i];
+    for (size_t i = 0; i < count; i++) {
+        if (mounts[i].id == id || mounts[i].former_id == id) {
+            return true;
         }
     }
-    return NULL;
+    return false;
 }
 
-static void remove_absent(struct account *a, struct account_volume *v)
+/* Lists the volumes below the folder that have waiting files, or the others.
+ * The last place is left for absent volumes. */
+static void add_mounted(struct account_state *s, size_t *used,
+                        const struct account_mount *mounts, size_t count,
+                        bool with_files)
 {
-    struct account_volume *last = &a->now.absent[ACCOUNT_VOLUMES_MAX - 1];
-
-    memmove(v, v + 1, (size_t)(last - v) * sizeof *v);
-    *last = (struct account_volume){0};
+    for (size_t i = 1; i < count && *used < ACCOUNT_VOLUMES_MAX - 1; i++) {
+        if ((mounts[i].files > 0) == with_files) {
+            s->others[(*used)++] =
+                (struct account_volume){mounts[i].id, true, mounts[i].files};
+        }
+    }
 }
 
-static void add_absent(struct account *a, struct account_volume v)
+static void add_absent(struct account_state *s, size_t *used,
+                       const struct account_volume *v)
 {
-    struct account_volume *all = a->now.absent;
-    struct account_volume *last = &all[ACCOUNT_VOLUMES_MAX - 1];
-    uint64_t oldest_files = last->files;
+    struct account_volume *last = &s->others[ACCOUNT_VOLUMES_MAX - 1];
 
-    memmove(all + 1, all, (ACCOUNT_VOLUMES_MAX - 1) * sizeof *all);
-    all[0] = v;
-    if (oldest_files > 0) {
-        *last =
-            (struct account_volume){OLDER_VOLUMES, last->files + oldest_files};
+    if (*used < ACCOUNT_VOLUMES_MAX) {
+        s->others[(*used)++] = (struct account_volume){v->id, false, v->files};
+    } else {
+        *last = (struct account_volume){OLDER_VOLUMES, false,
+                                        last->files + v->files};
     }
-    a->now.untold_absent += v.files;
+    s->untold_absent += v->is_mounted ? v->files : 0;
 }
 
-void account_set_volume(struct account *a, uint32_t volume)
+bool account_set_volumes(struct account *a, const struct account_mount *mounts,
+                         size_t count)
 {
-    struct account_volume *back = find_absent(a, volume);
-    const struct account_volume left = {a->now.volume, a->now.waiting};
+    struct account_state *s = &a->now;
+    struct account_volume before[1 + ACCOUNT_VOLUMES_MAX] = {
+        {s->volume, true, s->waiting}};
+    uint64_t waiting = 0, absent = account_absent(a);
+    bool has_left = false;
+    size_t used = 0;
 
-    if (volume == a->now.volume) {
-        return;
+    for (size_t i = 0; i < ACCOUNT_VOLUMES_MAX; i++) {
+        before[1 + i] = s->others[i];
+        if (s->others[i].is_mounted) {
+            before[0].files -= smaller_u64(before[0].files, s->others[i].files);
+        }
+        s->others[i] = (struct account_volume){0};
     }
-    a->now.volume = volume;
-    a->now.waiting = back != NULL ? back->files : 0;
-    if (back != NULL) {
-        remove_absent(a, back);
+    add_mounted(s, &used, mounts, count, true);
+    for (size_t i = 0; i <= ACCOUNT_VOLUMES_MAX; i++) {
+        if (before[i].id != 0 && !is_among(before[i].id, mounts, count)) {
+            has_left |= before[i].is_mounted;
+            if (before[i].files > 0) {
+                add_absent(s, &used, &before[i]);
+            }
+        }
     }
-    if (left.id != 0 && left.files > 0) {
-        add_absent(a, left);
+    add_mounted(s, &used, mounts, count, false);
+    for (size_t i = 0; i < count; i++) {
+        waiting += mounts[i].files;
     }
-    save(a, true);
+    account_set_waiting(a, waiting);
+    s->volume = count > 0 ? mounts[0].id : 0;
+    if (has_left || s->volume != before[0].id || account_absent(a) != absent) {
+        save(a, true);
+    }
+    return has_left;
 }
 
 void account_found_file(struct account *a, uint32_t volume)
 {
-    struct account_volume *v = find_absent(a, volume);
+    bool was_waiting = volume == a->now.volume;
 
-    if (v == NULL) {
-        return;
+    for (size_t i = 0; i < ACCOUNT_VOLUMES_MAX; i++) {
+        struct account_volume *v = &a->now.others[i];
+
+        if (v->id == volume && v->files > 0) {
+            v->files--;
+            was_waiting = v->is_mounted;
+            if (!v->is_mounted) {
+                note_loss(a);
+            }
+        }
     }
-    if (--v->files == 0) {
-        remove_absent(a, v);
+    if (was_waiting && a->now.waiting > 0) {
+        account_set_waiting(a, a->now.waiting - 1);
     }
-    note_loss(a);
 }
 
 uint64_t account_absent(const struct account *a)
@@ -261,7 +293,7 @@ uint64_t account_absent(const struct account *a)
     uint64_t sum = 0;
 
     for (size_t i = 0; i < ACCOUNT_VOLUMES_MAX; i++) {
-        sum += a->now.absent[i].files;
+        sum += a->now.others[i].is_mounted ? 0 : a->now.others[i].files;
     }
     return sum;
 }

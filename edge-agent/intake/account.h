@@ -19,6 +19,7 @@
 #define GODWIT_EDGE_ACCOUNT_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/list.h"
@@ -27,7 +28,8 @@ struct buf;
 struct json_writer;
 struct losses;
 
-#define ACCOUNT_VOLUMES_MAX 8 /* that are absent; older ones count as one */
+#define ACCOUNT_VOLUMES_MAX \
+    8 /* beside a folder's own; older ones count as one */
 
 enum source_kind {
     SOURCE_WATCH,
@@ -61,7 +63,14 @@ struct account_held {
 };
 
 struct account_volume {
-    uint32_t id; /* 0: none */
+    uint32_t id;     /* 0: none */
+    bool is_mounted; /* below the folder; otherwise it is absent */
+    uint64_t files;
+};
+
+/* A volume that is there, with the number of files that wait on it. */
+struct account_mount {
+    uint32_t id, former_id; /* the one that release 0.7.0 gave it */
     uint64_t files;
 };
 
@@ -75,8 +84,8 @@ struct account_state {
     uint64_t written_ms;                      /* by the device's clock */
     uint64_t doubt_after_ms, doubt_before_ms; /* of the latest possible loss */
     uint64_t untold_doubts, untold_repeats, untold_absent; /* to a flush */
-    uint32_t volume; /* on which the files wait */
-    struct account_volume absent[ACCOUNT_VOLUMES_MAX]; /* the latest first */
+    uint32_t volume; /* of the watched folder itself */
+    struct account_volume others[ACCOUNT_VOLUMES_MAX]; /* the latest first */
 };
 
 /* How the previous run has ended. */
@@ -125,10 +134,11 @@ void account_doubt(struct account *a);
  * cannot be a new log which begins alike. */
 void account_note_lost_end(struct account *a, bool is_same_log);
 
-/* Notes the volume of a watched folder, or 0 if it has none. The files that
- * wait on another one become absent, and those of this one no longer are. */
-void account_set_volume(struct account *a, uint32_t volume);
-/* A file that waited on @volume has turned up on the present one. */
+/* Notes the volumes of a watched folder, its own first. The files that waited
+ * on any other become absent. Returns true if a volume has left. */
+bool account_set_volumes(struct account *a, const struct account_mount *mounts,
+                         size_t count);
+/* A file that waited on @volume is stored, or has turned up on another one. */
 void account_found_file(struct account *a, uint32_t volume);
 uint64_t account_absent(const struct account *a);
 

@@ -47,8 +47,11 @@ static void code_state(struct small_codec *c, struct account_state *s)
     s->exposed = number(c, s->exposed) != 0;
     s->volume = (uint32_t)number(c, s->volume);
     for (size_t i = 0; i < ACCOUNT_VOLUMES_MAX; i++) {
-        s->absent[i].id = (uint32_t)number(c, s->absent[i].id);
-        s->absent[i].files = number(c, s->absent[i].files);
+        struct account_volume *v = &s->others[i];
+        uint64_t word = number(c, (uint64_t)v->is_mounted << 32 | v->id);
+
+        *v = (struct account_volume){(uint32_t)word, word >> 32 != 0,
+                                     number(c, v->files)};
     }
 }
 

@@ -14,8 +14,11 @@
  *               the two times of the last possible loss
  *   not told    what no flush has told: possible losses, repeated files, absent
  *               files
- *   the rest    running and exposed (0 or 1); the folder's volume; eight absent
+ *   the rest    running and exposed (0 or 1); the folder's volume; eight other
  *               volumes, each with its count of files
+ *
+ * Bit 32 of another volume says that it is mounted below the folder. Otherwise
+ * it is absent, as release 0.7.0 takes each of them to be.
  *
  * Threads: any.
  */

@@ -52,13 +52,23 @@ uint64_t file_birth_ns(int dir, const char *last)
     return facts.birth_s * 1000000000 + facts.birth_ns;
 }
 
-uint64_t file_mount_id(const char *path)
+static uint64_t mount_id(int dir, const char *path)
 {
     struct facts facts = {0};
 
-    if (syscall(SYS_statx, AT_FDCWD, path, 0, WANT_MOUNT, &facts) != 0 ||
+    if (syscall(SYS_statx, dir, path, AT_EMPTY_PATH, WANT_MOUNT, &facts) != 0 ||
         (facts.mask & WANT_MOUNT) == 0) {
         return 0;
     }
     return facts.mount_id;
+}
+
+uint64_t file_mount_id(const char *path)
+{
+    return mount_id(AT_FDCWD, path);
+}
+
+uint64_t file_mount_id_of(int fd)
+{
+    return mount_id(fd, "");
 }

@@ -21,5 +21,6 @@ uint64_t file_birth_ns(int dir, const char *last);
 /* Returns the number of the mount that has @path, or 0. Since Linux 6.8, no
  * other mount gets that number before the next boot. */
 uint64_t file_mount_id(const char *path);
+uint64_t file_mount_id_of(int fd);
 
 #endif

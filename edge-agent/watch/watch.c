@@ -20,6 +20,7 @@
 #include "base/threads/loop.h"
 #include "base/units.h"
 #include "edge-agent/agent.h"
+#include "edge-agent/intake/accounts.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
@@ -27,16 +28,8 @@
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_internal.h"
-#include "edge-agent/watch/watch_inventory.h"
-#include "edge-agent/watch/watch_keep.h"
 #include "edge-agent/watch/watch_keys.h"
-#include "edge-agent/watch/watch_loss.h"
-#include "edge-agent/watch/watch_name.h"
-#include "edge-agent/watch/watch_queue.h"
-#include "edge-agent/watch/watch_reuse.h"
 #include "edge-agent/watch/watch_spare.h"
-#include "edge-agent/watch/watch_taken.h"
-#include "edge-agent/watch/watch_tree.h"
 #include "edge-agent/watch/watch_writing.h"
 
 #define READ_SIZE (64U * 1024)
@@ -51,153 +44,14 @@ void watch_soon(struct watch *w)
     loop_timer_set(w->loop, &w->tick, 0);
 }
 
-int watch_open_folder(const struct watched *f, const char **last)
+const char *watch_dir(const struct watched *f)
 {
-    return watch_file_folder(watch_tree_dir(f->watch->tree, f->root), f->name,
-                             last);
+    return watch_tree_dir(f->watch->tree, f->root);
 }
 
-static struct account *account_of(const struct watched *f)
-{
-    return f->watch->accounts.of[f->root];
-}
-
-static bool is_kept(const struct watched *f)
+bool watch_is_kept(const struct watched *f)
 {
     return watch_keep_covers(&f->watch->keep, f->root, f->name, &f->seen);
-}
-
-void watch_wait_as(struct watched *f, enum watched_state state, uint64_t ms)
-{
-    struct watch *w = f->watch;
-
-    CHECK(f != w->sending);
-    w->open -= f->state == WATCHED_OPEN;
-    w->reading = w->reading == f ? NULL : w->reading;
-    intake_put_abort(f->put);
-    f->put = NULL;
-    if (f->fd >= 0) {
-        close(f->fd);
-        f->fd = -1;
-    }
-    f->state = state;
-    f->due_ms = clock_mono_ms() + ms;
-}
-
-static void has_changed(struct watched *f, const struct stat *now,
-                        enum watched_state state)
-{
-    struct watch *w = f->watch;
-
-    if (watch_loss_is_overwritten(&w->queue, f,
-                                  watch_tree_dir(w->tree, f->root))) {
-        watch_accounts_overwritten(&w->accounts, f);
-    }
-    watch_queue_update(&w->queue, f, now);
-    f->closed = f->rewritten = f->sampled = false;
-    f->changed_ms = clock_mono_ms();
-    watch_wait_as(f, state, WATCH_STABLE_MS);
-}
-
-/* Gives a file that waits its next turn as soon as it has proved unchanged. */
-static void try_again(struct watched *f)
-{
-    f->state = WATCHED_NEW;
-    f->due_ms = f->changed_ms + WATCH_STABLE_MS;
-    watch_soon(f->watch);
-}
-
-static void forget_listing(const struct watched *f)
-{
-    watch_inventory_remove(f->watch->inventory, f->root, f->name, &f->seen);
-}
-
-static void on_found(void *arg, unsigned root, const char *name,
-                     const struct stat *st, enum watch_event event)
-{
-    struct watch *w = arg;
-    bool stored = false;
-    struct watched *f;
-
-    watch_inventory_found(w->inventory, root, name, st);
-    watch_writing_note(w->keep.writing, watch_tree_dir(w->tree, root), name, st,
-                       event);
-    watch_keep_note(&w->keep, root, name, watch_spare_is_temporary(name));
-    if (watch_spare_name(name, st, &stored) ||
-        watch_spare_log(w->followed, st)) {
-        return;
-    }
-    if (!stored && (watch_has_left(w, root, name, st) ||
-                    watch_recover(w, root, name, st, &stored))) {
-        return;
-    }
-    if (!stored) {
-        watch_accounts_see(&w->accounts, root, name, st);
-    }
-    watch_soon(w);
-    w->queue.may_pass =
-        w->blocked && watch_keep_covers(&w->keep, root, name, st);
-    f = watch_queue_note(&w->queue, root, name, st, clock_mono_ms());
-    if (event == WATCH_RENAMED || (f != NULL && f->watch == NULL)) {
-        watch_loss_note_name(&w->queue, root, name, st);
-    }
-    if ((f == NULL || f->watch == NULL) && !stored &&
-        watch_loss_is_waiting(&w->queue, root, name, st)) {
-        watch_inventory_add(w->inventory, root, name, st);
-    }
-    if (f == NULL) {
-        return;
-    }
-    if (f->state == WATCHED_OPEN) {
-        f->rewritten = !file_is_same(st, &f->seen);
-        return; /* what is open is compared before it is deleted */
-    }
-    if (f->watch == NULL || !file_is_same(st, &f->seen)) {
-        stored |= f->watch == NULL && f->state == WATCHED_STORED;
-        f->watch = w;
-        f->late = event != WATCH_LISTED;
-        has_changed(f, st, stored ? WATCHED_STORED : WATCHED_NEW);
-        if (!stored && (f->late || file_modified_ms(st) + FILE_WRITEBACK_MS >
-                                       clock_real_ms())) {
-            account_expose(w->accounts.of[root]);
-        }
-    }
-    f->closed |= event != WATCH_LISTED;
-    if (event == WATCH_RENAMED && f->state != WATCHED_STORED) {
-        f->due_ms = 0;
-    }
-}
-
-static void on_created(void *arg, unsigned root, const char *name)
-{
-    struct watch *w = arg;
-
-    watch_writing_created(w->keep.writing, watch_tree_dir(w->tree, root), name);
-    watch_keep_note(&w->keep, root, name, true);
-}
-
-static void on_scan_begins(void *arg)
-{
-    struct watch *w = arg;
-
-    w->scan_ms = clock_mono_ms();
-    watch_inventory_begin_scan(w->inventory);
-    watch_queue_begin_scan(&w->queue);
-    if (w->taken != NULL) {
-        watch_taken_begin_scan(w->taken);
-    }
-}
-
-static void on_scan_ends(void *arg)
-{
-    struct watch *w = arg;
-
-    watch_loss_count_deleted(&w->queue, w->tree, w->inventory, &w->accounts);
-    watch_inventory_end_scan(w->inventory);
-    watch_queue_end_scan(&w->queue);
-    watch_leave_end_scan(w);
-    watch_accounts_count(&w->accounts, &w->queue);
-    watch_queue_align(&w->queue, w->scan_ms, clock_mono_ms());
 }
 
 /* ---- what cannot be taken now ---- */
@@ -213,9 +67,8 @@ static void tell(struct watched *f, const char *what, const char *code,
     if (clock_mono_ms() < w->tell_ms) {
         return;
     }
-    log_line(LOG_WARN, what, "dir", watch_tree_dir(w->tree, f->root), "file",
-             f->name, "code", code, "err", why, "others",
-             DECIMAL(w->untold - 1), NULL);
+    log_line(LOG_WARN, what, "dir", watch_dir(f), "file", f->name, "code", code,
+             "err", why, "others", DECIMAL(w->untold - 1), NULL);
     w->untold = 0;
     w->tell_ms = clock_mono_ms() + TELL_MS;
 }
@@ -234,19 +87,19 @@ static void refused(struct watched *f, int code, const char *why)
     unsigned costly = f->put != NULL ? f->failures++ : 0;
 
     count_refusal(f, code, why);
-    if (is_kept(f)) { /* No delivery makes space for it. */
+    if (watch_is_kept(f)) { /* No delivery makes space for it. */
         f->stuck = code == ERR_BUSY ? NULL : WATCH_CANNOT_STORE;
-        watch_wait_as(f, WATCHED_STUCK,
-                      backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS));
+        (void)watch_apply(f, TURN_FAILED,
+                          backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS));
     } else if (err_is_no_room(code) || code == ERR_BUSY) {
         f->retry_ms =
             clock_mono_ms() + backoff_ms(costly, WATCH_RETRY_MS, HOUR_MS);
         f->stuck = code == ERR_READ_ONLY ? WATCH_CANNOT_STORE : NULL;
-        watch_wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
+        (void)watch_apply(f, TURN_NO_ROOM, WATCH_RETRY_MS);
     } else {
         f->stuck = WATCH_CANNOT_STORE;
-        watch_wait_as(f, WATCHED_STUCK,
-                      backoff_ms(costly, WATCH_RESCAN_MS, HOUR_MS));
+        (void)watch_apply(f, TURN_FAILED,
+                          backoff_ms(costly, WATCH_RESCAN_MS, HOUR_MS));
     }
 }
 
@@ -275,7 +128,7 @@ static bool may_shed_for(const struct watched *f)
     const struct watch *w = f->watch;
     bool flushing = w->sync != NULL && sync_is_flushing(w->sync);
 
-    if (!w->drops && spool_sheds(intake_spool(w->intake))) {
+    if (!w->config->watch_drop && spool_sheds(intake_spool(w->intake))) {
         return false;
     }
     return may_drop_for(f) || !(flushing || is_delivering(w));
@@ -301,7 +154,7 @@ enum spool_fit watch_fit_of(const struct watched *f)
     if (watch_is_in_doubt(f)) {
         return SPOOL_FITS_NEVER; /* it waits for the link */
     }
-    if (is_kept(f)) {
+    if (watch_is_kept(f)) {
         return SPOOL_FITS;
     }
     return fit == SPOOL_FITS && clock_mono_ms() < f->retry_ms ? SPOOL_FITS_LATER
@@ -320,16 +173,16 @@ static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)
         f->stuck = WATCH_CANNOT_STORE;
     }
     if (fit == SPOOL_FITS_NEVER) {
-        watch_wait_as(f, WATCHED_NEEDS_LINK, WATCH_RESCAN_MS);
+        (void)watch_apply(f, TURN_NO_WAY, WATCH_RESCAN_MS);
     } else {
-        watch_wait_as(f, WATCHED_NEEDS_ROOM, WATCH_RETRY_MS);
+        (void)watch_apply(f, TURN_NO_ROOM, WATCH_RETRY_MS);
     }
 }
 
 /* ---- deleting what was delivered ---- */
 
 /* The next step of deleting the file, which nobody writes as far as is known.
- * @last is a part of its name. Returns true if the file is gone. */
+ * @last is a part of its name. Returns false if @f is freed. */
 static bool delete_step(struct watched *f, int dir, const char *last,
                         enum file_writer writer)
 {
@@ -337,27 +190,22 @@ static bool delete_step(struct watched *f, int dir, const char *last,
     bool aside = watch_file_was(last, &f->seen, &same) != NULL;
 
     if (!aside) {
-        watch_sync_note(&f->watch->syncs,
-                        watch_tree_dir(f->watch->tree, f->root), f->name);
+        watch_sync_note(&f->watch->syncs, watch_dir(f), f->name);
     }
     if (!aside && watch_file_set_aside(dir, &f->name, &f->seen)) {
-        watch_wait_as(f, WATCHED_STORED,
-                      writer == FILE_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
-    } else if ((aside || errno == ENAMETOOLONG || errno == ENOSPC ||
-                errno == EDQUOT) &&
-               (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
-        watch_reuse_note(f->watch->reuse, &f->watch->names[f->root], f,
-                         account_of(f));
-        return true;
-    } else {
-        f->stuck = WATCH_CANNOT_DELETE;
-        tell(f, "cannot delete a watched file after storing it", "",
-             strerror(errno));
-        /* It will outlast its object. */
-        watch_sync_file(&f->watch->syncs, f, f->watch->queue.count - 1);
-        watch_wait_as(f, WATCHED_STORED, WATCH_RESCAN_MS);
+        return watch_apply(
+            f, TURN_HIDDEN,
+            writer == FILE_WRITER_NONE ? TICK_MS : WATCH_QUIET_MS);
     }
-    return false;
+    if ((aside || errno == ENAMETOOLONG || errno == ENOSPC ||
+         errno == EDQUOT) &&
+        (unlinkat(dir, last, 0) == 0 || errno == ENOENT)) {
+        return watch_apply(f, TURN_DELETED, 0);
+    }
+    f->stuck = WATCH_CANNOT_DELETE;
+    tell(f, "cannot delete a watched file after storing it", "",
+         strerror(errno));
+    return watch_apply(f, TURN_UNDELETABLE, WATCH_RESCAN_MS);
 }
 
 /* ---- taking files ---- */
@@ -371,17 +219,12 @@ void watch_on_done(void *arg, int code, const char *why)
         refused(f, code, why);
     } else {
         w->status.taken++;
-        account_set_waiting(
-            account_of(f),
-            account_of(f)->now.waiting - (account_of(f)->now.waiting > 0));
-        account_enter(account_of(f), ENTRY_STORED, 1);
-        watch_writing_forget(w->keep.writing, watch_tree_dir(w->tree, f->root),
-                             f->name, &f->seen);
-        forget_listing(f);
-        (void)watch_leave(w, f->root, f->name, &f->seen);
+        account_found_file(w->accounts[f->root], f->volume);
+        watch_writing_forget(w->keep.writing, watch_dir(f), f->name, &f->seen);
         f->sampled = false;
         f->stuck = NULL;
-        watch_wait_as(f, WATCHED_STORED, 0);
+        f->is_news = !f->is_repeated;
+        (void)watch_apply(f, TURN_STORED, 0);
         /* At once, so that a flush sees a file that has taken its name. */
         (void)watch_advance(f, AIM_SPOOL);
     }
@@ -394,7 +237,7 @@ static uint64_t time_of(const struct watched *f)
 {
     const struct watch *w = f->watch;
 
-    if (!w->drops && !is_kept(f) &&
+    if (!w->config->watch_drop && !watch_is_kept(f) &&
         spool_has_deadline(intake_spool(w->intake), INTAKE_CLASS)) {
         return clock_real_ms();
     }
@@ -415,8 +258,8 @@ static int open_object(struct watched *f, const struct intake_origin *origin,
         .size = (uint64_t)f->seen.st_size,
         .origin = origin,
         .time_ms = time_of(f),
-        .duration = is_kept(f) ? watch_keep_duration(&w->keep, f)
-                               : (struct intake_duration){0},
+        .duration = watch_is_kept(f) ? watch_keep_duration(&w->keep, f)
+                                     : (struct intake_duration){0},
         .typed_by_key = true,
         .direct = direct};
     int code =
@@ -436,8 +279,8 @@ static int open_object(struct watched *f, const struct intake_origin *origin,
 static void take(struct watched *f, bool direct)
 {
     struct watch *w = f->watch;
-    const struct intake_origin origin = watch_origin_of(
-        f->fd, watch_tree_dir(w->tree, f->root), f->name, &f->seen);
+    const struct intake_origin origin =
+        watch_origins_begin(&w->origins, watch_dir(f), f);
     struct err err;
     int code = open_object(f, &origin, direct, &err);
 
@@ -449,8 +292,7 @@ static void take(struct watched *f, bool direct)
     if (direct || w->taken != NULL || !watch_origin_is_certain(&origin)) {
         watch_sync_file(&w->syncs, f, direct ? 0 : w->queue.count - 1);
     }
-    f->state = WATCHED_OPEN;
-    w->open++;
+    (void)watch_apply(f, TURN_OPENED, 0);
     if (!direct) {
         CHECK(w->reading == NULL);
         w->reading = f;
@@ -490,110 +332,99 @@ static void read_file(struct watch *w, size_t *budget)
         }
     }
     if (code == ERR_UNAVAILABLE) {
-        watch_wait_as(f, WATCHED_NEW, 0);
+        (void)watch_apply(f, TURN_BROKEN_OFF, 0);
     } else if (code != 0) {
         refused(f, code, err.text);
     }
 }
 
-/* The file is complete and open. Returns true if it was dropped. */
+/* The file is complete and open. Returns false if @f is freed. */
 static bool place(struct watched *f, enum aim aim, int dir, const char *last)
 {
     enum spool_fit fit;
 
     if ((uint64_t)f->seen.st_size > INTAKE_OBJECT_MAX) {
         refused(f, ERR_LIMIT, "an object may have at most 5 GiB");
-        return false;
-    }
-    if (aim == AIM_STORE || (fit = watch_fit_of(f)) == SPOOL_FITS) {
+    } else if (aim == AIM_STORE || (fit = watch_fit_of(f)) == SPOOL_FITS) {
         take(f, aim == AIM_STORE);
-        return false;
+    } else if (aim == AIM_SPOOL_OR_DROP && f->watch->config->watch_drop &&
+               may_drop_for(f) && watch_loss_crowds_disk(f, dir) &&
+               unlinkat(dir, last, 0) == 0) {
+        return watch_apply(f, TURN_SHED, 0);
+    } else {
+        wait_for_room(f, fit, dir);
     }
-    if (aim == AIM_SPOOL_OR_DROP && f->watch->drops && may_drop_for(f) &&
-        watch_loss_crowds_disk(&f->watch->queue, f, dir) &&
-        unlinkat(dir, last, 0) == 0) {
-        forget_listing(f);
-        intake_shed_file(f->watch->intake, account_of(f), f->name,
-                         (uint64_t)f->seen.st_size);
-        return true;
-    }
-    wait_for_room(f, fit, dir);
-    return false;
+    return true;
 }
 
 /* It is as it was for a while: read it, or delete it, or wait for its writer.
- * Returns true if it is gone. */
+ * Returns false if @f is freed. */
 static bool step(struct watched *f, enum aim aim, int dir, const char *last)
 {
-    bool stored = f->state == WATCHED_STORED;
+    const struct watch_outcome next = watch_outcome_of(f, TURN_UNCHANGED);
     enum file_writer writer;
 
-    /* A hidden file is one that an earlier run was about to delete. */
-    if (stored && f->watch->taken != NULL && last[0] != '.') {
-        return true;
+    if (next.state == WATCHED_NONE) {
+        return watch_apply(f, TURN_UNCHANGED, 0);
     }
     f->fd = openat(dir, last, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (f->fd < 0) {
         refused(f, ERR_IO, strerror(errno));
-        f->state = stored ? WATCHED_STORED : f->state;
-        return false;
+        return true;
     }
     writer = file_lease_probe(f->fd, &f->seen);
     if (writer == FILE_WRITER_OPEN) {
-        if (stored) {
-            watch_sync_file(&f->watch->syncs, f,
-                            0); /* It may outlast its object. */
-        }
-        forget_listing(f);
-        watch_wait_as(f, stored ? WATCHED_STORED : WATCHED_WRITTEN,
-                      WATCH_STABLE_MS);
-        return false;
+        return watch_apply(f, TURN_IN_USE, WATCH_STABLE_MS);
     }
-    if (stored) {
+    if (next.actions & DO_DELETE) {
         return delete_step(f, dir, last, writer);
     }
     if (writer == FILE_WRITER_UNKNOWN && !f->closed &&
         clock_mono_ms() - f->changed_ms < WATCH_QUIET_MS) {
-        watch_wait_as(f, f->state, WATCH_STABLE_MS);
-        return false;
+        return watch_apply(f, TURN_UNSURE, WATCH_STABLE_MS);
     }
     return place(f, aim, dir, last);
 }
 
-static void let_go(struct watched *f)
+/* Only a scan tells whether a complete file was renamed, deleted, or taken away
+ * with its card. */
+static bool miss(struct watched *f)
 {
-    watch_wait_as(f, WATCHED_NEW, 0); /* which closes what is open */
-    watch_queue_remove(&f->watch->queue, f);
+    struct watch_tree *tree = f->watch->tree;
+
+    if (!f->sampled && (f->state == WATCHED_WRITTEN ||
+                        watch_tree_is_mounted(tree, f->volume))) {
+        return watch_apply(f, FILE_GONE, 0);
+    }
+    watch_tree_scan_soon(tree);
+    return watch_apply(f, FILE_MISSING, WATCH_RETRY_MS);
 }
 
 bool watch_advance(struct watched *f, enum aim aim)
 {
     const char *last;
-    int dir = watch_open_folder(f, &last);
+    int dir = watch_file_folder(watch_dir(f), f->name, &last);
+    bool stays = true;
     struct stat st;
-    bool gone = dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
-                !S_ISREG(st.st_mode) ||
-                watch_spare_log(f->watch->followed, &st);
 
     CHECK(f->state != WATCHED_OPEN);
-    if (!gone && !file_is_same(&st, &f->seen)) {
+    if (dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(st.st_mode) ||
+        watch_spare_log(&f->watch->config->sources.tail, &st)) {
+        stays = miss(f);
+    } else if (file_is_same(&st, &f->seen)) {
+        stays = step(f, aim, dir, last);
+    } else if (!watch_tree_is_mounted(f->watch->tree, f->volume)) {
+        stays = miss(f); /* Another card has a file of this name. */
+    } else {
         bool may_be_complete = f->rewritten || st.st_ino != f->seen.st_ino;
 
-        has_changed(f, &st, may_be_complete ? WATCHED_NEW : WATCHED_WRITTEN);
-    } else if (!gone) {
-        gone = step(f, aim, dir, last);
-    } else if (f->sampled) { /* A scan tells whether it was only renamed. */
-        watch_wait_as(f, WATCHED_WRITTEN, WATCH_RETRY_MS);
-        watch_tree_scan_soon(f->watch->tree);
-        gone = false;
+        watch_note_change(f, &st, may_be_complete ? FILE_CHANGED : FILE_GREW);
     }
     if (dir >= 0) {
         close(dir);
     }
-    if (gone) {
-        let_go(f);
-    }
-    return !gone;
+    return stays;
 }
 
 /* What a walk through the queue has found among the older files. */
@@ -615,7 +446,7 @@ static bool has_turn(const struct watched *f, const struct walk *walk)
     }
     if (f->state == WATCHED_OPEN || w->reading != NULL ||
         w->open >= WATCH_OPEN_MAX || outruns ||
-        (walk->held_up && !is_kept(f))) {
+        (walk->held_up && !watch_is_kept(f))) {
         return false;
     }
     return f->due_ms <= walk->now_ms ||
@@ -628,10 +459,10 @@ static void pass(struct watched *f, struct walk *walk)
 
     if (watched_is_blocked(f) ||
         (unopened && walk->held_up && f->due_ms <= walk->now_ms)) {
-        watch_loss_sample(f, f->watch->tree, f->watch->inventory);
+        watch_loss_sample(f);
     }
     if (f->state == WATCHED_STORED ||
-        (f->state != WATCHED_OPEN && (!walk->held_up || is_kept(f)))) {
+        (f->state != WATCHED_OPEN && (!walk->held_up || watch_is_kept(f)))) {
         walk->next_ms = smaller_u64(walk->next_ms, f->due_ms);
     }
     if (f->state == WATCHED_NEW &&
@@ -660,7 +491,7 @@ static void on_tick(struct loop_timer *t)
         }
     }
     w->blocked = walk.blocked;
-    watch_accounts_count(&w->accounts, &w->queue);
+    (void)watch_count_waiting(w);
     if (walk.blocked) {
         watch_inventory_checkpoint(w->inventory);
         walk.next_ms = smaller_u64(walk.next_ms, walk.now_ms + WATCH_RETRY_MS);
@@ -710,13 +541,16 @@ static int add_folder(struct watch *w, const char *data, const char *text,
         watch_reuse_check_folder(w->reuse, &name,
                                  watch_tree_dir(w->tree, count));
     }
-    watch_accounts_add(&w->accounts, dir);
+    w->accounts[count] =
+        accounts_open(intake_accounts(w->intake), SOURCE_WATCH, dir);
+    w->accounts[count]->is_recovering = true;
     return 0;
 }
 
 int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
               const struct agent_config *c, struct watch **out, struct err *err)
 {
+    struct watch_tree_calls calls;
     struct watch *w;
     int code = 0;
 
@@ -731,16 +565,12 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     w->loop = loop;
     w->intake = in;
     w->place = mem_printf("%s/%s", c->bucket, c->prefix);
-    w->drops = c->watch_drop;
+    w->config = c;
     w->sync = sync;
-    w->tree = watch_tree_new(
-        loop, c->watch_subfolders, c->watch_leave,
-        &(struct watch_tree_calls){on_found, on_created, on_scan_begins,
-                                   on_scan_ends, w});
-    w->followed = &c->sources.tail;
-    w->accounts =
-        (struct watch_accounts){.intake = in, .latest = &c->watch_latest};
-    w->inventory = watch_inventory_new(c, w->tree, &w->accounts);
+    calls = watch_tree_calls_of(w);
+    w->tree = w->queue.tree =
+        watch_tree_new(loop, c->watch_subfolders, c->watch_leave, &calls);
+    w->inventory = watch_inventory_new(c->data, w->tree, in, w->accounts);
     w->taken = c->watch_leave ? watch_taken_new(c->data) : NULL;
     intake_on_settling(in, watch_settle, w);
     w->reuse = watch_reuse_new(c, in);
@@ -771,7 +601,7 @@ int watch_new(struct loop *loop, struct intake *in, struct sync *sync,
     if (sync != NULL) {
         watch_send_start(w);
     }
-    watch_recover_start(w, c->data);
+    watch_scan_first(w);
     *out = w;
     return 0;
 }
@@ -803,10 +633,11 @@ void watch_flush(struct watch *w)
         f->late = false;
         /* A file that is open may have lost its name. */
         w->flush_ms = larger_u64(w->flush_ms, file_modified_ms(&f->seen));
-        if (f->state == WATCHED_WRITTEN || f->state == WATCHED_STUCK) {
-            try_again(f);
+        if (!watched_is_blocked(f)) {
+            (void)watch_apply(f, TURN_RETRY, 0);
         }
     }
+    watch_soon(w);
 }
 
 struct unspooled_debt watch_debt(const struct watch *w)
@@ -831,9 +662,9 @@ void watch_free(struct watch *w)
     if (w == NULL) {
         return;
     }
-    watch_loss_count_deleted(&w->queue, w->tree, w->inventory, &w->accounts);
+    watch_note_removed(w);
     if (w->has_scanned) {
-        watch_accounts_count(&w->accounts, &w->queue);
+        (void)watch_count_waiting(w);
     }
     watch_sync_folders(&w->syncs);
     intake_on_settling(w->intake, NULL, NULL);
@@ -844,7 +675,8 @@ void watch_free(struct watch *w)
     while (!list_empty(&w->queue.files)) {
         struct watched *f = LIST_OF(w->queue.files.next, struct watched, node);
         intake_forget(w->intake, f);
-        let_go(f);
+        (void)watch_apply(f, TURN_BROKEN_OFF, 0);
+        (void)watch_apply(f, FILE_GONE, 0);
     }
     for (unsigned i = 0; i < watch_tree_count(w->tree); i++) {
         free(w->names[i].below);

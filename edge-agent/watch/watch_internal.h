@@ -3,13 +3,16 @@
 #define GODWIT_EDGE_WATCH_INTERNAL_H
 
 #include "base/threads/loop.h"
+#include "edge-agent/intake/account.h"
 #include "edge-agent/watch/watch.h"
-#include "edge-agent/watch/watch_account.h"
+#include "edge-agent/watch/watch_inventory.h"
 #include "edge-agent/watch/watch_keep.h"
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_origin.h"
 #include "edge-agent/watch/watch_queue.h"
+#include "edge-agent/watch/watch_reuse.h"
 #include "edge-agent/watch/watch_sync.h"
+#include "edge-agent/watch/watch_taken.h"
 
 /* What is to become of a file, if it is complete and unchanged. */
 enum aim { AIM_SPOOL, AIM_SPOOL_OR_DROP, AIM_STORE };
@@ -19,18 +22,22 @@ struct watch {
     struct intake *intake;
     struct sync *sync; /* or NULL */
     char *place;       /* "BUCKET/PREFIX" */
-    const struct config_list *followed;
+    const struct agent_config *config;
     struct watch_tree *tree;
     struct watch_reuse *reuse;
     struct watch_inventory *inventory;
-    struct watch_accounts accounts;
+    struct account *accounts[WATCH_DIRS_MAX];
+    struct {
+        uint64_t changed_ms;
+        uint32_t name;        /* a hash */
+    } newest[WATCH_DIRS_MAX]; /* of the files of --watch-latest */
     struct watch_origins origins;
     struct watch_sync syncs;
     struct watch_taken *taken; /* NULL unless stored files are left in place */
     bool has_scanned;          /* the first scan is over */
+    bool lacks_volume;         /* the latest scan has found that one has left */
     struct watch_name names[WATCH_DIRS_MAX]; /* of the tree's folders */
-    bool drops;   /* files that wait may be given up */
-    int old_keys; /* see watch_keys_open */
+    int old_keys;                            /* see watch_keys_open */
     struct loop_timer tick;
     struct watch_queue queue;
     struct watch_keep keep;
@@ -48,10 +55,9 @@ struct watch {
 
 /* Has the queue looked at in the loop's next turn. */
 void watch_soon(struct watch *w);
-/* As watch_file_folder. */
-int watch_open_folder(const struct watched *f, const char **last);
-/* Closes what is open, and looks at the file again in @ms. */
-void watch_wait_as(struct watched *f, enum watched_state state, uint64_t ms);
+/* Returns the watched folder that has @f. */
+const char *watch_dir(const struct watched *f);
+bool watch_is_kept(const struct watched *f);
 /* Returns true if the store may have got @f just before the start. */
 bool watch_is_in_doubt(const struct watched *f);
 enum spool_fit watch_fit_of(const struct watched *f);
@@ -67,22 +73,52 @@ void watch_on_done(void *arg, int code, const char *why);
 /* watch_send.c: offers the sync the files that the spool cannot take. */
 void watch_send_start(struct watch *w);
 
-/* watch_leave.c: both return false unless stored files are left in place. */
-bool watch_has_left(struct watch *w, unsigned root, const char *name,
-                    const struct stat *st);
-bool watch_leave(struct watch *w, unsigned root, const char *name,
-                 const struct stat *st);
-void watch_leave_end_scan(struct watch *w);
+/* ---- watch_apply.c ---- */
+
+struct watch_outcome watch_outcome_of(const struct watched *f,
+                                      enum watched_event event);
+/* Does the @actions, except those that hide or delete the file. */
+void watch_record(struct watched *f, unsigned actions);
+/* Applies the rule for @event to the entry @f. Returns false if that is freed.
+ */
+bool watch_apply(struct watched *f, enum watched_event event,
+                 uint64_t pause_ms);
+/* Tells the accounts what waits on each volume. Returns true if one has left.
+ */
+bool watch_count_waiting(struct watch *w);
+
+/* ---- watch_found.c ---- */
+
+struct watch_tree_calls watch_tree_calls_of(struct watch *w);
+/* Also deals with the files that a kill or a power cut has left. */
+void watch_scan_first(struct watch *w);
+/* The file of the entry @f is @now no longer as it was seen. */
+void watch_note_change(struct watched *f, const struct stat *now,
+                       enum watched_event event);
+/* Call at the end of a scan, which has found the files that were only renamed,
+ * and before the agent stops. */
+void watch_note_removed(struct watch *w);
 /* Makes it durable that the files stored so far are done with. @arg is a watch.
  */
 void watch_settle(void *arg);
 
-/* watch_recover.c: makes the first scan. */
-void watch_recover_start(struct watch *w, const char *data);
-/* Sets *@stored if a file that was found has nothing to deliver after a sudden
- * stop. Returns true if it has also got its hidden name, or is left in place.
+/* ---- watch_loss.c ---- */
+
+/* Takes the sample of @f and lists it, unless it has one or may be incomplete.
  */
-bool watch_recover(struct watch *w, unsigned root, const char *name,
-                   const struct stat *st, bool *stored);
+void watch_loss_sample(struct watched *f);
+/* Returns true if an unopened file seems complete, and has not failed. */
+bool watch_loss_is_waiting(const struct watched *f);
+/* Returns true if the sampled contents are neither under the file's name, nor
+ * found under another. Call it before f->seen is updated. */
+bool watch_loss_is_overwritten(const struct watched *f);
+/* A file has been @found under this name, so no other entry can lose it. */
+void watch_loss_note_name(const struct watched *found);
+/* Returns true if the file is gone from a volume that is still there. */
+bool watch_loss_is_removed(const struct watched *f);
+/* Returns true if the recorder has gone on, and the disk of the folder @dir
+ * lacks the space for a file like its latest and for that file's sealed copy.
+ */
+bool watch_loss_crowds_disk(const struct watched *f, int dir);
 
 #endif

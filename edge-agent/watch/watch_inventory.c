@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/array.h"
@@ -16,12 +15,11 @@
 #include "base/number.h"
 #include "base/wire.h"
 #include "crypto/digest.h"
-#include "edge-agent/agent.h"
+#include "edge-agent/intake/account.h"
 #include "edge-agent/intake/intake.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
-#include "edge-agent/watch/watch_account.h"
-#include "edge-agent/watch/watch_tree.h"
+#include "edge-agent/watch/watch_queue.h"
 
 #define HEAD_BYTES 8
 #define ITEM_BYTES 12
@@ -45,82 +43,44 @@ static const struct small_format format = {
 /* Each member is a hash. A collision can only hide a loss. */
 struct item {
     uint32_t path;
-    uint32_t stamp;  /* of size, time and perhaps inode */
-    uint32_t volume; /* of the watched folder and its file system */
+    uint32_t stamp; /* of size, time and perhaps inode */
+    uint32_t volume;
 };
 
 struct watch_inventory {
-    const struct agent_config *config;
+    const char *data;
     const struct watch_tree *tree;
-    struct watch_accounts *accounts;
+    struct intake *intake;
+    struct account *const *accounts;
     char *path;
     struct item *items; /* sorted by path */
     size_t count;
     uint32_t *stamps; /* sorted; they show a scan which files were renamed */
     size_t stamp_count;
-    uint32_t volumes[WATCH_DIRS_MAX]; /* at the latest scan; 0 if absent */
-    dev_t devices[WATCH_DIRS_MAX];
-    bool keeps_inodes[WATCH_DIRS_MAX];
     bool on_disk, dirty;
     uint64_t delivered; /* the spool's count at the latest save */
     uint64_t rested_ms; /* when a whole burst is allowed again */
 };
 
-static uint32_t hash_path(const struct watch_inventory *v, unsigned root,
-                          const char *name)
+static uint32_t hash_path(const struct watch_inventory *v,
+                          const struct watched *f)
 {
-    const char *dir = watch_tree_dir(v->tree, root);
+    const char *dir = watch_tree_dir(v->tree, f->root);
 
-    return crc32c(crc32c(0, dir, strlen(dir) + 1), name, strlen(name));
+    return crc32c(crc32c(0, dir, strlen(dir) + 1), f->name, strlen(f->name));
 }
 
 /* Frames of one size may also have one time. Only their inodes tell them from a
  * file that was renamed. */
-static uint32_t hash_stamp(const struct watch_inventory *v, unsigned root,
-                           const struct stat *st)
+static uint32_t hash_stamp(const struct watch_inventory *v,
+                           const struct watched *f)
 {
-    const uint64_t facts[] = {(uint64_t)st->st_size, file_modified_ms(st),
-                              st->st_ino};
+    const struct watch_volume *volume = watch_tree_volume(v->tree, f->volume);
+    const uint64_t facts[] = {(uint64_t)f->seen.st_size,
+                              file_modified_ms(&f->seen), f->seen.st_ino};
+    size_t count = volume != NULL && volume->fs.keeps_inodes ? 3 : 2;
 
-    return crc32c(
-               0, facts,
-               sizeof facts - (v->keeps_inodes[root] ? 0 : sizeof facts[0])) &
-           ~FOUND;
-}
-
-/* Returns true if a file there has the same inode number after each mount. */
-static bool keeps_inodes(const char *dir)
-{
-    struct statfs fs;
-
-    if (statfs(dir, &fs) != 0) {
-        return false;
-    }
-    switch ((uint32_t)fs.f_type) {
-        case 0x9123683e: /* Btrfs */
-        case 0x0000ef53: /* ext2, ext3 and ext4 */
-        case 0xf2f52010: /* F2FS */
-        case 0x01021994: /* tmpfs */
-        case 0x24051905: /* UBIFS */
-        case 0x58465342: /* XFS */
-        case 0x2fc12fc1: /* ZFS */
-            return true;
-        default:
-            return false;
-    }
-}
-
-/* Files that a change of options puts out of sight are not lost. */
-static uint32_t hash_volume(const struct watch_inventory *v, unsigned root)
-{
-    uint32_t hash = hash_path(v, root, v->config->watch_subfolders ? "/" : "");
-    struct statfs fs;
-
-    if (statfs(watch_tree_dir(v->tree, root), &fs) != 0) {
-        return 0;
-    }
-    hash = crc32c(hash, &fs.f_type, sizeof fs.f_type);
-    return crc32c(hash, &fs.f_fsid, sizeof fs.f_fsid);
+    return crc32c(0, facts, count * sizeof facts[0]) & ~FOUND;
 }
 
 /* Sets *@index to where @path is, or belongs. */
@@ -155,14 +115,14 @@ static uint64_t count_delivered(const struct watch_inventory *v)
 {
     struct spool_status st;
 
-    spool_status(intake_spool(v->accounts->intake), &st);
+    spool_status(intake_spool(v->intake), &st);
     return st.counters.delivered_objects;
 }
 
 static void invalidate(struct watch_inventory *v)
 {
     if (v->on_disk && unlink(v->path) == 0) {
-        (void)fs_sync_dir(v->config->data, NULL);
+        (void)fs_sync_dir(v->data, NULL);
         v->on_disk = false;
     }
     v->dirty = true;
@@ -205,8 +165,7 @@ static void save(struct watch_inventory *v)
         put_u32(&b, v->items[i].stamp);
         put_u32(&b, v->items[i].volume);
     }
-    v->dirty =
-        small_file_save(&format, v->config->data, v->path, &b, &err) != 0;
+    v->dirty = small_file_save(&format, v->data, v->path, &b, &err) != 0;
     if (v->dirty) {
         log_line(LOG_WARN, "could not save which watched files wait", "err",
                  err.text, NULL);
@@ -220,16 +179,18 @@ static void save(struct watch_inventory *v)
 
 /* ---- the list ---- */
 
-struct watch_inventory *watch_inventory_new(const struct agent_config *c,
+struct watch_inventory *watch_inventory_new(const char *data,
                                             const struct watch_tree *tree,
-                                            struct watch_accounts *accounts)
+                                            struct intake *in,
+                                            struct account *const *accounts)
 {
     struct watch_inventory *v = mem_alloc(sizeof *v);
 
-    v->config = c;
+    v->data = data;
     v->tree = tree;
+    v->intake = in;
     v->accounts = accounts;
-    v->path = mem_printf("%s/watch-waiting", c->data);
+    v->path = mem_printf("%s/watch-waiting", data);
     load(v);
     return v;
 }
@@ -242,29 +203,23 @@ void watch_inventory_free(struct watch_inventory *v)
     free(v);
 }
 
-void watch_inventory_add(struct watch_inventory *v, unsigned root,
-                         const char *name, const struct stat *st)
+void watch_inventory_add(struct watch_inventory *v, const struct watched *f)
 {
-    const struct item item = {hash_path(v, root, name),
-                              hash_stamp(v, root, st) | FOUND,
-                              v->volumes[root]};
+    const struct item item = {hash_path(v, f), hash_stamp(v, f) | FOUND,
+                              f->volume};
     size_t i = 0;
 
-    /* A disk that is mounted further down could be taken out unnoticed. */
-    if (item.volume != 0 && st->st_dev == v->devices[root] &&
-        v->count < WATCH_INVENTORY_MAX && !find(v, item.path, &i) &&
-        !watch_accounts_want_latest(v->accounts, name)) {
+    if (v->count < WATCH_INVENTORY_MAX && !find(v, item.path, &i) &&
+        !f->is_latest) {
         insert(v, i, item);
         v->dirty = true;
     }
 }
 
 /* The file may be listed under an earlier name too. */
-void watch_inventory_remove(struct watch_inventory *v, unsigned root,
-                            const char *name, const struct stat *st)
+void watch_inventory_remove(struct watch_inventory *v, const struct watched *f)
 {
-    uint32_t path = hash_path(v, root, name);
-    uint32_t stamp = hash_stamp(v, root, st);
+    uint32_t path = hash_path(v, f), stamp = hash_stamp(v, f);
     size_t kept = 0;
 
     for (size_t i = 0; i < v->count; i++) {
@@ -306,14 +261,6 @@ static uint32_t *find_stamp(const struct watch_inventory *v, uint32_t stamp)
 void watch_inventory_begin_scan(struct watch_inventory *v)
 {
     CHECK(v->stamps == NULL);
-    for (unsigned i = 0; i < watch_tree_count(v->tree); i++) {
-        struct stat st;
-        v->volumes[i] = hash_volume(v, i);
-        v->keeps_inodes[i] = keeps_inodes(watch_tree_dir(v->tree, i));
-        account_set_volume(v->accounts->of[i], v->volumes[i]);
-        v->devices[i] =
-            stat(watch_tree_dir(v->tree, i), &st) == 0 ? st.st_dev : 0;
-    }
     v->stamp_count = v->count;
     v->stamps = mem_alloc((v->count + 1) * sizeof *v->stamps);
     for (size_t i = 0; i < v->count; i++) {
@@ -323,70 +270,76 @@ void watch_inventory_begin_scan(struct watch_inventory *v)
     qsort(v->stamps, v->count, sizeof *v->stamps, compare_stamps);
 }
 
-/* Some file systems get another number whenever they are mounted. */
-static void adopt(struct watch_inventory *v, struct item *item, unsigned root)
+/* Gives a listed file the volume and the stamp with which it was found. */
+static void adopt(struct watch_inventory *v, struct item *item,
+                  const struct watched *f)
 {
-    if (item->volume != v->volumes[root] && v->volumes[root] != 0) {
-        account_found_file(v->accounts->of[root], item->volume);
-        item->volume = v->volumes[root];
-        v->dirty = true;
+    const struct item now = {item->path, hash_stamp(v, f) | FOUND, f->volume};
+
+    if (item->volume != f->volume) {
+        account_found_file(v->accounts[f->root], item->volume);
     }
+    v->dirty |= (item->stamp | FOUND) != now.stamp || item->volume != f->volume;
+    *item = now;
 }
 
-void watch_inventory_found(struct watch_inventory *v, unsigned root,
-                           const char *name, const struct stat *st)
+/* Some file systems get another number whenever they are mounted. But a name
+ * alone proves nothing there, because cameras number each card from 1. */
+bool watch_inventory_found(struct watch_inventory *v, const struct watched *f)
 {
-    uint32_t stamp = hash_stamp(v, root, st), *listed = find_stamp(v, stamp);
+    uint32_t stamp = hash_stamp(v, f), *listed = find_stamp(v, stamp);
     size_t i = 0;
 
-    if (find(v, hash_path(v, root, name), &i)) {
-        if ((v->items[i].stamp & ~FOUND) == stamp) {
-            adopt(v, &v->items[i], root);
-        } else {
-            v->dirty = true;
-        }
-        v->items[i].stamp = stamp | FOUND;
-    }
     if (listed != NULL) {
         *listed |= FOUND;
     }
-}
-
-/* Finds the watched folder of @item, if the scan has read all of it. */
-static bool find_scanned_folder(const struct watch_inventory *v,
-                                const struct item *item, unsigned *root)
-{
-    for (unsigned i = 0; i < watch_tree_count(v->tree); i++) {
-        if (v->volumes[i] == item->volume &&
-            watch_tree_trouble(v->tree, i) == NULL &&
-            hash_volume(v, i) == item->volume) {
-            *root = i;
-            return true;
-        }
+    if (find(v, hash_path(v, f), &i) &&
+        ((v->items[i].stamp & ~FOUND) == stamp ||
+         watch_tree_volume(v->tree, v->items[i].volume) ==
+             watch_tree_volume(v->tree, f->volume))) {
+        adopt(v, &v->items[i], f);
+        return true;
     }
     return false;
 }
 
+void watch_inventory_restored(struct watch_inventory *v,
+                              const struct watched *f)
+{
+    struct account *account = v->accounts[f->root];
+    size_t i = 0;
+
+    if (find(v, hash_path(v, f), &i)) {
+        adopt(v, &v->items[i], f);
+    } else if (account->now.volume != f->volume) {
+        account_found_file(account, account->now.volume);
+    }
+}
+
 /* Counts the file if it is lost. Returns true if it stays in the list. Files of
- * absent disks give way when that is full. */
+ * absent volumes give way when that is full. */
 static bool reconcile(struct watch_inventory *v, const struct item *item)
 {
+    const struct watch_volume *volume =
+        watch_tree_volume(v->tree, item->volume);
     const uint32_t *stamp;
-    unsigned root = 0;
 
     if ((item->stamp & FOUND) != 0) {
         return true;
     }
     stamp = find_stamp(v, item->stamp);
     CHECK(stamp != NULL);
-    if ((*stamp & FOUND) != 0) {
+    if ((*stamp & FOUND) != 0) { /* Its card may be mounted elsewhere now. */
+        for (unsigned i = 0; !volume && i < watch_tree_count(v->tree); i++) {
+            account_found_file(v->accounts[i], item->volume);
+        }
         return false;
     }
-    if (!find_scanned_folder(v, item, &root)) {
+    if (volume == NULL || !watch_tree_has_read(v->tree, volume->fs.id)) {
         return v->count < WATCH_INVENTORY_MAX;
     }
-    intake_deleted_file(v->accounts->intake, v->accounts->of[root],
-                        watch_tree_dir(v->tree, root), 0);
+    intake_deleted_file(v->intake, v->accounts[volume->root],
+                        watch_tree_dir(v->tree, volume->root), 0);
     return false;
 }
 

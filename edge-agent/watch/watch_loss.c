@@ -1,5 +1,8 @@
-#include "edge-agent/watch/watch_loss.h"
-
+/* watch_loss.c: notices that a waiting file was overwritten or deleted.
+ *
+ * Size and time cannot tell, because a file loses nothing if it is touched,
+ * extended or given a new header. So some bytes from its middle are compared.
+ */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -13,11 +16,8 @@
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/spool/spool_disk.h"
 #include "edge-agent/spool/spool_format.h"
-#include "edge-agent/watch/watch.h"
-#include "edge-agent/watch/watch_account.h"
 #include "edge-agent/watch/watch_file.h"
-#include "edge-agent/watch/watch_inventory.h"
-#include "edge-agent/watch/watch_tree.h"
+#include "edge-agent/watch/watch_internal.h"
 
 #define SAMPLE_BYTES 4096
 
@@ -44,12 +44,9 @@ static bool is_complete(const struct watched *f, int fd)
                                           (f->closed || watched_is_blocked(f)));
 }
 
-void watch_loss_sample(struct watched *f, const struct watch_tree *tree,
-                       struct watch_inventory *inventory)
+void watch_loss_sample(struct watched *f)
 {
-    int fd = f->sampled
-                 ? -1
-                 : watch_file_open(watch_tree_dir(tree, f->root), f->name);
+    int fd = f->sampled ? -1 : watch_file_open(watch_dir(f), f->name);
     struct stat st;
 
     if (fd >= 0) {
@@ -59,21 +56,19 @@ void watch_loss_sample(struct watched *f, const struct watch_tree *tree,
         close(fd);
     }
     if (f->sampled) {
-        watch_inventory_add(inventory, f->root, f->name, &f->seen);
+        watch_inventory_add(f->watch->inventory, f);
     }
 }
 
-bool watch_loss_is_waiting(struct watch_queue *q, unsigned root,
-                           const char *name, const struct stat *st)
+bool watch_loss_is_waiting(const struct watched *f)
 {
-    return file_modified_ms(st) + WATCH_QUIET_MS < clock_real_ms() &&
-           watch_parked_find(&q->parked, root, name, st) == NULL;
+    return file_modified_ms(&f->seen) + WATCH_QUIET_MS < clock_real_ms() &&
+           watch_parked_find(&f->watch->queue.parked, f) == NULL;
 }
 
-static bool has_other_entry(const struct watch_queue *q,
-                            const struct watched *f)
+static bool has_other_entry(const struct watched *f)
 {
-    LIST_EACH (node, &q->files) {
+    LIST_EACH (node, &f->watch->queue.files) {
         const struct watched *other = LIST_OF(node, struct watched, node);
         if (other != f && file_is_same(&other->seen, &f->seen)) {
             return true;
@@ -83,10 +78,10 @@ static bool has_other_entry(const struct watch_queue *q,
 }
 
 /* Returns true if the file's folder has it under no name. */
-static bool has_left_folder(const struct watched *f, const char *root)
+static bool has_left_folder(const struct watched *f)
 {
     const char *last;
-    int fd = watch_file_folder(root, f->name, &last);
+    int fd = watch_file_folder(watch_dir(f), f->name, &last);
     DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     bool found = false;
 
@@ -105,10 +100,9 @@ static bool has_left_folder(const struct watched *f, const char *root)
     return !found;
 }
 
-bool watch_loss_is_overwritten(const struct watch_queue *q,
-                               const struct watched *f, const char *root)
+bool watch_loss_is_overwritten(const struct watched *f)
 {
-    int fd = f->sampled ? watch_file_open(root, f->name) : -1;
+    int fd = f->sampled ? watch_file_open(watch_dir(f), f->name) : -1;
     uint32_t sample = 0;
     struct stat st;
     bool differs;
@@ -119,62 +113,40 @@ bool watch_loss_is_overwritten(const struct watch_queue *q,
     differs = fstat(fd, &st) == 0 && st.st_dev == f->seen.st_dev &&
               read_sample(fd, f->seen.st_size, &sample) && sample != f->sample;
     close(fd);
-    return differs && (st.st_ino == f->seen.st_ino ||
-                       (!has_other_entry(q, f) && has_left_folder(f, root)));
+    return differs && watch_tree_is_mounted(f->watch->tree, f->volume) &&
+           (st.st_ino == f->seen.st_ino ||
+            (!has_other_entry(f) && has_left_folder(f)));
 }
 
-void watch_loss_note_name(struct watch_queue *q, unsigned root,
-                          const char *name, const struct stat *st)
+void watch_loss_note_name(const struct watched *found)
 {
-    LIST_EACH (node, &q->files) {
+    LIST_EACH (node, &found->watch->queue.files) {
         struct watched *f = LIST_OF(node, struct watched, node);
-        if (f->sampled && file_is_same(&f->seen, st) &&
-            (f->root != root || strcmp(f->name, name) != 0)) {
+        if (f->sampled && file_is_same(&f->seen, &found->seen) &&
+            (f->root != found->root || strcmp(f->name, found->name) != 0)) {
             f->sampled = false;
         }
     }
 }
 
-/* The files of a card that was taken out may come back. */
-static bool is_deleted(const struct watched *f, const char *root)
+bool watch_loss_is_removed(const struct watched *f)
 {
     const char *last;
-    int dir = watch_file_folder(root, f->name, &last);
+    int dir = watch_file_folder(watch_dir(f), f->name, &last);
     struct stat st;
-    bool deleted;
+    bool is_gone =
+        (dir < 0 || fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0) &&
+        errno == ENOENT;
 
-    if (dir < 0) {
-        return errno == ENOENT && stat(root, &st) == 0 &&
-               st.st_dev == f->seen.st_dev;
+    if (dir >= 0) {
+        close(dir);
     }
-    deleted = fstatat(dir, last, &st, AT_SYMLINK_NOFOLLOW) != 0 &&
-              errno == ENOENT && fstat(dir, &st) == 0 &&
-              st.st_dev == f->seen.st_dev;
-    close(dir);
-    return deleted;
+    return is_gone && watch_tree_is_mounted(f->watch->tree, f->volume);
 }
 
-void watch_loss_count_deleted(struct watch_queue *q,
-                              const struct watch_tree *tree,
-                              struct watch_inventory *inventory,
-                              struct watch_accounts *accounts)
+bool watch_loss_crowds_disk(const struct watched *f, int dir)
 {
-    LIST_EACH (node, &q->files) {
-        struct watched *f = LIST_OF(node, struct watched, node);
-        if (f->sampled && !(q->scanning && f->listed) &&
-            f->state != WATCHED_OPEN &&
-            is_deleted(f, watch_tree_dir(tree, f->root))) {
-            f->sampled = false;
-            watch_inventory_remove(inventory, f->root, f->name, &f->seen);
-            watch_accounts_deleted(accounts, f);
-        }
-    }
-}
-
-bool watch_loss_crowds_disk(const struct watch_queue *q,
-                            const struct watched *f, int dir)
-{
-    const struct watched *latest = watch_queue_successor(q, f);
+    const struct watched *latest = watch_queue_successor(&f->watch->queue, f);
 
     return latest != NULL &&
            spool_disk_free_bytes(dir) <

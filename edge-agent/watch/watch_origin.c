@@ -14,12 +14,15 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/wire.h"
 #include "crypto/digest.h"
+#include "crypto/prim.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_queue.h"
 
 #define PATH "%s/watch-origins"
 #define ORIGIN_BYTES sizeof(struct intake_origin)
@@ -71,6 +74,17 @@ struct intake_origin watch_origin_of(int fd, const char *root, const char *name,
     return o;
 }
 
+static struct intake_origin origin_of_original(const struct watched *f)
+{
+    char *text = mem_printf("%u %s", f->volume, f->name);
+    uint8_t digest[PRIM_SHA256];
+
+    prim_sha256(text, strlen(text), digest);
+    free(text);
+    return (struct intake_origin){load_u64(digest), (uint64_t)f->seen.st_size,
+                                  file_modified_ns(&f->seen)};
+}
+
 bool watch_origin_is_certain(const struct intake_origin *o)
 {
     return (uint32_t)o->identity != 0;
@@ -78,11 +92,12 @@ bool watch_origin_is_certain(const struct intake_origin *o)
 
 /* ---- the list ---- */
 
-static int compare(const void *a, const void *b)
+/* Returns the first index whose identity is at least @identity. */
+static size_t find(const struct watch_origins *all, uint64_t identity)
 {
-    const struct intake_origin *x = a, *y = b;
-
-    return order_u64(&x->identity, &y->identity);
+    _Static_assert(offsetof(struct intake_origin, identity) == 0,
+                   "the key comes first");
+    return array_lower_bound(all->items, all->count, ORIGIN_BYTES, identity);
 }
 
 static void add(void *arg, const struct spool_object *o)
@@ -107,33 +122,66 @@ void watch_origins_load(struct watch_origins *all, const char *data,
         intake_visit_latest(in, INTAKE_UNSETTLED_MAX, add, &list);
     }
     len = (size_t)smaller_u64(list.len, WATCH_ORIGINS_MAX * ORIGIN_BYTES);
-    if (len > 0) {
-        all->items = mem_dup(list.data + list.len - len, len);
-        all->count = len / ORIGIN_BYTES;
-        all->recent = (size_t)smaller_u64(len, list.len - saved) / ORIGIN_BYTES;
-        qsort(all->items, all->count, ORIGIN_BYTES, compare);
+    all->data = data;
+    all->items = mem_realloc(NULL, len);
+    all->recent = (size_t)smaller_u64(len, list.len - saved) / ORIGIN_BYTES;
+    for (size_t at = list.len - len; at < list.len; at += ORIGIN_BYTES) {
+        struct intake_origin o, *place;
+
+        memcpy(&o, list.data + at, ORIGIN_BYTES);
+        place = all->items + find(all, o.identity + 1);
+        memmove(place + 1, place,
+                (size_t)(all->items + all->count++ - place) * ORIGIN_BYTES);
+        *place = o;
     }
     buf_free(&list);
     free(path);
 }
 
-void watch_origins_settle(struct watch_origins *all, const char *data,
-                          bool is_missing)
+static void save(const struct watch_origins *all)
 {
     const struct buf list = {.data = (uint8_t *)all->items,
                              .len = all->count * ORIGIN_BYTES};
-    char *path = mem_printf(PATH, data);
+    char *path = mem_printf(PATH, all->data);
     struct err err = {{0}};
 
-    if (is_missing && all->recent > 0 &&
-        small_file_save(&format, data, path, &list, &err) != 0) {
+    if (small_file_save(&format, all->data, path, &list, &err) != 0) {
         log_line(LOG_WARN, "could not save which watched files are stored",
                  "err", err.text, NULL);
     }
-    if (!is_missing && all->recent == all->count) {
+    free(path);
+}
+
+void watch_origins_settle(struct watch_origins *all, bool is_missing)
+{
+    if (is_missing && all->recent > 0) {
+        save(all);
+    } else if (all->recent == all->count) {
         watch_origins_free(all);
     }
-    free(path);
+}
+
+/* A saved origin must not speak for an original that has a later object. */
+struct intake_origin watch_origins_begin(struct watch_origins *all,
+                                         const char *root,
+                                         const struct watched *f)
+{
+    struct intake_origin o;
+    size_t first, end;
+
+    if (!f->leaves) {
+        return watch_origin_of(f->fd, root, f->name, &f->seen);
+    }
+    o = origin_of_original(f);
+    first = find(all, o.identity);
+    end = find(all, o.identity + 1);
+    if (first < end) {
+        memmove(all->items + first, all->items + end,
+                (all->count - end) * ORIGIN_BYTES);
+        all->count -= end - first;
+        save(all);
+    }
+    return o;
 }
 
 void watch_origins_free(struct watch_origins *all)
@@ -144,14 +192,6 @@ void watch_origins_free(struct watch_origins *all)
 
 /* ---- judging ---- */
 
-/* Returns the first index whose identity is at least @identity. */
-static size_t find(const struct watch_origins *all, uint64_t identity)
-{
-    _Static_assert(offsetof(struct intake_origin, identity) == 0,
-                   "the key comes first");
-    return array_lower_bound(all->items, all->count, ORIGIN_BYTES, identity);
-}
-
 static bool has_upper_half(const struct watch_origins *all, uint64_t identity)
 {
     size_t i = find(all, identity);
@@ -159,21 +199,28 @@ static bool has_upper_half(const struct watch_origins *all, uint64_t identity)
     return i < all->count && all->items[i].identity >> 32 == identity >> 32;
 }
 
-static enum watch_return judge(const struct watch_origins *all, int fd,
-                               const char *root, const char *name,
-                               const struct stat *st)
+static bool is_alike(const struct intake_origin *a,
+                     const struct intake_origin *b)
 {
-    const struct intake_origin now = watch_origin_of(fd, root, name, st);
+    return a->size == b->size && a->changed_ns == b->changed_ns;
+}
+
+/* An original was synced, so an earlier time is no sign of a remnant there. */
+static enum watch_return judge(const struct watch_origins *all, int fd,
+                               const char *root, const struct watched *f)
+{
+    const struct intake_origin now =
+        watch_origin_of(fd, root, f->name, &f->seen);
 
     for (size_t i = find(all, now.identity);
          i < all->count && all->items[i].identity == now.identity; i++) {
         const struct intake_origin *o = &all->items[i];
 
-        if (!watch_origin_is_certain(o)) {
-            if (o->size == now.size && o->changed_ns == now.changed_ns) {
-                return WATCH_MAYBE_STORED;
+        if (!watch_origin_is_certain(o) || f->leaves) {
+            if (is_alike(o, &now)) {
+                return WATCH_ALIKE;
             }
-        } else if (watch_file_is_remnant(o->size, o->changed_ns, st,
+        } else if (watch_file_is_remnant(o->size, o->changed_ns, &f->seen,
                                          file_birth_ns(fd, ""))) {
             return WATCH_STORED;
         }
@@ -182,24 +229,31 @@ static enum watch_return judge(const struct watch_origins *all, int fd,
 }
 
 enum watch_return watch_origins_judge(const struct watch_origins *all,
-                                      const char *root, const char *name,
-                                      const struct stat *st)
+                                      const char *root, const struct watched *f)
 {
     enum watch_return found = WATCH_UNKNOWN;
     struct stat now;
     int fd;
 
-    if (all->count == 0 ||
-        (!has_upper_half(all, (uint64_t)st->st_ino << 32) &&
-         !has_upper_half(all, identity_by_name(root, name, st)))) {
+    if (all->count == 0) {
         return WATCH_UNKNOWN;
     }
-    fd = watch_file_open(root, name);
-    if (fd < 0) {
+    if (f->leaves) {
+        const struct intake_origin o = origin_of_original(f);
+        size_t end = find(all, o.identity + 1);
+
+        if (end > 0 && all->items[end - 1].identity == o.identity) {
+            return is_alike(&all->items[end - 1], &o) ? WATCH_STORED
+                                                      : WATCH_REPLACED;
+        }
+    }
+    if ((!has_upper_half(all, (uint64_t)f->seen.st_ino << 32) &&
+         !has_upper_half(all, identity_by_name(root, f->name, &f->seen))) ||
+        (fd = watch_file_open(root, f->name)) < 0) {
         return WATCH_UNKNOWN;
     }
-    if (fstat(fd, &now) == 0 && file_is_same(&now, st)) {
-        found = judge(all, fd, root, name, st);
+    if (fstat(fd, &now) == 0 && file_is_same(&now, &f->seen)) {
+        found = judge(all, fd, root, f);
     }
     close(fd);
     return found;

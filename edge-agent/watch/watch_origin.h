@@ -9,6 +9,9 @@
  * the same name: by the inode's generation, or by an exact time of birth. Other
  * files are synced before they are stored, so they come back whole.
  *
+ * So are the files of --watch-leave. Their identity stands for their path and
+ * volume, because only the latest object of a path says what the store has.
+ *
  * The object's metadata ends with a zero byte and the origin: the file's
  * identity, size and modification time in ns (u64 each). DATA/watch-origins
  * holds "GWWO", the version 1, up to 2,048 origins and a CRC32C. A start writes
@@ -22,18 +25,21 @@
 #include "edge-agent/intake/intake.h"
 
 struct stat;
+struct watched;
 
 #define WATCH_ORIGINS_MAX 2048 /* 48 KiB of memory */
 
 enum watch_return {
     WATCH_UNKNOWN,
-    WATCH_STORED,       /* it has nothing that its object lacks */
-    WATCH_MAYBE_STORED, /* it looks like a file of uncertain origin */
+    WATCH_STORED,   /* it has nothing that its object lacks */
+    WATCH_ALIKE,    /* it looks like a file of uncertain origin */
+    WATCH_REPLACED, /* its object was made of another version */
 };
 
 /* Starts zeroed. */
 struct watch_origins {
-    struct intake_origin *items; /* sorted */
+    const char *data;
+    struct intake_origin *items; /* by identity, and then the oldest first */
     size_t count;
     size_t recent; /* so many of them were not in DATA/watch-origins */
 };
@@ -49,12 +55,15 @@ void watch_origins_load(struct watch_origins *all, const char *data,
                         struct intake *in, bool recent);
 /* Call after the first scan. The recent origins are saved if a volume
  * @is_missing, because their objects may be gone when it returns. */
-void watch_origins_settle(struct watch_origins *all, const char *data,
-                          bool is_missing);
-/* Judges the file @name below the folder @root. */
+void watch_origins_settle(struct watch_origins *all, bool is_missing);
+/* Judges the file @f below the folder @root. */
 enum watch_return watch_origins_judge(const struct watch_origins *all,
-                                      const char *root, const char *name,
-                                      const struct stat *st);
+                                      const char *root,
+                                      const struct watched *f);
+/* Returns the origin for a new object of the open file @f. */
+struct intake_origin watch_origins_begin(struct watch_origins *all,
+                                         const char *root,
+                                         const struct watched *f);
 void watch_origins_free(struct watch_origins *all);
 
 #endif

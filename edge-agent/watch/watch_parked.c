@@ -6,39 +6,30 @@
 #include "base/array.h"
 #include "crypto/prim.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_queue.h"
 
-static uint64_t digest_of(unsigned root, const char *name,
-                          const struct stat *st)
+static uint64_t digest_of(const struct watched *f)
 {
-    char *identity = watch_file_identity(root, name, st);
+    char *identity = watch_file_identity(f->root, f->name, &f->seen);
     uint8_t md5[PRIM_MD5];
     uint64_t digest;
 
     prim_md5(identity, strlen(identity), md5);
     memcpy(&digest, md5, sizeof digest);
     free(identity);
-    return digest ^ (uint64_t)st->st_ino;
+    return digest ^ (uint64_t)f->seen.st_ino;
 }
 
 /* Returns the index of the first record that is not below @digest. */
 static size_t place_of(const struct watch_parked *p, uint64_t digest)
 {
-    size_t low = 0, high = p->count;
-
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (p->files[middle].digest < digest) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    _Static_assert(offsetof(struct parked_file, digest) == 0,
+                   "the key comes first");
+    return array_lower_bound(p->files, p->count, sizeof *p->files, digest);
 }
 
 struct parked_file *watch_parked_find(const struct watch_parked *p,
-                                      unsigned root, const char *name,
-                                      const struct stat *st)
+                                      const struct watched *f)
 {
     uint64_t digest;
     size_t i;
@@ -46,15 +37,15 @@ struct parked_file *watch_parked_find(const struct watch_parked *p,
     if (p->count == 0) {
         return NULL;
     }
-    digest = digest_of(root, name, st);
+    digest = digest_of(f);
     i = place_of(p, digest);
     return i < p->count && p->files[i].digest == digest ? &p->files[i] : NULL;
 }
 
-struct parked_file *watch_parked_add(struct watch_parked *p, unsigned root,
-                                     const char *name, const struct stat *st)
+struct parked_file *watch_parked_add(struct watch_parked *p,
+                                     const struct watched *f)
 {
-    uint64_t digest = digest_of(root, name, st);
+    uint64_t digest = digest_of(f);
     size_t i = place_of(p, digest);
 
     if (i < p->count && p->files[i].digest == digest) {
@@ -67,7 +58,7 @@ struct parked_file *watch_parked_add(struct watch_parked *p, unsigned root,
     memmove(p->files + i + 1, p->files + i, (p->count - i) * sizeof *p->files);
     p->count++;
     p->files[i] = (struct parked_file){
-        .digest = digest, .root = (uint8_t)root, .listed = true};
+        .digest = digest, .root = (uint8_t)f->root, .listed = true};
     return &p->files[i];
 }
 

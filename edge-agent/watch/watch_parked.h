@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct stat;
+struct watched;
 
 #define WATCH_PARKED_MAX 32768 /* 768 KiB of memory */
 
@@ -35,11 +35,10 @@ struct watch_parked {
 /* Returns the record of this version of a file, or NULL. It is valid until
  * records are added or removed. */
 struct parked_file *watch_parked_find(const struct watch_parked *p,
-                                      unsigned root, const char *name,
-                                      const struct stat *st);
+                                      const struct watched *f);
 /* The same, but adds a missing record unless there are too many. */
-struct parked_file *watch_parked_add(struct watch_parked *p, unsigned root,
-                                     const char *name, const struct stat *st);
+struct parked_file *watch_parked_add(struct watch_parked *p,
+                                     const struct watched *f);
 /* Removes the records that are not listed between these two calls. */
 void watch_parked_begin_scan(struct watch_parked *p);
 void watch_parked_end_scan(struct watch_parked *p);

@@ -23,12 +23,12 @@ static struct unspooled backlog_of(const struct stat *st)
     return (struct unspooled){1, (uint64_t)st->st_size, file_modified_ms(st)};
 }
 
-/* Counts a file that has no entry, in @sum and for its folder. */
+/* Counts a file that has no entry, in @sum and for its volume. */
 static void add_unlisted(struct watch_queue *q, struct unspooled *sum,
-                         unsigned root, const struct stat *st)
+                         const struct watched *f)
 {
-    unspooled_add(sum, backlog_of(st));
-    q->unlisted[root]++;
+    unspooled_add(sum, backlog_of(&f->seen));
+    watch_tree_count_unlisted(q->tree, f->volume);
 }
 
 /* Times of files are coarse, and recorders number their files. */
@@ -98,7 +98,7 @@ static bool make_room(struct watch_queue *q, const char *name,
          n != &q->files && compare(entry(n), name, st) > 0; n = n->prev) {
         if (!is_pinned(entry(n))) {
             if (entry(n)->listed) { /* or else the scan is yet to count it */
-                add_unlisted(q, &q->beyond, entry(n)->root, &entry(n)->seen);
+                add_unlisted(q, &q->beyond, entry(n));
             }
             watch_queue_remove(q, entry(n));
             return true;
@@ -107,51 +107,49 @@ static bool make_room(struct watch_queue *q, const char *name,
     return false;
 }
 
-static struct watched *admit(struct watch_queue *q, unsigned root,
-                             const char *name, const struct stat *st)
+static struct watched *admit(struct watch_queue *q, const struct watched *found)
 {
     /* This spares most files of a huge folder the search. */
-    bool too_young = q->scanning && q->count >= WATCH_FILES_MAX &&
-                     compare(entry(q->files.prev), name, st) < 0;
-    struct watched *f = too_young ? NULL : find(q, root, name);
+    bool too_young =
+        q->scanning && q->count >= WATCH_FILES_MAX &&
+        compare(entry(q->files.prev), found->name, &found->seen) < 0;
+    struct watched *f = too_young ? NULL : find(q, found->root, found->name);
 
-    if (f == NULL && !make_room(q, name, st)) {
-        add_unlisted(q, &q->beyond, root, st);
+    if (f == NULL && !make_room(q, found->name, &found->seen)) {
+        add_unlisted(q, &q->beyond, found);
         return NULL;
     }
     if (f == NULL) {
-        f = mem_alloc(sizeof *f);
-        f->root = root;
-        f->name = mem_strdup(name);
-        f->fd = -1;
+        f = mem_dup(found, sizeof *f);
+        f->watch = NULL;
+        f->name = mem_strdup(found->name);
         list_push(&q->files, &f->node);
         q->count++;
-        watch_queue_update(q, f, st);
+        watch_queue_update(q, f, &found->seen);
     }
     f->listed = true;
     return f;
 }
 
-struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
-                                 const char *name, const struct stat *st,
-                                 uint64_t now_ms)
+struct watched *watch_queue_note(struct watch_queue *q,
+                                 const struct watched *found, uint64_t now_ms)
 {
-    struct parked_file *p = watch_parked_find(&q->parked, root, name, st);
+    struct parked_file *p = watch_parked_find(&q->parked, found);
     struct watched *f;
     bool rests;
 
-    q->newest_ms = larger_u64(q->newest_ms, file_modified_ms(st));
+    q->newest_ms = larger_u64(q->newest_ms, file_modified_ms(&found->seen));
     if (p == NULL) {
-        return admit(q, root, name, st);
+        return admit(q, found);
     }
     rests = now_ms < p->due_ms;
     if (rests && !p->listed && !p->stored) {
-        add_unlisted(q, &q->resting, root, st);
+        add_unlisted(q, &q->resting, found);
     }
     p->listed = true;
-    f = rests ? NULL : admit(q, root, name, st);
+    f = rests ? NULL : admit(q, found);
     if (f != NULL && f->watch == NULL) {
-        f->state = p->stored ? WATCHED_STORED : WATCHED_NEW;
+        f->state = p->stored ? WATCHED_STORED : f->state;
         f->failures = p->failures;
     }
     return f;
@@ -165,8 +163,7 @@ static bool has_failed(const struct watched *f)
 
 static void park(struct watch_queue *q, struct watched *f)
 {
-    struct parked_file *p =
-        watch_parked_add(&q->parked, f->root, f->name, &f->seen);
+    struct parked_file *p = watch_parked_add(&q->parked, f);
 
     if (p == NULL) {
         return;
@@ -175,7 +172,7 @@ static void park(struct watch_queue *q, struct watched *f)
     p->failures = f->failures;
     p->stored = f->state == WATCHED_STORED;
     if (!p->stored) {
-        add_unlisted(q, &q->resting, f->root, &f->seen);
+        add_unlisted(q, &q->resting, f);
     }
     watch_queue_remove(q, f);
 }
@@ -209,7 +206,6 @@ void watch_queue_begin_scan(struct watch_queue *q)
     q->scanning = true;
     watch_parked_begin_scan(&q->parked);
     q->beyond = q->resting = (struct unspooled){0};
-    memset(q->unlisted, 0, sizeof q->unlisted);
     q->newest_ms = 0;
     LIST_EACH (node, &q->files) {
         entry(node)->listed = false;
@@ -220,11 +216,6 @@ void watch_queue_end_scan(struct watch_queue *q)
 {
     q->scanning = false;
     watch_parked_end_scan(&q->parked);
-    LIST_EACH_SAFE (node, &q->files) {
-        if (!entry(node)->listed && !is_pinned(entry(node))) {
-            watch_queue_remove(q, entry(node));
-        }
-    }
 }
 
 void watch_queue_align(struct watch_queue *q, uint64_t start_ms,
@@ -274,23 +265,24 @@ struct unspooled watch_queue_backlog(const struct watch_queue *q)
     unspooled_add(&sum, q->resting);
     LIST_EACH (node, &q->files) {
         const struct watched *f = entry(node);
-        if (f->state != WATCHED_WRITTEN && f->state != WATCHED_STORED) {
+        if (f->state != WATCHED_WRITTEN && f->state != WATCHED_MISSING &&
+            f->state != WATCHED_STORED) {
             unspooled_add(&sum, backlog_of(&f->seen));
         }
     }
     return sum;
 }
 
-void watch_queue_count_waiting(const struct watch_queue *q,
-                               uint64_t out[WATCH_DIRS_MAX])
+uint64_t watch_queue_waiting(const struct watch_queue *q, uint32_t volume)
 {
-    memcpy(out, q->unlisted, sizeof q->unlisted);
+    uint64_t count = 0;
+
     LIST_EACH (node, &q->files) {
         const struct watched *f = entry(node);
-        /* A sampled file that seems gone waits for a scan to decide. */
-        out[f->root] += f->sampled || (f->state != WATCHED_WRITTEN &&
-                                       f->state != WATCHED_STORED);
+        count += f->volume == volume && f->state != WATCHED_STORED &&
+                 (f->sampled || f->state != WATCHED_WRITTEN);
     }
+    return count;
 }
 
 struct unspooled_debt watch_queue_debt(const struct watch_queue *q,

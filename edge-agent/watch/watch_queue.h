@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/watch/watch_parked.h"
+#include "edge-agent/watch/watch_rules.h"
 #include "edge-agent/watch/watch_tree.h"
 
 #define WATCH_FILES_MAX 1024  /* about 300 KiB of memory */
@@ -21,31 +22,25 @@
 #define WATCH_CANNOT_STORE "a file cannot be stored; see the agent's log"
 #define WATCH_CANNOT_DELETE "a file cannot be deleted; see the agent's log"
 
-enum watched_state {
-    WATCHED_NEW,        /* it waits for its turn, or to prove unchanged */
-    WATCHED_WRITTEN,    /* a program is still writing it */
-    WATCHED_NEEDS_ROOM, /* younger files wait behind it */
-    WATCHED_NEEDS_LINK, /* even an empty spool has no room for it */
-    WATCHED_STUCK,
-    WATCHED_OPEN,   /* on its way into the spool, or to the store */
-    WATCHED_STORED, /* as it is in @seen: only its deletion is left */
-};
-
 struct watched {
     struct list_node node;
     struct watch *watch;
     unsigned root;
-    char *name; /* below the root, as it is there now */
+    uint32_t volume; /* the id of a struct watch_volume */
+    char *name;      /* below the root, as it is there now */
     enum watched_state state;
     uint64_t due_ms;
-    uint64_t changed_ms; /* when we saw that it had changed */
-    struct stat seen;    /* as it was then */
+    uint64_t changed_ms;    /* when we saw that it had changed */
+    struct stat seen;       /* as it was then */
+    bool leaves, is_latest; /* as in struct watch_case */
+    bool is_repeated;       /* an earlier run may have stored it too */
+    bool is_news;           /* this run has stored it, and no other has */
     bool closed; /* it was renamed to its name, or its writer closed it */
     bool listed; /* by the latest scan, or since */
     bool late;   /* it came after the latest flush began, whatever its time */
     bool rewritten;  /* a scan or an event found it changed while it was open */
     bool sampled;    /* it is complete and not stored, and has a ... */
-    uint32_t sample; /* ... hash of some bytes (watch_loss.h) */
+    uint32_t sample; /* ... hash of some bytes (watch_loss.c) */
     unsigned failures; /* of attempts to store it */
     uint64_t retry_ms; /* until then, the spool is not tried again */
     const char *stuck; /* why it makes its folder count as down, or NULL */
@@ -53,8 +48,10 @@ struct watched {
     struct intake_put *put;
 };
 
-/* Starts zeroed, but for list_init. */
+/* Starts zeroed, but for list_init and the tree. */
 struct watch_queue {
+    struct watch_tree
+        *tree; /* whose volumes count the files without an entry */
     struct list_node files;
     size_t count;
     struct unspooled beyond; /* the files that wait for an entry */
@@ -63,16 +60,13 @@ struct watch_queue {
         may_pass; /* the file that is noted next need not wait for older ones */
     struct watch_parked parked;
     struct unspooled resting; /* the parked files that are not stored or due */
-    uint64_t unlisted[WATCH_DIRS_MAX]; /* beyond and resting, by folder */
-    uint64_t newest_ms; /* of all files since the latest scan began */
+    uint64_t newest_ms;       /* of all files since the latest scan began */
 };
 
-/* Returns the entry of a file, or NULL if the file is only counted. The member
- * `watch` of a new entry is NULL, and its state is WATCHED_NEW or
- * WATCHED_STORED. */
-struct watched *watch_queue_note(struct watch_queue *q, unsigned root,
-                                 const char *name, const struct stat *st,
-                                 uint64_t now_ms);
+/* Returns the entry of a file that was @found, or NULL if it is only counted. A
+ * new entry is a copy of @found, but its member `watch` is NULL. */
+struct watched *watch_queue_note(struct watch_queue *q,
+                                 const struct watched *found, uint64_t now_ms);
 /* Sets f->seen, and moves @f to its place. */
 void watch_queue_update(struct watch_queue *q, struct watched *f,
                         const struct stat *st);
@@ -80,7 +74,7 @@ void watch_queue_remove(struct watch_queue *q, struct watched *f);
 /* If files wait for an entry, parks those that have failed. Returns true if
  * enough entries are free for a scan to be worth its cost. */
 bool watch_queue_make_way(struct watch_queue *q);
-/* The queue forgets the files that are not noted between these two calls. */
+/* Only the files that are noted between these two calls are `listed`. */
 void watch_queue_begin_scan(struct watch_queue *q);
 void watch_queue_end_scan(struct watch_queue *q);
 /* Treats the new files that were found since @start_ms as found at @end_ms.
@@ -96,9 +90,8 @@ const struct watched *watch_queue_successor(const struct watch_queue *q,
 /* Returns why a file makes folder number @root count as down, or NULL. */
 const char *watch_queue_trouble(const struct watch_queue *q, unsigned root);
 struct unspooled watch_queue_backlog(const struct watch_queue *q);
-/* Counts the complete files of each folder that are not stored. */
-void watch_queue_count_waiting(const struct watch_queue *q,
-                               uint64_t out[WATCH_DIRS_MAX]);
+/* Counts the entries on a volume that are complete, and not stored. */
+uint64_t watch_queue_waiting(const struct watch_queue *q, uint32_t volume);
 /* Tells of the files that were written up to @through_ms. */
 struct unspooled_debt watch_queue_debt(const struct watch_queue *q,
                                        uint64_t through_ms);

@@ -2,12 +2,15 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/names.h"
 #include "base/text.h"
+#include "base/wire.h"
+#include "crypto/digest.h"
 #include "crypto/prim.h"
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake.h"
@@ -19,7 +22,8 @@
 #define HASH_BYTES 8
 #define HALF_BYTES (HASH_BYTES / 2)
 /* That is over an hour at one file a second. */
-#define LATEST_BYTES_MAX (4000 * HASH_BYTES)
+#define LATEST_MAX 4000
+#define BEGINNING_BYTES 4096
 #define FIRST_BYTES_MAX 4096 /* one block */
 
 static const struct small_format format = {
@@ -51,13 +55,19 @@ static bool contains(const struct buf *list, const uint8_t *hash)
            memmem(list->data, list->len, hash, HASH_BYTES) != NULL;
 }
 
-static void push(struct buf *list, size_t bytes_max, const uint8_t *hash)
+static bool knows(const struct watch_reuse *r, const uint8_t *hash)
 {
-    if (list->len + HASH_BYTES > bytes_max) {
-        list->len -= HASH_BYTES;
-        memmove(list->data, list->data + HASH_BYTES, list->len);
+    return contains(&r->first, hash) || contains(&r->latest, hash);
+}
+
+static void push(struct buf *list, size_t bytes_max, const uint8_t *hashes,
+                 size_t len)
+{
+    if (list->len + len > bytes_max) {
+        list->len -= len;
+        memmove(list->data, list->data + len, list->len);
     }
-    buf_append(list, hash, HASH_BYTES);
+    buf_append(list, hashes, len);
 }
 
 /* A failure costs only advice. */
@@ -68,12 +78,12 @@ static void save(const struct watch_reuse *r)
 
 /* The 1st, 2nd, 4th, 8th ... name is saved. That takes few writes, and also
  * catches a recorder whose new files come after a backlog. */
-static void remember(struct watch_reuse *r, const uint8_t *hash)
+static void remember(struct watch_reuse *r, const uint8_t *hashes, size_t len)
 {
-    push(&r->latest, LATEST_BYTES_MAX, hash);
+    push(&r->latest, LATEST_MAX * len, hashes, len);
     r->count++;
     if ((r->count & (r->count - 1)) == 0) {
-        push(&r->first, FIRST_BYTES_MAX, hash);
+        push(&r->first, FIRST_BYTES_MAX, hashes, len);
         save(r);
     }
 }
@@ -125,7 +135,7 @@ void watch_reuse_check_folder(struct watch_reuse *r,
         }
     }
     if (known == NULL) {
-        push(&r->first, FIRST_BYTES_MAX, entry);
+        push(&r->first, FIRST_BYTES_MAX, entry, HASH_BYTES);
     } else if (memcmp(known, entry, HASH_BYTES) != 0) {
         log_line(LOG_WARN,
                  "a watched folder now has another's keys, and may replace its "
@@ -141,22 +151,41 @@ void watch_reuse_check_folder(struct watch_reuse *r,
     }
 }
 
+/* Returns true if the file begins as an earlier one with the name @hash did.
+ * @mark stands for its own beginning, whose length is a power of two, or 0. */
+static bool continues(const struct watch_reuse *r, int fd, const uint8_t *hash,
+                      uint8_t *mark)
+{
+    uint8_t bytes[BEGINNING_BYTES];
+    ssize_t n = pread(fd, bytes, sizeof bytes, 0);
+    bool is_known = false;
+
+    for (ssize_t len = 0; len == 0 || len <= n; len += len + (len == 0)) {
+        store_u64(mark, ~load_u64(hash) + crc32c(0, bytes, (size_t)len));
+        is_known |= knows(r, mark);
+    }
+    mem_wipe(bytes, sizeof bytes);
+    return is_known;
+}
+
 void watch_reuse_note(struct watch_reuse *r, const struct watch_name *name,
                       const struct watched *f, struct account *account)
 {
     char *path = watch_file_own_name(f->name, &f->seen);
+    uint8_t hash[PRIM_SHA256], former[PRIM_SHA256];
+    bool is_used;
 
-    if (!is_meant_to_replace(r, name_last(path))) {
-        uint8_t hash[PRIM_SHA256], former[PRIM_SHA256];
-
-        digest(r, name->below, "", path, hash);
-        /* Release 0.6.0 saved the folder instead of its name. */
-        digest(r, r->config->watch.items[f->root], "\n", path, former);
-        if (contains(&r->first, hash) || contains(&r->first, former) ||
-            contains(&r->latest, hash)) {
+    digest(r, name->below, "", path, hash);
+    /* Release 0.6.0 saved the folder instead of its name. */
+    digest(r, r->config->watch.items[f->root], "\n", path, former);
+    is_used = knows(r, hash) || contains(&r->first, former);
+    if (!is_meant_to_replace(r, name_last(path)) &&
+        !(f->leaves && continues(r, f->fd, hash, hash + HASH_BYTES))) {
+        if (is_used) {
             intake_replaced_file(r->intake, account, path);
-        } else {
-            remember(r, hash);
+        }
+        if (!is_used || f->leaves) {
+            remember(r, hash, f->leaves ? 2 * HASH_BYTES : HASH_BYTES);
         }
     }
     free(path);

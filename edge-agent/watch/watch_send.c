@@ -17,14 +17,13 @@
 #include "edge-agent/sync/sync.h"
 #include "edge-agent/watch/watch_file.h"
 #include "edge-agent/watch/watch_internal.h"
-#include "edge-agent/watch/watch_taken.h"
 
 static void retry_blocked(struct watch *w)
 {
     LIST_EACH (node, &w->queue.files) {
         struct watched *f = LIST_OF(node, struct watched, node);
         if (watched_is_blocked(f)) {
-            watch_wait_as(f, WATCHED_NEW, 0);
+            (void)watch_apply(f, TURN_RETRY, 0);
         }
     }
     watch_soon(w);
@@ -41,7 +40,7 @@ static bool begin_sending(struct watched *f, struct spool_object *out)
     out->stored_size = intake_sealed_max((uint64_t)f->seen.st_size);
     /* An earlier version of the key must arrive first. */
     if (sync_is_pending(w->sync, out->key, out->key_len)) {
-        watch_wait_as(f, WATCHED_NEEDS_LINK, WATCH_RETRY_MS);
+        (void)watch_apply(f, TURN_NO_WAY, WATCH_RETRY_MS);
         return false;
     }
     w->sending = f;
@@ -97,7 +96,7 @@ static void end_sending(struct watched *f, int code, const char *why)
 {
     struct watch_taken *taken = f->watch->taken;
     const char *last;
-    int dir = watch_open_folder(f, &last);
+    int dir = watch_file_folder(watch_dir(f), f->name, &last);
 
     watch_on_done(f, code, why);
     watch_taken_sync(taken);
@@ -115,7 +114,8 @@ static void on_send_close(void *arg, int code, const char *why)
     CHECK(f != NULL);
     w->sending = NULL;
     if (code == ERR_UNAVAILABLE || code == ERR_BUSY) {
-        watch_wait_as(f, WATCHED_NEW, code == ERR_BUSY ? WATCH_RETRY_MS : 0);
+        (void)watch_apply(f, TURN_BROKEN_OFF,
+                          code == ERR_BUSY ? WATCH_RETRY_MS : 0);
         watch_soon(w);
     } else {
         end_sending(f, code, why);

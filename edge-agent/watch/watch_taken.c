@@ -1,98 +1,152 @@
 #include "edge-agent/watch/watch_taken.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/array.h"
 #include "base/buf.h"
-#include "base/err.h"
+#include "base/files/fs.h"
+#include "base/files/whole_file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/wire.h"
 #include "crypto/prim.h"
 #include "edge-agent/link/file_times.h"
-#include "edge-agent/link/small_file.h"
+#include "edge-agent/watch/watch_queue.h"
 
+#define HASH_BYTES 8
+#define KEY_BYTES 7
 #define ENTRY_BYTES 12
+#define FORGOTTEN 0
 #define STALE_MIN 1024 /* Fewer are not worth writing the file anew. */
-
-/* Entries are appended, so there is no checksum. Damage can only make a file be
- * stored again. */
-static const struct small_format format = {
-    .damage =
-        "the list of stored originals is damaged; some may be stored again",
-    .bytes_max = 1U << 30,
-    .entry_bytes = ENTRY_BYTES};
+#define BATCH 65536    /* entries; memory has no room for the file as well */
 
 struct taken {
-    uint64_t hash;
-    uint32_t volume;
-    bool is_found; /* since the last scan began */
+    uint8_t hash[HASH_BYTES];
+    /* A hash of the name alone, once this run has met the file. While a batch
+     * is sorted, it is the entry's number. */
+    uint8_t key[KEY_BYTES];
+    bool is_found;   /* since the last scan began */
+    uint32_t volume; /* as in the file */
 };
 
 struct watch_taken {
-    const char *data;
     char *path;
     struct taken *files; /* sorted by their hashes */
     size_t count;
     size_t saved;       /* entries of the file, also of forgotten files */
     struct buf unsaved; /* entries to append */
+    bool must_rewrite;  /* appending them would not bring the file up to date */
 };
 
 /* ---- the list ---- */
 
-/* Returns where @hash is, or belongs. */
-static size_t place_of(const struct watch_taken *t, uint64_t hash)
-{
-    _Static_assert(offsetof(struct taken, hash) == 0, "the key comes first");
-    return array_lower_bound(t->files, t->count, sizeof t->files[0], hash);
-}
-
 static void put_entry(struct buf *out, const struct taken *f)
 {
-    put_u64(out, f->hash);
+    buf_append(out, f->hash, HASH_BYTES);
     put_u32(out, f->volume);
 }
 
-uint64_t watch_taken_hash(const char *below, const char *name,
-                          const struct stat *st)
+static void set_volume(struct watch_taken *t, struct taken *f, uint32_t volume)
 {
-    char *text =
-        mem_printf("%lld %llu %s%s", (long long)st->st_size,
-                   (unsigned long long)file_modified_ns(st), below, name);
-    uint8_t digest[PRIM_SHA256];
-
-    prim_sha256(text, strlen(text), digest);
-    free(text);
-    return load_u64(digest);
+    f->volume = volume;
+    t->must_rewrite |= t->unsaved.len >= BATCH * ENTRY_BYTES;
+    if (!t->must_rewrite) {
+        put_entry(&t->unsaved, f);
+    }
 }
 
-bool watch_taken_find(struct watch_taken *t, uint64_t hash, uint32_t volume)
+/* Takes out the forgotten files, and all entries of a file but its last. */
+static void compact(struct watch_taken *t)
 {
-    size_t i = place_of(t, hash);
+    size_t left = 0;
 
-    if (i == t->count || t->files[i].hash != hash) {
+    for (size_t i = 0; i < t->count; i++) {
+        const struct taken *f = &t->files[i];
+
+        if (f->volume != FORGOTTEN &&
+            (i + 1 == t->count || memcmp(f->hash, f[1].hash, HASH_BYTES))) {
+            t->files[left++] = *f;
+        }
+    }
+    t->count = left;
+    t->files = mem_realloc(t->files, left * sizeof *t->files);
+}
+
+/* Frees @text. */
+static void digest(char *text, uint8_t *out, size_t len)
+{
+    uint8_t whole[PRIM_SHA256];
+
+    prim_sha256(text, strlen(text), whole);
+    memcpy(out, whole, len);
+    free(text);
+}
+
+/* Describes @f in @want, and returns where that is, or belongs. */
+static size_t place_of(const struct watch_taken *t, const char *below,
+                       const struct watched *f, struct taken *want)
+{
+    size_t low = 0, high = t->count;
+
+    *want = (struct taken){.is_found = true, .volume = ~f->volume};
+    digest(mem_printf("%lld %llu %s%s", (long long)f->seen.st_size,
+                      (unsigned long long)file_modified_ns(&f->seen), below,
+                      f->name),
+           want->hash, HASH_BYTES);
+    digest(mem_printf("%s%s", below, f->name), want->key, KEY_BYTES);
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (memcmp(t->files[middle].hash, want->hash, HASH_BYTES) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+bool watch_taken_find(struct watch_taken *t, const char *below,
+                      const struct watched *f)
+{
+    struct taken want;
+    size_t i = place_of(t, below, f, &want);
+
+    if (i == t->count || memcmp(t->files[i].hash, want.hash, HASH_BYTES) != 0) {
         return false;
     }
-    t->files[i] = (struct taken){hash, volume, true};
+    if (t->files[i].volume != want.volume) {
+        set_volume(t, &t->files[i], want.volume);
+    }
+    t->files[i] = want;
     return true;
 }
 
-void watch_taken_add(struct watch_taken *t, uint64_t hash, uint32_t volume)
+void watch_taken_add(struct watch_taken *t, const char *below,
+                     const struct watched *f)
 {
-    size_t i = place_of(t, hash);
+    struct taken want;
+    size_t at = place_of(t, below, f, &want);
+    bool has_stale =
+        at < t->count && memcmp(t->files[at].hash, want.hash, HASH_BYTES) == 0;
 
-    if (watch_taken_find(t, hash, volume)) {
-        return;
+    for (size_t i = 0; i < t->count; i++) {
+        if (memcmp(t->files[i].key, want.key, KEY_BYTES) == 0 &&
+            t->files[i].volume == want.volume) {
+            set_volume(t, &t->files[i], FORGOTTEN);
+            has_stale = true;
+        }
     }
-    t->files = array_grow(t->files, t->count, sizeof t->files[0]);
-    memmove(t->files + i + 1, t->files + i,
-            (t->count++ - i) * sizeof t->files[0]);
-    t->files[i] = (struct taken){hash, volume, true};
-    put_entry(&t->unsaved, &t->files[i]);
+    at += at < t->count && !memcmp(t->files[at].hash, want.hash, HASH_BYTES);
+    t->files = mem_realloc(t->files, (t->count + 1) * sizeof want);
+    memmove(t->files + at + 1, t->files + at, (t->count++ - at) * sizeof want);
+    t->files[at] = want;
+    set_volume(t, &t->files[at], want.volume);
+    if (has_stale) {
+        compact(t);
+    }
 }
 
 /* ---- the file ---- */
@@ -110,105 +164,163 @@ static bool append(struct watch_taken *t)
                (off_t)t->saved * ENTRY_BYTES) == (ssize_t)t->unsaved.len &&
         fdatasync(fd) == 0;
     close(fd);
-    if (is_saved) {
-        t->saved += t->unsaved.len / ENTRY_BYTES;
-        buf_clear(&t->unsaved);
-    }
+    t->saved += is_saved ? t->unsaved.len / ENTRY_BYTES : 0;
     return is_saved;
 }
 
-static void save_all(struct watch_taken *t)
+static bool rewrite(struct watch_taken *t)
 {
-    struct buf body = {0};
-    struct err err = {{0}};
+    char *part = mem_printf("%s.new", t->path);
+    int fd = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    struct buf batch = {0};
+    bool ok = fd >= 0;
 
-    for (size_t i = 0; i < t->count; i++) {
-        put_entry(&body, &t->files[i]);
+    for (size_t i = 0; ok && i < t->count; i++) {
+        put_entry(&batch, &t->files[i]);
+        if (batch.len == BATCH * ENTRY_BYTES || i + 1 == t->count) {
+            ok = fs_write_all(fd, batch.data, batch.len) == 0;
+            buf_clear(&batch);
+        }
     }
-    if (small_file_save(&format, t->data, t->path, &body, &err) == 0) {
-        t->saved = t->count;
-        buf_clear(&t->unsaved);
-    } else {
+    ok = ok && fsync(fd) == 0 &&
+         whole_file_rename(part, t->path, false, NULL) == 0;
+    if (!ok) {
         log_line(LOG_WARN,
                  "could not save which originals are stored; a restart may "
                  "store some again",
-                 "err", err.text, NULL);
+                 "err", strerror(errno), NULL);
+        unlink(part);
     }
-    buf_free(&body);
+    if (fd >= 0) {
+        close(fd);
+    }
+    t->saved = ok ? t->count : t->saved;
+    buf_free(&batch);
+    free(part);
+    return ok;
 }
 
 void watch_taken_sync(struct watch_taken *t)
 {
-    if (t != NULL && t->unsaved.len > 0 && !append(t)) {
-        save_all(t);
+    bool is_stale;
+
+    if (t == NULL || (t->unsaved.len == 0 && !t->must_rewrite)) {
+        return;
+    }
+    is_stale =
+        t->saved + t->unsaved.len / ENTRY_BYTES >= 2 * t->count + STALE_MIN;
+    /* A disk without space for a new list may have some for its next entries.
+     */
+    if ((is_stale && rewrite(t)) || (!t->must_rewrite && append(t)) ||
+        (!is_stale && rewrite(t))) {
+        t->must_rewrite = false;
+        buf_free(&t->unsaved);
     }
 }
 
-static int by_hash(const void *a, const void *b)
+static int compare(const void *a, const void *b)
 {
-    const struct taken *x = a, *y = b;
-
-    return (x->hash > y->hash) - (x->hash < y->hash);
+    return memcmp(a, b, HASH_BYTES + KEY_BYTES);
 }
 
+/* Adds @count entries of the file, which are later than those of the list. */
+static void merge(struct watch_taken *t, const uint8_t *entries, size_t count)
+{
+    struct taken *batch = mem_calloc(count, sizeof *batch);
+    size_t older = t->count;
+
+    _Static_assert(BATCH <= 1 << 16, "two bytes number the entries");
+    for (size_t i = 0; i < count; i++) {
+        memcpy(batch[i].hash, entries + i * ENTRY_BYTES, HASH_BYTES);
+        batch[i].key[0] = (uint8_t)(i >> 8);
+        batch[i].key[1] = (uint8_t)i;
+        batch[i].volume = load_u32(entries + i * ENTRY_BYTES + HASH_BYTES);
+    }
+    qsort(batch, count, sizeof *batch, compare);
+    t->count += count;
+    t->saved += count;
+    t->files = mem_realloc(t->files, t->count * sizeof *batch);
+    for (size_t to = t->count; count > 0;) {
+        bool is_older = older > 0 && memcmp(&t->files[older - 1],
+                                            &batch[count - 1], HASH_BYTES) > 0;
+        t->files[--to] = is_older ? t->files[--older] : batch[--count];
+    }
+    free(batch);
+    compact(t);
+}
+
+/* Entries are appended, so there is no checksum. Damage can only make a file be
+ * stored again. */
 static void load(struct watch_taken *t)
 {
-    struct buf body = {0};
-    struct wire_reader in;
+    int fd = open(t->path, O_RDONLY | O_CLOEXEC);
+    uint8_t *entries;
+    ssize_t n = -1;
 
-    (void)small_file_load(&format, t->path, &body, NULL);
-    wire_init(&in, body.data, body.len);
-    while (in.left >= ENTRY_BYTES) {
-        t->files = array_grow(t->files, t->count, sizeof t->files[0]);
-        t->files[t->count] = (struct taken){.hash = get_u64(&in)};
-        t->files[t->count++].volume = get_u32(&in);
+    if (fd < 0 && errno == ENOENT) {
+        return;
     }
-    buf_free(&body);
-    t->saved = t->count;
-    if (t->count > 0) {
-        qsort(t->files, t->count, sizeof t->files[0], by_hash);
+    entries = mem_realloc(NULL, BATCH * ENTRY_BYTES);
+    while (fd >= 0 &&
+           (n = pread(fd, entries, BATCH * ENTRY_BYTES,
+                      (off_t)t->saved * ENTRY_BYTES)) >= ENTRY_BYTES) {
+        merge(t, entries, (size_t)n / ENTRY_BYTES);
     }
+    t->must_rewrite = n != 0;
+    if (n != 0) {
+        log_line(LOG_ERROR,
+                 "the list of stored originals is damaged; some may be stored "
+                 "again",
+                 "path", t->path, NULL);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    free(entries);
 }
 
 /* ---- scans ---- */
 
 void watch_taken_begin_scan(struct watch_taken *t)
 {
-    for (size_t i = 0; i < t->count; i++) {
+    for (size_t i = 0; t != NULL && i < t->count; i++) {
         t->files[i].is_found = false;
     }
 }
 
-static bool is_among(uint32_t volume, const uint32_t *volumes, size_t count)
+enum missing { MISSING_REMOVED, MISSING_FORMER, MISSING_ABSENT, MISSING_KINDS };
+
+static enum missing why_missing(const struct taken *f,
+                                const struct watch_tree *tree)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (volumes[i] == volume) {
-            return true;
-        }
+    if (watch_tree_has_read(tree, ~f->volume)) {
+        return MISSING_REMOVED;
     }
-    return false;
+    return watch_tree_has_read(tree, f->volume) ? MISSING_FORMER
+                                                : MISSING_ABSENT;
 }
 
-void watch_taken_end_scan(struct watch_taken *t, const uint32_t *volumes,
-                          size_t count)
+void watch_taken_end_scan(struct watch_taken *t, const struct watch_tree *tree)
 {
-    size_t absent = 0, left = 0;
+    static const size_t kept_max[MISSING_KINDS] = {
+        [MISSING_FORMER] = WATCH_TAKEN_FORMER_MAX,
+        [MISSING_ABSENT] = WATCH_TAKEN_ABSENT_MAX};
+    size_t missing[MISSING_KINDS] = {0};
 
-    for (size_t i = 0; i < t->count; i++) {
-        absent += !is_among(t->files[i].volume, volumes, count);
+    if (t == NULL) {
+        return;
     }
     for (size_t i = 0; i < t->count; i++) {
-        const struct taken *f = &t->files[i];
+        missing[why_missing(&t->files[i], tree)] += !t->files[i].is_found;
+    }
+    for (size_t i = 0; i < t->count; i++) {
+        enum missing why = why_missing(&t->files[i], tree);
 
-        if (f->is_found || (absent <= WATCH_TAKEN_ABSENT_MAX &&
-                            !is_among(f->volume, volumes, count))) {
-            t->files[left++] = *f;
+        if (!t->files[i].is_found && missing[why] > kept_max[why]) {
+            set_volume(t, &t->files[i], FORGOTTEN);
         }
     }
-    t->count = left;
-    if (t->saved >= 2 * t->count + STALE_MIN) {
-        save_all(t);
-    }
+    compact(t);
 }
 
 /* ---- life ---- */
@@ -217,7 +329,6 @@ struct watch_taken *watch_taken_new(const char *data)
 {
     struct watch_taken *t = mem_alloc(sizeof *t);
 
-    t->data = data;
     t->path = mem_printf("%s/watch-taken", data);
     load(t);
     return t;

@@ -13,12 +13,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "base/threads/loop.h"
+#include "crypto/digest.h"
 #include "edge-agent/intake/unspooled.h"
 #include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
@@ -40,8 +43,10 @@ struct branch {
     int descriptor; /* inotify's, or NO_WATCH */
     dev_t device;
     ino_t inode;
-    int64_t rank; /* when it changed; the lowest gives way first */
+    int64_t rank; /* when it, or one below it, changed; the lowest gives way
+                     first */
     unsigned root;
+    uint32_t volume;
     unsigned scan; /* that found it last */
     char *path;    /* below the root, with a slash at its end; or "" */
 };
@@ -66,6 +71,10 @@ struct watch_tree {
     struct loop_timer rescan;
     struct branch *branches;
     size_t branch_count;
+    struct watch_volume *volumes;
+    size_t volume_count;
+    size_t volume; /* the index of the one that is being read */
+    int64_t rank;  /* the highest of the folders that were read last */
     unsigned scans;
     bool scanning;       /* all folders, and not only a new one */
     bool repeats;        /* the next scan makes up for late watches */
@@ -73,6 +82,110 @@ struct watch_tree {
     uint64_t entries;    /* that this scan has read */
     char path[PATH_MAX]; /* where the scan is, below its root */
 };
+
+/* ---- volumes ---- */
+
+const struct watch_volume *watch_tree_volumes(const struct watch_tree *t,
+                                              size_t *count)
+{
+    *count = t->volume_count;
+    return t->volumes;
+}
+
+const struct watch_volume *watch_tree_volume(const struct watch_tree *t,
+                                             uint32_t id)
+{
+    for (size_t i = 0; i < t->volume_count; i++) {
+        if (t->volumes[i].fs.id == id || t->volumes[i].fs.fsid_id == id) {
+            return &t->volumes[i];
+        }
+    }
+    return NULL;
+}
+
+bool watch_tree_has_read(const struct watch_tree *t, uint32_t id)
+{
+    const struct watch_volume *v = watch_tree_volume(t, id);
+
+    return v != NULL && v->fs.id == id &&
+           watch_tree_trouble(t, v->root) == NULL;
+}
+
+void watch_tree_count_unlisted(struct watch_tree *t, uint32_t id)
+{
+    for (size_t i = 0; i < t->volume_count; i++) {
+        t->volumes[i].unlisted += t->volumes[i].fs.id == id;
+    }
+}
+
+/* Files that a change of options puts out of sight are absent, and not lost. */
+static bool identify(const struct watch_tree *t, unsigned root,
+                     const char *path, int fd, struct file_volume *out)
+{
+    const char *dir = t->roots[root].dir;
+    uint32_t seed = crc32c(crc32c(0, dir, strlen(dir) + 1), "/", t->below);
+
+    return file_volume_identify(fd, crc32c(seed, path, strlen(path)), out);
+}
+
+bool watch_tree_is_mounted(const struct watch_tree *t, uint32_t id)
+{
+    const struct watch_volume *v = watch_tree_volume(t, id);
+    const char *last;
+    int fd = v != NULL
+                 ? watch_file_folder(t->roots[v->root].dir, v->path, &last)
+                 : -1;
+    struct file_volume now;
+    bool is_same =
+        fd >= 0 && identify(t, v->root, v->path, fd, &now) && now.id == id;
+
+    if (fd >= 0) {
+        close(fd);
+    }
+    return is_same;
+}
+
+/* Sets t->volume for the folder @fd, which is @st and at t->path. */
+static bool enter_volume(struct watch_tree *t, unsigned root, int fd,
+                         const struct stat *st)
+{
+    struct watch_volume v = {
+        .root = root, .device = st->st_dev, .mount = file_mount_id_of(fd)};
+
+    if (t->path[0] != '\0' && v.device == t->volumes[t->volume].device &&
+        v.mount == t->volumes[t->volume].mount) {
+        return true;
+    }
+    if (!identify(t, root, t->path, fd, &v.fs)) {
+        return false;
+    }
+    for (t->volume = 0; t->volume < t->volume_count; t->volume++) {
+        if (t->volumes[t->volume].fs.id == v.fs.id &&
+            t->volumes[t->volume].root == root) {
+            free(t->volumes[t->volume].path); /* It is back since the scan. */
+            break;
+        }
+    }
+    if (t->volume == t->volume_count) {
+        t->volumes = array_grow(t->volumes, t->volume_count++, sizeof v);
+    }
+    v.path = mem_strdup(t->path);
+    t->volumes[t->volume] = v;
+    return true;
+}
+
+/* Forgets all volumes, or those that have left during the scan. */
+static void drop_volumes(struct watch_tree *t, bool all)
+{
+    for (size_t i = t->volume_count; i-- > 0;) {
+        struct watch_volume *v = &t->volumes[i];
+
+        if (all || !watch_tree_is_mounted(t, v->fs.id)) {
+            free(v->path);
+            memmove(v, v + 1, (--t->volume_count - i) * sizeof *v);
+        }
+    }
+}
 
 /* ---- folders that tell ---- */
 
@@ -153,31 +266,28 @@ static struct branch *branch_for(struct watch_tree *t, const struct stat *st,
     return &t->branches[t->branch_count++];
 }
 
-/* Has the folder @fd, at t->path, tell of its files. Without a watch, the next
- * scan finds them. */
-static void listen_to(struct watch_tree *t, unsigned root, int fd)
+/* Has the folder @st, at t->path, tell of its files. Without a watch, the next
+ * scan finds them. If it @is_read already, the watch comes late. */
+static void listen_to(struct watch_tree *t, unsigned root,
+                      const struct stat *st, bool is_read)
 {
+    int64_t rank = t->path[0] == '\0' ? ROOT_RANK : t->rank;
     bool displaced = false;
     struct branch *b;
-    struct stat st;
-    int64_t rank;
 
-    if (fstat(fd, &st) != 0) {
-        return;
-    }
-    rank = t->path[0] == '\0' ? ROOT_RANK : (int64_t)file_modified_ms(&st);
-    b = branch_for(t, &st, rank, &displaced);
+    b = branch_for(t, st, rank, &displaced);
     if (b == NULL) {
         return;
     }
     free(b->path);
     b->path = mem_strdup(t->path);
     b->root = root;
-    b->rank = rank;
+    b->rank = rank > b->rank ? rank : b->rank;
+    b->volume = t->volumes[t->volume].fs.id;
     b->scan = t->scans;
     /* The scan may displace it in turn. Each watch that ends is an event, and
      * thousands of those would overflow the queue and cause another scan. */
-    if (!displaced || !t->scanning) {
+    if (!(displaced || is_read) || !t->scanning) {
         (void)add_watch(t, b);
     }
 }
@@ -269,7 +379,8 @@ static void scan_entry(struct watch_tree *t, unsigned root, int fd,
     t->entries += name[0] != '.';
     memcpy(t->path + len, name, add + 1);
     if (S_ISREG(st.st_mode)) {
-        t->calls.found(t->calls.arg, root, t->path, &st, event);
+        t->calls.found(t->calls.arg, &t->volumes[t->volume], t->path, &st,
+                       event);
     } else if (S_ISDIR(st.st_mode) && may_descend(t, root, name)) {
         memcpy(t->path + len + add, "/", sizeof "/");
         scan_folder(
@@ -279,27 +390,39 @@ static void scan_entry(struct watch_tree *t, unsigned root, int fd,
     t->path[len] = '\0';
 }
 
-/* Takes @fd, which is -1 if opening has just failed. */
+/* Takes @fd, which is -1 if opening has just failed. The kernel tells of a new
+ * folder only through its parent, so that outranks all that is below it. */
 static void scan_folder(struct watch_tree *t, unsigned root, int fd)
 {
-    DIR *d;
+    size_t outer_volume = t->volume;
+    int64_t outer_rank = t->rank, own_rank;
+    struct stat st;
+    DIR *d = NULL;
 
-    if (fd < 0) {
+    if (fd < 0 || fstat(fd, &st) != 0 || !enter_volume(t, root, fd, &st) ||
+        (d = fdopendir(fd)) == NULL) {
         note_failure(t, root, errno);
-        return;
-    }
-    d = fdopendir(fd);
-    if (d == NULL) {
-        note_failure(t, root, errno);
-        close(fd);
+        t->volume = outer_volume;
+        if (fd >= 0) {
+            close(fd);
+        }
         return;
     }
     t->may_miss |= t->is_archive && !file_lease_is_local(fd);
-    listen_to(t, root, fd); /* first, so that nothing comes unseen */
-    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+    t->rank = own_rank = (int64_t)file_modified_ms(&st);
+    listen_to(t, root, &st, false); /* first, so that nothing comes unseen */
+    for (struct dirent *e; (errno = 0, e = readdir(d)) != NULL;) {
         scan_entry(t, root, fd, e->d_name, e->d_type, WATCH_LISTED);
     }
+    if (errno != 0) {
+        note_failure(t, root, errno);
+    }
+    if (t->rank > own_rank) {
+        listen_to(t, root, &st, true);
+    }
     closedir(d);
+    t->rank = t->rank < outer_rank ? outer_rank : t->rank + 1;
+    t->volume = outer_volume;
 }
 
 static void scan_root(struct watch_tree *t, unsigned i)
@@ -352,9 +475,11 @@ void watch_tree_scan(struct watch_tree *t)
     t->rank_min = 0;
     t->scanning = true;
     t->calls.scan_begins(t->calls.arg);
+    drop_volumes(t, true);
     for (unsigned i = 0; i < t->root_count; i++) {
         scan_root(t, i);
     }
+    drop_volumes(t, false);
     t->calls.scan_ends(t->calls.arg);
     t->scanning = false;
     t->repeats = settle_branches(t) && !t->repeats;
@@ -383,19 +508,44 @@ static void on_rescan(struct loop_timer *timer)
 
 /* ---- events ---- */
 
+/* Gives the folder at t->path, and those above it, more than t->rank. */
+static void raise_branches(struct watch_tree *t, unsigned root)
+{
+    for (size_t i = 0; i < t->branch_count; i++) {
+        struct branch *b = &t->branches[i];
+
+        if (b->root == root && b->rank <= t->rank &&
+            text_starts(t->path, b->path)) {
+            b->rank = t->rank + 1;
+        }
+    }
+}
+
 /* Looks at the file or the new folder that @e names in @b. */
 static void visit(struct watch_tree *t, const struct branch *b,
                   const struct inotify_event *e)
 {
+    const struct watch_volume *v = watch_tree_volume(t, b->volume);
+    const unsigned root = b->root;
     const char *last;
-    int fd = watch_file_folder(t->roots[b->root].dir, b->path, &last);
+    int fd = watch_file_folder(t->roots[root].dir, b->path, &last);
+    struct stat st;
 
-    if (fd >= 0) {
-        snprintf(t->path, sizeof t->path, "%s", b->path);
-        scan_entry(t, b->root, fd, e->name, DT_UNKNOWN,
-                   (e->mask & IN_MOVED_TO) != 0 ? WATCH_RENAMED : WATCH_CLOSED);
-        close(fd);
+    if (fd < 0) {
+        return;
     }
+    if (v == NULL || fstat(fd, &st) != 0 || st.st_dev != v->device) {
+        rescan(t, SOON_MS);
+        close(fd);
+        return;
+    }
+    snprintf(t->path, sizeof t->path, "%s", b->path);
+    t->volume = (size_t)(v - t->volumes);
+    t->rank = (int64_t)file_modified_ms(&st);
+    raise_branches(t, root); /* so that a new folder displaces none of them */
+    scan_entry(t, root, fd, e->name, DT_UNKNOWN,
+               (e->mask & IN_MOVED_TO) != 0 ? WATCH_RENAMED : WATCH_CLOSED);
+    close(fd);
 }
 
 static void on_event(struct watch_tree *t, const struct inotify_event *e)
@@ -541,6 +691,8 @@ void watch_tree_free(struct watch_tree *t)
         free(t->branches[i].path);
     }
     free(t->branches);
+    drop_volumes(t, true);
+    free(t->volumes);
     for (unsigned i = 0; i < t->root_count; i++) {
         free(t->roots[i].dir);
     }

@@ -1,10 +1,15 @@
 /* watch_tree.h: tells which files come into folders, and below them if asked.
  *
  * The kernel tells at once (inotify) of the files in those folders that have
- * changed last. All folders are also read at the start, each WATCH_RESCAN_MS,
+ * changed last, and in the folders above them.
+ * All folders are also read at the start, each WATCH_RESCAN_MS,
  * when events were lost, and when a folder has moved. So a folder that is
  * replaced, mounted over, or not there for a while is found again under its
  * name.
+ *
+ * A file's volume is the mount that has it, which may lie below the watched
+ * folder. Its id is a checksum of the folder, of the mount's path below that,
+ * and of the file system (file_volume.h).
  *
  * Names that begin with '.' are left alone, but for hidden files that were
  * delivered (watch_file.h).
@@ -14,7 +19,9 @@
 #ifndef GODWIT_EDGE_WATCH_TREE_H
 #define GODWIT_EDGE_WATCH_TREE_H
 
-#include <stdbool.h>
+#include <sys/types.h>
+
+#include "edge-agent/link/file_volume.h"
 
 struct err;
 struct loop;
@@ -38,9 +45,18 @@ enum watch_event {
     WATCH_RENAMED, /* to this name, just now */
 };
 
+struct watch_volume {
+    struct file_volume fs;
+    unsigned root;
+    char *path; /* below the root, with a slash at its end; or "" */
+    dev_t device;
+    uint64_t mount;
+    uint64_t unlisted; /* its waiting files that the queue has no entry for */
+};
+
 struct watch_tree_calls {
-    /* There is a plain file @name below the folder number @root. */
-    void (*found)(void *arg, unsigned root, const char *name,
+    /* There is a plain file @name below the folder of @volume. */
+    void (*found)(void *arg, const struct watch_volume *volume, char *name,
                   const struct stat *st, enum watch_event event);
     /* Something other than a folder has just been created as @name. */
     void (*created)(void *arg, unsigned root, const char *name);
@@ -66,6 +82,17 @@ const char *watch_tree_trouble(const struct watch_tree *t, unsigned root);
 /* Adds to @debt if the last scan may have missed files. A folder that does not
  * exist has none. */
 void watch_tree_debt(const struct watch_tree *t, struct unspooled_debt *debt);
+/* Returns the volumes that the last scan has met, each folder's own first. */
+const struct watch_volume *watch_tree_volumes(const struct watch_tree *t,
+                                              size_t *count);
+/* Returns the one that has this id, or had it under release 0.7.0; or NULL. */
+const struct watch_volume *watch_tree_volume(const struct watch_tree *t,
+                                             uint32_t id);
+/* Returns true if the last scan has read all of the volume. */
+bool watch_tree_has_read(const struct watch_tree *t, uint32_t id);
+/* Looks whether the volume is still where the last scan has met it. */
+bool watch_tree_is_mounted(const struct watch_tree *t, uint32_t id);
+void watch_tree_count_unlisted(struct watch_tree *t, uint32_t id);
 /* Read all folders. */
 void watch_tree_scan(struct watch_tree *t);
 /* Brings the next scan forward, as far as the size of the tree allows. */

@@ -3,6 +3,8 @@
 Method: a real agent at a real store, on file systems that lose power, leave, or take no writes."""
 import os
 import pathlib
+import re
+import shutil
 import subprocess
 
 import pytest
@@ -13,6 +15,7 @@ from rig.edge.accounts import body_of, flush, record
 from rig.edge.boots import restart
 from rig.edge.edge_agent import EDGE
 from rig.edge.skip_clock import SkipClock
+from rig.server import SANITIZED
 from rig.util import distant_hours, eventually
 
 store = edge_at_store.store
@@ -70,6 +73,67 @@ def test_a_changed_file_is_taken_again_and_a_returning_card_is_not(make_device, 
     card.put_in()
     flush(d)
     assert d.versions() == {"a": 1, "b": 2} and body_of(d, "b") == changed
+
+
+@pytest.mark.parametrize("stop", (None, "kill", pytest.param("stop", marks=pytest.mark.slow)))
+def test_an_earlier_version_that_is_put_back_is_taken_again(make_device, tmp_path, stop):
+    """Nothing is delivered before the flush, so a kill leaves the second version out of the agent's list."""
+    cam = tmp_path / "cam"
+    d = archive_of(make_device, cam, "--hours", distant_hours())
+    good = record(cam / "a")
+    flush(d)
+    shutil.copy2(cam / "a", tmp_path / "backup")
+    record(cam / "a", 200)
+    eventually(lambda: d.status()["watch_taken"] == 2)
+    if stop:
+        getattr(d, stop)()
+    (tmp_path / "backup").rename(cam / "a")
+    if stop:
+        d.start()
+    flush(d)
+    assert body_of(d, "a") == good
+
+
+def test_only_a_new_file_under_an_old_name_brings_advice(make_device, tmp_path):
+    cam = tmp_path / "cam"
+    d = archive_of(make_device, cam)
+    first = record(cam / "a")
+    flush(d)
+    (tmp_path / "grown").write_bytes(first + b"more")
+    (tmp_path / "grown").rename(cam / "a")
+    flush(d)
+    assert "replaced_files" not in d.status()
+    (cam / "a").unlink()
+    flush(d)
+    assert body_of(d, "a") == first + b"more"
+    record(cam / "a")
+    flush(d)
+    assert d.status()["replaced_files"] == 1
+
+
+def test_the_parents_of_the_newest_folders_tell_of_new_ones(make_device, tmp_path):
+    cam = tmp_path / "cam"
+    for n in range(1100):
+        (cam / f"yard/monday/{n}").mkdir(parents=True)
+    os.utime(cam / "yard", (1e9, 1e9))
+    d = archive_of(make_device, cam, "--watch-subfolders")
+    for number, day in enumerate(("tuesday", "wednesday"), 1):
+        (cam / "yard" / day).mkdir()
+        for n in range(1100):
+            (cam / f"yard/{day}/{n}").mkdir()
+        record(cam / f"yard/{day}/1099/picture")
+        eventually(lambda: d.status()["watch_taken"] == number)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(SANITIZED, reason="a sanitizer needs memory of its own")
+def test_the_list_of_a_large_archive_fits_the_units_memory(make_device, tmp_path):
+    """The list of 1.3 million files has up to as many stale entries."""
+    d = archive_of(make_device, tmp_path / "cam")
+    d.stop()
+    pathlib.Path(d.data, "watch-taken").write_bytes(os.urandom(12 * 2_600_000))
+    d.start()
+    assert int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{d.process.pid}/status").read_text())[1]) < 64 * 1024
 
 
 def test_the_list_forgets_what_the_recorder_has_removed(make_device, tmp_path):

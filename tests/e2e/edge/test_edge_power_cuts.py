@@ -56,6 +56,7 @@ def test_a_stored_file_that_comes_back_empty_is_not_stored_again(make_device, ma
         fetch(d).done()
     flush(d)
     assert d.versions() == {"cam/first.jpg": 1, "cam/a.jpg": 1} and body_of(d, "cam/a.jpg") == picture
+    assert "replaced_files" not in d.status()
 
 
 def test_a_card_that_returns_after_the_delivery_brings_no_remnant(make_device, make_card):
@@ -87,6 +88,24 @@ def test_a_new_file_under_a_stored_name_is_no_remnant(make_device, make_card):
     d.start()
     flush(d)
     assert d.versions("a.jpg") == {"a.jpg": 2} and body_of(d, "a.jpg") == newer
+
+
+@pytest.mark.slow
+def test_an_original_with_an_earlier_time_is_no_remnant(make_device, make_card):
+    card = make_card()
+    state = camera_on(card) / "state"
+    d = make_device(f"--watch={state.parent}", "--watch-leave", "--hours", distant_hours(), seal="cluster")
+    state.touch()
+    flush(d)
+    state.write_text("first")
+    eventually(lambda: d.status()["watch_taken"] == 2)
+    changed = state.stat().st_mtime
+    card.cut_power(d)
+    state.write_text("later")
+    os.utime(state, (changed - 1, changed - 1))  # as on a board without a clock
+    d.start()
+    flush(d)
+    assert body_of(d, "state") == b"later"
 
 
 def test_a_file_without_a_certain_origin_comes_back_whole_and_is_reported(make_device, make_card):

@@ -137,6 +137,17 @@ def test_what_is_appended_after_the_delivery_is_delivered(make_agent, tmp_path):
     assert seen == {str(i).encode() for i in range(lines)}
 
 
+def test_a_snapshot_that_never_rests_arrives(make_agent, tmp_path):
+    def rewrite():
+        (folder / "latest.jpg").write_bytes(os.urandom(1000))
+        return a.status()["watch_taken"]
+
+    folder = tmp_path / "in"
+    folder.mkdir()
+    a = make_agent("--watch", str(folder), "--watch-latest", "latest.jpg")
+    util.eventually(rewrite, every=0.3)
+
+
 def test_a_hidden_file_of_before_a_kill_is_not_delivered_twice(make_agent,
                                                                tmp_path):
     folder = tmp_path / "in"

@@ -158,18 +158,39 @@ static void waiting_files_follow_their_volume(void **state)
     (void)state;
     start(SOURCE_WATCH);
     for (uint32_t card = 1; card <= cards; card++) {
-        account_set_volume(account, card);
-        account_set_waiting(account, 10);
-        account_set_volume(account, 0);
+        assert_false(account_set_volumes(
+            account, &(struct account_mount){card, card, 10}, 1));
+        assert_true(account_set_volumes(account, NULL, 0));
         assert_int_equal(account_absent(account), 10 * card);
     }
     restart(ACCOUNT_CUT);
-    account_set_volume(account, cards - 1);
+    (void)account_set_volumes(account,
+                              &(struct account_mount){77, cards - 1, 10}, 1);
     account_found_file(account, cards);
     assert_int_equal(account->now.waiting, 10);
     assert_int_equal(account_absent(account), 10 * (cards - 1) - 1);
     assert_true(flush_says("absent volume (99)"));
     assert_false(flush_says("absent"));
+}
+
+static void a_card_below_the_folder_takes_only_its_own_files(void **state)
+{
+    const struct account_mount mounts[] = {{1, 1, 5}, {2, 2, 0}, {3, 3, 7}};
+
+    (void)state;
+    start(SOURCE_WATCH);
+    (void)account_set_volumes(account, mounts, 3);
+    account_found_file(account, 3);
+    restart(ACCOUNT_KILLED);
+    assert_int_equal(account_absent(account), 0);
+    assert_true(account_set_volumes(account, mounts, 2));
+    assert_int_equal(account_absent(account), 6);
+    assert_true(account_set_volumes(account, mounts, 1));
+    assert_true(account_set_volumes(account, NULL, 0));
+    assert_int_equal(account_absent(account), 11);
+    assert_false(account_set_volumes(account, mounts, 3));
+    assert_int_equal(account_absent(account), 0);
+    assert_int_equal(account->now.waiting, 12);
 }
 
 int main(void)
@@ -182,6 +203,7 @@ int main(void)
         TEST(a_kill_is_a_possible_loss_of_messages),
         TEST(many_items_and_losses_share_two_syncs),
         TEST(waiting_files_follow_their_volume),
+        TEST(a_card_below_the_folder_takes_only_its_own_files),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
