@@ -99,6 +99,8 @@ class Device(Endpoint, Daemon):
         self.items, self.retired_keys = [], ()
         # By the kind of item: how many the sources were given, and the kinds whose accounts cannot know that.
         self.fed, self.uncounted = collections.Counter(), set()
+        self.causes = collections.Counter()  # for each counter of losses, how often the steps have given it reason to rise
+        self.was_killed = False
         self.confirmed = 0  # the number of items at the last flush
         self.may_have_lost = self.has_met_locks = self.has_met_restore = False
         self.policies = collections.defaultdict(dict)  # the operator's file for each target
@@ -135,6 +137,7 @@ class Device(Endpoint, Daemon):
     def stop(self, signal="TERM"):
         """The account of a broker is not written for each message."""
         self.uncounted |= {"reading"} if signal == "KILL" else set()
+        self.was_killed |= signal == "KILL"
         agents = list(map(os.pidfd_open, self.launched()))
         super().stop(signal)
         for agent in agents:  # It ends after a killed launcher, and has its files open until then.
@@ -165,6 +168,10 @@ class Device(Endpoint, Daemon):
 def home(w):
     """The server at which the device is enrolled."""
     return w.devices.site or w.store
+
+
+def leaves_originals(w):
+    return w.setting["originals"] == "left"
 
 
 def stores_are_sound(w):

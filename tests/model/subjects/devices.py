@@ -1,11 +1,12 @@
 """A device with a sensor and a camera, on a link that comes and goes. It delivers into the bucket
 that the other subjects replicate, tier, lock and restore."""
+import math
 import os
 import re
 import time
 import types
 
-from model.fleet import PLACE, PREFIX, Device, holders, home, stores_are_sound
+from model.fleet import PLACE, PREFIX, Device, holders, home, leaves_originals, stores_are_sound
 from model.ledger import BUCKET, Fate
 from model.lines import CUTS
 from model.machines import Daemon, succeeded
@@ -34,6 +35,10 @@ OVERHEAD_BYTES, OVERHEAD_BYTES_PER_S = 4096, 20_000
 def waiting_files():
     return {os.path.relpath(f"{folder}/{name}", "card/camera")
             for folder, _, names in os.walk("card/camera") for name in names}
+
+
+def has_taken_all(w):
+    return not w.devices.status()["watch_waiting"] if leaves_originals(w) else not waiting_files()
 
 
 def free_on_card():
@@ -169,6 +174,7 @@ def drop_cut_track(w, suffix):
     w.shell.write("card/recording", 'us": 21}\n{"gps": "52.5,13.4"}\n')
     w.shell.must(f"mv card/recording {path}")
     device.may_have_lost = True
+    device.causes["lost_files"] += 1
     device.uncounted.add("file")
     if not wait_for(lambda: device.status()["watch_refused"] > before["watch_refused"] or not os.path.exists(path)):
         raise Fault(Rule.CALM, "the agent ignores a watched file", device.log(), ends_history=True)
@@ -183,11 +189,12 @@ def reuse_clip_name(w):
     device = w.devices
     need(not w.troubles and not may_be_full(w))
     old = need([item for item in device.arrived("file") if item.recorded_under is device.process])[-1]
-    need(wait_for(lambda: not waiting_files()))  # A file that was set aside for deletion can outlast a flush.
+    need(wait_for(lambda: has_taken_all(w)))  # A file that was set aside for deletion can outlast a flush.
     before, content = device.status().get("replaced_files", 0), w.ledger.content(1000)
     w.shell.write("card/recording", content)
     w.shell.must(f"mv card/recording card/camera/{old.name}")
     old.fate = Fate.OPEN
+    device.causes["replaced_files"] += 1
     device.add("file", old.name, 1000, content=content, recorded_under=device.process)
     if not wait_for(lambda: device.status().get("replaced_files", 0) > before):
         raise Fault(Rule.TRUE, "a watched file replaces another in silence", device.log())
@@ -203,6 +210,7 @@ def delete_waiting_clip(w):
     need(wait_for(lambda: device.status()["watch_refused"] > before["watch_refused"]))
     w.shell.must(f"rm card/camera/{clip.name}")
     clip.may_be_lost = device.may_have_lost = True
+    device.causes["lost_files"] += 1
     if not wait_for(lambda: device.status().get("lost_files", 0) > before.get("lost_files", 0)):
         raise Fault(Rule.KEPT, "a device does not count a deleted file", device.log())
 
@@ -445,6 +453,8 @@ def check_accounts(w):
     for account in device.status()["sources"]:
         if account["waiting"] or account["seen"] != sum(account[term] for term in ("stored", "absent", "dropped", "lost")):
             raise Fault(Rule.TRUE, "a source's account does not balance after a flush", account)
+        if account["absent"]:
+            raise Fault(Rule.TRUE, "files count as absent although every card is there", account)
     for kind, seen in device.seen().items():
         fed, device.fed[kind] = device.fed[kind], seen
         if seen != fed and kind not in device.uncounted:
@@ -465,10 +475,13 @@ def flush(w):
     if device.site:
         note_arrivals(w, device.owner.download(w.store))
     note_arrivals(w, got := device.owner.download(home(w)))
-    missing, sheds = device.backlog(), w.setting["full"] != "refuse" and may_be_full(w)
+    # Without --watch-drop, only other data displaces a watched file.
+    may_displace = w.setting["full"] == "drop" or w.setting["full"] == "oldest" and (
+        "recordings" in w.subjects or any(item.kind != "file" for item in device.items))
+    missing, sheds = device.backlog(), may_displace and may_be_full(w)
     for item in missing:
         item.fate = Fate.OPEN
-    if waiting := waiting_files() & {item.name for item in missing}:
+    if not leaves_originals(w) and (waiting := waiting_files() & {item.name for item in missing}):
         raise Fault(Rule.TRUE, "a flush succeeds while watched files wait", sorted(waiting))
     if lost := [item for item in missing if not (item.may_be_lost or sheds)]:
         raise Fault(Rule.KEPT, f"a flush succeeds, but the owner cannot open a {lost[0].kind}", f"{lost} {got.errors}")
@@ -506,6 +519,26 @@ def the_owner_opens_everything_at_every_copy(w):
 
 
 @check
+def each_report_of_a_loss_has_a_cause(w):
+    device = w.devices
+    if not device.runs:
+        return
+    status = device.status()
+    folders = [account for account in status["sources"] if account["kind"] == "watch"]
+    status["possible losses of a folder"] = max(account.get("possible_losses", 0) for account in folders)
+    most = {name: device.causes[name] for name in ("lost_files", "dropped_files", "replaced_files", "repeated_files")}
+    most["possible losses of a folder"] = device.causes["power cuts"]
+    most["absent_files"] = sum(item.kind == "file" for item in device.items[device.confirmed:])
+    if (w.setting["full"], w.setting["card"]) == ("drop", "small"):
+        most["dropped_files"] = math.inf
+    if device.was_killed:
+        most["repeated_files"] = sum(item.kind == "file" for item in device.items)
+    for name, limit in most.items():
+        if status.get(name, 0) > limit:
+            yield Fault(Rule.TRUE, f"a device reports {name} without a cause", f"{status[name]}, for {limit} causes: {device.log()}")
+
+
+@check
 def traffic_is_in_proportion(w):
     """An interruption may cost an object once more, so each stretch without one counts by itself."""
     device, start = w.devices, w.devices.traffic
@@ -523,6 +556,6 @@ def traffic_is_in_proportion(w):
 @at_end
 def everything_arrives(w):
     flush(w)
-    if not wait_for(lambda: not waiting_files()):
+    if not wait_for(lambda: has_taken_all(w)):
         yield Fault(Rule.CALM, "watched files stay on an online device", w.devices.log())
     yield from the_owner_opens_everything_at_every_copy(w)

@@ -6,8 +6,8 @@ import zlib
 
 from model.fleet import names_in
 from model.ledger import Fate
-from model.rules import Scope, need, step, wait_for
-from model.subjects.devices import film, flush, need_space_to_film, waiting_files
+from model.rules import Fault, Rule, Scope, need, step, wait_for
+from model.subjects.devices import film, flush, has_taken_all, need_space_to_film, waiting_files
 from model.world import Trouble
 from rig import ROOT
 
@@ -55,7 +55,7 @@ def cut_power(w, after):
         device.send_signal("CONT")
     if after == "clip":
         name = device.items[-1].name
-        wait_for(lambda: name not in waiting_files() or device.status()["watch_refused"])
+        wait_for(lambda: name not in waiting_files() or has_taken_all(w) or device.status()["watch_refused"])
     left = waiting_files()
     device.send_signal("STOP")
     w.shell.must(f"""env PYTHONPATH={ROOT}/tests {sys.executable} -B -c 'from rig.edge.shutdown import stop_writing; stop_writing("card")'""")
@@ -67,4 +67,21 @@ def cut_power(w, after):
         is_exposed = item.kind == "line" or item.kind == "file" and item.name in left
         if is_exposed and item.fate is Fate.KEPT and not item.arrived and not is_on_card(item, lines):
             item.may_be_lost = device.may_have_lost = True
+            device.causes["lost_files"] += item.kind == "file"
+    device.causes["power cuts"] += after != "flush"
     device.uncounted |= {"file", "line", "reading"}
+
+
+@step(weight=6)
+def sleep_after_flush(w):
+    """A device on a battery switches its power off when a flush has succeeded. A command may print at any time, though."""
+    def doubts():
+        return [account.get("possible_losses") for account in w.devices.status()["sources"] if account["kind"] != "command"]
+
+    need(w.devices.runs and not w.troubles)
+    before = doubts()
+    cut_power(w, "flush")
+    w.troubles.pop("agent").mend()
+    flush(w)
+    if doubts() != before:
+        raise Fault(Rule.TRUE, "a power-off after a flush counts as a possible loss", w.devices.log())

@@ -19,7 +19,7 @@ from model.ledger import BUCKET, Fate
 from model.machines import succeeded
 from model.rules import (PATIENCE_S, Fault, Rule, Scope, at_end, begin, check, need, observe, restored, settings, step, wait_for,
                          wait_while_draining)
-from model.subjects.devices import VISITOR, flush, need_space_for, waiting_files
+from model.subjects.devices import VISITOR, flush, has_taken_all, need_space_for
 from rig.edge.fetching import now_ms
 from rig.util import MIB
 from rig.wall_clock import WallClock
@@ -188,7 +188,7 @@ def record_slowly(w, seconds):
 
 def watched_name(w, camera, last):
     need(w.devices.runs and w.recordings.keeps and w.setting["watch"] == "subfolders" and w.setting["card"] == "large")
-    need("card" not in w.troubles and not waiting_files())
+    need("card" not in w.troubles and has_taken_all(w))
     start_slowly(w)
     folder = PREFIXES[camera] + w.ledger.name("trip")
     w.shell.must(f"mkdir -p card/camera/{folder}")
@@ -199,7 +199,7 @@ def watched_name(w, camera, last):
 def await_watched(w, name, content, began_ms, ended_ms, is_awaited):
     """Unless the clip @is_awaited, a request may have ended before it came."""
     w.devices.fed["file"] += 1
-    if not wait_for(lambda: not waiting_files()):
+    if not wait_for(lambda: has_taken_all(w)):
         raise Fault(Rule.CALM, "the agent does not take a recorder's file", w.devices.log(), ends_history=True)
     clip = Clip("file", name, len(bytes(content)), w.devices.retired_keys, content=content,
                 earliest_ms=began_ms - SLACK_MS, latest_ms=ended_ms + SLACK_MS)
