@@ -163,7 +163,7 @@ STATIC_CFLAGS := -O2 -ffunction-sections -fdata-sections \
 # Check arm64 too: its file grows in steps of 64 KiB.
 STATIC_SMALL := main agent flags options enroll update/launcher update/parcel_folder update/parcel_state update/update_state \
     intake/account intake/known_answer keep/erase_list keep/keep keep/keep_eraser keep/keep_file keep/keep_report keep/keep_survey \
-    keep/trigger link/device_id source/rotated source/tail sync/backlog_keys sync/orders sync/sync_care \
+    keep/trigger link/device_id spool/spool_doubt spool/spool_start source/rotated source/tail sync/backlog_keys sync/orders sync/sync_care \
     sync/sync_listen sync/sync_parcel sync/sync_refused sync/sync_update watch/watch_name watch/watch_reuse watch/watch_spare
 STATIC_SMALL += link/file_volume watch/watch_apply watch/watch_found watch/watch_inventory watch/watch_origin watch/watch_tree
 $(STATIC_SMALL:%=$(STATIC)/obj/edge-agent/%.o): ALL_CFLAGS += -Os

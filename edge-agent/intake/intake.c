@@ -268,7 +268,7 @@ void intake_free(struct intake *in)
         free(w);
     }
     if (in->spool != NULL) {
-        (void)spool_save(in->spool, NULL); /* or it is delivered once more */
+        spool_save_last(in->spool);
     }
     for (size_t i = 0; i < INTAKE_EVENTS; i++) {
         tally_flush(&in->tallies[i]);

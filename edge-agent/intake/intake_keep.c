@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "edge-agent/intake/intake_internal.h"
 #include "edge-agent/ring/ring_disk.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "fleet/edge_policy.h"
 #include "fleet/init_segment.h"
 
@@ -53,7 +54,10 @@ int intake_open_ring(struct intake *in, const char *data, const char *below,
                      struct err *err)
 {
     const struct ring_options options = {
-        .boot = timebase_boot(), .settled = on_settled, .arg = in};
+        .boot = timebase_boot(),
+        .patience_ms = (SPOOL_READINGS - 1) * SPOOL_AGAIN_MS,
+        .settled = on_settled,
+        .arg = in};
     struct keeping *k = &in->keeping;
     struct ring_disk disk;
     int code;

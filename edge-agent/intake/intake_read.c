@@ -134,7 +134,9 @@ int intake_envelope_open(struct intake *in, uint64_t id,
     struct buf text = {0}, header = {0};
     struct spool_object o;
     uint64_t sequence;
-    int code = intake_get(in, id, &o, &text, err);
+    int code = id < RING_ID_MIN
+                   ? spool_get_checked(in->spool, id, &o, &text, err)
+                   : intake_get(in, id, &o, &text, err);
 
     if (code == 0 && o.kind != SPOOL_OBJECT) {
         code = err_set(

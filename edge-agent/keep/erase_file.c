@@ -46,7 +46,7 @@ int erase_file_load(const char *data, bool has_recordings,
     struct buf body = {0};
     int code = small_file_load(&format, path, &body, err);
 
-    if (code == 0 && erase_list_decode(list, &body) != 0) {
+    if (code == ERR_IO || (code == 0 && erase_list_decode(list, &body) != 0)) {
         code = small_file_damaged(&format, path);
     }
     if (code == ERR_CORRUPT && has_recordings) {

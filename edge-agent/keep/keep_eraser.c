@@ -179,7 +179,8 @@ static int examine(struct keep_eraser *e, uint64_t id, struct err *err)
             code = remove_if_due_by_other_key(e, o, err);
         }
     } else if (code == ERR_CORRUPT || code == ERR_NOT_FOUND) {
-        code = 0; /* The ring has removed it. */
+        /* Nothing shows that the erasure spares it. */
+        code = ring_give_up(e->keep->ring, id, err);
     }
     buf_free(&text);
     return code;

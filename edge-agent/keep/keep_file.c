@@ -235,7 +235,7 @@ int keep_file_load(struct keep *k, struct err *err)
     struct buf b = {0};
     int code = small_file_load(&format, path, &b, err);
 
-    if (code == 0 && decode(k, &b) != 0) {
+    if (code == ERR_IO || (code == 0 && decode(k, &b) != 0)) {
         code = small_file_damaged(&format, path);
     }
     if (code == ERR_CORRUPT) {

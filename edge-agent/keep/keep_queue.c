@@ -165,7 +165,8 @@ static bool on_drop(void *arg, struct spool_reference *r, enum spool_fate fate)
         code = note_delivery(k, r->object);
     } else if (fate != SPOOL_REPLACED) {
         /* It is damaged, or the owner has dropped it after a refusal. */
-        code = ring_remove(k->ring, r->object, NULL);
+        code = fate == SPOOL_DAMAGED ? ring_give_up(k->ring, r->object, NULL)
+                                     : ring_remove(k->ring, r->object, NULL);
         k->must_save = true;
     }
     if (code != 0 && as_damage(code) != ERR_CORRUPT) {

@@ -221,7 +221,8 @@ enum ring_step ring_next(struct ring *r, struct ring_walk *walk,
          i < r->chunk_count; i++) {
         struct ring_chunk *c = r->chunks[i];
         uint64_t first = c->head.number * RING_SLOTS;
-        if (!wants_chunk(walk, &c->head)) {
+        if (c->unknown ? walk->after + 1 >= first + RING_SLOTS
+                       : !wants_chunk(walk, &c->head)) {
             continue;
         }
         /* It pauses before the read, and only once. So a walk advances even if
@@ -439,11 +440,30 @@ int ring_sync(struct ring *r, struct err *err)
 /* ---- reading ---- */
 
 /* Returns @code, after giving up the object if that says that it is damaged. */
-static int checked(struct ring *r, uint64_t id, int code)
+int ring_give_up(struct ring *r, uint64_t id, struct err *err)
 {
-    if (code == ERR_CORRUPT) {
+    struct ring_chunk *c = NULL;
+
+    if (find(r, id, &c, NULL) == 0) {
         ring_count_damage(r, id / RING_SLOTS, 1);
-        (void)ring_remove(r, id, NULL);
+    }
+    return ring_remove(r, id, err);
+}
+
+/* Takes the outcome of reading @id. A success ends the doubt about it. */
+static int checked(struct ring *r, struct ring_chunk *c, uint64_t id, int code)
+{
+    bool is_file =
+        (c->table->slots[id % RING_SLOTS].flags & RING_FLAG_FILE) != 0;
+    const struct ring_name name =
+        is_file ? ring_object_name(id) : ring_index_name(c->head.number);
+
+    if (code == 0 && c->failing_id == id) {
+        c->failing_id = 0;
+    }
+    if (code == ERR_CORRUPT &&
+        (!ring_file_uncache(r, name.text) || ring_keeps_failing(r, c, id))) {
+        (void)ring_give_up(r, id, NULL);
     }
     return code;
 }
@@ -496,7 +516,7 @@ int ring_get(struct ring *r, uint64_t id, struct ring_object *out,
         *out = record.object;
         out->entry = entry_of(c, id % RING_SLOTS);
     }
-    return checked(r, id, code);
+    return checked(r, c, id, code);
 }
 
 int ring_read(struct ring *r, uint64_t id, uint64_t *at, struct buf *out,
@@ -533,7 +553,7 @@ int ring_read(struct ring *r, uint64_t id, uint64_t *at, struct buf *out,
         *at += out->len - start;
         *more = *at < s->stored_size;
     }
-    return checked(r, id, code);
+    return checked(r, c, id, code);
 }
 
 static int verify_object(struct ring *r, uint64_t id, struct err *err)

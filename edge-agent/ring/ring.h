@@ -88,6 +88,9 @@ struct ring_object {
 struct ring_options {
     uint64_t boot;  /* see timebase_boot */
     bool look_only; /* the ring writes nothing */
+    /* For so long, an object or an index that cannot be read is only tried
+     * again, past the cache. Then it counts as damaged. */
+    uint64_t patience_ms;
     /* The object @id is durable (@code 0), or lost. It may not call the ring,
      * and may be NULL. */
     void (*settled)(void *arg, uint64_t id, int code, const char *why);
@@ -202,8 +205,9 @@ void ring_observe(struct ring *r,
                   void *arg);
 
 /* ---- reading ----
- * ERR_NOT_FOUND: the object is not held. ERR_CORRUPT: it is damaged, and has
- * now been counted and removed. ERR_IO. */
+ * ERR_NOT_FOUND: the object is not held. ERR_CORRUPT: it seems damaged; if its
+ * file is gone or the patience is over, it has now been counted and removed.
+ * ERR_IO. */
 
 int ring_entry(struct ring *r, uint64_t id, struct ring_entry *out,
                struct err *err);
@@ -230,6 +234,8 @@ int ring_set_state(struct ring *r, uint64_t id, enum ring_state state,
  * overwrites its key, metadata and seal header. That takes a sync for each
  * large object, so remove only a few dozen in a turn of the loop. */
 int ring_remove(struct ring *r, uint64_t id, struct err *err);
+/* The same, but it counts a held object as damaged. */
+int ring_give_up(struct ring *r, uint64_t id, struct err *err);
 /* It needs no free space. After a failure, the next call tries again. */
 int ring_sync(struct ring *r, struct err *err);
 

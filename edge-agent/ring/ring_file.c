@@ -54,7 +54,8 @@ int ring_file_sync(struct ring *r, int file, struct err *err)
 
 /* With @from_end, it reads the last @len bytes, whatever @at is. */
 static int read_part(struct ring *r, const char *name, bool from_end,
-                     uint64_t at, size_t len, struct buf *out, struct err *err)
+                     uint64_t at, size_t len, struct buf *out, unsigned *bad,
+                     struct err *err)
 {
     uint64_t size = 0;
     int file = -1;
@@ -70,8 +71,13 @@ static int read_part(struct ring *r, const char *name, bool from_end,
     if (code == 0 && at < size) {
         len = (size_t)smaller_u64(len, size - at);
         buf_reserve(out, len);
-        code = r->disk.files.read(r->data, file, at, out->data + out->len, len,
-                                  err);
+        if (bad != NULL) {
+            *bad = spool_disk_salvage(&r->disk.files, file, at,
+                                      out->data + out->len, len);
+        } else {
+            code = r->disk.files.read(r->data, file, at, out->data + out->len,
+                                      len, err);
+        }
         out->len += code == 0 ? len : 0;
     }
     r->disk.files.close(r->data, file);
@@ -81,7 +87,28 @@ static int read_part(struct ring *r, const char *name, bool from_end,
 int ring_file_read(struct ring *r, const char *name, uint64_t at, size_t len,
                    struct buf *out, struct err *err)
 {
-    return read_part(r, name, false, at, len, out, err);
+    return read_part(r, name, false, at, len, out, NULL, err);
+}
+
+int ring_file_salvage(struct ring *r, const char *name, size_t len,
+                      struct buf *out, unsigned *bad, struct err *err)
+{
+    *bad = 0;
+    return read_part(r, name, false, 0, len, out, bad, err);
+}
+
+bool ring_file_uncache(struct ring *r, const char *name)
+{
+    int file = -1;
+    int code = r->disk.open(r->data, name, RING_READ, &file, NULL);
+
+    if (code == 0 && r->disk.files.uncache != NULL) {
+        r->disk.files.uncache(r->data, file);
+    }
+    if (code == 0) {
+        r->disk.files.close(r->data, file);
+    }
+    return code != ERR_NOT_FOUND;
 }
 
 int ring_file_store(struct ring *r, const char *name, uint64_t at,
@@ -129,7 +156,7 @@ int ring_file_record(struct ring *r, uint64_t id, struct ring_record *out,
     int code;
 
     buf_clear(text);
-    code = read_part(r, name.text, true, 0, TAIL_BYTES, text, err);
+    code = read_part(r, name.text, true, 0, TAIL_BYTES, text, NULL, err);
     if (code != 0) {
         return code;
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/decimal.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -13,12 +14,16 @@
 
 #define IDLE_TABLES_MAX 6 /* of 57 KiB each; a few walks go on at a time */
 
+#define READINGS \
+    3 /* of an index that lacks records, one right after the other */
+
 /* What the files of a chunk have shown. */
 struct scan {
     struct ring_head head;
     bool has_head;
     unsigned count;   /* one more than the highest slot with a record */
     unsigned durable; /* the slots below this were acknowledged */
+    unsigned unread;  /* blocks and files that could not be read */
 };
 
 void ring_count_damage(struct ring *r, uint64_t chunk, uint64_t objects)
@@ -28,6 +33,15 @@ void ring_count_damage(struct ring *r, uint64_t chunk, uint64_t objects)
     r->manifest_dirty = true;
     log_line(LOG_ERROR, "kept objects are damaged", "chunk", DECIMAL(chunk),
              "count", DECIMAL(objects), NULL);
+}
+
+bool ring_keeps_failing(struct ring *r, struct ring_chunk *c, uint64_t id)
+{
+    if (c->failing_id != id) {
+        c->failing_id = id;
+        c->failing_ms = clock_elapsed_ms();
+    }
+    return clock_elapsed_ms() - c->failing_ms >= r->options.patience_ms;
 }
 
 /* ---- tables ---- */
@@ -139,8 +153,8 @@ static int scan_index(struct ring *r, struct ring_table *t, struct scan *scan,
                       struct err *err)
 {
     struct buf index = {0};
-    int code = ring_file_read(r, ring_index_name(scan->head.number).text, 0,
-                              RING_INDEX_MAX, &index, err);
+    int code = ring_file_salvage(r, ring_index_name(scan->head.number).text,
+                                 RING_INDEX_MAX, &index, &scan->unread, err);
 
     if (code == 0) {
         code = scan_heads(&index, scan, t->states, &t->next_copy, err);
@@ -186,7 +200,10 @@ static int scan_files(struct ring *r, struct ring_table *t, struct scan *scan,
         if (code == 0) {
             ring_table_note(t, &record, 0, 0);
             scan_record(scan, &record);
-        } else if (code == ERR_CORRUPT) {
+        } else if (code == ERR_CORRUPT || code == ERR_IO) {
+            scan->unread += code == ERR_IO;
+            (void)ring_file_uncache(
+                r, ring_object_name(number * RING_SLOTS + slot).text);
             /* A file gets its name only when it is whole, so this is damage. */
             scan->count = (unsigned)larger_u64(scan->count, slot + 1);
             scan->durable = (unsigned)larger_u64(scan->durable, slot + 1);
@@ -244,11 +261,43 @@ static uint64_t drop_missing(struct ring_table *t, unsigned count)
     return missing;
 }
 
+/* Makes a table for @c, in which *@lost objects are erased. On failure it has
+ * none. */
+static int read_table(struct ring *r, struct ring_chunk *c, struct scan *scan,
+                      uint64_t *lost, struct err *err)
+{
+    int code;
+
+    *scan =
+        (struct scan){.head = {.number = c->head.number, .rule = c->head.rule}};
+    ring_table_free(c);
+    ring_table_new(r, c);
+    code = scan_index(r, c->table, scan, err);
+    if (code == 0 &&
+        (!scan->head.closed || lacks_records(c->table, scan->head.count))) {
+        code = scan_files(r, c->table, scan, err);
+    }
+    if (code != 0) {
+        ring_table_free(c);
+        return code;
+    }
+    /* A closed head tells what the chunk must have. Otherwise nothing does. */
+    scan->unread *=
+        !scan->head.closed || lacks_records(c->table, scan->head.count);
+    if (!scan->head.closed) {
+        adopt_slots(c->table, scan);
+    }
+    /* Nothing tells how much went with a head, so that counts as one. */
+    *lost = drop_missing(c->table, scan->head.count) +
+            (!scan->has_head && scan->count + c->head.count > 0);
+    return 0;
+}
+
 int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
 {
-    struct scan scan = {
-        .head = {.number = c->head.number, .rule = c->head.rule}};
-    uint64_t lost;
+    const struct ring_name name = ring_index_name(c->head.number);
+    struct scan scan;
+    uint64_t lost = 0;
     int code;
 
     if (c->table != NULL) {
@@ -256,22 +305,22 @@ int ring_load(struct ring *r, struct ring_chunk *c, struct err *err)
         list_push(&r->tables, &c->table->node);
         return 0;
     }
-    ring_table_new(r, c);
-    code = scan_index(r, c->table, &scan, err);
-    if (code == 0 &&
-        (!scan.head.closed || lacks_records(c->table, scan.head.count))) {
-        code = scan_files(r, c->table, &scan, err);
+    code = read_table(r, c, &scan, &lost, err);
+    for (int i = 1; i < READINGS && code == 0 && lost > 0 && scan.unread == 0;
+         i++) {
+        (void)ring_file_uncache(r, name.text);
+        code = read_table(r, c, &scan, &lost, err);
     }
     if (code != 0) {
-        ring_table_free(c);
         return code;
     }
-    if (!scan.head.closed) {
-        adopt_slots(c->table, &scan);
+    if (scan.unread > 0 && !ring_keeps_failing(r, c, RING_INDEX_ID)) {
+        ring_table_free(c);
+        return err_set(err, ERR_IO, "a part of ring/%s cannot be read",
+                       name.text);
     }
-    /* Nothing tells how much went with a head, so that counts as one. */
-    lost = drop_missing(c->table, scan.head.count) +
-           (!scan.has_head && scan.count + c->head.count > 0);
+    c->failing_id = c->failing_id == RING_INDEX_ID ? 0 : c->failing_id;
+    c->unknown = false;
     if (lost > 0) {
         ring_count_damage(r, c->head.number, lost);
     }
@@ -291,14 +340,14 @@ int ring_load_head(struct ring *r, uint64_t number, struct err *err)
     struct buf heads = {0};
     struct ring_chunk *c;
     unsigned other = 0;
-    int code = ring_file_read(r, ring_index_name(number).text, 0,
-                              RING_HEADS_BYTES, &heads, err);
+    int code = ring_file_salvage(r, ring_index_name(number).text,
+                                 RING_HEADS_BYTES, &heads, &scan.unread, err);
 
     if (code == 0) {
         code = scan_heads(&heads, &scan, states, &other, err);
     }
     buf_free(&heads);
-    if (code != 0) {
+    if (code != 0 && code != ERR_IO) {
         return code;
     }
     c = ring_chunk_add(r, &scan.head);
@@ -306,6 +355,13 @@ int ring_load_head(struct ring *r, uint64_t number, struct err *err)
         return 0;
     }
     code = ring_load(r, c, err);
+    if (code == ERR_IO) { /* Every walk tries again, and fails until then. */
+        log_line(LOG_ERROR, "kept objects cannot be read; trying again later",
+                 "chunk", DECIMAL(number), NULL);
+        c->unknown = true;
+        c->head.count = RING_SLOTS;
+        return 0;
+    }
     if (code == 0 && !r->options.look_only) {
         /* What a killed agent wrote last may be in memory alone. */
         (void)ring_file_store(r, ring_index_name(number).text, 0, &heads, NULL);

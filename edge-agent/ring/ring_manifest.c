@@ -60,7 +60,8 @@ int ring_manifest_load(struct ring *r, struct err *err)
     struct wire_reader in = {0};
     struct buf file = {0};
     int found = ERR_CORRUPT;
-    int code = ring_file_read(r, NAME, 0, MANIFEST_MAX, &file, err);
+    unsigned bad;
+    int code = ring_file_salvage(r, NAME, MANIFEST_MAX, &file, &bad, err);
 
     /* A ring that was deleted must not give the ids of its objects to others.
      */
@@ -74,6 +75,10 @@ int ring_manifest_load(struct ring *r, struct err *err)
         decode(r, &in);
     } else if (found == ERR_VERSION) {
         code = err_set(err, found, "a newer agent has written the ring");
+    } else if (bad >
+               0) { /* Without its rules, recordings would be delivered. */
+        code =
+            err_set(err, ERR_IO, "neither copy in ring/" NAME " can be read");
     }
     buf_free(&file);
     return code;

@@ -48,9 +48,15 @@ struct ring_table {
     struct buf round;   /* records that are not written yet */
 };
 
+#define RING_INDEX_ID 1 /* no object has it */
+
 struct ring_chunk {
     struct ring_head head;
     struct ring_table *table; /* NULL: it is not loaded */
+    bool unknown; /* the start could not read it, so the head tells nothing */
+    /* The object that could not be read last, or RING_INDEX_ID; and since when.
+     */
+    uint64_t failing_id, failing_ms;
 };
 
 struct ring_space {
@@ -160,6 +166,16 @@ void ring_table_free(struct ring_chunk *c);
 void ring_table_note(struct ring_table *t, const struct ring_record *record,
                      size_t at, size_t len);
 void ring_count_damage(struct ring *r, uint64_t chunk, uint64_t objects);
+/* Notes that @id of @c cannot be read. Returns true if that has lasted for the
+ * options' patience. */
+bool ring_keeps_failing(struct ring *r, struct ring_chunk *c, uint64_t id);
+/* Makes the next reads of a file reach the disk. Returns false if it is gone.
+ */
+bool ring_file_uncache(struct ring *r, const char *name);
+/* Appends up to @len bytes from the start of a file, with zeros for the blocks
+ * that cannot be read. *@bad receives the number of those. */
+int ring_file_salvage(struct ring *r, const char *name, size_t len,
+                      struct buf *out, unsigned *bad, struct err *err);
 
 /* ring_chunk.c */
 struct ring_chunk *ring_chunk_add(struct ring *r, const struct ring_head *head);

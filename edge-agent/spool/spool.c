@@ -31,7 +31,7 @@ void spool_hold(struct spool *s, uint32_t slot, uint64_t weight)
     s->hopeless = 0;
 }
 
-static void release(struct spool_slot *slot, uint64_t weight)
+void spool_release(struct spool_slot *slot, uint64_t weight)
 {
     CHECK(slot->live > 0);
     slot->live--;
@@ -49,12 +49,12 @@ void spool_release_object(struct spool *s, const struct index_entry *e,
     /* A chain that cannot be read keeps its segments until the next start. */
     if (e->parts && spool_parts(s, e->slot, e->at, &parts, &count, NULL) == 0) {
         for (size_t i = 0; i < count; i++) {
-            release(&slots[parts[i].slot],
-                    spool_part_weight(&parts[i], e->stored_size));
+            spool_release(&slots[parts[i].slot],
+                          spool_part_weight(&parts[i], e->stored_size));
         }
         free(parts);
     }
-    release(&slots[e->slot], spool_weight(e));
+    spool_release(&slots[e->slot], spool_weight(e));
 }
 
 void spool_count(struct spool *s, enum spool_fate fate, uint64_t bytes)
@@ -86,6 +86,10 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
     }
     spool_count(s, fate, e->stored_size);
     s->refused[e->class_id].count -= e->refusal != 0;
+    s->misread_count -= e->misreads != 0;
+    if (id == s->cursor.misread_id) {
+        s->cursor.misread_id = s->cursor.misreads = 0;
+    }
     spool_lane_count(s, e, -1);
     s->gave_up = s->gave_up || fate == SPOOL_SHED;
     spool_index_remove(s->index, id);
@@ -122,14 +126,26 @@ int spool_zero(struct spool *s, int file, uint64_t from, uint64_t to,
     return code;
 }
 
+void spool_distrust(struct spool *s, uint32_t slot)
+{
+    if (s->slots[slot].failures < UINT8_MAX) {
+        s->slots[slot].failures++;
+    }
+}
+
+/* Returns the first of the free slots that have failed least often. */
 static uint32_t free_slot(const struct spool *s)
 {
+    uint32_t best = SPOOL_NONE;
+
     for (uint32_t i = 0; i < s->slot_count; i++) {
-        if (s->slots[i].live == 0 && i != s->active) {
-            return i;
+        if (s->slots[i].live == 0 && i != s->active &&
+            (best == SPOOL_NONE ||
+             s->slots[i].failures < s->slots[best].failures)) {
+            best = i;
         }
     }
-    return SPOOL_NONE;
+    return best;
 }
 
 /* Open the file of @slot, whole. */
@@ -188,6 +204,10 @@ static int find_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
         bool over =
             s->slot_count > s->slot_max && spool_slots_used(s) >= s->slot_max;
         *slot = over ? SPOOL_NONE : free_slot(s);
+        if (*slot != SPOOL_NONE && s->slots[*slot].failures > 0 &&
+            s->slot_count < *slots_max && grow(s, NULL) == 0) {
+            *slot = s->slot_count - 1;
+        }
         if (*slot != SPOOL_NONE) {
             return 0;
         }
@@ -239,6 +259,9 @@ static int take_slot(struct spool *s, uint8_t class_id, uint32_t *slots_max,
     if (code == 0) {
         CHECK(s->slots[*slot].live == 0 && !s->cursor_moved);
         code = prepare_slot(s, *slot, file, err);
+        if (code == ERR_IO) {
+            spool_distrust(s, *slot);
+        }
     }
     return code;
 }
@@ -293,8 +316,9 @@ static int open_segment(struct spool *s, size_t need, uint8_t class_id,
     head.header_len = (uint16_t)header_len;
     spool_head_write(&head, s->round);
     s->round_len = (uint32_t)spool_head_size(header_len);
-    s->slots[slot] =
-        (struct spool_slot){.sequence = head.sequence, .salt = head.salt};
+    s->slots[slot] = (struct spool_slot){.sequence = head.sequence,
+                                         .salt = head.salt,
+                                         .failures = s->slots[slot].failures};
     s->active = slot;
     s->peak_slots = (uint32_t)larger_u64(s->peak_slots, spool_slots_used(s));
     s->file = file;
@@ -314,7 +338,7 @@ static void settle(struct spool *s, int code, const char *why)
         struct index_entry *e = &s->pending[i];
         if (code != 0) {
             /* Parts of a lost object: its upload's owner aborts. */
-            release(&s->slots[e->slot], spool_weight(e));
+            spool_release(&s->slots[e->slot], spool_weight(e));
             spool_lane_count(s, e, -1);
             continue;
         }
@@ -439,6 +463,7 @@ static int write_round(struct spool *s, uint32_t tail_len, struct err *err)
     if (code != 0) {
         /* What the disk holds of it is unknown: never write there again. */
         s->failures++;
+        spool_distrust(s, s->active);
         s->unwritable = true;
         s->cursor_moved = true; /* a start is not to miss the round's ids */
         spool_leave_segment(s);
@@ -762,8 +787,8 @@ int spool_finish(struct spool *s, struct spool_upload *u,
 void spool_abort(struct spool *s, struct spool_upload *u)
 {
     for (uint32_t i = 0; i < u->count; i++) {
-        release(&s->slots[u->parts[i].slot],
-                spool_part_weight(&u->parts[i], OPEN_SIZE));
+        spool_release(&s->slots[u->parts[i].slot],
+                      spool_part_weight(&u->parts[i], OPEN_SIZE));
     }
     s->hopeless = u->count > 0 ? 0 : s->hopeless;
     CHECK(s->promised >= u->promised);
@@ -828,5 +853,6 @@ void spool_close(struct spool *s)
     free(s->entries);
     free(s->pending);
     free(s->slots);
+    free(s->doubt.seen);
     free(s);
 }

@@ -221,6 +221,11 @@ uint64_t spool_floor_max(const struct spool *s);
  * not held any more. ERR_CORRUPT. */
 int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
               struct buf *text, struct err *err);
+/* The same, but it reads the whole record and compares its checksum. Whatever
+ * is delivered or given up must come from here: a later reading that passes the
+ * check proves nothing about this one. */
+int spool_get_checked(struct spool *s, uint64_t id, struct spool_object *out,
+                      struct buf *text, struct err *err);
 /* Payloads of any size, one part after the other. */
 struct spool_stream;
 int spool_stream_open(struct spool *s, uint64_t id, struct spool_stream **out,
@@ -249,6 +254,9 @@ void spool_count(struct spool *s, enum spool_fate fate, uint64_t bytes);
 /* Write the cursor, if it moved. */
 bool spool_moved(const struct spool *s);
 int spool_save(struct spool *s, struct err *err);
+/* Before a stop: also tells the next start how many objects it must find. If
+ * this fails, that start repeats the latest deliveries. */
+void spool_save_last(struct spool *s);
 /* Count what the intake turned away, or sealed without redaction. The counters
  * go to the disk with the next spool_save, but do not make spool_moved true. */
 void spool_count_rejected(struct spool *s);

@@ -5,8 +5,11 @@
  *      0  4  "GWSC"
  *      4  4  CRC32C of 8 to 95
  *      8  1  version, 1
- *      9  1  1 if the slot is valid only with its bytes from 232 on; then 6
- *            zeros
+ *      9  1  1 if the slot is valid only with its bytes from 232 on
+ *     10  1  how often flawed segments have failed (spool_doubt.h)
+ *     11  1  1 if the newest segment was among them
+ *     12  2  a mark that tells those segments from others
+ *     14  1  how often the object at 104 was misread; then a zero
  *     16  8  generation
  *     24  8  done: no id up to this is held
  *     32  8  the next id
@@ -14,9 +17,10 @@
  *            objects delivered, objects and bytes shed, objects damaged, bytes
  *            written to the disk
  *     96  4  "GWSX", or zeros from here on
- *    100  4  CRC32C, begun with the CRC at 4, of 104 to 231; then 8 zeros
- *    112     u64 each: objects held; the sequence of the newest segment, or 0;
- *            the next id when a cursor was last found damaged; objects
+ *    100  4  CRC32C, begun with the CRC at 4, of 104 to 231
+ *    104  8  the id of a misread object, or 0
+ *    112     u64 each: objects held or missing; the sequence of the newest
+ * segment, or 0; the next id when a cursor was last found damaged; objects
  *            rejected; objects sealed without redaction; done for each of the
  *            ten classes
  *    232  8  CRC32C, begun with the CRC at 4, of 240 to 3943; 0 if byte 9 is
@@ -33,8 +37,11 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/number.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/spool/spool_state.h"
+
+#define SLOT_FAILURES_MAX 2 /* in a row; then the other slot serves alone */
 
 /* Objects that wait for their commit are not in the index yet. The cursor must
  * leave out their ids, too, or a start could not count them if they are lost.
@@ -44,11 +51,23 @@ static uint64_t durable_end(const struct spool *s)
     return s->pending_count > 0 ? s->pending[0].id : s->next_id;
 }
 
-/* All below the oldest that is held, durable or not, is done. */
+/* All below the oldest that is held or @hidden, durable or not, is done. */
 static uint64_t done_before(const struct spool *s,
-                            const struct index_entry *oldest)
+                            const struct index_entry *oldest, uint64_t hidden)
 {
-    return (oldest != NULL ? oldest->id : durable_end(s)) - 1;
+    return smaller_u64(oldest != NULL ? oldest->id : durable_end(s), hidden) -
+           1;
+}
+
+/* Passes over a slot that seems to be in a bad block. If a write to the other
+ * one is then torn, a start finds a damaged cursor, and repeats deliveries. */
+static uint64_t next_generation(const struct spool *s)
+{
+    uint64_t next = s->cursor.generation + 1;
+    unsigned own = s->cursor_failures[next & 1];
+
+    return next +
+           (own >= SLOT_FAILURES_MAX && own > s->cursor_failures[~next & 1]);
 }
 
 bool spool_moved(const struct spool *s)
@@ -85,6 +104,8 @@ int spool_save(struct spool *s, struct err *err)
 {
     uint8_t block[SPOOL_BLOCK] = {0};
     struct spool_cursor c;
+    uint64_t hidden;
+    uint8_t *failures;
     int code;
 
     if (!s->cursor_moved && !s->counted) {
@@ -95,13 +116,15 @@ int spool_save(struct spool *s, struct err *err)
     }
     code = s->cursor_file < 0 ? open_cursor(s, err) : 0;
     c = s->cursor;
-    c.generation++;
-    c.done = done_before(s, spool_index_after(s->index, 0));
+    c.generation = next_generation(s);
+    hidden = spool_hidden_after(s, 0);
+    c.done = done_before(s, spool_index_after(s->index, 0), hidden);
     c.next_id = durable_end(s);
     c.flash_bytes += SPOOL_BLOCK;
-    c.held = spool_record_count(s) - s->replaced;
+    c.held = spool_record_count(s) - s->replaced + s->doubt.missing;
     for (uint8_t i = 0; i < SPOOL_CLASSES; i++) {
-        c.class_done[i] = done_before(s, spool_index_oldest(s->index, i));
+        c.class_done[i] = done_before(s, spool_index_oldest(s->index, i),
+                                      larger_u64(hidden, c.class_done[i] + 1));
     }
     spool_cursor_write(&c, block);
     if (code == 0) {
@@ -113,6 +136,8 @@ int spool_save(struct spool *s, struct err *err)
         code = s->disk.sync(s->disk.data, s->cursor_file, err);
     }
     s->unwritable = code != 0;
+    failures = &s->cursor_failures[c.generation & 1];
+    *failures = code == ERR_IO ? (uint8_t)(*failures + 1) : 0;
     if (code != 0) {
         s->cursor_moved = true;
         return err_wrap(err, code, "cursor");
@@ -121,6 +146,12 @@ int spool_save(struct spool *s, struct err *err)
     s->cursor_moved = s->counted = s->gave_up = false;
     spool_list_save(s);
     return 0;
+}
+
+void spool_save_last(struct spool *s)
+{
+    s->cursor_moved |= s->cursor.next_id != durable_end(s);
+    (void)spool_save(s, NULL);
 }
 
 int spool_take_id(struct spool *s, uint64_t *id, struct err *err)

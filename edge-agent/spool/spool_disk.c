@@ -91,6 +91,31 @@ static int disk_read(void *data, int file, uint64_t at, void *p, size_t len,
     return 0;
 }
 
+static void disk_uncache(void *data, int file)
+{
+    (void)data;
+    (void)posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+unsigned spool_disk_salvage(const struct spool_disk *d, int file, uint64_t at,
+                            uint8_t *p, size_t len)
+{
+    unsigned bad = 0;
+
+    if (d->read(d->data, file, at, p, len, NULL) == 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < len; i += SPOOL_BLOCK) {
+        size_t n = len - i < SPOOL_BLOCK ? len - i : SPOOL_BLOCK;
+
+        if (d->read(d->data, file, at + i, p + i, n, NULL) != 0) {
+            memset(p + i, 0, n);
+            bad++;
+        }
+    }
+    return bad;
+}
+
 static int disk_write(void *data, int file, uint64_t at, const void *p,
                       size_t len, struct err *err)
 {
@@ -200,7 +225,8 @@ const struct spool_disk spool_disk_files = {.close = disk_close,
                                             .size = disk_size,
                                             .read = disk_read,
                                             .write = disk_write,
-                                            .sync = disk_sync};
+                                            .sync = disk_sync,
+                                            .uncache = disk_uncache};
 
 static int write_fence(struct folder *f, struct err *err)
 {
@@ -267,6 +293,7 @@ int spool_disk_open(const char *path, struct spool_disk *out, struct err *err)
         .remove = disk_remove,
         .segments = disk_segments,
         .free_bytes = disk_free_bytes,
+        .uncache = disk_uncache,
     };
     return 0;
 }

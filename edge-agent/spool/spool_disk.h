@@ -41,7 +41,14 @@ struct spool_disk {
     int (*segments)(void *data, uint32_t *count, struct err *err);
     /* UINT64_MAX if the disk does not tell. May be NULL, which means that. */
     uint64_t (*free_bytes)(void *data);
+    /* Makes the next reads of the file reach the disk. May be NULL. */
+    void (*uncache)(void *data, int file);
 };
+
+/* Reads @len bytes from the start of a block, with zeros for the blocks that
+ * cannot be read. Returns the number of those. */
+unsigned spool_disk_salvage(const struct spool_disk *d, int file, uint64_t at,
+                            uint8_t *p, size_t len);
 
 /* Has only the functions that take an open file, which need no data. */
 extern const struct spool_disk spool_disk_files;

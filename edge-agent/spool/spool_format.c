@@ -149,6 +149,11 @@ void spool_record_write(const struct spool_record *r, uint32_t salt,
     store_u32(out + 4, crc32c(salt, out + 8, covered(r)));
 }
 
+bool spool_record_is_of(const uint8_t *p, uint64_t sequence)
+{
+    return load_u64(p + 16) == sequence;
+}
+
 int spool_record_peek(const uint8_t *p, size_t room, uint64_t sequence,
                       struct spool_record *out, struct err *err)
 {
@@ -326,6 +331,7 @@ static void write_more(const struct spool_cursor *c, uint8_t *cursor)
 
     memset(out, 0, SPOOL_CURSOR_MORE);
     store_u32(out, MAGIC_MORE);
+    store_u64(out + 8, c->misread_id);
     store_u64(out + 16, c->held);
     store_u64(out + 24, c->sequence);
     store_u64(out + 32, c->floor_max);
@@ -345,6 +351,7 @@ static void read_more(const uint8_t *cursor, struct spool_cursor *c)
     if (!c->more) {
         return;
     }
+    c->misread_id = load_u64(p + 8);
     c->held = load_u64(p + 16);
     c->sequence = load_u64(p + 24);
     c->floor_max = load_u64(p + 32);
@@ -375,6 +382,10 @@ void spool_cursor_write(const struct spool_cursor *c, uint8_t *out)
     memset(out, 0, SPOOL_CURSOR);
     store_u32(out, MAGIC_CURSOR);
     out[8] = SPOOL_VERSION;
+    out[10] = c->flaw_readings;
+    out[11] = c->hides_newest;
+    store_u16(out + 12, c->flaw_mark);
+    out[14] = c->misreads;
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         store_u64(out + 16 + 8 * i, words[i]);
     }
@@ -396,6 +407,10 @@ bool spool_cursor_read(const uint8_t *p, struct spool_cursor *out)
         return false;
     }
     *out = (struct spool_cursor){
+        .flaw_readings = p[10],
+        .hides_newest = p[11] != 0,
+        .flaw_mark = load_u16(p + 12),
+        .misreads = p[14],
         .generation = load_u64(p + 16),
         .done = load_u64(p + 24),
         .next_id = load_u64(p + 32),

@@ -201,6 +201,14 @@ struct spool_cursor {
     uint64_t damaged_objects;
     uint64_t flash_bytes; /* written to the disk, zeroing included */
 
+    /* See spool_doubt.h: how often the segments with this mark have failed, and
+     * whether the newest is among them. */
+    uint8_t flaw_readings;
+    uint16_t flaw_mark;
+    bool hides_newest;
+    uint8_t misreads;    /* the most that an object has */
+    uint64_t misread_id; /* the newest object with so many */
+
     bool more;          /* the fields below were written, too */
     uint64_t held;      /* objects, all with ids below next_id */
     uint64_t sequence;  /* of a segment that must exist; 0: none */
@@ -232,6 +240,9 @@ void spool_record_write(const struct spool_record *r, uint32_t salt,
  * not. @room: bytes from the record to the segment's end. */
 int spool_record_peek(const uint8_t *p, size_t room, uint64_t sequence,
                       struct spool_record *out, struct err *err);
+/* Returns true if an invalid record at @p names the segment @sequence, and so
+ * is no remnant of an earlier one. */
+bool spool_record_is_of(const uint8_t *p, uint64_t sequence);
 /* The whole record stands at @p: compare the CRC. */
 int spool_record_check(const uint8_t *p, const struct spool_record *r,
                        uint32_t salt, struct err *err);

@@ -33,6 +33,8 @@ struct index_entry {
     uint8_t class_id;
     uint8_t lane;
     uint8_t refusal;   /* 0, or the number of a reason (spool_refused.h) */
+    uint8_t misreads;  /* failed readings that count (spool_doubt.h) */
+    bool counted : 1;  /* one of them was since the last spool_doubt_tick */
     bool withheld : 1; /* it may be replaced yet, so it must not be delivered */
     /* It is not sent for now, because it was refused or follows a refused
      * object of its key. */

@@ -18,7 +18,10 @@ int spool_lanes_begin(struct spool *s, struct err *err)
 
 uint8_t spool_lane_open(struct spool *s)
 {
-    for (uint8_t i = 1; i < SPOOL_LANES; i++) {
+    for (uint8_t n = 1; n < SPOOL_LANES; n++) {
+        /* A whole would replace the hidden pieces of its lane, too. Those are
+         * in the lanes that are usually taken first. */
+        uint8_t i = s->doubt.seen != NULL ? (uint8_t)(SPOOL_LANES - n) : n;
         struct spool_lane *l = &s->lanes[i];
         if (!l->open && l->pieces == 0 && l->void_id <= s->cursor.done) {
             *l = (struct spool_lane){

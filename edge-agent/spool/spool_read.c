@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/spool/spool_state.h"
 
@@ -43,6 +44,18 @@ void spool_read_forget(struct spool *s, uint32_t slot)
         s->read_slot = SPOOL_NONE;
         s->read_file = -1;
     }
+}
+
+int spool_read_afresh(struct spool *s, uint32_t slot)
+{
+    int file = -1;
+    int code = slot != SPOOL_NONE ? spool_slot_file(s, slot, &file, NULL) : 0;
+
+    s->window_len = 0;
+    if (code == 0 && file >= 0 && s->disk.uncache != NULL) {
+        s->disk.uncache(s->disk.data, file);
+    }
+    return code;
 }
 
 static bool in_window(const struct spool *s, uint32_t slot, uint32_t at,
@@ -93,9 +106,9 @@ static int read_at(struct spool *s, uint32_t slot, uint32_t at, void *p,
         }
         s->window_len = 0;
         end = end - at < WINDOW ? end - at : WINDOW;
-        code = read_disk(s, slot, file, at, s->window, end, err);
-        if (code != 0) {
-            return code;
+        if (read_disk(s, slot, file, at, s->window, end, NULL) != 0) {
+            /* The bad block may be another object's. */
+            return read_disk(s, slot, file, at, p, len, err);
         }
         s->window_slot = slot;
         s->window_at = at;
@@ -135,6 +148,16 @@ int spool_read_record(struct spool *s, uint32_t slot, uint32_t at,
     len = SPOOL_RECORD + (size_t)r->key_len + r->meta_len + r->payload_len;
     buf_reserve(out, len);
     code = read_at(s, slot, at, out->data + out->len, len, err);
+    if (code ==
+        0) { /* the fixed part was read again, and only that is checked */
+        code = spool_record_peek(out->data + out->len, s->segment - at,
+                                 s->slots[slot].sequence, r, err);
+    }
+    if (code == 0 &&
+        SPOOL_RECORD + (size_t)r->key_len + r->meta_len + r->payload_len !=
+            len) {
+        code = err_set(err, ERR_CORRUPT, "two readings of a record differ");
+    }
     if (code == 0) {
         code = spool_record_check(out->data + out->len, r, s->slots[slot].salt,
                                   err);
@@ -242,9 +265,9 @@ static int held(struct spool *s, uint64_t id, const struct index_entry **out,
                                   (unsigned long long)id);
 }
 
-/* Key and metadata. With the payload they are checked when that is read; where
- * there is none, here: a delete of another key would be delivered. */
-static int read_text(struct spool *s, const struct index_entry *e,
+/* Key and metadata. The checksum covers the payload, too, so it is compared
+ * only if there is none, or if the caller wants them @checked. */
+static int read_text(struct spool *s, const struct index_entry *e, bool checked,
                      struct spool_record *r, struct buf *text, struct err *err)
 {
     size_t len = (size_t)r->key_len + r->meta_len;
@@ -252,9 +275,9 @@ static int read_text(struct spool *s, const struct index_entry *e,
 
     buf_clear(text);
     buf_reserve(text, SPOOL_RECORD + len + 1);
-    if (r->payload_len == 0) {
+    if (checked || r->payload_len == 0) {
         code = spool_read_record(s, e->slot, e->at, text, r, err);
-        len = text->len > 0 ? text->len - SPOOL_RECORD : 0;
+        len = code == 0 ? (size_t)r->key_len + r->meta_len : 0;
         memmove(text->data, text->data + SPOOL_RECORD, len);
     } else {
         code = read_at(s, e->slot, e->at + SPOOL_RECORD, text->data, len, err);
@@ -263,8 +286,8 @@ static int read_text(struct spool *s, const struct index_entry *e,
     return code;
 }
 
-int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
-              struct buf *text, struct err *err)
+static int get(struct spool *s, uint64_t id, bool checked,
+               struct spool_object *out, struct buf *text, struct err *err)
 {
     const struct index_entry *e;
     struct spool_record r;
@@ -286,7 +309,7 @@ int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
     if (code != 0) {
         return code;
     }
-    code = read_text(s, e, &r, text, err);
+    code = read_text(s, e, checked, &r, text, err);
     if (code != 0) {
         return code;
     }
@@ -307,6 +330,18 @@ int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
     };
     memcpy(out->etag, r.etag, sizeof r.etag);
     return 0;
+}
+
+int spool_get(struct spool *s, uint64_t id, struct spool_object *out,
+              struct buf *text, struct err *err)
+{
+    return get(s, id, false, out, text, err);
+}
+
+int spool_get_checked(struct spool *s, uint64_t id, struct spool_object *out,
+                      struct buf *text, struct err *err)
+{
+    return get(s, id, true, out, text, err);
 }
 
 int spool_find(struct spool *s, const char *key, size_t len, uint64_t *id,
@@ -581,7 +616,7 @@ int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
 
     s->window_len = 0; /* what the disk has is asked */
     *objects = 0;
-    *damaged = s->found_damaged;
+    *damaged = s->found_damaged + spool_missing_count(s);
     for (uint64_t id = 0; code == 0 && (id = spool_next(s, id)) != 0;) {
         struct spool_object o;
         struct spool_stream *r = NULL;
@@ -603,7 +638,7 @@ int spool_verify(struct spool *s, uint64_t *objects, uint64_t *damaged,
                 &why, ERR_CORRUPT, "found %llu of the object's %llu bytes",
                 (unsigned long long)bytes, (unsigned long long)o.stored_size);
         }
-        if (code == ERR_CORRUPT) {
+        if (code == ERR_CORRUPT || code == ERR_IO) {
             *damaged += 1;
             log_line(LOG_ERROR, "a damaged object", "id", DECIMAL(id), "err",
                      why.text, NULL);

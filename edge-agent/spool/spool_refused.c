@@ -171,28 +171,36 @@ static uint64_t list_place(uint64_t generation)
     return 2 * SPOOL_BLOCK + (generation & 1) * LIST_SLOT;
 }
 
-/* Appends the runs of held ids to @out, which holds the head. Returns the id up
- * to which they are complete. */
+/* Appends the runs of held and hidden ids to @out, which holds the head.
+ * Returns the id up to which they are complete. */
 static uint64_t put_runs(struct spool *s, struct buf *out)
 {
-    const struct index_entry *e;
-    uint64_t first = 0, last = 0;
     uint32_t step = 0;
+    const struct index_entry *e = spool_index_walk(s->index, &step);
+    uint64_t first = 0, last = 0, hidden = spool_hidden_after(s, 0);
 
-    while ((e = spool_index_walk(s->index, &step)) != NULL) {
-        if (first == 0 || e->id != last + 1) {
+    while (e != NULL || hidden != UINT64_MAX) {
+        uint64_t id = e != NULL && e->id < hidden ? e->id : hidden;
+
+        if (e != NULL && e->id == id) {
+            e = spool_index_walk(s->index, &step);
+        }
+        if (hidden == id) {
+            hidden = spool_hidden_after(s, id);
+        }
+        if (first == 0 || id != last + 1) {
             if (out->len == LIST_SLOT ||
-                (first != 0 && e->id - last > UINT32_MAX)) {
-                return e->id - 1;
+                (first != 0 && id - last > UINT32_MAX)) {
+                return id - 1;
             }
             if (first == 0) {
-                store_u64(out->data + 24, last = e->id - 1);
+                store_u64(out->data + 24, last = id - 1);
             }
-            put_u32(out, (uint32_t)(e->id - last - 1));
+            put_u32(out, (uint32_t)(id - last - 1));
             put_u32(out, 0);
-            first = e->id;
+            first = id;
         }
-        last = e->id;
+        last = id;
         store_u32(out->data + out->len - 4, (uint32_t)(last - first + 1));
     }
     return s->cursor.next_id - 1;
@@ -205,7 +213,7 @@ void spool_list_save(struct spool *s)
     uint64_t size, through;
     size_t len;
 
-    if (spool_refused_count(s) == 0 ||
+    if ((spool_refused_count(s) == 0 && s->doubt.seen == NULL) ||
         s->disk.size(s->disk.data, s->cursor_file, &size, NULL) != 0 ||
         (size < LISTS_END &&
          spool_zero(s, s->cursor_file, size, LISTS_END, NULL) != 0)) {

@@ -6,8 +6,8 @@
  *
  * The cursor cannot pass an object that stays, so a start would hold again all
  * that was delivered after it. To prevent that, the list of held ids is saved
- * after the cursor while any object is refused. A lost list only causes
- * repeated deliveries.
+ * after the cursor while any object is refused or hidden (spool_doubt.h). A
+ * lost list only causes repeated deliveries.
  *
  * The list stands at 8192 + 32768 * (generation % 2) in the cursor's file:
  *

@@ -14,6 +14,10 @@ struct spool_slot {
     uint32_t live;   /* records held, parts and those of open uploads, too */
     uint64_t weight; /* of those: about the bytes that moving them takes */
     bool confirmed;  /* at the start: a later round follows its moved objects */
+    bool flawed;     /* a part could not be read: see spool_doubt.h */
+    bool pinned;     /* it is held for the objects that it may hide */
+    uint8_t
+        failures; /* of reads and writes; the slot with the fewest is used */
     struct spool_tail tails[SPOOL_TAILS]; /* in its last blocks */
 };
 
@@ -56,6 +60,13 @@ struct spool_move {
     size_t count;
     size_t room; /* bytes that the new segment must have left for a record */
     bool tight;  /* it shares blocks, and may be filled up to that room */
+};
+
+/* The ids that flawed segments may hide (spool_doubt.h). All zero: none. */
+struct spool_doubt {
+    uint64_t first, end;
+    uint8_t *seen;    /* a bit for each id from @first to before @end */
+    uint64_t missing; /* objects that are known to be among the others */
 };
 
 struct spool {
@@ -110,6 +121,14 @@ struct spool {
     struct spool_refused refused[SPOOL_INDEX_CLASSES];
     char reasons[SPOOL_REASONS][SPOOL_REASON_SIZE];
 
+    struct spool_doubt doubt;
+    uint64_t
+        again_ms; /* when spool_doubt_tick is due; 0 before its first call */
+    size_t misread_count;
+    uint64_t misread_before;    /* the cursor's misread_id at the start */
+    uint8_t misreads_before;    /* and its misreads */
+    uint8_t cursor_failures[2]; /* of each slot's writes, in a row */
+
     uint64_t next_id;
     struct spool_cursor cursor;
     bool cursor_moved;
@@ -126,6 +145,9 @@ struct spool {
 /* Returns the number of held objects, without references. */
 size_t spool_record_count(const struct spool *s);
 void spool_hold(struct spool *s, uint32_t slot, uint64_t weight);
+void spool_release(struct spool_slot *slot, uint64_t weight);
+/* Counts a failure, so that other slots are preferred. */
+void spool_distrust(struct spool *s, uint32_t slot);
 /* Takes the records of an object, parts included, off @slots: those of the
  * spool, or a copy of them. */
 void spool_release_object(struct spool *s, const struct index_entry *e,
@@ -145,6 +167,15 @@ void spool_leave_segment(struct spool *s);
  */
 int spool_zero(struct spool *s, int file, uint64_t from, uint64_t to,
                struct err *err);
+
+/* spool_doubt.c */
+/* For a start: notes which ids the index has. Later, it judges the flaws. */
+void spool_doubt_prepare(struct spool *s);
+void spool_doubt_begin(struct spool *s);
+void spool_doubt_mark(struct spool *s, uint64_t id, bool seen);
+bool spool_is_hidden(const struct spool *s, uint64_t id);
+/* Returns the next hidden id after @id, or UINT64_MAX. */
+uint64_t spool_hidden_after(const struct spool *s, uint64_t id);
 
 /* spool_lane.c */
 /* For a start that found a damaged cursor: takes the wholes that only the lost
@@ -200,12 +231,17 @@ uint32_t spool_slots_on_disk(const struct spool *s);
 
 /* spool_start.c */
 int spool_start(struct spool *s, struct err *err);
+/* Reads the flawed segments, and holds the hidden objects that they show. */
+void spool_scan_again(struct spool *s);
 
 /* spool_read.c */
 int spool_slot_file(struct spool *s, uint32_t slot, int *file, struct err *err);
 /* Returns the place of a segment's spare block @number. */
 uint32_t spool_tail_place(const struct spool *s, unsigned number);
 void spool_read_forget(struct spool *s, uint32_t slot);
+/* Drops a segment from all caches. @slot may be SPOOL_NONE. Returns ERR_CORRUPT
+ * if its file is gone. */
+int spool_read_afresh(struct spool *s, uint32_t slot);
 /* The fixed part of a record. */
 int spool_peek(struct spool *s, uint32_t slot, uint32_t at,
                struct spool_record *out, struct err *err);

@@ -231,17 +231,6 @@ uint64_t sync_conflict(const struct uplink_answer *a)
     return text != NULL && text_u64(text, &id) ? id : 0;
 }
 
-void sync_damaged(struct sync *s, uint64_t id, const struct err *why)
-{
-    char detail[ERR_TEXT_SIZE];
-
-    snprintf(detail, sizeof detail, "id %llu: %.280s", (unsigned long long)id,
-             why->text);
-    tally_add(&s->damages, "", 0, detail);
-    spool_drop(s->spool, id, SPOOL_DAMAGED);
-    sync_plan_end(&s->plan, id, false);
-}
-
 /* ---- flights ---- */
 
 void sync_send(struct flight *f, enum flight_kind kind,
@@ -527,6 +516,9 @@ static void start_flight(struct flight *f, uint8_t priority_min)
     if ((turn || !large_may_go(s)) && start_small(f, priority_min, &large)) {
         return;
     }
+    if (sync_reference_yield(s) && start_small(f, priority_min, &large)) {
+        return;
+    }
     if (start_file(f, large)) {
         return;
     }
@@ -662,6 +654,7 @@ void sync_pump(struct sync *s)
     save_cursor(s, now);
     trim_spool(s);
     (void)tally_tick(&s->refusals); /* the sync wakes at least once a minute */
+    (void)tally_tick(&s->misreads);
     (void)tally_tick(&s->damages);
     sync_flush_tell(s);
     set_wake(s, now);
@@ -793,6 +786,9 @@ int sync_new(struct loop *loop, struct intake *in, struct device_id *id,
     sync_plan_init(&s->plan, c->newest_first);
     s->refusals = (struct tally){.level = LOG_ERROR,
                                  .message = "the cluster refused an object"};
+    s->misreads =
+        (struct tally){.level = LOG_ERROR,
+                       .message = "set aside an object that cannot be read"};
     s->damages = (struct tally){
         .level = LOG_ERROR,
         .message = "dropped a damaged object that can no longer be read"};
@@ -845,8 +841,10 @@ void sync_free(struct sync *s)
     free(s->place);
     sync_parcel_free(s->parcel);
     tally_flush(&s->refusals);
+    tally_flush(&s->misreads);
     tally_flush(&s->damages);
     sync_large_free(s);
+    sync_upload_free(s->suspended);
     for (struct list_node *n; (n = list_pop(&s->waiters)) != NULL;) {
         free(LIST_OF(n, struct flush_waiter, node));
     }

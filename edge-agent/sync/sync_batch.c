@@ -69,7 +69,7 @@ static int add_object(struct flight *f, struct batch_writer *w, uint64_t id,
     struct batch_object b = {0};
     struct spool_object o;
     char *key = NULL;
-    int code = spool_get(s->spool, id, &o, &text, err);
+    int code = spool_get_checked(s->spool, id, &o, &text, err);
 
     if (code == 0 && o.kind == SPOOL_OBJECT) {
         code = intake_meta_read(&o, &meta, err);
@@ -334,16 +334,19 @@ static uint64_t fill(struct flight *f, struct batch_writer *w,
         if (code == ERR_LIMIT && f->count == 0 && s->large == NULL) {
             return id;
         }
+        if (code == ERR_LIMIT && s->large != NULL &&
+            e->class_id < SPOOL_CLASSES) {
+            sync_plan_note_rival(&s->plan, s->plan.order.priority[e->class_id]);
+        }
         if (code == ERR_LIMIT || code == ERR_FULL) {
             sync_plan_put_back(&s->plan, id);
             break;
         }
-        if (code == ERR_CORRUPT) {
-            sync_damaged(s, id, &err);
-        } else if (code != 0) {
-            sync_plan_end(&s->plan, id, true);
-            sync_failed(s, "the spool: %s", err.text);
-            break;
+        if (code != 0) {
+            sync_unreadable(s, id, &err);
+        }
+        if (code == ERR_IO) {
+            break; /* a disk may take seconds for each such read */
         }
     }
     return 0;

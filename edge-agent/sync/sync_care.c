@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "edge-agent/link/cert_time.h"
 #include "edge-agent/link/edge_tls.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_listen.h"
@@ -39,7 +40,7 @@ static struct sync_events count_events(struct sync *s)
         .unspooled = s->unspooled(s->arg).objects,
         .objects = c->accepted_objects + c->delivered_objects,
         .troubles = c->shed_objects + c->damaged_objects + c->rejected_objects +
-                    s->aside.events};
+                    s->aside.events + spool_missing_count(s->spool)};
 }
 
 static void look_for_news(struct sync *s, uint64_t now)
@@ -81,7 +82,9 @@ static void put_report(struct sync *s, struct buf *b)
     json_write_u64(&w, "unredacted", c->unredacted_objects);
     json_write_i64(&w, "skew_ms", s->memory.skew_ms);
     json_write_u64(&w, "time_ms", clock_real_ms());
-    json_write_u64(&w, "set_aside_objects", spool_refused_count(s->spool));
+    json_write_u64(
+        &w, "set_aside_objects",
+        spool_refused_count(s->spool) + spool_missing_count(s->spool));
     sync_refused_put(s, &w);
     sync_traffic_put(s, &w);
     sync_update_put(s, &w);

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/sync/sync_internal.h"
 #include "edge-agent/sync/sync_listen.h"
@@ -91,8 +92,8 @@ static void collect(struct sync *s, struct flush_waiter *w)
     if (!debt.blocked) {
         w->collected = true;
         leave(w, debt.stuck);
-    } else if (sync_is_idle(s) && s->large == NULL && !spool_dirty(s->spool) &&
-               is_drained(s, w)) {
+    } else if (sync_is_idle(s) && s->large == NULL && s->suspended == NULL &&
+               !spool_dirty(s->spool) && is_drained(s, w)) {
         w->collected = true; /* no delivery is left that could make room */
         leave(w,
               "files, lines or messages stay with their source, because the "
@@ -117,6 +118,9 @@ static void judge_waiter(struct sync *s, struct flush_waiter *w)
     if (!w->collected || !is_drained(s, w) ||
         sync_listen_owes_state(s->listen)) {
         return;
+    }
+    if (spool_unreadable_count(s->spool) > 0) {
+        leave(w, SYNC_UNREADABLE);
     }
     if (w->left != NULL) {
         settle(w, ERR_UNAVAILABLE, w->left);
@@ -208,6 +212,9 @@ void sync_flush(struct sync *s, sync_done done, void *arg)
     w->arg = arg;
     list_push(&s->waiters, &w->node);
     s->settings_due |= s->barrier != NULL;
+    if (spool_read_again(s->spool)) {
+        sync_plan_anew(&s->plan);
+    }
     sync_retry_refused(s);
     sync_listen_flush(s->listen);
     s->pause_until_ms = 0;

@@ -26,6 +26,8 @@ struct json_writer;
 
 #define SYNC_BATCH_OBJECTS 1000
 #define SYNC_ERROR_MAX 256
+#define SYNC_UNREADABLE \
+    "the device cannot read some objects from its disk, and will try again"
 
 enum flight_kind { FLIGHT_NONE, FLIGHT_BATCH, FLIGHT_LARGE, FLIGHT_CARE };
 
@@ -138,7 +140,8 @@ struct sync {
     struct uplink *reader; /* of sync_ask */
     struct sync_listen *listen;
     struct large *large;     /* NULL: none under way */
-    unsigned slots_to_check; /* for uploads of references that are gone */
+    struct large *suspended; /* of a file that was interrupted; or NULL */
+    unsigned slots_to_check; /* for uploads of objects that are gone */
     bool upload_was_lost;    /* since a large object was last completed */
     /* Both are NULL without an update key (sync_update.h, sync_parcel.h). */
     struct sync_update *update;
@@ -152,7 +155,7 @@ struct sync {
     char *backlog_headers, *usual_headers;
     struct sync_aside aside;
     struct sync_stuck stuck;
-    struct tally refusals, damages;
+    struct tally refusals, misreads, damages;
     uint64_t first_id;        /* that this process took */
     uint64_t sent, completed; /* highest id of a batch; of a large one */
     uint64_t went;  /* highest id of a batch of which a byte left the device */
@@ -243,8 +246,6 @@ void sync_delivered(struct sync *s, uint64_t id);
 void sync_copied(struct sync *s, uint64_t id);
 /* Returns the id under which the cluster has another object, or 0. */
 uint64_t sync_conflict(const struct uplink_answer *a);
-/* It cannot be read here any more. */
-void sync_damaged(struct sync *s, uint64_t id, const struct err *why);
 
 /* Returns true if no request is under way. */
 bool sync_is_idle(const struct sync *s);
@@ -258,6 +259,9 @@ void sync_flush_tell(struct sync *s);
 /* sync_refused.c: sets an object aside. @why is reported to the cluster, so it
  * must not name the object. */
 void sync_refused(struct sync *s, uint64_t id, const char *why);
+/* Reading @id has failed, for whatever reason. Sets it aside, or gives it up,
+ * by the rule of spool_doubt.h. */
+void sync_unreadable(struct sync *s, uint64_t id, const struct err *why);
 /* At the start, sets aside the objects that this store cannot open. */
 void sync_strand(struct sync *s, const struct config_list *recipients);
 /* Drops @id, and returns true, if `enroll --backlog drop` gave it up. */

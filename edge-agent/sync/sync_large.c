@@ -31,7 +31,6 @@
 #include "fleet/sealed_to.h"
 
 #define UPLOAD_ID_MAX 1024
-#define ETAG_MAX 128    /* AWS's have 34 bytes */
 #define SKIPS_AT_ONCE 4 /* parts read to be compared, between other work */
 #define STRIKES_MAX 3   /* an abort is given up after so many refusals */
 
@@ -98,13 +97,19 @@ static void close_file(struct sync *s, int code, const char *why)
 
 void sync_large_interrupt(struct sync *s)
 {
-    if (s->large->id == FILE_ID) {
+    bool parked = sync_upload_park(s);
+
+    if (s->large->id != FILE_ID) {
+        sync_plan_put_back(&s->plan, s->large->id);
+        sync_large_free(s);
+    } else if (parked) {
+        s->suspended = s->large;
+        s->large = NULL;
+    } else {
         close_file(s, ERR_UNAVAILABLE, "");
         abandon(s);
-        return;
     }
-    sync_plan_put_back(&s->plan, s->large->id);
-    sync_large_free(s);
+    sync_plan_anew(&s->plan);
 }
 
 /* Abort the upload that is kept unless it is of @id, or while @id is 0 of an
@@ -126,6 +131,7 @@ static bool abandon_kept(struct sync *s, uint64_t id)
 
 void sync_large_resume(struct sync *s)
 {
+    s->slots_to_check = UPLOAD_SLOTS;
     if (abandon_kept(s, 0)) {
         s->large->in_doubt = s->store == NULL && s->large->sequence != 0;
     }
@@ -143,39 +149,6 @@ static void begin_anew(struct sync *s)
     rewind_parts(s->large);
     s->large->listed = 0;
     s->large->step = CREATE;
-}
-
-/* ---- XML ---- */
-
-static bool number_in(const char *from, const char *end, const char *tag,
-                      uint64_t *out)
-{
-    size_t len;
-    const char *at = s3_answer_element(from, end, tag, &len);
-
-    return at != NULL && text_u64_n(at, len, out);
-}
-
-/* Returns an ETag without its quotes, which may be escaped; free(). Returns
- * NULL if it cannot be sent back in XML. */
-static char *read_etag(const char *at, size_t len)
-{
-    size_t quote = len > 12 && memcmp(at, "&quot;", 6) == 0 ? 6
-                   : len > 10 && memcmp(at, "&#34;", 5) == 0
-                       ? 5
-                       : len > 2 && *at == '"';
-    char *etag = mem_strndup(at + quote, len - 2 * quote);
-
-    if (len == 0 || len > ETAG_MAX || strpbrk(etag, "<&") != NULL) {
-        free(etag);
-        return NULL;
-    }
-    return etag;
-}
-
-static bool says(const struct uplink_answer *a, const char *text)
-{
-    return memmem(a->body, a->body_len, text, strlen(text)) != NULL;
 }
 
 /* ---- answers that are none ---- */
@@ -312,29 +285,9 @@ static char *upload_path(const struct large *l, const char *more)
 
 /* ---- what the cluster has ---- */
 
-/* Takes the parts that are listed. A gap is a number that was left out. */
-static void read_list(struct large *l, const struct uplink_answer *a)
+static bool says(const struct uplink_answer *a, const char *text)
 {
-    const char *at = (const char *)a->body;
-    const char *end = at + a->body_len;
-    const char *part, *etag;
-    size_t len = 0, etag_len = 0;
-
-    while ((part = s3_answer_element(at, end, "Part", &len)) != NULL) {
-        uint64_t number = 0, size = 0;
-        char *text;
-        at = part + len;
-        etag = s3_answer_element(part, at, "ETag", &etag_len);
-        if (number_in(part, at, "PartNumber", &number) &&
-            number_in(part, at, "Size", &size) && size > 0 &&
-            size <= l->part_max && number > l->listed && number <= PARTS_MAX &&
-            etag != NULL && (text = read_etag(etag, etag_len)) != NULL) {
-            while (l->listed + 1 < number) {
-                sync_upload_set_part(l, l->listed++, NULL, 0);
-            }
-            sync_upload_set_part(l, l->listed++, text, size);
-        }
-    }
+    return memmem(a->body, a->body_len, text, strlen(text)) != NULL;
 }
 
 static void on_listed(void *arg, int code, const struct uplink_answer *a,
@@ -346,7 +299,7 @@ static void on_listed(void *arg, int code, const struct uplink_answer *a,
     if (landed(f, code, a, why,
                (struct s3_expected){.result = "ListPartsResult"})) {
         size_t before = s->large->listed;
-        read_list(s->large, a);
+        sync_upload_read_list(s->large, a);
         sync_succeeded(s);
         if (!says(a, "<IsTruncated>true</IsTruncated>") ||
             s->large->listed == before) {
@@ -453,13 +406,14 @@ static void on_part(void *arg, int code, const struct uplink_answer *a,
     if (landed(f, code, a, why,
                (struct s3_expected){.stored = true, .md5 = f->md5})) {
         const char *text = http_field(a->head, "ETag");
-        char *etag = read_etag(text, strlen(text));
+        char *etag = sync_upload_etag(text, strlen(text));
         if (etag == NULL) {
             sync_failed(s, "the answer to a part has an invalid ETag");
         } else {
             sync_succeeded(s);
             sync_upload_set_part(s->large, s->large->done, etag,
                                  s->large->want);
+            s->large->advanced = true;
             next_part(s->large);
         }
     }
@@ -548,6 +502,7 @@ static void on_completed(void *arg, int code, const struct uplink_answer *a,
         bool held = s->large->id == FILE_ID ||
                     spool_index_get(spool_held(s->spool), s->large->id) != NULL;
         s->upload_was_lost = false;
+        s->slots_to_check = UPLOAD_SLOTS; /* a parked object may be gone */
         if (again && held && (s->overtaken || (s->large->fresh && !a->again))) {
             sync_copied(s, s->large->sequence);
         } else if (s->large->id == FILE_ID) {
@@ -714,7 +669,7 @@ static void send_abort(struct flight *f)
 
 /* ---- steps ---- */
 
-/* The object went, shed for room or read no more: so does its upload. */
+/* The object cannot be read. If it is gone for good, so is its upload. */
 static void drop_large(struct sync *s, int code, const struct err *why)
 {
     uint64_t id = s->large->id;
@@ -724,18 +679,18 @@ static void drop_large(struct sync *s, int code, const struct err *why)
         abandon(s);
         return;
     }
-    if (code == ERR_NOT_FOUND || code == ERR_CORRUPT) {
-        abandon(s);
-    } else {
-        sync_large_free(s); /* it goes on later */
-    }
     if (code == ERR_NOT_FOUND) {
         sync_plan_end(&s->plan, id, false);
-    } else if (code == ERR_CORRUPT) {
-        sync_damaged(s, id, why);
     } else {
-        sync_plan_end(&s->plan, id, true);
-        sync_failed(s, "could not read a large object: %s", why->text);
+        sync_unreadable(s, id, why);
+    }
+    if (spool_index_get(spool_held(s->spool), id) == NULL ||
+        code == ERR_NOT_FOUND) {
+        abandon(s);
+    } else {
+        (void)sync_upload_park(s); /* it goes on later */
+        sync_large_free(s);
+        sync_plan_anew(&s->plan);
     }
 }
 
@@ -752,7 +707,9 @@ void sync_large_step(struct flight *f)
         send_abort(f);
         return;
     }
-    code = l->id == FILE_ID ? 0 : spool_get(s->spool, l->id, &o, &text, &err);
+    code = l->id == FILE_ID
+               ? 0
+               : spool_get_checked(s->spool, l->id, &o, &text, &err);
 
     if (code == 0) {
         l->flying = true;
@@ -819,6 +776,15 @@ bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
     int code;
 
     CHECK(s->large == NULL);
+    if (s->suspended != NULL) {
+        if (abandon_kept(s, FILE_ID)) {
+            send_abort(f);
+            return true;
+        }
+        sync_upload_unpark(s);
+        sync_large_step(f);
+        return true;
+    }
     if (!s->files.open(s->files.arg, rival_ms, &l.file, &l.identity)) {
         return false;
     }
@@ -858,8 +824,8 @@ void sync_large_start(struct flight *f, uint64_t id)
     s->large = l = mem_alloc(sizeof *l);
     l->id = l->sequence = id;
     l->slot = sync_upload_slot(s, id);
-    l->is_reference = l->slot > 0;
-    code = spool_get(s->spool, id, &o, &text, &err);
+    l->is_reference = sync_upload_is_of_reference(l->slot);
+    code = spool_get_checked(s->spool, id, &o, &text, &err);
     if (code == 0) {
         code = intake_envelope_open(s->intake, id, &e, &l->size, &err);
     }

@@ -60,8 +60,15 @@ void sync_plan_more(struct sync_plan *p)
     }
 }
 
+void sync_plan_note_rival(struct sync_plan *p, uint8_t priority)
+{
+    p->rival_priority =
+        priority > p->rival_priority ? priority : p->rival_priority;
+}
+
 void sync_plan_anew(struct sync_plan *p)
 {
+    p->rival_priority = 0;
     for (size_t c = 0; c < SPOOL_CLASSES; c++) {
         begin_anew(p, c);
     }
@@ -180,6 +187,9 @@ static const struct index_entry *next_of(struct sync_plan *p,
                 p->at[c] = e->id;
                 return first;
             }
+            if (!first->withheld) {
+                sync_plan_note_rival(p, p->order.priority[c]);
+            }
         }
         p->at[c] = e->id;
         p->skipped[c] = true;
@@ -272,7 +282,7 @@ static bool follows_large(struct spool_index *x, const struct index_entry *e,
 
 /* Returns the oldest reference of the highest *@priority that may go. Those of
  * triggers come first. */
-static const struct index_entry *next_reference(const struct sync_plan *p,
+static const struct index_entry *next_reference(struct sync_plan *p,
                                                 struct spool_index *x,
                                                 uint8_t *priority,
                                                 uint32_t size_max)
@@ -289,14 +299,16 @@ static const struct index_entry *next_reference(const struct sync_plan *p,
              (r->limited || is_triggered))) {
             continue;
         }
-        /* What exceeds the allowance goes in parts, like a large object. */
-        if (size_max < UINT32_MAX && r->limited &&
-            r->stored_size > p->references->allowance_bytes) {
+        e = spool_index_get(x, r->id);
+        if (e->resting || hash_busy(p, e->hash)) {
             continue;
         }
-        e = spool_index_get(x, r->id);
-        if (!e->resting && e->stored_size <= size_max &&
-            !hash_busy(p, e->hash) && !follows_large(x, e, size_max)) {
+        /* What exceeds the allowance goes in parts, like a large object. */
+        if (e->stored_size > size_max ||
+            (size_max < UINT32_MAX && r->limited &&
+             r->stored_size > p->references->allowance_bytes)) {
+            sync_plan_note_rival(p, priority_of(p, r));
+        } else if (!follows_large(x, e, size_max)) {
             best = e;
             *priority = priority_of(p, r);
             is_triggered = !r->limited;

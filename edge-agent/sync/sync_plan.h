@@ -62,7 +62,9 @@ struct sync_plan {
     uint64_t at[SPOOL_CLASSES];     /* last one looked at */
     bool skipped[SPOOL_CLASSES];    /* since it began anew */
     bool some_rest; /* the caller sets this while objects may be resting */
-    size_t skips;   /* in this batch */
+    /* The highest of the objects that wait for the place of a large one. */
+    uint8_t rival_priority;
+    size_t skips;              /* in this batch */
     uint64_t stranded_through; /* all held ids up to this one are stranded */
     struct sync_busy busy[SYNC_BUSY_MAX];
     size_t busy_count;
@@ -81,6 +83,8 @@ void sync_plan_order(struct sync_plan *p, const struct sync_order *order);
 void sync_plan_batch(struct sync_plan *p);
 /* Newer objects are held. */
 void sync_plan_more(struct sync_plan *p);
+/* An object of @priority was left out because a large one is under way. */
+void sync_plan_note_rival(struct sync_plan *p, uint8_t priority);
 /* What was left out for its size, or was withheld, may go now. */
 void sync_plan_anew(struct sync_plan *p);
 /* The next to deliver; it is busy until sync_plan_end. Only of priority

@@ -5,7 +5,7 @@
 
 void sync_reference_withdrawn(struct sync *s)
 {
-    s->slots_to_check = UPLOAD_REFERENCE_SLOTS;
+    s->slots_to_check = UPLOAD_SLOTS;
     sync_wake(s);
 }
 
@@ -106,6 +106,23 @@ static bool has_urgent(const struct sync *s)
     return false;
 }
 
+/* Returns true if a more important object waits for the place of s->large. */
+static bool has_rival(const struct sync *s)
+{
+    const struct spool_reference *r =
+        spool_reference_find(s->spool, s->large->id);
+
+    return s->plan.rival_priority >
+           (r != NULL && r->urgent
+                ? SYNC_URGENT
+                : s->plan.order.priority[s->large->class_id]);
+}
+
+static bool is_short_step(const struct large *l)
+{
+    return l->step == ASK || l->step == COMPLETE || l->step == ABORT;
+}
+
 /* Outside its hours an upload goes on to its end, but not over a link that
  * costs money. */
 bool sync_reference_large_may_go(const struct sync *s)
@@ -121,9 +138,25 @@ bool sync_reference_large_may_go(const struct sync *s)
     if (s->plan.order.priority[sync_large_class(s)] >= s->metered_min) {
         return true;
     }
-    /* These short steps free the place for an urgent object. */
-    return (l->step == ASK || l->step == COMPLETE || l->step == ABORT) &&
-           has_urgent(s);
+    /* These short steps free the place for a more important object. */
+    return is_short_step(l) && (has_urgent(s) || has_rival(s));
+}
+
+/* The plan may choose the same object again, as the oldest of a key or of its
+ * window. So an upload that may go sends one part first, and a paused one
+ * stays if the window has forced it. */
+bool sync_reference_yield(struct sync *s)
+{
+    const struct large *l = s->large;
+    bool yields =
+        sync_large_idle(s) && has_rival(s) && !is_short_step(l) &&
+        (l->advanced || (!sync_reference_large_may_go(s) &&
+                         l->id + SYNC_WINDOW > spool_coming_id(s->spool)));
+
+    if (yields) {
+        sync_large_interrupt(s);
+    }
+    return yields;
 }
 
 static void abort_withdrawn(struct sync *s)
@@ -131,7 +164,9 @@ static void abort_withdrawn(struct sync *s)
     while (s->large == NULL && s->slots_to_check > 0) {
         struct large *l = sync_upload_find(s, s->slots_to_check--);
 
-        if (l != NULL && spool_reference_find(s->spool, l->id) == NULL) {
+        if (l != NULL && spool_index_get(spool_held(s->spool), l->id) == NULL &&
+            (s->suspended == NULL || s->suspended->slot != l->slot)) {
+            l->class_id = SPOOL_CLASSES - 1;
             l->step = ABORT;
             s->large = l;
         } else {

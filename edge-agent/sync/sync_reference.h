@@ -55,5 +55,8 @@ bool sync_reference_large_may_go(const struct sync *s);
 /* Interrupts an upload that has to wait, if it would hold up others that do
  * not. It resumes later. */
 void sync_reference_preempt(struct sync *s);
+/* Interrupts the upload under way, and returns true, if an object of a higher
+ * priority waits for its place. */
+bool sync_reference_yield(struct sync *s);
 
 #endif

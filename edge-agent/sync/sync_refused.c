@@ -15,6 +15,7 @@
 #include "base/json/json_write.h"
 #include "base/log.h"
 #include "base/names.h"
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/backlog.h"
 #include "edge-agent/sync/backlog_keys.h"
@@ -54,7 +55,7 @@ bool sync_drop_stray(struct sync *s, uint64_t id)
     struct spool_object o;
     struct buf text = {0};
     bool stray = s->id.drop_outside != NULL &&
-                 spool_get(s->spool, id, &o, &text, NULL) == 0 &&
+                 spool_get_checked(s->spool, id, &o, &text, NULL) == 0 &&
                  backlog_is_outside(s->id.drop_outside, o.key, o.key_len);
 
     buf_free(&text);
@@ -64,44 +65,6 @@ bool sync_drop_stray(struct sync *s, uint64_t id)
         s->aside.strays++;
     }
     return stray;
-}
-
-void sync_refused(struct sync *s, uint64_t id, const char *why)
-{
-    const struct index_entry *e = spool_index_get(spool_held(s->spool), id);
-    struct spool_object o = {.key = ""};
-    struct buf text = {0};
-
-    sync_plan_end(&s->plan, id, false);
-    if (e == NULL) {
-        return; /* it was shed on its way */
-    }
-    copy_reason(s->aside.why, why);
-    if (e->refusal == 0) {
-        (void)spool_get(s->spool, id, &o, &text, NULL);
-        tally_add(&s->refusals, o.key, o.key_len, s->aside.why);
-        s->aside.events++;
-        buf_free(&text);
-    }
-    spool_refuse(s->spool, id, s->aside.why);
-    s->plan.some_rest = true;
-    s->aside.accepted = false;
-    if (s->aside.due_ms == 0) {
-        plan_probe(&s->aside);
-    }
-}
-
-void sync_strand(struct sync *s, const struct config_list *recipients)
-{
-    static const char why[] = KEY_ID_MISSING;
-    uint64_t count = backlog_keys_strand(&s->id, recipients, s->spool, why);
-
-    if (count > 0) {
-        copy_reason(s->aside.why, why);
-        s->aside.events += count;
-        log_line(LOG_WARN, "keeping objects that this store cannot open",
-                 "objects", DECIMAL(count), NULL);
-    }
 }
 
 /* Wakes the objects that wait behind a refused one, and with @all the refused
@@ -115,6 +78,68 @@ static void wake(struct sync *s, bool all)
         e->resting = e->stranded || (e->resting && e->refusal != 0 && !all);
     }
     sync_plan_anew(&s->plan);
+}
+
+static void set_aside(struct sync *s, uint64_t id, const char *why,
+                      struct tally *log, const char *detail)
+{
+    const struct index_entry *e = spool_index_get(spool_held(s->spool), id);
+    struct spool_object o = {.key = ""};
+    struct buf text = {0};
+
+    sync_plan_end(&s->plan, id, false);
+    if (e == NULL) {
+        return; /* it was shed on its way */
+    }
+    copy_reason(s->aside.why, why);
+    if (e->refusal == 0) {
+        (void)spool_get(s->spool, id, &o, &text, NULL);
+        tally_add(log, o.key, o.key_len, detail);
+        s->aside.events++;
+        buf_free(&text);
+    }
+    spool_refuse(s->spool, id, s->aside.why);
+    s->plan.some_rest = true;
+    s->aside.accepted = false;
+    if (s->aside.due_ms == 0) {
+        plan_probe(&s->aside);
+    }
+}
+
+void sync_refused(struct sync *s, uint64_t id, const char *why)
+{
+    set_aside(s, id, why, &s->refusals, s->aside.why);
+}
+
+void sync_unreadable(struct sync *s, uint64_t id, const struct err *why)
+{
+    char detail[ERR_TEXT_SIZE];
+
+    snprintf(detail, sizeof detail, "id %llu: %.280s", (unsigned long long)id,
+             why->text);
+    if (spool_index_get(spool_held(s->spool), id) != NULL &&
+        spool_misread(s->spool, id)) {
+        tally_add(&s->damages, "", 0, detail);
+        spool_drop(s->spool, id, SPOOL_DAMAGED);
+        sync_plan_end(&s->plan, id, false);
+        wake(s, false); /* the objects that wait behind it */
+    } else {
+        set_aside(s, id, SYNC_UNREADABLE, &s->misreads, detail);
+    }
+    sync_wake(s);
+}
+
+void sync_strand(struct sync *s, const struct config_list *recipients)
+{
+    static const char why[] = KEY_ID_MISSING;
+    uint64_t count = backlog_keys_strand(&s->id, recipients, s->spool, why);
+
+    if (count > 0) {
+        copy_reason(s->aside.why, why);
+        s->aside.events += count;
+        log_line(LOG_WARN, "keeping objects that this store cannot open",
+                 "objects", DECIMAL(count), NULL);
+    }
 }
 
 void sync_retry_refused(struct sync *s)
@@ -132,8 +157,8 @@ bool sync_must_announce(const struct sync *s, const struct index_entry *e)
 
     /* There is one upload at a time. Waiting for a long one would hold up all
      * objects behind @e. */
-    return e->refusal != 0 && !e->overdue && e->stored_size > ANNOUNCE_BYTES &&
-           !s->aside.accepted &&
+    return e->refusal != 0 && !e->overdue && e->misreads == 0 &&
+           e->stored_size > ANNOUNCE_BYTES && !s->aside.accepted &&
            (l == NULL || (l->flying && l->step == CREATE));
 }
 
@@ -153,6 +178,9 @@ void sync_probe_refused(struct sync *s)
     struct index_entry *e;
     size_t count = 0, bytes = 0;
 
+    if (spool_doubt_tick(s->spool, clock_elapsed_ms())) {
+        wake(s, false);
+    }
     if (a->due_ms == 0 || clock_mono_ms() < a->due_ms) {
         return;
     }
@@ -289,7 +317,13 @@ void sync_refused_put(const struct sync *s, struct json_writer *w)
         json_write_u64(w, "delivery_failures", s->stuck.failures);
         json_write_text(w, "delivery_error", s->stuck.why);
     }
+    if (spool_unreadable_count(s->spool) > 0) {
+        json_write_u64(w, "unreadable_objects",
+                       spool_unreadable_count(s->spool));
+    }
     if (spool_refused_count(s->spool) > 0) {
         json_write_text(w, "set_aside_reason", s->aside.why);
+    } else if (spool_missing_count(s->spool) > 0) {
+        json_write_text(w, "set_aside_reason", SYNC_UNREADABLE);
     }
 }

@@ -235,7 +235,7 @@ static bool add_member(struct flight *f, uint64_t id, char **bucket)
     struct spool_object o;
     char *key = NULL, *slash = NULL;
     bool fits = id > s->untarred &&
-                spool_get(s->spool, id, &o, &text, NULL) == 0 &&
+                spool_get_checked(s->spool, id, &o, &text, NULL) == 0 &&
                 sync_object_name(s, &o, &name, NULL) == 0;
 
     if (fits) {
@@ -312,7 +312,7 @@ static bool start_one(struct flight *f, uint64_t id)
     struct buf text = {0};
     struct spool_object o;
     struct err err = {{0}};
-    int code = spool_get(s->spool, id, &o, &text, &err);
+    int code = spool_get_checked(s->spool, id, &o, &text, &err);
 
     buf_clear(&f->body);
     if (code == 0 && o.kind == SPOOL_OBJECT) {
@@ -321,11 +321,8 @@ static bool start_one(struct flight *f, uint64_t id)
     if (code == 0) {
         f->ids[f->count++] = id;
         send_one(f, &o);
-    } else if (code == ERR_CORRUPT) {
-        sync_damaged(s, id, &err);
     } else {
-        sync_plan_end(&s->plan, id, true);
-        sync_failed(s, "the spool: %s", err.text);
+        sync_unreadable(s, id, &err);
     }
     buf_free(&text);
     return code == 0;

@@ -1,6 +1,8 @@
 #include "edge-agent/sync/sync_upload.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -12,11 +14,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/text.h"
 #include "crypto/seal/seal.h"
 #include "edge-agent/link/reserve.h"
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "fleet/sealed_to.h"
+
+#define ETAG_MAX 128 /* AWS's have 34 bytes */
 
 static char *file_path(const struct sync *s, unsigned slot)
 {
@@ -82,7 +87,7 @@ struct large *sync_upload_find(const struct sync *s, unsigned slot)
         json_u64_or(root, "number", 0) == s->id.number) {
         l = mem_alloc(sizeof *l);
         l->slot = slot;
-        l->is_reference = slot > 0;
+        l->is_reference = sync_upload_is_of_reference(slot);
         l->id = json_u64_or(root, "id", 0);
         l->upload = mem_strdup(json_text_or(root, "upload", ""));
         l->path = mem_strdup(json_text_or(root, "path", ""));
@@ -95,18 +100,70 @@ struct large *sync_upload_find(const struct sync *s, unsigned slot)
     return l;
 }
 
+bool sync_upload_is_of_reference(unsigned slot)
+{
+    return slot > 0 && slot <= UPLOAD_REFERENCE_SLOTS;
+}
+
+/* Returns the id in the record of @slot, or 0. */
+static uint64_t holder_of(const struct sync *s, unsigned slot)
+{
+    struct large *l = sync_upload_find(s, slot);
+    uint64_t id = l != NULL ? l->id : 0;
+
+    sync_upload_free(l);
+    return id;
+}
+
+static unsigned parking_slot(uint8_t class_id)
+{
+    return UPLOAD_REFERENCE_SLOTS + 1u + class_id;
+}
+
+static bool move_record(struct sync *s, unsigned slot)
+{
+    char *from = file_path(s, s->large->slot), *to = file_path(s, slot);
+    bool moved = rename(from, to) == 0;
+
+    if (moved) {
+        s->large->slot = slot;
+    }
+    free(from);
+    free(to);
+    return moved;
+}
+
+bool sync_upload_park(struct sync *s)
+{
+    unsigned slot = parking_slot(s->large->class_id);
+
+    return s->large->slot == 0 && s->large->upload != NULL &&
+           holder_of(s, slot) == 0 && move_record(s, slot);
+}
+
+void sync_upload_unpark(struct sync *s)
+{
+    CHECK(s->large == NULL && s->suspended != NULL);
+    s->large = s->suspended;
+    s->suspended = NULL;
+    s->large->advanced = false;
+    (void)move_record(s, 0);
+    s->large->slot = 0; /* only there does a start look for a file in doubt */
+}
+
 unsigned sync_upload_slot(const struct sync *s, uint64_t id)
 {
+    const struct index_entry *e = spool_index_get(spool_held(s->spool), id);
     unsigned best = UPLOAD_REFERENCE_SLOTS;
 
     if (spool_reference_find(s->spool, id) == NULL) {
-        return 0;
+        return e != NULL && holder_of(s, parking_slot(e->class_id)) == id
+                   ? parking_slot(e->class_id)
+                   : 0;
     }
     for (unsigned slot = UPLOAD_REFERENCE_SLOTS; slot > 0; slot--) {
-        struct large *l = sync_upload_find(s, slot);
-        uint64_t holder = l != NULL ? l->id : 0;
+        uint64_t holder = holder_of(s, slot);
 
-        sync_upload_free(l);
         if (holder == id) {
             return slot;
         }
@@ -246,5 +303,55 @@ void sync_upload_pass_numbers(struct large *l, size_t size)
         can_spare_number(l)) {
         sync_upload_set_part(l, l->done++, NULL, 0);
         l->unconfirmed = 0;
+    }
+}
+
+/* ---- answers ---- */
+
+static bool number_in(const char *from, const char *end, const char *tag,
+                      uint64_t *out)
+{
+    size_t len;
+    const char *at = s3_answer_element(from, end, tag, &len);
+
+    return at != NULL && text_u64_n(at, len, out);
+}
+
+char *sync_upload_etag(const char *at, size_t len)
+{
+    size_t quote = len > 12 && memcmp(at, "&quot;", 6) == 0 ? 6
+                   : len > 10 && memcmp(at, "&#34;", 5) == 0
+                       ? 5
+                       : len > 2 && *at == '"';
+    char *etag = mem_strndup(at + quote, len - 2 * quote);
+
+    if (len == 0 || len > ETAG_MAX || strpbrk(etag, "<&") != NULL) {
+        free(etag);
+        return NULL;
+    }
+    return etag;
+}
+
+void sync_upload_read_list(struct large *l, const struct uplink_answer *a)
+{
+    const char *at = (const char *)a->body;
+    const char *end = at + a->body_len;
+    const char *part, *etag;
+    size_t len = 0, etag_len = 0;
+
+    while ((part = s3_answer_element(at, end, "Part", &len)) != NULL) {
+        uint64_t number = 0, size = 0;
+        char *text;
+        at = part + len;
+        etag = s3_answer_element(part, at, "ETag", &etag_len);
+        if (number_in(part, at, "PartNumber", &number) &&
+            number_in(part, at, "Size", &size) && size > 0 &&
+            size <= l->part_max && number > l->listed && number <= PARTS_MAX &&
+            etag != NULL && (text = sync_upload_etag(etag, etag_len)) != NULL) {
+            while (l->listed + 1 < number) {
+                sync_upload_set_part(l, l->listed++, NULL, 0);
+            }
+            sync_upload_set_part(l, l->listed++, text, size);
+        }
     }
 }

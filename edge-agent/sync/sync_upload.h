@@ -9,7 +9,9 @@
  * "path". A watched file that bypasses the spool has the id 2^63 - 1. Before
  * its upload is completed, it gets a "sequence", a "mark", and its identity as
  * "file". An older agent aborts such an upload. Kept objects have the same
- * records in upload-1.json to upload-4.json.
+ * records in upload-1.json to upload-4.json. When a higher priority interrupts
+ * an upload, its record moves to one of upload-5.json to upload-14.json, by its
+ * class, so that the upload can go on later.
  *
  * Threads: the agent's loop.
  */
@@ -36,6 +38,7 @@ struct part {
  * their limits while other uploads go. There is one for each of their queues.
  */
 #define UPLOAD_REFERENCE_SLOTS 4
+#define UPLOAD_SLOTS (UPLOAD_REFERENCE_SLOTS + SPOOL_CLASSES) /* beside 0 */
 
 struct large {
     uint64_t id;
@@ -49,7 +52,8 @@ struct large {
     bool is_reference;
     unsigned slot; /* of its record */
     bool flying;
-    bool fresh; /* its end is told for the first time */
+    bool advanced; /* a part has arrived since it began or went on */
+    bool fresh;    /* its end is told for the first time */
     unsigned strikes;
     struct intake_envelope *envelope;
     bool more; /* of the envelope */
@@ -67,8 +71,8 @@ struct large {
     bool in_doubt; /* an earlier process may have delivered that file */
 };
 
-/* sync_large.c: gives the idle upload's object back to the plan or its source.
- */
+/* sync_large.c: gives the idle upload's object back to the plan. A file cannot
+ * be sealed twice with one key, so its upload waits in s->suspended. */
 void sync_large_interrupt(struct sync *s);
 
 /* Records s->large. A failure is logged. */
@@ -79,6 +83,17 @@ void sync_upload_forget(struct sync *s);
 struct large *sync_upload_find(const struct sync *s, unsigned slot);
 /* Returns the slot that has the record of @id, or that is best replaced. */
 unsigned sync_upload_slot(const struct sync *s, uint64_t id);
+bool sync_upload_is_of_reference(unsigned slot);
+/* Moves the record of s->large out of slot 0, where the next upload would abort
+ * it. Returns false if it has none there, or the slot of its class is taken. */
+bool sync_upload_park(struct sync *s);
+/* Makes s->suspended the upload under way. */
+void sync_upload_unpark(struct sync *s);
+/* Returns an ETag without its quotes, which may be escaped; free(). Returns
+ * NULL if it cannot be sent back in XML. */
+char *sync_upload_etag(const char *at, size_t len);
+/* Takes the parts that are listed. A gap is a number that was left out. */
+void sync_upload_read_list(struct large *l, const struct uplink_answer *a);
 void sync_upload_free(struct large *l); /* NULL is nothing */
 /* Sets the part with the number @i + 1, which is at most one more than @l has.
  * Takes @etag. */

@@ -1,4 +1,5 @@
 /* sync_waiting.c: says why the backlog, or a part of it, is not on its way. */
+#include "edge-agent/spool/spool_doubt.h"
 #include "edge-agent/spool/spool_reference.h"
 #include "edge-agent/spool/spool_refused.h"
 #include "edge-agent/sync/sync_internal.h"
@@ -39,6 +40,7 @@ const char *sync_reference_waiting(const struct sync *s,
                                    const struct spool_reference *r)
 {
     uint8_t priority = s->plan.order.priority[r->class_id];
+    const struct index_entry *e = spool_index_get(spool_held(s->spool), r->id);
 
     if (sync_reference_allowance(s, r->id) < SYNC_REQUEST_MIN) {
         return "the device's --fetch-limit for today is reached";
@@ -46,8 +48,8 @@ const char *sync_reference_waiting(const struct sync *s,
     if (!r->urgent && priority < s->priority_min) {
         return limit_on(s, priority);
     }
-    if (spool_index_get(spool_held(s->spool), r->id)->refusal != 0) {
-        return REFUSED;
+    if (e->refusal != 0) {
+        return e->misreads != 0 ? SYNC_UNREADABLE : REFUSED;
     }
     return s->failures > 0 ? FAILED : "";
 }
@@ -71,7 +73,7 @@ const char *sync_waiting_reason(const struct sync *s)
         }
     }
     if (priority == UINT8_MAX) {
-        return "";
+        return spool_missing_count(s->spool) > 0 ? SYNC_UNREADABLE : "";
     }
     if (s->copied) {
         return "the device must be enrolled again";
@@ -81,6 +83,9 @@ const char *sync_waiting_reason(const struct sync *s)
     }
     if (s->failures > 0) {
         return FAILED;
+    }
+    if (spool_unreadable_count(s->spool) > 0) {
+        return SYNC_UNREADABLE;
     }
     if (spool_refused_count(s->spool) > 0) {
         return REFUSED;

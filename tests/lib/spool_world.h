@@ -566,7 +566,8 @@ static inline void deliver(struct world *w, size_t count, bool save)
         }
         spool_drop(w->spool, id, SPOOL_DELIVERED);
     }
-    if (save && spool_save(w->spool, NULL) == 0) {
+    /* After a torn write, the list of held ids must be saved, too. */
+    if (save && spool_save(w->spool, NULL) == 0 && !w->sim->cut) {
         for (uint32_t i = 0; i < NUMBERS; i++) {
             w->fates[i] = w->fates[i] == DROPPED ? SAVED : w->fates[i];
         }

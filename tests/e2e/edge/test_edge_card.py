@@ -136,6 +136,74 @@ def test_a_folder_that_has_worked_is_only_down_without_inotify(device, tmp_path)
     assert device.status()["sources_down"] == 0
 
 
+# ---- objects ----
+
+def fill(device, count, size):
+    device.restart(*NOWHERE)
+    sent = {f"inbox/{i:03}": util.blob(size, seed=i) for i in range(count)}
+    for key, body in sent.items():
+        device.put(key, body)
+    device.stop()
+    return sent
+
+
+def fail_at(device, kind, key):
+    for path in pathlib.Path(device.data, "spool").glob("segment-*"):
+        if (at := path.read_bytes().find(key.encode())) >= 0:
+            device.card.fail(kind, path.name, at)
+
+
+@pytest.mark.parametrize("kind", ["unreadable", "garbled"])
+@pytest.mark.parametrize("count", [5, 20])  # with 20, the segment has a footer, and the start reads no object
+def test_an_object_that_cannot_be_read_waits_until_it_can(device, kind, count):
+    sent = fill(device, count, 60 * KIB)
+    fail_at(device, kind, "inbox/002")
+    device.restart()
+    assert "cannot read some objects" in device.command("flush").stderr
+    assert device.stored().keys() == sent.keys() - {"inbox/002"}
+    assert device.status()["unreadable_objects"] == 1
+    device.card.mend()
+    device.flush()
+    device.proper(sent)
+    assert device.status()["damaged_objects"] == 0
+
+
+def test_an_object_in_a_bad_block_is_given_up_and_its_key_goes_on(device):
+    fill(device, 20, 60 * KIB)
+    fail_at(device, "unreadable", "inbox/002")
+    device.restart()
+    device.put("inbox/002", b"newer")
+    for _ in range(5):
+        assert "cannot read some objects" in device.command("flush").stderr
+        assert "inbox/002" not in device.gateway.objects
+        device.clock.skip(600)
+    device.flush()
+    assert (device.stored()["inbox/002"], device.status()["damaged_objects"]) == (b"newer", 1)
+
+
+@pytest.mark.parametrize("source", ["spool", "folder"])
+def test_a_higher_priority_interrupts_a_large_upload_which_then_goes_on(device, tmp_path, source):
+    bulk, picture, parts = util.blob(5000 * KIB), util.blob(400 * KIB), []
+
+    def note(handler, path):
+        if "partNumber" in handler.path:
+            parts.append(handler.path.split("?")[0].split("/")[-1])
+            if len(parts) == 1:
+                device.put("inbox/picture", picture, x_godwit_class="9")
+
+    device.gateway.fault = note
+    if source == "spool":
+        device.put("inbox/bulk", bulk)
+    else:  # The file is larger than the spool, so it bypasses that.
+        (tmp_path / "camera").mkdir()
+        (tmp_path / "camera/bulk").write_bytes(bulk)
+        device.restart("--watch", str(tmp_path / "camera"), "--max-bytes", "4MiB")
+    device.flush()
+    assert parts == ["bulk", "picture", "bulk", "bulk", "bulk", "bulk"]
+    assert sorted(device.stored().values(), key=len) == [picture, bulk]
+    assert not list(pathlib.Path(device.data).glob("upload*"))
+
+
 # ---- keys ----
 
 def test_large_objects_get_a_new_root_after_a_minute(device):

@@ -622,6 +622,81 @@ static void a_flipped_bit_costs_at_most_one_object_which_is_counted(
     assert_true(all_lost > 100);
 }
 
+#define PATIENCE_MS 60000
+
+/* The block of the index that holds the first record. */
+static bool block_is_bad;
+
+static int failing_read(void *data, int file, uint64_t at, void *p, size_t len,
+                        struct err *err)
+{
+    if (block_is_bad && file == memory_name(&disk, index_name().text)->now &&
+        at <= RING_HEADS_BYTES && at + len > RING_HEADS_BYTES) {
+        return err_set(err, ERR_IO, "bad block");
+    }
+    return memory_read(data, file, at, p, len, err);
+}
+
+static void start_patiently(void)
+{
+    struct ring_disk seam = memory_seam(&disk);
+    const struct ring_options options = {.patience_ms = PATIENCE_MS};
+
+    seam.files.read = failing_read;
+    assert_int_equal(ring_open(&seam, &options, &ring, NULL), 0);
+}
+
+static void an_unreadable_index_is_set_aside_and_read_again(void **state)
+{
+    (void)state;
+    for (int passes = 0; passes < 2; passes++) {
+        struct ring_walk walk = {0};
+        struct ring_entry e = {0};
+
+        begin(MIB);
+        store(1, 100);
+        store(1, 100);
+        kill_ring();
+        block_is_bad = true;
+        start_patiently();
+        walk.after = objects[0].id;
+        assert_int_equal(ring_next(ring, &walk, &e), RING_FAILED);
+        assert_int_equal(ring_counters(ring).damaged_objects, 0);
+        block_is_bad = !passes;
+        uptime_ms += PATIENCE_MS;
+        assert_int_equal(state_of(1), RING_KEPT);
+        assert_int_equal(state_of(0), passes ? RING_KEPT : ABSENT);
+        assert_int_equal(ring_counters(ring).damaged_objects, !passes);
+    }
+}
+
+static void a_wrong_checksum_costs_an_object_only_if_it_stays(void **state)
+{
+    struct ring_object o;
+    struct buf text = {0};
+
+    (void)state;
+    write_sample();
+    block_is_bad = false;
+    start_patiently();
+    for (int stays = 0; stays < 2; stays++) {
+        uint8_t *byte = memory_bytes(&disk, index_name().text)->data +
+                        RING_HEADS_BYTES + 20;
+
+        assert_int_equal(ring_get(ring, objects[0].id, &o, &text, NULL), 0);
+        *byte ^= 1;
+        assert_int_equal(ring_get(ring, objects[0].id, &o, &text, NULL),
+                         ERR_CORRUPT);
+        assert_int_equal(ring_counters(ring).damaged_objects, 0);
+        *byte ^= !stays;
+        uptime_ms += PATIENCE_MS;
+    }
+    assert_int_equal(ring_get(ring, objects[0].id, &o, &text, NULL),
+                     ERR_CORRUPT);
+    assert_int_equal(ring_counters(ring).damaged_objects, 1);
+    buf_free(&text);
+}
+
 static void large_objects_survive_a_lost_index_and_manifest(void **state)
 {
     struct ring_entry e = {0};
@@ -695,6 +770,8 @@ int main(void)
         cmocka_unit_test(rounds_share_a_sync_and_walks_read_only_their_period),
         cmocka_unit_test(
             a_flipped_bit_costs_at_most_one_object_which_is_counted),
+        cmocka_unit_test(an_unreadable_index_is_set_aside_and_read_again),
+        cmocka_unit_test(a_wrong_checksum_costs_an_object_only_if_it_stays),
         cmocka_unit_test(large_objects_survive_a_lost_index_and_manifest),
         cmocka_unit_test(recording_goes_on_after_somebody_deletes_all_files),
         cmocka_unit_test(the_format_is_that_of_the_golden_file),

@@ -312,7 +312,7 @@ static void a_flipped_bit_is_found_and_costs_one_object(void **state)
     world_open(w);
     assert_int_equal(spool_verify(w->spool, &objects, &damaged, NULL), 0);
     assert_int_equal(objects, 4); /* those after it are there */
-    assert_int_equal(damaged, 0);
+    assert_int_equal(damaged, 1);
     buf_free(&payload);
     world_close(w);
     free(w);

@@ -1,0 +1,44 @@
+/* spool_doubt.h: what the spool does about bytes that it cannot read.
+ *
+ * A read error may stay, and a wrong checksum may pass, so both have one rule.
+ * The object or segment is set aside, the rest goes on, and it is read again
+ * later, past the cache. It is given up, and counted as damaged, only after
+ * SPOOL_READINGS failures. One failure counts for each start and for each
+ * SPOOL_AGAIN_MS, and only while the disk takes the cursor, which keeps the
+ * count. A file that is gone or cut short is evidence enough at once.
+ *
+ * A start does not know which objects a flawed segment hides. So the ids that
+ * no segment has shown are hidden: the cursor does not pass them, and the list
+ * of held ids (spool_refused.h) has them. If objects are known to be missing,
+ * the flawed segments are not reused. Otherwise a torn write is the likely
+ * cause, and they are only reused last.
+ *
+ * Threads: the agent's loop.
+ */
+#ifndef GODWIT_EDGE_SPOOL_DOUBT_H
+#define GODWIT_EDGE_SPOOL_DOUBT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct spool;
+
+#define SPOOL_READINGS 6
+#define SPOOL_AGAIN_MS (10 * 60 * 1000)
+
+/* Notes that reading the held object @id has failed just now. Returns true if
+ * it is to be given up. Otherwise the caller sets it aside. */
+bool spool_misread(struct spool *s, uint64_t id);
+/* Reads the flawed segments again. A failure does not count. Returns true if
+ * there were any; objects with old ids may be held afterwards. */
+bool spool_read_again(struct spool *s);
+/* Call this regularly, with clock_elapsed_ms. When it is due, it reads the
+ * flawed segments again, and lets the misread objects rest no longer. Returns
+ * true if there were any of either. */
+bool spool_doubt_tick(struct spool *s, uint64_t now_ms);
+/* Returns how many objects the flawed segments are known to hide, at least. */
+uint64_t spool_missing_count(const struct spool *s);
+/* Returns that number plus the number of misread objects. */
+uint64_t spool_unreadable_count(const struct spool *s);
+
+#endif

@@ -1,0 +1,301 @@
+/* Goal: an error that passes costs no object, and one that stays costs only the
+ * objects in its block, which are counted once.
+ *
+ * Method: the disk in memory, with one block that cannot be read, gives a wrong
+ * bit, or cannot be written.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/log.h"
+#include "edge-agent/spool/spool_doubt.h"
+#include "tests/lib/spool_world.h"
+
+#define CURSOR (FILES - 1)
+#define LAST (SPOOL_SEGMENT / SPOOL_BLOCK - 1)
+
+enum kind { SOUND, UNREADABLE, GARBLED, UNWRITABLE };
+
+static struct fault {
+    enum kind kind;
+    int file;
+    uint64_t block;
+} fault;
+
+static struct world *w;
+static uint64_t now_ms;
+
+static bool hits(enum kind kind, int file, uint64_t at, size_t len)
+{
+    return fault.kind == kind && file == fault.file &&
+           at < (fault.block + 1) * SPOOL_BLOCK &&
+           at + len > fault.block * SPOOL_BLOCK;
+}
+
+static int faulty_read(void *data, int file, uint64_t at, void *p, size_t len,
+                       struct err *err)
+{
+    uint64_t bit = fault.block * SPOOL_BLOCK + 27;
+    int code = sim_read(data, file, at, p, len, err);
+
+    if (hits(GARBLED, file, at, len) && bit >= at && bit < at + len) {
+        ((uint8_t *)p)[bit - at] ^= 1;
+    }
+    return hits(UNREADABLE, file, at, len) ? err_set(err, ERR_IO, "bad block")
+                                           : code;
+}
+
+static int faulty_write(void *data, int file, uint64_t at, const void *p,
+                        size_t len, struct err *err)
+{
+    return hits(UNWRITABLE, file, at, len)
+               ? err_set(err, ERR_IO, "bad block")
+               : sim_write(data, file, at, p, len, err);
+}
+
+/* As after a kill. */
+static void start(void)
+{
+    struct spool_disk disk = sim_disk(w->sim);
+
+    disk.read = faulty_read;
+    disk.write = faulty_write;
+    spool_close(w->spool);
+    assert_int_equal(spool_open(&disk, &w->options, &w->spool, NULL), 0);
+    assert_false(spool_doubt_tick(w->spool, now_ms));
+}
+
+static void tick(void)
+{
+    now_ms += SPOOL_AGAIN_MS;
+    (void)spool_doubt_tick(w->spool, now_ms);
+}
+
+/* Stores small objects, each in a block of its own. */
+static int store(unsigned count)
+{
+    int code = 0;
+
+    for (; count > 0 && code == 0; count--) {
+        do {
+            w->next++;
+        } while (in_parts(w->next));
+        code = put(w, w->next, NULL);
+        code = code == 0 ? spool_commit(w->spool, NULL) : code;
+    }
+    return code;
+}
+
+static struct spool_status status(void)
+{
+    struct spool_status st;
+
+    spool_status(w->spool, &st);
+    return st;
+}
+
+/* Segment 0 has a footer, 1 has none, and 2 is the newest. Each has five
+ * objects. The cursor knows only the first object of the newest. */
+static void begin(void)
+{
+    fault.kind = SOUND;
+    w = mem_alloc(sizeof *w);
+    world_init(w, 1);
+    start();
+    assert_int_equal(store(5), 0);
+    assert_int_equal(spool_end_segment(w->spool, NULL), 0);
+    assert_int_equal(store(5), 0);
+    start();
+    assert_int_equal(store(5), 0);
+}
+
+static void end(void)
+{
+    world_close(w);
+    free(w);
+}
+
+static const struct {
+    struct fault fault;
+    unsigned hidden;
+} rows[] = {
+    {{UNREADABLE, 0, 0}, 5},      {{GARBLED, 0, 0}, 5},
+    {{UNREADABLE, 0, LAST}, 0},   {{UNREADABLE, 1, 2}, 1},
+    {{GARBLED, 1, 4}, 1},         {{UNREADABLE, 2, 0}, 5},
+    {{GARBLED, 2, 0}, 5},         {{GARBLED, 2, 2}, 1},
+    {{UNREADABLE, 2, 4}, 1},      {{GARBLED, 2, 4}, 1},
+    {{UNREADABLE, CURSOR, 0}, 0}, {{UNREADABLE, CURSOR, 1}, 0},
+};
+
+static void an_error_that_passes_costs_nothing(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 2 * (sizeof rows / sizeof rows[0]); i++) {
+        unsigned hidden = rows[i / 2].hidden;
+
+        begin();
+        fault = rows[i / 2].fault;
+        start();
+        assert_int_equal(status().objects, 15 - hidden);
+        assert_int_equal(store(3), 0);
+        deliver(w, 100, true);
+        tick();
+        fault.kind = SOUND;
+        (i % 2 == 0 ? start : tick)();
+        world_check(w, true); /* nothing is lost, and nothing comes back */
+        assert_int_equal(status().objects, hidden);
+        deliver(w, 100, true);
+        start();
+        assert_int_equal(status().counters.damaged_objects, 0);
+        assert_int_equal(spool_floor(w->spool), spool_coming_id(w->spool));
+        end();
+    }
+}
+
+static void a_segment_is_given_up_after_repeated_failures(void **state)
+{
+    (void)state;
+    for (int by_starts = 0; by_starts < 2; by_starts++) {
+        begin();
+        fault = (struct fault){UNREADABLE, 0, 0};
+        start();
+        deliver(w, 100, true);
+        for (int i = 1; i < SPOOL_READINGS; i++) {
+            assert_true(spool_read_again(w->spool)); /* this does not count */
+            assert_int_equal(spool_missing_count(w->spool), 5);
+            assert_int_equal(status().counters.damaged_objects, 0);
+            (by_starts ? start : tick)();
+        }
+        assert_int_equal(spool_save(w->spool, NULL), 0);
+        start();
+        assert_int_equal(spool_missing_count(w->spool), 0);
+        assert_int_equal(status().counters.damaged_objects, 5);
+        assert_int_equal(spool_floor(w->spool), spool_coming_id(w->spool));
+        end();
+    }
+}
+
+static void the_newest_segment_is_counted_once(void **state)
+{
+    (void)state;
+    begin();
+    deliver(w, 100, true);
+    fault = (struct fault){UNREADABLE, 2, 0};
+    for (int i = 1; i <= 2 * SPOOL_READINGS; i++) {
+        start();
+        assert_int_equal(status().counters.damaged_objects,
+                         i >= SPOOL_READINGS);
+    }
+    end();
+}
+
+static void an_object_whose_parts_cannot_be_found_waits(void **state)
+{
+    (void)state;
+    begin();
+    assert_int_equal(put(w, 31, NULL), 0);
+    assert_true(in_parts(31));
+    assert_int_equal(spool_end_segment(w->spool, NULL), 0);
+    fault = (struct fault){UNREADABLE, 2, 5};
+    start();
+    assert_int_equal(spool_missing_count(w->spool), 1);
+    deliver(w, 100, true);
+    fault.kind = SOUND;
+    tick();
+    world_check(w, true);
+    assert_int_equal(status().objects, 1);
+    end();
+}
+
+static void an_object_is_given_up_after_repeated_failures(void **state)
+{
+    (void)state;
+    for (int by_starts = 0; by_starts < 2; by_starts++) {
+        begin();
+        for (int i = 1; i < SPOOL_READINGS; i++) {
+            assert_false(spool_misread(w->spool, 3));
+            assert_false(spool_misread(w->spool, 3));
+            assert_int_equal(spool_save(w->spool, NULL), 0);
+            (by_starts ? start : tick)();
+        }
+        assert_false(spool_misread(w->spool, 4));
+        assert_true(spool_misread(w->spool, 3));
+        end();
+    }
+}
+
+static void nothing_is_given_up_while_the_whole_disk_fails(void **state)
+{
+    (void)state;
+    begin();
+    fault = (struct fault){UNREADABLE, 0, 0};
+    start();
+    w->sim->cut = true;
+    for (int i = 0; i < 2 * SPOOL_READINGS; i++) {
+        assert_false(spool_misread(w->spool, 8));
+        tick();
+    }
+    w->sim->cut = false;
+    fault.kind = SOUND;
+    tick();
+    world_check(w, true);
+    end();
+}
+
+static void a_bad_block_costs_its_neighbours_nothing(void **state)
+{
+    uint64_t objects, damaged;
+
+    (void)state;
+    begin();
+    fault = (struct fault){UNREADABLE, 0, 2};
+    assert_int_equal(spool_verify(w->spool, &objects, &damaged, NULL), 0);
+    assert_true(objects == 15 && damaged == 1);
+    end();
+}
+
+static void writes_go_round_a_bad_block(void **state)
+{
+    static const struct fault faults[] = {
+        {UNWRITABLE, 0, 0}, {UNWRITABLE, CURSOR, 0}, {UNWRITABLE, CURSOR, 1}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
+        unsigned failures = 0;
+
+        begin();
+        deliver(w, 100, true);
+        fault = faults[i];
+        for (int n = 0; n < 10; n++) {
+            (void)spool_end_segment(w->spool, NULL);
+            failures += store(1) != 0;
+            deliver(w, n % 2, false);
+        }
+        assert_in_range(failures, 1, 2);
+        start();
+        world_check(w, true);
+        end();
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_error_that_passes_costs_nothing),
+        cmocka_unit_test(a_segment_is_given_up_after_repeated_failures),
+        cmocka_unit_test(the_newest_segment_is_counted_once),
+        cmocka_unit_test(an_object_whose_parts_cannot_be_found_waits),
+        cmocka_unit_test(an_object_is_given_up_after_repeated_failures),
+        cmocka_unit_test(nothing_is_given_up_while_the_whole_disk_fails),
+        cmocka_unit_test(a_bad_block_costs_its_neighbours_nothing),
+        cmocka_unit_test(writes_go_round_a_bad_block),
+    };
+
+    log_set_level(LOG_ERROR);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
