@@ -23,6 +23,7 @@
 #include "object/object_put.h"
 #include "object/object_store.h"
 #include "store/jobs/job.h"
+#include "store/jobs/set_aside.h"
 #include "store/objects/bundle_fill.h"
 #include "store/objects/run_end.h"
 #include "store/store.h"
@@ -361,6 +362,11 @@ static int empty_one(struct bundle_writer *w, unsigned partition,
     return rc;
 }
 
+uint64_t bundle_id_of(const struct meta_hollow *h)
+{
+    return h->hi ^ h->lo;
+}
+
 int bundle_empty(struct bundle_work *work, unsigned partition,
                  const struct meta_hollow *list, size_t count, int *unread,
                  struct err *err)
@@ -378,7 +384,14 @@ int bundle_empty(struct bundle_work *work, unsigned partition,
             *unread = rc;
         }
         /* One that cannot be read is not in the way of the others. */
-        rc = rc == ERR_CLOSED || w->stuck ? rc : 0;
+        if (rc == 0 || rc == ERR_CLOSED || w->stuck) {
+            continue;
+        }
+        if (work->unreadable != NULL) {
+            set_aside_add(work->unreadable, bundle_id_of(&list[i]),
+                          job_clock_ms());
+        }
+        rc = 0;
     }
     return bundle_writer_close(w, rc, err);
 }

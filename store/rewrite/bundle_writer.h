@@ -20,6 +20,7 @@ struct err;
 struct job;
 struct manifest;
 struct meta_hollow;
+struct set_aside;
 struct store;
 
 /* What a job remembers from one writer to the next. */
@@ -31,6 +32,8 @@ struct bundle_work {
      * After that, nothing should be written before @rest_until_ms. */
     bool full;
     uint64_t rest_until_ms;
+    /* If this is set, bundle_empty adds the chunks that it cannot read. */
+    struct set_aside *unreadable;
 };
 
 void bundle_work_begin(struct bundle_work *work, struct store *store,
@@ -51,6 +54,9 @@ int bundle_writer_close(struct bundle_writer *w, int status, struct err *err);
 /* Reads the whole shared chunk of which @slice is a part. Free *@out. */
 int bundle_read(struct store *store, const struct manifest *slice,
                 uint8_t **out, struct err *err);
+
+/* Returns the id by which @h is set aside. */
+uint64_t bundle_id_of(const struct meta_hollow *h);
 
 /* Moves all bodies out of the @count chunks in @list. Returns an error if
  * nothing can be written now. If only some chunks cannot be read, it empties

@@ -8,6 +8,8 @@
  * old. Deleted bytes thus leave the chunks in use within a week, and the sweep
  * copies no body more than once a week. A chunk's id tells its age, so a
  * restart or a new leader loses nothing.
+ *
+ * A chunk that cannot be read is set aside, and the others go on.
  */
 #include <stdlib.h>
 
@@ -20,6 +22,7 @@
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/objects/meta_bundle.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/set_aside.h"
 #include "store/jobs/timekeeper.h"
 #include "store/objects/bundle_fill.h"
 #include "store/rewrite/bundle_writer.h"
@@ -46,6 +49,7 @@ struct bundles {
     struct bundle_work work;
     uint64_t recoded_at_ms; /* when to take META_HOLLOW_RECODED, too */
     struct sweep sweep;
+    struct set_aside unreadable;
     unsigned failures;
     bool more; /* this round did not list all that is to be emptied */
 };
@@ -63,24 +67,48 @@ static int empty_listed(struct bundles *b, unsigned partition,
     return rc;
 }
 
+/* Keeps the first PAGE chunks that are not set aside. Returns their number. */
+static size_t choose(struct bundles *b, struct meta_hollow *list, size_t count)
+{
+    bool takes_all = job_is_requested(b->work.job);
+    uint64_t now_ms = job_clock_ms();
+    size_t chosen = 0;
+
+    for (size_t i = 0; i < count && chosen < PAGE; i++) {
+        if (takes_all ||
+            !set_aside_rests(&b->unreadable, bundle_id_of(&list[i]), now_ms)) {
+            list[chosen++] = list[i];
+        }
+    }
+    return chosen;
+}
+
+/* Chunks that are set aside stay at the head of the list, so it is longer by
+ * their number. */
 static int empty_all(struct bundles *b, unsigned partition, uint64_t share,
                      struct err *err)
 {
     struct meta_hollow *list = NULL;
     size_t count = 0;
-    int failed = 0;
-    int rc = meta_hollow_list(meta_partition(b->work.store->meta, partition),
-                              share, PAGE, &list, &count, err);
+    int unread = 0;
+    int rc =
+        meta_hollow_list(meta_partition(b->work.store->meta, partition), share,
+                         PAGE + b->unreadable.count, &list, &count, err);
 
-    if (rc == 0 && count > 0) {
+    if (rc != 0 && rc != ERR_CLOSED) {
+        log_errf(LOG_WARN, "bundles", "%s", err->text);
+    }
+    count = rc == 0 ? choose(b, list, count) : 0;
+    if (count > 0) {
         b->more = b->more || count == PAGE;
-        rc = empty_listed(b, partition, list, count, &failed, err);
+        rc = empty_listed(b, partition, list, count, &unread, err);
     }
     free(list);
-    return rc != 0 ? rc : failed;
+    return rc;
 }
 
-/* Empties the next few old chunks. What fails is left to the next sweep. */
+/* Empties the next few old chunks. Those that fail are left to the next sweep,
+ * and a page that cannot be listed is tried again. */
 static void sweep_on(struct bundles *b)
 {
     struct sweep *s = &b->sweep;
@@ -96,7 +124,12 @@ static void sweep_on(struct bundles *b)
                           now_ms > SWEEP_AGE_MS ? now_ms - SWEEP_AGE_MS : 0,
                           SWEEP_PAGE, &list, &count, &err);
 
-    if (rc == 0 && count > 0) {
+    if (rc != 0) {
+        log_errf(LOG_WARN, "bundles", "%s", err.text);
+        s->at_ms = job_clock_ms() + FAILED_WAIT_MS;
+        return;
+    }
+    if (count > 0) {
         b->work.full =
             false; /* it frees too little to use the drives' reserve */
         rc = empty_listed(b, s->partition, list, count, &failed, &err);
@@ -140,7 +173,6 @@ static uint64_t bundles_round(void *state)
     if (rc == ERR_FULL) {
         b->failures = 0; /* the next one may use the reserve, if it has to */
     } else if (rc != 0 && !b->work.advanced) {
-        /* One chunk that cannot be read must not slow down all the others. */
         b->work.rest_until_ms =
             clock_mono_ms() +
             backoff_ms(b->failures++, FAILED_WAIT_MS, FAILED_WAIT_MAX_MS);
@@ -155,7 +187,18 @@ static void *bundles_open(void *arg, struct job *job)
     struct bundles *b = mem_alloc(sizeof *b);
 
     bundle_work_begin(&b->work, arg, job);
+    b->unreadable.first_ms = FAILED_WAIT_MS;
+    b->unreadable.most_ms = FAILED_WAIT_MAX_MS;
+    b->work.unreadable = &b->unreadable;
     return b;
+}
+
+static void bundles_close(void *state)
+{
+    struct bundles *b = state;
+
+    set_aside_free(&b->unreadable);
+    free(b);
 }
 
 const struct job_kind bundles_job = {
@@ -165,5 +208,5 @@ const struct job_kind bundles_job = {
     .may_run = jobs_may_delete,
     .open = bundles_open,
     .round = bundles_round,
-    .close = free,
+    .close = bundles_close,
 };
