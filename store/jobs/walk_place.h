@@ -31,6 +31,10 @@ enum walk_name {
     WALK_TRANSITIONS = 4,
     WALK_RECODE_RULE = 5,
     WALK_RECODE_AGES = 6,
+    WALK_LINK_CHECK = 7,
+    /* The comparison of a remote class has this number plus the class's place
+     * in their list. */
+    WALK_FIRST_CLASS = 128,
 };
 
 struct walk_counts {

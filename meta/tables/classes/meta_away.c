@@ -59,7 +59,7 @@ static void away_row(sqlite3_stmt *s, void *row)
     struct meta_away_row *r = row;
 
     READ_ROW(s, TO(r->id), TO(r->state), TO(r->loss),
-             TO_SIZED(r->manifest, r->manifest_len));
+             TO_SIZED(r->manifest, r->manifest_len), TO(r->since_ms));
 }
 
 static void away_drop(void *row)
@@ -73,11 +73,11 @@ int meta_away_rows(struct meta *one, const char *place,
                    const uint8_t from[META_AWAY_ID], size_t max,
                    struct meta_away_row **out, size_t *count, struct err *err)
 {
-    struct query q = meta_query(
-        one, err,
-        SQL("SELECT id, state, missing, manifest FROM away WHERE place = ?1"
-            " AND id >= ?2 ORDER BY id LIMIT ?3",
-            STRING(place), BLOB_OF(from, META_AWAY_ID), U64(max)));
+    struct query q =
+        meta_query(one, err,
+                   SQL("SELECT id, state, missing, manifest, since FROM away"
+                       " WHERE place = ?1 AND id >= ?2 ORDER BY id LIMIT ?3",
+                       STRING(place), BLOB_OF(from, META_AWAY_ID), U64(max)));
 
     return QUERY_ROWS(q, away_row, away_drop, out, count);
 }
@@ -89,13 +89,29 @@ int meta_away_unused(struct meta *one, const char *place,
 {
     struct query q = meta_query(
         one, err,
-        SQL("SELECT id, state, missing, manifest"
+        SQL("SELECT id, state, missing, manifest, since"
             " FROM away INDEXED BY away_unused WHERE place = ?1"
             " AND refs = 0 AND state = ?2 AND since < ?3 AND since >= ?5"
             " ORDER BY since LIMIT ?4",
             STRING(place), U64(state),
             U64(before_ms < INT64_MAX ? before_ms : INT64_MAX), U64(max),
             U64(from_ms)));
+
+    return QUERY_ROWS(q, away_row, away_drop, out, count);
+}
+
+int meta_away_doomed(struct meta *one, const char *place,
+                     const struct meta_away_row *after, size_t max,
+                     struct meta_away_row **out, size_t *count, struct err *err)
+{
+    struct query q = meta_query(
+        one, err,
+        SQL("SELECT id, state, missing, manifest, since"
+            " FROM away INDEXED BY away_unused WHERE place = ?1"
+            " AND refs = 0 AND state = ?2 AND (since, id) > (?3, ?4)"
+            " ORDER BY since, id LIMIT ?5",
+            STRING(place), U64(META_AWAY_DOOMED), U64(after->since_ms),
+            BLOB_OF(after->id, META_AWAY_ID), U64(max)));
 
     return QUERY_ROWS(q, away_row, away_drop, out, count);
 }

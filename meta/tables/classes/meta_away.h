@@ -52,6 +52,7 @@ struct meta_away_row {
     enum meta_away_loss loss;
     uint8_t *manifest; /* without its data key */
     size_t manifest_len;
+    uint64_t since_ms; /* when it entered its state */
 };
 /* Lists up to @max rows of the table that tracks remotely stored data. @one is
  * the partition to read, and @place is the storage class whose rows are listed.
@@ -67,6 +68,12 @@ int meta_away_unused(struct meta *one, const char *place,
                      enum meta_away_state state, uint64_t from_ms,
                      uint64_t before_ms, size_t max, struct meta_away_row **out,
                      size_t *count, struct err *err);
+/* Lists the doomed rows, oldest first, that follow the one with the @id and the
+ * @since_ms of @after. A zeroed row comes before all. */
+int meta_away_doomed(struct meta *one, const char *place,
+                     const struct meta_away_row *after, size_t max,
+                     struct meta_away_row **out, size_t *count,
+                     struct err *err);
 void meta_away_rows_free(struct meta_away_row *rows, size_t count);
 
 struct meta_class {

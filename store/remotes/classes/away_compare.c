@@ -3,20 +3,31 @@
  * The keys of one partition sort like the ids of its rows, so the two lists are
  * merged page by page. Both change meanwhile, so every difference is checked
  * once more before anything follows from it.
+ *
+ * Each partition keeps its place in the catalogue (store/jobs/walk_place.h).
+ * Its @at has the first bytes of the next id. A row that cannot be compared
+ * holds up no other, but the comparison fails in the end, and is made again.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "base/number.h"
 #include "base/text.h"
+#include "base/wire.h"
 #include "client/s3_client.h"
+#include "crypto/digest.h"
 #include "meta/meta.h"
 #include "meta/tables/classes/away_slice.h"
 #include "meta/tables/classes/command_away.h"
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/objects/meta_manifests.h"
+#include "meta/tables/objects/meta_place.h"
 #include "store/jobs/job.h"
 #include "store/jobs/timekeeper.h"
+#include "store/jobs/walk_place.h"
 #include "store/objects/sse.h"
 #include "store/objects/tiering/away.h"
 #include "store/objects/tiering/away_get.h"
@@ -30,6 +41,7 @@
 #define PAGE 1000
 #define ID_HEX (2 * META_AWAY_ID)
 #define NUMBER_HEX 8
+#define STEP_MS 10000 /* then deletions and other classes have their turn */
 
 struct comparison {
     struct store *store;
@@ -42,7 +54,12 @@ struct comparison {
     uint64_t damaged; /* runs that are known to be damaged, and look whole */
     uint8_t read_id[META_AWAY_ID]; /* of the last of them that was read */
 
+    uint64_t until_ms; /* when the step is over, by clock_mono_ms */
+    struct err why;    /* of the last row that has failed */
+
     /* Of one partition: */
+    struct walk_place *place;
+    char *after; /* the key behind which the listing begins, or NULL */
     struct meta *one;
     char *prefix;
     struct s3_page page;
@@ -77,8 +94,10 @@ static bool parse_key(struct comparison *c, const char *key)
 
 static int next_page(struct comparison *c, struct err *err)
 {
-    const struct s3_list list = {
-        .bucket = c->class->bucket, .prefix = c->prefix, .token = c->page.next};
+    const struct s3_list list = {.bucket = c->class->bucket,
+                                 .prefix = c->prefix,
+                                 .token = c->page.next,
+                                 .after = c->listed ? NULL : c->after};
     struct s3_page page = {0};
     int rc = job_goes_on(c->job)
                  ? s3_client_list_objects(c->client, &list, &page, err)
@@ -175,6 +194,13 @@ static int ask_for(const struct comparison *c, const struct meta_away *a,
     return rc == ERR_NO_KEY ? 0 : rc;
 }
 
+static int set_row_aside(struct comparison *c, const struct err *why)
+{
+    c->place->counts.failed++;
+    c->why = *why;
+    return 0;
+}
+
 /* Goes through the remote's list up to the last piece of @row. */
 static int compare_row(struct comparison *c, const struct meta_away_row *row,
                        struct err *err)
@@ -185,7 +211,8 @@ static int compare_row(struct comparison *c, const struct meta_away_row *row,
     int rc = 0;
 
     if (!command_away_decode(row->manifest, row->manifest_len, &a)) {
-        return err_set(err, ERR_CORRUPT, "a manifest is damaged");
+        err_set(err, ERR_CORRUPT, "a manifest is damaged");
+        return set_row_aside(c, err);
     }
     while (rc == 0 && c->piece != NULL &&
            memcmp(c->id, row->id, META_AWAY_ID) <= 0) {
@@ -204,6 +231,10 @@ static int compare_row(struct comparison *c, const struct meta_away_row *row,
         return rc;
     }
     rc = ask_for(c, &a, &whole, err);
+    if (rc != 0 &&
+        away_try_listing(c->store, c->class, &(struct err){{0}}) == 0) {
+        return set_row_aside(c, err);
+    }
     if (rc != 0 || whole != missing) {
         return rc;
     }
@@ -215,8 +246,16 @@ static int compare_row(struct comparison *c, const struct meta_away_row *row,
 static int compare_partition(struct comparison *c, struct err *err)
 {
     uint8_t from[META_AWAY_ID] = {0};
+    char hex[2 * sizeof c->place->at + 1];
     size_t count = PAGE + 1;
-    int rc = next_piece(c, err);
+    int rc;
+
+    store_u64(from, c->place->at);
+    if (c->place->at != 0) {
+        c->after = mem_printf("%s%s", c->prefix,
+                              text_hex(from, sizeof c->place->at, hex));
+    }
+    rc = next_piece(c, err);
 
     /* The row after a page is where the next one begins. */
     while (rc == 0 && count > PAGE) {
@@ -232,11 +271,16 @@ static int compare_partition(struct comparison *c, struct err *err)
             memcpy(from, rows[PAGE].id, sizeof from);
         }
         meta_away_rows_free(rows, count);
+        if (rc == 0 && count > PAGE && clock_mono_ms() >= c->until_ms) {
+            c->place->at = load_u64(from);
+            return 0;
+        }
     }
     while (rc == 0 && c->piece != NULL) {
         rc = see_unknown(c, err);
         rc = rc == 0 ? next_piece(c, err) : rc;
     }
+    c->place->has_ended = rc == 0;
     return rc;
 }
 
@@ -277,49 +321,125 @@ static bool read_if_damaged(void *arg, const void *manifest, size_t len)
     return job_goes_on(c->job);
 }
 
-int away_compare(struct store *store, struct job *job,
-                 const struct storage_class *c, struct err *err)
-{
-    uint64_t age_ms = store->options->orphan_age_ms;
-    uint64_t now_ms = timekeeper_now_ms(store), lost = 0, unknown = 0;
-    uint64_t damaged = 0;
-    struct s3_client *client = NULL;
-    int rc = away_client_get(store, c->remote, &client, err);
+/* ---- steps ---- */
 
-    age_ms = c->keep_ms > age_ms ? c->keep_ms : age_ms;
+static struct walk_site site_of(const struct comparison *c, size_t number,
+                                unsigned partition)
+{
+    return (struct walk_site){meta_partition(c->store->meta, partition), "",
+                              (enum walk_name)(WALK_FIRST_CLASS + number)};
+}
+
+_Static_assert(WALK_FIRST_CLASS + META_CLASSES_MAX <= UINT8_MAX,
+               "each class has a place");
+
+/* The place counts the damaged runs as found. */
+static int step_in(struct comparison *c, unsigned partition,
+                   struct walk_place *place, struct err *err)
+{
+    int rc;
+
+    c->one = meta_partition(c->store->meta, partition);
+    c->place = place;
+    c->prefix = away_prefix(c->class, partition);
+    c->listed = false;
+    c->damaged = c->at = 0;
+    rc = compare_partition(c, err);
+    place->counts.found += c->damaged;
+    s3_page_free(&c->page);
+    c->page = (struct s3_page){0};
+    free(c->prefix);
+    free(c->after);
+    c->after = NULL;
+    return rc;
+}
+
+static int conclude(struct comparison *c, const struct walk_counts *all,
+                    struct err *err)
+{
+    /* Only the manifests have the data keys. */
+    int rc = all->found > 0
+                 ? meta_scan_manifests(c->store->meta, read_if_damaged, c, err)
+                 : 0;
+
+    if (rc == 0 && all->failed > 0) {
+        return err_set(err, ERR_UNAVAILABLE,
+                       "%llu objects or parts could not be compared%s%s",
+                       (unsigned long long)all->failed,
+                       c->why.text[0] != '\0' ? ": " : "", c->why.text);
+    }
+    return rc;
+}
+
+static int take_step(struct comparison *c, size_t number, bool *has_ended,
+                     struct err *err)
+{
+    const char *name = c->class->name;
+    uint64_t tag = crc64nvme(c->class->checked_ms, name, strlen(name));
+    unsigned count = meta_partitions(c->store->meta);
+    struct walk_place *places = mem_calloc(count, sizeof *places);
+    struct walk_counts all = {0};
+    unsigned opened = 0;
+    int rc = 0;
+
+    for (*has_ended = true; opened < count && rc == 0 && *has_ended;) {
+        const struct walk_site site = site_of(c, number, opened);
+        struct walk_place *p = &places[opened];
+        rc = walk_place_open(&site, tag, p, err);
+        if (rc == 0 && !p->has_ended) {
+            rc = step_in(c, opened, p, err);
+        }
+        all.found += p->counts.found;
+        all.failed += p->counts.failed;
+        *has_ended = rc == 0 && p->has_ended;
+        opened++;
+    }
+    for (unsigned i = 0; i < opened; i++) {
+        const struct walk_site site = site_of(c, number, i);
+        if (rc == 0) {
+            rc = *has_ended ? walk_place_remove(&site, &places[i], err)
+                            : walk_place_save(&site, &places[i], err);
+        }
+        walk_place_free(&places[i]);
+    }
+    free(places);
+    return rc == 0 && *has_ended ? conclude(c, &all, err) : rc;
+}
+
+int away_compare(struct store *store, struct job *job,
+                 const struct storage_class *c, size_t number, bool *has_ended,
+                 struct err *err)
+{
+    uint64_t age_ms = larger_u64(c->keep_ms, store->options->orphan_age_ms);
+    uint64_t now_ms = timekeeper_now_ms(store);
+    /* Without a place to keep, each step would begin at the first id. */
+    bool pauses =
+        meta_place_is_supported(store->meta) && !job_is_requested(job);
+    struct comparison k = {
+        .store = store,
+        .job = job,
+        .class = c,
+        .old_ms = now_ms > age_ms ? now_ms - age_ms : 0,
+        .until_ms = pauses ? clock_mono_ms() + STEP_MS : UINT64_MAX};
+    int rc = away_client_get(store, c->remote, &k.client, err);
+
     job_begin(job, 0, "comparing %s with its remote", c->name);
-    for (unsigned i = 0; i < meta_partitions(store->meta) && rc == 0; i++) {
-        struct comparison k = {.store = store,
-                               .job = job,
-                               .class = c,
-                               .client = client,
-                               .old_ms = now_ms > age_ms ? now_ms - age_ms : 0,
-                               .one = meta_partition(store->meta, i),
-                               .prefix = away_prefix(c, i)};
-        rc = compare_partition(&k, err);
-        lost += k.lost;
-        damaged += k.damaged;
-        unknown += k.unknown;
-        s3_page_free(&k.page);
-        free(k.prefix);
+    if (rc == 0) {
+        rc = take_step(&k, number, has_ended, err);
     }
-    away_client_put(store, client);
-    if (rc == 0 && damaged > 0) { /* only the manifests have the data keys */
-        struct comparison k = {.store = store, .job = job, .class = c};
-        rc = meta_scan_manifests(store->meta, read_if_damaged, &k, err);
-    }
-    if (unknown > 0) {
+    away_client_put(store, k.client);
+    if (k.unknown > 0) {
         log_errf(LOG_WARN,
                  "a remote store has data that is not in the catalogue",
                  "class %s: %llu unknown objects; run godwit class check to "
                  "delete them",
-                 c->name, (unsigned long long)unknown);
+                 c->name, (unsigned long long)k.unknown);
     }
-    if (lost > 0) {
+    if (k.lost > 0) {
         log_errf(LOG_ERROR, "a remote has lost data",
                  "class %s: %llu objects or parts are missing; run godwit "
                  "explain --lost s3://BUCKET to list them",
-                 c->name, (unsigned long long)lost);
+                 c->name, (unsigned long long)k.lost);
     }
     return rc;
 }

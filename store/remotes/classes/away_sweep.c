@@ -17,6 +17,7 @@
 #include "meta/tables/history/meta_timeline.h"
 #include "store/garbage/pin_poll.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/set_aside.h"
 #include "store/jobs/timekeeper.h"
 #include "store/objects/tiering/away_get.h"
 #include "store/objects/tiering/away_loss.h"
@@ -30,7 +31,8 @@
 
 #define BATCH META_AWAY_BATCH_MAX
 #define ROUND_MS 5000
-#define REST_ROUNDS 12 /* after a failure */
+#define REST_ROUNDS 12       /* after a failure */
+#define REFUSED_RESTS_MAX 60 /* the longest pause of a row, in such rests */
 
 struct sweep {
     struct store *store;
@@ -39,6 +41,7 @@ struct sweep {
     struct metric *bytes, *missing, *to_delete;
     /* The rounds that each class, by its place in the list, still rests. */
     unsigned rests[META_CLASSES_MAX];
+    struct set_aside refused; /* rows whose bytes could not be deleted */
 };
 
 /* ---- deleting ---- */
@@ -165,38 +168,103 @@ static int delete_pieces(struct s3_client *client,
     return rc;
 }
 
-/* Deletes some doomed bytes, and forgets them afterwards. Bytes that the remote
- * refuses to delete do not hold up the others. *@more: call again. */
-static int delete_batch(struct sweep *s, struct s3_client *client,
-                        struct meta *one, const char *place, bool *more,
+/* One pass through the doomed rows of a class. */
+struct deleting {
+    struct sweep *sweep;
+    const struct storage_class *class;
+    struct s3_client *client;
+    uint64_t left; /* rows that it may still look at; this bounds the pass */
+    int failed;    /* the first failure of a single row, and its reason */
+    struct err why;
+};
+
+/* Sets *@is_gone if the bytes of @row are deleted. Returns an error only if the
+ * remote fails as a whole.
+ *
+ * A row that is set aside is tried only until one has failed in this pass. So
+ * the failure stays visible, and the end of its cause is noticed at once. */
+static int delete_row(struct deleting *d, const struct meta_away_row *row,
+                      bool *is_gone, struct err *err)
+{
+    struct sweep *s = d->sweep;
+    uint64_t id = load_u64(row->id) ^ load_u64(row->id + 8);
+    struct err ignored = {{0}};
+    int rc;
+
+    *is_gone = false;
+    if (d->failed != 0 && !job_is_requested(s->job) &&
+        set_aside_rests(&s->refused, id, job_clock_ms())) {
+        return 0;
+    }
+    rc = delete_pieces(d->client, row, err);
+    *is_gone = rc == 0;
+    if (rc == 0 || (rc != ERR_DENIED && rc != ERR_CORRUPT &&
+                    away_try_listing(s->store, d->class, &ignored) != 0)) {
+        return rc;
+    }
+    set_aside_add(&s->refused, id, job_clock_ms());
+    if (d->failed == 0) {
+        d->failed = rc;
+        d->why = *err;
+    }
+    return 0;
+}
+
+/* Deletes the bytes of the rows behind @after, forgets them afterwards, and
+ * moves @after on. *@more: call again. */
+static int delete_batch(struct deleting *d, struct meta *one,
+                        struct meta_away_row *after, bool *more,
                         struct err *err)
 {
+    const struct sweep *s = d->sweep;
     uint8_t ids[BATCH][META_AWAY_ID];
     struct meta_away_row *rows = NULL;
     size_t count = 0, done = 0;
-    int rc = meta_away_unused(one, place, META_AWAY_DOOMED, 0, UINT64_MAX,
-                              BATCH, &rows, &count, err);
+    int rc = meta_away_doomed(one, d->class->name, after,
+                              (size_t)smaller_u64(d->left, BATCH), &rows,
+                              &count, err);
 
     /* A sweep can take hours, and deletion may have been paused meanwhile. */
     if (rc == 0 && count > 0 && !store_may_delete(s->store, err)) {
         rc = ERR_PRECONDITION;
     }
-    for (size_t i = 0;
-         i < count && (rc == 0 || rc == ERR_DENIED) && job_goes_on(s->job);
-         i++) {
-        int status = delete_pieces(client, &rows[i], err);
-        if (status == 0) {
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        bool is_gone = false;
+        rc = job_goes_on(s->job) ? delete_row(d, &rows[i], &is_gone, err)
+                                 : ERR_CLOSED;
+        if (is_gone) {
             memcpy(ids[done++], rows[i].id, META_AWAY_ID);
-        } else {
-            rc = status;
         }
+        after->since_ms = rows[i].since_ms;
+        memcpy(after->id, rows[i].id, META_AWAY_ID);
     }
     meta_away_rows_free(rows, count);
-    *more = done == BATCH;
+    d->left -= count;
+    *more = count == BATCH;
     if (done > 0) {
-        int status = away_change(one, place, META_AWAY_FORGET,
+        int status = away_change(one, d->class->name, META_AWAY_FORGET,
                                  (const uint8_t *)ids, done, err);
         rc = status != 0 ? status : rc;
+    }
+    return rc;
+}
+
+/* No partition had more than @unused rows when the pass began. */
+static int delete_doomed(struct deleting *d, uint64_t unused, struct err *err)
+{
+    struct meta *m = d->sweep->store->meta;
+    int rc = 0;
+
+    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
+        struct meta_away_row after = {.since_ms = 0};
+        d->left = unused;
+        for (bool more = true; more && rc == 0;) {
+            rc = delete_batch(d, meta_partition(m, i), &after, &more, err);
+        }
+    }
+    if (rc == 0 && d->failed != 0) {
+        *err = d->why;
+        return d->failed;
     }
     return rc;
 }
@@ -214,7 +282,7 @@ static int delete_unused(struct sweep *s, const struct storage_class *c,
         .state = META_AWAY_RELEASED,
         .before_ms = now_ms > keep_ms ? now_ms - keep_ms : 0,
         .poll = &s->poll};
-    struct s3_client *client = NULL;
+    struct deleting d = {.sweep = s, .class = c};
     struct meta_away_count count;
     int rc = meta_away_count(m, c->name, true, &count, err);
 
@@ -224,15 +292,12 @@ static int delete_unused(struct sweep *s, const struct storage_class *c,
     rc = doom(&released, err);
     /* What is doomed already, as by an erasure, waits for no server. */
     if (rc == 0 || rc == ERR_BUSY) {
-        rc = away_client_get(s->store, c->remote, &client, err);
+        rc = away_client_get(s->store, c->remote, &d.client, err);
     }
-    for (unsigned i = 0; i < meta_partitions(m) && rc == 0; i++) {
-        for (bool more = true; more && rc == 0;) {
-            rc = delete_batch(s, client, meta_partition(m, i), c->name, &more,
-                              err);
-        }
+    if (rc == 0) {
+        rc = delete_doomed(&d, count.unused, err);
     }
-    away_client_put(s->store, client);
+    away_client_put(s->store, d.client);
     return rc;
 }
 
@@ -253,9 +318,10 @@ static bool set_checked(struct storage_class *c, const void *arg)
 }
 
 static int compare_if_due(struct sweep *s, const struct storage_class *c,
-                          struct err *err)
+                          size_t place, struct err *err)
 {
     struct checked times = {c->checked_ms, timekeeper_now_ms(s->store)};
+    bool has_ended = false;
     int rc;
 
     if (c->checked_ms <= times.now_ms &&
@@ -263,10 +329,12 @@ static int compare_if_due(struct sweep *s, const struct storage_class *c,
         return 0;
     }
     rc = away_doom_begun(s->store, c, c->checked_ms == 0, err);
-    rc = rc == 0 ? away_compare(s->store, s->job, c, err) : rc;
+    rc = rc == 0 ? away_compare(s->store, s->job, c, place, &has_ended, err)
+                 : rc;
     times.now_ms = timekeeper_now_ms(s->store);
-    return rc == 0 ? class_update(s->store, c->name, set_checked, &times, err)
-                   : rc;
+    return rc == 0 && has_ended
+               ? class_update(s->store, c->name, set_checked, &times, err)
+               : rc;
 }
 
 /* ---- the round ---- */
@@ -307,7 +375,7 @@ static void sweep_class(struct sweep *s, const struct storage_class *c,
         *rests = REST_ROUNDS;
     }
     if (failed(s, c, place, "could not compare a remote with the catalogue",
-               compare_if_due(s, c, &err), &err)) {
+               compare_if_due(s, c, place, &err), &err)) {
         *rests = REST_ROUNDS;
     }
     rc = away_check_rules(s->store, c, c->checked_ms == 0 ? 0 : HOUR_MS, &err);
@@ -343,7 +411,7 @@ static uint64_t sweep_round(void *state)
     uint64_t interval = s->store->options->gc_interval_ms;
     struct meta_away_count count;
 
-    /* These come first, because a comparison can take hours. */
+    /* These come first, because the deletions can take hours. */
     away_loss_show(s->store);
     class_show_trouble(s->store);
     away_outage_retry(s->store);
@@ -361,6 +429,9 @@ static void sweep_begin(void *state)
 {
     struct sweep *s = state;
 
+    s->refused.first_ms =
+        REST_ROUNDS * smaller_u64(s->store->options->gc_interval_ms, ROUND_MS);
+    s->refused.most_ms = REFUSED_RESTS_MAX * s->refused.first_ms;
     s->bytes = metric_gauge("godwit_away_bytes", NULL,
                             "Bytes of objects that are stored at remotes.");
     s->missing = metric_gauge("godwit_away_missing", NULL,
@@ -375,6 +446,7 @@ static void sweep_close(void *state)
 {
     struct sweep *s = state;
 
+    set_aside_free(&s->refused);
     pin_poll_close(&s->poll);
 }
 

@@ -10,6 +10,7 @@
 #define GODWIT_STORE_AWAY_SWEEP_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 struct err;
 struct job;
@@ -31,9 +32,13 @@ int away_try_listing(struct store *store, const struct storage_class *c,
 /* Lists the bucket of the remote class @c. It records which bytes the remote
  * has lost or has again, reads those again that are known to be damaged, and
  * looks for old pieces that the catalogue does not know; it deletes them if an
- * operator has asked for this comparison. Returns ERR_CLOSED if @job is
- * stopped. It is in away_compare.c. */
+ * operator has asked for this comparison.
+ *
+ * It works for some seconds, and the next call goes on, until it sets
+ * *@has_ended. @number is the place of @c in the list of classes. Returns
+ * ERR_CLOSED if @job is stopped. It is in away_compare.c. */
 int away_compare(struct store *store, struct job *job,
-                 const struct storage_class *c, struct err *err);
+                 const struct storage_class *c, size_t number, bool *has_ended,
+                 struct err *err);
 
 #endif

@@ -533,7 +533,8 @@ static uint64_t transition_round(void *state)
             lifecycle_wake(t->store->lifecycle);
         }
         /* The versions that failed may be gone; a pass finds that out. */
-        if (moves || (ticks && has_trouble(&t->classes))) {
+        if (moves || job_is_requested(t->job) ||
+            (ticks && has_trouble(&t->classes))) {
             t->wants_pass = true;
         }
         /* The outcomes are kept by the places of the classes in the list. */
