@@ -1,8 +1,10 @@
 /* The job that starts the checks of links when they are due, and takes each
  * through its stages (link_check.h).
  *
- * Links take turns in steps of some seconds. The key that a comparison has
- * reached is only in memory, so a new leader begins that comparison again.
+ * Links take turns in steps of some seconds. The first partition keeps the key
+ * that a comparison has reached (store/jobs/walk_place.h), so that a new leader
+ * goes on from there. It may give back an earlier key, and the few versions in
+ * between are then counted twice.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +25,8 @@
 #include "store/documents/replica_name.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/jobs.h"
+#include "store/jobs/timekeeper.h"
+#include "store/jobs/walk_place.h"
 #include "store/keys/remote.h"
 #include "store/keys/remote_abilities.h"
 #include "store/remotes/links/link_backlog.h"
@@ -50,6 +54,8 @@ struct place {
     char bucket[META_BUCKET_MAX + 1];
     uint64_t since_ms, step; /* of the record that the rest belongs to */
     char *after;
+    bool is_loaded, is_stored; /* @after, from and in the catalogue */
+    struct link_failure failure;
     uint64_t next_ms;
     uint64_t retry_until_ms; /* 0: failed changes were not retried yet */
     uint64_t scanned_ms;     /* when the scan was first seen to be done, or 0 */
@@ -129,6 +135,59 @@ static int open_link(struct turn *t, struct err *err)
     c->lacks = remote_lacks(store, rules->remote, rules->bucket);
     meta_bucket_free(&bucket);
     return rc;
+}
+
+/* ---- the place of a comparison ---- */
+
+static struct walk_site site_of(const struct turn *t)
+{
+    return (struct walk_site){meta_partition(t->checker->store->meta, 0),
+                              t->place->bucket, WALK_LINK_CHECK};
+}
+
+/* A place is true only for the record that has the counts up to it. */
+static uint64_t tag_of(const struct link_check *s)
+{
+    return s->since_ms << 20 ^ s->step;
+}
+
+static int load_place(struct turn *t, struct err *err)
+{
+    const struct walk_site site = site_of(t);
+    struct place *p = t->place;
+    struct walk_place saved;
+    int rc;
+
+    if (p->is_loaded) {
+        return 0;
+    }
+    rc = walk_place_open(&site, tag_of(&t->state), &saved, err);
+    p->is_loaded = rc == 0;
+    p->is_stored = saved.is_stored;
+    if (rc == 0 && saved.key[0] != '\0') {
+        p->after = mem_strdup(saved.key);
+        p->saw_failures |= saved.counts.failed > 0;
+    }
+    walk_place_free(&saved);
+    return rc;
+}
+
+/* After a failure, a new leader only begins the comparison again. */
+static void save_place(const struct turn *t)
+{
+    const struct walk_site site = site_of(t);
+    struct place *p = t->place;
+    struct walk_place now = {.tag = tag_of(&t->state),
+                             .key = p->after,
+                             .counts.failed = p->saw_failures,
+                             .is_stored = p->is_stored};
+
+    if (p->after != NULL) {
+        walk_place_save(&site, &now, NULL);
+    } else {
+        walk_place_remove(&site, &now, NULL);
+    }
+    p->is_stored = now.is_stored;
 }
 
 /* ---- the stages ---- */
@@ -285,6 +344,8 @@ static int compare(struct turn *t, struct err *err)
         s->force || v.chunks_lost + v.chunks_queued + v.unchecked.count > 0;
     c->mends = s->stage == LINK_COMPARING;
     c->counts = s->counts;
+    c->newer_ms = s->began_ms + TIMEKEEPER_APART_MS;
+    c->failure = &t->place->failure;
     rc = link_ask_lifecycle(c, err);
     if (rc == 0) {
         rc = meta_erase_of_bucket(t->checker->store->meta, t->link->bucket,
@@ -408,6 +469,7 @@ static void note_outcome(struct turn *t, int rc, const struct err *err)
     }
     if (link_check_save(t->checker->store, p->bucket, s, NULL) == 0) {
         p->step = s->step;
+        save_place(t);
     } else {
         p->step = 0;
         p->next_ms = job_clock_ms() + WAIT_MIN_MS;
@@ -450,7 +512,8 @@ static void take_turn(struct checker *k, const struct link_backlog *b,
     CHECK(p->step == t.state.step);
     p->saw_failures |= b->failed > 0;
     link_shared_init(&t.shared);
-    rc = open_link(&t, &err);
+    rc = load_place(&t, &err);
+    rc = rc == 0 ? open_link(&t, &err) : rc;
     rc = rc == 0 ? retry_failed(&t, &err) : rc;
     if (rc == 0 && !t.waits) {
         rc = t.state.stage == LINK_SENDING   ? await_queue(&t, &err)
@@ -484,7 +547,8 @@ static struct place *place_of(struct checker *k, const struct link_backlog *b)
         p->after = NULL;
         p->since_ms = b->check->since_ms;
         p->step = b->check->step;
-        p->saw_failures = false;
+        p->saw_failures = p->is_loaded = false;
+        p->failure.steps = 0;
         p->next_ms = p->retry_until_ms = p->scanned_ms = p->fails = p->waits =
             0;
     }

@@ -8,14 +8,16 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "crypto/digest.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "store/documents/s3_replication.h"
 #include "store/jobs/job.h"
 #include "store/remotes/links/link_heal.h"
 #include "store/store.h"
 
-#define PAUSE_MS 5    /* between pages: clients go first */
-#define STEP_MS 10000 /* then other links get their turn */
+#define PAUSE_MS 5      /* between pages: clients go first */
+#define KEY_FAILS_MAX 3 /* steps that one key may end */
+#define STEP_MS 10000   /* then other links get their turn */
 
 /* A page of each side, whose entries are moved out one by one. */
 struct listings {
@@ -25,6 +27,8 @@ struct listings {
     struct s3_versions there;
     size_t there_at;
     bool there_ends;
+    bool sets_aside;  /* the last key was set aside */
+    bool is_at_newer; /* the last key was left to the next check */
 };
 
 static int go_on(void *listings, struct err *err)
@@ -125,6 +129,67 @@ static void heal(struct link_comparison *c, const struct meta_list_entry *e)
     }
 }
 
+static bool is_newer(const struct link_comparison *c,
+                     const struct link_pairs *p)
+{
+    bool is = true;
+
+    for (size_t i = 0; i < p->here.count && is; i++) {
+        is = p->here.entries[i].modified_ms > c->newer_ms;
+    }
+    for (size_t j = 0; j < p->there.count && is; j++) {
+        is = p->there.items[j].time_ms > c->newer_ms;
+    }
+    return is;
+}
+
+/* @more_here and @more_there versions did not fit into @p. */
+static int compare_pairs(struct link_comparison *c, const char *key,
+                         struct link_pairs *p, uint64_t more_here,
+                         uint64_t more_there, struct err *err)
+{
+    int rc = 0;
+
+    if (s3_replication_covered(c->transfer.rules, key, false) ==
+        S3_COVER_NONE) {
+        /* No rule has its prefix. */
+    } else if (p->here.count == 0) {
+        c->counts[LINK_ONLY_THERE] += p->there.count + more_there;
+    } else if (more_here + more_there > 0) {
+        c->counts[LINK_UNCOMPARED] += p->here.count + more_here;
+        log_errf(LOG_WARN, "the check of a link could not compare a key",
+                 "%s/%s: it has more than %d versions", c->transfer.bucket, key,
+                 LINK_PAIRS_MAX);
+    } else {
+        for (size_t i = 0; i < p->here.count && c->heals; i++) {
+            heal(c, &p->here.entries[i]);
+        }
+        rc = link_examine(c, p, err);
+    }
+    return rc == 0 ? link_erase_left(c, p, err) : rc;
+}
+
+/* Both sides have just listed the key, so its failure @rc is its own if it
+ * lasts. As a difference, it keeps the check from vouching for the remote. */
+static int judge_failure(struct listings *l, const char *key, int rc,
+                         const struct err *err)
+{
+    struct link_comparison *c = l->comparison;
+    struct link_failure *f = c->failure;
+    uint64_t hash = crc64nvme(0, key, strlen(key));
+
+    f->steps = f->key == hash ? f->steps + 1 : 1;
+    f->key = hash;
+    l->sets_aside = l->sets_aside || f->steps > KEY_FAILS_MAX;
+    if (!l->sets_aside || !job_goes_on(c->job)) {
+        return rc;
+    }
+    log_errf(LOG_WARN, "the check of a link could not compare a key",
+             "%s/%s: %s", c->transfer.bucket, key, err->text);
+    c->counts[LINK_DIFFERENT]++;
+    return 0;
+}
+
 static int compare_key(struct listings *l, const char *key, struct err *err)
 {
     struct link_comparison *c = l->comparison;
@@ -133,23 +198,12 @@ static int compare_key(struct listings *l, const char *key, struct err *err)
     int rc = take_here(l, key, &p, &more_here, err);
 
     rc = rc == 0 ? take_there(l, key, &p, &more_there, err) : rc;
-    if (rc != 0 || s3_replication_covered(c->transfer.rules, key, false) ==
-                       S3_COVER_NONE) {
-        /* No rule has its prefix. */
-    } else if (p.here.count == 0) {
-        c->counts[LINK_ONLY_THERE] += p.there.count + more_there;
-    } else if (more_here + more_there > 0) {
-        c->counts[LINK_UNCOMPARED] += p.here.count + more_here;
-        log_errf(LOG_WARN, "the check of a link could not compare a key",
-                 "%s/%s: it has more than %d versions", c->transfer.bucket, key,
-                 LINK_PAIRS_MAX);
-    } else {
-        for (size_t i = 0; i < p.here.count && c->heals; i++) {
-            heal(c, &p.here.entries[i]);
-        }
-        rc = link_examine(c, &p, err);
+    l->is_at_newer = more_here + more_there == 0 && is_newer(c, &p);
+    if (rc == 0 && !l->is_at_newer) {
+        rc = compare_pairs(c, key, &p, more_here, more_there, err);
+        l->sets_aside = l->sets_aside && rc != 0;
+        rc = rc != 0 ? judge_failure(l, key, rc, err) : 0;
     }
-    rc = rc == 0 ? link_erase_left(c, &p, err) : rc;
     link_pairs_free(&p);
     return rc;
 }
@@ -191,7 +245,7 @@ int link_compare(struct link_comparison *c, char **after, bool *end,
     while ((rc = next_key(&l, &key, err)) == 0 && key != NULL) {
         /* A store that lists out of order must not turn the check back. */
         bool ahead = *after == NULL || strcmp(key, *after) > 0;
-        bool pauses = moved && clock_mono_ms() >= until_ms;
+        bool pauses = moved && !l.is_at_newer && clock_mono_ms() >= until_ms;
         rc = pauses ? 0 : compare_key(&l, key, err);
         if (rc != 0 || pauses) {
             break;

@@ -18,6 +18,13 @@
 struct job;
 struct meta_erase;
 
+/* The key that has ended the last steps of a check. After a few steps it counts
+ * as different, and so do the keys that fail right after it. */
+struct link_failure {
+    uint64_t key; /* its hash */
+    unsigned steps;
+};
+
 struct link_comparison {
     /* Its owed change names the version that is being examined. */
     struct link_transfer transfer;
@@ -33,8 +40,12 @@ struct link_comparison {
     size_t erasure_count;
     bool doubts; /* Output: it has left a version that one of them may cover. */
     bool force;
-    bool heals;       /* it asks the drives for each version's shards */
-    bool mends;       /* false: what it would send counts as different */
+    bool heals; /* it asks the drives for each version's shards */
+    bool mends; /* false: what it would send counts as different */
+    /* A key whose versions are all later than this is left to the next check,
+     * so that uploads cannot outrun this one. */
+    uint64_t newer_ms;
+    struct link_failure *failure;
     uint64_t *counts; /* LINK_COUNT_KINDS */
 };
 
