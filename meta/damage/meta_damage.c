@@ -49,19 +49,20 @@ static void report_nothing(void *arg, const char *what)
     (void)what;
 }
 
-static uint32_t scrub_partition(struct meta *one, uint32_t done)
+static uint32_t scrub_partition(struct meta *one, struct meta_scrub *at)
 {
     struct meta_db *db;
-    uint64_t pages;
+    uint64_t pages = 0;
     uint32_t count = 0;
 
     if (meta_readers_take(one->readers, &db, NULL) != 0) {
+        at->has_failed = true;
         return 0;
     }
-    if (meta_vfs_has_sums(db->sqlite) &&
-        query_number(sql_open_once(db, NULL, "PRAGMA page_count"), &pages) ==
-            0) {
-        count = scrub_step(db->sqlite, done, pages, report_nothing, NULL);
+    if (meta_vfs_has_sums(db->sqlite)) {
+        const struct query q = sql_open_once(db, NULL, "PRAGMA page_count");
+        at->has_failed |= query_number(q, &pages) != 0;
+        count = scrub_step(db->sqlite, at->pages, pages, report_nothing, NULL);
     }
     meta_readers_give(one->readers, db);
     return count;
@@ -70,8 +71,7 @@ static uint32_t scrub_partition(struct meta *one, uint32_t done)
 uint64_t meta_scrub(struct meta *m, struct meta_scrub *at)
 {
     for (; at->partition < meta_partitions(m); at->partition++, at->pages = 0) {
-        uint32_t count =
-            scrub_partition(meta_partition(m, at->partition), at->pages);
+        uint32_t count = scrub_partition(meta_partition(m, at->partition), at);
         if (count > 0) {
             at->pages += count;
             return (uint64_t)count * PAGE_SUM_PAGE;

@@ -24,7 +24,8 @@ void meta_add_checksums(struct meta *m);
 /* How far a pass of the scrubber has come. A pass starts with zeros. */
 struct meta_scrub {
     unsigned partition;
-    uint32_t pages; /* of that partition */
+    uint32_t pages;  /* of that partition */
+    bool has_failed; /* the rest of some partition could not be read */
 };
 /* Reads about the next MiB of the catalogue from the disk, and verifies it.
  * Returns the number of bytes, which is 0 at the end of the pass. */

@@ -3,13 +3,16 @@
  * servers' (copy_scrub.h). Each drive scrubs its own shards (node/scrub.c).
  *
  * A large catalogue takes longer than some servers stay up. So a start first
- * finishes the pass that DATA/scrubbing records. */
+ * finishes the pass that DATA/scrubbing records. A partition that cannot be
+ * opened holds up no other, but the pass is soon made again. */
 
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/buf.h"
 #include "base/files/fs.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/wire.h"
@@ -25,12 +28,14 @@
 /* The place is saved after so many bytes, and whenever they have doubled. */
 #define FIRST_SAVE_BYTES ((uint64_t)4 << 20)
 #define PLACE_BYTES 8
+#define AGAIN_MS 60000 /* after a pass that has failed; it doubles */
 
 struct scrubber {
     struct store *store;
     struct job *job;
     struct copy_scrub *copies;
     uint64_t due_ms; /* of the next pass, by job_clock_ms */
+    unsigned fails;  /* passes in a row */
 };
 
 /* A wrong place does no harm, because a whole pass follows. */
@@ -57,7 +62,8 @@ static void save_place(const char *path, struct meta_scrub at)
     fs_write(path, bytes, sizeof bytes, 0600, NULL); /* or more is read again */
 }
 
-static void read_from(struct scrubber *s, const char *path,
+/* Returns false if it has had to leave out some pages. */
+static bool read_from(struct scrubber *s, const char *path,
                       struct meta_scrub at)
 {
     uint64_t done = 0, save_at = FIRST_SAVE_BYTES;
@@ -66,7 +72,7 @@ static void read_from(struct scrubber *s, const char *path,
         uint64_t bytes = meta_scrub(s->store->meta, &at);
         if (bytes == 0) {
             unlink(path);
-            return;
+            return !at.has_failed;
         }
         done += bytes;
         if (done >= save_at) {
@@ -76,6 +82,7 @@ static void read_from(struct scrubber *s, const char *path,
         job_did(s->job, bytes);
         job_rest(s->job, bytes / BYTES_PER_MS);
     }
+    return false;
 }
 
 static void read_pages(struct scrubber *s)
@@ -90,7 +97,15 @@ static void read_pages(struct scrubber *s)
     }
     meta_stats(s->store->meta, &stats);
     job_begin(s->job, stats.database_bytes, "reading the catalogue");
-    read_from(s, path, (struct meta_scrub){0});
+    if (read_from(s, path, (struct meta_scrub){0})) {
+        s->fails = 0;
+    } else if (job_goes_on(s->job)) {
+        uint64_t again_ms = backoff_ms(s->fails++, AGAIN_MS, NEVER_MS);
+        log_errf(LOG_WARN, "scrubber",
+                 "a part of the catalogue could not be opened, so the scrub "
+                 "will be repeated");
+        s->due_ms = smaller_u64(s->due_ms, job_clock_ms() + again_ms);
+    }
     free(path);
 }
 
