@@ -27,6 +27,9 @@
 #define BATCH_COST_MIN ((uint64_t)16 << 20)
 #define BATCH_COST_MAX ((uint64_t)256 << 20)
 
+/* That is a small share of a core, and a billion objects in three hours. */
+#define ROWS_PER_MS 100
+
 #define NUMBERS(X) \
     X(era)         \
     X(first_ms)    \
@@ -249,6 +252,11 @@ uint64_t proof_pass_paced_ms(const struct proof_pass *p, uint64_t now_ms,
     share = (double)MIN(p->cost, total_cost) / (double)total_cost;
     return after(p->step_ms,
                  (uint64_t)(share * LAP_SHARE * (double)interval_ms), now_ms);
+}
+
+uint64_t proof_pass_read_rest_ms(uint64_t rows)
+{
+    return rows / ROWS_PER_MS;
 }
 
 static uint64_t next_pass_ms(const struct proof_pass *p,

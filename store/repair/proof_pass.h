@@ -111,6 +111,10 @@ uint64_t proof_pass_batch_cost(uint64_t total_cost);
 uint64_t proof_pass_paced_ms(const struct proof_pass *p, uint64_t now_ms,
                              uint64_t interval_ms, uint64_t total_cost);
 
+/* Returns the rest after a step that has read @rows of the catalogue. Objects
+ * that are stored there have no shards, so no other rest covers them. */
+uint64_t proof_pass_read_rest_ms(uint64_t rows);
+
 struct proof_facts {
     uint64_t now_ms;
     uint64_t interval_ms; /* between passes; PROOF_NEVER if one is enough */

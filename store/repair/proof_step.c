@@ -6,9 +6,11 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "meta/meta.h"
 #include "object/manifest.h"
 #include "object/repair/object_prove.h"
+#include "store/jobs/timekeeper.h"
 #include "store/repair/proof_pass.h"
 #include "store/repair/proof_state.h"
 #include "store/store.h"
@@ -111,9 +113,20 @@ static void step_free(struct step *s)
     free(s);
 }
 
+uint64_t proof_now_ms(struct store *store)
+{
+    uint64_t agreed_ms = meta_clock_ms(store->meta);
+
+    if (agreed_ms == 0) { /* A new store has no time yet. */
+        return clock_real_ms();
+    }
+    return larger_u64(timekeeper_now_ms(store), agreed_ms);
+}
+
 int proof_step(struct store *store, unsigned partition, enum proof_kind kind,
                struct proof_pass *pass, uint64_t batch_cost,
-               bool (*go_on)(void *arg), void *arg, struct err *err)
+               bool (*go_on)(void *arg), void *arg, uint64_t *rows,
+               struct err *err)
 {
     const struct proof_span span = pass->ahead.items[0];
     struct step *s = mem_alloc(sizeof *s);
@@ -122,7 +135,7 @@ int proof_step(struct store *store, unsigned partition, enum proof_kind kind,
     CHECK(proof_pass_is_walking(pass));
     s->kind = kind;
     s->pass = pass;
-    s->began_ms = clock_real_ms();
+    s->began_ms = proof_now_ms(store);
     s->batch_cost = batch_cost;
     rc = meta_walk_read(meta_partition(store->meta, partition),
                         (struct meta_place){span.first, pass->hash}, span.last,
@@ -138,6 +151,7 @@ int proof_step(struct store *store, unsigned partition, enum proof_kind kind,
         note_results(s);
         rc = proof_state_save(store->meta, partition, kind, pass, err);
     }
+    *rows = s->page.rows;
     step_free(s);
     return rc;
 }

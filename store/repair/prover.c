@@ -140,22 +140,29 @@ static uint64_t arrival_left_ms(const struct prover *p)
 
 /* ---- steps ---- */
 
+static bool is_paced(struct prover *p, enum proof_kind kind)
+{
+    return kind == PROOF_OF_SHARDS && !job_is_requested(p->job);
+}
+
 static uint64_t batch_cost_of(struct prover *p, enum proof_kind kind)
 {
-    bool is_paced = kind == PROOF_OF_SHARDS && !job_is_requested(p->job);
-
     return proof_pass_batch_cost(
-        is_paced ? object_proof_total_cost(p->store->objects) : UINT64_MAX);
+        is_paced(p, kind) ? object_proof_total_cost(p->store->objects)
+                          : UINT64_MAX);
 }
 
 static int act(struct prover *p, unsigned partition, enum proof_kind kind,
                enum proof_action action, struct proof_pass *pass,
                struct err *err)
 {
+    uint64_t rows = 0;
+    int rc;
+
     if (action == PROOF_BEGIN) {
-        uint64_t now_ms = clock_real_ms(), end_body;
-        int rc = meta_walk_end(meta_partition(p->store->meta, partition),
-                               &end_body, err);
+        uint64_t now_ms = proof_now_ms(p->store), end_body;
+        rc = meta_walk_end(meta_partition(p->store->meta, partition), &end_body,
+                           err);
         if (rc != 0) {
             return rc;
         }
@@ -167,8 +174,12 @@ static int act(struct prover *p, unsigned partition, enum proof_kind kind,
               kind == PROOF_OF_SHARDS
                   ? "proving the redundancy of chunks"
                   : "checking the global parity of earlier releases");
-    return proof_step(p->store, partition, kind, pass, batch_cost_of(p, kind),
-                      goes_on, p, err);
+    rc = proof_step(p->store, partition, kind, pass, batch_cost_of(p, kind),
+                    goes_on, p, &rows, err);
+    if (is_paced(p, kind)) {
+        job_rest(p->job, proof_pass_read_rest_ms(rows));
+    }
+    return rc;
 }
 
 static int load_all(struct prover *p, enum proof_kind kind,
@@ -186,7 +197,7 @@ static struct proof_facts gather_facts(struct prover *p, enum proof_kind kind,
                                        const struct proof_pass *passes)
 {
     struct store *store = p->store;
-    struct proof_facts f = {.now_ms = clock_real_ms(),
+    struct proof_facts f = {.now_ms = proof_now_ms(store),
                             .interval_ms = PROOF_NEVER};
     uint64_t total_cost = 0;
     bool any_rests = false;

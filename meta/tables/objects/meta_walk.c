@@ -217,6 +217,7 @@ int meta_walk_read(struct meta *one, struct meta_place from, uint64_t last_body,
         return rc;
     }
     *out = r.page;
+    out->rows = r.rows;
     return 0;
 }
 

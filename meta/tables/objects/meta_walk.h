@@ -38,6 +38,7 @@ struct meta_walk_item {
 struct meta_walk_page {
     struct meta_walk_item *items; /* there may be none, though more follow */
     size_t count;
+    size_t rows;            /* that were read, with or without a manifest */
     struct meta_place next; /* where the following page begins */
 };
 

@@ -212,6 +212,15 @@ static void each_state_has_its_next_action(void **state)
     }
 }
 
+/* Objects in the catalogue cost the drives nothing, so no other rest applies.
+ */
+static void a_step_rests_for_the_rows_that_it_has_read(void **state)
+{
+    (void)state;
+    assert_int_equal(proof_pass_read_rest_ms(20), 0);
+    assert_in_range(proof_pass_read_rest_ms(16384), 100, 1000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +230,7 @@ int main(void)
         cmocka_unit_test(other_eras_and_invalid_bytes_prove_nothing),
         cmocka_unit_test(steps_are_spread_over_most_of_the_interval),
         cmocka_unit_test(each_state_has_its_next_action),
+        cmocka_unit_test(a_step_rests_for_the_rows_that_it_has_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
