@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "store/jobs/job_steps.h"
+#include "store/jobs/walker.h"
 #include "store/store.h"
 
 static const struct job_kind *const kinds[] = {
@@ -13,6 +14,18 @@ static const struct job_kind *const kinds[] = {
 #undef X
 };
 #define KINDS (sizeof kinds / sizeof kinds[0])
+
+/* Each job has exactly one line that says how it walks. */
+enum {
+#define X(name, how, what, bound, failure) LINE_OF_##name,
+    JOB_WALKS(X)
+#undef X
+        LINES
+};
+#define X(name) _Static_assert(LINE_OF_##name < LINES, #name);
+JOBS(X)
+#undef X
+_Static_assert(LINES == KINDS, "JOB_WALKS has a line for a job that is gone");
 
 struct jobs {
     struct job *job[KINDS];

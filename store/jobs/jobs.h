@@ -1,7 +1,7 @@
 /* jobs.h: all background jobs of a server.
  *
  * To add a job, define its struct job_kind (job.h) as NAME_job in a file of its
- * own, and add a line to JOBS below.
+ * own, and add a line to JOBS below and to JOB_WALKS (walker.h).
  *
  * Threads: one thread starts and stops the jobs; any thread may call the other
  * functions.

@@ -282,6 +282,21 @@ static bool find_partition(const struct walker *w, struct walk *k)
     return false;
 }
 
+/* A restart must not move the bound of a partition that has had no turn. */
+static int save_others(const struct walker *w, struct walk *k, struct err *err)
+{
+    int rc = 0;
+
+    for (unsigned i = 0; i < w->partitions && rc == 0; i++) {
+        const struct walk_site site = site_of(w, k, i);
+        if (!k->places[i].is_stored) {
+            rc = walk_place_save(&site, &k->places[i], err);
+        }
+        rc = rc == ERR_NO_BUCKET ? 0 : rc;
+    }
+    return rc;
+}
+
 /* A bucket that a later partition has not got yet is empty there. */
 static bool lacks_bucket(const struct walker *w, const struct walk_site *site)
 {
@@ -328,7 +343,8 @@ static int take_step(const struct walker *w, struct walk *k,
     if (place->has_ended && (!place->is_stored || !find_partition(w, k))) {
         return 0;
     }
-    return walk_place_save(&site, place, err);
+    rc = walk_place_save(&site, place, err);
+    return rc == 0 && k->kind->is_for_new_rule ? save_others(w, k, err) : rc;
 }
 
 /* The places go first. If they outlived the walk, a later one by the same rules

@@ -25,6 +25,61 @@
 
 #include "store/jobs/walk_place.h"
 
+/* Every job of jobs.h has a line here, or the program does not compile. Its
+ * columns are:
+ * 1. the job;
+ * 2. how it walks:
+ *    - RULES: by the rules above, with the walker or its parts (walk_place.h,
+ *      set_aside.h), or as proof_pass.h says. For each such job,
+ *      tests/e2e/server/test_walking_jobs.py must have a scene.
+ *    - OWN: by a loop of its own.
+ *    - NOTHING: it only looks at a fixed amount of state.
+ * 3. what it walks;
+ * 4. what bounds a pass;
+ * 5. what happens to an item that always fails. */
+/* clang-format off */
+#define JOB_WALKS(X) \
+    X(janitor, OWN, "the oldest garbage and abandoned uploads", "their age, and a batch", "An upload stays for the next pass. Garbage that the catalogue contradicts stops the collection, and raises an alarm.") \
+    X(orphans, OWN, "the shards of this server's drives", "the drives' indexes", "It stays for the next search.") \
+    X(witness, NOTHING, "", "", "") \
+    X(mirror, NOTHING, "", "", "") \
+    X(strays, OWN, "the misplaced shards of this server's drives", "the drives' indexes", "It stays where it is for the next pass.") \
+    X(scrubber, OWN, "this server's catalogue: its pages, then its rows beside the other servers'", "the catalogue's size; files keep the page, and the table, at which it is", "A damaged page is reported. After a partition that cannot be opened, the pass is repeated. Rows that differ raise an alarm, and hold up the rest of their partition.") \
+    X(mender, OWN, "the manifests of all live runs", "the catalogue's size", "It is counted as lost or endangered, and the walk goes on.") \
+    X(mend_deleted, OWN, "the manifests of the garbage", "the size of the garbage", "The walk goes on, gives advice, and is made again.") \
+    X(prover, RULES, "the manifests of each partition", "the last body at its start; the catalogue keeps the place", "Later laps return to it, and the pass does not succeed.") \
+    X(recode, RULES, "the versions of buckets with a new code, or with a code by age", "the versions at its start", "It is set aside, and the bucket stays due.") \
+    X(bundles, RULES, "the shared chunks with dead space", "a page; the sweep takes only old chunks", "It is set aside for a growing pause.") \
+    X(backups, OWN, "the indexes of shared chunks on this server's drives", "the drives' indexes", "The search raises an alarm, and is made again.") \
+    X(follow, OWN, "the catalogue's log", "what is committed", "The pieces stay in order, so it waits and raises an alarm.") \
+    X(rehearse, OWN, "what a recovery would read", "the size of those copies", "It is reported.") \
+    X(lifecycle, RULES, "changed keys, due keys and uploads; all keys after a new rule", "what was there or due at its start", "It stays due, and the walk goes on.") \
+    X(transition, RULES, "the due keys of all buckets", "what was due at its start", "It is set aside for a growing pause, and raises an alarm.") \
+    X(away, RULES, "the unused data of remote classes; each class beside its remote", "the rows at its start; a comparison keeps its place", "It is set aside, and raises an alarm.") \
+    X(eraser, OWN, "the open requests, and the versions that each selects", "the versions from before the request", "Its request stays open, and the other requests go on.") \
+    X(purge, OWN, "the shared chunks and the garbage", "what was dead at its start", "The receipts wait and say why, because the bytes are still there.") \
+    X(events, OWN, "each target's queue, in order", "a message", "If it is invalid, it is set aside for an operator. Otherwise its target waits.") \
+    X(sites, OWN, "the items of the site group", "their number", "It is reported, and tried in the next round.") \
+    X(links, OWN, "each link's queue, in the order of each key; a new link's bucket", "a page; the catalogue keeps the place", "It gets a growing pause, and other keys go on.") \
+    X(link_checks, RULES, "a linked bucket beside its remote", "the keys at its start; the catalogue keeps the place", "It counts as different, and the check goes on.") \
+    X(link_alarms, NOTHING, "", "", "") \
+    X(inventory, OWN, "the versions of buckets with a due report", "the listing, at the speed of reading", "Its report is written again an hour later.") \
+    X(tasks, NOTHING, "", "", "") \
+    X(lateness, OWN, "the heads of the lists of what is due, in every bucket", "a few entries of each list", "The next round looks again.") \
+    X(usage, OWN, "once, the rows that an earlier release has not counted", "the catalogue's size; the catalogue keeps the place", "The count waits, and is shown as unfinished.") \
+    X(move_names, OWN, "the old store's listing", "that listing; the catalogue keeps the place", "It is counted as failed, and the pass goes on.") \
+    X(move_bytes, OWN, "the versions whose bytes are in the old store", "the count of those bytes", "It is counted as failed, and the next walk tries it.") \
+    X(move_proof, OWN, "a moved bucket beside the old store", "that listing; the catalogue keeps the place", "It is counted in the proof, and the pass goes on.") \
+    X(rates, NOTHING, "", "", "") \
+    X(traffic, NOTHING, "", "", "") \
+    X(devices, OWN, "the reports of devices", "their number", "Nothing is done that could fail for one device.") \
+    X(audit, OWN, "its buffer, in order", "the buffer's size", "Entries wait. Those that find no room are dropped and counted.") \
+    X(access_log, OWN, "each bucket's buffered lines", "the buffer's size", "They wait, and are dropped and counted when the buffer is full.") \
+    X(root_key, NOTHING, "", "", "") \
+    X(secrets, OWN, "once, the secrets that are in plaintext", "their number", "It is tried in the next round.") \
+    X(timekeeper, NOTHING, "", "", "")
+/* clang-format on */
+
 struct job;
 struct meta_bucket;
 struct store;

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/number.h"
@@ -54,7 +53,7 @@ struct comparison {
     uint64_t damaged; /* runs that are known to be damaged, and look whole */
     uint8_t read_id[META_AWAY_ID]; /* of the last of them that was read */
 
-    uint64_t until_ms; /* when the step is over, by clock_mono_ms */
+    uint64_t until_ms; /* when the step is over, by job_clock_ms */
     struct err why;    /* of the last row that has failed */
 
     /* Of one partition: */
@@ -271,7 +270,7 @@ static int compare_partition(struct comparison *c, struct err *err)
             memcpy(from, rows[PAGE].id, sizeof from);
         }
         meta_away_rows_free(rows, count);
-        if (rc == 0 && count > PAGE && clock_mono_ms() >= c->until_ms) {
+        if (rc == 0 && count > PAGE && job_clock_ms() >= c->until_ms) {
             c->place->at = load_u64(from);
             return 0;
         }
@@ -420,7 +419,7 @@ int away_compare(struct store *store, struct job *job,
         .job = job,
         .class = c,
         .old_ms = now_ms > age_ms ? now_ms - age_ms : 0,
-        .until_ms = pauses ? clock_mono_ms() + STEP_MS : UINT64_MAX};
+        .until_ms = pauses ? job_clock_ms() + STEP_MS : UINT64_MAX};
     int rc = away_client_get(store, c->remote, &k.client, err);
 
     job_begin(job, 0, "comparing %s with its remote", c->name);

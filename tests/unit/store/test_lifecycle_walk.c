@@ -52,9 +52,10 @@ struct world {
     struct random_command r;
     struct metric *looked, *expired, *aborted;
     uint64_t now_ms;
-    unsigned depth;  /* of walks in walks */
-    bool calm;       /* nothing happens within walks */
-    struct job *job; /* has no thread */
+    unsigned depth;     /* of walks in walks */
+    bool calm;          /* nothing happens within walks */
+    uint64_t leaves_at; /* unless 0: the value of @looked that ends a walk */
+    struct job *job;    /* has no thread */
     /* From the next look at the rules to that after it the catalogue is this:
      * it has no such bucket. */
     struct meta *instead;
@@ -323,8 +324,10 @@ static int erase_ended(void *arg, const char *bucket, struct err *err)
 static bool may_walk(void *arg)
 {
     const struct walking *walking = ((struct lifecycle_walks *)arg)->arg;
+    const struct world *w = walking->w;
 
-    return !walking->has_left;
+    return !walking->has_left &&
+           (w->leaves_at == 0 || metric_value(w->looked) < w->leaves_at);
 }
 
 static int find_walks(void *arg, struct walker *walks, struct err *err)
@@ -827,6 +830,64 @@ static void a_key_with_many_versions_is_looked_at_few_times(void **state)
     world_free(&w);
 }
 
+static void put_keys(struct world *w, const char *prefix, int count)
+{
+    const struct meta_content none = {.size_bytes = 0};
+    struct buf *commands = mem_calloc(count, sizeof *commands);
+    char key[32];
+
+    for (int i = 0; i < count; i++) {
+        snprintf(key, sizeof key, "%s%04d", prefix, i);
+        COMMAND(&commands[i], OBJECT_PUT, .bucket = bytes_of("b"),
+                .key = bytes_of(key), .content = command_content(&none),
+                .etag = bytes_of("e"), .time_ms = w->now_ms);
+    }
+    assert_int_equal(propose_all(w->g.meta, commands, count), 0);
+    for (int i = 0; i < count; i++) {
+        buf_free(&commands[i]);
+    }
+    free(commands);
+}
+
+static bool has_key(struct world *w, const char *key)
+{
+    struct meta_object o = {.attrs = NULL};
+    int rc = meta_object_get(w->g.meta, "b", key, false, &o, NULL);
+
+    meta_object_free(&o);
+    return rc == 0;
+}
+
+/* Each leader leaves after a hundred versions, or at the end of that step. */
+static void a_new_rule_outlasts_its_leaders_and_holds_up_no_upload(void **state)
+{
+    static const char rules[] =
+        "<LifecycleConfiguration><Rule><Status>Enabled</Status>"
+        "<Filter><Prefix>z</Prefix></Filter>"
+        "<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule>"
+        "</LifecycleConfiguration>";
+    uint64_t looked;
+    struct world w;
+
+    (void)state;
+    world_new(&w, 1, 1);
+    w.calm = true;
+    put_keys(&w, "a", MANY);
+    put_keys(&w, "z-old", 1);
+    config(&w, META_CONFIG_LIFECYCLE, rules, strlen(rules));
+    looked = metric_value(w.looked);
+    for (int i = 0; i < MANY / 100 && has_key(&w, "z-old0000"); i++) {
+        put_keys(&w, "z-new", 1);
+        w.leaves_at = metric_value(w.looked) + 100;
+        walk(&w);
+        /* The first came before the index, and is left to the new rule. */
+        assert_int_equal(has_key(&w, "z-new0000"), i == 0);
+    }
+    assert_false(has_key(&w, "z-old0000"));
+    assert_in_range(metric_value(w.looked) - looked, MANY, 2 * MANY - 1);
+    world_free(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -834,6 +895,8 @@ int main(void)
         cmocka_unit_test(what_cannot_be_read_is_not_forgotten),
         cmocka_unit_test(a_partition_whose_clock_lags_lets_go_later),
         cmocka_unit_test(a_key_with_many_versions_is_looked_at_few_times),
+        cmocka_unit_test(
+            a_new_rule_outlasts_its_leaders_and_holds_up_no_upload),
     };
 
     clock_use(&no_rest);
