@@ -494,7 +494,8 @@ static struct sigv4_request signed_part(const struct request *r)
         .query = r->query,
         .headers = r->headers,
         .header_count = r->header_count,
-        .regionless = r->op == S3_OP_MinioAdmin || s3_is_region(r->store, "")};
+        .regionless = r->op == S3_OP_MinioAdmin ||
+                      (r->store != NULL && s3_is_region(r->store, ""))};
 }
 
 /* MinIO ignores an upload's ACL, so web pages send one that the link does not
