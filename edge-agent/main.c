@@ -24,6 +24,7 @@
 #include "edge-agent/agent.h"
 #include "edge-agent/enroll.h"
 #include "edge-agent/first_start.h"
+#include "edge-agent/intake/local_zone.h"
 #include "edge-agent/intake/losses.h"
 #include "edge-agent/keep/trigger.h"
 #include "edge-agent/link/device_id.h"
@@ -847,6 +848,7 @@ int main(int argc, char **argv)
     const char *name = argc > 1 ? argv[1] : "";
 
     special_begin();
+    local_zone_adopt("/etc/TZ", "/etc/localtime");
     if (strcmp(name, "--version") == 0 || strcmp(name, "version") == 0) {
         printf("godwit-edge %s (commit %s)\n", GODWIT_VERSION, GODWIT_COMMIT);
         return OK;
