@@ -166,6 +166,7 @@ STATIC_SMALL := main agent flags options enroll update/launcher update/parcel_fo
     keep/trigger link/device_id spool/spool_doubt spool/spool_start source/rotated source/tail sync/backlog_keys sync/orders sync/sync_care \
     sync/sync_listen sync/sync_parcel sync/sync_refused sync/sync_update watch/watch_name watch/watch_reuse watch/watch_spare
 STATIC_SMALL += link/file_volume watch/watch_apply watch/watch_found watch/watch_inventory watch/watch_origin watch/watch_tree
+STATIC_SMALL += intake/clip_time intake/keeping_claim watch/watch_keep watch/watch_writing
 $(STATIC_SMALL:%=$(STATIC)/obj/edge-agent/%.o): ALL_CFLAGS += -Os
 .PHONY: edge-static edge-static-test edge-bounds deps-cross
 edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godwit-edge (ARCH=x86_64|arm64|armhf)

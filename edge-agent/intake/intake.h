@@ -108,6 +108,8 @@ struct intake_duration {
     uint64_t ms;
     struct stamp observed; /* Unless its epoch is 0, this is the period. */
     uint64_t start_ms;     /* the date that the source declares, or 0 */
+    bool
+        has_paused; /* The file was not seen to grow all through that period. */
 };
 
 /* Says from which file an object was made (edge-agent/watch/watch_origin.h). */

@@ -234,7 +234,7 @@ static void decide_time(struct keeping *k, const struct keeping_put *put,
                               d->kind == DURATION_OF_LINES};
 
     if (d->kind != DURATION_OF_LINES && !e->is_init) {
-        t = clip_time_decide(t, keeping_claim(k, put, o));
+        t = keeping_time(k, put, o, t);
     }
     /* A power cut may have kept the file's time, and lost its last bytes. */
     e->is_exact =
@@ -514,6 +514,10 @@ static bool is_expected(const struct intake_query *q)
     const struct keeping *k = &q->intake->keeping;
     int64_t now_ms = (int64_t)clock_elapsed_ms();
 
+    /* It is asked first, because it copies the clips that have stopped. */
+    if (k->may_bring != NULL && k->may_bring(k->watcher, q)) {
+        return true;
+    }
     for (size_t i = 0; k->memory != NULL && i < k->memory->series.count; i++) {
         const struct series *s = &k->memory->series.all[i];
         if (s->recorded_ms <= q->until_ms && now_ms < s->overdue_ms &&
@@ -527,7 +531,7 @@ static bool is_expected(const struct intake_query *q)
             return true;
         }
     }
-    return k->may_bring != NULL && k->may_bring(k->watcher, q);
+    return false;
 }
 
 bool intake_may_arrive(struct intake *in, const char *prefix, int64_t until_ms)

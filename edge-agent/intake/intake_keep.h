@@ -31,6 +31,9 @@ void intake_drop_strays(struct intake *in);
 void intake_keep_status(struct intake *in, struct json_writer *w);
 /* Returns the rule that keeps new objects of this "BUCKET/KEY", or -1. */
 int intake_keep_rule(const struct intake *in, const char *key, size_t len);
+/* Returns the time that @e has recorded, with its reach to its successor
+ * (clip_time_reach). It may read the disk. */
+struct stamp intake_reach(struct intake *in, const struct ring_entry *e);
 
 /* ---- the spool and the ring as one ---- */
 

@@ -68,11 +68,11 @@ struct keeping_put {
 /* Makes it the intake's last object. Fails as ring_put does. */
 int keeping_put(struct intake *in, const struct keeping_put *put,
                 struct err *err);
-/* Returns what is declared of the time of @o, which has its stamp and name. It
- * warns now and then if the rule has a start, and that was of no use. */
-struct clip_claim keeping_claim(struct keeping *k,
-                                const struct keeping_put *put,
-                                const struct ring_object *o);
+/* Returns the time that @o has recorded, which has its stamp and name. It warns
+ * now and then if a start is declared, and that was of no use. */
+struct clip_time keeping_time(struct keeping *k, const struct keeping_put *put,
+                              const struct ring_object *o,
+                              struct clip_time own);
 /* Returns true if @name, which a rule covers, declares a start at or before
  * @until_ms of this boot. */
 bool keeping_is_named_by(struct keeping *k, const char *name, size_t len,

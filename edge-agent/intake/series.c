@@ -57,6 +57,14 @@ static void hash_name(const struct series_clue *c,
     out[SAME_SERIES] = out[SAME_SOURCE] + 31 * out[SAME_FOLDER];
 }
 
+uint32_t series_source(const char *name, size_t len)
+{
+    uint32_t hashes[SERIES_LIKENESSES];
+
+    hash_name(&(struct series_clue){.name = name, .name_len = len}, hashes);
+    return hashes[SAME_SOURCE];
+}
+
 static const struct series *predecessor(const struct series_table *t,
                                         const struct series_clue *c)
 {

@@ -52,6 +52,9 @@ struct series_clue {
     int64_t lateness_ms; /* Its recording ended so long before @end_ms. */
 };
 
+/* Returns a hash that the names of one camera share, also across its folders.
+ */
+uint32_t series_source(const char *name, size_t len);
 /* Returns when the object began. */
 int64_t series_begin(const struct series_table *t, const struct series_clue *c);
 /* The object has arrived at @now_ms. */

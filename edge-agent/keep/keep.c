@@ -240,8 +240,9 @@ static bool awaits_clips(const struct keep_request *r, int64_t end_ms,
     uint64_t delay_ms =
         r->trigger ? intake_upload_delay_ms(in, r->order.prefix, covered) : 0;
 
-    return end_ms + (int64_t)delay_ms >= (int64_t)now_ms ||
-           intake_may_arrive(in, r->order.prefix, end_ms);
+    /* Asking also has the clips copied that have stopped growing. */
+    return intake_may_arrive(in, r->order.prefix, end_ms) ||
+           end_ms + (int64_t)delay_ms >= (int64_t)now_ms;
 }
 
 static void close_if_over(struct keep_request *r, uint64_t now_ms)

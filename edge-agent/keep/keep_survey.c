@@ -48,19 +48,32 @@ struct period keep_survey_period(struct dated d)
 static struct dated credited_dates(const struct keep *k,
                                    const struct ring_entry *e)
 {
-    const struct stamp credited = keep_plan_credit(e);
+    struct stamp credited = keep_plan_credit(e);
 
+    credited.end_ms = intake_reach(k->intake, e).end_ms;
     return timebase_date(ring_timebase(k->ring), &credited);
 }
 
-static struct period credited_period(const struct keep *k,
-                                     const struct ring_entry *e)
+static struct period credited_period(const struct ring_entry *e, struct dated d)
 {
     /* A power cut leaves the clip empty that was being recorded. */
     if (e->is_init || e->plain_size == 0) {
         return (struct period){0};
     }
-    return keep_survey_period(credited_dates(k, e));
+    return keep_survey_period(d);
+}
+
+/* Adds the part of the time of @e that is no estimate. */
+static void vouch(const struct keep *k, const struct ring_entry *e,
+                  struct periods *exact)
+{
+    const struct stamp recorded = ring_recorded(e);
+
+    if (e->is_exact) {
+        keep_plan_vouch(
+            exact, credited_period(
+                       e, timebase_date(ring_timebase(k->ring), &recorded)));
+    }
 }
 
 static enum keep_match match_in_boot(const struct stamp *a,
@@ -129,20 +142,38 @@ static bool match_name(struct keep_request *r, const struct ring_entry *e)
     return matches;
 }
 
+/* Returns true if a clip within @s may match, with the most that it can reach.
+ */
+static bool may_reach(const struct keep_request *r, struct stamp s)
+{
+    s.end_ms += (s.end_ms - s.begin_ms) / 2;
+    return match_time(r, &s) != KEEP_OUTSIDE;
+}
+
+/* Only a clip that ends shortly before the period needs its reach looked up. */
+static enum keep_match match_clip(const struct keep_request *r,
+                                  const struct ring_entry *e)
+{
+    struct stamp s = ring_recorded(e);
+    enum keep_match m = match_time(r, &s);
+
+    if (m != KEEP_OUTSIDE || !may_reach(r, s)) {
+        return m;
+    }
+    s = intake_reach(r->keep->intake, e);
+    return match_time(r, &s);
+}
+
 static enum keep_match match(struct keep_request *r, const struct ring_entry *e)
 {
-    const struct stamp recorded = ring_recorded(e);
-    enum keep_match m =
-        keep_is_finished(r) ? KEEP_OUTSIDE : match_time(r, &recorded);
+    enum keep_match m = keep_is_finished(r) ? KEEP_OUTSIDE : match_clip(r, e);
 
     return m != KEEP_OUTSIDE && match_name(r, e) ? m : KEEP_OUTSIDE;
 }
 
 bool keep_survey_includes(struct keep_request *r, const struct ring_entry *e)
 {
-    const struct stamp recorded = ring_recorded(e);
-
-    return match_time(r, &recorded) == KEEP_INSIDE && match_name(r, e);
+    return match_clip(r, e) == KEEP_INSIDE && match_name(r, e);
 }
 
 /* ---- marking ---- */
@@ -263,7 +294,7 @@ void keep_survey_invalidate(struct keep *k)
 /* ---- what was delivered ---- */
 
 static void remember(struct keep *k, const char *prefix, struct period p,
-                     bool is_exact)
+                     const struct ring_entry *e)
 {
     struct keep_history h = {0};
     size_t i = 0;
@@ -285,9 +316,7 @@ static void remember(struct keep *k, const char *prefix, struct period p,
     }
     keep_plan_cover(&h.periods, p, PERIODS_INWARD);
     periods_remove(&h.exact, 0, h.periods.at[0].from_ms, PERIODS_INWARD);
-    if (is_exact) {
-        keep_plan_vouch(&h.exact, p);
-    }
+    vouch(k, e, &h.exact);
     memmove(k->histories + 1, k->histories, i * sizeof h);
     k->histories[0] = h;
 }
@@ -324,12 +353,10 @@ void keep_survey_recall(struct keep_request *r)
 }
 
 static void note_delivered(struct keep_request *r, struct period p,
-                           bool is_exact)
+                           const struct ring_entry *e)
 {
     keep_plan_cover(&r->delivered, p, PERIODS_INWARD);
-    if (is_exact) {
-        keep_plan_vouch(&r->exact, p);
-    }
+    vouch(r->keep, e, &r->exact);
 }
 
 void keep_survey_forget(struct keep *k, struct period p, bool in_requests)
@@ -355,7 +382,7 @@ void keep_survey_forget(struct keep *k, struct period p, bool in_requests)
 
 void keep_survey_credit(struct keep *k, const struct ring_entry *e)
 {
-    const struct period p = credited_period(k, e);
+    const struct period p = credited_period(e, credited_dates(k, e));
     const char *prefix = rule_prefix(k, e);
 
     for (size_t i = 0; i < k->count; i++) {
@@ -366,7 +393,7 @@ void keep_survey_credit(struct keep *k, const struct ring_entry *e)
         if (match(r, e) != KEEP_INSIDE) {
             continue;
         }
-        note_delivered(r, p, e->is_exact);
+        note_delivered(r, p, e);
         r->delivered_objects++;
         r->delivered_bytes += e->stored_size;
         /* A report before the next walk must not count the object twice. */
@@ -378,7 +405,7 @@ void keep_survey_credit(struct keep *k, const struct ring_entry *e)
             prefix = r->order.prefix;
         }
     }
-    remember(k, prefix, p, e->is_exact);
+    remember(k, prefix, p, e);
 }
 
 /* ---- gaps that another camera hides ---- */
@@ -448,7 +475,7 @@ static void note_overflow(struct keep_request *r)
 static void count(struct keep_request *r, const struct ring_entry *e)
 {
     const struct dated d = credited_dates(r->keep, e);
-    const struct period p = credited_period(r->keep, e);
+    const struct period p = credited_period(e, d);
     struct keep_tally *t = &r->partial;
 
     t->latest_ms = larger_u64(t->latest_ms, p.to_ms);
@@ -471,7 +498,7 @@ static void count(struct keep_request *r, const struct ring_entry *e)
         return;
     }
     if (e->state == RING_DELIVERED) {
-        note_delivered(r, p, e->is_exact);
+        note_delivered(r, p, e);
         keep_plan_cover(&t->delivered, p, PERIODS_OUTWARD);
         t->delivered_objects++;
         t->delivered_bytes += e->stored_size;
@@ -523,7 +550,7 @@ static void visit(struct keep_request *r, struct ring_entry *e)
 
 static bool wants(void *arg, const struct stamp *s)
 {
-    return match_time(arg, s) != KEEP_OUTSIDE;
+    return may_reach(arg, *s);
 }
 
 static void begin_walk(struct keep_request *r)

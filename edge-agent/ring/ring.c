@@ -177,6 +177,7 @@ static struct stamp span_of(const struct ring_head *h, size_t number)
 static bool wants_chunk(const struct ring_walk *w, const struct ring_head *h)
 {
     if (w->after + 1 >= h->number * RING_SLOTS + h->count ||
+        (w->only_rule != 0 && w->only_rule != h->rule + 1u) ||
         (w->only_asked && h->summary.asked == 0) ||
         (w->only_urgent && h->summary.urgent == 0)) {
         return false;

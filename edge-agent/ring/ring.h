@@ -168,7 +168,8 @@ struct ring_walk {
     bool (*wants)(void *arg, const struct stamp *stamp);
     void *arg;
     bool only_asked, only_urgent;
-    uint64_t after; /* the last id that was passed */
+    unsigned only_rule; /* its number plus 1, or 0 for all rules */
+    uint64_t after;     /* the last id that was passed */
 };
 
 enum ring_step {

@@ -220,7 +220,10 @@ void watch_on_done(void *arg, int code, const char *why)
     } else {
         w->status.taken++;
         account_found_file(w->accounts[f->root], f->volume);
-        watch_writing_forget(w->keep.writing, watch_dir(f), f->name, &f->seen);
+        if (!f->wants_copy) { /* or the recorder may go on with it */
+            watch_writing_forget(w->keep.writing, watch_dir(f), f->name,
+                                 &f->seen);
+        }
         f->sampled = false;
         f->stuck = NULL;
         f->is_news = !f->is_repeated;
@@ -373,7 +376,10 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
         return true;
     }
     writer = file_lease_probe(f->fd, &f->seen);
-    if (writer == FILE_WRITER_OPEN) {
+    /* A stored file is not deleted while it is open, so this takes a copy. */
+    f->wants_copy &= writer == FILE_WRITER_OPEN && f->state != WATCHED_STORED &&
+                     watch_is_kept(f);
+    if (writer == FILE_WRITER_OPEN && !f->wants_copy) {
         return watch_apply(f, TURN_IN_USE, WATCH_STABLE_MS);
     }
     if (next.actions & DO_DELETE) {

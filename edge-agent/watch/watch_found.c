@@ -101,7 +101,7 @@ void watch_note_change(struct watched *f, const struct stat *now,
         (void)watch_apply(f, FILE_OVERWRITTEN, 0);
     }
     watch_queue_update(&f->watch->queue, f, now);
-    f->closed = f->rewritten = f->sampled = false;
+    f->closed = f->rewritten = f->sampled = f->wants_copy = false;
     f->changed_ms = clock_mono_ms();
     (void)watch_apply(f, event, 0);
 }
@@ -195,6 +195,13 @@ static void on_found(void *arg, const struct watch_volume *volume, char *name,
     }
 }
 
+static void on_written(void *arg, unsigned root, const char *name)
+{
+    struct watch *w = arg;
+
+    watch_keep_written(&w->keep, root, name);
+}
+
 static void on_created(void *arg, unsigned root, const char *name)
 {
     struct watch *w = arg;
@@ -244,8 +251,8 @@ static void on_scan_ends(void *arg)
 
 struct watch_tree_calls watch_tree_calls_of(struct watch *w)
 {
-    return (struct watch_tree_calls){on_found, on_created, on_scan_begins,
-                                     on_scan_ends, w};
+    return (struct watch_tree_calls){on_found,       on_created,   on_written,
+                                     on_scan_begins, on_scan_ends, w};
 }
 
 void watch_settle(void *arg)

@@ -13,6 +13,7 @@
 #include "edge-agent/link/file_lease.h"
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_growth.h"
 #include "edge-agent/watch/watch_name.h"
 #include "edge-agent/watch/watch_queue.h"
 #include "edge-agent/watch/watch_spare.h"
@@ -22,8 +23,6 @@
 /* A temporary file that is written for longer is no clip, and must not hold up
  * requests for ever. */
 #define CLIP_MAX_MS ((int64_t)HOUR_MS)
-/* The longest pause of a recorder that is not seen to hold its file. */
-#define PAUSE_MAX_MS 10000
 
 /* ---- files that are begun ---- */
 
@@ -54,7 +53,11 @@ void watch_keep_note(struct watch_keep *k, unsigned root, const char *name,
             forget_begun(k, i);
         }
     }
-    if (!is_begun || !ring_in_use(intake_ring(k->intake))) {
+    if (!ring_in_use(intake_ring(k->intake))) {
+        return;
+    }
+    watch_tree_tell_writes(k->tree);
+    if (!is_begun) {
         return;
     }
     for (size_t i = k->begun_count; k->begun_count == WATCH_BEGUN_MAX;) {
@@ -68,6 +71,18 @@ void watch_keep_note(struct watch_keep *k, unsigned root, const char *name,
         }
     }
     k->begun[k->begun_count++] = (struct begun_file){root, mem_strdup(name)};
+}
+
+void watch_keep_written(struct watch_keep *k, unsigned root, const char *name)
+{
+    /* The queue has the files that were begun before the agent's start. */
+    LIST_EACH (node, &k->queue->files) {
+        const struct watched *f = LIST_OF(node, struct watched, node);
+        if (f->root == root && strcmp(f->name, name) == 0) {
+            return;
+        }
+    }
+    watch_writing_reused(k->writing, watch_tree_dir(k->tree, root), name);
 }
 
 void watch_keep_close(struct watch_keep *k)
@@ -105,10 +120,10 @@ bool watch_keep_covers(const struct watch_keep *k, unsigned root,
 }
 
 static bool was_observed(const struct watch_keep *k, const struct watched *f,
-                         struct stamp *period)
+                         struct intake_duration *d)
 {
     return watch_writing_period(k->writing, watch_tree_dir(k->tree, f->root),
-                                f->name, &f->seen, period);
+                                f->name, &f->seen, d);
 }
 
 struct intake_duration watch_keep_duration(const struct watch_keep *k,
@@ -116,7 +131,7 @@ struct intake_duration watch_keep_duration(const struct watch_keep *k,
 {
     struct intake_duration d = {.kind = DURATION_OF_WRITING};
 
-    if (was_observed(k, f, &d.observed)) {
+    if (was_observed(k, f, &d)) {
         d.ms = (uint64_t)(d.observed.end_ms - d.observed.begin_ms);
     } else {
         d = (struct intake_duration){
@@ -132,13 +147,13 @@ static int64_t begun_ms(const struct watch_keep *k, const struct watched *f)
     uint64_t date_ms = file_modified_ms(&f->seen), now_ms = clock_real_ms();
     struct timebase *times = ring_timebase(intake_ring(k->intake));
     const char *last = NULL;
-    struct stamp period;
+    struct intake_duration d;
     int dir;
 
-    if (was_observed(k, f, &period)) {
-        return timebase_same_boot(times, period.epoch,
+    if (was_observed(k, f, &d)) {
+        return timebase_same_boot(times, d.observed.epoch,
                                   timebase_now(times).epoch)
-                   ? period.begin_ms
+                   ? d.observed.begin_ms
                    : -TIMEBASE_MS_MAX;
     }
     dir = watch_file_folder(watch_tree_dir(k->tree, f->root), f->name, &last);
@@ -177,20 +192,37 @@ static bool may_be_renamed(struct watch_keep *k, size_t index,
     if (fd < 0) {
         return false;
     }
-    is_written = fstat(fd, &f.seen) == 0 &&
-                 (clock_real_ms() - file_modified_ms(&f.seen) < PAUSE_MAX_MS ||
-                  file_lease_probe(fd, &f.seen) == FILE_WRITER_OPEN);
+    is_written =
+        fstat(fd, &f.seen) == 0 &&
+        (clock_real_ms() - file_modified_ms(&f.seen) < WATCH_PAUSE_MS ||
+         file_lease_probe(fd, &f.seen) == FILE_WRITER_OPEN);
     close(fd);
     return is_written &&
            begun_ms(k, &f) > (int64_t)clock_elapsed_ms() - CLIP_MAX_MS &&
            may_bring(k, &f, query);
 }
 
+/* Returns true if the query has to wait for @f, or for a copy of it. */
+static bool awaits(struct watched *f, const struct intake_query *query)
+{
+    enum watch_open_plan plan =
+        f->state == WATCHED_WRITTEN
+            ? watch_growth_plan((uint64_t)f->seen.st_size,
+                                clock_mono_ms() - f->changed_ms)
+            : WATCH_WAIT;
+
+    if (query->rule >= 0) { /* It only asks whether the rule records. */
+        return plan == WATCH_WAIT;
+    }
+    f->wants_copy |= plan == WATCH_COPY;
+    return plan != WATCH_PASS_OVER;
+}
+
 bool watch_keep_may_bring(void *arg, const struct intake_query *query)
 {
     struct watch_keep *k = arg;
     int64_t now_ms = (int64_t)clock_elapsed_ms();
-    bool is_held_up = false;
+    bool is_held_up = false, is_awaited = false;
 
     /* Only a scan finds a file that is still being written. */
     if (k->scanned_ms <= query->until_ms && query->until_ms < now_ms) {
@@ -198,12 +230,17 @@ bool watch_keep_may_bring(void *arg, const struct intake_query *query)
         watch_tree_scan(k->tree);
     }
     LIST_EACH (node, &k->queue->files) {
-        const struct watched *f = LIST_OF(node, struct watched, node);
+        struct watched *f = LIST_OF(node, struct watched, node);
+        /* A running camera must not hide one that has stopped. */
         if (f->state != WATCHED_STORED && f->stuck == NULL &&
+            (!is_awaited || f->state == WATCHED_WRITTEN) &&
             may_bring(k, f, query)) {
-            return true;
+            is_awaited |= awaits(f, query);
         }
         is_held_up |= watched_is_blocked(f);
+    }
+    if (is_awaited) {
+        return true;
     }
     for (size_t i = k->begun_count; i-- > 0;) {
         if (may_be_renamed(k, i, query)) {

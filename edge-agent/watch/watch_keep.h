@@ -41,13 +41,17 @@ void watch_keep_close(struct watch_keep *k);
 void watch_keep_note(struct watch_keep *k, unsigned root, const char *name,
                      bool is_begun);
 
+/* A program has written to the file, which it has not just created. */
+void watch_keep_written(struct watch_keep *k, unsigned root, const char *name);
+
 /* Returns true if a rule keeps the file @name below folder number @root. */
 bool watch_keep_covers(const struct watch_keep *k, unsigned root,
                        const char *name, const struct stat *st);
 /* Says what is known of the period of the open file @f. */
 struct intake_duration watch_keep_duration(const struct watch_keep *k,
                                            const struct watched *f);
-/* This is an intake_watcher, whose @arg is a struct watch_keep. */
+/* This is an intake_watcher, whose @arg is a struct watch_keep. It asks for a
+ * copy of each open file of the period that has stopped growing. */
 bool watch_keep_may_bring(void *arg, const struct intake_query *query);
 /* This is its intake_securer. */
 bool watch_keep_secure(void *arg);

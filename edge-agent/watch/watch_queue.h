@@ -41,6 +41,7 @@ struct watched {
     bool rewritten;  /* a scan or an event found it changed while it was open */
     bool sampled;    /* it is complete and not stored, and has a ... */
     uint32_t sample; /* ... hash of some bytes (watch_loss.c) */
+    bool wants_copy; /* A request waits for it, and it has stopped growing. */
     unsigned failures; /* of attempts to store it */
     uint64_t retry_ms; /* until then, the spool is not tried again */
     const char *stuck; /* why it makes its folder count as down, or NULL */

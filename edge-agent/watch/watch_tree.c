@@ -63,7 +63,7 @@ struct root {
 struct watch_tree {
     struct loop *loop;
     struct watch_tree_calls calls;
-    bool below, is_archive;
+    bool below, is_archive, tells_writes;
     bool may_miss; /* this scan has met a folder whose events are not enough */
     struct root roots[WATCH_DIRS_MAX];
     unsigned root_count;
@@ -224,10 +224,10 @@ static bool open_events(struct watch_tree *t)
 static bool add_watch(struct watch_tree *t, struct branch *b)
 {
     char *path = mem_printf("%s/%s", t->roots[b->root].dir, b->path);
+    uint32_t mask = t->tells_writes ? EVENTS | IN_MODIFY : EVENTS;
 
-    b->descriptor = open_events(t)
-                        ? inotify_add_watch(t->events.fd, path, EVENTS)
-                        : NO_WATCH;
+    b->descriptor =
+        open_events(t) ? inotify_add_watch(t->events.fd, path, mask) : NO_WATCH;
     free(path);
     t->may_miss |= b->descriptor == NO_WATCH;
     return b->descriptor != NO_WATCH;
@@ -573,10 +573,14 @@ static void on_event(struct watch_tree *t, const struct inotify_event *e)
     } else if (e->len > 0 &&
                (e->mask & (IN_ISDIR | IN_CLOSE_WRITE | IN_MOVED_TO)) != 0) {
         visit(t, b, e);
-    } else if (e->len > 0 && (e->mask & IN_CREATE) != 0) {
+    } else if (e->len > 0 && (e->mask & (IN_CREATE | IN_MODIFY)) != 0) {
         char *name = mem_printf("%s%s", b->path, e->name);
 
-        t->calls.created(t->calls.arg, b->root, name);
+        if ((e->mask & IN_CREATE) != 0) {
+            t->calls.created(t->calls.arg, b->root, name);
+        } else {
+            t->calls.written(t->calls.arg, b->root, name);
+        }
         free(name);
     }
 }
@@ -642,6 +646,17 @@ int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
     r->dir = mem_strdup(dir);
     t->root_count++;
     return 0;
+}
+
+void watch_tree_tell_writes(struct watch_tree *t)
+{
+    if (!t->is_archive || t->tells_writes) {
+        return;
+    }
+    t->tells_writes = true;
+    for (size_t i = 0; i < t->branch_count; i++) {
+        (void)add_watch(t, &t->branches[i]);
+    }
 }
 
 unsigned watch_tree_count(const struct watch_tree *t)

@@ -60,6 +60,8 @@ struct watch_tree_calls {
                   const struct stat *st, enum watch_event event);
     /* Something other than a folder has just been created as @name. */
     void (*created)(void *arg, unsigned root, const char *name);
+    /* @name has been written to; see watch_tree_tell_writes. */
+    void (*written)(void *arg, unsigned root, const char *name);
     /* Every file is listed between these two calls. */
     void (*scan_begins)(void *arg);
     void (*scan_ends)(void *arg);
@@ -93,6 +95,9 @@ bool watch_tree_has_read(const struct watch_tree *t, uint32_t id);
 /* Looks whether the volume is still where the last scan has met it. */
 bool watch_tree_is_mounted(const struct watch_tree *t, uint32_t id);
 void watch_tree_count_unlisted(struct watch_tree *t, uint32_t id);
+/* Has an archive tell of each write from here on. Nothing else shows that a
+ * recorder has truncated an old file to use it again. */
+void watch_tree_tell_writes(struct watch_tree *t);
 /* Read all folders. */
 void watch_tree_scan(struct watch_tree *t);
 /* Brings the next scan forward, as far as the size of the tree allows. */

@@ -16,6 +16,7 @@
 #include "edge-agent/link/file_times.h"
 #include "edge-agent/link/small_file.h"
 #include "edge-agent/watch/watch_file.h"
+#include "edge-agent/watch/watch_growth.h"
 #include "edge-agent/watch/watch_origin.h"
 
 #define ENTRY_BYTES 29
@@ -37,6 +38,10 @@ struct writing {
     bool is_saved;
     dev_t device;
     ino_t inode; /* 0 if an earlier run has seen it */
+    char *path;  /* NULL unless the agent looks whether it grows */
+    struct watch_growth growth;
+    uint64_t old_size; /* of a file that was used again, at the first look */
+    uint64_t slept_ms; /* by the device, before the beginning */
 };
 
 struct watch_writing {
@@ -55,10 +60,24 @@ static struct timebase *times_of(const struct watch_writing *w)
     return ring_timebase(intake_ring(w->intake));
 }
 
+static uint64_t slept_ms(void)
+{
+    uint64_t mono_ms = clock_mono_ms();
+
+    return clock_elapsed_ms() - mono_ms;
+}
+
 /* ---- the list ---- */
+
+static void set_path(struct writing *f, char *path)
+{
+    free(f->path);
+    f->path = path;
+}
 
 static void remove_file(struct watch_writing *w, struct writing *f)
 {
+    free(f->path);
     memmove(f, f + 1, (size_t)(w->files + --w->count - f) * sizeof *f);
 }
 
@@ -135,7 +154,7 @@ static void save(struct watch_writing *w)
             put_u32(&body, f->period.epoch);
             put_u64(&body, (uint64_t)f->period.begin_ms);
             put_u64(&body, (uint64_t)f->period.end_ms);
-            put_u8(&body, f->is_closed);
+            put_u8(&body, f->is_closed && !f->growth.has_paused);
         }
     }
     /* The ring saves what the epochs mean. */
@@ -163,11 +182,31 @@ static void load(struct watch_writing *w)
         f.period.begin_ms = timebase_get_ms(&in);
         f.period.end_ms = timebase_get_ms(&in);
         f.is_closed = get_u8(&in) != 0;
+        f.growth.has_paused = !f.is_closed; /* for all that is known */
         if (wire_ok(&in)) {
             add_file(w, f);
         }
     }
     buf_free(&body);
+}
+
+static void look(struct watch_writing *w, struct writing *f)
+{
+    struct stat st;
+
+    if (lstat(f->path, &st) != 0) { /* A rename may be about to be told. */
+        (void)watch_growth_look(&f->growth, f->growth.size,
+                                f->growth.changed_ns);
+        if (f->growth.idle_looks > WATCH_PAUSE_MS / WATCH_LOOK_MS) {
+            set_path(f, NULL);
+        }
+    } else if (watch_growth_look(&f->growth, (uint64_t)st.st_size,
+                                 file_modified_ns(&st))) {
+        f->period = timebase_now(times_of(w));
+        f->period.begin_ms -= 2 * WATCH_LOOK_MS;
+        f->is_saved = false;
+        f->old_size = 0;
+    }
 }
 
 /* Files that are closed sooner cost the flash nothing. */
@@ -178,23 +217,26 @@ static void on_timer(struct loop_timer *timer)
 
     w->is_timed = false;
     for (size_t i = 0; i < w->count; i++) {
-        const struct writing *f = &w->files[i];
+        struct writing *f = &w->files[i];
 
+        if (f->path != NULL) {
+            look(w, f);
+        }
         has_news |= !f->is_saved && has_lasted(f);
-        w->is_timed |= !has_lasted(f);
+        w->is_timed |= f->path != NULL;
     }
     if (has_news) {
         save(w);
     }
     if (w->is_timed) {
-        loop_timer_set(w->loop, timer, WATCH_WRITING_MIN_MS / 4);
+        loop_timer_set(w->loop, timer, WATCH_LOOK_MS);
     }
 }
 
 /* ---- observing ---- */
 
-void watch_writing_created(struct watch_writing *w, const char *root,
-                           const char *name)
+static void begin(struct watch_writing *w, const char *root, const char *name,
+                  bool is_old)
 {
     int fd =
         ring_in_use(intake_ring(w->intake)) ? watch_file_open(root, name) : -1;
@@ -213,7 +255,10 @@ void watch_writing_created(struct watch_writing *w, const char *root,
         .identity = watch_origin_of(fd, root, name, &st).identity,
         .period = timebase_now(times_of(w)),
         .device = st.st_dev,
-        .inode = st.st_ino};
+        .inode = st.st_ino,
+        .path = mem_printf("%s/%s", root, name),
+        .old_size = is_old ? (uint64_t)st.st_size : 0,
+        .slept_ms = slept_ms()};
     /* The loop may have been busy. Any other difference is a clock's. */
     delay_ms = clock_real_ms() - file_birth_ms(fd, "");
     f.period.begin_ms -=
@@ -225,8 +270,36 @@ void watch_writing_created(struct watch_writing *w, const char *root,
     add_file(w, f);
     if (!w->is_timed) {
         w->is_timed = true;
-        loop_timer_set(w->loop, &w->timer, WATCH_WRITING_MIN_MS);
+        loop_timer_set(w->loop, &w->timer, WATCH_LOOK_MS);
     }
+}
+
+void watch_writing_created(struct watch_writing *w, const char *root,
+                           const char *name)
+{
+    begin(w, root, name, false);
+}
+
+void watch_writing_reused(struct watch_writing *w, const char *root,
+                          const char *name)
+{
+    char *path = mem_printf("%s/%s", root, name);
+    bool is_known = false;
+
+    for (size_t i = 0; i < w->count && !is_known; i++) {
+        is_known =
+            w->files[i].path != NULL && strcmp(w->files[i].path, path) == 0;
+    }
+    free(path);
+    if (!is_known) {
+        begin(w, root, name, true);
+    }
+}
+
+/* An old file that has kept most of its bytes was continued, not truncated. */
+static bool is_new_recording(const struct writing *f, const struct stat *st)
+{
+    return f->old_size <= (uint64_t)st->st_size / 2;
 }
 
 static void note_close(struct watch_writing *w, struct writing *f,
@@ -235,10 +308,18 @@ static void note_close(struct watch_writing *w, struct writing *f,
     const struct stamp now = timebase_now(times_of(w));
     bool was_saved = f->is_saved;
 
+    f->growth.has_paused |=
+        slept_ms() >= f->slept_ms + WATCH_PAUSE_MS ||
+        (f->is_closed && now.end_ms - f->period.end_ms >= WATCH_PAUSE_MS);
+    set_path(f, NULL);
     if (now.end_ms - f->period.begin_ms >= WATCH_WRITING_MIN_MS &&
         file_modified_ms(st) + WATCH_WRITING_IDLE_MS >= clock_real_ms()) {
         f->period = (struct stamp){now.epoch, f->period.begin_ms, now.end_ms};
         f->is_closed = true;
+        return;
+    }
+    if (f->growth.has_paused) { /* It ends with its last change. */
+        f->is_closed = false;
         return;
     }
     remove_file(w, f);
@@ -260,21 +341,25 @@ void watch_writing_note(struct watch_writing *w, const char *root,
         note_close(w, f, st);
     } else {
         f->identity = identity_of(root, name, st);
+        if (f->path != NULL) {
+            set_path(f, mem_printf("%s/%s", root, name));
+        }
     }
 }
 
 bool watch_writing_period(struct watch_writing *w, const char *root,
                           const char *name, const struct stat *st,
-                          struct stamp *out)
+                          struct intake_duration *out)
 {
     const struct writing *f = find(w, root, name, st);
 
-    if (f == NULL) {
+    if (f == NULL || !is_new_recording(f, st)) {
         return false;
     }
-    *out = f->period;
+    out->observed = f->period;
+    out->has_paused = f->growth.has_paused;
     return f->is_closed ||
-           timebase_extend(times_of(w), out, file_modified_ms(st));
+           timebase_extend(times_of(w), &out->observed, file_modified_ms(st));
 }
 
 void watch_writing_forget(struct watch_writing *w, const char *root,
@@ -309,6 +394,9 @@ void watch_writing_free(struct watch_writing *w)
         save(w);
     }
     loop_timer_clear(&w->timer);
+    while (w->count > 0) {
+        remove_file(w, w->files);
+    }
     free(w->files);
     free(w->path);
     free(w);

@@ -4,14 +4,15 @@
  * written or fall back after a power cut. FAT rounds them, and some file
  * systems have no time of birth. So the agent notes, in times since the boot,
  * when it sees a file created and closed. DATA/watch-writing has the files that
- * were open for WATCH_WRITING_MIN_MS and are not stored yet.
+ * were open for WATCH_WRITING_MIN_MS and are not stored yet. In between, the
+ * agent looks whether each file grows (watch_growth.h).
  *
  * Nothing is observed unless the device keeps recordings.
  *
  * DATA/watch-writing holds "GWWW", the version 1, the entries and a CRC32C. An
  * entry has the identity of the file's origin (u64), an epoch of the ring
  * (u32), the beginning and the end in ms since that boot (i64 each), and 1 if
- * the file was closed (u8).
+ * the file was closed without a pause before (u8).
  *
  * Threads: the agent's loop.
  */
@@ -22,6 +23,7 @@
 #include "edge-agent/watch/watch_tree.h"
 
 struct intake;
+struct intake_duration;
 struct watch_writing;
 
 #define WATCH_WRITING_MAX 128 /* then the oldest is forgotten */
@@ -38,6 +40,9 @@ void watch_writing_free(struct watch_writing *w);
 /* Each of these takes the file @name below the folder @root. */
 void watch_writing_created(struct watch_writing *w, const char *root,
                            const char *name);
+/* An old file has been written to, and may have been truncated. */
+void watch_writing_reused(struct watch_writing *w, const char *root,
+                          const char *name);
 void watch_writing_note(struct watch_writing *w, const char *root,
                         const char *name, const struct stat *st,
                         enum watch_event event);
@@ -45,7 +50,7 @@ void watch_writing_note(struct watch_writing *w, const char *root,
  * or was so when the agent stopped, ends with its last change. */
 bool watch_writing_period(struct watch_writing *w, const char *root,
                           const char *name, const struct stat *st,
-                          struct stamp *out);
+                          struct intake_duration *out);
 /* Call when the file is stored. */
 void watch_writing_forget(struct watch_writing *w, const char *root,
                           const char *name, const struct stat *st);
