@@ -37,30 +37,46 @@ struct search {
     struct s3_client *client;
     const char *filter; /* --prefix, or "" */
     bool json, wants_playlist;
+    const struct cli_options *options;
+    const char *proxy_url;
     struct http_endpoint proxy;
     struct credentials proxy_keys;
     /* The rest is about the current device. */
     const char *device, *bucket, *prefix;
     uint64_t delivered, present; /* objects, whatever the filter says */
-    bool sealed, needs_inits;
+    bool sealed, needs_inits, has_mp4, has_estimates;
+    bool reaches; /* A clip may last half as long again as its metadata says. */
     char *plain_prefix;
     struct buf found, inits; /* of struct recording */
 };
 
-/* The server has compared only the time of arrival, which may be much later. */
-static bool is_of_period(const struct json_node *request, const char *recorded)
+static struct playlist_clip clip_of(const struct recording *r)
 {
-    uint64_t until_ms = answer_u64(request, "until_ms");
-    const char *slash = strchr(recorded, '/');
-    char since[TEXT_TIME_MAX], until[TEXT_TIME_MAX];
+    struct playlist_clip c = {.key = r->key, .taken_ms = r->taken_ms};
+    size_t len = strcspn(r->period, "/");
+    char *begin = mem_strndup(r->period, len);
 
-    if (strcmp(recorded, "unknown") == 0) {
-        return until_ms == 0 || answer_bool(request, "uncertain");
+    (void)text_parse_iso8601(begin, &c.begin_ms);
+    (void)text_parse_iso8601(
+        r->period[len] == '/' ? r->period + len + 1 : begin, &c.end_ms);
+    free(begin);
+    return c;
+}
+
+/* The server has compared only the time of arrival, which may be much later. */
+static bool is_of_period(const struct search *s, const struct recording *r)
+{
+    uint64_t until_ms = answer_u64(s->request, "until_ms");
+    const struct playlist_clip c = clip_of(r);
+    uint64_t reach_ms =
+        s->reaches && c.begin_ms < c.end_ms ? (c.end_ms - c.begin_ms) / 2 : 0;
+
+    if (strcmp(r->period, "unknown") == 0) {
+        return until_ms == 0 || answer_bool(s->request, "uncertain");
     }
-    text_iso8601(until_ms, until);
-    text_iso8601(answer_u64(request, "since_ms"), since);
-    return strncmp(recorded, until, strlen(until)) <= 0 &&
-           (slash == NULL || strcmp(slash + 1, since) >= 0);
+    return c.begin_ms <= until_ms &&
+           (strchr(r->period, '/') == NULL ||
+            c.end_ms + reach_ms >= answer_u64(s->request, "since_ms"));
 }
 
 /* The caller frees *@out. */
@@ -142,7 +158,7 @@ static int take_clip(struct search *s, const struct json_node *object,
     bool asked;
     int rc;
 
-    if (!is_of_period(s->request, r.period)) {
+    if (!is_of_period(s, &r)) {
         return 0;
     }
     rc = plain_name(s, answer_text(object, "key"), &r.key, err);
@@ -155,7 +171,9 @@ static int take_clip(struct search *s, const struct json_node *object,
         free(r.key);
         return 0;
     }
-    s->needs_inits |= playlist_needs_init(r.key);
+    s->needs_inits |= playlist_needs_init(&(struct playlist){0}, r.key);
+    s->has_mp4 |= playlist_needs_init(
+        &(struct playlist){.mp4_are_fragments = true}, r.key);
     buf_append(&s->found, &r, sizeof r);
     return 0;
 }
@@ -192,34 +210,6 @@ static int collect(struct search *s, const char *condition,
     return rc;
 }
 
-static int collect_all(struct search *s, struct err *err)
-{
-    char since[TEXT_TIME_MAX], condition[256];
-    int rc;
-
-    snprintf(condition, sizeof condition,
-             RECORDED " and (" DEVICE_TIME " >= %s or " RECORDED " = unknown)",
-             text_iso8601(answer_u64(s->request, "since_ms"), since));
-    s->needs_inits = false;
-    rc = collect(s, condition, take_clip, err);
-    if (rc != 0 || !s->needs_inits) {
-        return rc;
-    }
-    /* A query returns only the metadata that it names. A seal adds bytes. */
-    snprintf(condition, sizeof condition,
-             "(" RECORDED " or " DEVICE_TIME ") and size < %u",
-             2 * INIT_SEGMENT_MAX);
-    return collect(s, condition, take_init, err);
-}
-
-static int by_period(const void *left, const void *right)
-{
-    const struct recording *a = left, *b = right;
-    int order = strcmp(a->period, b->period);
-
-    return order != 0 ? order : strcmp(a->key, b->key);
-}
-
 static size_t count_of(const struct buf *list)
 {
     return list->len / sizeof(struct recording);
@@ -238,6 +228,41 @@ static void forget(struct buf *list)
     buf_free(list);
 }
 
+static int collect_all(struct search *s, struct err *err)
+{
+    char since[TEXT_TIME_MAX], condition[256];
+    int rc;
+
+    snprintf(condition, sizeof condition,
+             RECORDED " and (" DEVICE_TIME " >= %s or " RECORDED " = unknown)",
+             text_iso8601(answer_u64(s->request, "since_ms"), since));
+    s->needs_inits = s->has_mp4 = s->reaches = false;
+    rc = collect(s, condition, take_clip, err);
+    /* The device may have let a clip reach into the period. */
+    if (rc == 0 && s->present < s->delivered && s->has_estimates) {
+        forget(&s->found);
+        s->present = 0;
+        s->reaches = true;
+        rc = collect(s, condition, take_clip, err);
+    }
+    if (rc != 0 || !(s->needs_inits || (s->has_mp4 && s->wants_playlist))) {
+        return rc;
+    }
+    /* A query returns only the metadata that it names. A seal adds bytes. */
+    snprintf(condition, sizeof condition,
+             "(" RECORDED " or " DEVICE_TIME ") and size < %u",
+             2 * INIT_SEGMENT_MAX);
+    return collect(s, condition, take_init, err);
+}
+
+static int by_period(const void *left, const void *right)
+{
+    const struct recording *a = left, *b = right;
+    int order = strcmp(a->period, b->period);
+
+    return order != 0 ? order : strcmp(a->key, b->key);
+}
+
 /* Sorts @list, and returns a clip for each recording. The caller frees them. */
 static struct playlist_clip *clips_of(struct buf *list)
 {
@@ -247,17 +272,7 @@ static struct playlist_clip *clips_of(struct buf *list)
         qsort(list->data, count_of(list), sizeof(struct recording), by_period);
     }
     for (size_t i = 0; i < count_of(list); i++) {
-        const struct recording *r = recording_at(list, i);
-        size_t len = strcspn(r->period, "/");
-        char *begin = mem_strndup(r->period, len);
-
-        clips[i].key = r->key;
-        clips[i].taken_ms = r->taken_ms;
-        (void)text_parse_iso8601(begin, &clips[i].begin_ms);
-        (void)text_parse_iso8601(
-            r->period[len] == '/' ? r->period + len + 1 : begin,
-            &clips[i].end_ms);
-        free(begin);
+        clips[i] = clip_of(recording_at(list, i));
     }
     return clips;
 }
@@ -313,15 +328,76 @@ static char *link_to(void *arg, const char *key)
                      &s->proxy, &s->proxy_keys);
 }
 
+static int read_beginning(const struct search *s, const char *key,
+                          struct buf *out, struct err *err)
+{
+    const struct s3_client_options options = {
+        .endpoint = s->proxy_url,
+        .region = s->proxy_keys.region,
+        .access_key = s->proxy_keys.access_key,
+        .secret_key = s->proxy_keys.secret_key,
+        .session_token = s->proxy_keys.session_token,
+        .ca_file = s->options->ca,
+        .insecure = s->options->insecure,
+        .attempts_max = 1};
+    const struct s3_get get = {
+        .bucket = s->bucket, .key = key, .length = 8, .into = out};
+    struct s3_client *proxy = NULL;
+    int rc = s3_client_new(&options, &proxy, err);
+
+    if (rc == 0) {
+        rc = s3_client_get_object(proxy, &get, err);
+        s3_client_free(proxy);
+    }
+    return rc;
+}
+
+/* An initialization segment may be left over from another recorder, so only the
+ * content tells whether the .mp4 files beside it need it. */
+static bool has_mp4_fragments(const struct search *s, struct playlist p)
+{
+    const struct playlist complete = p;
+    struct buf bytes = {0};
+    struct err err = {{0}};
+    bool is_fragment;
+
+    p.mp4_are_fragments = true;
+    for (const struct playlist_clip *c = p.clips; c < p.clips + p.count; c++) {
+        if (playlist_needs_init(&complete, c->key) ||
+            playlist_find_init(&p, c->key) != NULL ||
+            playlist_init_of(&p, c) == NULL) {
+            continue;
+        }
+        if (read_beginning(s, c->key, &bytes, &err) != 0) {
+            fprintf(stderr,
+                    "warning: the .mp4 files are taken as complete, because "
+                    "the proxy did not tell whether they are fragments: %s\n",
+                    err.text);
+        }
+        break;
+    }
+    is_fragment = playlist_is_fragment(bytes.data, bytes.len);
+    buf_free(&bytes);
+    return is_fragment;
+}
+
 static int print_found(struct search *s, struct err *err)
 {
     struct playlist_clip *clips = clips_of(&s->found);
     struct playlist_clip *inits = clips_of(&s->inits);
-    const struct playlist p = {
-        clips, count_of(&s->found), inits, count_of(&s->inits), link_to, s};
+    struct playlist p = {.clips = clips,
+                         .count = count_of(&s->found),
+                         .inits = inits,
+                         .init_count = count_of(&s->inits),
+                         .link = link_to,
+                         .arg = s};
     struct buf text = {0};
     int rc = 0;
 
+    p.mp4_are_fragments = s->wants_playlist && has_mp4_fragments(s, p);
+    if (!p.mp4_are_fragments && !s->needs_inits) {
+        p.init_count = 0; /* A small clip may have "init" in its name. */
+    }
     if (!s->wants_playlist) {
         print_objects(s, &p);
     } else if ((rc = playlist_write(&p, &text, err)) == 0) {
@@ -386,6 +462,7 @@ static int search_devices(struct search *s, struct err *err)
 
         s->device = answer_text(member, "name");
         s->delivered = answer_u64(member, "delivered_objects");
+        s->has_estimates = json_first(member, "estimated") != NULL;
         s->present = 0;
         rc = answer_ask(s->client, "GET", "/-/devices",
                         STRINGS("name", s->device), &a, err);
@@ -422,9 +499,8 @@ static int find_proxy(const struct edge_options *o, struct search *s,
     if (s->proxy_keys.region == NULL) {
         s->proxy_keys.region = mem_strdup("us-east-1"); /* It takes any. */
     }
-    rc = http_endpoint_parse(
-        o->proxy != NULL ? o->proxy : "http://" CLI_PROXY_ADDRESS, &s->proxy,
-        err);
+    s->proxy_url = o->proxy != NULL ? o->proxy : "http://" CLI_PROXY_ADDRESS;
+    rc = http_endpoint_parse(s->proxy_url, &s->proxy, err);
     return rc != 0 ? err_wrap(err, rc, "--proxy") : 0;
 }
 
@@ -432,6 +508,7 @@ int edge_fetch_objects(const struct edge_options *o,
                        const struct json_node *request, struct err *err)
 {
     struct search s = {.request = request,
+                       .options = &o->common,
                        .filter = o->prefix != NULL ? o->prefix : "",
                        .json = o->common.json,
                        .wants_playlist = o->playlist != NULL};

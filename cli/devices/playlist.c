@@ -16,11 +16,12 @@
 #define LENGTH_MIN_MS 100 /* stands for the length of a clip that has none */
 /* A recorder begins all its streams within this time. */
 #define TOGETHER_MS 10000
+#define SUFFIX_LEN 9 /* of "~1a2b3c4d" */
 #define DIGITS "0123456789"
 
 enum kind { NO_VIDEO, TRANSPORT_STREAM, FRAGMENT, COMPLETE };
 
-static enum kind kind_of(const char *key)
+static enum kind kind_of(const struct playlist *p, const char *key)
 {
     static const struct {
         const char *extension;
@@ -31,6 +32,10 @@ static enum kind kind_of(const char *key)
                  {".webm", COMPLETE},       {".flv", COMPLETE}};
     const char *extension = strrchr(key, '.');
 
+    if (p->mp4_are_fragments && extension != NULL &&
+        text_ieq(extension, ".mp4")) {
+        return FRAGMENT;
+    }
     for (size_t i = 0; extension != NULL && i < sizeof kinds / sizeof *kinds;
          i++) {
         if (text_ieq(extension, kinds[i].extension)) {
@@ -40,9 +45,22 @@ static enum kind kind_of(const char *key)
     return NO_VIDEO;
 }
 
-bool playlist_needs_init(const char *key)
+bool playlist_needs_init(const struct playlist *p, const char *key)
 {
-    return kind_of(key) == FRAGMENT;
+    return kind_of(p, key) == FRAGMENT;
+}
+
+bool playlist_is_fragment(const uint8_t *bytes, size_t len)
+{
+    /* The types of the first box: ISO/IEC 14496-12, sections 8.8 and 8.16. */
+    static const char *const types[] = {"styp", "sidx", "prft", "emsg", "moof"};
+
+    for (size_t i = 0; len >= 8 && i < sizeof types / sizeof *types; i++) {
+        if (memcmp(bytes + 4, types[i], 4) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 const struct playlist_clip *playlist_find_init(const struct playlist *p,
@@ -56,11 +74,38 @@ const struct playlist_clip *playlist_find_init(const struct playlist *p,
     return NULL;
 }
 
+/* Returns the length of @key without its extension, and without the suffix that
+ * an object gets if its name is taken. */
+static size_t stem_len(const char *key)
+{
+    const char *dot = strrchr(key, '.');
+    size_t len = dot != NULL ? (size_t)(dot - key) : strlen(key);
+
+    return len > SUFFIX_LEN && key[len - SUFFIX_LEN] == '~' ? len - SUFFIX_LEN
+                                                            : len;
+}
+
+/* Returns true if the agent took @copy while @clip had stopped growing. */
+static bool is_copy_of(const struct playlist_clip *copy,
+                       const struct playlist_clip *clip)
+{
+    return stem_len(copy->key) == stem_len(clip->key) &&
+           strncmp(copy->key, clip->key, stem_len(copy->key)) == 0 &&
+           copy->begin_ms <= clip->begin_ms + NAME_ERROR_MS &&
+           clip->begin_ms <= copy->begin_ms + NAME_ERROR_MS &&
+           copy->end_ms + NAME_ERROR_MS < clip->end_ms;
+}
+
 static enum kind kind_in(const struct playlist *p, size_t clip)
 {
-    const char *key = p->clips[clip].key;
+    const struct playlist_clip *c = &p->clips[clip];
 
-    return playlist_find_init(p, key) != NULL ? NO_VIDEO : kind_of(key);
+    if (playlist_find_init(p, c->key) != NULL ||
+        (clip > 0 && is_copy_of(c, c - 1)) ||
+        (clip + 1 < p->count && is_copy_of(c, c + 1))) {
+        return NO_VIDEO;
+    }
+    return kind_of(p, c->key);
 }
 
 /* Returns how alike the names begin, or 0 unless @key is below the folder. */
@@ -178,7 +223,7 @@ const struct playlist_clip *playlist_init_of(const struct playlist *p,
     const struct playlist_clip *best = NULL;
     uint64_t most = 0;
 
-    for (size_t i = 0; playlist_needs_init(clip->key) && i < p->init_count;
+    for (size_t i = 0; playlist_needs_init(p, clip->key) && i < p->init_count;
          i++) {
         const struct playlist_clip *init = &p->inits[i];
         uint64_t like = fit(p, init, clip->key);
@@ -269,6 +314,22 @@ static void put_link(const struct playlist *p, const char *before,
     free(url);
 }
 
+/* A player seeks by the sum of the lengths, so an overlap must count once. */
+static uint64_t playing_ms(const struct playlist *p, size_t clip)
+{
+    const struct playlist_clip *c = &p->clips[clip];
+    size_t next = clip + 1;
+
+    while (next < p->count && kind_in(p, next) == NO_VIDEO) {
+        next++;
+    }
+    if (next == p->count ||
+        p->clips[next].begin_ms < c->begin_ms + length_ms(c) / 2) {
+        return length_ms(c);
+    }
+    return smaller_u64(length_ms(c), p->clips[next].begin_ms - c->begin_ms);
+}
+
 static int write_segments(const struct playlist *p, struct buf *out,
                           struct err *err)
 {
@@ -285,26 +346,27 @@ static int write_segments(const struct playlist *p, struct buf *out,
     for (const struct playlist_clip *c = p->clips; c < p->clips + p->count;
          c++) {
         const struct playlist_clip *init = playlist_init_of(p, c);
+        enum kind kind = kind_in(p, (size_t)(c - p->clips));
+        uint64_t ms = playing_ms(p, (size_t)(c - p->clips));
 
-        if (kind_in(p, (size_t)(c - p->clips)) == NO_VIDEO) {
+        if (kind == NO_VIDEO) {
             continue;
         }
-        if (init == NULL && playlist_needs_init(c->key)) {
+        if (init == NULL && playlist_needs_init(p, c->key)) {
             return err_set(err, ERR_NOT_FOUND,
                            "the segments do not play without their init.mp4, "
                            "which is not in the bucket; if it was deleted "
                            "there, fetch with --again");
         }
-        if (last != NULL &&
-            (init != last_init || c->begin_ms > last->end_ms + GAP_MS)) {
+        if (last != NULL && (kind == TRANSPORT_STREAM || init != last_init ||
+                             c->begin_ms > last->end_ms + GAP_MS)) {
             buf_str(out, "#EXT-X-DISCONTINUITY\n");
         }
         if (init != NULL && init != last_init) {
             put_link(p, "#EXT-X-MAP:URI=\"", init->key, "\"", out);
         }
-        buf_printf(out, "#EXTINF:%llu.%03u,\n",
-                   (unsigned long long)length_ms(c) / 1000,
-                   (unsigned)(length_ms(c) % 1000));
+        buf_printf(out, "#EXTINF:%llu.%03u,\n", (unsigned long long)ms / 1000,
+                   (unsigned)(ms % 1000));
         put_link(p, "", c->key, "", out);
         last = c;
         last_init = init;

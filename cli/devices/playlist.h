@@ -3,6 +3,10 @@
  * Segments of a stream give a playlist of HLS (RFC 8216). That cannot hold
  * complete files, so they give a script for FFmpeg's concat demuxer.
  *
+ * Only the sealed content tells whether a transport stream continues the
+ * timestamps of the one before. So each is marked as a discontinuity, which a
+ * player accepts in both cases.
+ *
  * Pure functions. Threads: any.
  */
 #ifndef GODWIT_CLI_PLAYLIST_H
@@ -28,10 +32,13 @@ struct playlist {
     size_t init_count;
     char *(*link)(void *arg, const char *key); /* the caller frees it */
     void *arg;
+    bool mp4_are_fragments; /* and not complete files */
 };
 
 /* Returns true for a segment in fragmented MP4. */
-bool playlist_needs_init(const char *key);
+bool playlist_needs_init(const struct playlist *p, const char *key);
+/* Returns true if @len first bytes of a file are those of such a segment. */
+bool playlist_is_fragment(const uint8_t *bytes, size_t len);
 /* Returns the initialization segment that has this key itself, or NULL. */
 const struct playlist_clip *playlist_find_init(const struct playlist *p,
                                                const char *key);

@@ -11,6 +11,7 @@ import pathlib
 import random
 import re
 import subprocess
+import textwrap
 import threading
 import time
 
@@ -66,9 +67,10 @@ class Studio(contextlib.ExitStack):
         return process
 
     def start_mediamtx(self):
+        settings = re.search(r"record: yes.*?(?=```)", RECIPES, re.S)[0].replace("60s", f"{CLIP_S}s")
         (self.folder / "mediamtx/mediamtx.yml").write_text(
             f"rtspAddress: 127.0.0.1:{self.port}\nrtspTransports: [tcp]\nrtmp: no\nhls: no\nwebrtc: no\nsrt: no\n"
-            f"paths:\n  cam:\n    record: yes\n    recordSegmentDuration: {CLIP_S}s\n"
+            f"paths:\n  cam:\n{textwrap.indent(settings, '    ')}"
             "    recordPath: clips/%path/%Y-%m-%d_%H-%M-%S-%f\n")
         self.start("mediamtx", [util.need("mediamtx")])
         util.eventually(lambda: "[RTSP]" in (self.folder / "mediamtx.log").read_text())
@@ -167,7 +169,7 @@ def test_ten_random_periods(store, session, name):
             playlist = pathlib.Path(device.folder, "period.m3u8")
             playlist.write_text(run_godwit("edge", "fetch", "--id", request.id, "--playlist", proxy.credentials,
                                            "--proxy", proxy.endpoint, "--data", store.data).stdout)
-            played = numbers_in("-protocol_whitelist", "file,http,tcp", *["-safe", "0"] * (name in ("mediamtx", "motion")), "-i", playlist)
+            played = numbers_in("-protocol_whitelist", "file,http,tcp", *["-safe", "0"] * (name == "motion"), "-i", playlist)
             for begin, end in inner([period]):
                 assert {number for number, at in times.items() if begin <= at <= end} <= played, answer
             for begin, end in inner(answer["missing"]):

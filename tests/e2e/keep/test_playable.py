@@ -2,7 +2,13 @@
 
 Method: ffmpeg makes the clips, a real agent takes them with declared times, and ffmpeg decodes them through the proxy.
 """
+import contextlib
+import functools
+import http.server
 import json
+import pathlib
+import re
+import threading
 import time
 
 import pytest
@@ -15,8 +21,10 @@ from rig.server import run_godwit
 
 store = edge_at_store.store
 make_device = edge_at_store.make_device
+RECIPES = pathlib.Path(__file__).parents[3] / "docs/operate/RECORDERS.md"
 KEYS = "[default]\naws_access_key_id = a\naws_secret_access_key = b\n"
 FORMATS = {"m4s": "-f hls -hls_time 2 -hls_segment_type fmp4 -hls_segment_filename {0}/%d.m4s {0}/list.m3u8",
+           "frag.mp4": "-f hls -hls_time 2 -hls_segment_type fmp4 -hls_segment_filename {0}/%d.frag.mp4 {0}/list.m3u8",
            "ts": "-f segment -segment_time 2 {0}/%d.ts",
            "mp4": "-f segment -segment_time 2 -reset_timestamps 1 {0}/%d.mp4"}
 
@@ -64,6 +72,8 @@ def begin_s():
 @pytest.mark.parametrize("kind", FORMATS)
 def test_the_playlist_has_every_frame_of_the_period(store, make_device, tmp_path, begin_s, kind):
     d = keep(make_device())
+    if kind == "mp4":  # Another recorder has left it behind.
+        d.give("cam/init.mp4", b"\0\0\0\10moov")
     film(d, tmp_path / "film", kind, begin_s)
     request = fetch_seconds(d, begin_s + 15, begin_s + 25)
     with Proxy(store, tmp_path, d.owner) as proxy:
@@ -72,6 +82,7 @@ def test_the_playlist_has_every_frame_of_the_period(store, make_device, tmp_path
         frames = ffmpeg("-protocol_whitelist", "file,http,tcp", *["-safe", "0"] * (kind == "mp4"), "-i", playlist,
                         "-vsync", "passthrough", "-f", "framecrc", "-")
     assert sum(line.startswith("0,") for line in frames.splitlines()) == 40
+    assert playlist.read_text().count("#EXT-X-DISCONTINUITY") == (kind == "ts"), "its timestamps may begin anew"
 
 
 def test_each_run_of_a_recorder_comes_with_its_own_init_and_no_other_camera_does(store, make_device, tmp_path, begin_s):
@@ -141,6 +152,15 @@ def test_cameras_below_dated_folders_are_told_apart(store, make_device, tmp_path
     assert max(period[1] for period in util.eventually(held)[0]) < (begin_s + 600) * 1000, "it has recorded nothing at their arrival"
 
 
+def test_a_finished_clip_takes_the_place_of_its_copy(store, make_device, tmp_path, begin_s):
+    d, start = keep(make_device()), time.strftime("%FT%TZ", time.gmtime(begin_s))
+    (tmp_path / "keys").write_text(KEYS)
+    d.give("cam/a.ts", b"crash", x_godwit_start=start, x_godwit_duration="10s")
+    d.give("cam/a.ts", b"crash and the rest", x_godwit_start=start, x_godwit_duration="50s")
+    said = listed(store, fetch_seconds(d, begin_s, begin_s + 20), "--playlist", tmp_path / "keys")
+    assert len(d.versions()) == 2 and re.findall(r"#EXTINF:(\d+)", said.stdout) == ["50"] and "warning" not in said.stderr
+
+
 def test_a_playlist_that_could_not_play_is_refused_by_its_cause(store, make_device, tmp_path):
     d = keep(make_device())
     (tmp_path / "keys").write_text(KEYS)
@@ -173,3 +193,43 @@ def test_a_prefix_that_cannot_do_what_it_seems_to_is_explained(store, make_devic
 def test_put_names_the_option_that_it_cannot_read(make_device, option, value):
     refused = make_device().command("put", __file__, option, value)
     assert refused.returncode == 2 and option + ": must be" in refused.stderr
+
+
+SEEK = """const [url, done] = arguments, v = document.createElement('video'), pen = document.createElement('canvas').getContext('2d');
+Object.assign(v, {muted: true, crossOrigin: 'anonymous', playbackRate: 4, src: url});
+v.onerror = () => done(v.error.message);
+v.onloadeddata = () => v.currentTime = 13.5;
+v.onseeked = () => { pen.drawImage(v, 0, 0); v.play(); };
+v.onended = () => done(Math.round(pen.getImageData(1, 1, 1, 1).data[0] * 219 / 255 / 8));"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("heading, change", [("ffmpeg from RTSP", ("", "")), ("ffmpeg from RTSP", ("-f segment", "-f segment -reset_timestamps 1")),
+                                             ("HLS", ("", "")), ("HLS", (".m4s", ".mp4"))], ids=["ts", "reset", "m4s", "mp4"])
+def test_the_playlist_of_a_recipe_seeks_in_ffmpeg_and_in_chromium(store, make_device, tmp_path, begin_s, heading, change):
+    """The brightness of a frame tells its second."""
+    from rig.console.browser import Browser  # Only this needs Selenium.
+    d, recipe = keep(make_device()), RECIPES.read_text().partition("## " + heading)[2]
+    output = re.search(r"-c copy(.*?)```", recipe, re.S)[1].replace("\\\n", "").replace("time 60", "time 4").replace(*change)
+    for folder in "clips", "playlists":
+        (tmp_path / folder).mkdir()
+    util.run(util.need("ffmpeg"), *"-nostdin -v error -f lavfi -i color=s=64x48:r=10:d=20,geq=16+8*floor(T):128:128 -pix_fmt yuv420p -g 10".split(),
+             "-c:v", "libx264", *output.replace("-strftime 1", "").replace("%Y%m%d-%H%M%S", "%d").split(), cwd=tmp_path)
+    put(d, tmp_path / "clips/init.mp4", "cam/", begin_s - 100)
+    for clip in sorted((tmp_path / "clips").glob("[0-9]*")):
+        start = time.strftime("%FT%TZ", time.gmtime(begin_s + 4 * int(clip.stem)))
+        d.give("cam/" + clip.name, clip.read_bytes(), x_godwit_start=start, x_godwit_duration="4900ms")
+    request, playlist = fetch_seconds(d, begin_s, begin_s + 20), tmp_path / "period.m3u8"
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=tmp_path)
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as web:
+        origin = f"http://127.0.0.1:{web.server_port}"
+        threading.Thread(target=web.serve_forever, daemon=True).start()
+        with Proxy(store, tmp_path, d.owner, "--cors", origin) as proxy, contextlib.closing(Browser(origin)) as browser:
+            playlist.write_text(listed(store, request, "--playlist", proxy.credentials, "--proxy", proxy.endpoint).stdout)
+            browser.driver.get(origin)
+            browser.driver.set_script_timeout(120)
+            assert browser.driver.execute_async_script(SEEK, origin + "/period.m3u8") == 13
+            words = ["-ss", "13.5", "-i", playlist] if heading != "HLS" and not change[0] else ["-i", playlist, "-ss", "13.5"]
+            ffmpeg("-protocol_whitelist", "file,http,tcp", *words, "-frames:v", "1", "-f", "rawvideo", tmp_path / "frame")
+        web.shutdown()
+    assert round(((tmp_path / "frame").read_bytes()[0] - 16) / 8) == 13
