@@ -32,7 +32,7 @@ ON_REQUEST = {
     "tests/rig/server.py:partitions_of_this_run": "partitions",
     "tests/rig/setups/stores.py:SetUp": "admin-listen trusted-proxy",
     "tests/rig/setups/stores.py:Proxy": "admin-listen trusted-proxy region",
-    "tests/rig/setups/stores.py:Three": "ec",
+    "tests/rig/setups/stores.py:Three": "ec region",
     "tests/rig/setups/stores.py:Cluster": "trusted-proxy",
     "tests/rig/storage/mirrored.py:NO_MIRROR": "catalogue-mirror",
 }

@@ -16,6 +16,7 @@ from rig import ROOT, setups
 from rig.authorities import Holder
 from rig.nginx import running
 from rig.ports import free_port
+from rig.s3.s3http import S3
 from rig.server import Server, scratch
 from rig.util import eventually
 
@@ -142,6 +143,10 @@ class Three(SetUp):
         self.others: list[Server] = []
         super().__init__(*arguments, **more)
 
+    @property
+    def region(self) -> str:
+        return dict(zip(self.flags, self.flags[1:])).get("--region", setups.REGION)
+
     def flags_of(self, number: int) -> list[str]:
         link = self.links[number]
         return ["--cluster", f"127.0.0.1:{link}", "--advertise", f"{self.hosts[number]}:{link}",
@@ -155,7 +160,8 @@ class Three(SetUp):
         super().start(timeout, wait=is_new)
         joining = []
         if is_new:
-            token = self.cli("token", "add", "--uses", "2", env={"GODWIT_ENDPOINT": self.own_endpoint})
+            token = self.cli("token", "add", "--uses", "2",
+                             env={"GODWIT_ENDPOINT": self.own_endpoint, "AWS_REGION": self.region})
             joining = ["--join", f"{self.hosts[0]}:{self.links[0]}", "--token", token.stdout.decode().split()[-1]]
             self.others = [Member(start=False, job_clock=self.job_clock) for _ in self.hosts[1:]]
         for number, other in enumerate(self.others, 1):
@@ -174,7 +180,8 @@ class Three(SetUp):
         """Runs whenever the servers have started."""
 
     def is_formed(self) -> bool:
-        cluster = json.loads(self.raw().request("GET", path="/-/status").body)["cluster"]
+        root = S3(self.host, self.port, *self.credentials, region=self.region)
+        cluster = json.loads(root.request("GET", path="/-/status").body)["cluster"]
         return (sum(server["catalogue"] in ("votes", "leads") for server in cluster["servers"]) == 3
                 and len(cluster["drives"]) == 6 and all(drive["slots"] > 0 for drive in cluster["drives"])
                 and cluster["layout"]["moves_left"] == 0)
