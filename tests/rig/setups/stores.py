@@ -230,6 +230,11 @@ class Cluster(Three):
     def flags_of(self, number: int) -> list[str]:
         return [*super().flags_of(number), "--trusted-proxy", "127.0.0.1"]
 
+    def cli(self, *arguments: str, **more: Any) -> subprocess.CompletedProcess[Any]:
+        if arguments[:2] == ("job", "pause"):
+            setups.excuse("it pauses a job, which affects only the server that is asked")
+        return super().cli(*arguments, **more)
+
     def open_to_clients(self) -> None:
         servers = "".join(f"server {server.listen};" for server in (self, *self.others))
         self.start_nginx(f"""upstream store {{ {servers} }}
