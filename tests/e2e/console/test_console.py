@@ -659,7 +659,7 @@ def test_an_erasure_says_that_a_copy_kept_the_data(page, store):
     s3.copy_object(Bucket="copied", Key="b", CopySource="copied/a")
     store.cli("erase", "s3://copied/a")
     page.go("#/erasures/copied")
-    page.sees("Copies still used the data of 1 version, and may remain.", "table")
+    page.sees("Copies still used the data of 1 version.", "table")
     page.look("erasure-with-a-copy")
 
 
