@@ -120,15 +120,20 @@ static bool may_drop_for(const struct watched *f)
            clock_mono_ms() - f->changed_ms >= WATCH_GRACE_MS;
 }
 
-/* Only --watch-drop lets a file displace objects by the rule for a full spool.
- * An old file is past its deadline as soon as it is spooled. It must not give
+/* Only --watch-drop lets the rule for a full spool apply to files. */
+static bool must_avoid_shedding(const struct watch *w)
+{
+    return !w->config->watch_drop && spool_sheds(intake_spool(w->intake));
+}
+
+/* An old file is past its deadline as soon as it is spooled. It must not give
  * way to the next one while deliveries make room. */
 static bool may_shed_for(const struct watched *f)
 {
     const struct watch *w = f->watch;
     bool flushing = w->sync != NULL && sync_is_flushing(w->sync);
 
-    if (!w->config->watch_drop && spool_sheds(intake_spool(w->intake))) {
+    if (must_avoid_shedding(w)) {
         return false;
     }
     return may_drop_for(f) || !(flushing || is_delivering(w));
@@ -145,11 +150,20 @@ bool watch_is_in_doubt(const struct watched *f)
     return same;
 }
 
+/* If waiting files took the last segment, each reading would shed a segment of
+ * them, which the next ones would fill again. */
+static bool takes_last_room(struct spool *spool, uint64_t bytes)
+{
+    return spool_next(spool, 0) != 0 &&
+           spool_fit(spool, bytes + SPOOL_SEGMENT, INTAKE_CLASS, false) !=
+               SPOOL_FITS;
+}
+
 enum spool_fit watch_fit_of(const struct watched *f)
 {
-    enum spool_fit fit = spool_fit(intake_spool(f->watch->intake),
-                                   intake_sealed_max((uint64_t)f->seen.st_size),
-                                   INTAKE_CLASS, may_shed_for(f));
+    struct spool *spool = intake_spool(f->watch->intake);
+    uint64_t bytes = intake_sealed_max((uint64_t)f->seen.st_size);
+    enum spool_fit fit = spool_fit(spool, bytes, INTAKE_CLASS, may_shed_for(f));
 
     if (watch_is_in_doubt(f)) {
         return SPOOL_FITS_NEVER; /* it waits for the link */
@@ -157,8 +171,12 @@ enum spool_fit watch_fit_of(const struct watched *f)
     if (watch_is_kept(f)) {
         return SPOOL_FITS;
     }
-    return fit == SPOOL_FITS && clock_mono_ms() < f->retry_ms ? SPOOL_FITS_LATER
-                                                              : fit;
+    if (fit == SPOOL_FITS &&
+        (clock_mono_ms() < f->retry_ms ||
+         (must_avoid_shedding(f->watch) && takes_last_room(spool, bytes)))) {
+        return SPOOL_FITS_LATER;
+    }
+    return fit;
 }
 
 static void wait_for_room(struct watched *f, enum spool_fit fit, int dir)

@@ -145,6 +145,15 @@ def test_files_wait_although_a_full_spool_may_drop_objects(make_device, cam, off
     assert (d.status()["shed_objects"], d.versions()) == (0, dict.fromkeys(files, 1))
 
 
+def test_waiting_files_leave_room_for_readings_that_could_displace_them(make_agent, cam):
+    a = make_agent(f"--watch={cam}", "--when-full=oldest", "--max-bytes=4MiB")
+    record(cam, dict.fromkeys(map(str, range(100)), 50_000))
+    eventually(lambda: a.status()["watch_refused"])
+    for n in range(10):
+        a.put(f"inbox/reading{n}", os.urandom(50_000))
+    assert a.status()["shed_objects"] == 0
+
+
 def test_the_store_counts_more_files_than_the_agent_has_entries_for(make_device, cam, store):
     d = make_device(f"--watch={cam}", "--max-objects=100", "--data-day=1")
     d.stop()
