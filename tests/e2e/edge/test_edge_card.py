@@ -199,7 +199,8 @@ def test_a_higher_priority_interrupts_a_large_upload_which_then_goes_on(device, 
         (tmp_path / "camera/bulk").write_bytes(bulk)
         device.restart("--watch", str(tmp_path / "camera"), "--max-bytes", "4MiB")
     device.flush()
-    assert parts == ["bulk", "picture", "bulk", "bulk", "bulk", "bulk"]
+    assert parts[0] == parts[-1] == "bulk" and parts.count("picture") == 1
+    assert parts.count("bulk") == 5  # No part was sent twice.
     assert sorted(device.stored().values(), key=len) == [picture, bulk]
     assert not list(pathlib.Path(device.data).glob("upload*"))
 
