@@ -1186,6 +1186,7 @@ paths:
         - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: all, in: query, description: "start: all buckets of the remote are being moved, so a new one stops the switch", schema: {type: boolean}}
         - {name: rules, in: query, description: "start: sets copies_rules", schema: {type: boolean}}
+        - {name: no_events, in: query, description: "start: sets no_events", schema: {type: boolean}}
         - {name: left_out, in: query, description: "start: a line for each setting that the caller has not copied", schema: {type: string}}
         - {name: bytes, in: query, description: "prove: compare all bytes too", schema: {type: boolean}}
       responses:
@@ -1223,12 +1224,13 @@ paths:
         - {name: remote, in: query, required: true, schema: {type: string}}
         - {name: bucket, in: query, schema: {type: string}}
         - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads, rules]}}
+        - {name: space, in: query, description: "In place of setting: measure the space that the move of the bucket needs here", schema: {type: boolean}}
         - {name: list, in: query, description: "In place of bucket: the document is another Godwit's answer to GET /-/LIST", schema: {type: string, enum: [usage, erasures, devices, devices/groups]}}
         - {name: after, in: query, description: "With list: where its page begins", schema: {type: string}}
         - {name: id, in: query, description: "With list: one erasure, and the versions that it waits for", schema: {type: integer}}
       responses:
         "200":
-          description: Without bucket and list it has buckets, and otherwise document
+          description: With space it has needed_bytes. Without bucket and list it has buckets, and otherwise document
           content:
             application/json:
               schema:
@@ -1237,6 +1239,8 @@ paths:
                   buckets: {type: array, items: {type: object, properties: {name: {type: string}}}}
                   document: {type: string, description: "As S3 gives it, or for quota and rules as the store's admin API does; empty if there is none"}
                   minio: {type: boolean, description: "Present and true if the document is a policy from MinIO"}
+                  needed_bytes: {type: integer, description: "What the move has yet to store, including parity. Until its first pass has finished, this is an estimate that may be too low"}
+                  spare_bytes: {type: integer, description: "What the drives can take before only the space for uploads is left. It is absent if a drive's space is unknown"}
         "404": {$ref: "#/components/responses/Error"}
         "412": {$ref: "#/components/responses/Error"}
   /-/classes:
@@ -3073,6 +3077,7 @@ components:
         conflicts_open: {type: boolean, description: "The last pass found conflicts that no proof has accepted"}
         all_buckets: {type: boolean, description: "It was started with all"}
         rules: {type: integer, description: A digest of the rules that were copied}
+        no_events: {type: boolean, description: What the move copies raises no events}
         keeps_setters: {type: boolean, description: The locks of copied rules end with those rules}
         copies_rules: {type: boolean, description: "godwit move copies an old Godwit's rules, waiting erasures and device policies"}
         unordered: {type: boolean, description: "The old store does not list its keys in order, so passes sort them"}

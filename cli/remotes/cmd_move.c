@@ -18,6 +18,7 @@
 #include "cli/remotes/move_left_out.h"
 #include "cli/remotes/move_report.h"
 #include "cli/remotes/move_settings.h"
+#include "cli/remotes/move_space.h"
 #include "cli/remotes/move_users.h"
 #include "cli/remotes/remote_ca.h"
 #include "client/s3_address.h"
@@ -33,6 +34,7 @@ struct options {
     struct cli_options common;
     char *users, *source, *key, *proofs, *rate, *remote_ca;
     bool force, bytes, check, keep_key, frozen, rules, root_keys, skip_removed;
+    bool no_events;
 };
 
 static const struct config_row table[] = {
@@ -48,6 +50,10 @@ static const struct config_row table[] = {
     CLI_FLAG("rules", rules,
              "start: from another Godwit, also copy the buckets' "
              "rules, the devices' policies, and the waiting erasures."),
+    CLI_FLAG("no-events", no_events,
+             "start: raise no events for anything that the move copies from "
+             "the old store. Writes of clients to this store still raise them. "
+             "The option holds until the move ends."),
     CLI_TEXT("remote-ca", remote_ca, "FILE",
              "start: first replace the CA certificates (PEM) that the servers "
              "trust for the old store, as godwit remote trust does."),
@@ -123,15 +129,26 @@ static int request_with(struct run *r, const char *bucket, const char *left_out,
                         struct err *err)
 {
     const char *const pairs[] = {
-        "action",   r->action,
-        "remote",   r->remote,
-        "bucket",   bucket,
-        "force",    r->o->force ? "true" : NULL,
-        "bytes",    r->o->bytes ? "true" : NULL,
-        "rate",     r->rate[0] != '\0' ? r->rate : NULL,
-        "left_out", left_out,
-        "rules",    r->o->rules ? "true" : NULL,
-        "all",      r->all ? "true" : NULL,
+        "action",
+        r->action,
+        "remote",
+        r->remote,
+        "bucket",
+        bucket,
+        "force",
+        r->o->force ? "true" : NULL,
+        "bytes",
+        r->o->bytes ? "true" : NULL,
+        "rate",
+        r->rate[0] != '\0' ? r->rate : NULL,
+        "left_out",
+        left_out,
+        "rules",
+        r->o->rules ? "true" : NULL,
+        "no_events",
+        r->o->no_events && strcmp(r->action, "start") == 0 ? "true" : NULL,
+        "all",
+        r->all ? "true" : NULL,
         NULL};
 
     return answer_ask(r->client, "POST", "/-/moves", pairs, NULL, err);
@@ -648,6 +665,9 @@ static int run_action(struct run *r, const struct action *a, char **buckets,
     if (rc == 0 && count == 0) {
         rc = find_names(r, a->begin == begin_start, &names, err);
     }
+    if (rc == 0 && a->begin == begin_start) {
+        move_space_warn(r->client, r->remote, &names);
+    }
     if (rc == 0 && r->o->keep_key) {
         rc = keep_key(r, err);
     }
@@ -707,8 +727,10 @@ static int read_start_options(struct run *r, const struct action *a,
                        : r->o->rate != NULL ? "--rate"
                                             : "--remote-ca");
     }
-    if (r->o->rules && (a == NULL || a->begin != begin_start)) {
-        return err_set(err, ERR_BAD_INPUT, "--rules requires start");
+    if ((r->o->rules || r->o->no_events) &&
+        (a == NULL || a->begin != begin_start)) {
+        return err_set(err, ERR_BAD_INPUT, "%s requires start",
+                       r->o->rules ? "--rules" : "--no-events");
     }
     if (r->o->rate == NULL) {
         return 0;

@@ -246,6 +246,8 @@ struct command_more {
     /* A migrated version comes with the rules of its old store, and stands
      * under them as it did there (meta/tables/moves/command_move.h). */
     bool with_rules;
+    /* The command raises no event. */
+    bool silent;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command

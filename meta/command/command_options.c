@@ -92,6 +92,7 @@ static const struct option options[] = {
            {FIELD_U8(lock_setter, LOCK_BY_CLIENT, LOCK_BY_STORE)}),
     OPTION(79, "monotonic", monotonic, META_FORMAT_MONOTONIC),
     OPTION(80, "with_rules", with_rules, META_FORMAT_WITH_RULES),
+    OPTION(85, "silent", silent, META_FORMAT_SILENT),
     OPTION(254, "session", session.len, META_FORMAT_LOCKS,
            {FIELD_REST(session, 1, META_SESSION_MAX)}),
     OPTION(255, "actor", actor.p, 1, {FIELD_REST(actor, 0, META_TAGS_MAX)}),

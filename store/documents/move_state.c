@@ -168,6 +168,7 @@ void move_state_members(const struct move_state *s, struct json_writer *w)
     json_write_bool(w, "copies_rules", s->copies_rules);
     json_write_u64(w, "rules", s->rules);
     json_write_bool(w, "keeps_setters", s->keeps_setters);
+    json_write_bool(w, "no_events", s->no_events);
     json_write_bool(w, "unordered", s->unordered);
     json_write_array(w, "settings");
     for (size_t i = 0; i < MOVE_SETTINGS; i++) {
@@ -253,6 +254,7 @@ bool move_state_read(const void *record, size_t len, struct move_state *out)
     out->copies_rules = json_is_true(json, "copies_rules");
     out->rules = json_u64_or(json, "rules", 0);
     out->keeps_setters = json_is_true(json, "keeps_setters");
+    out->no_events = json_is_true(json, "no_events");
     out->unordered = json_is_true(json, "unordered");
     json = json_first(json, "settings");
     for (size_t i = 0; i < MOVE_SETTINGS && json != NULL; json = json->next) {

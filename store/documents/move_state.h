@@ -184,6 +184,7 @@ struct move_state {
     /* The locks of those rules do not become the versions' own. This is false
      * if release 0.6.0 has begun the move, whose locks are to stay. */
     bool keeps_setters;
+    bool no_events; /* what the move copies raises no events */
     bool unordered; /* the old store does not list its keys in their order */
 };
 

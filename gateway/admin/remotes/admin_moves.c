@@ -9,6 +9,8 @@
 #include "client/credentials.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/admin/admin.h"
+#include "gateway/http/dialect.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "meta/tables/buckets/meta_record.h"
 #include "meta/tables/replication/meta_link.h"
@@ -198,6 +200,56 @@ static int keep_key(struct request *r, struct err *err)
     return admin_identity_error(r, rc, err);
 }
 
+/* MinIO ignores the ACL of an upload, so its applications may send one
+ * unawares. The notices name no bucket, so that a command shows each once. */
+static void warn_of_public_acls(struct request *r,
+                                const struct access_bucket *b)
+{
+    const bool is_ignored = r->store->options->ignore_public_acls;
+
+    if (b->ownership == ACCESS_OWNER_ENFORCED) {
+        if (!is_ignored || !dialect_is_minio(r)) {
+            notices_add(r,
+                        "MinIO ignores the ACL public-read of an upload, but a "
+                        "bucket that has MinIO's policy refuses such an upload "
+                        "here; if your applications send that ACL, run the "
+                        "servers under the name minio with "
+                        "--ignore-public-acls");
+        }
+    } else if ((b->block & (ACCESS_IGNORE_ACLS | ACCESS_BLOCK_ACLS)) == 0) {
+        notices_add(r,
+                    "MinIO ignores the ACL public-read of an upload, but here "
+                    "it makes the object public, or the upload is refused if "
+                    "its user may not do that; if your applications send that "
+                    "ACL, run the servers under the name minio with "
+                    "--ignore-public-acls");
+    }
+}
+
+/* Words what the operator should know of the move that @m has started. */
+static void warn_of_start(struct request *r, const struct move_request *m)
+{
+    struct access_bucket *b = NULL;
+    struct err unread = {{0}};
+    struct move_state s;
+
+    if (move_get(r->store, m->bucket, &s, &unread) != 0 || s.switched_ms != 0 ||
+        access_bucket_read(r->store, m->bucket, &b, &unread) != 0) {
+        return;
+    }
+    if (b->tells && !s.no_events) {
+        notices_add(r,
+                    "%s: the bucket has event notifications here, so each old "
+                    "object raises an event when it is copied; to turn those "
+                    "events off, run godwit move start with --no-events",
+                    m->bucket);
+    }
+    if (move_is_from_minio(r->store, m->remote, m->bucket)) {
+        warn_of_public_acls(r, b);
+    }
+    access_bucket_free(b);
+}
+
 static int order_move(struct request *r, struct err *err)
 {
     struct command_actor actor;
@@ -207,8 +259,10 @@ static int order_move(struct request *r, struct err *err)
                              .left_out = request_param(r, "left_out"),
                              .all_buckets = admin_param_is_true(r, "all"),
                              .copies_rules = admin_param_is_true(r, "rules"),
+                             .no_events = admin_param_is_true(r, "no_events"),
                              .actor = &actor};
     size_t verb;
+    int rc;
 
     if ((m.bucket = bucket_of(r)) == NULL ||
         (m.remote = remote_of(r)) == NULL ||
@@ -217,12 +271,17 @@ static int order_move(struct request *r, struct err *err)
         return ADMIN_REPLIED;
     }
     m.verb = (enum move_verb)verb;
-    if (m.sets_rate && m.verb != MOVE_DO_START) {
+    if ((m.sets_rate || m.no_events) && m.verb != MOVE_DO_START) {
         return err_set(err, ERR_BAD_INPUT,
-                       "rate: applies only to the action \"start\"");
+                       "%s: applies only to the action \"start\"",
+                       m.sets_rate ? "rate" : "no_events");
     }
     request_who(r, &actor);
-    return admin_show_error(r, move_request(r->store, &m, err), err);
+    rc = move_request(r->store, &m, err);
+    if (rc == 0 && m.verb == MOVE_DO_START) {
+        warn_of_start(r, &m);
+    }
+    return admin_show_error(r, rc, err);
 }
 
 int admin_move(struct request *r, struct err *err)
@@ -268,6 +327,26 @@ static int relay_list(struct request *r, const char *remote, struct err *err)
     return admin_show_error(r, rc, err);
 }
 
+static int put_size(struct request *r, struct err *err)
+{
+    const char *remote, *bucket;
+    struct move_size size;
+    int rc;
+
+    if ((remote = remote_of(r)) == NULL || (bucket = bucket_of(r)) == NULL) {
+        return ADMIN_REPLIED;
+    }
+    rc = move_measure(r->store, remote, bucket, &size, err);
+    if (rc != 0) {
+        return admin_show_error(r, rc, err);
+    }
+    json_write_u64(r->json, "needed_bytes", size.needed_bytes);
+    if (size.spare_bytes != UINT64_MAX) {
+        json_write_u64(r->json, "spare_bytes", size.spare_bytes);
+    }
+    return 0;
+}
+
 int admin_move_source(struct request *r, struct err *err)
 {
     static const char *const settings[] = {"versioning",
@@ -293,6 +372,9 @@ int admin_move_source(struct request *r, struct err *err)
     size_t which = 0;
     int rc;
 
+    if (admin_param_is_true(r, "space")) {
+        return put_size(r, err);
+    }
     if ((remote = remote_of(r)) == NULL ||
         (bucket != NULL &&
          (bucket_of(r) == NULL ||

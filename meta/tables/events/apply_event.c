@@ -123,7 +123,7 @@ int event_note(struct step *s, uint64_t bucket, enum event_type type,
     struct query q;
     uint32_t server;
 
-    if ((s->bucket_flags & BUCKET_TELLS) == 0) {
+    if ((s->bucket_flags & BUCKET_TELLS) == 0 || s->c->more.silent) {
         return 0;
     }
     if (event_is_of_class(type)) {

@@ -32,6 +32,7 @@
 
 #define META_FORMAT_MOVE_REPAIR 9 /* the program's format (format.h) */
 #define META_FORMAT_WITH_RULES 13
+#define META_FORMAT_SILENT 14 /* for command_more.silent */
 
 /* This value marks a version that the migration removed from this store because
  * the version had been deleted in the old store. A version with this mark may

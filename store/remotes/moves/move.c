@@ -12,6 +12,7 @@
 #include "client/http_endpoint.h"
 #include "client/s3_client.h"
 #include "meta/tables/buckets/meta_record.h"
+#include "meta/tables/moves/command_move.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "meta/tables/replication/meta_link.h"
 #include "store/jobs/jobs.h"
@@ -299,6 +300,20 @@ int move_ask_godwit(struct store *store, const char *remote, const char *path,
     return rc;
 }
 
+bool move_is_from_minio(struct store *store, const char *remote,
+                        const char *bucket)
+{
+    struct remote_bucket there = {.kind = REMOTE_PLAIN};
+    struct s3_client *client = NULL;
+    struct err unknown = {{0}};
+
+    if (borrow_client(store, remote, &client, &unknown) == 0) {
+        (void)remote_ask_bucket(client, bucket, &there, &unknown);
+    }
+    away_client_put(store, client);
+    return there.kind == REMOTE_MINIO;
+}
+
 /* ---- requests ---- */
 
 const char *const move_verbs[MOVE_VERBS] = {"start", "switch",   "prove",
@@ -342,6 +357,7 @@ static int apply_request(const struct asked *a, struct move_state *s,
         s->pass.due_ms = 0;
         s->rate = r->sets_rate ? r->rate : s->rate;
         s->copies_rules = s->copies_rules || r->copies_rules;
+        s->no_events = s->no_events || r->no_events;
         /* Each start looks at these again, and names what is still left out. */
         move_lines_remove(s->left_out, MOVE_OF_GODWIT);
         move_lines_merge(s->left_out, r->left_out != NULL ? r->left_out : "");
@@ -500,6 +516,11 @@ int move_request(struct store *store, const struct move_request *r,
         meta_format(store->meta) < MOVE_FORMAT_CUTOVER) {
         return err_set(err, ERR_PRECONDITION,
                        "upgrade all servers first, or use godwit move switch");
+    }
+    if (r->no_events && meta_format(store->meta) < META_FORMAT_SILENT) {
+        return err_set(
+            err, ERR_PRECONDITION,
+            "upgrade all servers before you turn off a move's events");
     }
     if (rc == 0 && r->verb == MOVE_DO_START) {
         rc = prepare_start(store, &a, err);

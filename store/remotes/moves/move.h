@@ -69,6 +69,21 @@ int move_ask_godwit(struct store *store, const char *remote, const char *path,
                     const char *const *pairs, struct json_writer *w,
                     struct err *err);
 
+/* Returns true if the store at @remote is known to be a MinIO. */
+bool move_is_from_minio(struct store *store, const char *remote,
+                        const char *bucket);
+
+/* Both numbers count the bytes on the drives, including parity. */
+struct move_size {
+    uint64_t needed_bytes; /* that the move of a bucket has yet to store */
+    uint64_t spare_bytes;  /* that it may store; UINT64_MAX if unknown */
+};
+/* Measures the move of @bucket, which need not exist here yet. Until a pass has
+ * finished, the need is an estimate, and may be too low (move_size.c). It can
+ * fail like move_ask_remote. */
+int move_measure(struct store *store, const char *remote, const char *bucket,
+                 struct move_size *out, struct err *err);
+
 enum move_verb {
     MOVE_DO_START,
     MOVE_DO_SWITCH,
@@ -95,8 +110,8 @@ struct move_request {
     uint64_t rate;
     /* For MOVE_DO_START: lines about settings that were not copied, or NULL. */
     const char *left_out;
-    bool all_buckets,
-        copies_rules; /* for MOVE_DO_START: see struct move_state */
+    /* For MOVE_DO_START: see struct move_state. */
+    bool all_buckets, copies_rules, no_events;
     const struct command_actor *actor;
 };
 /* Records an operator's request, which the jobs then carry out. A request to

@@ -7,7 +7,7 @@
 #define HIDDEN "MinIO does not list an object a/b while an object a exists"
 
 struct count {
-    uint64_t keys;
+    uint64_t keys, bytes;
     uint64_t time_ms; /* by MinIO's clock; 0 if it has not counted the bucket */
 };
 
@@ -24,6 +24,7 @@ static int parse_count(const struct json_node *json, const char *bucket,
     }
     if (usage != NULL) {
         out->keys = json_u64_or(usage, "objectsCount", 0);
+        out->bytes = json_u64_or(usage, "size", 0);
         text_parse_rfc3339(time, &out->time_ms); /* in MinIO's own zone */
     }
     return 0;
@@ -45,6 +46,18 @@ static int ask_count(const struct move_source *s, struct json_tree **usage,
         return rc;
     }
     return parse_count(json_tree_root(*usage), s->bucket, out, err);
+}
+
+uint64_t move_count_bytes(const struct move_source *s)
+{
+    struct json_tree *usage = NULL;
+    struct count c = {0};
+
+    if (s->kind == REMOTE_MINIO) {
+        (void)ask_count(s, &usage, &c, &(struct err){{0}});
+    }
+    json_tree_free(usage);
+    return c.bytes;
 }
 
 static void judge_count(const struct count *c, bool is_proof,

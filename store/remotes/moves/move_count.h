@@ -26,4 +26,8 @@ void move_count_check(const struct move_source *s, struct json_tree **usage,
                       bool is_proof, const struct move_tally *walk,
                       struct move_tally *t);
 
+/* Returns the size of all versions of the bucket by the old store's count, or 0
+ * if it gives none. The call blocks. */
+uint64_t move_count_bytes(const struct move_source *s);
+
 #endif

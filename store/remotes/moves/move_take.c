@@ -46,6 +46,9 @@ static int propose(const struct move_key *k, struct buf *command,
     if (more != NULL) {
         command_add_more(command, 0, more);
     }
+    if (k->page->state->no_events) {
+        command_add_more(command, 0, &(struct command_more){.silent = true});
+    }
     rc = meta_propose_within(k->page->store->meta, k->page->bucket, k->name,
                              command, NULL, err);
     buf_free(command);
