@@ -238,10 +238,7 @@ void watch_on_done(void *arg, int code, const char *why)
     } else {
         w->status.taken++;
         account_found_file(w->accounts[f->root], f->volume);
-        if (!f->wants_copy) { /* or the recorder may go on with it */
-            watch_writing_forget(w->keep.writing, watch_dir(f), f->name,
-                                 &f->seen);
-        }
+        watch_writing_forget(w->keep.writing, watch_dir(f), f->name, &f->seen);
         f->sampled = false;
         f->stuck = NULL;
         f->is_news = !f->is_repeated;
@@ -394,6 +391,10 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
         return true;
     }
     writer = file_lease_probe(f->fd, &f->seen);
+    if (writer == FILE_WRITER_UNKNOWN && f->state == WATCHED_STORED &&
+        watch_writing_is_open(f->watch->keep.writing, &f->seen)) {
+        writer = FILE_WRITER_OPEN;
+    }
     /* A stored file is not deleted while it is open, so this takes a copy. */
     f->wants_copy &= writer == FILE_WRITER_OPEN && f->state != WATCHED_STORED &&
                      watch_is_kept(f);

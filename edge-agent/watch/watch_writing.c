@@ -40,7 +40,8 @@ struct writing {
     ino_t inode; /* 0 if an earlier run has seen it */
     char *path;  /* NULL unless the agent looks whether it grows */
     struct watch_growth growth;
-    uint64_t old_size; /* of a file that was used again, at the first look */
+    uint64_t first_size;
+    bool is_old;       /* The file was not created, but used again. */
     uint64_t slept_ms; /* by the device, before the beginning */
 };
 
@@ -205,7 +206,7 @@ static void look(struct watch_writing *w, struct writing *f)
         f->period = timebase_now(times_of(w));
         f->period.begin_ms -= 2 * WATCH_LOOK_MS;
         f->is_saved = false;
-        f->old_size = 0;
+        f->first_size = 0;
     }
 }
 
@@ -257,7 +258,8 @@ static void begin(struct watch_writing *w, const char *root, const char *name,
         .device = st.st_dev,
         .inode = st.st_ino,
         .path = mem_printf("%s/%s", root, name),
-        .old_size = is_old ? (uint64_t)st.st_size : 0,
+        .first_size = (uint64_t)st.st_size,
+        .is_old = is_old,
         .slept_ms = slept_ms()};
     /* The loop may have been busy. Any other difference is a clock's. */
     delay_ms = clock_real_ms() - file_birth_ms(fd, "");
@@ -299,7 +301,7 @@ void watch_writing_reused(struct watch_writing *w, const char *root,
 /* An old file that has kept most of its bytes was continued, not truncated. */
 static bool is_new_recording(const struct writing *f, const struct stat *st)
 {
-    return f->old_size <= (uint64_t)st->st_size / 2;
+    return !f->is_old || f->first_size <= (uint64_t)st->st_size / 2;
 }
 
 static void note_close(struct watch_writing *w, struct writing *f,
@@ -367,9 +369,17 @@ void watch_writing_forget(struct watch_writing *w, const char *root,
 {
     struct writing *f = find(w, root, name, st);
 
-    if (f != NULL) {
+    if (f != NULL && !watch_writing_is_open(w, st)) {
         remove_file(w, f);
     }
+}
+
+bool watch_writing_is_open(struct watch_writing *w, const struct stat *st)
+{
+    const struct writing *f = find_inode(w, st);
+
+    return f != NULL && f->path != NULL &&
+           f->first_size < (uint64_t)st->st_size;
 }
 
 /* ---- life ---- */

@@ -51,7 +51,10 @@ void watch_writing_note(struct watch_writing *w, const char *root,
 bool watch_writing_period(struct watch_writing *w, const char *root,
                           const char *name, const struct stat *st,
                           struct intake_duration *out);
-/* Call when the file is stored. */
+/* Returns true if the file was seen to begin and to grow, and not to be closed.
+ * That tells of a writer where no lease does. A new link does not grow. */
+bool watch_writing_is_open(struct watch_writing *w, const struct stat *st);
+/* Call when the file is stored. One that is still open may go on, and stays. */
 void watch_writing_forget(struct watch_writing *w, const char *root,
                           const char *name, const struct stat *st);
 

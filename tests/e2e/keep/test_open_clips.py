@@ -23,12 +23,12 @@ make_device = edge_at_store.make_device
 class Recorder:
     """Writes into the watched folder of a device whose clocks skip."""
 
-    def __init__(self, make_device, tmp_path, *more):
+    def __init__(self, make_device, tmp_path, *more, wrapper=()):
         self.folder, self.clock = tmp_path / "in/cam", SkipClock(tmp_path)
         self.folder.mkdir(parents=True)
         flags = ["--watch", str(tmp_path / "in"), "--watch-subfolders", *more]
         self.device = keep(make_device(*flags))
-        restart(self.device, flags, self.clock.command([]))
+        restart(self.device, flags, [*wrapper, *self.clock.command([])])
 
     def wait(self, seconds):
         """The agent's loop turns once before that time, and once after it."""
@@ -68,6 +68,21 @@ def test_a_trigger_copies_the_clip_of_a_dead_camera(make_device, tmp_path, resum
     r.until(lambda: r.kept() == 1 + resumes and bool(os.listdir(r.folder)) == bool(flags))
     r.until(lambda: len(d.versions()) == 1 + resumes)
     assert sorted(d.read(name)[0] for name in d.versions()) == [b"crash", b"crash and the rest"][:1 + resumes]
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file to another user")
+def test_an_open_clip_stays_although_no_lease_tells_of_its_writer(make_device, tmp_path):
+    r = Recorder(make_device, tmp_path, wrapper=[util.need("setpriv"), "--bounding-set", "-lease"])
+    with open(r.folder / "a.ts", "wb", 0) as file:
+        os.fchown(file.fileno(), 1, 1)
+        r.wait(3)
+        r.write(file, b"crash")
+        r.until(r.kept)
+        for _ in range(5):
+            r.wait(61)
+        assert os.listdir(r.folder) == ["a.ts"]
+        r.write(file, b" and the rest")
+    r.until(lambda: r.kept() == 2 and not os.listdir(r.folder))
 
 
 def test_time_without_growth_is_an_estimate(make_device, tmp_path):
