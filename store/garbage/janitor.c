@@ -50,6 +50,8 @@ static void abort_upload(struct janitor *j, const struct meta_upload *upload,
     const struct upload_end end =
         upload_end_of(NULL, store->options->upload_expiry_ms, upload->key,
                       upload->created_ms);
+    struct err err = {{0}};
+    int rc;
 
     if (!job_goes_on(j->job) || !store_may_delete(store, NULL)) {
         return;
@@ -62,11 +64,12 @@ static void abort_upload(struct janitor *j, const struct meta_upload *upload,
             upload->bucket);
         return;
     }
-    if (PROPOSE(store->meta, NULL, UPLOAD_ABORT,
-                .bucket = bytes_of(upload->bucket),
-                .key = bytes_of(upload->key), .upload = upload->id,
-                .time_ms = now_ms) == 0) {
-        metric_add(j->uploads_aborted, 1);
+    rc = PROPOSE(
+        store->meta, &err, UPLOAD_ABORT, .bucket = bytes_of(upload->bucket),
+        .key = bytes_of(upload->key), .upload = upload->id, .time_ms = now_ms);
+    metric_add(j->uploads_aborted, rc == 0);
+    if (rc != ERR_NO_UPLOAD && rc != ERR_NO_BUCKET) {
+        complain("could not abort an abandoned upload", rc, &err);
     }
 }
 
@@ -75,11 +78,17 @@ static void abort_old_uploads(struct janitor *j)
     struct store *store = j->store;
     uint64_t now = timekeeper_now_ms(store);
     struct meta_upload *uploads = NULL;
+    struct err err = {{0}};
     size_t count = 0;
+    int rc;
 
-    if (now < store->options->upload_expiry_ms ||
-        meta_uploads_older(store->meta, now - store->options->upload_expiry_ms,
-                           BATCH, &uploads, &count, NULL) != 0) {
+    if (now < store->options->upload_expiry_ms) {
+        return;
+    }
+    rc = meta_uploads_older(store->meta, now - store->options->upload_expiry_ms,
+                            BATCH, &uploads, &count, &err);
+    if (rc != 0) {
+        complain("could not list the abandoned uploads", rc, &err);
         return;
     }
     for (size_t i = 0; i < count; i++) {
