@@ -19,10 +19,13 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "cli/frame/progress.h"
+#include "cli/transfer/part_record.h"
+#include "cli/transfer/transfer_rule.h"
 #include "cli/transfer/unseal.h"
 #include "client/s3_client.h"
 #include "client/s3_head.h"
 #include "crypto/digest.h"
+#include "store/documents/s3_attrs.h"
 
 #define PIECE ((size_t)256 << 10)
 #define ERR_CONTINUE 1000 /* not an error: ask again from an offset */
@@ -35,7 +38,10 @@ struct job {
     int fd; /* of the part file; -1 before the answer */
     char *part_path;
     char *etag;
-    char *crc;     /* CRC64NVME of the whole object; NULL: none */
+    char *checksum; /* of the whole object, in base64; NULL: none */
+    enum digest_kind kind;
+    struct part_record record; /* it is kept only if there is no checksum */
+    enum resume_step resume;
     uint64_t have; /* bytes that were there */
 };
 
@@ -44,6 +50,9 @@ static int on_bytes(void *arg, const void *p, size_t len, struct err *err)
     struct job *j = arg;
     int rc = fs_write_all(j->fd, p, len) == 0 ? 0 : err_errno(err, "write");
 
+    if (rc == 0) {
+        part_record_add(&j->record, p, len);
+    }
     if (rc == 0 && j->o->progress != NULL) {
         progress_add(j->o->progress, (int64_t)len);
     }
@@ -106,21 +115,31 @@ static void tell_etag(const struct download_options *o,
     }
 }
 
+static void take_checksum(struct job *j, const struct http_response *r)
+{
+    for (int kind = 0; kind < DIGEST_KINDS && j->checksum == NULL; kind++) {
+        const char *value =
+            s3_head_checksum(r, s3_checksum_header((enum digest_kind)kind));
+
+        if (value != NULL) {
+            j->checksum = mem_strdup(value);
+            j->kind = (enum digest_kind)kind;
+        }
+    }
+}
+
 /* The answer's head came: open the part file. When it holds bytes already, end
  * this answer and ask for the rest. */
 static int on_begin(void *arg, const struct s3_info *info, struct err *err)
 {
     struct job *j = arg;
-    const char *crc = download_crc_of(info);
     struct stat st;
     int rc;
 
     if (j->fd >= 0) {
         return 0; /* the rest comes */
     }
-    if (crc != NULL) {
-        j->crc = mem_strdup(crc);
-    }
+    take_checksum(j, &info->response);
     tell_etag(j->o, info);
     j->etag = mem_strdup(info->etag);
     j->part_path = download_part_path(j->o->endpoint, j->bucket, j->key,
@@ -129,11 +148,19 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     if (rc != 0) {
         return rc;
     }
+    if (j->checksum == NULL && info->etag[0] != '\0') {
+        j->record.path = whole_file_part_path(
+            j->path, crc64nvme(0, name_last(j->part_path),
+                               strlen(name_last(j->part_path))));
+    }
     whole_file_inherit(j->fd, j->path, S_IRUSR | S_IWUSR); /* for a next run */
-    /* Without an ETag nothing says that the object is still the same. */
-    if (fstat(j->fd, &st) == 0 && st.st_size > 0 && info->etag[0] != '\0' &&
-        (uint64_t)st.st_size <= info->size) {
-        j->have = (uint64_t)st.st_size;
+    j->have = fstat(j->fd, &st) == 0 ? (uint64_t)st.st_size : 0;
+    j->resume = transfer_rule_resume(
+        (struct resume_facts){.part_bytes = j->have,
+                              .object_bytes = info->size,
+                              .has_etag = info->etag[0] != '\0',
+                              .has_checksum = j->checksum != NULL});
+    if (j->resume != RESUME_ANEW) {
         return ERR_CONTINUE;
     }
     if (ftruncate(j->fd, 0) != 0) {
@@ -142,36 +169,32 @@ static int on_begin(void *arg, const struct s3_info *info, struct err *err)
     return 0;
 }
 
-int download_check_crc(int fd, const char *path, const char *expected,
-                       struct err *err)
+/* Returns ERR_MISMATCH unless the part file has the object's checksum. */
+static int check_part(const struct job *j, struct err *err)
 {
-    uint8_t *piece;
-    uint8_t sum[8];
-    char text[TEXT_BASE64_MAX(8)];
-    uint64_t crc = 0;
+    uint8_t *piece = mem_realloc(NULL, PIECE);
+    uint8_t sum[DIGEST_MAX];
+    char text[TEXT_BASE64_MAX(DIGEST_MAX)];
+    struct digest d = {0};
     off_t at = 0;
+    size_t len;
     ssize_t n;
+    int rc;
 
-    if (expected == NULL) {
-        return 0;
-    }
-    piece = mem_realloc(NULL, PIECE);
-    while ((n = pread(fd, piece, PIECE, at)) > 0) {
-        crc = crc64nvme(crc, piece, (size_t)n);
+    digest_init(&d, j->kind);
+    while ((n = pread(j->fd, piece, PIECE, at)) > 0) {
+        digest_update(&d, piece, (size_t)n);
         at += n;
     }
+    rc = n < 0 ? err_errno(err, "%s", j->part_path) : 0;
     free(piece);
-    if (n < 0) {
-        return err_errno(err, "%s", path);
-    }
-    for (unsigned i = 0; i < 8; i++) {
-        sum[i] = (uint8_t)(crc >> (56 - 8 * i));
-    }
-    if (strcmp(text_base64(sum, 8, text), expected) != 0) {
+    len = digest_final(&d, sum);
+    if (rc == 0 && strcmp(text_base64(sum, len, text), j->checksum) != 0) {
         return err_set(err, ERR_MISMATCH,
-                       "the bytes do not match the stored CRC64NVME");
+                       "the bytes do not match the stored %s",
+                       digest_name(j->kind));
     }
-    return 0;
+    return rc;
 }
 
 static int fetch(struct job *j, struct err *err)
@@ -189,10 +212,15 @@ static int fetch(struct job *j, struct err *err)
     if (rc != ERR_CONTINUE) {
         return rc;
     }
+    if (j->resume == RESUME_BY_RECORD) {
+        part_record_verify(&j->record, j->fd);
+        j->have = j->record.bytes;
+    }
     if (j->o->progress != NULL) {
         progress_skip(j->o->progress, j->have);
     }
-    if (lseek(j->fd, 0, SEEK_END) < 0) {
+    if (ftruncate(j->fd, (off_t)j->have) != 0 ||
+        lseek(j->fd, 0, SEEK_END) < 0) {
         return err_errno(err, "%s", j->part_path);
     }
     /* All may be there: a range would be past the end. */
@@ -208,7 +236,7 @@ static int fetch(struct job *j, struct err *err)
         rc = s3_client_get_object(j->o->client, &g, err);
     }
     s3_info_free(&info);
-    return rc != 0 ? rc : download_check_crc(j->fd, j->part_path, j->crc, err);
+    return rc == 0 && j->resume == RESUME_BY_CHECKSUM ? check_part(j, err) : rc;
 }
 
 int download_make_folders(const char *path, struct err *err)
@@ -405,11 +433,17 @@ int download_file(const struct download_options *o, const char *bucket,
     if ((rc == ERR_MISMATCH || rc == ERR_PRECONDITION) && j.part_path != NULL) {
         unlink(j.part_path);
     }
+    if (rc != 0 && j.part_path != NULL && !fs_lacks(j.part_path)) {
+        part_record_flush(&j.record);
+    } else {
+        part_record_remove(&j.record);
+    }
     if (j.fd >= 0) {
         close(j.fd);
     }
+    free(j.record.path);
     free(j.part_path);
     free(j.etag);
-    free(j.crc);
+    free(j.checksum);
     return rc;
 }

@@ -3,8 +3,8 @@
  * Bytes go to NAME.<16 hex>.godwit-part beside the file, where the hex digits
  * stand for endpoint, key, ETag and size; whole and checked it is renamed. A
  * part file that is found goes on with If-Match from its end, so a changed
- * object is never mixed with an old one; what was continued is read once more
- * and compared with the object's checksum.
+ * object is never mixed with an old one. Its bytes are verified by the object's
+ * checksum or, if there is none, by the part file's record (part_record.h).
  *
  * Threads: a download blocks its caller.
  */
@@ -54,10 +54,6 @@ char *download_part_path(const char *endpoint, const char *bucket,
 
 /* Returns the CRC64NVME of the whole object in base64, or NULL. */
 const char *download_crc_of(const struct s3_info *info);
-/* Returns ERR_MISMATCH unless the file @fd has that checksum, or @expected is
- * NULL. */
-int download_check_crc(int fd, const char *path, const char *expected,
-                       struct err *err);
 
 /* Returns ERR_DENIED if a folder in @path, after its first @root_len bytes, is
  * a link or a file. */

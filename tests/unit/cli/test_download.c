@@ -167,6 +167,45 @@ static void a_wrong_part_is_found_by_the_checksum(void **state)
     expect_part(false);
 }
 
+static void any_kind_of_checksum_finds_a_wrong_part(void **state)
+{
+    const struct canned_reply replies[] = {
+        {.text = HEAD9 "x-amz-checksum-crc32: y/Q5Jg==\r\n\r\n12",
+         .close = true},
+        {.text = HEAD9 "\r\n"},
+        {.text = REST},
+    };
+
+    (void)state;
+    assert_int_equal(download(replies, COUNT(replies), false, "xxxx"),
+                     ERR_MISMATCH);
+    expect_file(NULL);
+    assert_int_equal(download(replies, COUNT(replies), false, "1234"), 0);
+    expect_file("123456789");
+}
+
+static void without_a_checksum_only_recorded_bytes_are_used(void **state)
+{
+    const struct canned_reply cut = {.text = HEAD9 "\r\n1234", .close = true};
+    struct canned_reply rest[] = {cut, {.text = HEAD9 "\r\n"}, {.text = REST}};
+
+    (void)state;
+    assert_int_equal(download(&cut, 1, false, NULL), ERR_CLOSED);
+    assert_int_equal(download(rest, COUNT(rest), false, "1234xx"), 0);
+    expect_file("123456789");
+
+    rest[2].text = HEAD9 "\r\n123456789";
+    assert_int_equal(download(&cut, 1, false, NULL), ERR_CLOSED);
+    assert_int_equal(download(rest, COUNT(rest), false, "12xx"), 0);
+    expect_file("123456789");
+    assert_int_equal(download(rest, COUNT(rest), false, "xxxxxxxxx"), 0);
+    expect_file("123456789");
+
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(rmdir(folder), 0); /* no record is left */
+    assert_int_equal(mkdir(folder, 0700), 0);
+}
+
 static void a_changed_object_is_not_mixed_in(void **state)
 {
     const struct canned_reply replies[] = {
@@ -284,6 +323,8 @@ int main(void)
         T(an_interrupted_one_leaves_its_part_and_goes_on),
         T(a_part_that_is_already_whole_is_only_checked),
         T(a_wrong_part_is_found_by_the_checksum),
+        T(any_kind_of_checksum_finds_a_wrong_part),
+        T(without_a_checksum_only_recorded_bytes_are_used),
         T(a_changed_object_is_not_mixed_in),
         T(what_is_there_is_kept_when_asked),
         T(two_do_not_write_one_part_file),
