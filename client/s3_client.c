@@ -199,7 +199,8 @@ static struct s3_outcome classify(const struct http_response *r,
 
 static struct s3_peer peer_of(const struct http_response *r)
 {
-    struct s3_peer peer = {.offer = s3_trial_offer(r)};
+    struct s3_peer peer = {.offer = s3_trial_offer(r),
+                           .is_device = s3_head_is_device(r)};
 
     text_parse_http_date(http_response_text(r, "date"), &peer.time_ms);
     return peer;

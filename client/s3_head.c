@@ -76,6 +76,11 @@ bool s3_head_echoes_upload(const struct http_response *r)
     return http_response_header(r, "x-amz-content-sha256") != NULL;
 }
 
+bool s3_head_is_device(const struct http_response *r)
+{
+    return strcmp(http_response_text(r, "server"), "godwit-edge") == 0;
+}
+
 char *s3_head_quote_etag(const char *etag)
 {
     return etag[0] != '\0' && strchr(etag, '"') == NULL

@@ -32,6 +32,9 @@ bool s3_head_is_archived(const struct http_response *r);
  * it has acted on them. They then prove neither encryption nor a lock. */
 bool s3_head_echoes_upload(const struct http_response *r);
 
+/* Returns true if the answer comes from a device's agent. */
+bool s3_head_is_device(const struct http_response *r);
+
 /* Returns @etag in quotes, which some stores omit in listings or in headers.
  * The caller frees it. */
 char *s3_head_quote_etag(const char *etag);

@@ -42,6 +42,7 @@ int s3_trial_rclone(struct s3_client *c, const char *bucket, bool *is_rclone,
 /* What any answer tells of its server, even a refusal. */
 struct s3_peer {
     enum remote_kind offer;
+    bool is_device;   /* a device's agent, which passes objects on */
     uint64_t time_ms; /* its clock, or 0 */
 };
 /* Like s3_client_head_bucket, and fills @peer if there is any answer. */

@@ -11,6 +11,7 @@
 #include "base/names.h"
 #include "base/text.h"
 #include "cli/files/copy_command.h"
+#include "cli/files/copy_rule.h"
 #include "cli/files/move_links.h"
 #include "cli/frame/progress.h"
 #include "gateway/s3/listing/find_expr.h"
@@ -131,32 +132,33 @@ static int examine_object(const struct copy *c, struct copy_pair *i,
     return 0;
 }
 
-/* A user who names a folder's marker without -r probably means what is below
- * it. So a marker never becomes a file, and never replaces an object. If the
- * user may not see the target, @clobber is cleared, so that the store decides.
- * Only then is the write conditional, because not every store can do that. */
+/* Refuses a folder's marker, or warns of it and may clear *@clobber. */
 static int check_marker(const struct copy *c, const struct copy_pair *i,
                         const char *from, bool *clobber, struct err *err)
 {
     const struct s3_object source = {.key = i->from, .size = i->size};
-    bool is_harmless;
+    enum marker_target target = MARKER_TO_OBJECT;
+    enum presence key = PRESENCE_UNASKED;
+    enum marker_step step;
 
     if (c->direction == COPY_UP || !objects_is_mark(&source)) {
         return 0;
     }
     if (c->direction == COPY_DOWN) {
-        is_harmless = strcmp(i->to, "-") == 0 || special_is(i->to);
+        target = strcmp(i->to, "-") == 0 || special_is(i->to) ? MARKER_TO_STREAM
+                                                              : MARKER_TO_FILE;
     } else {
         struct objects b = copy_objects(c, &c->to);
-        int rc = objects_find(&b, i->to, err);
-        if (rc == ERR_DENIED) {
-            *clobber = false;
-        } else if (rc != 0 && rc != ERR_NO_KEY) {
+        int rc = objects_look(&b, i->to, &key, err);
+        if (rc != 0) {
             return err_wrap(err, rc, "s3://%s/%s", b.bucket, i->to);
         }
-        is_harmless = rc != 0;
     }
-    if (!is_harmless) {
+    step = copy_rule_marker(target, key);
+    if (step == MARKER_COPY_IF_ABSENT) {
+        *clobber = false;
+    }
+    if (step == MARKER_REFUSE) {
         return err_set(err, ERR_BAD_INPUT, "s3://%s/%s: is a folder; use -r",
                        c->from.bucket, from);
     }
@@ -453,6 +455,12 @@ static int copy_each(struct options *o, char *const *names, int count)
     if (!move_links_finish(&links, &c->outcome) && code == CLI_OK) {
         code = CLI_FAILED;
     }
+    if (c->target.wrote_blindly) {
+        outcome_warn(&c->outcome,
+                     "--no-clobber: you may not look at %s, so it relies on "
+                     "If-None-Match, which some stores ignore",
+                     names[count - 1]);
+    }
     c->copy.links = NULL;
     return code;
 }
@@ -499,9 +507,7 @@ static int run(int argc, char **argv)
         fprintf(stderr,
                 "godwit %s: %s copied, but no older "
                 "versions, retention, legal holds, ACLs or storage classes\n",
-                command->name,
-                copy_has_kept_tags(&c->target) ? "metadata and tags were"
-                                               : "metadata was");
+                command->name, copy_what_was_kept(&c->target));
     }
     if (code == CLI_OK) {
         filter_warn_of_unused(&c->filter, &c->outcome);

@@ -1,4 +1,5 @@
 /* godwit sync: make a folder or prefix equal to another. */
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "cli/files/sync_side.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/download.h"
+#include "cli/transfer/upload_doubt.h"
 
 struct options {
     struct copy_command c;
@@ -40,6 +42,7 @@ struct sync {
     struct sync_rule rule;
     struct sync_side source, target;
     bool *changed; /* for each entry of the source */
+    void *doubts;  /* see upload_doubt.h */
     uint64_t unchanged;
     _Atomic uint64_t listed;
     _Atomic uint64_t presumed; /* of the unchanged, by their times */
@@ -131,13 +134,36 @@ static bool find_alias(const struct sync_side *side, const char *name,
     return found;
 }
 
+static bool is_changed(struct sync *s, const struct sync_entry *from,
+                       const struct sync_entry *to)
+{
+    struct upload_doubt doubt = {.key = to->key, .bucket = s->c->to.bucket};
+    struct sync_rule rule = s->rule;
+    enum sync_verdict verdict;
+
+    if (s->doubts != NULL) {
+        doubt.endpoint = s->c->to.store->endpoint;
+        rule.is_doubted = upload_doubts_have(&s->doubts, doubt);
+    }
+    verdict = sync_rule_judge(&rule, from, to);
+    if (verdict != SYNC_COMPARE) {
+        return verdict == SYNC_COPY;
+    }
+    if (!contents_equal(s, from, to)) {
+        return true;
+    }
+    if (rule.is_doubted && !s->c->outcome->dry_run) {
+        upload_doubt_clear(doubt);
+    }
+    return false;
+}
+
 static void compare(void *arg, size_t index)
 {
     struct sync *s = arg;
     const struct sync_entry *from = &s->source.entries[index];
     const struct sync_entry *to = sync_side_find(&s->target, from->name);
     struct sync_entry alias = {.name = NULL};
-    enum sync_verdict verdict;
 
     if (!s->c->o->quiet) {
         progress_if_slow("comparing %zu of %zu", index + 1, s->source.count);
@@ -148,10 +174,7 @@ static void compare(void *arg, size_t index)
         to = &alias;
     }
     if (from->file.regular) {
-        verdict = to != NULL ? sync_rule_judge(&s->rule, from, to) : SYNC_COPY;
-        s->changed[index] =
-            verdict == SYNC_COPY ||
-            (verdict == SYNC_COMPARE && !contents_equal(s, from, to));
+        s->changed[index] = to == NULL || is_changed(s, from, to);
     }
 }
 
@@ -183,7 +206,9 @@ static void copy_changed(struct sync *s)
     uint64_t bytes = 0;
 
     s->changed = mem_calloc(s->source.count + 1, sizeof *s->changed);
+    s->doubts = c->direction == COPY_UP ? upload_doubts_read() : NULL;
     parallel_each(s->source.count, (size_t)c->o->parallel, compare, s);
+    tdestroy(s->doubts, free);
     for (size_t i = 0; i < s->source.count; i++) {
         const struct sync_entry *e = &s->source.entries[i];
         if (s->changed[i]) {
@@ -267,13 +292,25 @@ static bool is_shadowed(const struct sync *s, const struct sync_entry *e)
     return !copied;
 }
 
-/* Links and special files stay: no store could bring them back. */
-static bool is_extra(const struct sync *s, const struct sync_entry *e)
+static bool is_extra(struct sync *s, const struct sync_entry *e)
 {
-    return e->file.regular && !e->file.is_link &&
-           sync_side_find(&s->source, e->name) == NULL &&
-           !sync_side_has_above(&s->source, e->name, false) &&
-           !filter_spares(s->c->o->filter, e->name, s->c->outcome) &&
+    const struct sync_entry *from = sync_side_find(&s->source, e->name);
+
+    if (from != NULL && (from->file.regular || e->key == NULL)) {
+        return false;
+    }
+    /* No store could bring a link or a special file back. */
+    if (!e->file.regular || e->file.is_link) {
+        if (filter_selects(s->c->o->filter, e->name)) {
+            sync_side_leave(&s->target, SYNC_LEFT_SPECIAL, e->name);
+        }
+        return false;
+    }
+    if (sync_side_has_above(&s->source, e->name, false)) {
+        sync_side_leave(&s->target, SYNC_LEFT_BELOW_LINK, e->name);
+        return false;
+    }
+    return !filter_spares(s->c->o->filter, e->name, s->c->outcome) &&
            !is_unlisted(s, e->name) && !is_shadowed(s, e);
 }
 
@@ -297,22 +334,53 @@ static void delete_file(const struct sync *s, const struct sync_entry *e)
     free(path);
 }
 
-/* Returns false if the object @e is not in the later listing @now as it was. */
+static void look_at_extra(const struct sync *s, const struct sync_entry *e,
+                          struct extra_facts *facts, struct err *err)
+{
+    struct s3_info now;
+    int rc = s3_client_head_object(s->c->to.store->client, s->c->to.bucket,
+                                   e->key, &now, err);
+
+    if (rc != 0) {
+        facts->key = rc == ERR_NO_KEY ? PRESENCE_ABSENT : PRESENCE_DENIED;
+        return;
+    }
+    facts->key = PRESENCE_PRESENT;
+    facts->is_same = strcmp(now.etag, e->etag) == 0 &&
+                     now.time_ms / 1000 == e->time_ms / 1000;
+    s3_info_free(&now);
+}
+
+/* Returns true if the object @e is still as it was. @now is a later listing. */
 static bool is_as_listed(const struct sync *s, const struct sync_side *now,
                          const struct sync_entry *e)
 {
     const struct sync_entry *again = sync_side_find(now, e->name);
+    struct extra_facts facts = {.is_listed = again != NULL};
+    struct err err = {{0}};
+    enum extra_step step;
 
-    if (again == NULL) {
-        return false;
+    if (again != NULL) {
+        facts.is_same =
+            strcmp(again->etag, e->etag) == 0 && again->time_ms == e->time_ms;
+    } else if (target_keeps_keys(s->c->target)) {
+        facts.key = PRESENCE_ABSENT;
     }
-    if (strcmp(again->etag, e->etag) == 0 && again->time_ms == e->time_ms) {
-        return true;
+    if (sync_rule_extra(facts) == EXTRA_LOOK) {
+        look_at_extra(s, e, &facts, &err);
     }
-    outcome_warn(s->c->outcome,
-                 "s3://%s/%s%s: not deleted: it has changed meanwhile",
-                 now->place->bucket, now->root, e->name);
-    return false;
+    step = sync_rule_extra(facts);
+    if (step == EXTRA_KEEP_CHANGED) {
+        outcome_warn(s->c->outcome,
+                     "s3://%s/%s%s: not deleted: it has changed meanwhile",
+                     now->place->bucket, now->root, e->name);
+    } else if (step == EXTRA_KEEP_UNSEEN) {
+        outcome_warn(s->c->outcome,
+                     "s3://%s/%s%s: not deleted: it has left the listing, but "
+                     "may still be served: %s",
+                     now->place->bucket, now->root, e->name, err.text);
+    }
+    return step == EXTRA_DELETE;
 }
 
 /* Copying may have taken hours, so the target is listed again. This removes
@@ -341,7 +409,7 @@ static int spare_rewritten(const struct sync *s,
     return now.rc != 0 ? err_set(err, now.rc, "%s", now.err.text) : 0;
 }
 
-static int delete_extras(const struct sync *s, struct err *err)
+static int delete_extras(struct sync *s, struct err *err)
 {
     const struct sync_entry **extras =
         mem_calloc(s->target.count + 1, sizeof *extras);
@@ -370,7 +438,38 @@ static int delete_extras(const struct sync *s, struct err *err)
     }
     free(extras);
     free(keys);
+    if (s->c->outcome->verbose) {
+        sync_side_tell_left(&s->target);
+    }
     return rc;
+}
+
+/* After a run that could not delete: the next run will not find an object that
+ * a new copy hides from the listing, so this is the last chance to name it. */
+static void tell_hidden(const struct sync *s)
+{
+    struct objects b;
+
+    if (s->c->direction == COPY_DOWN || s->c->outcome->dry_run ||
+        target_keeps_keys(s->c->target)) {
+        return;
+    }
+    b = copy_objects(s->c, &s->c->to);
+    for (size_t i = 0; i < s->target.count; i++) {
+        const struct sync_entry *e = &s->target.entries[i];
+        enum spelling spelling;
+
+        if (sync_side_find(&s->source, e->name) == NULL &&
+            sync_side_has_above(&s->source, e->name, true) &&
+            key_spelling(&b, NULL, e->key, &spelling, &(struct err){{0}}) ==
+                0 &&
+            spelling == SPELLING_OTHER) {
+            outcome_warn(s->c->outcome,
+                         "s3://%s/%s%s: not deleted, and the store has stopped "
+                         "listing it, so remove it with godwit rm",
+                         b.bucket, s->target.root, e->name);
+        }
+    }
 }
 
 static void print_summary(const struct sync *s)
@@ -459,6 +558,8 @@ static int copy_and_delete(struct sync *s, struct err *err)
     if (s->o->delete &&complete) {
         show_step(s, "going through what only the target has");
         rc = delete_extras(s, err);
+    } else if (s->o->delete) {
+        tell_hidden(s);
     }
     progress_wipe();
     /* An edit after this command must fall into a later tick than any stamp. */
@@ -488,8 +589,10 @@ static int synchronize(void *arg, struct copy *c, const char *from,
                  .checksum = o->checksum},
         .source = {.c = c, .place = &c->from, .root = copy_as_folder(from)},
         .target = {.c = c, .place = &c->to, .root = copy_as_folder(to)}};
-    int rc = list_both(&s, err);
+    int rc;
 
+    s.target.source_root = o->delete ? s.source.root : NULL;
+    rc = list_both(&s, err);
     rc = rc != 0 ? rc : copy_and_delete(&s, err);
     sync_side_free(&s.source);
     sync_side_free(&s.target);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/check.h"
 #include "base/err.h"
 #include "base/files/fs.h"
 #include "base/files/special.h"
@@ -26,8 +27,9 @@
 #include "cli/transfer/upload.h"
 #include "client/s3_about.h"
 
-/* Limits what an interrupted move must download again. */
-#define MOVE_BYTES_MAX ((uint64_t)1 << 30)
+/* A batch limits what an interrupted move must copy again. */
+#define BATCH_BYTES_MAX ((uint64_t)1 << 30)
+#define BATCH_ITEMS_MAX 1000
 
 bool copy_between_stores(const struct copy *c)
 {
@@ -55,30 +57,29 @@ struct objects copy_objects(const struct copy *c,
 struct upload_options copy_upload_options(const struct copy *c,
                                           unsigned parallel)
 {
-    return (struct upload_options){.client = c->to.store->client,
-                                   .endpoint = c->to.store->endpoint,
-                                   .parallel = parallel,
-                                   .part_bytes = c->o->part_bytes,
-                                   .multipart_min = c->o->multipart_min,
-                                   .content_type = c->o->content_type,
-                                   .headers = c->o->about->headers,
-                                   .header_count = c->o->about->count,
-                                   .no_clobber = !c->o->clobber,
-                                   .progress = c->progress};
+    return (struct upload_options){
+        .client = c->to.store->client,
+        .endpoint = c->to.store->endpoint,
+        .parallel = parallel,
+        .part_bytes = c->o->part_bytes,
+        .multipart_min = c->o->multipart_min,
+        .content_type = c->o->content_type,
+        .headers = c->o->about->headers,
+        .header_count = c->o->about->count,
+        .no_clobber = !c->o->clobber,
+        .honours_condition = target_honours_conditions(c->target),
+        .wrote_blindly = &c->target->wrote_blindly,
+        .progress = c->progress};
 }
 
 static int copy_up(const struct copy *c, const struct copy_pair *i,
                    unsigned parallel, struct err *err)
 {
     struct upload_options o = copy_upload_options(c, parallel);
-    int rc = strcmp(i->from, "-") == 0
-                 ? upload_stream(&o, STDIN_FILENO, c->to.bucket, i->to, err)
-                 : upload_file(&o, i->from, c->to.bucket, i->to, err);
 
-    if (rc == 0 && copy_confirm(c, i, (struct copy_sent){0}, err) != 0) {
-        return err_wrap(err, ERR_IO, "%s", i->from);
-    }
-    return rc;
+    return strcmp(i->from, "-") == 0
+               ? upload_stream(&o, STDIN_FILENO, c->to.bucket, i->to, err)
+               : upload_file(&o, i->from, c->to.bucket, i->to, err);
 }
 
 static int refuse_spelling(const struct copy_pair *i, const char *besides,
@@ -187,6 +188,14 @@ static int check_special(const struct copy *c, const struct copy_pair *i,
                    i->to);
 }
 
+/* Returns true for a move whose copies may replace each other, because the
+ * target may take two names for one. */
+static bool may_collide(const struct copy *c)
+{
+    return c->o->move &&
+           (c->direction == COPY_DOWN || !target_keeps_keys(c->target));
+}
+
 /* ERR_EXISTS: it is there, and is not to be replaced. */
 static int make_copy(struct copy *c, struct copy_pair *i, unsigned parallel,
                      struct err *err)
@@ -207,6 +216,10 @@ static int make_copy(struct copy *c, struct copy_pair *i, unsigned parallel,
     }
     if (c->o->exact && c->direction != COPY_DOWN &&
         (rc = target_check_key(c->target, i->to, err)) != 0) {
+        return rc;
+    }
+    if (may_collide(c) && c->direction != COPY_DOWN && c->o->clobber &&
+        (rc = copy_check_names(c, i, err)) != 0) {
         return rc;
     }
     if (i->spelling == SPELLING_OTHER ||
@@ -268,7 +281,7 @@ static int check_arrived(const struct copy_pair *i, struct err *err)
     struct folder_file now;
 
     if (i->spelling != SPELLING_OWN || folder_stat(i->to, &now, NULL) != 0 ||
-        !now.regular || now.is_link || now.size != i->file_size) {
+        !now.regular || now.is_link || now.size != i->arrived->size) {
         return err_set(err, ERR_PRECONDITION,
                        "%s has changed meanwhile, or the disk lists it under "
                        "another spelling",
@@ -330,9 +343,7 @@ static int remove_object(const struct copy *c, const struct copy_pair *i,
 {
     struct s3_object seen = {
         .key = i->from, .etag = i->etag, .time_ms = i->time_ms};
-    int rc = c->direction == COPY_DOWN
-                 ? check_arrived(i, err)
-                 : target_check_listed(c->target, i->to, err);
+    int rc = c->direction == COPY_DOWN ? check_arrived(i, err) : 0;
 
     if (rc == 0) {
         rc = match_again(c, i, NULL, err);
@@ -348,44 +359,75 @@ static int remove_object(const struct copy *c, const struct copy_pair *i,
 static int remove_file(const struct copy *c, const struct copy_pair *i,
                        struct move_held file, bool *held, struct err *err)
 {
-    int rc = target_check_listed(c->target, i->to, err);
+    int rc = 0;
 
-    if (rc != 0) {
-        return err_wrap(err, rc, "%s", i->from);
-    }
     *held = move_links_hold(c->o->links, file);
-    return *held ? 0 : folder_remove(i->from, &file.seen, err);
+    if (!*held) {
+        rc = folder_remove(i->from, &file.seen, err);
+    }
+    if (rc == 0 && c->root_len > 0) {
+        folder_prune(i->from, c->root_len);
+    }
+    return rc;
 }
 
-/* After the copy: removes the source of a move, and tells the outcome. @file is
- * what an uploaded file was like before it was read. */
-static int finish_pair(const struct copy *c, const struct copy_pair *i,
-                       const struct folder_file *file, struct err *err)
+/* Keeps what the source of a failed move leads to, and returns @rc. */
+static int fail_pair(const struct copy *c, const struct copy_pair *i, int rc)
+{
+    if (c->o->move && c->direction == COPY_UP) {
+        move_links_fail(c->o->links, i->from);
+    }
+    return rc;
+}
+
+static int remove_source(const struct copy *c, const struct copy_pair *i,
+                         char *from, char *to, bool *held, struct err *err)
+{
+    const struct move_held file = {.path = from,
+                                   .target = to,
+                                   .seen = *i->arrived,
+                                   .root_len = c->root_len};
+    int rc = c->direction == COPY_UP ? remove_file(c, i, file, held, err)
+                                     : remove_object(c, i, from, err);
+
+    return rc != 0 ? err_wrap(err, ERR_IO, "copied, but not removed") : 0;
+}
+
+static void forget_arrival(struct copy_pair *i)
+{
+    free(i->arrived);
+    i->arrived = NULL;
+}
+
+/* After the copy: compares it, removes the source of a move, and tells the
+ * outcome. */
+static int finish_pair(const struct copy *c, struct copy_pair *i,
+                       struct err *err)
 {
     char *from = shown_name(c, &c->from, i->from);
     char *to = shown_name(c, &c->to, i->to);
-    bool removes = c->o->move && !c->outcome->dry_run, held = false;
+    bool held = false;
     int rc = 0;
 
-    if (removes && c->direction == COPY_UP) {
-        struct move_held h = {
-            .path = from, .target = to, .seen = *file, .root_len = c->root_len};
-        rc = remove_file(c, i, h, &held, err);
-    } else if (removes) {
-        rc = remove_object(c, i, from, err);
+    CHECK((i->arrived != NULL) == (c->o->move && !c->outcome->dry_run));
+    if (!c->outcome->dry_run && c->direction != COPY_DOWN &&
+        copy_confirm(c, i, err) != 0) {
+        rc = fail_pair(c, i, err_wrap(err, ERR_IO, "%s", from));
+    } else if (i->arrived != NULL) {
+        rc = remove_source(c, i, from, to, &held, err);
     }
-    if (rc != 0) {
-        rc = err_wrap(err, ERR_IO, "copied, but not removed");
-    } else if (!held) {
+    if (rc == 0 && !held) {
         outcome_copied(c->outcome, c->o->move ? "move" : "copy", from, to,
                        i->size_unknown ? NULL : &i->size);
     }
+    forget_arrival(i);
     free(from);
     free(to);
     return rc;
 }
 
-/* If it sets @i->arrived, a survey and finish_pair must follow. */
+/* If it leaves @i->arrived set, a look at the copy's name and finish_pair must
+ * follow. */
 static int start_pair(struct copy *c, struct copy_pair *i, unsigned parallel,
                       struct err *err)
 {
@@ -394,19 +436,44 @@ static int start_pair(struct copy *c, struct copy_pair *i, unsigned parallel,
     int rc = c->o->move && up ? folder_stat(i->from, &file, err) : 0;
 
     rc = rc != 0 ? rc : make_copy(c, i, parallel, err);
-    if (rc != 0 && rc != ERR_EXISTS && c->o->move && up) {
-        move_links_fail(c->o->links, i->from);
+    if (rc != 0) {
+        return rc == ERR_EXISTS ? rc : fail_pair(c, i, rc);
     }
-    if (rc == 0 && real && c->copied != NULL) {
+    if (real && c->copied != NULL) {
         c->copied(i);
     }
-    if (rc == 0 && real && c->o->move && c->direction == COPY_DOWN) {
-        rc = folder_stat(i->to, &file, err);
-        i->arrived = rc == 0;
-        i->file_size = file.size;
+    if (!real || !c->o->move) {
+        return finish_pair(c, i, err);
+    }
+    if (c->direction == COPY_DOWN &&
+        (rc = folder_stat(i->to, &file, err)) != 0) {
         return rc;
     }
-    return rc != 0 ? rc : finish_pair(c, i, &file, err);
+    i->arrived = mem_realloc(NULL, sizeof file);
+    *i->arrived = file;
+    return may_collide(c) ? 0 : finish_pair(c, i, err);
+}
+
+/* Finds out whether the store lists a copy that has arrived under its name. */
+static int look_at_copy(struct copy *c, struct copy_pair *i, struct err *err)
+{
+    struct objects b;
+    int rc;
+
+    if (i->arrived == NULL || c->direction == COPY_DOWN) {
+        return 0;
+    }
+    b = copy_objects(c, &c->to);
+    rc = key_spelling(&b, &c->listed, i->to, &i->spelling, err);
+    if (rc != 0) {
+        char *from = shown_name(c, &c->from, i->from);
+        i->spelling = SPELLING_OTHER; /* it may be the rival of another copy */
+        forget_arrival(i);
+        rc = err_wrap(err, ERR_IO, "copied, but not removed: %s", from);
+        free(from);
+        return fail_pair(c, i, rc);
+    }
+    return 0;
 }
 
 int copy_pair(struct copy *c, struct copy_pair *i, unsigned parallel,
@@ -416,11 +483,13 @@ int copy_pair(struct copy *c, struct copy_pair *i, unsigned parallel,
 
     survey(c, i, 1);
     rc = start_pair(c, i, parallel, err);
-    if (i->arrived) {
-        survey(c, i, 1);
-        rc = finish_pair(c, i, NULL, err);
+    if (i->arrived == NULL) {
+        return rc;
     }
-    return rc;
+    survey(c, i, 1);
+    listed_folders_forget(&c->listed);
+    rc = look_at_copy(c, i, err);
+    return rc != 0 ? rc : finish_pair(c, i, err);
 }
 
 /* ---- many ---- */
@@ -509,71 +578,105 @@ static void copy_item(struct copy *c, struct copy_pair *i, unsigned parallel)
     }
     if (rc != 0) {
         outcome_failed(c->outcome, rc, &err);
-    } else if (c->o->move && c->direction == COPY_UP && !c->outcome->dry_run) {
-        folder_prune(i->from, c->root_len);
     }
 }
 
-/* Lets "a" go before "a/b", so that a target that then does not list "a/b"
- * shows it before that source is removed. Listed items are in the order of
- * their keys. */
-static void order_move(struct copy *c)
+/* Items that are all copied before a move removes any of their sources. */
+struct batch {
+    struct copy *c;
+    struct copy_pair *items;
+    size_t count;
+};
+
+static struct batch next_batch(struct copy *c, size_t first)
 {
-    for (size_t i = 0; i < c->count; i++) {
-        const char *key = c->items[i].to;
-        for (size_t j = i + 1; j < c->count && text_starts(c->items[j].to, key);
-             j++) {
-            c->items[i].goes_first |= c->items[j].to[strlen(key)] == '/';
+    struct batch b = {c, c->items + first, c->count - first};
+    uint64_t bytes = 0;
+
+    for (size_t n = 0; may_collide(c) && n < b.count; n++) {
+        if (n == BATCH_ITEMS_MAX ||
+            (bytes >= BATCH_BYTES_MAX && n >= c->o->parallel)) {
+            b.count = n;
         }
+        bytes += b.items[n].size;
     }
+    return b;
 }
 
 static void copy_if_small(void *arg, size_t index)
 {
-    struct copy *c = arg;
-    struct copy_pair *i = &c->items[index];
+    const struct batch *b = arg;
 
-    if (!i->goes_first && !is_large(c, i)) {
-        copy_item(c, i, 1);
+    if (!is_large(b->c, &b->items[index])) {
+        copy_item(b->c, &b->items[index], 1);
+    }
+}
+
+static void look_at_item(void *arg, size_t index)
+{
+    const struct batch *b = arg;
+    struct err err = {{0}};
+
+    if (look_at_copy(b->c, &b->items[index], &err) != 0) {
+        outcome_failed(b->c->outcome, ERR_IO, &err);
+    }
+}
+
+static void find_rivals(const struct batch *b)
+{
+    for (size_t stray = 0; stray < b->count; stray++) {
+        if (b->items[stray].spelling != SPELLING_OTHER) {
+            continue;
+        }
+        for (size_t n = 0; n < b->count; n++) {
+            b->items[n].has_rival |= b->items[n].size == b->items[stray].size;
+        }
     }
 }
 
 static void finish_item(void *arg, size_t index)
 {
-    const struct copy *c = arg;
+    const struct batch *b = arg;
     struct err err = {{0}};
 
-    if (c->items[index].arrived &&
-        finish_pair(c, &c->items[index], NULL, &err) != 0) {
-        outcome_failed(c->outcome, ERR_IO, &err);
+    if (b->items[index].arrived != NULL &&
+        finish_pair(b->c, &b->items[index], &err) != 0) {
+        outcome_failed(b->c->outcome, ERR_IO, &err);
     }
+}
+
+static void copy_batch(struct batch *b)
+{
+    struct copy *c = b->c;
+    unsigned parallel = (unsigned)c->o->parallel;
+
+    survey(c, b->items, b->count);
+    /* A dry run prints its lines in order. */
+    parallel_each(b->count, c->outcome->dry_run ? 1 : parallel, copy_if_small,
+                  b);
+    for (size_t n = 0; n < b->count; n++) {
+        if (is_large(c, &b->items[n])) {
+            copy_item(c, &b->items[n], parallel);
+        }
+    }
+    if (!may_collide(c)) {
+        return;
+    }
+    survey(c, b->items, b->count);
+    listed_folders_forget(&c->listed); /* a copy may have hidden one */
+    parallel_each(b->count, parallel, look_at_item, b);
+    find_rivals(b);
+    parallel_each(b->count, parallel, finish_item, b);
 }
 
 void copy_all(struct copy *c)
 {
-    unsigned parallel = (unsigned)c->o->parallel;
+    for (size_t first = 0; first < c->count;) {
+        struct batch b = next_batch(c, first);
 
-    survey(c, c->items, c->count);
-    if (c->o->move && c->direction == COPY_ACROSS &&
-        !target_keeps_keys(c->target)) {
-        order_move(c);
-    }
-    for (size_t i = 0; i < c->count; i++) {
-        if (c->items[i].goes_first) {
-            copy_item(c, &c->items[i], parallel);
-        }
-    }
-    /* A dry run prints its lines in order. */
-    parallel_each(c->count, c->outcome->dry_run ? 1 : parallel, copy_if_small,
-                  c);
-    for (size_t i = 0; i < c->count; i++) {
-        if (!c->items[i].goes_first && is_large(c, &c->items[i])) {
-            copy_item(c, &c->items[i], parallel);
-        }
-    }
-    if (c->o->move && c->direction == COPY_DOWN) {
-        survey(c, c->items, c->count);
-        parallel_each(c->count, parallel, finish_item, c);
+        CHECK(b.count > 0);
+        copy_batch(&b);
+        first += b.count;
     }
     free_items(c);
 }
@@ -700,13 +803,6 @@ static int copy_page(void *arg, const struct s3_page *p, struct err *err)
     t->listed += p->object_count;
     for (size_t i = 0; i < p->object_count; i++) {
         add_listed(t, &p->objects[i]);
-        t->bytes += t->c->o->move && t->c->direction == COPY_DOWN
-                        ? p->objects[i].size
-                        : 0;
-        if (t->bytes >= MOVE_BYTES_MAX && t->c->count >= t->c->o->parallel) {
-            copy_all(t->c);
-            t->bytes = 0;
-        }
     }
     copy_all(t->c);
     return 0;
@@ -803,12 +899,14 @@ int copy_init(struct copy *c, struct err *err)
     int rc = 0;
 
     pthread_mutex_init(&c->mutex, NULL);
+    pthread_mutex_init(&c->listed.mutex, NULL);
     c->target->client = c->to.store->client;
     c->target->bucket = c->to.bucket;
     c->target->dry_run = c->outcome->dry_run;
     c->target->same_store = c->from.store == c->to.store;
     if (c->direction == COPY_ACROSS ||
-        (c->direction == COPY_UP && (c->o->exact || c->outcome->dry_run))) {
+        (c->direction == COPY_UP &&
+         (c->o->exact || !c->o->clobber || c->outcome->dry_run))) {
         rc = target_examine(c->target, err);
     }
     if (c->direction == COPY_ACROSS) {
@@ -822,6 +920,8 @@ void copy_close(struct copy *c)
 {
     free_items(c);
     pthread_mutex_destroy(&c->mutex);
+    listed_folders_forget(&c->listed);
+    pthread_mutex_destroy(&c->listed.mutex);
     progress_free(c->progress);
     tdestroy(c->files, free);
 }

@@ -3,8 +3,8 @@
  * One by one, or all that is below a folder or prefix: then several at a time,
  * and what cannot be copied is told by its name and reason while the rest goes
  * on. Objects go from store to store by CopyObject when it is one store, and
- * else through memory (transfer.h). A move removes each source after its copy
- * is acknowledged, if the source is unchanged. A download replaces only a file
+ * else through memory (transfer.h). A move removes each source by the rules of
+ * copy_rule.h, if the source is unchanged. A download replaces only a file
  * of exactly its name, and counts for a move only under that name.
  *
  * Threads: a recursive copy runs threads of its own and blocks its caller.
@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "cli/transfer/folder.h"
+#include "cli/transfer/key_spelling.h"
 #include "cli/transfer/objects.h"
 #include "cli/transfer/target.h"
 
@@ -58,23 +59,31 @@ struct copy_options {
 
 enum copy_direction { COPY_UP, COPY_DOWN, COPY_ACROSS };
 
+/* What the request for a copy of an object has asked the target to keep. */
+struct copy_sent {
+    bool encryption, tags;
+    unsigned header_kinds; /* as in struct transfer_source */
+};
+
 /* One file or object to copy. */
 struct copy_pair {
     char *from; /* path or key */
     char *to;   /* key or path */
     uint64_t size;
     bool size_unknown;
-    bool is_named;   /* on the command line, and not found in a listing */
-    bool goes_first; /* in a move, before all that do not */
+    bool is_named; /* on the command line, and not found in a listing */
     char *plain; /* a file's name is that of this key, too; NULL: of no other */
     /* Of a source that is an object; @etag is NULL if it was not looked at. */
     char *etag;
     uint64_t time_ms;
     bool is_pinned; /* --where has selected it, so it must still have @etag */
-    /* Of a download. */
+    bool has_rival; /* as in struct move_evidence */
     enum spelling spelling; /* of @to */
-    bool arrived;           /* in a move: its source is still to be removed */
-    uint64_t file_size;     /* when it arrived */
+    struct copy_sent sent;
+    /* In a move, it is not NULL while the copy is written and the source is
+     * still to be removed. It describes an upload's file before it was read,
+     * and a download's file when it arrived. */
+    struct folder_file *arrived;
 };
 
 /* Where objects are. */
@@ -102,6 +111,7 @@ struct copy {
     size_t root_len; /* of the local folder, with which each path begins */
     struct copy_pair *items;
     size_t count;
+    struct listed_folders listed; /* of a move's target, during one step */
     pthread_mutex_t mutex;
     void *files; /* under mutex; names that are those of other keys, too */
 };
@@ -135,21 +145,23 @@ int copy_check_move(const struct copy *c, const struct copy_pair *i,
 
 /* Copies one object to an object. copy_foresee_encryption is for a dry run, if
  * the target's default encryption cannot be read. */
-int copy_across(struct copy *c, const struct copy_pair *i, unsigned parallel,
+int copy_across(struct copy *c, struct copy_pair *i, unsigned parallel,
                 struct err *err);
 int copy_foresee_encryption(struct copy *c, const struct copy_pair *i,
                             struct err *err);
 
-/* What the request for a copy of an object has asked the target to keep. */
-struct copy_sent {
-    bool encryption, tags;
-};
-/* After a copy to a store: fails if the source of a move must stay, because the
- * target has dropped something. Otherwise it only warns. */
+/* Before a move writes to a store: returns ERR_DENIED if the copy would replace
+ * the object of another key, or its own source. */
+int copy_check_names(struct copy *c, const struct copy_pair *i,
+                     struct err *err);
+
+/* After a copy to a store: fails if the source of a move must stay. Otherwise
+ * it only warns of what the target has dropped. */
 int copy_confirm(const struct copy *c, const struct copy_pair *i,
-                 struct copy_sent sent, struct err *err);
-/* Returns false if copy_confirm has missed tags, or could not read them. */
-bool copy_has_kept_tags(const struct target *t);
+                 struct err *err);
+/* Says what the copies have besides their bytes, as in "tags were". It leaves
+ * out what copy_confirm has missed, or could not read. */
+const char *copy_what_was_kept(const struct target *t);
 
 /* Copies or moves one file or object, and tells the outcome if that succeeds.
  * ERR_EXISTS: it is there, and is not to be replaced. */

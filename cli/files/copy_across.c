@@ -118,11 +118,10 @@ static int copy_within(const struct copy *c, const struct copy_pair *i,
     return rc;
 }
 
-static int try_across(const struct copy *c, const struct copy_pair *i,
+static int try_across(const struct copy *c, struct copy_pair *i,
                       unsigned parallel, bool *asked, struct err *err)
 {
     struct upload_options o = copy_upload_options(c, parallel);
-    struct copy_sent sent = {0};
     const struct transfer_source from = {
         .client = c->from.store->client,
         .bucket = c->from.bucket,
@@ -131,16 +130,14 @@ static int try_across(const struct copy *c, const struct copy_pair *i,
         .etag = i->is_pinned ? i->etag : NULL,
         .encryption = asked != NULL ? c->target : NULL,
         .asked = asked,
-        .tagged = &sent.tags};
+        .tagged = &i->sent.tags,
+        .header_kinds = &i->sent.header_kinds};
     int rc = copy_between_stores(c)
                  ? transfer_object(&o, &from, c->to.bucket, i->to, err)
                  : copy_within(c, i, parallel, asked, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    sent.encryption = asked != NULL && *asked;
-    return copy_confirm(c, i, sent, err);
+    i->sent.encryption = asked != NULL && *asked;
+    return rc;
 }
 
 static int refuse_unencrypted(const struct copy *c, struct err *err)
@@ -180,7 +177,7 @@ static bool may_be_about_encryption(int refusal, const struct err *why)
 }
 
 /* A target may lack encryption, or its policy may demand another kind. */
-int copy_across(struct copy *c, const struct copy_pair *i, unsigned parallel,
+int copy_across(struct copy *c, struct copy_pair *i, unsigned parallel,
                 struct err *err)
 {
     bool asked = false;

@@ -1,20 +1,27 @@
 /* Compares a new object with its source (store/documents/copy_compare.h).
  *
- * Many stores accept tags or a request for encryption, and ignore them. A move
- * checks each copy, because its source may be the only one that has them. Other
- * commands check only the tags, of one copy.
+ * Many stores accept metadata, tags or a request for encryption, and ignore
+ * them. A move checks each copy, because its source may be the only one that
+ * has them. Other commands check only the first copy with tags, and the first
+ * with each kind of metadata.
  */
 #include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "cli/files/copy.h"
+#include "cli/files/copy_rule.h"
 #include "cli/frame/outcome.h"
 #include "cli/frame/stores.h"
 #include "client/s3_about.h"
 #include "client/s3_head.h"
+#include "policy/metadata.h"
 #include "store/documents/copy_compare.h"
 
 #define CRC64NVME "x-amz-checksum-crc64nvme"
@@ -26,6 +33,11 @@ struct side {
     struct s3_info head;
     struct s3_about tags;
     struct copy_version seen; /* it points into the two fields above */
+};
+
+struct finding {
+    struct copy_result result;
+    char header[METADATA_NAME_MAX]; /* if COPY_METADATA differs */
 };
 
 static const char *tags_of(const struct s3_about *about)
@@ -45,11 +57,10 @@ static int read_head(struct side *s)
                                     s->key, s->version, &s->head, NULL);
 
     /* A device's agent seals and redacts what it takes, as its rules say. */
-    if (rc != 0 ||
-        strcmp(http_response_text(r, "server"), "godwit-edge") == 0) {
+    if (rc != 0 || s3_head_is_device(r)) {
         return rc;
     }
-    s->seen.known = COPY_BYTES | COPY_ENCRYPTION;
+    s->seen.known = COPY_BYTES | COPY_ENCRYPTION | COPY_METADATA;
     s->seen.size_bytes = s->head.size;
     s->seen.etag = s->head.etag;
     if (!s3_head_echoes_upload(r)) {
@@ -88,7 +99,7 @@ static void read_source(const struct copy *c, struct side *s)
     struct stat st;
 
     if (c->direction == COPY_UP) {
-        s->seen.known = COPY_TAGS;
+        s->seen.known = COPY_TAGS | COPY_METADATA;
         s->seen.tags = tags_of(c->o->about);
         if (stat(s->key, &st) == 0) {
             s->seen.known |= COPY_BYTES;
@@ -104,9 +115,8 @@ static void read_source(const struct copy *c, struct side *s)
 /* Returns false if the target says that it has no such object. */
 static bool read_copy(const struct copy *c, unsigned aspects, struct side *s)
 {
-    int rc = (aspects & COPY_BYTES) != 0 ? read_head(s) : 0;
+    int rc = (aspects & (COPY_BYTES | COPY_METADATA)) != 0 ? read_head(s) : 0;
 
-    s->seen.is_confirmed = true;
     if (rc == ERR_DENIED && (aspects & COPY_ENCRYPTION) != 0 &&
         target_try_encrypting(c->target, s->key, &s->seen.is_encrypted, NULL) ==
             0) {
@@ -118,13 +128,74 @@ static bool read_copy(const struct copy *c, unsigned aspects, struct side *s)
     return rc != ERR_NO_KEY;
 }
 
-static struct copy_result compare(const struct copy *c,
-                                  const struct copy_pair *i, unsigned aspects)
+/* Collects the metadata that the copy of @source is to have. */
+static void collect_metadata(const struct copy *c, const struct side *source,
+                             const char *key, struct s3_about *out)
+{
+    const char *type = c->o->content_type;
+
+    if (c->direction == COPY_UP) {
+        for (size_t n = 0; n < c->o->about->count; n++) {
+            const struct http_header *h = &c->o->about->headers[n];
+            if (s3_about_is_header(h->name)) {
+                s3_about_add(out, h->name, mem_strdup(h->value));
+            }
+        }
+    } else {
+        s3_about_take(&source->head.response, out);
+        type = type != NULL ? type : source->head.content_type;
+    }
+    /* A store may give the marker of a folder a type of its own. */
+    if (type != NULL && !text_ends(key, "/")) {
+        s3_about_add(out, "content-type", mem_strdup(type));
+    }
+}
+
+static const char *value_in_copy(const struct side *copy, const char *name)
+{
+    char *escaped = metadata_escape(name);
+    const char *value = http_response_header(&copy->head.response, escaped);
+
+    free(escaped);
+    return value != NULL ? value
+                         : http_response_header(&copy->head.response, name);
+}
+
+/* The copy may have more metadata than its source, but no less. The name of a
+ * header that it lacks goes into @out. */
+static void compare_metadata(const struct copy *c, const struct side *source,
+                             const struct side *copy, struct finding *out)
+{
+    bool is_read = (copy->seen.known & COPY_METADATA) != 0;
+    struct s3_about wanted = {.count = 0};
+
+    if ((source->seen.known & COPY_METADATA) == 0) {
+        out->result.unknown |= COPY_METADATA;
+        return;
+    }
+    collect_metadata(c, source, copy->key, &wanted);
+    for (size_t n = 0; n < wanted.count; n++) {
+        const struct http_header *h = &wanted.headers[n];
+        enum header_verdict verdict =
+            copy_rule_header(h, value_in_copy(copy, h->name));
+
+        if (verdict == HEADER_LOST && is_read) {
+            out->result.differs |= COPY_METADATA;
+            snprintf(out->header, sizeof out->header, "%s", h->name);
+        } else if (verdict != HEADER_KEPT) {
+            out->result.unknown |= COPY_METADATA;
+        }
+    }
+    s3_about_free(&wanted);
+}
+
+static struct finding compare(const struct copy *c, const struct copy_pair *i,
+                              unsigned aspects)
 {
     struct side source = {&c->from, i->from, .version = c->o->version};
     struct side copy = {&c->to, .key = i->to};
     struct copy_terms terms = {.aspects = aspects};
-    struct copy_result result;
+    struct finding found = {.header = ""};
     bool exists;
 
     read_source(c, &source);
@@ -132,13 +203,20 @@ static struct copy_result compare(const struct copy *c,
         terms.aspects &= ~COPY_TAGS;
     }
     exists = read_copy(c, terms.aspects, &copy);
-    result =
+    /* The store has confirmed the upload, but a rival may have come after it.
+     */
+    copy.seen.is_confirmed = !i->has_rival;
+    terms.aspects &= ~COPY_METADATA;
+    found.result =
         copy_compare_version(&terms, &source.seen, exists ? &copy.seen : NULL);
+    if (exists && (aspects & COPY_METADATA) != 0) {
+        compare_metadata(c, &source, &copy, &found);
+    }
     s3_info_free(&source.head);
     s3_info_free(&copy.head);
     s3_about_free(&source.tags);
     s3_about_free(&copy.tags);
-    return result;
+    return found;
 }
 
 /* A Godwit refuses what it cannot keep. It can only lack tags that the source's
@@ -147,6 +225,7 @@ static unsigned aspects_to_check(const struct copy *c, struct copy_sent sent)
 {
     bool is_upload = c->direction == COPY_UP;
     bool has_tags = is_upload ? tags_of(c->o->about) != NULL : sent.tags;
+    unsigned aspects = 0;
 
     if (c->target->kind == REMOTE_GODWIT) {
         return c->o->move && !is_upload && !c->target->same_store && !has_tags
@@ -154,52 +233,75 @@ static unsigned aspects_to_check(const struct copy *c, struct copy_sent sent)
                    : 0;
     }
     if (c->o->move) {
-        return COPY_MISSING | COPY_BYTES | COPY_TAGS |
+        return COPY_MISSING | COPY_BYTES | COPY_METADATA | COPY_TAGS |
                (sent.encryption ? COPY_ENCRYPTION : 0);
     }
-    return has_tags && !atomic_exchange(&c->target->checked_tags, true)
-               ? COPY_TAGS
-               : 0;
+    if (has_tags && !atomic_exchange(&c->target->checked_tags, true)) {
+        aspects |= COPY_TAGS;
+    }
+    if ((sent.header_kinds & ~atomic_fetch_or(&c->target->checked_headers,
+                                              sent.header_kinds)) != 0) {
+        aspects |= COPY_METADATA;
+    }
+    return aspects;
 }
 
-static int keep_source(const struct copy *c, unsigned aspects, struct err *err)
+static int keep_source(const struct copy *c, const struct copy_pair *i,
+                       enum move_verdict verdict, const char *header,
+                       struct err *err)
 {
-    if ((aspects & COPY_MISSING) != 0) {
-        return err_set(
-            err, ERR_IO,
-            "copied, but not removed: s3://%s does not have the copy",
-            c->to.bucket);
+    const char *bucket = c->to.bucket;
+
+    switch (verdict) {
+        case MOVE_KEEP_MISSING:
+            return err_set(err, ERR_IO, "s3://%s does not have the copy",
+                           bucket);
+        case MOVE_KEEP_UNLISTED:
+            return err_set(err, ERR_IO, "s3://%s does not list %s", bucket,
+                           i->to);
+        case MOVE_KEEP_BYTES:
+            return err_set(err, ERR_IO,
+                           "it has changed meanwhile, or its copy in s3://%s "
+                           "has other bytes",
+                           bucket);
+        case MOVE_KEEP_RIVAL:
+            return err_set(
+                err, ERR_IO,
+                "a copy that s3://%s does not list may have replaced "
+                "this one; repeat the command",
+                bucket);
+        case MOVE_KEEP_ENCRYPTION:
+            return err_set(err, ERR_IO,
+                           "s3://%s may store the copy in the clear; "
+                           "--encryption target accepts that",
+                           bucket);
+        case MOVE_KEEP_METADATA:
+            return err_set(err, ERR_IO,
+                           "the copy in s3://%s lacks its %s; to do without "
+                           "that, remove the source yourself",
+                           bucket, header);
+        default:
+            CHECK(verdict == MOVE_KEEP_TAGS);
+            return err_set(err, ERR_IO,
+                           "the copy in s3://%s lacks its tags; to do without "
+                           "them, remove the source yourself",
+                           bucket);
     }
-    if ((aspects & COPY_BYTES) != 0) {
-        return err_set(err, ERR_IO,
-                       "copied, but not removed: it has changed meanwhile, or "
-                       "its copy in s3://%s has other bytes",
-                       c->to.bucket);
-    }
-    if ((aspects & COPY_ENCRYPTION) != 0) {
-        return err_set(
-            err, ERR_IO,
-            "copied, but not removed: s3://%s may store the copy in the "
-            "clear; --encryption target accepts that",
-            c->to.bucket);
-    }
-    CHECK(aspects == COPY_TAGS);
-    return err_set(err, ERR_IO,
-                   "copied, but not removed: the copy in s3://%s lacks its "
-                   "tags; to do without them, remove the source yourself",
-                   c->to.bucket);
 }
 
 /* Each aspect gets one warning, however many objects it concerns. */
-static void warn(const struct copy *c, struct copy_result r)
+static void warn(const struct copy *c, const struct finding *found)
 {
+    const struct copy_result r = found->result;
     unsigned fresh = r.differs | r.unknown;
 
     fresh &= ~atomic_fetch_or(&c->target->unconfirmed, fresh);
     for (unsigned aspect = 1; aspect <= fresh; aspect <<= 1) {
         if ((fresh & r.differs & aspect) != 0) {
             outcome_warn(c->outcome, "the copies in s3://%s lack their %s",
-                         c->to.bucket, copy_aspect_name(aspect));
+                         c->to.bucket,
+                         aspect == COPY_METADATA ? found->header
+                                                 : copy_aspect_name(aspect));
         } else if ((fresh & aspect) != 0 && c->o->move) {
             outcome_warn(
                 c->outcome,
@@ -210,26 +312,39 @@ static void warn(const struct copy *c, struct copy_result r)
 }
 
 int copy_confirm(const struct copy *c, const struct copy_pair *i,
-                 struct copy_sent sent, struct err *err)
+                 struct err *err)
 {
-    unsigned aspects = aspects_to_check(c, sent), lost;
-    struct copy_result result;
+    unsigned aspects = aspects_to_check(c, i->sent);
+    enum move_verdict verdict;
+    struct finding found;
 
     CHECK(c->direction != COPY_DOWN);
     if (aspects == 0) {
         return 0;
     }
-    result = compare(c, i, aspects);
-    /* A copy that may be in the clear does not replace an encrypted source. */
-    lost = result.differs | (result.unknown & COPY_ENCRYPTION);
-    if (c->o->move && lost != 0) {
-        return keep_source(c, lost, err);
+    found = compare(c, i, aspects);
+    verdict =
+        copy_rule_remove((struct move_evidence){.name = i->spelling,
+                                                .has_rival = i->has_rival,
+                                                .compared = found.result});
+    if (c->o->move && verdict != MOVE_REMOVE) {
+        keep_source(c, i, verdict, found.header, err);
+        return err_wrap(err, ERR_IO, "copied, but not removed");
     }
-    warn(c, result);
+    warn(c, &found);
     return 0;
 }
 
-bool copy_has_kept_tags(const struct target *t)
+const char *copy_what_was_kept(const struct target *t)
 {
-    return (atomic_load(&t->unconfirmed) & COPY_TAGS) == 0;
+    switch (atomic_load(&t->unconfirmed) & (COPY_METADATA | COPY_TAGS)) {
+        case 0:
+            return "metadata and tags were";
+        case COPY_TAGS:
+            return "metadata was";
+        case COPY_METADATA:
+            return "tags were";
+        default:
+            return "the bytes were";
+    }
 }

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "cli/files/copy.h"
+#include "cli/files/copy_rule.h"
 #include "cli/frame/stores.h"
 #include "cli/transfer/replication.h"
 
@@ -187,4 +188,68 @@ int copy_check_apart(struct copy *c, const char *from, const char *to,
                         : ": both addresses lead to one store, or to replicas");
     }
     return rc;
+}
+
+/* ---- keys that a store takes for one ---- */
+
+/* All markers of folders look alike, and a listing cannot tell them apart. */
+static bool is_twin(const struct copy *c, const struct copy_pair *i,
+                    const struct s3_info *there)
+{
+    return c->direction == COPY_ACROSS && !text_ends(i->to, "/") &&
+           strcmp(c->from.bucket, c->to.bucket) == 0 &&
+           strcmp(i->from, i->to) != 0 && i->etag != NULL &&
+           strcmp(i->etag, there->etag) == 0 &&
+           i->time_ms / 1000 == there->time_ms / 1000;
+}
+
+static int read_names(struct copy *c, const struct copy_pair *i,
+                      struct move_names *out, struct err *err)
+{
+    struct objects b = copy_objects(c, &c->to);
+    struct s3_info there;
+    int rc = s3_client_head_object(b.client, b.bucket, i->to, &there, err);
+
+    /* The copy itself tells best what is wrong with a key or a right. */
+    if (s3_trial_is_refusal(rc)) {
+        out->target = rc == ERR_NO_KEY ? SPELLING_ABSENT : SPELLING_ANY;
+        return 0;
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    out->is_twin = is_twin(c, i, &there);
+    s3_info_free(&there);
+    rc = key_spelling(&b, &c->listed, i->to, &out->target, err);
+    if (rc != 0 || !out->is_twin) {
+        return rc;
+    }
+    b = copy_objects(c, &c->from);
+    return key_spelling(&b, NULL, i->from, &out->source, err);
+}
+
+int copy_check_names(struct copy *c, const struct copy_pair *i, struct err *err)
+{
+    struct move_names names = {.is_twin = false};
+    int rc = read_names(c, i, &names, err);
+
+    if (rc != 0) {
+        return err_wrap(err, rc, "s3://%s/%s", c->to.bucket, i->to);
+    }
+    switch (copy_rule_start(names)) {
+        case MOVE_ONTO_ITSELF:
+            return err_set(err, ERR_DENIED,
+                           "s3://%s/%s: not moved: the store may take it for "
+                           "the same object as %s, because it does not list "
+                           "both names",
+                           c->from.bucket, i->from, i->to);
+        case MOVE_NAME_TAKEN:
+            return err_set(err, ERR_DENIED,
+                           "%s: not moved: s3://%s does not list %s, but "
+                           "serves an object by that name, which may be "
+                           "another key's; choose another name",
+                           i->from, c->to.bucket, i->to);
+        default:
+            return 0;
+    }
 }

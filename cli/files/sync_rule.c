@@ -59,8 +59,9 @@ enum sync_verdict sync_rule_judge(const struct sync_rule *r,
     } else if (r->direction == COPY_DOWN) {
         same = !r->checksum && is_stamped(r, &target->file, source);
     } else {
-        same = !r->checksum && (is_older(r, &source->file, target) ||
-                                is_stamped(r, &source->file, target));
+        same = !r->checksum && !r->is_doubted &&
+               (is_older(r, &source->file, target) ||
+                is_stamped(r, &source->file, target));
     }
     return same || r->size_only ? SYNC_SAME : SYNC_COMPARE;
 }
@@ -75,4 +76,16 @@ bool sync_rule_trusts_time(const struct sync_rule *r,
 
     return !r->checksum && in_parts &&
            source->time_ms + SYNC_MARGIN_MS < target->time_ms;
+}
+
+enum extra_step sync_rule_extra(struct extra_facts f)
+{
+    if (f.is_listed || f.key == PRESENCE_PRESENT) {
+        return f.is_same ? EXTRA_DELETE : EXTRA_KEEP_CHANGED;
+    }
+    /* A new object "a" may hide "a/b" from listings, which is still served. */
+    if (f.key == PRESENCE_UNASKED) {
+        return EXTRA_LOOK;
+    }
+    return f.key == PRESENCE_ABSENT ? EXTRA_GONE : EXTRA_KEEP_UNSEEN;
 }

@@ -1,4 +1,4 @@
-/* sync_rule.h: decides from two listings whether sync must copy something.
+/* sync_rule.h: decides from two listings what sync must copy, and may delete.
  *
  * docs/reference/SYNC.md states the rules for users.
  *
@@ -30,6 +30,7 @@ struct sync_rule {
     enum copy_direction direction;
     bool opens; /* the files are the objects' plaintext */
     bool size_only, checksum;
+    bool is_doubted;         /* the file has changed during its last upload */
     uint64_t store_ahead_ms; /* of this machine's clock */
 };
 
@@ -48,6 +49,23 @@ enum sync_verdict sync_rule_judge(const struct sync_rule *r,
 bool sync_rule_trusts_time(const struct sync_rule *r,
                            const struct sync_entry *source,
                            const struct sync_entry *target);
+
+/* What --delete knows after the copies of an object that the source lacks. */
+struct extra_facts {
+    bool is_listed;    /* in a second listing */
+    enum presence key; /* it matters only if the object is not listed */
+    bool is_same;      /* it has the ETag and the time of the first listing */
+};
+
+enum extra_step {
+    EXTRA_LOOK, /* ask for the key, and decide again */
+    EXTRA_DELETE,
+    EXTRA_GONE,
+    EXTRA_KEEP_CHANGED,
+    EXTRA_KEEP_UNSEEN
+};
+
+enum extra_step sync_rule_extra(struct extra_facts f);
 
 /* Returns the second of @time_ms, with @hash as its microseconds. */
 uint64_t sync_rule_time_with_hash_ns(uint64_t time_ms, uint64_t hash);

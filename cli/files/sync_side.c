@@ -6,8 +6,10 @@
 #include <unistd.h>
 
 #include "base/array.h"
+#include "base/files/fs.h"
 #include "base/files/whole_file.h"
 #include "base/text.h"
+#include "cli/frame/outcome.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/filter.h"
@@ -29,6 +31,49 @@ static void free_entry(struct sync_entry *e)
     free(e->name);
     free(e->key);
     free(e->etag);
+}
+
+void sync_side_leave(struct sync_side *s, enum sync_left why, const char *name)
+{
+    if (s->source_root != NULL && s->left[why].count++ == 0) {
+        s->left[why].first = mem_strdup(name);
+    }
+}
+
+void sync_side_tell_left(const struct sync_side *s)
+{
+    static const char *const reasons[SYNC_LEFT_REASONS] = {
+        [SYNC_LEFT_FOREIGN] = "objects whose names this identity did not seal",
+        [SYNC_LEFT_PREFIX] = "an object whose key is the prefix itself",
+        [SYNC_LEFT_MARKER] = "the markers of folders",
+        [SYNC_LEFT_PART] = "objects that are named like part files",
+        [SYNC_LEFT_BELOW_LINK] =
+            "what has the name of a link or special file, or lies below it",
+        [SYNC_LEFT_SPECIAL] = "links and special files"};
+
+    for (int why = 0; why < SYNC_LEFT_REASONS; why++) {
+        if (s->left[why].count > 0) {
+            outcome_warn(s->c->outcome, "--delete leaves %s (%llu, such as %s)",
+                         reasons[why], (unsigned long long)s->left[why].count,
+                         s->left[why].first);
+        }
+    }
+}
+
+/* A marker is left over only if the source folder lacks its folder. */
+static void leave_marker(struct sync_side *s, const char *name)
+{
+    char *path;
+
+    if (s->source_root == NULL || *name == '\0' ||
+        !filter_selects(s->c->o->filter, name)) {
+        return;
+    }
+    path = mem_printf("%s%s", s->source_root, name);
+    if (fs_lacks(path)) {
+        sync_side_leave(s, SYNC_LEFT_MARKER, name);
+    }
+    free(path);
 }
 
 static void add_file(void *arg, const char *name, const struct folder_file *f)
@@ -71,12 +116,16 @@ static const char *add_object(struct sync_side *s, const struct s3_object *o,
 
     /* Folders have no counterpart, and the prefix itself has no name. */
     if (objects_is_mark(o) && (c->direction != COPY_ACROSS || *name == '\0')) {
+        leave_marker(s, name);
         return NULL;
     }
     s->has_files = true;
+    if (!filter_selects(c->o->filter, name)) {
+        return NULL;
+    }
     /* A source folder's part files are left out, so their objects stay. */
-    if (!filter_selects(c->o->filter, name) ||
-        (c->direction == COPY_UP && whole_file_is_part(name))) {
+    if (c->direction == COPY_UP && whole_file_is_part(name)) {
+        sync_side_leave(s, SYNC_LEFT_PART, name);
         return NULL;
     }
     if (c->direction == COPY_DOWN) {
@@ -115,6 +164,9 @@ static int add_page(void *arg, const struct s3_page *p, struct err *err)
         }
         if (rc == 0 && why != NULL && is_source(s)) {
             copy_refuse(s->c, key != NULL ? key : o->key, why);
+        } else if (rc == 0 && why != NULL) {
+            sync_side_leave(
+                s, key != NULL ? SYNC_LEFT_PREFIX : SYNC_LEFT_FOREIGN, o->key);
         }
         free(key);
     }
@@ -186,6 +238,9 @@ void sync_side_free(struct sync_side *s)
 {
     for (size_t i = 0; i < s->count; i++) {
         free_entry(&s->entries[i]);
+    }
+    for (int why = 0; why < SYNC_LEFT_REASONS; why++) {
+        free(s->left[why].first);
     }
     free(s->entries);
     free(s->root);

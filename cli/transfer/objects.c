@@ -208,6 +208,26 @@ int objects_find(const struct objects *b, const char *key, struct err *err)
     return itself ? 0 : err_set(err, ERR_NO_KEY, "no such key");
 }
 
+int objects_look(const struct objects *b, const char *key, enum presence *out,
+                 struct err *err)
+{
+    int rc = objects_find(b, key, err);
+
+    switch (rc) {
+        case 0:
+            *out = PRESENCE_PRESENT;
+            return 0;
+        case ERR_NO_KEY:
+            *out = PRESENCE_ABSENT;
+            return 0;
+        case ERR_DENIED:
+            *out = PRESENCE_DENIED;
+            return 0;
+        default:
+            return rc;
+    }
+}
+
 /* ---- removing ---- */
 
 /* The keys of one DeleteObjects request. */

@@ -5,6 +5,7 @@
 #ifndef GODWIT_CLI_OBJECTS_H
 #define GODWIT_CLI_OBJECTS_H
 
+#include "cli/transfer/transfer_rule.h"
 #include "client/s3_client.h"
 
 struct filter;
@@ -54,6 +55,10 @@ int objects_peek(const struct objects *b, const char *prefix, bool *any,
 /* Returns 0 if there is an object @key, and ERR_NO_KEY if there is none. If the
  * object may not be read, or needs an SSE-C key, the listing tells. */
 int objects_find(const struct objects *b, const char *key, struct err *err);
+/* Does the same, but takes an absence and a denial as results. After a denial,
+ * @err has its reason. */
+int objects_look(const struct objects *b, const char *key, enum presence *out,
+                 struct err *err);
 
 /* Checks the value of --version-id, which may be NULL. @single says whether the
  * command reads exactly one object. */

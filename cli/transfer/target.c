@@ -8,7 +8,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/names.h"
-#include "base/text.h"
 
 #define KIND "x-amz-server-side-encryption"
 #define KEY KIND "-aws-kms-key-id"
@@ -24,6 +23,7 @@ int target_examine(struct target *t, struct err *err)
         t->missing =
             s3_client_greet(t->client, t->bucket, &peer, NULL) == ERR_NO_BUCKET;
         t->kind = peer.offer;
+        t->is_device = peer.is_device;
         t->ahead_ms = peer.time_ms > here_ms ? peer.time_ms - here_ms : 0;
         t->greeted = true;
     }
@@ -58,6 +58,11 @@ void target_read_default(struct target *t)
 }
 
 bool target_keeps_keys(const struct target *t)
+{
+    return t->kind == REMOTE_GODWIT || t->is_device;
+}
+
+bool target_honours_conditions(const struct target *t)
 {
     return t->kind == REMOTE_GODWIT;
 }
@@ -172,83 +177,4 @@ int target_check_key(struct target *t, const char *key, struct err *err)
     return err_set(err, ERR_DENIED,
                    "%s: not copied: %s; godwit cp copies it nevertheless", key,
                    why.text);
-}
-
-static int try_minio(struct target *t, bool *speaks, struct err *err)
-{
-    int rc = 0;
-
-    pthread_mutex_lock(&trying);
-    if (t->kind == REMOTE_PLAIN && !t->tried_minio) {
-        rc = s3_trial_minio(t->client, t->bucket, &t->speaks_minio, err);
-        t->tried_minio = rc == 0;
-    }
-    *speaks = t->kind == REMOTE_MINIO || t->speaks_minio;
-    pthread_mutex_unlock(&trying);
-    return rc;
-}
-
-/* MinIO does list "a/b" if that is the prefix, so only "a" itself can tell. */
-static int check_above(const struct target *t, const char *key, struct err *err)
-{
-    char *above = mem_strdup(key), *slash;
-    int rc = ERR_NO_KEY;
-
-    while (rc == ERR_NO_KEY && (slash = strrchr(above, '/')) != NULL) {
-        *slash = '\0';
-        rc = s3_client_head_object(t->client, t->bucket, above, NULL, err);
-    }
-    if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND,
-                     "s3://%s does not list %s while it has %s", t->bucket, key,
-                     above);
-    }
-    free(above);
-    return rc == ERR_NO_KEY || rc == ERR_DENIED ? 0 : rc;
-}
-
-/* The key is the first with its own prefix, except that rclone lists by age. */
-static int find_listed(const struct target *t, const char *key, bool *found,
-                       struct err *err)
-{
-    struct s3_list l = {.bucket = t->bucket, .prefix = key, .max_keys = 1};
-    struct s3_page page = {0};
-    int rc;
-
-    do {
-        struct s3_page next = {0};
-        rc = s3_client_list_objects(t->client, &l, &next, err);
-        s3_page_free(&page);
-        page = next;
-        for (size_t i = 0; i < page.object_count; i++) {
-            *found = *found || strcmp(page.objects[i].key, key) == 0;
-        }
-        l.token = page.next;
-        l.max_keys = 0;
-    } while (rc == 0 && !*found && l.token != NULL);
-    s3_page_free(&page);
-    return rc;
-}
-
-int target_check_listed(struct target *t, const char *key, struct err *err)
-{
-    bool is_minio, found = false;
-    int rc;
-
-    if (target_keeps_keys(t) || text_ends(key, "/")) {
-        return 0;
-    }
-    rc = try_minio(t, &is_minio, err);
-    if (rc != 0) {
-        return rc;
-    }
-    if (is_minio) {
-        return check_above(t, key, err);
-    }
-    rc = find_listed(t, key, &found, err);
-    if (rc == 0 && !found) {
-        rc = err_set(err, ERR_NOT_FOUND, "s3://%s does not list %s", t->bucket,
-                     key);
-    }
-    return rc == ERR_DENIED ? 0 : rc; /* one may write where one may not list */
 }

@@ -1,8 +1,7 @@
 /* target.h: what the bucket that gets a copy would do to it.
  *
  * S3 gives a copy only its bucket's default encryption, so a copy must ask for
- * its source's. And many stores treat a key as a path: MinIO stores "/a" as
- * "a", and does not list "a/b" while there is an "a".
+ * its source's. And many stores treat a key as a path, and so change it.
  *
  * Threads: one examines the target and reads its default; then any may use it.
  * Each function blocks its caller.
@@ -34,17 +33,19 @@ struct target {
     bool dry_run;    /* no trial may write */
     enum target_wish wish;
     /* What the functions below have found out. It starts as zeroes. */
-    bool greeted, missing;
+    bool greeted, missing, is_device;
     enum remote_kind kind;
     uint64_t ahead_ms; /* how far its clock is ahead, or 0 */
     enum target_default encryption;
     /* The results of trials (client/s3_trial.h), which a mutex guards. */
-    bool tried_minio, speaks_minio, tried_upload, tried_asking;
+    bool tried_upload, tried_asking;
     enum s3_trial_encryption upload, asked_upload;
     struct s3_key_trials keys;
     /* What the comparisons of copies with their sources have shown. */
     _Atomic bool checked_tags;
-    _Atomic unsigned unconfirmed; /* a set of enum copy_aspect */
+    _Atomic unsigned checked_headers; /* as in struct transfer_source */
+    _Atomic unsigned unconfirmed;     /* a set of enum copy_aspect */
+    _Atomic bool wrote_blindly;       /* as in struct upload_options */
 };
 
 /* Each asks the store only the first time. target_examine fails only if there
@@ -54,6 +55,8 @@ void target_read_default(struct target *t);
 
 /* Returns true if the store takes every key as it is, without a trial. */
 bool target_keeps_keys(const struct target *t);
+/* Returns true if the store is known to obey If-None-Match in every write. */
+bool target_honours_conditions(const struct target *t);
 
 /* Returns false if no copy needs target_encryption. */
 bool target_needs_asking(const struct target *t);
@@ -73,7 +76,5 @@ int target_try_encrypting(struct target *t, const char *key, bool *encrypts,
 
 /* Returns ERR_DENIED if @key might be stored as another. */
 int target_check_key(struct target *t, const char *key, struct err *err);
-/* Returns ERR_NOT_FOUND if a listing lacks @key, which has just been stored. */
-int target_check_listed(struct target *t, const char *key, struct err *err);
 
 #endif

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/text.h"
 #include "cli/transfer/download.h"
 #include "cli/transfer/target.h"
 #include "cli/transfer/upload.h"
@@ -45,6 +46,23 @@ static int take_encryption(struct source *s, const struct http_response *r,
     }
     *s->of.asked = count > 0;
     return rc;
+}
+
+static unsigned kinds_of(const struct s3_about *about)
+{
+    static const char *const kinds[] = {
+        METADATA_HEADER,    "cache-control",    "content-disposition",
+        "content-encoding", "content-language", "expires",
+        "x-amz-website-"};
+    unsigned found = 0;
+
+    for (size_t i = 0; i < about->count; i++) {
+        for (unsigned n = 0; n < sizeof kinds / sizeof kinds[0]; n++) {
+            found |= (unsigned)text_starts(about->headers[i].name, kinds[n])
+                     << n;
+        }
+    }
+    return found;
 }
 
 static int on_begin(void *arg, const struct s3_info *info, struct err *err)
@@ -191,6 +209,7 @@ int transfer_object(const struct upload_options *o,
         to.headers = s.about.headers;
         to.header_count = s.about.count;
         *from->tagged = s.tagged;
+        *from->header_kinds = kinds_of(&s.about);
         rc = upload(&to, &s, bucket, err);
         if (s.tagged && s3_trial_may_refuse_tags(rc, err)) {
             to.header_count--;

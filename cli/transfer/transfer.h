@@ -30,6 +30,9 @@ struct transfer_source {
     struct target *encryption;
     bool *asked;
     bool *tagged; /* is set if the object has tags */
+    /* It gets a bit for each kind of metadata that the object has. All user
+     * metadata is one kind, and each other header is one. */
+    unsigned *header_kinds;
 };
 
 /* Copies it to the store of @o, without its tags if that refuses all tags. An

@@ -22,14 +22,15 @@
 #include "cli/frame/parallel.h"
 #include "cli/frame/progress.h"
 #include "cli/transfer/objects.h"
+#include "cli/transfer/upload_doubt.h"
 #include "client/s3_client.h"
-#include "client/s3_trial.h"
 #include "crypto/digest.h"
 
 #define PIECE ((size_t)256 << 10)
 #define STATE_MAX ((size_t)128 << 10) /* it holds an upload's headers */
-#define STREAM_STEP 2000 /* parts of a stream after which they double */
-#define MEMORY_MAX GIB   /* for parts from elsewhere at a time */
+#define STREAM_STEP 2000      /* parts of a stream after which they double */
+#define DOUBT_AHEAD_BYTES MIB /* see put_file */
+#define MEMORY_MAX GIB        /* for parts from elsewhere at a time */
 
 /* ---- parts in parallel ---- */
 
@@ -349,26 +350,22 @@ static int resume(struct job *j, const char *state, const char *traits,
 char *upload_state_path(const char *endpoint, const char *bucket,
                         const char *key, const char *path)
 {
-    const char *base = getenv("XDG_STATE_HOME");
-    const char *home = getenv("HOME");
+    char *folder, *state;
     char whole[PATH_MAX];
     uint8_t sum[DIGEST_MAX];
     char hex[65];
     struct buf b = {0};
 
-    if ((base == NULL || *base != '/') && (home == NULL || *home == '\0')) {
-        return NULL;
-    }
-    if (realpath(path, whole) == NULL) {
+    if (realpath(path, whole) == NULL ||
+        (folder = upload_state_folder("uploads")) == NULL) {
         return NULL;
     }
     buf_printf(&b, "%s\n%s\n%s\n%s", endpoint, bucket, key, whole);
     digest_of(DIGEST_SHA256, b.data, b.len, sum);
     buf_free(&b);
-    text_hex(sum, 16, hex);
-    return base != NULL && *base == '/'
-               ? mem_printf("%s/godwit/uploads/%s", base, hex)
-               : mem_printf("%s/.local/state/godwit/uploads/%s", home, hex);
+    state = mem_printf("%s/%s", folder, text_hex(sum, 16, hex));
+    free(folder);
+    return state;
 }
 
 /* Remember the upload for another run. That it cannot be is no failure: it
@@ -473,32 +470,45 @@ int upload_bytes(const struct upload_options *o, const void *p, size_t len,
     return put_single(o, body, bucket, key, err);
 }
 
-/* Another store may ignore If-None-Match in a copy or an upload in parts. */
-static bool obeys_conditions(const struct objects *b)
-{
-    struct s3_peer peer = {.offer = REMOTE_PLAIN};
-
-    (void)s3_client_greet(b->client, b->bucket, &peer, NULL);
-    return peer.offer == REMOTE_GODWIT;
-}
-
-int upload_refuse_clobber(const struct upload_options *o, const char *bucket,
-                          const char *key, struct err *err)
+static int check_clobber(const struct upload_options *o, const char *bucket,
+                         const char *key, bool is_plain_put, struct err *err)
 {
     const struct objects b = {.client = o->client, .bucket = bucket};
+    struct clobber_facts facts = {.honours_condition = o->honours_condition,
+                                  .is_plain_put = is_plain_put};
+    enum clobber_step step;
     int rc;
 
     if (!o->no_clobber) {
         return 0;
     }
-    rc = objects_find(&b, key, err);
-    if (rc == 0) {
+    if (transfer_rule_clobber(facts) == CLOBBER_LOOK &&
+        (rc = objects_look(&b, key, &facts.key, err)) != 0) {
+        return rc;
+    }
+    step = transfer_rule_clobber(facts);
+    CHECK(step != CLOBBER_LOOK);
+    if (step == CLOBBER_EXISTS) {
         return err_set(err, ERR_PRECONDITION, "already exists");
     }
-    if (rc == ERR_DENIED && obeys_conditions(&b)) {
-        return 0; /* the write itself is refused if the name is taken */
+    if (step == CLOBBER_WRITE_BLINDLY && o->wrote_blindly != NULL) {
+        *o->wrote_blindly = true;
     }
-    return rc == ERR_NO_KEY ? 0 : rc;
+    return step == CLOBBER_REFUSE ? ERR_DENIED : 0;
+}
+
+int upload_refuse_clobber(const struct upload_options *o, const char *bucket,
+                          const char *key, struct err *err)
+{
+    return check_clobber(o, bucket, key, false, err);
+}
+
+static int put_plain(const struct upload_options *o, struct s3_body body,
+                     const char *bucket, const char *key, struct err *err)
+{
+    int rc = check_clobber(o, bucket, key, true, err);
+
+    return rc != 0 ? rc : put_single(o, body, bucket, key, err);
 }
 
 /* Room for all parts, whose size is known. */
@@ -563,10 +573,71 @@ static bool ends_at(int fd, off_t size)
     return pread(fd, probe, sizeof probe, size - (size > 0)) == (size > 0);
 }
 
+static int send_file(const struct upload_options *o, int fd,
+                     const struct stat *st, const char *path,
+                     const char *bucket, const char *key, struct err *err)
+{
+    struct s3_body body = body_of(o);
+
+    if ((uint64_t)st->st_size >= o->multipart_min) {
+        return put_parts(o, fd, st, path, bucket, key, err);
+    }
+    if (!ends_at(fd, st->st_size)) {
+        return upload_stream(o, fd, bucket, key, err);
+    }
+    body.fd = fd;
+    body.size = (uint64_t)st->st_size;
+    return put_plain(o, body, bucket, key, err);
+}
+
+/* The ctime also shows an edit that has put the modification time back. */
+static bool may_have_changed(int fd, const struct stat *before)
+{
+    struct stat now;
+
+    return has_changed(fd, before) || fstat(fd, &now) != 0 ||
+           now.st_ctim.tv_sec != before->st_ctim.tv_sec ||
+           now.st_ctim.tv_nsec != before->st_ctim.tv_nsec;
+}
+
+/* A file that takes a while is noted as doubtful before it is sent, because
+ * this process may be killed before it sees the change. */
+static int put_file(const struct upload_options *o, int fd,
+                    const struct stat *before, const char *path,
+                    const char *bucket, const char *key, struct err *err)
+{
+    const struct upload_doubt doubt = {o->endpoint, bucket, key};
+    enum doubt_noted noted = (uint64_t)before->st_size >= DOUBT_AHEAD_BYTES
+                                 ? upload_doubt_note(doubt)
+                                 : DOUBT_NOT_NOTED;
+    int rc = send_file(o, fd, before, path, bucket, key, err);
+
+    /* After a failure the object may be there too, or still be an old one. */
+    if (may_have_changed(fd, before)) {
+        noted = upload_doubt_note(doubt);
+    } else if (rc == 0 || noted == DOUBT_NEW) {
+        upload_doubt_clear(doubt);
+    }
+    if (rc != 0) {
+        return err_wrap(err, rc, "%s", path);
+    }
+    if (has_changed(fd, before)) {
+        return err_set(
+            err, ERR_IO,
+            "%s: changed during the upload; the object may mix old and new "
+            "bytes%s",
+            path,
+            noted == DOUBT_NOT_NOTED
+                ? "; this could not be noted in the home folder, so give the "
+                  "next sync --checksum"
+                : "");
+    }
+    return 0;
+}
+
 int upload_file(const struct upload_options *o, const char *path,
                 const char *bucket, const char *key, struct err *err)
 {
-    struct s3_body body = body_of(o);
     struct stat before;
     int rc;
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -576,32 +647,13 @@ int upload_file(const struct upload_options *o, const char *path,
     }
     if (fstat(fd, &before) != 0) {
         rc = err_errno(err, "%s", path);
-        goto done;
-    }
-    if (!S_ISREG(before.st_mode)) {
-        rc = S_ISDIR(before.st_mode)
-                 ? err_set(err, ERR_BAD_INPUT, "%s: is a folder; use -r", path)
-                 : upload_stream(o, fd, bucket, key, err);
-        goto done;
-    }
-    if ((uint64_t)before.st_size >= o->multipart_min) {
-        rc = put_parts(o, fd, &before, path, bucket, key, err);
-    } else if (!ends_at(fd, before.st_size)) {
-        rc = upload_stream(o, fd, bucket, key, err);
+    } else if (S_ISDIR(before.st_mode)) {
+        rc = err_set(err, ERR_BAD_INPUT, "%s: is a folder; use -r", path);
+    } else if (S_ISREG(before.st_mode)) {
+        rc = put_file(o, fd, &before, path, bucket, key, err);
     } else {
-        body.fd = fd;
-        body.size = (uint64_t)before.st_size;
-        rc = put_single(o, body, bucket, key, err);
+        rc = upload_stream(o, fd, bucket, key, err);
     }
-    if (rc != 0) {
-        err_wrap(err, rc, "%s", path);
-    } else if (has_changed(fd, &before)) {
-        rc = err_set(err, ERR_IO,
-                     "%s: changed during the upload; the object may mix old "
-                     "and new bytes",
-                     path);
-    }
-done:
     close(fd);
     return rc;
 }
@@ -629,7 +681,7 @@ int upload_stream(const struct upload_options *o, int fd, const char *bucket,
     body.data = first;
     body.size = len;
     if (len < max) { /* all of it */
-        rc = put_single(o, body, bucket, key, err);
+        rc = put_plain(o, body, bucket, key, err);
         goto done;
     }
     rc = upload_refuse_clobber(o, bucket, key, err);

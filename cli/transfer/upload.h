@@ -35,11 +35,15 @@ struct upload_options {
     const char *content_type;          /* NULL: by the key's ending */
     const struct http_header *headers; /* more that the object gets */
     size_t header_count;
-    bool no_clobber; /* only when the key is not there */
+    bool no_clobber;        /* only when the key is not there */
+    bool honours_condition; /* the store is known to obey If-None-Match */
+    /* Unless NULL, it is set if no_clobber had to rely on that regardless. */
+    _Atomic bool *wrote_blindly;
     struct progress *progress;
 };
 
-/* Send the file @path. */
+/* Sends the file @path. If that changes meanwhile, the object is noted as
+ * doubtful (upload_doubt.h). */
 int upload_file(const struct upload_options *o, const char *path,
                 const char *bucket, const char *key, struct err *err);
 
@@ -47,12 +51,12 @@ int upload_file(const struct upload_options *o, const char *path,
 int upload_stream(const struct upload_options *o, int fd, const char *bucket,
                   const char *key, struct err *err);
 
-/* With no_clobber, is something there? Asked first, so that nothing is read or
- * sent in vain. ERR_PRECONDITION. */
+/* With no_clobber, returns ERR_PRECONDITION if something is there. It comes
+ * before a copy or an upload in parts (transfer_rule.h). */
 int upload_refuse_clobber(const struct upload_options *o, const char *bucket,
                           const char *key, struct err *err);
 
-/* Send @len bytes in one piece. */
+/* Sends @len bytes in one piece, without a look for no_clobber. */
 int upload_bytes(const struct upload_options *o, const void *p, size_t len,
                  const char *bucket, const char *key, struct err *err);
 

@@ -43,6 +43,8 @@ static void only_a_clearly_older_file_is_not_read(void **state)
     assert_int_equal(upload(plain, 1, 98000), SYNC_COMPARE);
     assert_int_equal(upload((struct sync_rule){.checksum = true}, 1, 1),
                      SYNC_COMPARE);
+    assert_int_equal(upload((struct sync_rule){.is_doubted = true}, 1, 1),
+                     SYNC_COMPARE);
     assert_int_equal(
         upload((struct sync_rule){.store_ahead_ms = 60000}, 50000, 50000),
         SYNC_COMPARE);
@@ -63,9 +65,33 @@ static void without_checksums_only_a_newer_multipart_copy_is_trusted(
     assert_false(sync_rule_trusts_time(&r, &old, &parts));
 }
 
+static void an_object_that_has_left_the_listing_is_not_yet_gone(void **state)
+{
+    static const struct {
+        struct extra_facts facts; /* listed, key, same */
+        enum extra_step step;
+    } rows[] = {
+        {{true, PRESENCE_UNASKED, true}, EXTRA_DELETE},
+        {{true, PRESENCE_UNASKED, false}, EXTRA_KEEP_CHANGED},
+        {{false, PRESENCE_UNASKED, false}, EXTRA_LOOK},
+        {{false, PRESENCE_ABSENT, false}, EXTRA_GONE},
+        {{false, PRESENCE_PRESENT, true}, EXTRA_DELETE},
+        {{false, PRESENCE_PRESENT, false}, EXTRA_KEEP_CHANGED},
+        {{false, PRESENCE_DENIED, false}, EXTRA_KEEP_UNSEEN},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (sync_rule_extra(rows[i].facts) != rows[i].step) {
+            fail_msg("row %zu", i);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_object_that_has_left_the_listing_is_not_yet_gone),
         cmocka_unit_test(only_a_clearly_older_file_is_not_read),
         cmocka_unit_test(
             without_checksums_only_a_newer_multipart_copy_is_trusted),

@@ -324,7 +324,7 @@ static void what_is_there_is_kept_when_asked(void **state)
     struct upload_options o = options_of(s);
 
     (void)state;
-    o.no_clobber = true;
+    o.no_clobber = o.honours_condition = true;
     assert_int_equal(upload_file(&o, path, "b", "k", NULL), ERR_PRECONDITION);
     assert_memory_equal(canned_request(s, 0), "HEAD /b/k", 9);
     o.multipart_min = 100;

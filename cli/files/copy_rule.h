@@ -1,0 +1,89 @@
+/* copy_rule.h: decides what cp and mv may write, and what mv may remove.
+ *
+ * A store may take two keys for one, as a disk may take two names for one file.
+ * No list covers all such pairs, so a move relies only on what it sees:
+ *
+ * 1. Before a copy, it looks whether the name leads to another key's object, or
+ *    to the source itself. That protects what was moved earlier.
+ * 2. It writes a batch of copies, which may replace each other.
+ * 3. It then looks for each copy in the listing, under exactly its name.
+ * 4. It compares each copy with its source, and only then removes the source.
+ *
+ * docs/reference/SYNC.md states the rules for users.
+ *
+ * Threads: any; the functions are pure.
+ */
+#ifndef GODWIT_CLI_COPY_RULE_H
+#define GODWIT_CLI_COPY_RULE_H
+
+#include "cli/transfer/folder.h"
+#include "cli/transfer/transfer_rule.h"
+#include "store/documents/copy_compare.h"
+
+struct http_header;
+
+/* ---- a folder's marker that is named without -r ---- */
+
+enum marker_target { MARKER_TO_FILE, MARKER_TO_STREAM, MARKER_TO_OBJECT };
+
+enum marker_step {
+    MARKER_COPY,
+    MARKER_COPY_IF_ABSENT, /* as with --no-clobber */
+    MARKER_REFUSE
+};
+
+/* @key matters only for an object. */
+enum marker_step copy_rule_marker(enum marker_target target, enum presence key);
+
+/* ---- before the copy of a move ---- */
+
+/* SPELLING_ANY means that the user may not look. */
+struct move_names {
+    enum spelling target;
+    /* The target's name leads to an object with the ETag and the time of the
+     * source, in a bucket of the same name. */
+    bool is_twin;
+    enum spelling source; /* it matters only for a twin */
+};
+
+enum move_start { MOVE_WRITE, MOVE_NAME_TAKEN, MOVE_ONTO_ITSELF };
+
+enum move_start copy_rule_start(struct move_names n);
+
+/* ---- after all copies of its batch ---- */
+
+struct move_evidence {
+    enum spelling name; /* of the copy */
+    /* The batch has a copy of the same size that is not listed under its name,
+     * and so may have replaced this one. */
+    bool has_rival;
+    struct copy_result compared;
+};
+
+enum move_verdict {
+    MOVE_REMOVE,
+    MOVE_KEEP_MISSING,
+    MOVE_KEEP_UNLISTED,
+    MOVE_KEEP_BYTES,
+    MOVE_KEEP_RIVAL,
+    MOVE_KEEP_ENCRYPTION,
+    MOVE_KEEP_METADATA,
+    MOVE_KEEP_TAGS
+};
+
+enum move_verdict copy_rule_remove(struct move_evidence e);
+
+/* ---- metadata ---- */
+
+enum header_verdict {
+    HEADER_KEPT,
+    HEADER_UNKNOWN, /* the stores may show one value in two ways */
+    HEADER_LOST
+};
+
+/* Compares a header of a source with the value of its copy, which is NULL if
+ * the copy lacks it. */
+enum header_verdict copy_rule_header(const struct http_header *source,
+                                     const char *copy);
+
+#endif

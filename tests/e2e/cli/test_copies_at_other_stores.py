@@ -1,0 +1,163 @@
+"""Goal: at MinIO, Garage, SeaweedFS and rclone, cp, mv and sync lose nothing, and refuse no ordinary use.
+
+Method: the real stores, from the PATH or as `make model` has installed them. Each test gets a bucket in both stores.
+"""
+import contextlib
+import itertools
+import os
+import resource
+import shutil
+
+import pytest
+
+from model import peers
+from model.machines import Shell
+from rig.s3.site import Site
+from rig.util import MIB, blob, same_clock
+
+pytestmark = pytest.mark.slow
+PROGRAMS = {"minio": "minio", "garage": "garage", "seaweedfs": "weed", "rclone": "rclone"}
+IN_PARTS = "--multipart-min", "5MiB", "--part-size", "5MiB"
+COMPOSED, DECOMPOSED = "caf\u00e9", "cafe\u0301"
+
+
+@pytest.fixture(scope="module", params=PROGRAMS)
+def peer(request, tmp_path_factory):
+    if not peers.find(PROGRAMS[request.param]) or same_clock():
+        pytest.skip(f"needs {PROGRAMS[request.param]}, at the real date")
+    with contextlib.chdir(tmp_path_factory.mktemp(request.param)), Shell() as shell:
+        yield peers.start(shell, request.param)
+
+
+class Both(Site):
+    """The profile "far" leads to the other store's bucket `far`."""
+
+    numbers = itertools.count()
+
+    def __init__(self, server, bucket, tmp, peer):
+        super().__init__(server, bucket, tmp)
+        self.peer, self.name = peer, f"far{next(self.numbers)}"
+        self.far, self.credentials = f"s3://{self.name}", self.tmp / "credentials"
+        peer.make_bucket(self.name)
+        self.credentials.write_text(
+            "[far]\naws_access_key_id = %s\naws_secret_access_key = %s\n" % peer.keys + f"endpoint_url = {peer.url}\n")
+
+    def order(self, *words, **more):
+        sides = [side for side, word in zip(("from", "to"), words[-2:]) if str(word).startswith(self.far)]
+        profiles = ["--profile=far", f"--endpoint={self.peer.url}"] if len(sides) == 2 else [
+            f"--{side}-profile=far" for side in sides]
+        keys = dict(zip(("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"), self.peer.keys)) if len(sides) == 2 else {}
+        return self.server.cli(*map(str, words), *profiles, check=False, text=True, **more, env=keys | {
+            "AWS_SHARED_CREDENTIALS_FILE": str(self.credentials), "XDG_STATE_HOME": str(self.tmp / "state")})
+
+    def must(self, *words):
+        done = self.order(*words)
+        assert done.returncode == 0 and "warning" not in done.stderr, done.stderr
+        return done.stdout
+
+    def there(self, key):
+        reply = self.peer.get(f"{self.name}/{key}")
+        return reply.body if reply.status == 200 else None
+
+
+@pytest.fixture
+def t(server, bucket, tmp, peer):
+    return Both(server, bucket, tmp, peer)
+
+
+def test_an_ordinary_tree_is_moved_in_every_direction(t):
+    names = ["a", "a b+c", "d/e/f.jpg", "d-1/x.txt", "d.txt", f"{COMPOSED}/{COMPOSED}", "large"]
+    t.write(*names)
+    (t.dir / "large").write_bytes(large := blob(6 * MIB))
+    for _ in "new", "replacing":
+        t.must("cp", "-r", t.dir, f"{t.far}/one")
+    t.must("mv", "-r", *IN_PARTS, "--metadata", "camera=x 100", "--cache-control", "max-age=1, public",
+           t.dir, f"{t.far}/one")
+    assert t.files() == []
+    t.must("mv", "-r", f"{t.far}/one", f"{t.far}/two")
+    t.must("mv", f"{t.far}/two/d.txt", f"{t.far}/two/renamed.txt")
+    t.must("mv", "-r", *IN_PARTS, f"{t.far}/two", t.url)
+    t.must("mv", "-r", *IN_PARTS, t.url, f"{t.far}/three")
+    assert t.keys() == []
+    t.must("mv", "-r", f"{t.far}/three", t.dir)
+    assert t.files() == sorted({*names, "renamed.txt"} - {"d.txt"}) and (t.dir / "large").read_bytes() == large
+
+
+@pytest.mark.parametrize("header,value", [
+    ("x-amz-website-redirect-location", "/new"), ("x-amz-meta-snake_case", "a b"), ("content-language", "de"),
+    ("content-disposition", 'attachment; filename="a"'), ("content-type", "text/x-own; charset=utf-8"),
+    ("expires", "Thu, 01 Jan 2099 00:00:00 GMT"), ("content-encoding", "br"), ("cache-control", "no-store")])
+def test_a_source_stays_exactly_if_its_metadata_is_dropped(t, header, value):
+    assert t.raw.request("PUT", t.bucket, "k", headers={header: value}, body=b"x").status == 200
+    done = t.order("mv", f"{t.url}/k", f"{t.far}/")
+    is_kept = t.peer.request("HEAD", f"{t.name}/k").headers.get(header, "").split() == value.split()
+    assert (done.returncode, t.keys()) == ((0, []) if is_kept else (1, ["k"])), done.stderr
+    assert is_kept or f"lacks its {header}" in done.stderr
+
+
+@pytest.mark.parametrize("parallel", ["1", "4"])
+@pytest.mark.parametrize("keys", [
+    (COMPOSED, DECOMPOSED), (f"{COMPOSED}/k", f"{DECOMPOSED}/k"), ("a", "a/b"), ("a/b", "a//b"), ("k", "K")])
+def test_keys_that_may_collide_lose_no_bytes_in_any_run(t, keys, parallel):
+    for number, key in enumerate(keys):
+        t.put(key, text=f"body {number}")
+    for _ in range(2):
+        t.order("mv", "-r", "--parallel", parallel, t.url, f"{t.far}/to")
+        for number, key in enumerate(keys):
+            assert f"body {number}".encode() in (t.read(key), t.there(f"to/{key}"))
+
+
+@pytest.mark.parametrize("key,spelling", [("k", "/k"), (COMPOSED, DECOMPOSED), (f"{COMPOSED}/k", f"{DECOMPOSED}/k")])
+def test_a_move_between_two_spellings_keeps_the_object(t, key, spelling):
+    for source, target in (spelling, key), (key, spelling):
+        t.peer.send("PUT", f"{t.name}/{key}", body="only copy")
+        t.order("mv", f"{t.far}/{source}", f"{t.far}/{target}")
+        assert b"only copy" in (t.there(key), t.there(spelling))
+
+
+@pytest.mark.parametrize("command", ["cp", "mv"])
+def test_no_clobber_replaces_nothing(t, command):
+    t.write("old", "new")
+    t.put("old")
+    for key in "old", "other":
+        t.peer.send("PUT", f"{t.name}/{key}", body=f"their {key}")
+    for source in t.dir / "old", f"{t.url}/old", f"{t.far}/other":
+        assert "already exists" in t.order(command, "--no-clobber", source, f"{t.far}/old").stderr
+    t.must(command, "--no-clobber", "-r", t.dir, t.far)
+    assert (t.there("old"), t.there("new")) == (b"their old", b"new")
+
+
+def test_a_folder_s_marker_replaces_nothing(t):
+    t.raw.put(t.bucket, "f/", b"")
+    t.peer.send("PUT", f"{t.name}/old", body="theirs")
+    assert "is a folder" in t.order("cp", f"{t.url}/f/", f"{t.far}/old").stderr
+    assert t.order("cp", f"{t.url}/f/", f"{t.far}/new").returncode == 0
+    assert (t.there("old"), t.there("new")) == (b"theirs", b"")
+
+
+def test_sync_follows_a_folder_that_becomes_a_file_or_says_that_it_cannot(t):
+    t.write("notes/private", "same", "old")
+    t.must("sync", "--delete", t.dir, t.far)
+    (t.dir / "old").unlink()
+    assert t.must("sync", "--delete", t.dir, t.far) == f"delete {t.far}/old\n"
+    shutil.rmtree(t.dir / "notes")
+    t.write("notes")
+    done = t.order("sync", "--delete", t.dir, t.far)
+    if done.returncode == 0:
+        assert (t.there("notes"), t.there("notes/private")) == (b"notes", None)
+    else:
+        assert "nothing was deleted" in done.stderr and t.there("notes/private") == b"notes/private"
+
+
+def test_a_damaged_part_file_does_not_become_the_file(t):
+    (t.dir / "film").write_bytes(film := blob(12 * MIB))
+    t.must("mv", *IN_PARTS, t.dir / "film", f"{t.far}/")
+    move = "mv", f"{t.far}/film", t.dir
+    assert t.order(*move, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (10 * MIB, 10 * MIB))).returncode
+    with open(max(t.dir.iterdir(), key=os.path.getsize), "r+b") as part:
+        part.seek(6 * MIB)
+        part.write(bytes(100))
+    if (done := t.order(*move)).returncode:
+        assert "do not match" in done.stderr
+        t.must(*move)
+    assert t.files() == ["film"] and (t.dir / "film").read_bytes() == film

@@ -1,0 +1,252 @@
+"""Goal: mv removes no source, --no-clobber replaces no object, and sync passes over nothing, on weak evidence.
+
+Method: the commands reach a real server through relays with the habits of other stores.
+test_copies_at_other_stores.py meets the stores themselves.
+"""
+import os
+import re
+from urllib.parse import unquote
+
+import pytest
+
+from rig.remotes import disguises
+from rig.s3.site import Site
+from rig.util import MIB, blob
+
+
+@pytest.fixture
+def t(server, bucket, tmp):
+    return Site(server, bucket, tmp)
+
+
+class Other(disguises.Plain):
+    """It passes on what rewrite() makes of a request, under a new signature."""
+
+    headers = {"x-amz-request-id": "1"}
+
+    def __init__(self, t):
+        self.t, self.asked = t, []
+        super().__init__(t.server.port)
+
+    def rewrite(self, request, headers):
+        """May change the request's key and query, and the headers."""
+
+    def answer(self, request):
+        request.key = unquote(request.key)
+        self.asked.append((request.command, request.key))
+        headers = {name.lower(): value for name, value in request.headers.items() if name.lower() not in (
+            "authorization", "host", "content-length", "x-amz-date", "x-amz-content-sha256")}
+        self.rewrite(request, headers)
+
+        def forward():
+            reply = self.t.raw.request(request.command, request.bucket, request.key or None, query=request.query,
+                                       headers=headers, body=request.body)
+            shown = {name.lower(): value for name, value in reply.headers.items()
+                     if not name.lower().startswith(disguises.HIDDEN)}
+            return reply.status, self.edit(request, shown, reply.body), shown
+        request.forward = forward
+
+
+class IgnoresCase(Other):
+    """It keeps every key in lower case. Like rclone, it lists a folder under the spelling of the request."""
+
+    def rewrite(self, request, headers):
+        request.key = request.key.lower()
+        request.folder = request.query.get("prefix", "").rpartition("/")[0]
+        if request.folder:
+            request.query["prefix"] = request.query["prefix"].replace(request.folder, request.folder.lower(), 1)
+        if "x-amz-copy-source" in headers:
+            headers |= {"x-amz-copy-source": headers["x-amz-copy-source"].lower(), "x-amz-metadata-directive": "REPLACE"}
+
+    def edit(self, request, headers, body):
+        folder = request.folder.encode()
+        return body.replace(b">" + folder.lower(), b">" + folder) if folder else body
+
+
+class ShowsBothSteps(IgnoresCase):
+    """Each key looks free until all are written, as it does to copies that run at the same time."""
+
+    def answer(self, request):
+        if request.command == "HEAD" and request.key and sum(method == "PUT" for method, _ in self.asked) < 2:
+            return disguises.error(404, "NoSuchKey")
+        return super().answer(request)
+
+
+@pytest.mark.parametrize("names", [("a", "A"), ("d/a", "D/a")])
+def test_a_later_move_does_not_replace_an_earlier_one(t, names):
+    t.write(*names)
+    with IgnoresCase(t) as store:
+        t.run("mv", t.dir / names[0], f"{t.url}/{names[0]}", "--endpoint", store.url)
+        t.fails(1, f"does not list {names[1]}, but serves", "mv", "-r", t.dir, t.url, "--endpoint", store.url)
+    assert t.files() == [names[1]] and t.read(names[0]).decode() == names[0]
+
+
+@pytest.mark.parametrize("upload", [True, False])
+def test_no_source_is_removed_before_its_rivals_are_written(t, upload):
+    t.write("A", "a")
+    t.put("from/A", "from/a")
+    source = (t.dir,) if upload else (f"{t.url}/from",)
+    with ShowsBothSteps(t) as store:
+        told = t.fails(1, "does not list to/A", "mv", "-r", "--parallel", "1", *source, f"{t.url}/to",
+                       "--to-endpoint", store.url)
+    left = [(t.dir / name).read_bytes() for name in t.files()] if upload else []
+    held = {text[-1:] for text in left + [t.read(key) for key in t.keys() if not upload or key == "to/a"]}
+    assert held == {b"A", b"a"}
+    assert ("may have replaced this one" in told) == upload, "only an object has an ETag that proves its copy"
+
+
+@pytest.mark.parametrize("source,target", [("K", "k"), ("k", "K"), ("D/k", "d/k")])
+def test_a_move_onto_another_spelling_of_itself_is_refused(t, source, target):
+    t.put(source.lower())
+    with IgnoresCase(t) as store:
+        t.fails(1, "the same object", "mv", f"{t.url}/{source}", f"{t.url}/{target}", "--endpoint", store.url)
+    assert t.keys() == [source.lower()]
+
+
+def test_a_move_replaces_an_equal_object_and_needs_no_right_to_look(t):
+    class WriteOnly(Other):
+        def answer(self, request):
+            return disguises.error(403, "AccessDenied") if request.command != "PUT" else super().answer(request)
+
+    t.put("d/a", "d/b", text="same")
+    t.write("d/c", "d/e")
+    with Other(t) as store, WriteOnly(t) as box:
+        t.run("mv", f"{t.url}/d/a", f"{t.url}/d/b", "--endpoint", store.url)
+        t.fails(0, "could not be verified", "mv", t.dir / "d/c", f"{t.url}/d/", "--endpoint", box.url)
+        t.fails(0, "relies on If-None-Match", "mv", "--no-clobber", "-r", t.dir, t.url, "--endpoint", box.url)
+    assert (t.keys(), t.files()) == (["d/b", "d/c", "d/e"], [])
+
+
+def test_the_markers_of_two_folders_are_not_taken_for_one(t):
+    for marker in "p/", "q/":
+        t.raw.put(t.bucket, marker, b"")
+    with Other(t) as store:
+        t.run("mv", "-r", f"{t.url}/p", f"{t.url}/q", "--endpoint", store.url)
+    assert t.keys() == ["q/"]
+
+
+@pytest.mark.slow
+def test_a_move_removes_the_sources_of_one_batch_before_it_copies_the_next(t):
+    class Counts(Other):
+        def rewrite(self, request, headers):
+            if request.command == "PUT" and sum(method == "PUT" for method, _ in self.asked) == 1001:
+                self.left = len(t.files())
+
+    t.write(*map(str, range(1003)))
+    with Counts(t) as store:
+        t.run("mv", "-r", "--parallel", "1", t.dir, t.url, "--endpoint", store.url)
+    assert (store.left, t.files(), len(t.keys())) == (3, [], 1003)
+
+
+class Drops(Other):
+    dropped = None
+
+    def rewrite(self, request, headers):
+        headers.pop(self.dropped, None)
+
+
+@pytest.mark.parametrize("header", ["x-amz-website-redirect-location", "x-amz-meta-camera", "content-type"])
+def test_metadata_counts(t, s3, header):
+    s3.put_object(Bucket=t.bucket, Key="from/a")
+    s3.put_object(Bucket=t.bucket, Key="from/b", WebsiteRedirectLocation="/new", Metadata={"camera": "x"},
+                  ContentType="text/html")
+    with Drops(t) as store:
+        store.dropped = header
+        words = "-r", f"{t.url}/from", f"{t.url}/to", "--to-endpoint", store.url
+        assert "metadata and" not in t.fails(0, f"lack their {header}", "cp", *words)
+        t.fails(1, f"lacks its {header}", "mv", *words)
+    assert t.keys() == ["from/b", "to/a", "to/b"]
+
+
+@pytest.mark.parametrize("command", ["cp", "mv"])
+def test_no_clobber_looks_first_at_a_store_that_may_ignore_the_condition(t, command):
+    t.put("old", text="theirs")
+    t.write("old", "new")
+    with Drops(t) as store:
+        store.dropped = "if-none-match"
+        t.fails(1, "already exists", command, "--no-clobber", t.dir / "old", t.url, "--endpoint", store.url)
+        t.fails(1, "already exists", "cp", "--no-clobber", "-", f"{t.url}/old", "--endpoint", store.url)
+        t.run(command, "--no-clobber", "-r", t.dir, t.url, "--endpoint", store.url)
+    assert (t.read("old"), t.read("new")) == (b"theirs", b"new") and "old" in t.files()
+
+
+class HidesBelowObjects(Other):
+    """Like MinIO, it does not list "a/b" while there is an "a"."""
+
+    def edit(self, request, headers, body):
+        if "list-type" in request.query and "notes" in self.t.keys():
+            return re.sub(rb"<Contents><Key>notes(/|%2F).*?</Contents>", b"", body)
+        return body
+
+
+def test_delete_reaches_what_a_new_object_hides_or_names_it(t):
+    t.write("notes")
+    with HidesBelowObjects(t) as store:
+        sync = "sync", "--delete", t.dir, t.url, "--endpoint", store.url
+        t.put("notes/private")
+        assert t.run(*sync) == ["copy notes", "delete notes/private"] and t.keys() == ["notes"]
+        t.raw.delete(t.bucket, "notes")
+        t.put("notes/private")
+        (t.dir / "broken").symlink_to("nowhere")
+        t.fails(1, "notes/private: not deleted, and the store has stopped listing it", *sync)
+
+
+def test_delete_says_what_it_leaves(t):
+    t.write("kept/a")
+    (t.dir / "link").symlink_to("kept")
+    t.put("link/x", "a.0123456789abcdef.godwit-part", "excluded")
+    for marker in "kept/", "gone/":
+        t.raw.put(t.bucket, marker, b"")
+    sync = "sync", "--delete", "--exclude", "excluded", t.dir, t.url
+    assert re.findall(r"--delete leaves .*\(1, such as (.*)\)", t.fails(0, "", *sync)) == [
+        "gone/", "a.0123456789abcdef.godwit-part", "link/x"]
+    assert "leaves" not in t.fails(0, "", *sync, "--quiet")
+    t.fails(0, "leaves links and special files (1, such as link)", "sync", "--delete", f"{t.url}/kept", t.dir)
+
+
+class StoresLate(Other):
+    """Its objects seem to have been completed long after they were sent."""
+
+    during_upload = None
+
+    def rewrite(self, request, headers):
+        if request.command == "PUT" and self.during_upload:
+            self.during_upload()
+
+    def edit(self, request, headers, body):
+        return re.sub(rb"<LastModified>\d{4}", b"<LastModified>2200", body)
+
+
+@pytest.mark.parametrize("command,size,keeps_time", [("sync", 9, False), ("cp", MIB, False), ("sync", 9, True)])
+def test_the_next_sync_sends_an_edit_made_during_the_upload(t, monkeypatch, command, size, keeps_time):
+    def edit():
+        while path.stat().st_ctime_ns == before.st_ctime_ns:
+            path.write_bytes(b"n" * size)
+        os.utime(path, (1, 1) if keeps_time else (2, 2))
+
+    monkeypatch.setenv("XDG_STATE_HOME", str(t.tmp / "state"))
+    (path := t.dir / "f").write_bytes(blob(size))
+    os.utime(path, (1, 1))
+    before = path.stat()
+    with StoresLate(t) as store:
+        words = t.dir, t.url, "--endpoint", store.url
+        store.during_upload = edit
+        t.fails(int(not keeps_time), "" if keeps_time else "changed during the upload",
+                command, *["-r"] * (command == "cp"), *words)
+        store.during_upload = None
+        assert t.run("sync", *words) == ["copy f"] and t.read("f") == b"n" * size
+        store.asked.clear()
+        assert t.run("sync", *words) == []
+    assert store.asked == [("HEAD", ""), ("GET", "")]
+    assert os.listdir(t.tmp / "state/godwit/doubts") == []
+
+
+def test_a_move_to_a_device_does_not_wait_for_a_listing(t):
+    """What an agent has delivered leaves its listing, so a batch would find its first copies gone."""
+    class Device(Other):
+        headers = {"server": "godwit-edge"}
+
+    t.write("d/a", "d/b")
+    with Device(t) as store:
+        t.run("mv", "-r", "--parallel", "1", t.dir, t.url, "--endpoint", store.url)
+    assert [method for method, _ in store.asked] == ["HEAD"] + ["PUT", "HEAD"] * 2 and t.files() == []
