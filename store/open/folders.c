@@ -75,6 +75,62 @@ static bool is_in_new_name(const char *path, const char *sign)
     return lacks;
 }
 
+/* ---- a volume of this store, on which MinIO has run since ---- */
+
+/* The names of MinIO's own entries begin with a dot. */
+static int is_visible(const char *path, struct store *store, struct err *err)
+{
+    (void)store, (void)err;
+    return strrchr(path, '/')[1] != '.';
+}
+
+/* Returns the folder of @volume in which MinIO has left buckets or users, or
+ * NULL if there is none. One that cannot be read may have some. */
+static const char *find_left_by_minio(const char *volume)
+{
+    static const struct {
+        const char *name;
+        visit_fn *counts;
+    } folders[] = {
+        {MINIO_MARK "/buckets", is_visible},
+        {MINIO_MARK "/config/iam/users", NULL},
+        {MINIO_MARK "/config/iam/service-accounts", NULL},
+    };
+
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
+        char *path = mem_printf("%s/%s", volume, folders[i].name);
+        bool is_empty = access(path, R_OK) == 0
+                            ? each(path, folders[i].counts, NULL, NULL) == 0
+                            : errno == ENOENT;
+        free(path);
+        if (!is_empty) {
+            return folders[i].name;
+        }
+    }
+    return NULL;
+}
+
+static int check_shared_volume(const char *volume, struct err *err)
+{
+    const char *left = find_left_by_minio(volume);
+
+    if (left != NULL) {
+        return err_set(
+            err, ERR_BAD_INPUT,
+            "%.64s holds both Godwit's store and MinIO's, which has entries in "
+            "%s; nothing was changed. Move " MINIO_MARK
+            " and MinIO's bucket "
+            "folders to another volume, leave .godwit* in place, and start "
+            "again",
+            volume, left);
+    }
+    log_line(LOG_INFO, "MinIO has left no buckets or users on this volume",
+             "volume", volume, NULL);
+    return 0;
+}
+
+/* ---- all folders ---- */
+
 static int check(const char *path, bool look, struct err *err)
 {
     const char *sign = strchr(path, '{');
@@ -149,6 +205,18 @@ static int to_bucket(const char *path, struct store *store, struct err *err)
     return 0;
 }
 
+static int check_volume(const char *volume, bool is_new, struct err *err)
+{
+    const bool is_shared = !is_new && has(volume, ".godwit-drive", S_IFDIR) &&
+                           has(volume, MINIO_MARK, S_IFDIR);
+    int rc = check(volume, !is_shared, err);
+
+    if (rc == 0 && is_shared) {
+        rc = check_shared_volume(volume, err);
+    }
+    return rc == 0 ? each(volume, to_bucket, NULL, err) : rc;
+}
+
 int folders_check(const struct server_options *o, struct err *err)
 {
     /* Only files count, because MinIO may have buckets of these names. */
@@ -169,9 +237,7 @@ int folders_check(const struct server_options *o, struct err *err)
                            "%s is a data folder: serve it with godwit server",
                            o->minio.volumes.items[i]);
         }
-        rc = check(o->minio.volumes.items[i], true, err);
-        rc = rc == 0 ? each(o->minio.volumes.items[i], to_bucket, NULL, err)
-                     : rc;
+        rc = check_volume(o->minio.volumes.items[i], is_new, err);
     }
     for (size_t i = 0; rc == 0 && i < o->drive.count; i++) {
         struct drive_peek peek = {.is_drive = true};

@@ -153,6 +153,21 @@ def test_a_refusal_writes_nothing(minio, tmp_path, words, env, message):
     assert message in said and "hidden" not in said and tree(tmp_path) == before
 
 
+def test_a_volume_opens_after_minio_has_run_on_it_unless_minio_has_left_something(minio, tmp_path):
+    server = minio(tmp_path / "volume")
+    server.raw().request("PUT", "kept")
+    server.stop()
+    minios = tmp_path / "volume/.minio.sys"
+    for name in "buckets/.usage.json", "config/iam/format.json", "config/iam/users":
+        (minios / name).mkdir(parents=True)
+    for name in "buckets/photos", "config/iam/users/ann", "config/iam/service-accounts/KEY":
+        (minios / name).mkdir(parents=True)
+        before = tree(tmp_path)
+        assert "both Godwit's store and MinIO's" in refusal(server) and tree(tmp_path) == before
+        (minios / name).rmdir()
+    assert server.start().raw().request("HEAD", "kept").status == 200
+
+
 def test_a_bucket_cannot_have_a_volume_of_its_own(minio, tmp_path):
     for name in "volume", "other":
         (tmp_path / name).mkdir()
