@@ -16,20 +16,19 @@
 #include "store/identity/user_names.h"
 #include "store/keys/secret.h"
 
-/* The mark is in the key's description, because older servers refuse a key
- * whose terms have a member that they do not know. It stands between the access
- * key, because a rotation copies descriptions, and the digest. A key of root
- * has no user that could say which MinIO it came from, so the source and a
- * space precede its digest. */
-#define MARK " came from MinIO: "
+/* A key's mark (key_terms.h) begins with the access key, because a rotation
+ * copies the terms, and ends with the digest. A key of root has no user that
+ * could say which MinIO it came from, so the source and a space precede its
+ * digest. */
+#define MARK KEY_IMPORT_MARK
 
 bool import_owns_key(const struct user_key *key)
 {
     char mark[sizeof MARK + META_ACCESS_KEY_MAX];
 
     snprintf(mark, sizeof mark, "%s" MARK, key->row.access_key);
-    return key->terms.description != NULL &&
-           text_starts(key->terms.description, mark);
+    return key->terms.imported != NULL &&
+           text_starts(key->terms.imported, mark);
 }
 
 int import_compare_secret(const struct import_item *item,
@@ -60,8 +59,8 @@ static int set_terms(const struct import_item *item, struct key_terms *terms,
     if (!is_rotated_out || key_has_expired(end_ms, terms->expires_ms)) {
         terms->expires_ms = end_ms;
     }
-    free(terms->description);
-    terms->description =
+    free(terms->imported);
+    terms->imported =
         item->of_root ? mem_printf("%s" MARK "%s %s", item->name, item->source,
                                    item->digest)
                       : mem_printf("%s" MARK "%s", item->name, item->digest);
@@ -100,6 +99,26 @@ static int find_user(const struct import_item *item, struct user_name *out,
                : rc;
 }
 
+/* Labels that were set here stay. Returns true if it has added one. */
+static bool add_label(char **label, const char *text)
+{
+    if (*label != NULL || text == NULL || text[0] == '\0' ||
+        strlen(text) > KEY_LABEL_MAX) {
+        return false;
+    }
+    key_terms_set(label, text);
+    return true;
+}
+
+static bool add_labels(const struct import_item *item, struct key_terms *terms)
+{
+    bool named = add_label(&terms->name, request_param(item->r, "label"));
+    bool described =
+        add_label(&terms->description, request_param(item->r, "description"));
+
+    return named || described;
+}
+
 static int create(struct import_item *item, struct err *err)
 {
     struct user_key key = {.inactive = false};
@@ -118,6 +137,7 @@ static int create(struct import_item *item, struct err *err)
         return rc == ERR_NOT_FOUND || rc == ERR_BAD_INPUT ? 0 : rc;
     }
     if (rc == 0) {
+        add_labels(item, &key.terms);
         rc = set_terms(item, &key.terms, err);
     }
     if (rc == 0) {
@@ -131,14 +151,17 @@ static int create(struct import_item *item, struct err *err)
 static int update(struct import_item *item, struct user_key *key,
                   struct err *err)
 {
-    bool same_terms = text_ends(key->terms.description, item->digest);
+    bool same_terms = text_ends(key->terms.imported, item->digest);
+    bool gains_labels = add_labels(item, &key->terms);
     bool same_secret;
     int rc = import_compare_secret(item, key, &same_secret, err);
 
-    if (rc != 0 || (same_secret && same_terms)) {
+    if (rc != 0 || (same_secret && same_terms && !gains_labels)) {
         return rc;
     }
-    item->change = IMPORT_UPDATED;
+    if (!same_secret || !same_terms) { /* labels are no change of rights */
+        item->change = IMPORT_UPDATED;
+    }
     if (!same_terms) {
         rc = set_terms(item, &key->terms, err);
     }
@@ -198,7 +221,7 @@ static bool is_of_source(const struct import_item *item,
                          const struct user_key *key)
 {
     char *mark = mem_printf("%s" MARK "%s ", item->name, item->source);
-    bool is = text_starts(key->terms.description, mark);
+    bool is = text_starts(key->terms.imported, mark);
 
     free(mark);
     return is;

@@ -17,8 +17,6 @@
 #include "store/identity/user_names.h"
 #include "store/store.h"
 
-#define LABEL_MAX 256 /* of a name or description, as in MinIO */
-
 /* ---- whose key ---- */
 
 /* MinIO calls root by its access key. */
@@ -165,9 +163,9 @@ static int take_label(const struct minio_call *c, const char *field,
 {
     const char *text = minio_text(c, field);
 
-    if (strlen(text) > LABEL_MAX) {
+    if (strlen(text) > KEY_LABEL_MAX) {
         return err_set(err, ERR_BAD_INPUT, "%s: is longer than %d bytes", field,
-                       LABEL_MAX);
+                       KEY_LABEL_MAX);
     }
     if (text[0] != '\0') {
         key_terms_set(label, text);

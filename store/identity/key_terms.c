@@ -45,6 +45,27 @@ static bool read_member(const struct json_node *m, struct key_terms *t)
            text_u64(m->text, &t->expires_ms);
 }
 
+/* Returns true if the first line of @text, which may be NULL, is a mark. */
+static bool begins_with_mark(const char *text)
+{
+    const char *mark = text != NULL ? strstr(text, KEY_IMPORT_MARK) : NULL;
+
+    return mark != NULL && mark < text + strcspn(text, "\n");
+}
+
+static void split_mark(struct key_terms *t)
+{
+    size_t len;
+
+    if (!begins_with_mark(t->description)) {
+        return;
+    }
+    len = strcspn(t->description, "\n");
+    t->imported = mem_strndup(t->description, len);
+    key_terms_set(&t->description,
+                  t->description + len + (t->description[len] == '\n'));
+}
+
 int key_terms_read(const char *text, struct key_terms *out, struct err *err)
 {
     struct json_tree *tree = NULL;
@@ -67,6 +88,7 @@ int key_terms_read(const char *text, struct key_terms *out, struct err *err)
                          "an access key has the unknown setting %s", m->name);
         }
     }
+    split_mark(out);
     json_tree_free(tree);
     return rc;
 }
@@ -79,6 +101,21 @@ static void write_text(struct json_writer *w, const char *name,
     }
 }
 
+/* A label that looks like a mark is put behind a mark that names no key. */
+static void write_description(struct json_writer *w, const struct key_terms *t)
+{
+    const char *mark = t->imported;
+
+    if (mark == NULL && begins_with_mark(t->description)) {
+        mark = KEY_IMPORT_MARK;
+    }
+    if (mark != NULL && t->description != NULL) {
+        json_write_textf(w, "description", "%s\n%s", mark, t->description);
+    } else {
+        write_text(w, "description", mark != NULL ? mark : t->description);
+    }
+}
+
 void key_terms_write(const struct key_terms *t, struct buf *out)
 {
     struct buf text = {0};
@@ -86,7 +123,7 @@ void key_terms_write(const struct key_terms *t, struct buf *out)
 
     write_text(&w, "policy", t->policy);
     write_text(&w, "name", t->name);
-    write_text(&w, "description", t->description);
+    write_description(&w, t);
     write_text(&w, "original", t->original);
     if (t->expires_ms != 0) {
         json_write_u64(&w, "expires_ms", t->expires_ms);
@@ -113,5 +150,6 @@ void key_terms_free(struct key_terms *t)
     free(t->name);
     free(t->description);
     free(t->original);
+    free(t->imported);
     *t = (struct key_terms){.policy = NULL};
 }

@@ -15,7 +15,10 @@
  *                   The catalogue's row then only gives the key an expiry time,
  *                   and the secret in that row is not used.
  *     name          a label, which has no effect
- *     description   another label
+ *     description   another label. If its first line contains KEY_IMPORT_MARK,
+ *                   that line is the mark of an import, and the label follows.
+ *                   A member of its own would make the key invalid at servers
+ *                   and sites of earlier releases, which read the same mark.
  *     original      the policy as a client of MinIO's admin API wrote it
  *
  * If the object has an unknown member, parsing fails and the key is invalid,
@@ -39,9 +42,14 @@ struct err;
  * expired. */
 #define KEY_CONFIGURED_FORMAT 8
 
+#define KEY_LABEL_MAX 256 /* of a name or description, as in MinIO */
+#define KEY_IMPORT_MARK " came from MinIO: "
+
 struct key_terms {
     char *policy, *name, *description, *original; /* NULL: none */
-    uint64_t expires_ms;                          /* 0: never */
+    /* One line with KEY_IMPORT_MARK, or NULL. Only an import sets it. */
+    char *imported;
+    uint64_t expires_ms; /* 0: never */
     /* The key's original lifetime. It is saved when a key rotation shortens
      * @expires_ms, and is 0 if the key was never rotated. */
     uint64_t lifetime_ms;
