@@ -460,8 +460,12 @@ paths:
         for groups, and AdminKeyRemove to revoke a key. Only root may import a root-key, which needs a
         policy, and whose user must be an access key of root.
         With the member removed set to "skip", it leaves out a user or key that was removed here.
+        A policy is sent as MinIO has it, needs AdminGroupPut, and is created only if its name is free.
       parameters:
-        - {name: import, in: query, schema: {type: string, enum: [group, user, key, root-key]}}
+        - {name: import, in: query, schema: {type: string, enum: [group, policy, user, key, root-key]}}
+        - {name: compare, in: query, allowEmptyValue: true, description: "import: answer with the rights of a user or group that no import has made, and let imported users join such a group. With the value accept, an account may have other rights too", schema: {type: string}}
+        - {name: label, in: query, description: "import: the name of a key, unless it has one here", schema: {type: string, maxLength: 256}}
+        - {name: description, in: query, description: "import: the description of a key, unless it has one here", schema: {type: string, maxLength: 256}}
         - {name: parts, in: query, description: "import: which of MinIO's policies the policy consists of (store/identity/minio_parts.h)", schema: {type: string}}
         - {name: revoke, in: query, allowEmptyValue: true, description: "import: disable the user or group, or remove the key", schema: {type: string}}
         - {name: check, in: query, allowEmptyValue: true, description: "import: change nothing", schema: {type: string}}
@@ -477,7 +481,7 @@ paths:
                 anyOf:
                   - {$ref: "#/components/schemas/NewKey"}
                   - {$ref: "#/components/schemas/Nothing"}
-                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}, removed: {type: boolean, description: "The user or key had been removed here"}}}
+                  - {type: object, required: [change], properties: {change: {enum: [none, created, updated, revoked]}, removed: {type: boolean, description: "The user or key had been removed here"}, rights: {type: string, description: "With compare: a JSON array of the policies that apply here, or empty"}, differs: {type: boolean, description: "The policy of this name here is another one"}}}
                   - type: object
                     required: [warning]
                     properties:

@@ -32,6 +32,8 @@
  *     imported-rights     a digest of the rights that its last import gave it
  *     imported-parts      which of MinIO's policies its inline policy consists
  *                         of (minio_parts.h)
+ *     imported-members    present if imported users join and leave this group
+ *                         as in MinIO, although no import has made it
  *
  * For a managed policy, the list also has these entries:
  *
@@ -69,6 +71,7 @@ struct iam_text;
 #define IAM_IMPORTED "imported"
 #define IAM_IMPORTED_RIGHTS "imported-rights" /* once an import is complete */
 #define IAM_IMPORTED_PARTS "imported-parts"
+#define IAM_IMPORTED_MEMBERS "imported-members"
 #define IAM_TRUST_POLICY "trust"
 #define IAM_TAG "tag:"
 #define IAM_SECONDS "MaxSessionDuration"

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/buf.h"
 #include "base/json/json_tree.h"
@@ -495,6 +496,139 @@ bool narrow_allows_no_more(const char *policy, const struct buf *others)
     statements_free(&x);
     statements_free(&y);
     return within;
+}
+
+/* One action on one resource of a statement. */
+struct grant {
+    const struct json_node *statement;
+    const char *action, *resource;
+};
+
+/* Returns true if the Condition @part has every test of the Condition @wide. */
+static bool has_tests_of(const struct json_node *part,
+                         const struct json_node *wide)
+{
+    for (const struct json_node *op = wide != NULL ? wide->first : NULL;
+         op != NULL; op = op->next) {
+        const struct json_node *tests = json_tree_member(part, op->name);
+        for (const struct json_node *key = op->first; key != NULL;
+             key = key->next) {
+            if (!is_same(key, json_tree_member(tests, key->name))) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static bool is_grant_covered(const struct grant *g,
+                             const struct json_node *list)
+{
+    /* S3 has no resources but these. */
+    const char *resource =
+        text_starts(g->action, "s3:") && strcmp(g->resource, "*") == 0
+            ? "arn:aws:s3:::*"
+            : g->resource;
+
+    EACH_ITEM (s, list) {
+        if (denies(s) == denies(g->statement) &&
+            has_tests_of(json_at(g->statement, "Condition"),
+                         json_at(s, "Condition")) &&
+            list_covers(json_at(s, "Action"), g->action) &&
+            list_covers(json_at(s, "Resource"), resource)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns false only if nothing can match both @pattern and one of @list. A
+ * statement that lacks the list has its negation instead. */
+static bool may_overlap(const struct json_node *list, const char *pattern)
+{
+    EACH_ITEM (n, list) {
+        size_t x = strcspn(n->text, "*?$"), y = strcspn(pattern, "*?$");
+        const char *shorter = x < y ? n->text + x : pattern + y;
+        if (strncasecmp(n->text, pattern, x < y ? x : y) == 0 &&
+            (x == y || *shorter != '\0')) {
+            return true;
+        }
+    }
+    return list == NULL;
+}
+
+static bool may_be_allowed(const struct grant *g, const struct json_node *list)
+{
+    EACH_ITEM (s, list) {
+        if (!denies(s) && may_overlap(json_at(s, "Action"), g->action) &&
+            may_overlap(json_at(s, "Resource"), g->resource)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Describes the first grant of @s that @wholes lacks, and returns true if there
+ * is one. With @if_allowed, only those count that @wholes may allow. */
+static bool find_uncovered(const struct json_node *s,
+                           const struct json_node *wholes, bool if_allowed,
+                           struct buf *words)
+{
+    const struct json_node *actions = json_at(s, "Action");
+    const struct json_node *resources = json_at(s, "Resource");
+
+    if (is_covered(s, wholes)) {
+        return false;
+    }
+    if (actions == NULL || resources == NULL) {
+        buf_printf(words, "what a statement with %s covers",
+                   actions == NULL ? "NotAction" : "NotResource");
+        return true;
+    }
+    EACH_ITEM (action, actions) {
+        EACH_ITEM (resource, resources) {
+            const struct grant g = {s, action->text, resource->text};
+            if (!is_grant_covered(&g, wholes) &&
+                (!if_allowed || may_be_allowed(&g, wholes))) {
+                buf_printf(words, "%s on %s", g.action, g.resource);
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static enum narrow_excess find_excess(const struct json_node *a,
+                                      const struct json_node *b, bool is_alone,
+                                      struct buf *words)
+{
+    EACH_ITEM (s, a) {
+        if (!denies(s) && find_uncovered(s, b, false, words)) {
+            return NARROW_ALLOWS_MORE;
+        }
+    }
+    EACH_ITEM (s, b) {
+        if (denies(s) && find_uncovered(s, a, is_alone, words)) {
+            return NARROW_DENIES_LESS;
+        }
+    }
+    return NARROW_NO_EXCESS;
+}
+
+enum narrow_excess narrow_find_excess(const struct buf *a, const struct buf *b,
+                                      bool is_alone, struct buf *words)
+{
+    enum narrow_excess excess = NARROW_UNREADABLE;
+    struct statements x, y;
+
+    statements_read(narrow_text(a), &x);
+    statements_read(narrow_text(b), &y);
+    if (x.is_complete && y.is_complete) {
+        excess = find_excess(x.list, y.list, is_alone, words);
+    }
+    statements_free(&x);
+    statements_free(&y);
+    return excess;
 }
 
 bool narrow_may_deny(const struct buf *set)

@@ -1,8 +1,8 @@
 /* narrow.h: finds the access that two values of a setting both allow.
  *
- * A restore uses this to keep the restrictions that followed its backup. The
- * comparison is sound but not complete: a grant that it cannot prove to be in
- * both values is dropped.
+ * A restore uses this to keep the restrictions that followed its backup, and a
+ * migration to compare a user with the old store's. The comparison is sound but
+ * not complete: a grant that it cannot prove to be in both values is dropped.
  *
  * Pure functions. Threads: any.
  */
@@ -55,6 +55,18 @@ bool narrow_is_within(const struct buf *a, const struct buf *b);
 /* Returns true if the set @others is known to have all the Allows of @policy.
  */
 bool narrow_allows_no_more(const char *policy, const struct buf *others);
+/* Looks for an action on a resource that the set @a may allow, and the set @b
+ * does not. If it finds one, it appends "ACTION on RESOURCE" to @words. Set
+ * @is_alone if no other policy applies beside @a; a Deny of @b then counts only
+ * where @a may allow. */
+enum narrow_excess {
+    NARROW_NO_EXCESS,
+    NARROW_ALLOWS_MORE,
+    NARROW_DENIES_LESS,
+    NARROW_UNREADABLE,
+};
+enum narrow_excess narrow_find_excess(const struct buf *a, const struct buf *b,
+                                      bool is_alone, struct buf *words);
 /* Returns true if a policy of @set has a Deny, or cannot be read. */
 bool narrow_may_deny(const struct buf *set);
 /* Writes one policy with the Denies of both sets, and with what their Allows

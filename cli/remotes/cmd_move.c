@@ -14,6 +14,7 @@
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
 #include "cli/frame/summary.h"
+#include "cli/remotes/move_compare.h"
 #include "cli/remotes/move_godwit.h"
 #include "cli/remotes/move_left_out.h"
 #include "cli/remotes/move_report.h"
@@ -34,7 +35,7 @@ struct options {
     struct cli_options common;
     char *users, *source, *key, *proofs, *rate, *remote_ca;
     bool force, bytes, check, keep_key, frozen, rules, root_keys, skip_removed;
-    bool no_events;
+    bool no_events, allows_wider, policies;
 };
 
 static const struct config_row table[] = {
@@ -69,6 +70,10 @@ static const struct config_row table[] = {
              "end: skip the final check of the old store, and do not wait "
              "until all Expires headers and checksums have been copied. Those "
              "that have not been copied are lost."),
+    CLI_FLAG("allow-wider-access", allows_wider,
+             "With --users, accept the users and groups that were made here "
+             "and have more rights than in MinIO.\n"
+             "cutover: accept the buckets that are public only here."),
     CLI_FLAG("bytes", bytes,
              "prove: also read and compare all bytes of both stores."),
     CLI_ROW(struct options, "output", STRING, proofs, ".", 0, 0, "DIR",
@@ -87,6 +92,8 @@ static const struct config_row table[] = {
              "With --users: also import the access keys that MinIO's root has "
              "made, with their policies and with rights to S3 only. The name "
              "of MinIO's root must be an access key of root here."),
+    CLI_FLAG("policies", policies,
+             "With --users: also create the named policies that are missing."),
     CLI_TEXT("source", source, "NAME",
              "With --users: a name for this MinIO, if you import from several. "
              "An import revokes only what came under the same name. By "
@@ -123,6 +130,11 @@ static const struct json_node *find_move(const struct answer *moves,
                                          const char *bucket)
 {
     return answer_find(moves->root, "moves", "bucket", bucket);
+}
+
+static bool was_switched(const struct run *r, const char *bucket)
+{
+    return json_u64_or(find_move(&r->before, bucket), "switched_ms", 0) != 0;
 }
 
 static int request_with(struct run *r, const char *bucket, const char *left_out,
@@ -179,7 +191,11 @@ static int await(const struct run *r, const char *bucket, struct answer *moves,
         if (trouble[0] != '\0') {
             return err_set(
                 err, ERR_UNAVAILABLE,
-                "the server will keep trying; its last error was: %s", trouble);
+                "the server will keep trying%s; its last error was: %s",
+                strcmp(r->action, "end") == 0 && !r->o->force
+                    ? ", and --force ends the move without the old store"
+                    : "",
+                trouble);
         }
         clock_sleep_ms(ms);
     }
@@ -193,13 +209,12 @@ static int bring_rules(const struct run *r, const struct move_bucket *b,
                        bool is_switched, bool replaces, struct err *err)
 {
     const struct json_node *move = find_move(&r->before, b->name);
-    bool was_switched = json_u64_or(move, "switched_ms", 0) != 0;
     /* What the operator removes here after the switch must not come back. */
     const struct move_godwit_how how = {
-        .copies = r->o->rules ||
-                  (json_is_true(move, "copies_rules") && !was_switched),
+        .copies = r->o->rules || (json_is_true(move, "copies_rules") &&
+                                  !was_switched(r, b->name)),
         .replaces = replaces,
-        .has_objects = is_switched || was_switched};
+        .has_objects = is_switched || was_switched(r, b->name)};
 
     return move_godwit_bring(r->old, b, how, err);
 }
@@ -247,6 +262,7 @@ static int begin_start(struct run *r, const char *bucket, struct err *err)
     }
     if (rc == 0 && (is_new || r->o->force)) {
         r->whole = move_settings(&b, !is_new) && r->whole;
+        move_compare_settings(&b);
         move_find_left_out(&b, move_godwit_usage(r->old, &b));
         move_lifecycle(&b, MOVE_RULES_PREVIEW, &(struct err){{0}});
     }
@@ -337,6 +353,16 @@ static int complete_switch(const struct run *r, const char *bucket,
     return rc;
 }
 
+/* After the switch, the settings here are the operator's own. */
+static void compare_until_switched(const struct run *r, const char *bucket)
+{
+    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
+
+    if (!was_switched(r, bucket)) {
+        move_compare_settings(&b);
+    }
+}
+
 static int finish_switch(const struct run *r, const char *bucket,
                          const struct json_node *move, struct err *err)
 {
@@ -350,7 +376,9 @@ static int finish_switch(const struct run *r, const char *bucket,
         bucket, answer_u64(move, "last.taken"),
         answer_u64(move, "last.removed"));
     move_report_lines(move, "last.problems");
+    move_report_newly_left_out(find_move(&r->before, bucket), move);
     move_report_deleted(bucket, answer_at(move, "last"));
+    compare_until_switched(r, bucket);
     return complete_switch(r, bucket, err);
 }
 
@@ -367,16 +395,18 @@ static int preview_cutover(struct run *r, const char *bucket, struct err *err)
         return err_set(err, ERR_PRECONDITION,
                        "wait until godwit move status shows it as ready");
     }
+    compare_until_switched(r, bucket);
     return 0;
 }
 
 static int finish_catch_up(const struct run *r, const char *bucket,
                            const struct json_node *move, struct err *err)
 {
+    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
     const char *unreadable = answer_text(move, "read_trouble");
 
-    (void)r;
     move_report_problems(answer_at(move, "last"));
+    move_report_newly_left_out(find_move(&r->before, bucket), move);
     move_report_deleted(bucket, answer_at(move, "last"));
     if (unreadable[0] != '\0') {
         return err_set(err, ERR_UNAVAILABLE,
@@ -385,7 +415,10 @@ static int finish_catch_up(const struct run *r, const char *bucket,
     }
     if (answer_bool(move, "caught_up")) {
         printf("%s: up to date\n", bucket);
-        return 0;
+        /* Only now, because the last pass may have restricted the bucket. */
+        return r->o->allows_wider || was_switched(r, bucket)
+                   ? 0
+                   : move_compare_public(&b, err);
     }
     if (answer_u64(move, "last.failed") + answer_u64(move, "last.different") >
         0) {
@@ -489,7 +522,8 @@ static int finish_end(const struct run *r, const char *bucket,
     return err_set(err, ERR_IO,
                    "new versions were found in the old store; stop the "
                    "clients that write to it, and try again once these "
-                   "versions have been fetched");
+                   "versions have been fetched; --force ends the move without "
+                   "this last check");
 }
 
 static const struct action {
@@ -771,8 +805,13 @@ static int act(void *options, int rest, char **argv, struct err *err)
         return err_set(err, ERR_BAD_INPUT, "%s requires --users",
                        o->root_keys ? "--root-keys" : "--source");
     }
-    if (o->skip_removed && o->users == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--skip-removed requires --users");
+    if ((o->skip_removed || o->policies) && o->users == NULL) {
+        return err_set(err, ERR_BAD_INPUT, "%s requires --users",
+                       o->policies ? "--policies" : "--skip-removed");
+    }
+    if (o->allows_wider && o->users == NULL && !cuts_over) {
+        return err_set(err, ERR_BAD_INPUT,
+                       "--allow-wider-access requires --users or cutover");
     }
     if (o->frozen && !cuts_over) {
         return err_set(err, ERR_BAD_INPUT, "--frozen requires cutover");
@@ -798,6 +837,8 @@ static int act(void *options, int rest, char **argv, struct err *err)
                                                .force = o->force,
                                                .skip_removed = o->skip_removed,
                                                .root_keys = o->root_keys,
+                                               .policies = o->policies,
+                                               .allows_wider = o->allows_wider,
                                                .json = o->common.json};
         rc = move_users(&how, r.client, &r.whole, err);
     } else if (rc == 0) {

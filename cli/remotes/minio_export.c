@@ -31,10 +31,11 @@ static bool is_folder(const char *path)
 }
 
 /* No file may be missing: the one that is could have had a Deny. */
-static int read_file(const char *folder, const char *name,
-                     struct json_tree **out, struct err *err)
+static int read_file(const char *folder, enum minio_file file,
+                     struct minio_export *e, struct err *err)
 {
-    char *path = mem_printf("%s/%s.json", folder, name);
+    char *path = mem_printf("%s/%s.json", folder, names[file]);
+    struct json_tree **out = &e->trees[file];
     struct buf text = {0};
     int rc = text_file_read(path, BYTES_MAX, NULL, &text, err);
 
@@ -45,7 +46,11 @@ static int read_file(const char *folder, const char *name,
     if (rc == 0 && json_tree_root(*out)->kind != JSON_OBJECT) {
         rc = err_set(err, ERR_BAD_INPUT, "%s: is not a JSON object", path);
     }
-    buf_wipe(&text);
+    if (file == MINIO_POLICIES) {
+        e->policies = text;
+    } else {
+        buf_wipe(&text);
+    }
     free(path);
     return rc == 0 ? 0 : ERR_BAD_INPUT;
 }
@@ -65,7 +70,7 @@ int minio_export_read(const char *folder, struct minio_export *out,
                      folder);
     }
     for (int i = 0; i < MINIO_FILES && rc == 0; i++) {
-        rc = read_file(assets, names[i], &out->trees[i], err);
+        rc = read_file(assets, (enum minio_file)i, out, err);
     }
     free(inner);
     return rc;
@@ -76,6 +81,7 @@ void minio_export_close(struct minio_export *e)
     for (int i = 0; i < MINIO_FILES; i++) {
         json_tree_free(e->trees[i]);
     }
+    buf_free(&e->policies);
 }
 
 const struct json_node *minio_export_file(const struct minio_export *e,

@@ -8,6 +8,8 @@
 #ifndef GODWIT_CLI_MINIO_EXPORT_H
 #define GODWIT_CLI_MINIO_EXPORT_H
 
+#include "base/buf.h"
+
 struct err;
 struct json_node;
 struct json_tree;
@@ -24,6 +26,8 @@ enum minio_file {
 
 struct minio_export {
     struct json_tree *trees[MINIO_FILES];
+    /* Only the nodes of the policies keep their raw text, which is here. */
+    struct buf policies;
 };
 
 /* Reads the folder iam-assets, or the folder that contains it. ERR_BAD_INPUT

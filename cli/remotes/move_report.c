@@ -1,5 +1,6 @@
 #include "cli/remotes/move_report.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +42,20 @@ void move_report_problems(const struct json_node *tally)
     }
 }
 
+void move_report_warning(const char *format, ...)
+{
+    char line[MOVE_PROBLEMS_SIZE / 2], printable[MOVE_PROBLEMS_SIZE] = "";
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    move_lines_add(printable, "%s", line);
+    printable[strcspn(printable, "\n")] = '\0';
+    fflush(stdout);
+    warnings_show(printable);
+}
+
 void move_report_deleted(const char *bucket, const struct json_node *tally)
 {
     char *text;
@@ -64,6 +79,18 @@ void move_report_left_out(const char *lines)
     if (lines != NULL) {
         print_lines("Not copied: ", lines);
     }
+}
+
+void move_report_newly_left_out(const struct json_node *before,
+                                const struct json_node *move)
+{
+    char lines[MOVE_PROBLEMS_SIZE] = "";
+    size_t known;
+
+    move_lines_merge(lines, json_text_or(before, "left_out", ""));
+    known = strlen(lines);
+    move_lines_merge(lines, answer_text(move, "left_out?"));
+    move_report_left_out(lines + known);
 }
 
 static const struct column columns[] = {{"BUCKET", -24, "{bucket}"},

@@ -35,5 +35,12 @@ int move_report_proof(const struct buf *token, const char *key, bool json,
                       struct err *err);
 /* Prints @lines as things that are not copied. It accepts NULL. */
 void move_report_left_out(const char *lines);
+/* Prints what the item @move leaves out, unless its earlier state @before,
+ * which may be NULL, has named it already. */
+void move_report_newly_left_out(const struct json_node *before,
+                                const struct json_node *move);
+/* Shows a warning, which may quote names from the old store. */
+void move_report_warning(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
 
 #endif

@@ -11,12 +11,14 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/misspelt.h"
+#include "cli/remotes/move_report.h"
 #include "client/s3_abilities.h"
 #include "client/s3_client.h"
 #include "store/documents/minio_lifecycle.h"
 #include "store/documents/s3_tags.h"
 #include "store/documents/s3_tree.h"
 #include "store/identity/minio_policy.h"
+#include "store/remotes/moves/move_digest.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(a)[0])
 
@@ -46,6 +48,16 @@ int move_read_setting(const struct move_bucket *b, const char *sub, char **out,
     }
     answer_free(&a);
     return rc;
+}
+
+int move_read_own_setting(const struct move_bucket *b, const char *sub,
+                          char **out, struct err *err)
+{
+    char *document = NULL;
+    int rc = s3_client_get_document(b->client, b->name, sub, &document, err);
+
+    *out = document != NULL ? document : mem_strdup("");
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 static int put_setting(const struct move_bucket *b, const char *sub,
@@ -170,6 +182,53 @@ static int put_tags(const struct move_bucket *b, const char *document,
     return rc;
 }
 
+/* @before is this store's document until the old store's, @there, was copied.
+ * Both stores' forms count, because a policy may be shown untranslated. */
+static void warn_if_replaced(const struct move_bucket *b, const char *sub,
+                             const char *before, const char *there)
+{
+    bool is_bare_lock = strcmp(sub, "object-lock") == 0 &&
+                        strstr(before, "<DefaultRetention>") == NULL;
+    char *after = NULL;
+
+    if (before[0] != '\0' && !is_bare_lock &&
+        move_digest(before) != move_digest(there) &&
+        move_read_own_setting(b, sub, &after, &(struct err){{0}}) == 0 &&
+        move_digest(before) != move_digest(after)) {
+        move_report_warning(
+            "%s: the bucket's setting \"%s\" was replaced by the old store's",
+            b->name, sub);
+    }
+    free(after);
+}
+
+/* Returns true if @a has each target, event and filter that @b has. */
+static bool has_elements_of(const char *a, const char *b)
+{
+    static const char *const tags[] = {"<Queue>", "<Topic>", "<CloudFunction>",
+                                       "<Event>", "<Value>"};
+    bool has = true;
+
+    for (size_t i = 0; i < COUNT(tags); i++) {
+        for (const char *at = strstr(b, tags[i]); at != NULL && has;
+             at = strstr(at + 1, tags[i])) {
+            has = memmem(a, strlen(a), at, strcspn(at + 1, "<") + 1) != NULL;
+        }
+    }
+    return has;
+}
+
+/* Notifications are never copied, but they may have been set up here too. */
+static void compare_events(const struct move_bucket *b, const char *here,
+                           const char *there)
+{
+    if (!has_elements_of(here, there) || !has_elements_of(there, here)) {
+        move_leave_out(b,
+                       "the event notifications: the bucket here has its own, "
+                       "which differ");
+    }
+}
+
 bool move_settings(const struct move_bucket *b, bool again)
 {
     /* Those with a @mark name things that only the old store has. */
@@ -189,10 +248,17 @@ bool move_settings(const struct move_bucket *b, bool again)
 
     for (size_t i = 0; i < COUNT(rows); i++) {
         struct err err = {{0}};
-        char *document;
+        char *document, *own = NULL;
         bool of_minio;
         int rc = move_read_setting(b, rows[i].sub, &document, &of_minio, &err);
-        if (rc == 0 && of_minio) {
+        if (document[0] != '\0') {
+            move_read_own_setting(b, rows[i].sub, &own, &(struct err){{0}});
+        }
+        if (own != NULL && strcmp(rows[i].sub, "notification") == 0 &&
+            strstr(own, rows[i].mark) != NULL &&
+            strstr(document, rows[i].mark) != NULL) {
+            compare_events(b, own, document);
+        } else if (rc == 0 && of_minio) {
             rc = put_minio_policy(b, document, again, &err);
         } else if (document[0] != '\0' && strcmp(rows[i].sub, "tagging") == 0) {
             rc = put_tags(b, document, &err);
@@ -210,7 +276,10 @@ bool move_settings(const struct move_bucket *b, bool again)
             err_wrap(&err, rc, "%s: %s was not copied", b->name, rows[i].sub);
             cli_fail(&cli_move, ERR_IO, &err);
             whole = false;
+        } else if (own != NULL && !again) {
+            warn_if_replaced(b, rows[i].sub, own, document);
         }
+        free(own);
         free(document);
     }
     return whole;

@@ -27,6 +27,10 @@ void move_leave_out(const struct move_bucket *b, const char *format, ...)
 int move_read_setting(const struct move_bucket *b, const char *sub, char **out,
                       bool *of_minio, struct err *err);
 
+/* The same for this store's document. */
+int move_read_own_setting(const struct move_bucket *b, const char *sub,
+                          char **out, struct err *err);
+
 /* Returns true if the array @list in this store's answer to GET @path has an
  * item called @name. */
 bool move_has_named(const struct move_bucket *b, const char *path,
@@ -38,7 +42,7 @@ int move_bucket(const struct move_bucket *b, struct err *err);
 
 /* Brings all settings but the lifecycle rules. It prints each that it could not
  * bring, and returns false if there was one. With @again it also removes those
- * that the old store lacks. */
+ * that the old store lacks; without, it warns of each that it replaces. */
 bool move_settings(const struct move_bucket *b, bool again);
 
 /* Names the lifecycle rules that are left out: all, if the bucket has its own.

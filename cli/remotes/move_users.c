@@ -15,10 +15,13 @@
 #include "cli/frame/result.h"
 #include "cli/frame/summary.h"
 #include "cli/remotes/minio_export.h"
+#include "cli/remotes/move_policies.h"
+#include "cli/remotes/move_report.h"
 #include "cli/remotes/name_index.h"
 #include "gateway/admin/admin.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/iam_record.h"
+#include "store/identity/key_terms.h"
 #include "store/identity/minio_parts.h"
 #include "store/identity/minio_policy.h"
 
@@ -42,6 +45,7 @@ struct mover {
      * that came from the same MinIO, by their names there. */
     struct answer group_list, user_list, key_list;
     struct name_index groups_here, users_here, keys_here;
+    struct name_index made_here; /* the users that no import has made */
     /* Of each group and user of the export, in its order: it is here as it is
      * there, or with @check it could be. */
     bool *group_good, *user_good;
@@ -254,6 +258,21 @@ static struct name_index index_imported(const struct mover *m,
     return index;
 }
 
+static struct name_index index_made_here(const struct json_node *users)
+{
+    struct name_index index = {0};
+
+    JSON_EACH (user, users, "") {
+        const char *name = answer_text(user, "name");
+        if (name[0] == '/' && strchr(name, ':') == NULL &&
+            !answer_bool(user, "imported?")) {
+            name_index_add(&index, (struct name_entry){name + 1, user, 0});
+        }
+    }
+    name_index_sort(&index);
+    return index;
+}
+
 static void use_source(struct mover *m, const char *source)
 {
     m->source = source;
@@ -349,6 +368,7 @@ static int read_store(struct mover *m, struct err *err)
     } else {
         find_source(m);
     }
+    m->made_here = index_made_here(json_at(m->user_list.root, "users"));
     m->keys_here =
         name_index_of(answer_list(m->key_list.root, "keys"), "access_key");
     return 0;
@@ -409,7 +429,74 @@ static void compare_name(const struct mover *m, const struct item *item,
     o->changed = o->created = !o->by_name;
 }
 
-/* The parts go in the query, which a server of an earlier release ignores. */
+static void add_policies_of(const struct mover *m, enum minio_file mappings,
+                            const char *name, struct buf *set)
+{
+    move_policies_add(
+        minio_export_file(&m->from, MINIO_POLICIES),
+        minio_export_text(name_index_node(&m->named[mappings], name), "policy"),
+        set);
+}
+
+static void find_rights_in_minio(const struct mover *m, const struct item *item,
+                                 struct buf *set)
+{
+    if (item->file == MINIO_GROUPS) {
+        add_policies_of(m, MINIO_GROUP_POLICIES, item->name, set);
+        return;
+    }
+    add_policies_of(m, MINIO_USER_POLICIES, item->name, set);
+    for (const struct name_entry *g =
+             name_index_find(&m->groups_of, item->name);
+         g != NULL; g = name_index_next(&m->groups_of, g)) {
+        add_policies_of(m, MINIO_GROUP_POLICIES, g->node->name, set);
+    }
+}
+
+/* For a user or group that no import has made, and that has @rights here. */
+static int compare_rights(const struct mover *m, const struct item *item,
+                          const char *rights, struct err *err)
+{
+    const char *kind = kinds[item->file];
+    struct buf here = {0}, minio = {0}, words = {0};
+    enum move_rights outcome;
+    int rc = 0;
+
+    buf_str(&here, rights);
+    find_rights_in_minio(m, item, &minio);
+    outcome =
+        move_policies_compare(&here, &minio, item->file == MINIO_USERS, &words);
+    if (outcome == MOVE_RIGHTS_MORE && !m->o->allows_wider) {
+        rc = err_set(err, ERR_EXISTS,
+                     "the %s was made here, and has more rights: %.180s; "
+                     "remove the %s and import again, or add "
+                     "--allow-wider-access",
+                     kind, (const char *)words.data, kind);
+    } else if (outcome != MOVE_RIGHTS_SAME) {
+        move_report_warning("the %s %s was made here, and keeps %s rights: %s",
+                            kind, item->name,
+                            outcome == MOVE_RIGHTS_MORE ? "more" : "fewer",
+                            (const char *)words.data);
+    }
+    buf_free(&words);
+    buf_free(&minio);
+    buf_free(&here);
+    return rc;
+}
+
+/* Returns NULL unless @item is a key whose label @name can be kept. */
+static const char *label_of(const struct item *item, const char *name)
+{
+    const char *text = minio_export_text(item->node, name);
+
+    return item->file == MINIO_KEYS && text[0] != '\0' &&
+                   strlen(text) <= KEY_LABEL_MAX
+               ? text
+               : NULL;
+}
+
+/* What is new goes in the query, which a server of an earlier release ignores.
+ */
 static int send_item(const struct mover *m, const struct item *item,
                      const struct rights *rights, struct outcome *o)
 {
@@ -431,7 +518,10 @@ static int send_item(const struct mover *m, const struct item *item,
         m->to, "/-/users",
         STRINGS("import", item->of_root ? "root-key" : kinds[item->file],
                 "revoke", revokes ? "" : NULL, "check", m->o->check ? "" : NULL,
-                "parts", (char *)rights->parts.data),
+                "parts", (char *)rights->parts.data, "compare",
+                m->o->allows_wider ? "accept" : "", "label",
+                label_of(item, "name"), "description",
+                label_of(item, "description")),
         &body, &a, &o->err);
     if (rc == 0) {
         o->changed = !answer_is(a.root, "change", "none");
@@ -440,6 +530,9 @@ static int send_item(const struct mover *m, const struct item *item,
     } else if (rc == ERR_DENIED && m->o->check) {
         compare_name(m, item, o);
         rc = 0;
+    }
+    if (rc == 0 && json_at(a.root, "rights") != NULL) {
+        rc = compare_rights(m, item, answer_text(a.root, "rights"), &o->err);
     }
     buf_wipe(&body);
     answer_free(&a);
@@ -653,10 +746,12 @@ static void revoke_absent_keys(struct mover *m)
                                   .of_root = is_imported_for_root(key)};
         const struct json_node *there =
             name_index_node(&m->named[MINIO_KEYS], item.name);
+        bool is_made_here =
+            row[0] != '/' || name_index_find(&m->made_here, item.user) != NULL;
         bool of_this_minio =
             name_index_find(&m->users_here, item.user) != NULL ||
-            (row[0] != '/' &&
-             name_index_find(&m->named[MINIO_USERS], row) != NULL);
+            (is_made_here &&
+             name_index_find(&m->named[MINIO_USERS], item.user) != NULL);
         /* The store knows which MinIO a key of root came from. */
         bool is_gone = item.of_root
                            ? there == NULL || !may_be_roots(m, there)
@@ -665,6 +760,49 @@ static void revoke_absent_keys(struct mover *m)
         if (is_gone) {
             revoke_item(m, &item, WHY_GONE);
         }
+    }
+}
+
+/* Older releases of MinIO export no expiry, not even "never". */
+static void warn_of_unknown_expiry(const struct mover *m)
+{
+    const char *example = NULL;
+    size_t count = 0;
+
+    for (const struct json_node *key = first(m, MINIO_KEYS); key != NULL;
+         key = key->next) {
+        if (is_enabled(key) &&
+            minio_export_text(key, "expiration")[0] == '\0') {
+            example = count++ == 0 ? key->name : example;
+        }
+    }
+    if (count > 0) {
+        move_report_warning(
+            "the export does not say when %zu of its service accounts expire, "
+            "such as %s, so they never expire here; upgrade MinIO and export "
+            "again, or set the dates with mc admin user svcacct edit --expiry",
+            count, example);
+    }
+}
+
+/* A set-up's script may create a user that was removed from MinIO long ago. */
+static void warn_of_users_only_here(const struct mover *m)
+{
+    const char *example = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < m->made_here.count; i++) {
+        const struct name_entry *user = &m->made_here.entries[i];
+        if (answer_is(user->node, "state", "active") &&
+            name_index_find(&m->named[MINIO_USERS], user->name) == NULL) {
+            example = count++ == 0 ? user->name : example;
+        }
+    }
+    if (count > 0) {
+        move_report_warning(
+            "MinIO lacks %zu of the users that were made here, such as %s; "
+            "they keep their rights and all their access keys",
+            count, example);
     }
 }
 
@@ -679,6 +817,12 @@ static void move_all(struct mover *m)
         revoke_absent(m, MINIO_GROUPS, &m->groups_here);
     }
     free(move_each(m, MINIO_KEYS));
+    if (!m->interrupted) {
+        m->whole &= move_policies_import(
+            m->o, minio_export_file(&m->from, MINIO_POLICIES), m->to);
+    }
+    warn_of_unknown_expiry(m);
+    warn_of_users_only_here(m);
 }
 
 int move_users(const struct move_users_options *o, struct s3_client *to,
@@ -704,6 +848,7 @@ int move_users(const struct move_users_options *o, struct s3_client *to,
     name_index_free(&m.groups_here);
     name_index_free(&m.users_here);
     name_index_free(&m.keys_here);
+    name_index_free(&m.made_here);
     answer_free(&m.group_list);
     answer_free(&m.user_list);
     answer_free(&m.key_list);

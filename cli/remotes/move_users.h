@@ -2,7 +2,8 @@
  *
  * Nobody may do more here than there. So a user is left out if one of its
  * policies or groups cannot be moved, and is disabled if an earlier import has
- * brought it. The server applies each item (gateway/import/import.h).
+ * brought it. A user or group that was made here is compared, and is a failure
+ * if it may do more. The server applies each item (gateway/import/import.h).
  *
  * Threads: one.
  */
@@ -21,6 +22,8 @@ struct move_users_options {
     bool force;         /* it is the same MinIO, even if all users are new */
     bool skip_removed; /* leave out the users and keys that were removed here */
     bool root_keys;    /* also import the service accounts of root */
+    bool allows_wider; /* accept who has more rights here, and was made here */
+    bool policies;     /* also create the named policies */
     bool json;
 };
 

@@ -23,6 +23,7 @@ static const struct kind {
     int (*import)(struct import_item *item, struct err *err);
 } kinds[] = {
     {"group", "godwit:AdminGroupPut", false, import_group},
+    {"policy", "godwit:AdminGroupPut", false, import_policy},
     {"user", "godwit:AdminKeyPut", true, import_user},
     {"key", "godwit:AdminKeyPut", true, import_key},
     {"root-key", "godwit:AdminKeyPut", true, import_root_key},
@@ -121,6 +122,7 @@ static int import_as(struct request *r, const struct kind *kind,
                                           "revoked"};
     struct import_item item = {.r = r,
                                .parts = request_param(r, "parts"),
+                               .compare = request_param(r, "compare"),
                                .revoked = request_param(r, "revoke") != NULL,
                                .check = request_param(r, "check") != NULL};
     int rc = read_item(&item, kind, err);
@@ -154,5 +156,5 @@ int import_request(struct request *r, struct err *err)
         }
     }
     return err_set(err, ERR_BAD_INPUT,
-                   "import: must be group, user, key or root-key");
+                   "import: must be group, policy, user, key or root-key");
 }

@@ -1,5 +1,5 @@
-/* import.h: brings one group, user or access key from MinIO's export into
- * root's account, for POST /-/users?import (docs/openapi.yaml).
+/* import.h: brings one policy, group, user or access key from MinIO's export
+ * into root's account, for POST /-/users?import (docs/openapi.yaml).
  *
  * An import marks what it creates, with a digest of the rights that it gave. A
  * later import replaces those rights only if MinIO has changed them, and
@@ -9,8 +9,10 @@
  *
  * Only root imports the service accounts of MinIO's root, as keys of its own.
  *
- * What has no mark is never changed, but only compared: a difference is an
- * error. That includes the accounts that releases up to 0.4.0 made of users.
+ * What has no mark keeps its rights, and is only compared. Another secret is an
+ * error, and so is any difference in a key, or in an account, which releases up
+ * to 0.4.0 made of users. For a user or group, the caller gets the policies and
+ * compares them, because only it knows all that MinIO allows.
  *
  * Threads: as request.h; on a worker.
  */

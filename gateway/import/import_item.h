@@ -31,7 +31,10 @@ struct import_item {
     bool revoked; /* it must not work here */
     bool check;   /* only find out what would change */
     const char *if_removed; /* "skip": leave out what was removed here */
-    bool was_removed;       /* a result */
+    /* What the caller does about a user or group that no import has made: NULL,
+     * or it compares the rights, or also "accept"s wider ones. */
+    const char *compare;
+    bool was_removed;                         /* a result */
     char digest[2 * IMPORT_DIGEST_BYTES + 1]; /* of policy, groups and expiry */
     enum import_change change;                /* the result */
 };
@@ -42,6 +45,9 @@ bool import_skips(const struct import_item *item);
 /* import_user.c */
 int import_group(struct import_item *item, struct err *err);
 int import_user(struct import_item *item, struct err *err);
+
+/* import_policy.c */
+int import_policy(struct import_item *item, struct err *err);
 
 /* import_key.c */
 int import_key(struct import_item *item, struct err *err);

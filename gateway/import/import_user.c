@@ -4,17 +4,20 @@
 
 #include "base/err.h"
 #include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "base/names.h"
 #include "gateway/access/users/identities.h"
 #include "gateway/access/users/removed_imports.h"
 #include "gateway/access/users/user_keys.h"
 #include "gateway/access/users/user_policies.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/import/import_item.h"
 #include "meta/tables/users/command_user.h"
 #include "meta/tables/users/meta_group.h"
 #include "store/identity/minio_parts.h"
 #include "store/identity/user_names.h"
+#include "store/identity/user_policy.h"
 #include "store/store.h"
 
 #define NAME_MARKS "+=,.@_-$" /* those of IAM, and one more */
@@ -174,7 +177,55 @@ static int revoke_entity(struct entity *e, struct err *err)
     return e->item->check ? 0 : store_with(e, disable, err);
 }
 
+/* Writes the member "rights" for an entity that no import has made. */
+static int tell_rights(const struct entity *e, struct err *err)
+{
+    struct request *r = e->item->r;
+    struct meta_user row = {.policy = NULL};
+    struct buf set = {0};
+    int rc = e->sort->get(r->store->meta, e->row, &row, err);
+
+    if (rc == 0) {
+        rc = user_policy_list(r->store, &row,
+                              e->sort == &iam_users ? &e->record : NULL, &set,
+                              err);
+    }
+    if (rc == 0) {
+        json_write_text(r->json, "rights",
+                        set.len > 0 ? (const char *)set.data : "");
+    }
+    buf_free(&set);
+    meta_user_free(&row);
+    return rc;
+}
+
 /* ---- groups ---- */
+
+/* Returns true if imported users join and leave the group as in MinIO. */
+static bool follows_minio(const struct entity *group)
+{
+    return is_imported(group) ||
+           iam_list_find(&group->record.about, IAM_IMPORTED_MEMBERS) != NULL;
+}
+
+static int note_members(struct iam_record *record, void *unused,
+                        struct err *err)
+{
+    (void)unused;
+    return note(record, IAM_IMPORTED_MEMBERS, "", err);
+}
+
+/* A group that was made here stands in for MinIO's. If it allows more, the
+ * caller imports none of its members. */
+static int compare_group(struct entity *group, struct err *err)
+{
+    int rc = tell_rights(group, err);
+
+    if (rc != 0 || group->item->check || follows_minio(group)) {
+        return rc;
+    }
+    return store_with(group, note_members, err);
+}
 
 /* Releases up to 0.4.0 imported it as a group of accounts. */
 static bool was_imported_for_accounts(const struct import_item *item)
@@ -192,6 +243,9 @@ static int put_group(struct entity *group, struct err *err)
 {
     struct import_item *item = group->item;
 
+    if (group->exists && !is_imported(group) && item->compare != NULL) {
+        return compare_group(group, err);
+    }
     if (group->exists && !is_of_source(group) && !has_rights(group)) {
         return err_set(err, ERR_EXISTS,
                        "a group with this name already exists here, with a "
@@ -234,7 +288,7 @@ static bool is_member(const struct import_item *user, const char *name)
     return false;
 }
 
-/* The user stays in a group that was made here. */
+/* The user stays in a group that MinIO has never had. */
 static int set_member(const struct entity *user, const char *name, bool in,
                       struct err *err)
 {
@@ -242,7 +296,7 @@ static int set_member(const struct entity *user, const char *name, bool in,
     struct entity group;
     int rc = read_entity(user->item, &iam_groups, name, &group, err);
 
-    if (rc == 0 && is_imported(&group)) {
+    if (rc == 0 && follows_minio(&group)) {
         COMMAND(&r->command, GROUP_MEMBER, .group = bytes_of(group.row),
                 .user = bytes_of(user->row), .in = in);
         rc = identities_propose(r, err);
@@ -416,6 +470,14 @@ static int compare_unmarked(struct import_item *item, const char *row,
     if (rc != 0 || same) {
         return rc;
     }
+    if (!item->revoked && item->compare != NULL &&
+        strcmp(item->compare, "accept") == 0) {
+        notices_add(item->r,
+                    "the account %s keeps other rights than MinIO's user of "
+                    "that name has",
+                    row);
+        return 0;
+    }
     return err_set(
         err, ERR_EXISTS,
         "the user here has other rights than in MinIO, and is not marked as "
@@ -452,6 +514,10 @@ static int import_onto(struct import_item *item, const char *row,
                      "the user came from another MinIO, with other rights");
     } else {
         rc = compare_unmarked(item, row, &own, err);
+    }
+    if (rc == 0 && row != NULL && row[0] == '/' && !is_imported(&user) &&
+        !item->revoked && item->compare != NULL) {
+        rc = tell_rights(&user, err);
     }
 
 out:

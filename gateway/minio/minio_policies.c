@@ -27,8 +27,6 @@
 #include "store/identity/ready_policies.h"
 #include "store/store.h"
 
-#define ORIGINAL_SIZE 48 /* IAM_ORIGINAL and the name of a version */
-
 /* ---- holders ---- */
 
 /* Returns the ARN under which @record has the policy @name attached, or NULL.
@@ -130,29 +128,14 @@ struct version {
     struct buf rewritten;
 };
 
-/* MinIO knows no versions, so the new one replaces all others. */
 static int replace_versions(struct iam_record *record, void *arg,
                             struct err *err)
 {
     const struct version *v = arg;
-    char original[ORIGINAL_SIZE];
 
-    for (size_t i = 0; i < record->policies.count; i++) {
-        const char *name = record->policies.entries[i].name;
-        snprintf(original, sizeof original, IAM_ORIGINAL "%s", name);
-        iam_list_remove(&record->about, original);
-        iam_list_remove(&record->about, name);
-    }
-    iam_list_free(&record->policies);
-    snprintf(original, sizeof original, IAM_ORIGINAL "%s",
-             identities_add_version(record, (char *)v->rewritten.data, true,
-                                    v->call->r->time_ms));
-    return iam_list_put(&record->about, original, v->call->text)
-               ? 0
-               : err_set(err, ERR_LIMIT,
-                         "the policy has too many versions and tags to store "
-                         "another version: the limit is %d",
-                         IAM_LIST_MAX);
+    return identities_set_only_version(record, v->call->text,
+                                       (char *)v->rewritten.data,
+                                       v->call->r->time_ms, err);
 }
 
 int minio_add_policy(struct minio_call *c, struct err *err)
@@ -197,7 +180,7 @@ int minio_add_policy(struct minio_call *c, struct err *err)
 static const char *document_of(const struct iam_record *record)
 {
     const char *version = iam_list_find(&record->about, IAM_DEFAULT), *text;
-    char original[ORIGINAL_SIZE];
+    char original[IDENTITIES_ORIGINAL_SIZE];
 
     if (version == NULL) {
         return "{}";

@@ -11,6 +11,7 @@
 #include "meta/tables/users/user_row.h"
 #include "policy/iam.h"
 #include "policy/iam_record.h"
+#include "policy/narrow.h"
 #include "store/store.h"
 
 /* Documents, of which some stand in records, and others are copies. */
@@ -22,6 +23,8 @@ struct texts {
     size_t record_count;
     char **copies;
     size_t copy_count;
+    struct meta_user *groups;
+    size_t group_count;
 };
 
 /* What the policy says. One that is gone is an error, and not as if it had
@@ -92,40 +95,79 @@ static int add(struct texts *t, const struct meta_user *row, struct err *err)
     return rc;
 }
 
+/* Fills @t, which texts_free frees even after a failure. */
+static int gather(struct texts *t, const struct meta_user *holder,
+                  const struct iam_record *record, struct err *err)
+{
+    const size_t holders = t->group_count + 1;
+    int rc;
+
+    t->items = mem_calloc(holders * IAM_TEXTS_MAX, sizeof *t->items);
+    t->records = mem_calloc(holders, sizeof *t->records);
+    t->copies = mem_calloc(holders * IAM_LIST_MAX, sizeof *t->copies);
+    rc = record != NULL ? add_record(t, holder->name, record, err)
+                        : add(t, holder, err);
+    for (size_t i = 0; i < t->group_count && rc == 0; i++) {
+        rc = add(t, &t->groups[i], err);
+    }
+    return rc;
+}
+
+static int gather_of_user(struct texts *t, const struct meta_user *user,
+                          const struct iam_record *record, struct err *err)
+{
+    int rc = meta_groups_of(t->store->meta, user->name, true, &t->groups,
+                            &t->group_count, err);
+
+    if (rc != 0) {
+        *t = (struct texts){.store = t->store};
+        return rc;
+    }
+    return gather(t, user, record, err);
+}
+
+static void texts_free(struct texts *t)
+{
+    for (size_t i = 0; i < t->record_count; i++) {
+        iam_record_free(&t->records[i]);
+    }
+    names_free_each(t->copies, t->copy_count);
+    for (size_t i = 0; i < t->group_count; i++) {
+        meta_user_free(&t->groups[i]);
+    }
+    free(t->groups);
+    free(t->copies);
+    free(t->records);
+    free(t->items);
+}
+
 int user_policy_read(const struct store *store, const struct meta_user *user,
                      const struct iam_record *record, struct iam_policy **out,
                      struct err *err)
 {
-    struct meta_user *groups = NULL;
     struct texts t = {.store = store};
-    size_t count = 0;
-    int rc =
-        meta_groups_of(store->meta, user->name, true, &groups, &count, err);
+    int rc = gather_of_user(&t, user, record, err);
 
-    if (rc != 0) {
-        return rc;
-    }
-    t.items = mem_calloc((count + 1) * IAM_TEXTS_MAX, sizeof *t.items);
-    t.records = mem_calloc(count + 1, sizeof *t.records);
-    t.copies = mem_calloc((count + 1) * IAM_LIST_MAX, sizeof *t.copies);
-    rc = record != NULL ? add_record(&t, user->name, record, err)
-                        : add(&t, user, err);
-    for (size_t i = 0; i < count && rc == 0; i++) {
-        rc = add(&t, &groups[i], err);
-    }
     if (rc == 0 && (t.count > 0 || record != NULL)) {
         rc = iam_read_all(IAM_IDENTITY, NULL, t.items, t.count, out, err);
     }
-    for (size_t i = 0; i < t.record_count; i++) {
-        iam_record_free(&t.records[i]);
+    texts_free(&t);
+    return rc;
+}
+
+int user_policy_list(const struct store *store, const struct meta_user *holder,
+                     const struct iam_record *of_user, struct buf *set,
+                     struct err *err)
+{
+    struct texts t = {.store = store};
+    int rc = of_user != NULL ? gather_of_user(&t, holder, of_user, err)
+                             : gather(&t, holder, NULL, err);
+
+    for (size_t i = 0; i < t.count && rc == 0; i++) {
+        char *text = mem_strndup(t.items[i].p, t.items[i].len);
+        narrow_add(set, text);
+        free(text);
     }
-    names_free_each(t.copies, t.copy_count);
-    for (size_t i = 0; i < count; i++) {
-        meta_user_free(&groups[i]);
-    }
-    free(groups);
-    free(t.copies);
-    free(t.records);
-    free(t.items);
+    texts_free(&t);
     return rc;
 }

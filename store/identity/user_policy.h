@@ -8,6 +8,7 @@
 #ifndef GODWIT_STORE_USER_POLICY_H
 #define GODWIT_STORE_USER_POLICY_H
 
+struct buf;
 struct err;
 struct store;
 struct iam_policy;
@@ -18,6 +19,12 @@ struct meta_user;
  * when there is no policy; iam_free. ERR_BAD_INPUT: one cannot be read. */
 int user_policy_read(const struct store *store, const struct meta_user *user,
                      const struct iam_record *record, struct iam_policy **out,
+                     struct err *err);
+
+/* Adds the documents themselves to @set (policy/narrow.h). @of_user is the
+ * record of @holder if that is a user, and NULL if it is a group. */
+int user_policy_list(const struct store *store, const struct meta_user *holder,
+                     const struct iam_record *of_user, struct buf *set,
                      struct err *err);
 
 #endif

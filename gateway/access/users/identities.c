@@ -270,6 +270,29 @@ const char *identities_add_version(struct iam_record *record,
     return record->policies.entries[i].name;
 }
 
+int identities_set_only_version(struct iam_record *record, const char *text,
+                                const char *translation, uint64_t time_ms,
+                                struct err *err)
+{
+    char original[IDENTITIES_ORIGINAL_SIZE];
+
+    for (size_t i = 0; i < record->policies.count; i++) {
+        const char *name = record->policies.entries[i].name;
+        snprintf(original, sizeof original, IAM_ORIGINAL "%s", name);
+        iam_list_remove(&record->about, original);
+        iam_list_remove(&record->about, name);
+    }
+    iam_list_free(&record->policies);
+    snprintf(original, sizeof original, IAM_ORIGINAL "%s",
+             identities_add_version(record, translation, true, time_ms));
+    return iam_list_put(&record->about, original, text)
+               ? 0
+               : err_set(err, ERR_LIMIT,
+                         "the policy has too many versions and tags to store "
+                         "another version: the limit is %d",
+                         IAM_LIST_MAX);
+}
+
 int identities_policy_arn(struct request *r, const char *account,
                           const char *name, char arn[ACCESS_ARN_MAX],
                           struct err *err)

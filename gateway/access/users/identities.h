@@ -62,6 +62,12 @@ int identities_policy_arn(struct request *r, const char *account,
 const char *identities_add_version(struct iam_record *record,
                                    const char *document, bool is_default,
                                    uint64_t time_ms);
+#define IDENTITIES_ORIGINAL_SIZE 48 /* IAM_ORIGINAL and a version's name */
+/* MinIO knows no versions, so this makes its policy @text, with the
+ * @translation, the only one in @record. Can return ERR_LIMIT. */
+int identities_set_only_version(struct iam_record *record, const char *text,
+                                const char *translation, uint64_t time_ms,
+                                struct err *err);
 
 /* Sends the error reply for a failure of these functions or of user_keys.h. */
 void identities_reply_err(struct request *r, int rc, const struct err *err);

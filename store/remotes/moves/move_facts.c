@@ -56,6 +56,8 @@ static void add_lower(struct move_facts *f, const char *name, const char *value)
         text_parse_iso8601(value, &f->retain_ms);
     } else if (strcmp(name, LOCK "legal-hold") == 0) {
         f->hold = text_ieq(value, "ON");
+    } else if (strcmp(name, LOCK "event-hold") == 0) {
+        f->has_event_hold = text_ieq(value, "ON");
     } else if (strcmp(name, "x-amz-server-side-encryption") == 0) {
         f->encrypted = true;
         f->etag_is_odd = strcmp(value, "AES256") != 0;

@@ -19,9 +19,10 @@ struct move_facts {
     enum meta_lock_mode lock;
     uint64_t retain_ms;
     bool hold;
-    bool encrypted;   /* by the store's own keys */
-    bool etag_is_odd; /* the encryption makes the ETag differ from the MD5 */
-    bool archived;    /* it must be restored before it can be read */
+    bool has_event_hold; /* of AWS; it is not copied */
+    bool encrypted;      /* by the store's own keys */
+    bool etag_is_odd;    /* the encryption makes the ETag differ from the MD5 */
+    bool archived;       /* it must be restored before it can be read */
     bool had_system_tags; /* which AWS sets, and which are left out */
     /* The KMS key and the storage class, or NULL. Neither is copied. */
     char *kms_key, *class;

@@ -86,6 +86,11 @@ static void note_left_out(const struct move_key *k, const struct move_facts *f,
                        "the data of archived objects, until you restore them "
                        "in the old store");
     }
+    if (f->has_event_hold) {
+        move_lines_add(t->notes,
+                       "the event holds of objects: their retention runs out "
+                       "here on its present date, unless you set a legal hold");
+    }
     if (f->had_system_tags) {
         move_lines_add(t->notes, "the tags of objects that begin with aws:");
     }

@@ -3,12 +3,18 @@
 Method: the bucket is set up here first, as an init job would do it, and the store in old_store.py is moved in.
 """
 import json
+import urllib.error
+import urllib.request
+from pathlib import Path
 
 import pytest
 
+from rig.access.minio_admin import Admin
+from rig.as_minio import Minio
 from rig.events.receiver import Receiver
 from rig.remotes.moving import Move
 from rig.remotes.old_store import OldStore
+from rig.s3.s3http import S3
 from rig.util import eventually
 
 PHOTOS = {"Bucket": "photos"}
@@ -78,3 +84,154 @@ def test_the_start_warns_if_the_data_will_not_fit(old, move):
                                   "bucketsUsageInfo": {"photos": {"size": 1 << 50}}}
     assert "it cannot finish until you free space" in move("start")
     assert "space" not in move("start")  # the catalogue knows better by now
+
+
+def test_notifications_that_both_stores_have_are_compared(old, move, heard):
+    old.documents["notification"] = move.new.raw().request("GET", "photos", query={"notification": ""}).body.decode()
+    assert "notifications" not in move("start", "--no-events")
+    old.documents["notification"] = old.documents["notification"].replace("ObjectTagging", "ObjectAcl")
+    assert "the bucket here has its own, which differ" in move("start", "--force")
+
+
+def policy(*statements):
+    return {"Version": "2012-10-17", "Statement": [
+        {"Effect": effect, "Action": [action], "Resource": ["arn:aws:s3:::photos/*"], **dict(more)}
+        for effect, action, *more in statements]}
+
+
+PUBLIC = json.dumps(policy(("Allow", "s3:GetObject", ("Principal", "*"))))
+
+
+@pytest.mark.parametrize("setting", ["policy", pytest.param("ACL", marks=pytest.mark.slow)])
+def test_a_bucket_that_is_public_only_here_stops_the_cut_over(move, setting):
+    if setting == "policy":
+        move.s3.put_bucket_policy(**PHOTOS, Policy=PUBLIC)
+    else:
+        move.s3.put_bucket_acl(**PHOTOS, ACL="public-read")
+    difference = f"the bucket's {setting} makes it public here, but it is private in the old store"
+    assert difference in move("start")
+    move.look()
+    assert f"godwit move: photos: {difference}" in move("cutover", "--frozen", ok=False)
+    assert move.state()["switched_ms"] == 0
+    assert "has every write" in move("cutover", "--frozen", "--allow-wider-access")
+
+
+def test_other_differences_get_a_warning_and_no_setting_is_removed(old, move):
+    old.documents["policy"] = PUBLIC
+    old.documents["tagging"] = "<Tagging><TagSet><Tag><Key>a</Key><Value>old</Value></Tag></TagSet></Tagging>"
+    old.put("held", b"1", headers={"x-amz-object-lock-event-hold": "ON"})
+    move.s3.put_bucket_policy(**PHOTOS, Policy=PUBLIC)
+    move.s3.put_bucket_tagging(**PHOTOS, Tagging={"TagSet": [{"Key": "a", "Value": "new"}]})
+    move.s3.put_bucket_cors(**PHOTOS, CORSConfiguration={
+        "CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["*"]}]})
+    assert [line for line in move("start").splitlines() if line.startswith("warning: photos")] == [
+        "warning: photos: the bucket's setting \"tagging\" was replaced by the old store's",
+        "warning: photos: the bucket has CORS rules here, but not in the old store"]
+    move.look()
+    said = move("cutover", "--frozen")
+    assert "has CORS rules here" in said and said.count("Not copied: the event holds") == 1
+    assert move.s3.get_bucket_cors(**PHOTOS)["CORSRules"]
+
+
+@pytest.mark.parametrize("options, status", [("", 400), ("--ignore-public-acls", 200)])
+def test_the_start_names_the_option_for_uploads_with_a_public_acl(old, tmp_path, options, status):
+    old.documents["policy"] = json.dumps(policy(("Allow", "s3:GetObject", ("Principal", "*")))).replace("/*", "/open/*")
+    new = Minio(tmp_path, tmp_path / "volume", env={"MINIO_ROOT_USER": "admin", "MINIO_ROOT_PASSWORD": "password",
+                                         "GODWIT_OPTIONS": options})
+    try:
+        assert ("--ignore-public-acls" in Move(new, old.endpoint, old.credentials, tmp_path)("start")) == (status != 200)
+        assert new.raw().request("PUT", "photos", "mine", headers={"x-amz-acl": "public-read"}).status == status
+        with pytest.raises(urllib.error.HTTPError, match="403"):
+            urllib.request.urlopen(f"{new.endpoint}/photos/mine")
+    finally:
+        new.close()
+
+
+class Import:
+    """An export with the user "app" in the group "staff", and a store in which mc has made both."""
+
+    def __init__(self, server, folder):
+        self.server, self.folder, self.mc = server, folder, Admin(server, *server.credentials)
+        self.files = {
+            "policies": {"app": policy(("Allow", "s3:GetObject"), ("Allow", "s3:DeleteObject")),
+                         "keep": policy(("Deny", "s3:DeleteObject"))},
+            "users": {"app": {"status": "enabled", "secretKey": "secret-of-app"}},
+            "user_mappings": {"app": {"policy": "app"}},
+            "groups": {"staff": {"status": "enabled", "members": ["app"]}},
+            "group_mappings": {"staff": {"policy": "app"}},
+            "svcaccts": {"LAPTOP": {"parent": "app", "status": "on", "secretKey": "secret-of-LAPTOP",
+                                    "name": "laptop", "description": "at home",
+                                    "expiration": "1970-01-01T00:00:00Z"}}}
+        server.cli("mb", "photos")
+        self.mc("PUT", "add-canned-policy", self.files["policies"]["app"], name="app")
+        self.mc("PUT", "add-user", self.files["users"]["app"], accessKey="app")
+        self.mc("PUT", "update-group-members", {"group": "staff", "members": ["app"], "isRemove": False})
+        for holder in {"user": "app"}, {"group": "staff"}:
+            self.mc("POST", "idp/builtin/policy/attach", {"policies": ["app"], **holder})
+
+    def __call__(self, *words, status=0):
+        for name, content in self.files.items():
+            Path(self.folder, f"{name}.json").write_text(json.dumps(content))
+        done = self.server.cli("move", "--users", self.folder, *words, check=False, text=True)
+        assert done.returncode == status, done
+        return done.stdout + done.stderr
+
+    def may_delete(self, key):
+        return S3("127.0.0.1", self.server.port, key, f"secret-of-{key}").request("DELETE", "photos", "a").status == 204
+
+
+@pytest.fixture
+def users(make_server, tmp):
+    return Import(make_server("--minio-admin"), tmp)
+
+
+@pytest.mark.parametrize("mappings, kind, name", [("user_mappings", "user", "app"), ("group_mappings", "group", "staff")])
+def test_who_was_made_here_with_more_rights_stops_the_import(users, mappings, kind, name):
+    users.files[mappings][name]["policy"] = "app,keep"
+    for check in ["--check"], []:
+        assert (f"{name}: not moved: the {kind} was made here, and has more rights: s3:DeleteObject on "
+                "arn:aws:s3:::photos/* is denied in MinIO") in users(*check, status=1)
+    assert not users.may_delete("LAPTOP")
+    assert f"warning: the {kind} {name} was made here, and keeps more rights" in users("--allow-wider-access")
+    assert users.may_delete("LAPTOP")
+
+
+def test_what_was_made_here_as_in_minio_passes_and_takes_members(users):
+    users.files["users"]["bob"] = {"status": "enabled", "secretKey": "secret-of-bob"}
+    users.files["groups"]["staff"]["members"].append("bob")
+    assert "warning" not in users("--policies") and users.may_delete("bob")
+    users.files["groups"]["staff"]["members"].remove("bob")
+    assert "warning" not in users() and not users.may_delete("bob")
+
+    users.mc("PUT", "add-user", {"status": "enabled", "secretKey": "secret-of-former"}, accessKey="former")
+    users.files["policies"]["app"] = policy(("Allow", "s3:*"))
+    del users.files["svcaccts"]["LAPTOP"]["expiration"]
+    said = users()
+    for warning in ("the user app was made here, and keeps fewer rights", "such as former",
+                    "the policy app differs", "does not say when 1 of its service accounts expire"):
+        assert warning in said
+    assert len(users.mc("GET", "info-canned-policy", name="app")["Statement"]) == 2
+
+
+def test_named_policies_are_created(users):
+    users.files["policies"]["odd"] = policy(("Allow", "s3:GetObject", ("NotAction", ["s3:PutObject"])))
+    assert "cannot be attached to new users: keep\n" in users()
+    assert "policy keep: missing" in users("--policies", "--check", status=1)
+    said = users("--policies")
+    assert "policy keep: moved" in said and "the policy odd cannot be created here" in said
+    assert users.mc("GET", "info-canned-policy", name="keep") == users.files["policies"]["keep"]
+    users.mc("POST", "idp/builtin/policy/attach", {"policies": ["keep"], "user": "app"})
+    assert not users.may_delete("app")
+
+
+def test_a_key_keeps_its_labels_and_is_revoked_although_they_were_edited(users):
+    def labels():
+        key = users.mc("GET", "info-service-account", accessKey="LAPTOP")
+        return key["name"], key["description"]
+
+    users()
+    assert labels() == ("laptop", "at home")
+    users.mc("POST", "update-service-account", {"newDescription": "at work"}, accessKey="LAPTOP")
+    assert "LAPTOP: here already" in users() and labels() == ("laptop", "at work")
+    users.files["svcaccts"] = {}
+    assert "LAPTOP: revoked" in users() and not users.may_delete("LAPTOP")

@@ -1,0 +1,23 @@
+/* move_compare.h: compares the settings that a bucket has here with those in
+ * the old store. A set-up's script may have made the bucket before the move
+ * began, and the old store's bucket may have changed since that script was
+ * written. Nothing here changes a setting.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_CLI_MOVE_COMPARE_H
+#define GODWIT_CLI_MOVE_COMPARE_H
+
+#include <stdbool.h>
+
+#include "cli/remotes/move_settings.h"
+
+/* Warns of each setting that only this store's bucket has, and of what
+ * move_compare_public would refuse. */
+void move_compare_settings(const struct move_bucket *b);
+
+/* Returns ERR_PRECONDITION if the bucket is public here, unless it is seen to
+ * be public in the old store too. */
+int move_compare_public(const struct move_bucket *b, struct err *err);
+
+#endif

@@ -1,0 +1,175 @@
+#include "cli/remotes/move_policies.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/json/json_write.h"
+#include "base/mem.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/cli.h"
+#include "cli/frame/result.h"
+#include "cli/frame/summary.h"
+#include "cli/remotes/move_report.h"
+#include "cli/remotes/move_users.h"
+#include "policy/narrow.h"
+#include "store/identity/minio_policy.h"
+#include "store/identity/ready_policies.h"
+
+/* Whoever has both in MinIO can do everything there. */
+#define ADMINISTRATOR                                                         \
+    "{\"Version\":\"2012-10-17\",\"Statement\":["                             \
+    "{\"Effect\":\"Allow\",\"Action\":\"admin:*\",\"Resource\":\"*\"},"       \
+    "{\"Effect\":\"Allow\",\"Action\":\"s3:*\",\"Resource\":\"arn:aws:s3:::*" \
+    "\"}]}"
+
+/* ---- importing ---- */
+
+static void print_created(const struct move_users_options *o, const char *name)
+{
+    const char *state = o->check ? "missing" : "moved";
+
+    if ((o->json || summary_shows(o->check ? "policies that are missing"
+                                           : "policies that are moved")) &&
+        result_texts(o->json,
+                     STRINGS("kind", "policy", "name", name, "state", state))) {
+        fputs("policy ", stdout);
+        cli_print_name(name);
+        printf(": %s\n", state);
+    }
+}
+
+/* Returns true if the store has lacked the policy. */
+static bool import_one(const struct move_users_options *o,
+                       const struct json_node *policy, struct s3_client *to)
+{
+    char *text = mem_strndup(policy->raw, policy->raw_len);
+    struct buf body = {0};
+    struct json_writer w = json_write_start(&body);
+    struct answer a = {0};
+    struct err err = {{0}};
+    const bool only_looks = o->check || !o->policies;
+    bool was_missing;
+    int rc;
+
+    cli_write_texts(
+        &w, STRINGS("source", "", "name", policy->name, "policy", text));
+    json_write_finish(&w);
+    rc = answer_post(
+        to, "/-/users",
+        STRINGS("import", "policy", "check", only_looks ? "" : NULL), &body, &a,
+        &err);
+    was_missing = rc == 0 && answer_is(a.root, "change", "created");
+    if (rc == 0 && answer_bool(a.root, "differs?")) {
+        move_report_warning(
+            "the policy %s differs from MinIO's policy of that name, and stays "
+            "as it is here; mc admin policy create replaces it",
+            policy->name);
+    } else if (rc != 0 && o->policies && !(rc == ERR_DENIED && o->check)) {
+        move_report_warning("the policy %s cannot be created here: %s",
+                            policy->name, err.text);
+    }
+    answer_free(&a);
+    buf_free(&body);
+    free(text);
+    return was_missing;
+}
+
+bool move_policies_import(const struct move_users_options *o,
+                          const struct json_node *policies,
+                          struct s3_client *to)
+{
+    struct buf left = {0};
+    bool whole = true;
+
+    for (const struct json_node *p = policies->first; p != NULL; p = p->next) {
+        if (ready_policies_find(p->name) != NULL || !import_one(o, p, to)) {
+            continue;
+        }
+        if (o->policies) {
+            print_created(o, p->name);
+            whole = !o->check;
+        } else {
+            buf_printf(&left, "%s%s", left.len > 0 ? ", " : "", p->name);
+        }
+    }
+    if (left.len > 0) {
+        move_report_warning(
+            "without --policies, these named policies of MinIO are not created "
+            "here, and cannot be attached to new users: %s",
+            (const char *)left.data);
+    }
+    buf_free(&left);
+    return whole;
+}
+
+/* ---- comparing ---- */
+
+static void add_one(const struct json_node *policy, struct buf *set)
+{
+    struct err err = {{0}};
+    struct buf text = {0};
+
+    /* Only a statement about administration can make the first one fail alone,
+     * and without a translation the holder is not imported at all. */
+    if ((minio_policy_rewrite(policy, &text, &err) == 0 ||
+         minio_policy_as_imported(policy, &text, &err) == 0) &&
+        strstr((const char *)text.data, MINIO_POLICY_NOTHING) == NULL) {
+        narrow_add(set, (const char *)text.data);
+    }
+    buf_free(&text);
+}
+
+void move_policies_add(const struct json_node *policies, const char *names,
+                       struct buf *set)
+{
+    char *copy = mem_strdup(names), *rest = copy;
+
+    for (char *name; (name = strtok_r(rest, ", ", &rest)) != NULL;) {
+        add_one(json_tree_member(policies, name), set);
+    }
+    free(copy);
+}
+
+/* Appends how the set @a exceeds the set @b, and returns true if it does. */
+static bool exceeds(const struct buf *a, const char *of_a, const struct buf *b,
+                    const char *of_b, bool of_user, struct buf *words)
+{
+    struct buf grant = {0};
+    const enum narrow_excess excess = narrow_find_excess(a, b, of_user, &grant);
+
+    if (excess == NARROW_UNREADABLE) {
+        buf_str(words, "a policy cannot be read");
+    } else if (excess == NARROW_ALLOWS_MORE) {
+        buf_printf(words, "%s is allowed %s, but not on the same terms %s",
+                   (const char *)grant.data, of_a, of_b);
+    } else if (excess == NARROW_DENIES_LESS) {
+        buf_printf(words, "%s is denied %s, but not on the same terms %s",
+                   (const char *)grant.data, of_b, of_a);
+    }
+    buf_free(&grant);
+    return excess != NARROW_NO_EXCESS;
+}
+
+enum move_rights move_policies_compare(const struct buf *here,
+                                       const struct buf *minio, bool of_user,
+                                       struct buf *words)
+{
+    enum move_rights outcome = MOVE_RIGHTS_SAME;
+    struct buf widest = {0};
+
+    if (minio->len > 0) {
+        buf_append(&widest, minio->data, minio->len);
+    }
+    if (narrow_allows_no_more(ADMINISTRATOR, minio)) {
+        narrow_add(&widest, ready_policies_find("consoleAdmin"));
+    }
+    if (exceeds(here, "here", &widest, "in MinIO", of_user, words)) {
+        outcome = MOVE_RIGHTS_MORE;
+    } else if (exceeds(minio, "in MinIO", here, "here", of_user, words)) {
+        outcome = MOVE_RIGHTS_FEWER;
+    }
+    buf_free(&widest);
+    return outcome;
+}

@@ -1,0 +1,39 @@
+/* move_policies.h: the named policies of MinIO's export. An import creates them
+ * here, and compares them with the rights of users and groups that it has not
+ * made.
+ *
+ * Threads: one.
+ */
+#ifndef GODWIT_CLI_MOVE_POLICIES_H
+#define GODWIT_CLI_MOVE_POLICIES_H
+
+#include <stdbool.h>
+
+struct buf;
+struct json_node;
+struct move_users_options;
+struct s3_client;
+
+/* Creates those of @policies that the store @to lacks, or only names them
+ * unless o->policies is set. No imported user depends on them, so a failure or
+ * a difference is only a warning. Returns false if a check has found one to
+ * create. */
+bool move_policies_import(const struct move_users_options *o,
+                          const struct json_node *policies,
+                          struct s3_client *to);
+
+/* Adds to @set (policy/narrow.h) what each policy in the comma-separated list
+ * @names allows if mc creates it here. Pure. */
+void move_policies_add(const struct json_node *policies, const char *names,
+                       struct buf *set);
+
+enum move_rights { MOVE_RIGHTS_SAME, MOVE_RIGHTS_FEWER, MOVE_RIGHTS_MORE };
+
+/* Compares the policies that a user or group has @here with those in MinIO, and
+ * appends one difference to @words. What cannot be shown to be within MinIO's
+ * rights counts as more. Pure. */
+enum move_rights move_policies_compare(const struct buf *here,
+                                       const struct buf *minio, bool of_user,
+                                       struct buf *words);
+
+#endif
