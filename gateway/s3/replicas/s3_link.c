@@ -216,6 +216,14 @@ static int try_destination(const struct linking *l, struct remote_bucket *out,
     return rc;
 }
 
+/* Rules that send nothing need no destination, so a link can be paused during
+ * an outage. A two-way link must also be changed at its other end. */
+static bool only_pauses(const struct linking *l)
+{
+    return l->rules.disabled && is_same_target(l) && !l->rules.options.both &&
+           !l->before.options.both;
+}
+
 static bool judge_remote(struct linking *l)
 {
     struct request *r = l->request;
@@ -236,6 +244,8 @@ static bool judge_remote(struct linking *l)
         rc = ERR_DENIED;
     } else if (!s3_task_allowed(r, TASK_LINK, l->value)) {
         rc = ERR_DENIED;
+    } else if (only_pauses(l)) {
+        return true;
     } else {
         rc = try_destination(l, &there, &err);
         if (rc == 0 && (there.site == l->site ||

@@ -120,3 +120,18 @@ def test_deletions_are_replicated_no_longer_than_they_are_wanted(ends):
         ask("PUT", rules)
     here.link("godwit")
     assert element not in ask("GET")
+
+
+def test_a_link_can_be_paused_while_its_remote_is_down(ends):
+    def set_status(status):
+        rules["Rules"][0]["Status"] = status
+        return code(here.s3.put_bucket_replication, **here.bucket, ReplicationConfiguration=rules)
+
+    here, there = ends.new_bucket()
+    here.link("godwit")
+    rules = here.s3.get_bucket_replication(**here.bucket)["ReplicationConfiguration"]
+    there.lines["godwit"].down = True
+    try:
+        assert (set_status("Disabled"), set_status("Enabled")) == ("OK", "InvalidRequest")
+    finally:
+        there.lines["godwit"].down = False
