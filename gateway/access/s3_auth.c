@@ -164,13 +164,21 @@ static const char *secret_of_session(struct request *r, const char *token)
 
 static bool is_bucket_setting(const struct request *r)
 {
-    static const char *const names[] = {"acl",         "cors",
-                                        "encryption",  "lifecycle",
-                                        "logging",     "notification",
-                                        "object-lock", "ownershipControls",
-                                        "policy",      "publicAccessBlock",
-                                        "replication", "requestPayment",
-                                        "tagging",     "versioning",
+    static const char *const names[] = {"acl",
+                                        "cors",
+                                        "encryption",
+                                        "lifecycle",
+                                        "logging",
+                                        "notification",
+                                        "object-lock",
+                                        "ownershipControls",
+                                        "policy",
+                                        "policyStatus",
+                                        "publicAccessBlock",
+                                        "replication",
+                                        "requestPayment",
+                                        "tagging",
+                                        "versioning",
                                         "website"};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
