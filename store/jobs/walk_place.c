@@ -14,6 +14,7 @@
 
 #define NUMBERS(X)   \
     X(tag)           \
+    X(request)       \
     X(position)      \
     X(began_ms)      \
     X(stage)         \
@@ -72,6 +73,7 @@ void walk_place_free(struct walk_place *p)
 int walk_place_begin(struct meta *part, struct walk_place *p, struct err *err)
 {
     *p = (struct walk_place){.tag = p->tag,
+                             .request = p->request,
                              .began_ms = meta_clock_ms(part),
                              .key = p->key,
                              .is_stored = p->is_stored};
@@ -79,21 +81,30 @@ int walk_place_begin(struct meta *part, struct walk_place *p, struct err *err)
     return meta_position(part, &p->position, err);
 }
 
-int walk_place_open(const struct walk_site *site, uint64_t tag,
-                    struct walk_place *out, struct err *err)
+int walk_place_get(const struct walk_site *site, struct walk_place *out,
+                   struct err *err)
 {
     struct buf key = {0}, state = {0};
     int rc = meta_place_get(site->part, site->bucket, (uint8_t)site->name, &key,
                             &state, err);
-    bool is_valid;
 
     buf_char(&key, '\0');
     *out = (struct walk_place){.key = mem_strdup((const char *)key.data),
                                .is_stored = state.len > 0};
-    is_valid = out->is_stored && decode(&state, out) && out->tag == tag;
+    if (out->is_stored && !decode(&state, out)) {
+        out->tag = 0;
+    }
     buf_free(&key);
     buf_free(&state);
-    if (rc != 0 || is_valid) {
+    return rc;
+}
+
+int walk_place_open(const struct walk_site *site, uint64_t tag,
+                    struct walk_place *out, struct err *err)
+{
+    int rc = walk_place_get(site, out, err);
+
+    if (rc != 0 || (out->tag != 0 && out->tag == tag)) {
         return rc;
     }
     out->tag = tag;

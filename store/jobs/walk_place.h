@@ -9,8 +9,8 @@
  *     off  len  field
  *       0    1  version, 1
  *       1    1  1 if has_ended, or else 0
- *       2   80  tag, position, began_ms, stage, at, and the counts items,
- * bytes, found, failed and spent_ms, each a u64
+ *       2   88  tag, request, position, began_ms, stage, at, and the counts
+ *               items, bytes, found, failed and spent_ms, each a u64
  *
  * Threads: a place belongs to one, which may wait for the catalogue.
  */
@@ -32,6 +32,8 @@ enum walk_name {
     WALK_RECODE_RULE = 5,
     WALK_RECODE_AGES = 6,
     WALK_LINK_CHECK = 7,
+    /* No walk: its began_ms is a time that recode_ages.h describes. */
+    WALK_RECODE_AGED = 8,
     /* The comparison of a remote class has this number plus the class's place
      * in their list. */
     WALK_FIRST_CLASS = 128,
@@ -45,7 +47,8 @@ struct walk_counts {
 };
 
 struct walk_place {
-    uint64_t tag; /* identifies the rules for which the rest is true */
+    uint64_t tag;     /* identifies the rules for which the rest is true */
+    uint64_t request; /* that the walk serves (struct walk_kind) */
     /* The partition's log position and its time when the walk began. */
     uint64_t position, began_ms;
     uint64_t stage; /* the job's own; 0 at first */
@@ -67,6 +70,10 @@ struct walk_site {
     enum walk_name name;
 };
 
+/* Gets the place that was saved, by whichever rules, and changes nothing. Its
+ * tag is 0 if there is none. Free @out also after a failure. */
+int walk_place_get(const struct walk_site *site, struct walk_place *out,
+                   struct err *err);
 /* Gets the place that was saved with @tag, or else that of a walk which begins
  * now. A place of other rules is removed, because this walk makes it untrue.
  * Free @out also after a failure. */

@@ -22,6 +22,7 @@ struct walk {
     char bucket[META_BUCKET_MAX + 1];
     uint64_t tag;
     struct walk_place *places; /* of each partition; NULL until it has begun */
+    uint64_t term;             /* of the catalogue, when those were opened */
     void *state;
     unsigned turn; /* the partition that takes the next step */
     /* How many ends of this walk are to come, and how many of them the round
@@ -243,6 +244,20 @@ static struct walk_step step_of(const struct walker *w, const struct walk *k,
     return s;
 }
 
+static uint64_t request_of(const struct walker *w, const struct walk *k,
+                           const struct meta_bucket *b)
+{
+    return k->kind->request != NULL ? k->kind->request(w->o.arg, b) : 0;
+}
+
+static uint64_t term_of(const struct walker *w)
+{
+    struct meta_stats stats;
+
+    meta_stats(meta_partition(w->o.store->meta, 0), &stats);
+    return stats.term;
+}
+
 static int open_walk(const struct walker *w, struct walk *k,
                      const struct meta_bucket *b, struct err *err)
 {
@@ -251,6 +266,7 @@ static int open_walk(const struct walker *w, struct walk *k,
     int rc;
 
     CHECK(k->places == NULL);
+    k->term = term_of(w);
     k->state = mem_alloc(k->kind->state_size + 1);
     s = step_of(w, k, b);
     rc = k->kind->begin != NULL ? k->kind->begin(&s, err) : 0;
@@ -258,7 +274,11 @@ static int open_walk(const struct walker *w, struct walk *k,
     for (unsigned i = 0; i < w->partitions && rc == 0; i++) {
         const struct walk_site site = site_of(w, k, i);
         rc = walk_place_open(&site, k->tag, &k->places[i], err);
-        is_resumed = is_resumed || k->places[i].is_stored;
+        if (k->places[i].is_stored) {
+            is_resumed = true;
+        } else {
+            k->places[i].request = request_of(w, k, b);
+        }
     }
     if (rc != 0) {
         close_walk(w, k);
@@ -282,21 +302,6 @@ static bool find_partition(const struct walker *w, struct walk *k)
     return false;
 }
 
-/* A restart must not move the bound of a partition that has had no turn. */
-static int save_others(const struct walker *w, struct walk *k, struct err *err)
-{
-    int rc = 0;
-
-    for (unsigned i = 0; i < w->partitions && rc == 0; i++) {
-        const struct walk_site site = site_of(w, k, i);
-        if (!k->places[i].is_stored) {
-            rc = walk_place_save(&site, &k->places[i], err);
-        }
-        rc = rc == ERR_NO_BUCKET ? 0 : rc;
-    }
-    return rc;
-}
-
 /* A bucket that a later partition has not got yet is empty there. */
 static bool lacks_bucket(const struct walker *w, const struct walk_site *site)
 {
@@ -307,6 +312,32 @@ static bool lacks_bucket(const struct walker *w, const struct walk_site *site)
 
     meta_bucket_free(&b);
     return lacks;
+}
+
+static int save_place(const struct walker *w, const struct walk_site *site,
+                      struct walk_place *place, struct err *err)
+{
+    int rc = walk_place_save(site, place, err);
+
+    if (rc == ERR_NO_BUCKET && lacks_bucket(w, site)) {
+        place->is_stored = false;
+        return 0;
+    }
+    return rc;
+}
+
+/* A restart must not move the bound of a partition that has had no turn. */
+static int save_others(const struct walker *w, struct walk *k, struct err *err)
+{
+    int rc = 0;
+
+    for (unsigned i = 0; i < w->partitions && rc == 0; i++) {
+        const struct walk_site site = site_of(w, k, i);
+        if (!k->places[i].is_stored) {
+            rc = save_place(w, &site, &k->places[i], err);
+        }
+    }
+    return rc;
 }
 
 static int take_step(const struct walker *w, struct walk *k,
@@ -343,7 +374,7 @@ static int take_step(const struct walker *w, struct walk *k,
     if (place->has_ended && (!place->is_stored || !find_partition(w, k))) {
         return 0;
     }
-    rc = walk_place_save(&site, place, err);
+    rc = save_place(w, &site, place, err);
     return rc == 0 && k->kind->is_for_new_rule ? save_others(w, k, err) : rc;
 }
 
@@ -357,6 +388,7 @@ static int end_walk(const struct walker *w, struct walk *k,
 
     for (unsigned i = 0; i < w->partitions && rc == 0; i++) {
         const struct walk_site site = site_of(w, k, i);
+        s.is_outdated |= k->places[i].request != request_of(w, k, b);
         rc = walk_place_remove(&site, &k->places[i], err);
     }
     if (rc == 0 && k->kind->end != NULL) {
@@ -371,7 +403,7 @@ static int end_walk(const struct walker *w, struct walk *k,
         rest(w, k, k->incomplete++);
     } else {
         k->incomplete = 0;
-        k->passes--;
+        k->passes -= !s.is_outdated;
         k->awaited -= k->awaited > 0;
     }
     return 0;
@@ -390,8 +422,13 @@ static int plan_again(const struct walker *w, const struct walk *k,
 static int advance(const struct walker *w, struct walk *k,
                    const struct meta_bucket *b, struct err *err)
 {
-    int rc = k->places == NULL ? open_walk(w, k, b, err) : 0;
+    int rc;
 
+    /* Another leader may have ended the walk, and the same rules come again. */
+    if (k->places != NULL && k->term != term_of(w)) {
+        close_walk(w, k);
+    }
+    rc = k->places == NULL ? open_walk(w, k, b, err) : 0;
     if (rc == 0 && find_partition(w, k)) {
         rc = take_step(w, k, b, err);
     }
@@ -425,13 +462,15 @@ static void take_turn(const struct walker *w, struct walk *k)
     struct err err = {{0}};
     uint64_t tag;
     int rc = plan_again(w, k, &b, &tag, &err);
+    /* Only this look ends a walk. From a step, ERR_NO_BUCKET is a failure. */
+    bool is_needless = rc == ERR_NO_BUCKET || (rc == 0 && tag == 0);
 
     if (rc == 0 && tag != 0) {
         adopt_tag(w, k, tag);
         rc = advance(w, k, &b, &err);
     }
     meta_bucket_free(&b);
-    if (rc == ERR_NO_BUCKET || (rc == 0 && tag == 0)) {
+    if (is_needless) {
         give_up(w, k);
     } else if (rc != 0 && goes_on(w) && !has_other_rules(w, k)) {
         log_errf(LOG_WARN, job_kind(w->o.job)->name, "%s: %s", k->bucket,

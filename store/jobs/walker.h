@@ -6,7 +6,8 @@
  * 1. A walk is bounded by what existed when it began (walk_keys.h). What
  *    arrives later is found by the job's ordinary way, or by the next walk.
  * 2. A walk keeps its place through restarts and changes of the leader
- *    (walk_place.h). It begins anew when its rules change.
+ *    (walk_place.h). It begins anew when its rules change, but a new request
+ *    by the same rules only makes another walk follow.
  * 3. Walks take turns. In each lap, every walk for what is due takes a step,
  *    and then one of the walks for a new rule takes a step.
  * 4. An item that fails is set aside, and the walk goes on. After its end, the
@@ -93,6 +94,9 @@ struct walk_step {
     void *state; /* the walk's own memory, which is zeroed when it begins */
     struct walk_counts counts; /* of all partitions, before this step */
 
+    /* Only for the callback @end: a request has come since the walk began. */
+    bool is_outdated;
+
     /* Only for the callback @step: */
     struct meta *part;
     /* The step moves it on. It is discarded if the step fails. */
@@ -112,11 +116,14 @@ struct walk_kind {
      * walked, or to 0 if it needs no walk. It is asked before each step. */
     int (*plan)(void *arg, const struct meta_bucket *bucket, uint64_t *tag,
                 struct err *err);
+    /* Returns a number that changes whenever a whole walk of @bucket is asked
+     * for. May be NULL. */
+    uint64_t (*request)(void *arg, const struct meta_bucket *bucket);
     /* Called before a walk begins, or goes on at this server. May be NULL. */
     int (*begin)(struct walk_step *s, struct err *err);
     int (*step)(struct walk_step *s, struct err *err);
     /* Called when all partitions have ended. The walk is complete only if
-     * @s->counts.failed is 0. May be NULL. */
+     * @s->counts.failed is 0, and it is not outdated. May be NULL. */
     int (*end)(struct walk_step *s, struct err *err);
 };
 

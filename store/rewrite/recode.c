@@ -304,16 +304,22 @@ static int take_step(struct walk_step *s, bool ages, struct err *err)
 
 /* ---- what both walks have ---- */
 
-/* It changes with the rule, and whenever a new walk is asked for. */
-static uint64_t tag_of(const struct recode *r, const struct meta_bucket *b,
-                       const struct bucket_rule *rule)
+static uint64_t tag_of(const struct bucket_rule *rule)
 {
     char text[RECODE_NOTE_MAX];
-    const char *is = recode_note_at(r->store, b, text), *should;
-    uint64_t tag = crc64nvme(0, is, strlen(is) + 1);
 
-    should = recode_note_of(rule, text);
-    return crc64nvme(tag, should, strlen(should)) | 1;
+    recode_note_of(rule, text);
+    return crc64nvme(0, text, strlen(text)) | 1;
+}
+
+/* The note changes whenever a new walk is asked for. */
+static uint64_t request_of(void *arg, const struct meta_bucket *b)
+{
+    const struct recode *r = arg;
+    char text[RECODE_NOTE_MAX];
+    const char *note = recode_note_at(r->store, b, text);
+
+    return crc64nvme(0, note, strlen(note));
 }
 
 static int count_versions(struct walk_step *s, struct err *err)
@@ -377,7 +383,7 @@ static int plan_rule(void *arg, const struct meta_bucket *b, uint64_t *tag,
 
     (void)err;
     bucket_rule_of(r->store, b, &rule);
-    *tag = recode_wanted(r->store, b, &rule) ? tag_of(r, b, &rule) : 0;
+    *tag = recode_wanted(r->store, b, &rule) ? tag_of(&rule) : 0;
     return 0;
 }
 
@@ -404,7 +410,7 @@ static int end_rule(struct walk_step *s, struct err *err)
     int rc = end_walk(s, err);
 
     bucket_rule_of(r->store, s->bucket, &rule);
-    if (rc != 0 || s->counts.failed > 0 ||
+    if (rc != 0 || s->counts.failed > 0 || s->is_outdated ||
         !is_rule_current(r, s->bucket->name, &rule) ||
         !bucket_still_has(r->store, s->bucket, &noted, 1)) {
         return rc;
@@ -425,6 +431,7 @@ static const struct walk_kind rule_walk = {
     .is_for_new_rule = true,
     .state_size = sizeof(struct recode_memory),
     .plan = plan_rule,
+    .request = request_of,
     .begin = begin_rule,
     .step = step_rule,
     .end = end_rule,
@@ -442,7 +449,7 @@ static int plan_ages(void *arg, const struct meta_bucket *b, uint64_t *tag,
     (void)err;
     bucket_rule_of(r->store, b, &rule);
     *tag = rule.recodes != 0 && !recode_wanted(r->store, b, &rule)
-               ? tag_of(r, b, &rule)
+               ? tag_of(&rule)
                : 0;
     return 0;
 }
@@ -456,6 +463,7 @@ static const struct walk_kind ages_walk = {
     .name = WALK_RECODE_AGES,
     .state_size = sizeof(struct recode_memory),
     .plan = plan_ages,
+    .request = request_of,
     .begin = count_versions,
     .step = step_ages,
     .end = end_walk,

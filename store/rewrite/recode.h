@@ -17,7 +17,8 @@
  * When the walk is complete, the job records the completion in the bucket's
  * configuration (RECODED). Buckets take turns, and a walk keeps its place
  * through restarts (store/jobs/walker.h). If an object has failed, another walk
- * follows, which quickly skips the runs that are already recoded.
+ * follows, which quickly skips the runs that are already recoded. So it does
+ * after a copy that may have put old runs behind the walk (recode_copy.h).
  *
  * A bucket's policy can also ask for objects to be recoded at a certain age,
  * and every walk applies those rules too. Once a day, and when a server has

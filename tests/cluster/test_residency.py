@@ -109,6 +109,33 @@ def test_a_bucket_keeps_to_its_zones(tmp_path):
             assert_has(member, {"copy": LARGE}, "other")
 
 
+@pytest.mark.slow
+def test_copies_behind_the_walk_move_too(tmp_path):
+    """The walk is paused in the large object, which takes it some seconds. Only an encrypted object
+    shares its bytes with its copy, because the policy demands encryption."""
+    file = tmp_path / "policy.json"
+    file.write_text(json.dumps({"version": 1, "bucket": "clinic", "residency": {"data": ["de-1"]}}))
+    with Cluster(1, zones=["de-1"], flags=["--drives", "2", "--ec", "1+1", "--recode-rate", "1", "--partitions", "1",
+                                           "--segment-bytes", "16MiB"]) as c:
+        one = c.members[0]
+        assert one.raw().request("PUT", "clinic").status == 200
+        for key, body in ("first", SMALL), ("large", LARGE * 3), ("tiny", SMALL):
+            assert one.raw().put("clinic", key, body).status == 200
+        assert one.raw().put("clinic", "sealed", SMALL, [("x-amz-server-side-encryption", "AES256")]).status == 200
+        applied = one.cli("policy", "apply", str(file))
+        assert applied.returncode == 0, applied
+        until(lambda: zones(one, "first") == {"de-1"})
+        assert one.cli("job", "pause", "recode").returncode == 0
+        for key in "tiny", "sealed":
+            copied = one.raw().request("PUT", "clinic", f"copy-{key}", headers={"x-amz-copy-source": f"/clinic/{key}"})
+            assert copied.status == 200, copied
+        assert one.cli("job", "resume", "recode").returncode == 0
+        until(lambda: not json.loads(one.cli("bucket", "show", "clinic", "--json").stdout)["recoding"]["wanted"])
+        report = json.loads(one.cli("policy", "dry-run", str(file), "--json").stdout)
+        assert report["elsewhere"] == 0
+        assert_has(one, {"copy-tiny": SMALL, "copy-sealed": SMALL}, "clinic")
+
+
 def has_bytes(folder, secret):
     def has(path):
         try:

@@ -35,7 +35,6 @@
 #include "meta/tables/classes/meta_away.h"
 #include "meta/tables/objects/command_object.h"
 #include "meta/tables/usage/meta_limit.h"
-#include "object/manifest.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_names.h"
 #include "store/documents/s3_xml.h"
@@ -50,7 +49,7 @@
 #include "store/objects/s3_move.h"
 #include "store/objects/tiering/away_remote.h"
 #include "store/objects/tiering/class_plan.h"
-#include "store/rewrite/recode.h"
+#include "store/rewrite/recode_copy.h"
 #include "store/store.h"
 
 #define SOURCE_VERSION "x-amz-copy-source-version-id"
@@ -261,9 +260,9 @@ struct object_copy {
     struct sse *sse; /* what the copy is sealed with; NULL: nothing */
     bool anew;       /* the bytes are stored anew, sealed by it */
     bool apart;      /* ... only because of where source or copy is stored */
-    bool other_code; /* bytes that could be shared do not fit the bucket */
     bool sealed;     /* the source is, with: */
     uint8_t key[AEAD_KEY];
+    struct recode_copy recoding; /* if the bytes could be shared */
 };
 
 /* ---- how the copy is sealed ---- */
@@ -320,32 +319,9 @@ static bool is_elsewhere(const struct source *s)
     return s->away || marks.placed[0] != '\0';
 }
 
-/* Returns true if the source is not stored as the copy's bucket demands. */
-static bool has_other_code(const struct object_copy *c)
-{
-    const struct meta_object *o = &c->source.object;
-    struct store *store = c->request->store;
-    struct bucket_rule rule;
-    bool other = false;
-
-    if (bucket_rules_get(store, c->request->bucket, &rule, NULL) != 0) {
-        return true;
-    }
-    for (uint32_t i = 0; i < run_count(o) && !other; i++) {
-        struct meta_part run = {0};
-        struct manifest m;
-        if (run_get(store, o, i, &run, NULL) == 0 && run.manifest != NULL &&
-            manifest_decode(run.manifest, run.manifest_len, &m, NULL) == 0) {
-            other = !bucket_rule_fits(store, &rule, &m);
-            manifest_free(&m);
-        }
-        meta_part_free(&run);
-    }
-    return other;
-}
-
 /* The source may be recoded to its own bucket's code at any moment, so that
- * must be the same too. A source that is too large is left to recode_later. */
+ * must be the same too. A source that is too large is left to the job recode.
+ */
 static bool needs_own_code(const struct object_copy *c)
 {
     const struct request *r = c->request;
@@ -358,27 +334,7 @@ static bool needs_own_code(const struct object_copy *c)
     }
     return bucket_rules_get(r->store, c->source.bucket, &from, NULL) != 0 ||
            bucket_rules_get(r->store, r->bucket, &to, NULL) != 0 ||
-           !ec_policy_same(from.policy, to.policy) || c->other_code;
-}
-
-/* Has the job recode look at a shared copy that has another code. Within a
- * bucket, that is needed only while a walk may have passed the copy's key. */
-static int recode_later(const struct object_copy *c, struct err *err)
-{
-    const struct request *r = c->request;
-    struct meta_bucket b = {0};
-    int rc;
-
-    if (!c->other_code) {
-        return 0;
-    }
-    if (strcmp(c->source.bucket, r->bucket) == 0) {
-        return recode_keep_wanted(r->store, r->bucket, err);
-    }
-    rc = meta_bucket_get(r->store->meta, r->bucket, &b, err);
-    rc = rc != 0 ? rc : recode_again(r->store, &b, err);
-    meta_bucket_free(&b);
-    return rc;
+           !ec_policy_same(from.policy, to.policy) || c->recoding.is_misfit;
 }
 
 /* Tags that the copy keeps are for who may read and set them. False: a reply
@@ -422,7 +378,7 @@ static bool plan(struct object_copy *c)
                             !meta_together(r->store->meta, c->source.bucket,
                                            c->source.key, r->bucket, r->key));
     if (!c->anew && !c->apart) {
-        c->other_code = has_other_code(c);
+        c->recoding = recode_copy_judge(r->store, r->bucket, o);
         c->apart = needs_own_code(c);
     }
     c->anew = c->anew || c->apart;
@@ -568,12 +524,14 @@ static bool share_or_retry(struct object_copy *c)
     int rc = check_source(c, &err);
     bool readable = rc == 0;
 
-    rc = readable ? recode_later(c, &err) : rc;
+    rc =
+        readable ? recode_copy_begin(&c->recoding, c->source.bucket, &err) : rc;
     if (rc == 0) {
         copy_attrs(c, DIGEST_MD5, NULL, &attrs);
         rc = propose_copy(c, &attrs, &err);
     }
     if (rc == 0) {
+        recode_copy_end(&c->recoding);
         reply_copied(c, c->source.object.etag, &attrs);
     }
     buf_free(&attrs);

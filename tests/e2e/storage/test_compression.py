@@ -357,6 +357,24 @@ def test_a_copy_behind_the_walk_is_recoded_too(make_server):
     check_code(s, objects | {"0": objects["z"]}, "bkt", "2+4")
 
 
+def test_steady_copies_do_not_keep_the_walk_from_its_end(make_server):
+    """A change of metadata is a copy. The walk needs a step for each partition."""
+    def copy_and_look():
+        for key in objects:
+            client.copy_object(Bucket="bkt", Key=key, CopySource={"Bucket": "bkt", "Key": key}, MetadataDirective="REPLACE")
+        time.sleep(0.2)
+        return not show(s, "bkt")["recoding"]["wanted"]
+
+    s = make_server("--drives", "6", "--segment-bytes", "16MiB", "--partitions", "2")
+    client, objects = s.client(), {f"k{i}": blob(200_000, i) for i in range(6)}
+    client.create_bucket(Bucket="bkt")
+    for key, body in objects.items():
+        client.put_object(Bucket="bkt", Key=key, Body=body)
+    s.cli("bucket", "set", "bkt", "--ec", "2+4")
+    eventually(copy_and_look, timeout=90, what="recoding")
+    check_code(s, objects, "bkt", "2+4")
+
+
 def test_a_change_that_is_taken_back_leaves_no_object_in_its_code(recoder):
     recoder.cli("job", "pause", "recode")
     recoder.cli("bucket", "set", "bkt", "--ec", "4+0")

@@ -70,7 +70,7 @@ struct world {
 
     /* The bucket "due" always needs a walk, and the others until theirs for a
      * new rule is complete. */
-    uint64_t rule;
+    uint64_t rule, request;
     char complete[8];    /* the first letters of those buckets */
     unsigned steps_left; /* then this server loses the lead */
     unsigned uploads;    /* keys that come under each prefix after a step */
@@ -183,13 +183,19 @@ static int plan_due(void *arg, const struct meta_bucket *b, uint64_t *tag,
     return 0;
 }
 
+static uint64_t request_of(void *arg, const struct meta_bucket *b)
+{
+    (void)b;
+    return ((const struct world *)arg)->request;
+}
+
 static int end_rule(struct walk_step *s, struct err *err)
 {
     struct world *w = s->arg;
 
     (void)err;
     w->ends++;
-    if (s->counts.failed == 0) {
+    if (s->counts.failed == 0 && !s->is_outdated) {
         w->complete[strlen(w->complete)] = s->bucket->name[0];
     }
     return 0;
@@ -198,6 +204,7 @@ static int end_rule(struct walk_step *s, struct err *err)
 static const struct walk_kind rule_walk = {.name = WALK_RECODE_RULE,
                                            .is_for_new_rule = true,
                                            .plan = plan_rule,
+                                           .request = request_of,
                                            .step = step,
                                            .end = end_rule};
 static const struct walk_kind due_walk = {
@@ -317,6 +324,54 @@ static void other_rules_begin_the_walk_anew(void **state)
     round_of(&w, NO_LIMIT);
     assert_int_equal(w.visits, WALK_STEP_ITEMS + OLD);
     assert_int_equal(w.ends, 1);
+    world_free(&w);
+}
+
+static void a_request_keeps_the_place_and_makes_a_walk_follow(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_new(&w, 1);
+    w.step_ms = INTERVAL_MS;
+    for (int i = 0; i < 3; i++) {
+        w.request++;
+        round_of(&w, 1);
+    }
+    assert_int_equal(w.visits, OLD);
+    assert_int_equal(w.ends, 1);
+    assert_string_equal(w.complete, "");
+    w.step_ms = 0;
+    round_of(&w, NO_LIMIT);
+    assert_int_equal(w.visits, 2 * OLD);
+    assert_string_equal(w.complete, "a");
+    world_free(&w);
+}
+
+/* The job has no round while the other leads, so it keeps its walks. */
+static void a_place_in_memory_does_not_outlast_the_lead(void **state)
+{
+    struct walker *former;
+    struct world w;
+
+    (void)state;
+    world_new(&w, 1);
+    w.step_ms = INTERVAL_MS;
+    round_of(&w, NO_LIMIT);
+    w.step_ms = 0;
+    former = w.walker;
+    w.walker = NULL;
+    stop(&w);
+    start(&w);
+    round_of(&w, NO_LIMIT);
+    assert_string_equal(w.complete, "a");
+
+    walker_free(w.walker);
+    w.walker = former;
+    w.complete[0] = '\0';
+    w.visits = 0;
+    round_of(&w, NO_LIMIT);
+    assert_int_equal(w.visits, OLD);
     world_free(&w);
 }
 
@@ -444,6 +499,8 @@ int main(void)
         cmocka_unit_test(uploads_under_several_prefixes_add_no_step),
         cmocka_unit_test(a_restart_after_each_step_repeats_no_key),
         cmocka_unit_test(other_rules_begin_the_walk_anew),
+        cmocka_unit_test(a_request_keeps_the_place_and_makes_a_walk_follow),
+        cmocka_unit_test(a_place_in_memory_does_not_outlast_the_lead),
         cmocka_unit_test(what_is_due_goes_first_and_new_rules_take_turns),
         cmocka_unit_test(an_item_that_fails_holds_up_no_other_and_is_retried),
         cmocka_unit_test(a_step_that_fails_is_repeated_and_ends_nothing),
