@@ -590,27 +590,33 @@ static int see_changes(struct round *r, struct err *err)
         /* The catalogue refuses a position from before those changes. */
         rc = rc == 0 ? open_index(r, &index, err) : rc;
     }
+    place->began_ms = r->now_ms; /* as set_aside has dated its keys */
     if (later == 0 || later >= place->position) {
         place->stage = STAGE_TIMES;
-        place->began_ms = r->now_ms; /* as set_aside has dated its keys */
+        place->at = 0;
+        walk_place_move(place, "");
     }
     return rc;
 }
 
+/* While changes are left, a step takes a page of them and a page of what is due
+ * by now. So neither list waits for the other's backlog. */
 static int expire_some(struct round *r, struct err *err)
 {
+    struct walk_place *place = &r->step->place;
     uint64_t index;
     int rc = open_index(r, &index, err);
 
     r->walk.due = true;
-    if (rc == 0 && r->step->place.stage == STAGE_CHANGES) {
+    if (rc == 0 && place->stage == STAGE_CHANGES) {
         rc = see_changes(r, err);
     }
-    if (rc != 0 || r->step->place.stage == STAGE_CHANGES) {
+    if (rc != 0) {
         return rc;
     }
     r->walk.by = META_DUE_BY_TIME;
     rc = policy_walk_due(&r->walk, r->step, PAGE, err);
+    place->has_ended = place->has_ended && place->stage == STAGE_TIMES;
     return rc == 0 ? flush_all(r, 0, err) : rc;
 }
 

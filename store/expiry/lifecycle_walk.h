@@ -4,7 +4,7 @@
  * what is due, and record for each other key when to look at it again
  * (meta/tables/expiry/meta_due.h). A bucket has up to three walks:
  *
- * - The first reads the keys that have changed, and then those that are due.
+ * - The first reads changed keys and due keys, in turns.
  * - The second reads all keys, once after each change of the rules. It leaves
  *   later uploads to the first, which goes on meanwhile.
  * - The third aborts unfinished uploads.

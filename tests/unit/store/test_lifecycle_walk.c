@@ -324,8 +324,9 @@ static int erase_ended(void *arg, const char *bucket, struct err *err)
 static bool may_walk(void *arg)
 {
     const struct walking *walking = ((struct lifecycle_walks *)arg)->arg;
-    const struct world *w = walking->w;
+    struct world *w = walking->w;
 
+    w->g.meta = walking->meta;
     return !walking->has_left &&
            (w->leaves_at == 0 || metric_value(w->looked) < w->leaves_at);
 }
@@ -734,7 +735,7 @@ static void what_cannot_be_read_is_not_forgotten(void **state)
     command_add_more(&b, 0, &tags);
     propose(&w, &b);
     w.instead = empty.g.meta;
-    walk(&w);
+    assert_int_not_equal(walk(&w), 0);
     assert_null(w.instead);
     assert_int_equal(walk(&w), 0);
     pass_time(&w, 3 * DAY);
@@ -888,6 +889,29 @@ static void a_new_rule_outlasts_its_leaders_and_holds_up_no_upload(void **state)
     world_free(&w);
 }
 
+static void what_is_due_waits_for_no_backlog_of_changes(void **state)
+{
+    static const char rules[] =
+        "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/>"
+        "<Expiration><Days>1</Days></Expiration></Rule>"
+        "</LifecycleConfiguration>";
+    struct world w;
+
+    (void)state;
+    world_new(&w, 1, 1);
+    w.calm = true;
+    put_keys(&w, "old", 1);
+    config(&w, META_CONFIG_LIFECYCLE, rules, strlen(rules));
+    assert_int_equal(walk(&w), 0);
+    pass_time(&w, 3 * DAY);
+    put_keys(&w, "new", MANY);
+    w.leaves_at = metric_value(w.looked) + 1; /* after one step */
+    walk(&w);
+    assert_false(has_key(&w, "old0000"));
+    assert_true(has_key(&w, "new0000"));
+    world_free(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -897,6 +921,7 @@ int main(void)
         cmocka_unit_test(a_key_with_many_versions_is_looked_at_few_times),
         cmocka_unit_test(
             a_new_rule_outlasts_its_leaders_and_holds_up_no_upload),
+        cmocka_unit_test(what_is_due_waits_for_no_backlog_of_changes),
     };
 
     clock_use(&no_rest);
