@@ -13,7 +13,8 @@
 #include "store/remotes/links/link_internal.h"
 #include "store/store.h"
 
-#define NEWEST_MAX 4 /* versions that are listed before a whole page is */
+#define SITE_OF_NOBODY 4 /* replica_site gives it to no bucket */
+#define NEWEST_MAX 4     /* versions that are listed before a whole page is */
 
 static int tell(const struct link_transfer *t, const char *change,
                 const char *key, const struct command_replica *name,
@@ -37,16 +38,25 @@ static int tell(const struct link_transfer *t, const char *change,
     return rc;
 }
 
+/* Returns the site that the markers of tell_marker are named after. A version
+ * is never sent back to its origin, so on a two-way link that must be none of
+ * the sites. All of them then get the marker, and make the same one. */
+static uint64_t hiding_site(const struct link_transfer *t)
+{
+    return t->rules->options.both ? SITE_OF_NOBODY : t->shared->own_site;
+}
+
 /* A marker with its own time hides no write that is still on its way. That
  * time is also its number, by which it is known again. */
 static int tell_marker(const struct link_transfer *t, const char *change,
-                       const char *key, uint64_t time_ms, struct err *err)
+                       const char *key, uint64_t site, uint64_t time_ms,
+                       struct err *err)
 {
     const struct command_replica name = {
-        .site = t->shared->own_site, .origin = time_ms, .modified_ms = time_ms};
+        .site = site, .origin = time_ms, .modified_ms = time_ms};
     char id[META_VERSION_ID_MAX + 1];
 
-    version_name_text(version_name_shared(name.site, time_ms), id);
+    version_name_text(version_name_shared(site, time_ms), id);
     return tell(t, change, key, &name, id, err);
 }
 
@@ -71,16 +81,19 @@ int link_hide_below(const struct link_transfer *t, bool is_godwit,
     bool is_deleted = rc == ERR_NO_KEY || (rc == 0 && o.is_marker);
 
     meta_object_free(&o);
-    *stays = is_deleted && v->is_marker;
+    /* An erased marker is refused here for ever. So the other side of a two-way
+     * link needs a new one, which can follow the versions below it to here. */
+    *stays = is_deleted && v->is_marker && !t->rules->options.both;
     if (!is_deleted) {
         return rc;
     }
     if (*stays) {
         return 0;
     }
-    rc = is_godwit ? tell_marker(t, "marker", v->key, made_ms + 1, err)
-                   : s3_client_delete_object(t->client, t->rules->bucket,
-                                             v->key, err);
+    rc =
+        is_godwit
+            ? tell_marker(t, "marker", v->key, hiding_site(t), made_ms + 1, err)
+            : s3_client_delete_object(t->client, t->rules->bucket, v->key, err);
     if (rc != ERR_DENIED) {
         return rc;
     }
@@ -116,14 +129,29 @@ static bool would_reveal(const struct s3_versions *page, bool is_godwit,
     return link_hide_is_needed(is_godwit, !v[1].is_marker, object_is_below);
 }
 
-/* Returns the time of the marker @v if tell_marker has made it, or else 0. */
-static uint64_t own_marker_ms(const struct link_transfer *t,
-                              const struct s3_version *v)
+/* Returns the time of the marker @v if tell_marker has named it after @site, or
+ * else 0. */
+static uint64_t marker_ms(uint64_t site, const struct s3_version *v)
 {
     uint64_t number = version_name_number(
-        t->shared->own_site, version_name_of(v->version, strlen(v->version)));
+        site, version_name_of(v->version, strlen(v->version)));
 
     return number / LISTED_STEP_MS == v->time_ms / LISTED_STEP_MS ? number : 0;
+}
+
+/* Erases the marker @v if tell_marker has made it. */
+static int erase_own_marker(const struct link_transfer *t,
+                            const struct s3_version *v, struct err *err)
+{
+    const uint64_t sites[] = {t->shared->own_site, SITE_OF_NOBODY};
+
+    for (size_t i = 0; i < sizeof sites / sizeof *sites; i++) {
+        uint64_t time_ms = marker_ms(sites[i], v);
+        if (time_ms != 0) {
+            return tell_marker(t, "erase", v->key, sites[i], time_ms, err);
+        }
+    }
+    return 0;
 }
 
 /* In another store, such a marker looks like any other. But if nothing of the
@@ -133,12 +161,11 @@ static int remove_marker(const struct link_transfer *t, bool is_godwit,
 {
     const struct meta_list_query q = {t->bucket,   v->key,   .delimiter = "",
                                       .after = "", .max = 1, .exact = true};
-    uint64_t time_ms = own_marker_ms(t, v);
     struct meta_list here = {0};
     int rc;
 
     if (is_godwit) {
-        return time_ms != 0 ? tell_marker(t, "erase", v->key, time_ms, err) : 0;
+        return erase_own_marker(t, v, err);
     }
     rc = meta_list_versions(t->store->meta, &q, &here, err);
     if (rc == 0 && here.count == 0) {
@@ -195,7 +222,7 @@ int link_hide_end(const struct link_transfer *t, bool is_godwit,
     bool others = false;
     int rc;
 
-    if (!h->has_others) {
+    if (!h->may_leave_markers) {
         return 0;
     }
     rc = meta_owes_beside(t->store->meta, t->bucket, t->owed, &others, err);
@@ -213,12 +240,34 @@ int link_hide_end(const struct link_transfer *t, bool is_godwit,
     return rc;
 }
 
+/* Returns true if @page shows a version of the owed key whose id is not @id. */
+static bool shows_another(const struct link_transfer *t,
+                          const struct s3_versions *page, const char *id)
+{
+    const struct s3_version *v = page->items;
+
+    if (page->count > 1 && strcmp(v[1].key, t->owed->key) == 0) {
+        return true;
+    }
+    /* On a two-way link, a marker can arrive where its versions have not. */
+    return t->rules->options.both && page->count > 0 &&
+           strcmp(v->key, t->owed->key) == 0 && v->version != NULL &&
+           strcmp(v->version, id) != 0;
+}
+
+/* Returns true if the owed removal is that of a marker of hiding_site. */
+static bool removes_hiding_marker(const struct link_transfer *t, const char *id)
+{
+    return version_name_of(id, strlen(id)) ==
+           version_name_shared(SITE_OF_NOBODY, t->owed->modified_ms);
+}
+
 int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
                           const char *id, struct link_hiding *out,
                           struct err *err)
 {
     struct s3_versions page = {.count = 0};
-    bool more = false, others = false;
+    bool more = false, others = false, reveals;
     int rc;
 
     *out = (struct link_hiding){.stays = false};
@@ -234,9 +283,13 @@ int link_hide_for_removal(const struct link_transfer *t, bool is_godwit,
         /* A key that may not list must still be able to erase. */
         return rc == ERR_DENIED ? 0 : rc;
     }
-    out->has_others =
-        page.count > 1 && strcmp(page.items[1].key, t->owed->key) == 0;
-    if (out->has_others && would_reveal(&page, is_godwit, id)) {
+    reveals = page.count > 1 && strcmp(page.items[1].key, t->owed->key) == 0 &&
+              would_reveal(&page, is_godwit, id);
+    /* If the end of one marker ended others, a site that still needs one would
+     * replace it for ever. */
+    out->may_leave_markers = reveals || (shows_another(t, &page, id) &&
+                                         !removes_hiding_marker(t, id));
+    if (reveals) {
         rc = others ? LINK_LATER
                     : link_hide_below(t, is_godwit, &page.items[0],
                                       t->owed->modified_ms, &out->stays, err);

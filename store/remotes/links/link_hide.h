@@ -1,6 +1,9 @@
 /* link_hide.h: keeps an erasure from making an older version current at a
  * remote, which may have versions that are long gone here.
  *
+ * On a two-way link those versions may yet arrive here. So the marker that
+ * hides them is one that the remote sends on to every site, this one included.
+ *
  * Threads: as link_transfer.h.
  */
 #ifndef GODWIT_STORE_LINK_HIDE_H
@@ -15,9 +18,9 @@ struct s3_version;
 bool link_hide_is_needed(bool is_godwit, bool object_is_next,
                          bool object_is_below);
 /* Call it before the remote's newest version @v is erased, if that is needed.
- * Unless the key has a current version here, the remote gets a delete
- * marker. If @v is one itself, *@stays is set instead. @v was made by @made_ms.
- */
+ * Unless the key has a current version here, the remote gets a delete marker.
+ * If @v is one itself, and the link is one-way, *@stays is set instead. @v was
+ * made by @made_ms. */
 int link_hide_below(const struct link_transfer *t, bool is_godwit,
                     const struct s3_version *v, uint64_t made_ms, bool *stays,
                     struct err *err);
@@ -29,7 +32,7 @@ int link_tell_erased(const struct link_transfer *t, const struct s3_version *v,
 
 struct link_hiding {
     bool stays;
-    bool has_others; /* the remote has more versions of the key */
+    bool may_leave_markers; /* that hide nothing after the removal */
 };
 /* Does that for the owed removal of the remote's version @id, if it is needed.
  * Returns LINK_LATER while other changes of the key may make it needless. */

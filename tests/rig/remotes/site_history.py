@@ -9,7 +9,8 @@ killed.
 
 After each round the sites must report that they owe nothing, and then list the same things
 in the same order. Every acknowledged version must be there once, unless it was deleted or
-erased; no deleted one may be, and none whose erasure was confirmed.
+erased; no deleted one may be, and none whose erasure was confirmed. Nothing else may be
+there but the delete markers with which erasures hide older versions.
 """
 import base64
 import contextlib
@@ -198,6 +199,22 @@ class History:
                 number, said, earlier & objects)
         self.erasures.clear()
 
+    def hiding_markers(self, site):
+        """A link leaves a marker where it erases a version above an older one. The marker
+        goes when that one is erased too, but outlasts its ordinary deletion."""
+        rows = rows_of(site)
+        names = {(row["Key"], row["VersionId"]) for row in rows}
+
+        def hides(marker):
+            key = marker["Key"]
+            erased = {name for name in self.doomed - names if name[0] == key}
+            deleted = {name for name in self.removed if name[0] == key}
+            older = [row for row in rows if row["Key"] == key and "ETag" in row
+                     and row["LastModified"] <= marker["LastModified"]]
+            return erased and (older or deleted and len(erased | deleted) > 1)
+        return {(row["Key"], row["VersionId"]) for row in rows
+                if "ETag" not in row and hides(row)} - self.made
+
     def check(self):
         self.mend()
         self.settle()
@@ -207,6 +224,7 @@ class History:
         for site in self.sites[1:]:
             names, wanted = names_at(site), self.made - self.removed
             assert len(names) == len(rows_of(site))
+            names -= self.hiding_markers(site)
             assert wanted - self.doomed <= names <= wanted, (
                 wanted - self.doomed - names, names - wanted)
         self.check_receipts()
