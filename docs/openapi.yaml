@@ -1270,7 +1270,7 @@ paths:
                         state: {enum: [open, emptying, empty]}
                         trouble: {type: string, description: "Why moves are failing, or empty"}
                         read_trouble: {type: string, description: "Why this server's reads from the remote are failing, or empty"}
-                        rules_unread: {type: boolean, description: "The remote refuses to show its lifecycle rules"}
+                        rules_unread: {type: boolean, description: "The remote refuses to show its lifecycle rules or its bucket's policy"}
                       oneOf:
                         - required: [ec, drives, label]
                         - required: [remote, bucket, prefix, piece_bytes, keep_ms, read_max, check_ms, checked_ms, runs, bytes, to_delete, missing]

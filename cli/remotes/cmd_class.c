@@ -76,8 +76,10 @@ static void print_classes(const struct json_node *json)
         answer_print_if(item, "trouble", "  moves are failing: {trouble}\n");
         answer_print_if(item, "read_trouble?",
                         "  reads are failing: {read_trouble}\n");
-        answer_print_if(item, "rules_unread?",
-                        "  warning: the remote hides its lifecycle rules\n");
+        answer_print_if(
+            item, "rules_unread?",
+            "  warning: the remote hides its lifecycle rules or its "
+            "bucket's policy\n");
         buf_free(&place);
     }
 }

@@ -239,6 +239,21 @@ static bool is_same_place(const struct storage_class *a,
            strcmp(a->bucket, b->bucket) == 0;
 }
 
+static void warn_of_hidden(struct away_hidden hidden, char *warning)
+{
+    static const char lifecycle[] =
+        "the remote hides its lifecycle rules, which may delete data; give its "
+        "key s3:GetLifecycleConfiguration";
+    static const char policy[] =
+        "the remote hides its bucket's policy, which may delete data; let its "
+        "key reach the admin API with godwit:AdminPolicy";
+
+    snprintf(warning, LABELS_WARNING_MAX, "%s%s%s",
+             hidden.lifecycle ? lifecycle : "",
+             hidden.lifecycle && hidden.policy ? "; also, " : "",
+             hidden.policy ? policy : "");
+}
+
 /* Makes sure that objects can be stored in the class. Labelled drives are only
  * checked; they are reserved once the class is stored. */
 static int prepare(struct store *store, struct storage_class *c,
@@ -252,11 +267,10 @@ static int prepare(struct store *store, struct storage_class *c,
                        "upgrade all servers before using storage classes");
     }
     if (class_is_remote(c)) {
-        rc = away_try(store, c, err);
-        if (rc == 0 && c->rules_unread) {
-            snprintf(warning, LABELS_WARNING_MAX,
-                     "the remote hides its lifecycle rules, which may delete "
-                     "data; give its key s3:GetLifecycleConfiguration");
+        struct away_hidden hidden;
+        rc = away_try(store, c, &hidden, err);
+        if (rc == 0) {
+            warn_of_hidden(hidden, warning);
         }
         return rc == 0 ? 0
                        : err_wrap(err, ERR_BAD_INPUT, "bucket %s of remote %s",

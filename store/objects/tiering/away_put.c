@@ -6,15 +6,18 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/json/json_tree.h"
 #include "base/mem.h"
 #include "base/number.h"
 #include "base/rng.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
+#include "client/s3_trial.h"
 #include "client/xml_walk.h"
 #include "meta/propose.h"
 #include "meta/tables/classes/command_away.h"
+#include "policy/store_policy.h"
 #include "store/keys/master_keys.h"
 #include "store/keys/remote.h"
 #include "store/objects/run_copy.h"
@@ -462,6 +465,12 @@ static int try_reading(struct s3_client *client, const struct s3_put *put,
     return 0;
 }
 
+/* Returns true if a rule for @prefix applies to some key below @own. */
+static bool overlaps(const char *prefix, const char *own)
+{
+    return text_starts(own, prefix) || text_starts(prefix, own);
+}
+
 struct remote_rule {
     const char *prefix; /* of the class */
     bool expires, spares;
@@ -505,31 +514,95 @@ static int judge_rule(void *rule, const char *path, const char *text,
     r->spares |= spares_current_data(path, text);
     if (text_ends(path, "/Prefix")) {
         r->has_prefix = true;
-        r->meets |=
-            text_starts(r->prefix, text) || text_starts(text, r->prefix);
+        r->meets |= overlaps(text, r->prefix);
     }
     return 0;
 }
 
-static int try_expiry(struct store *store, const struct storage_class *c,
-                      bool *unread, struct err *err)
+static int try_lifecycle(struct s3_client *client,
+                         const struct storage_class *c, bool *unread,
+                         struct err *err)
 {
     struct remote_rule rule = {.prefix = c->prefix};
-    struct s3_client *client = NULL;
     char *xml = NULL;
-    int rc = away_client_get(store, c->remote, &client, err);
+    int rc = s3_client_get_document(client, c->bucket, "lifecycle", &xml, err);
 
-    rc = rc == 0
-             ? s3_client_get_document(client, c->bucket, "lifecycle", &xml, err)
-             : rc;
     rc = rc == 0 ? xml_walk(xml, strlen(xml), judge_rule, &rule, err) : rc;
-    away_client_put(store, client);
     free(xml);
     *unread = rc == ERR_DENIED || rc == ERR_BAD_INPUT;
     return *unread || rc == ERR_NOT_FOUND || rc == ERR_UNSUPPORTED ? 0 : rc;
 }
 
-int away_try(struct store *store, struct storage_class *c, struct err *err)
+/* @document is the member "policy" of a Godwit's answer, or NULL. A limit on
+ * noncurrent versions does no harm, because each key is written once. */
+static int judge_policy(const struct json_node *document, const char *own,
+                        bool *unread, struct err *err)
+{
+    struct store_policy *policy = NULL;
+    int rc = 0;
+
+    *unread =
+        document == NULL || (document->kind == JSON_OBJECT &&
+                             store_policy_read(document->raw, document->raw_len,
+                                               &policy, NULL) != 0);
+    for (size_t i = 0; policy != NULL && i < policy->count && rc == 0; i++) {
+        const struct store_rule *rule = &policy->rules[i];
+        if (rule->maximum_ms > 0 && overlaps(rule->prefix, own)) {
+            rc = err_set(err, ERR_PRECONDITION,
+                         "the rule %s of the policy of the remote's bucket "
+                         "deletes what the class stores below %s",
+                         rule->name, own);
+        }
+    }
+    store_policy_free(policy);
+    return rc;
+}
+
+/* Only a Godwit has a policy. It shows that in its admin API, which may be
+ * closed to this key, or at another address. */
+static int try_policy(struct s3_client *client, const struct storage_class *c,
+                      bool *unread, struct err *err)
+{
+    const char *const pairs[] = {"bucket", c->bucket, NULL};
+    struct remote_marks marks;
+    struct json_tree *answer;
+    struct buf json = {0};
+    int rc = remote_guard_marks(client, c->bucket, &marks, err);
+
+    *unread = false;
+    if (rc != 0 || remote_kind_of(marks.of[MARK_PROTOCOL]) != REMOTE_GODWIT) {
+        return rc;
+    }
+    rc = s3_client_ask(client, "GET", "/-/policy", pairs, &json, err);
+    answer = json_tree_of((const char *)json.data);
+    if (rc == 0 || s3_trial_is_refusal(rc) || rc == ERR_NO_BUCKET) {
+        rc = judge_policy(json_at(json_tree_root(answer), "policy"), c->prefix,
+                          unread, err);
+    }
+    json_tree_free(answer);
+    buf_free(&json);
+    return rc;
+}
+
+static int try_expiry(struct store *store, const struct storage_class *c,
+                      struct away_hidden *hidden, struct err *err)
+{
+    struct s3_client *client = NULL;
+    int rc = away_client_get(store, c->remote, &client, err);
+
+    *hidden = (struct away_hidden){.lifecycle = false};
+    if (rc == 0) {
+        rc = try_lifecycle(client, c, &hidden->lifecycle, err);
+    }
+    if (rc == 0) {
+        rc = try_policy(client, c, &hidden->policy, err);
+    }
+    away_client_put(store, client);
+    return rc;
+}
+
+int away_try(struct store *store, struct storage_class *c,
+             struct away_hidden *hidden, struct err *err)
 {
     char *key =
         mem_printf("%sprobe-%016llx", c->prefix, (unsigned long long)rng_u64());
@@ -553,7 +626,12 @@ int away_try(struct store *store, struct storage_class *c, struct err *err)
     }
     away_client_put(store, client);
     free(key);
-    return rc == 0 ? try_expiry(store, c, &c->rules_unread, err) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = try_expiry(store, c, hidden, err);
+    c->rules_unread = hidden->lifecycle || hidden->policy;
+    return rc;
 }
 
 static bool set_unread(struct storage_class *c, const void *unread)
@@ -569,13 +647,15 @@ int away_check_rules(struct store *store, const struct storage_class *c,
 {
     _Atomic uint64_t *trusted_ms = away_rules_trust(store, c->prefix);
     uint64_t last_ms = *trusted_ms, now_ms = clock_mono_ms();
+    struct away_hidden hidden;
     bool unread, noted;
     int rc;
 
     if (last_ms != 0 && now_ms - last_ms < trust_ms) {
         return 0;
     }
-    rc = try_expiry(store, c, &unread, err);
+    rc = try_expiry(store, c, &hidden, err);
+    unread = hidden.lifecycle || hidden.policy;
     noted = rc == 0 &&
             (unread == c->rules_unread ||
              class_update(store, c->name, set_unread, &unread, NULL) == 0);

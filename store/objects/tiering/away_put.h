@@ -10,6 +10,7 @@
 #ifndef GODWIT_STORE_AWAY_PUT_H
 #define GODWIT_STORE_AWAY_PUT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -60,10 +61,16 @@ int away_thaw(struct store *store, const struct meta_away *a, struct err *err);
 int away_delete_key(struct s3_client *client, const char *bucket,
                     const char *key, struct err *err);
 
+/* The kinds of rules that could delete a class's data, and that its remote does
+ * not show. */
+struct away_hidden {
+    bool lifecycle, policy;
+};
 /* Checks that the remote lets this store write, read, list and delete objects
  * of the class @c, shows no rule to expire them, and is not this store. */
-int away_try(struct store *store, struct storage_class *c, struct err *err);
-/* Returns ERR_PRECONDITION if the remote's lifecycle rules delete the data of
+int away_try(struct store *store, struct storage_class *c,
+             struct away_hidden *hidden, struct err *err);
+/* Returns ERR_PRECONDITION if the remote's rules delete the data of
  * @c, or another error if it does not answer. A result of 0 holds for
  * @trust_ms. Like away_try, it notes in rules_unread whether the remote hides
  * its rules. */
