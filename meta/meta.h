@@ -311,6 +311,8 @@ struct meta_object {
     bool is_moved;
     /* True if the bucket's link has skipped the version, or a change of it. */
     bool is_unsent;
+    /* True if a check has found no replica of it, and has not sent one. */
+    bool is_lacking;
     /* True if a bypass of governance mode has weakened its retention while the
      * bucket was linked. */
     bool is_weakened;

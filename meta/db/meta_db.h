@@ -66,6 +66,7 @@ enum {
     VERSION_RETENTION_STAMPED = 512,
     VERSION_IS_WEAKENED = 1024,  /* that row records a bypass */
     VERSION_IS_RESEALED = 2048,  /* its size may have changed: apply_reseal.c */
+    VERSION_IS_LACKING = 4096,   /* at its link's destination: apply_mend.c */
     VERSION_HAS_SETTERS = 16384, /* its locks record who has set them */
     VERSION_HAS_RULE_LOCK = 32768, /* it has a row in the table rule_lock */
 };

@@ -215,6 +215,7 @@ static void object_row(sqlite3_stmt *s, bool versioned, struct meta_object *o)
     o->tags = meta_column_bytes(s, VERSION_COLUMN_TAGS, &o->tags_len);
     o->is_moved = (flags & VERSION_IS_MOVED) != 0;
     o->is_unsent = (flags & VERSION_IS_UNSENT) != 0;
+    o->is_lacking = (flags & VERSION_IS_LACKING) != 0;
     o->is_weakened = (flags & VERSION_IS_WEAKENED) != 0;
     o->number =
         version_name_in_row(flags, column_u64(s, VERSION_COLUMN_SEQ), 0);

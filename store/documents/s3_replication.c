@@ -403,6 +403,7 @@ bool s3_replication_read(const void *value, size_t len,
         out->existing |= out->rules[i].enabled && out->rules[i].existing;
     }
     out->changed = command_link_edition(value) != 0;
+    out->scanned = command_link_is_scanned(value);
     if (out->existing || out->changed) { /* other rules are another walk */
         out->walk = (crc64nvme(0, value, len) & INT64_MAX) | 1;
     }
@@ -627,18 +628,22 @@ const struct s3_replication_rule *s3_replication_rule_of(
     return best_rule(r, true, key, tags, tags_len);
 }
 
-enum s3_cover s3_replication_covers(const struct s3_replication *r,
-                                    const char *key, const void *tags,
-                                    size_t tags_len, bool is_marker)
+const struct s3_replication_rule *s3_replication_covering(
+    const struct s3_replication *r, const char *key, const void *tags,
+    size_t tags_len, bool is_marker)
 {
     const struct s3_replication_rule *rule =
         best_rule(r, true, key, tags, tags_len);
 
     rule = rule != NULL ? rule : best_rule(r, false, key, tags, tags_len);
-    if (rule == NULL || (is_marker && !rule->markers)) {
-        return S3_COVER_NONE;
-    }
-    return rule->enabled ? S3_COVER_ENABLED : S3_COVER_PAUSED;
+    return rule != NULL && (rule->markers || !is_marker) ? rule : NULL;
+}
+
+bool s3_replication_wants(const struct s3_replication *r,
+                          const struct s3_replication_rule *rule,
+                          uint64_t modified_ms)
+{
+    return rule != NULL && (rule->existing || modified_ms >= r->since_ms);
 }
 
 enum s3_cover s3_replication_covered(const struct s3_replication *r,

@@ -90,6 +90,7 @@ struct s3_replication {
      * those that earlier rules have skipped. This field is the id of that scan,
      * or 0 if no scan is needed. */
     uint64_t walk;
+    bool scanned;     /* command_link_is_scanned */
     bool has_options; /* the document needs S3_REPLICATION_FORMAT */
     struct s3_link_options options;
     struct s3_replication_rule *rules;
@@ -160,10 +161,16 @@ enum s3_cover {
     S3_COVER_PAUSED, /* only a disabled rule covers it */
     S3_COVER_ENABLED,
 };
-/* Says whether the rules cover a version of @key with @tags. */
-enum s3_cover s3_replication_covers(const struct s3_replication *r,
-                                    const char *key, const void *tags,
-                                    size_t tags_len, bool is_marker);
+/* Returns the rule that covers a version of @key with @tags, or NULL. It is a
+ * disabled one only if no enabled rule matches. */
+const struct s3_replication_rule *s3_replication_covering(
+    const struct s3_replication *r, const char *key, const void *tags,
+    size_t tags_len, bool is_marker);
+/* Returns false if @rule is NULL, or leaves out a version of this time because
+ * it is older than the link. */
+bool s3_replication_wants(const struct s3_replication *r,
+                          const struct s3_replication_rule *rule,
+                          uint64_t modified_ms);
 /* Says whether the rules may have covered a deleted version of @key, whose tags
  * are gone. With @removal, only rules that replicate deletions count. */
 enum s3_cover s3_replication_covered(const struct s3_replication *r,

@@ -25,6 +25,7 @@
 #include "store/objects/link_status.h"
 #include "store/remotes/guard/remote_identity.h"
 #include "store/remotes/links/link_back.h"
+#include "store/remotes/links/link_backlog.h"
 #include "store/remotes/links/link_check.h"
 #include "store/remotes/links/link_destinations.h"
 #include "store/remotes/links/link_remote.h"
@@ -357,6 +358,28 @@ static int set_edition(struct linking *l, struct err *err)
     return rc;
 }
 
+static void note_scan(void *linking, const struct link_backlog *b)
+{
+    const struct linking *l = linking;
+
+    if (b->rules->since_ms == l->before.since_ms &&
+        (b->rules->scanned || (b->rules->existing && !b->walking))) {
+        command_link_set_scanned(l->value->data);
+    }
+}
+
+/* New rules begin another scan, and a disabled one finds nothing. So they must
+ * say themselves whether the destination has been offered the old objects. */
+static int pass_on_scan(struct linking *l, struct err *err)
+{
+    struct request *r = l->request;
+
+    if (!is_same_target(l) || command_link_edition(l->value->data) == 0) {
+        return 0;
+    }
+    return link_backlog_each(r->store, r->bucket, note_scan, l, err);
+}
+
 static bool prepare_link(struct linking *l)
 {
     struct request *r = l->request;
@@ -376,6 +399,7 @@ static bool prepare_link(struct linking *l)
                                                : store_date_ms(r->store));
     rc = meta_share_names(r->store->meta, r->bucket, l->site, &err);
     rc = rc == 0 ? set_edition(l, &err) : rc;
+    rc = rc == 0 ? pass_on_scan(l, &err) : rc;
     return request_ok(r, rc, &err);
 }
 

@@ -42,6 +42,25 @@ int apply_owed_again(struct step *s, const struct command_owed_again *c)
                            0);
 }
 
+int apply_replica_lacking(struct step *s,
+                          const struct command_replica_lacking *c)
+{
+    struct version_row v;
+    uint64_t bucket;
+    int rc = step_bucket(s, &c->bucket, &bucket);
+
+    if (rc != 0 || s->status != 0) {
+        return rc;
+    }
+    rc = version_find(s, bucket, &c->key, c->version, &v);
+    if (rc != 0 || !v.there || v.name != c->version ||
+        ((v.flags & VERSION_IS_LACKING) != 0) == c->lacking) {
+        return rc;
+    }
+    v.flags ^= VERSION_IS_LACKING;
+    return version_write(s, bucket, &c->key, &v, NULL);
+}
+
 /* An erased version keeps its number, by which a removal that is still owed
  * finds the row. */
 int apply_replica_mark(struct step *s, const struct command_replica_mark *c)

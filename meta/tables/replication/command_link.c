@@ -60,7 +60,9 @@ uint64_t command_replica_key(const void *key, size_t len)
 #define NAME_AT 9                   /* behind the time and its own length */
 #define ORDERED ((uint64_t)1 << 63) /* in the time */
 #define EDITION_SHIFT 48            /* in the time, too */
-#define EDITION_MAX 0x7fffu
+#define EDITION_MAX 0x3fffu
+/* Older programs count it as part of the edition, and so pass it on. */
+#define SCANNED ((uint64_t)1 << 62)
 #define SINCE (((uint64_t)1 << EDITION_SHIFT) - 1)
 
 void command_link_begin(struct buf *out, const char *remote)
@@ -112,4 +114,15 @@ void command_link_succeed(void *value, const void *before)
 
     store_u64(value,
               (load_u64(value) & (ORDERED | SINCE)) | edition << EDITION_SHIFT);
+}
+
+bool command_link_is_scanned(const void *value)
+{
+    return (load_u64(value) & SCANNED) != 0;
+}
+
+void command_link_set_scanned(void *value)
+{
+    CHECK(command_link_edition(value) != 0);
+    store_u64(value, load_u64(value) | SCANNED);
 }

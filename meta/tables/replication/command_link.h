@@ -355,5 +355,9 @@ unsigned command_link_edition(const void *value);
 /* Marks @value as the successor of the rules @before. This needs
  * META_FORMAT_BACKLOG. */
 void command_link_succeed(void *value, const void *before);
+/* These read and record that a scan of existing objects for this destination
+ * has ended under earlier rules. Call command_link_succeed first. */
+bool command_link_is_scanned(const void *value);
+void command_link_set_scanned(void *value);
 
 #endif

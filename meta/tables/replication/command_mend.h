@@ -9,7 +9,8 @@
 #include "meta/command/command.h"
 #include "meta/tables/replication/command_link.h"
 
-#define META_FORMAT_MEND 9 /* of the program */
+#define META_FORMAT_MEND 9     /* of the program */
+#define META_FORMAT_LACKING 14 /* likewise */
 
 struct command_again {
     struct command_bytes key;
@@ -32,6 +33,17 @@ struct command_owed_again {
 };
 FIELD_LIST(owed_again, FIELD_BUCKET(bucket), FIELD_STRUCT(again, again),
            FIELD_TIME(time_ms))
+
+/* Records whether the destination lacks a version that is not queued, if that
+ * still exists. The confirmation of a later transfer ends the record too. Fails
+ * with ERR_NO_BUCKET. */
+struct command_replica_lacking {
+    struct command_bytes bucket, key;
+    uint64_t version; /* its name */
+    bool lacking;
+};
+FIELD_LIST(replica_lacking, FIELD_BUCKET(bucket), FIELD_KEY(key),
+           FIELD_U64(version, 1, INT64_MAX), FIELD_BOOL(lacking))
 
 enum command_mark {
     /* The version is accepted when it next arrives, even if it was made in this

@@ -20,6 +20,8 @@ struct meta_traits {
     bool expiry;   /* a delete marker that a lifecycle rule has made */
     bool stamped;  /* its tags or its legal hold were changed */
     bool weakened; /* a bypass has shortened its retention */
+    bool lacking;  /* as in struct meta_object */
+    bool moved;    /* a migration has brought it */
     bool tagged, locked;
     bool key_owed; /* some change of its key waits for replication */
 };

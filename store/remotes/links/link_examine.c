@@ -29,6 +29,7 @@ struct finding {
     bool paused;                            /* only a disabled rule covers it */
     enum link_count count;                  /* LINK_COMPARED: it is equal */
     unsigned what;                          /* that must be sent */
+    bool unwanted;                          /* another site has erased it */
     bool expect;                            /* link_ask_to_expect */
     const char *why;                        /* for the log */
 };
@@ -90,7 +91,7 @@ static bool is_for_plain(const struct examination *x, size_t i)
 
     return (i == 0 ||
             (!e->is_marker && e->modified_ms >= t->rules->since_ms)) &&
-           link_plain_takes(t, e);
+           link_plain_takes(t, e, x->findings[i].traits.moved);
 }
 
 static int find_rule(struct examination *x, size_t i, struct err *err)
@@ -107,14 +108,12 @@ static int find_rule(struct examination *x, size_t i, struct err *err)
         return rc;
     }
     rc = f->traits.tagged ? read_version(x, i, &o, err) : 0;
-    rule = s3_replication_rule_of(t->rules, x->key, o.tags, o.tags_len);
-    if (rc == 0 && rule != NULL && (rule->markers || !e->is_marker) &&
-        (rule->existing || e->modified_ms >= t->rules->since_ms)) {
-        f->rule = rule;
+    rule = s3_replication_covering(t->rules, x->key, o.tags, o.tags_len,
+                                   e->is_marker);
+    if (rc == 0 && s3_replication_wants(t->rules, rule, e->modified_ms)) {
+        f->rule = rule->enabled ? rule : NULL;
+        f->paused = !rule->enabled;
     }
-    f->paused = rc == 0 && rule == NULL &&
-                s3_replication_covers(t->rules, x->key, o.tags, o.tags_len,
-                                      e->is_marker) == S3_COVER_PAUSED;
     meta_object_free(&o);
     return is_gone(rc) ? 0 : rc;
 }
@@ -201,6 +200,7 @@ static int judge_absent(struct examination *x, size_t i,
     /* In a ring, the check of the site that has erased it may not lead here. */
     if (a.fate == META_FATE_ERASED && c->transfer.rules->options.group) {
         conclude(f, LINK_DIFFERENT, "another site has erased it");
+        f->unwanted = true;
     } else {
         conclude(f, link_decide(&a), "the remote lacks it");
     }
@@ -421,6 +421,29 @@ static int queue(struct examination *x, size_t i, struct err *err)
     return is_gone(rc) ? 0 : rc;
 }
 
+/* Tells the catalogue if the check has disproved that the version is
+ * replicated, or has settled that. One that is queued needs no such record. */
+static int record(struct examination *x, size_t i, struct err *err)
+{
+    const struct link_transfer *t = &x->c->transfer;
+    const struct meta_list_entry *e = &x->p->here.entries[i];
+    const struct finding *f = &x->findings[i];
+    bool is_left = f->count == LINK_WITHHELD || f->count == LINK_DIFFERENT;
+    bool lacking = f->rule != NULL && is_left && f->what == META_OWED_NEW &&
+                   !f->unwanted && !e->is_marker && !e->is_replica;
+    /* That includes a version that no check will compare again. */
+    bool settled =
+        !f->paused && (f->count == LINK_COMPARED || f->count == LINK_ENDED);
+
+    if ((f->traits.lacking ? !settled : !lacking) ||
+        meta_format(t->store->meta) < META_FORMAT_LACKING) {
+        return 0;
+    }
+    return PROPOSE(t->store->meta, err, REPLICA_LACKING,
+                   .bucket = bytes_of(t->bucket), .key = bytes_of(x->key),
+                   .version = e->version, .lacking = lacking);
+}
+
 static void report(const struct examination *x, size_t i)
 {
     const struct meta_list_entry *e = &x->p->here.entries[i];
@@ -531,6 +554,7 @@ static int pair(struct examination *x, struct err *err)
     rc = link_ask_sources(x->c, p, err);
     for (size_t i = 0; i < p->here.count && is_refusal(rc); i++) {
         x->c->counts[LINK_UNCOMPARED] += x->findings[i].rule != NULL;
+        x->findings[i].count = LINK_UNCOMPARED;
         x->findings[i].rule = NULL;
     }
     if (is_refusal(rc)) {
@@ -574,6 +598,7 @@ int link_examine(struct link_comparison *c, struct link_pairs *p,
         if (f->rule != NULL && rc == 0) {
             report(&x, i);
         }
+        rc = rc == 0 ? record(&x, i, err) : rc;
         c->counts[LINK_UNCOMPARED] += f->paused;
     }
     if (rc == 0) {

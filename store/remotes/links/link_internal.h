@@ -121,7 +121,7 @@ bool link_plain_read_source(const struct store *store, const char *source,
                             uint64_t *name, uint64_t *modified_ms);
 /* Returns false if @e is not sent because it has come back from the remote. */
 bool link_plain_takes(const struct link_transfer *t,
-                      const struct meta_list_entry *e);
+                      const struct meta_list_entry *e, bool is_moved);
 int link_minio_knows(const struct link_transfer *t, const struct meta_object *o,
                      bool *known, struct err *err);
 /* Posts the query @pairs and a @body that is not empty about the version @o. */

@@ -100,11 +100,13 @@ bool link_plain_read_source(const struct store *store, const char *source,
     return true;
 }
 
-/* Was it made here, and came back from where it was sent? */
-static bool came_back(const struct link_transfer *t,
-                      const struct meta_object *o)
+/* Returns true if the replica with the metadata @attrs was made here, and has
+ * come back from where it was sent. Ask this only of what another store has
+ * replicated: a client or a migration copies that metadata with the object. */
+static bool came_back(const struct link_transfer *t, const void *attrs,
+                      size_t attrs_len)
 {
-    char *source = s3_attrs_get(o->attrs, o->attrs_len, LINK_SOURCE);
+    char *source = s3_attrs_get(attrs, attrs_len, LINK_SOURCE);
     char cluster[CLUSTER_TEXT];
     bool is;
 
@@ -115,11 +117,9 @@ static bool came_back(const struct link_transfer *t,
 }
 
 bool link_plain_takes(const struct link_transfer *t,
-                      const struct meta_list_entry *e)
+                      const struct meta_list_entry *e, bool is_moved)
 {
-    const struct meta_object o = {.attrs = e->attrs, .attrs_len = e->attrs_len};
-
-    return !came_back(t, &o);
+    return !e->is_replica || is_moved || !came_back(t, e->attrs, e->attrs_len);
 }
 
 /* ---- finding it there ---- */
@@ -454,7 +454,7 @@ static int send_object(const struct link_transfer *t,
     struct search s = {.id = NULL};
     int rc;
 
-    if (came_back(t, o)) {
+    if (o->is_replica && !o->is_moved && came_back(t, o->attrs, o->attrs_len)) {
         return 0;
     }
     source_text(t, o->version, o->modified_ms, s.source);

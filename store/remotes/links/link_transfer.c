@@ -242,19 +242,18 @@ static int send_removal(const struct link_transfer *t, struct err *err)
 static int judge_version(const struct link_transfer *t,
                          const struct meta_object *o)
 {
-    const char *key = t->owed->key;
-    enum s3_cover cover = s3_replication_covers(t->rules, key, o->tags,
-                                                o->tags_len, o->is_marker);
+    const struct s3_replication_rule *rule = s3_replication_covering(
+        t->rules, t->owed->key, o->tags, o->tags_len, o->is_marker);
 
-    if (cover != S3_COVER_ENABLED) {
-        return cover == S3_COVER_PAUSED && (t->owed->what & META_OWED_WALK) == 0
-                   ? LINK_PAUSED
-                   : LINK_SKIPPED;
+    if (rule == NULL) {
+        return LINK_SKIPPED;
+    }
+    if (!rule->enabled) {
+        return (t->owed->what & META_OWED_WALK) == 0 ? LINK_PAUSED
+                                                     : LINK_SKIPPED;
     }
     return o->is_unsent && !o->is_replica &&
-                   o->modified_ms < t->rules->since_ms &&
-                   !s3_replication_rule_of(t->rules, key, o->tags, o->tags_len)
-                        ->existing
+                   !s3_replication_wants(t->rules, rule, o->modified_ms)
                ? LINK_SKIPPED
                : 0;
 }

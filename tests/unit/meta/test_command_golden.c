@@ -627,6 +627,9 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     ledger();
     put_with(&(struct command_more){.replica = {REPLICA}, .with_rules = true});
     sample();
+    COMMAND(out, REPLICA_LACKING, .bucket = bytes_of("bucket"),
+            .key = bytes_of("key"), .version = 0x31, .lacking = true);
+    sample();
     assert_samples(GOLDEN);
 }
 
