@@ -5,7 +5,9 @@ from model.rules import Fault, Rule, Scope, need, step, wait_for
 from model.subjects.servers import NUMBERS, VOTERS, lose_server
 from model.subjects.views import PROBES, REPAIR_SOON_S, metric
 
-SCOPE = Scope(requires="views", excused={"space with backups": "Replaced data is kept for an hour there."})
+SCOPE = Scope(requires="views", excused={
+    "space with backups": "Replaced data is kept for an hour there.",
+    "space with sites": "A site has versioning in every bucket, so an overwrite replaces nothing."})
 DUMP = Content("dump", 400_000)
 OVERWRITES = 5
 # Other work may add shards meanwhile. That ends or is small, whereas a leak recurs in every trial.
