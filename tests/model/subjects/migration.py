@@ -434,7 +434,7 @@ def remove_imported_key(w):
     w.store.order(f"move --users {folder}/iam-assets --skip-removed")
     if succeeded(w.store.get("", keys=keys)):
         raise Fault(Rule.FINAL, "an import brings back a removed key", keys, ends_history=True)
-    if "warning" not in (said := w.store.order(f"move --users {folder}/iam-assets").said):
+    if "was removed here" not in (said := w.store.order(f"move --users {folder}/iam-assets").said):
         raise Fault(Rule.TRUE, "an import brings back a removed key in silence", said)
 
 
