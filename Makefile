@@ -159,15 +159,12 @@ STATIC_SOURCES := musl mbedtls libzstd zlib
 # Nothing in the agent unwinds its stack, and a debugger can follow the frame pointers.
 STATIC_CFLAGS := -O2 -ffunction-sections -fdata-sections \
     -fno-asynchronous-unwind-tables -fno-unwind-tables
-# These run once, or keep the books of requests and files, so size matters more than speed.
+# Only the code that handles each byte or each small object is built for speed, and the rest for size.
 # Check arm64 too: its file grows in steps of 64 KiB.
-STATIC_SMALL := main agent flags options enroll update/launcher update/parcel_folder update/parcel_state update/update_state \
-    intake/account intake/known_answer keep/erase_list keep/keep keep/keep_eraser keep/keep_file keep/keep_report keep/keep_survey \
-    keep/trigger link/device_id spool/spool_doubt spool/spool_start source/rotated source/tail sync/backlog_keys sync/orders sync/sync_care \
-    sync/sync_listen sync/sync_parcel sync/sync_refused sync/sync_update watch/watch_name watch/watch_reuse watch/watch_spare
-STATIC_SMALL += link/file_volume watch/watch_apply watch/watch_found watch/watch_inventory watch/watch_origin watch/watch_tree
-STATIC_SMALL += intake/clip_time intake/keeping_claim watch/watch_keep watch/watch_writing
-$(STATIC_SMALL:%=$(STATIC)/obj/edge-agent/%.o): ALL_CFLAGS += -Os
+STATIC_FAST := crypto/% base/buf.c base/wire.c fleet/batch.c \
+    $(patsubst %,edge-agent/%.c,intake/gather intake/intake_put intake/redact intake/redact_stream link/http_parse \
+    local/checksum local/http source/line_nesting source/lines spool/spool spool/spool_format spool/spool_index sync/sync_plan)
+$(STATIC)/obj/%.o: ALL_CFLAGS += $(if $(filter $(STATIC_FAST),$<),,-Os)
 .PHONY: edge-static edge-static-test edge-bounds deps-cross
 edge-static: build-static-src/fetched ## static, stripped build-static-ARCH/godwit-edge (ARCH=x86_64|arm64|armhf)
 	$(if $(GNU_$(ARCH)),,$(error ARCH=$(ARCH): must be x86_64, arm64 or armhf))
