@@ -28,6 +28,7 @@
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/proxy.h"
 #include "edge-agent/link/s3_sign.h"
+#include "edge-agent/link/state_file.h"
 #include "edge-agent/local/cache.h"
 #include "edge-agent/local/fetch.h"
 #include "edge-agent/local/http.h"
@@ -42,7 +43,7 @@
 #include "edge-agent/update/parcel_state.h"
 #include "edge-agent/watch/watch.h"
 
-#define POLICY_AGAIN_MS 10000 /* between attempts to read a lost policy */
+#define READ_AGAIN_MS 10000 /* for a lost policy, or a source's state */
 #define COMPANY_BYTES (4 * SPOOL_BLOCK) /* a write of so many wastes little */
 
 struct agent {
@@ -51,9 +52,9 @@ struct agent {
     struct intake *intake;
     struct local_s3 *s3;
     struct http_server *http;
-    struct watch *watch;
-    struct sync *sync; /* NULL: not enrolled */
-    struct keep *keep; /* NULL: not enrolled */
+    struct watch *watch; /* NULL: not open yet */
+    struct sync *sync;   /* NULL: not enrolled */
+    struct keep *keep;   /* NULL: not enrolled */
     struct device_id id;
     struct device_id_settings settings;
     struct agent_config c; /* as given, and by the settings; borrows */
@@ -69,7 +70,8 @@ struct agent {
     /* The policy is lost (orders.h), so nothing is taken or delivered, and no
      * source is open yet. */
     bool halted;
-    struct loop_timer policy_timer;
+    struct state_wait watch_state, mqtt_state;
+    struct loop_timer read_timer;
     int code;        /* of a failure that ends the loop */
     struct err *err; /* receives its text */
     struct outages_told outages_told;
@@ -332,7 +334,14 @@ static struct outages find_outages(const struct agent *a)
     if (a->mqtt != NULL) {
         mqtt_outages(a->mqtt, &o);
     }
-    watch_outages(a->watch, &o);
+    if (a->mqtt_state.waits) {
+        outages_add(&o, "mqtt", "session", STATE_UNREADABLE);
+    }
+    if (a->watch != NULL) {
+        watch_outages(a->watch, &o);
+    } else {
+        outages_add(&o, "watch", "folders", STATE_UNREADABLE);
+    }
     sources_outages(a->sources, &o);
     return o;
 }
@@ -374,13 +383,44 @@ static void on_status(void *arg, struct json_writer *w)
     outages_put(&outages, w);
     json_write_u64(w, "lines_waiting",
                    a->halted ? 0 : sources_waiting(a->sources));
-    if (!a->halted) {
+    if (a->watch != NULL) {
         watch_status(a->watch, &st);
     }
     json_write_u64(w, "watch_taken", st.taken);
     json_write_u64(w, "watch_refused", st.refused);
     json_write_u64(w, "watch_waiting", st.waiting);
     accounts_put(intake_accounts(a->intake), w);
+}
+
+/* Opens the sources that are not open yet, if their saved state can be read. */
+static int open_waiting(struct agent *a, struct err *err)
+{
+    const struct agent_config *c = &a->c;
+    int code = 0;
+
+    if (a->watch == NULL &&
+        (c->watch.count == 0 ||
+         !state_files_wait(&a->watch_state, c->data, "watch", '-'))) {
+        code = watch_new(a->loop, a->intake, a->sync, c, &a->watch, err);
+    }
+    if (code == 0 && a->mqtt == NULL && c->mqtt != NULL &&
+        !state_files_wait(&a->mqtt_state, c->data, "mqtt-session", '\0')) {
+        code = mqtt_new(a->loop, a->intake, a->keep, c, &a->mqtt, err);
+    }
+    if (sources_open_waiting(a->sources) || a->watch_state.waits ||
+        a->mqtt_state.waits) {
+        loop_timer_set(a->loop, &a->read_timer, READ_AGAIN_MS);
+    }
+    return code;
+}
+
+/* A failure ends the agent, as it would have ended the start. */
+static void open_late(struct agent *a)
+{
+    a->code = a->code == 0 ? open_waiting(a, a->err) : a->code;
+    if (a->code != 0) {
+        loop_stop(a->loop);
+    }
 }
 
 /* Starts everything that brings objects in, except for the local S3 interface.
@@ -393,13 +433,7 @@ static int open_sources(struct agent *a, struct err *err)
                            &a->sources, err);
 
     free(place);
-    if (code == 0) {
-        code = watch_new(a->loop, a->intake, a->sync, c, &a->watch, err);
-    }
-    if (code == 0 && c->mqtt != NULL) {
-        code = mqtt_new(a->loop, a->intake, a->keep, c, &a->mqtt, err);
-    }
-    return code;
+    return code == 0 ? open_waiting(a, err) : code;
 }
 
 static struct unspooled find_unspooled(void *arg)
@@ -407,8 +441,10 @@ static struct unspooled find_unspooled(void *arg)
     const struct agent *a = arg;
     struct unspooled sum = {0};
 
-    if (!a->halted) {
+    if (a->watch != NULL) {
         sum = watch_backlog(a->watch);
+    }
+    if (!a->halted) {
         sources_backlog(a->sources, &sum);
     }
     keep_backlog(a->keep, &sum);
@@ -418,8 +454,14 @@ static struct unspooled find_unspooled(void *arg)
 static struct unspooled_debt on_collect(void *arg)
 {
     struct agent *a = arg;
-    struct unspooled_debt debt = watch_debt(a->watch);
+    struct unspooled_debt debt = {0};
 
+    if (a->watch != NULL) {
+        debt = watch_debt(a->watch);
+    }
+    if (a->watch == NULL || a->mqtt_state.waits) {
+        debt.stuck = STATE_UNREADABLE;
+    }
     sources_collect(a->sources, &debt);
     if (a->mqtt != NULL) {
         mqtt_collect(a->mqtt, &debt);
@@ -435,7 +477,10 @@ static void on_flush(void *arg)
     if (a->halted) {
         return;
     }
-    watch_flush(a->watch);
+    open_late(a);
+    if (a->watch != NULL) {
+        watch_flush(a->watch);
+    }
     keep_flush(a->keep);
     sources_flush(a->sources);
     if (a->mqtt != NULL) {
@@ -549,7 +594,7 @@ static void obey(struct agent *a)
 /* The policy that was lost is known. */
 static void resume(struct agent *a)
 {
-    loop_timer_clear(&a->policy_timer);
+    loop_timer_clear(&a->read_timer);
     a->halted = false;
     obey(a);
     a->code = open_sources(a, a->err);
@@ -562,13 +607,17 @@ static void resume(struct agent *a)
     }
 }
 
-static void on_policy_timer(struct loop_timer *t)
+static void on_read_timer(struct loop_timer *t)
 {
-    struct agent *a = LIST_OF(t, struct agent, policy_timer);
+    struct agent *a = LIST_OF(t, struct agent, read_timer);
 
+    if (!a->halted) {
+        open_late(a);
+        return;
+    }
     orders_load(a->orders);
     if (orders_lost(a->orders)) {
-        loop_timer_set(a->loop, t, POLICY_AGAIN_MS);
+        loop_timer_set(a->loop, t, READ_AGAIN_MS);
     } else {
         resume(a);
     }
@@ -606,7 +655,7 @@ static void on_report(void *arg, struct json_writer *w)
 
     spool_status(intake_spool(a->intake), &st);
     json_write_u64(w, "expired", st.expired);
-    if (!a->halted) {
+    if (a->watch != NULL) {
         watch_status(a->watch, &watched);
     }
     json_write_u64(w, "watch_waiting", watched.unstored);
@@ -720,7 +769,7 @@ static int start(struct agent *a, const struct agent_config *given,
     int code = fs_mkdirs(given->data, err);
 
     a->c = *given;
-    loop_timer_init(&a->policy_timer, on_policy_timer);
+    loop_timer_init(&a->read_timer, on_read_timer);
     if (given->mqtt != NULL) {
         mqtt_session_adopt(given->data);
     }
@@ -728,6 +777,7 @@ static int start(struct agent *a, const struct agent_config *given,
         code = folder_lock_take(&a->lock, given->data, err);
     }
     if (code == 0) {
+        state_files_repair(c->data);
         code = flags_token(c->token_file, &a->token, err);
     }
     if (code == 0) {
@@ -744,6 +794,9 @@ static int start(struct agent *a, const struct agent_config *given,
     }
     if (code != 0) {
         return code;
+    }
+    if (c->watch.count > 0) {
+        intake_await_watcher(a->intake);
     }
     a->loop = loop_new();
     code = open_cache(a, err);
@@ -767,7 +820,7 @@ static int start(struct agent *a, const struct agent_config *given,
     a->http = http_server_new(a->loop, &handler);
     code = watch_signals(a, err);
     if (a->halted) {
-        loop_timer_set(a->loop, &a->policy_timer, POLICY_AGAIN_MS);
+        loop_timer_set(a->loop, &a->read_timer, READ_AGAIN_MS);
     } else if (code == 0) {
         code = open_sources(a, err);
     }
@@ -776,7 +829,7 @@ static int start(struct agent *a, const struct agent_config *given,
 
 static void stop(struct agent *a)
 {
-    loop_timer_clear(&a->policy_timer);
+    loop_timer_clear(&a->read_timer);
     sources_free(a->sources);
     http_server_free(a->http);
     local_s3_free(a->s3);

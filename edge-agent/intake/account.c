@@ -413,13 +413,15 @@ struct account *account_open(struct losses *totals, enum source_kind kind,
     struct account *a = mem_alloc(sizeof *a);
     struct account_state *s = &a->now;
     bool damaged, may_have_lost;
+    int code;
 
     CHECK(totals->data != NULL);
     a->totals = totals;
     a->kind = kind;
     a->name = mem_strdup(name);
     a->path = account_file_path(totals->data, kind_names[kind], name);
-    damaged = account_file_load(a->path, s) == ERR_CORRUPT;
+    code = account_file_load(a->path, s);
+    damaged = code == ERR_CORRUPT || code == ERR_IO;
     a->start = damaged ? ACCOUNT_CUT : start_after(s, mount);
     a->previous_ms = s->written_ms;
     /* The page cache does not have the number of waiting messages. */

@@ -11,8 +11,8 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "edge-agent/intake/intake_internal.h"
+#include "edge-agent/link/state_file.h"
 #include "edge-agent/ring/ring_disk.h"
-#include "edge-agent/spool/spool_doubt.h"
 #include "fleet/edge_policy.h"
 #include "fleet/init_segment.h"
 
@@ -50,24 +50,41 @@ static int update_fence(struct keeping *k, struct err *err)
     return code;
 }
 
-int intake_open_ring(struct intake *in, const char *data, const char *below,
-                     struct err *err)
+static int open_ring(struct intake *in, struct err *err)
 {
-    const struct ring_options options = {
+    struct ring_options options = {
         .boot = timebase_boot(),
-        .patience_ms = (SPOOL_READINGS - 1) * SPOOL_AGAIN_MS,
+        .patience_ms = (STATE_READINGS - 1) * STATE_AGAIN_MS,
         .settled = on_settled,
         .arg = in};
     struct keeping *k = &in->keeping;
-    struct ring_disk disk;
+    const struct ring_disk disk = ring_disk_at(k->ring_path);
+    char *state = mem_printf("%s/state", k->ring_path);
+    int code = ring_open(&disk, &options, &k->ring, err);
+
+    if (code == 0) {
+        state_file_forget_failures(state);
+    } else if (code == ERR_IO && state_file_failed(state)) {
+        log_line(LOG_ERROR, "giving up the state of the ring", "path", state,
+                 NULL);
+        options.gives_up_state = true;
+        code = ring_open(&disk, &options, &k->ring, err);
+    }
+    free(state);
+    return code;
+}
+
+int intake_open_ring(struct intake *in, const char *data, const char *below,
+                     struct err *err)
+{
+    struct keeping *k = &in->keeping;
     int code;
 
     CHECK(k->ring == NULL);
     k->ring_path = mem_printf("%s/ring", data);
     k->spool_path = mem_printf("%s/spool", data);
     k->below = mem_strdup(below != NULL ? below : "");
-    disk = ring_disk_at(k->ring_path);
-    code = ring_open(&disk, &options, &k->ring, err);
+    code = open_ring(in, err);
     if (code != 0) {
         return code;
     }
@@ -473,6 +490,18 @@ void intake_set_watcher(struct intake *in, intake_watcher may_bring,
     in->keeping.may_bring = may_bring;
     in->keeping.secure = secure;
     in->keeping.watcher = arg;
+}
+
+static bool may_bring_any(void *arg, const struct intake_query *q)
+{
+    (void)arg;
+    (void)q;
+    return true;
+}
+
+void intake_await_watcher(struct intake *in)
+{
+    intake_set_watcher(in, may_bring_any, NULL, NULL);
 }
 
 bool intake_secure_clips(struct intake *in)

@@ -91,6 +91,9 @@ typedef bool (*intake_watcher)(void *arg, const struct intake_query *query);
 typedef bool (*intake_securer)(void *arg);
 void intake_set_watcher(struct intake *in, intake_watcher may_bring,
                         intake_securer secure, void *arg);
+/* Until a watcher is set, any clip may wait in the folders that it will watch.
+ */
+void intake_await_watcher(struct intake *in);
 /* Makes the clips durable that are not stored yet, as far as they are written.
  * Returns false if that has failed. */
 bool intake_secure_clips(struct intake *in);

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "edge-agent/link/reserve.h"
 #include "edge-agent/link/small_file.h"
+#include "edge-agent/link/state_file.h"
 
 #define PATH_FORMAT "%s/losses.json"
 #define FILE_MAX 1024
@@ -123,6 +124,8 @@ void losses_save(struct losses *l)
     if (l->dirty) {
         log_line(LOG_WARN, "could not save the counts of losses", "err",
                  err.text, NULL);
+    } else {
+        state_file_copy(path, &text);
     }
     free(path);
     buf_free(&text);

@@ -22,7 +22,8 @@ static const struct small_format format = {
     .bytes_max = 1U << 20, /* A full list takes a fifth of this. */
     .magic = 0x52455747u,  /* "GWER" */
     .sum = SMALL_FILE_SUM_LAST,
-    .reserve_bytes_max = SIZE_MAX};
+    .reserve_bytes_max = SIZE_MAX,
+    .has_copy = true};
 
 /* The next save syncs the folder. Until then, the damage would be found again.
  */

@@ -41,7 +41,8 @@ static const struct small_format format = {
         "the requests for recordings are damaged; what they have marked is "
         "still delivered",
     .bytes_max = 1U << 20, /* Full tables take a fifth of this. */
-    .magic = 0x51525747u,  /* "GWRQ" */
+    .has_copy = true,
+    .magic = 0x51525747u, /* "GWRQ" */
     .sum = SMALL_FILE_SUM_LAST,
     .reserve_bytes_max = SIZE_MAX};
 

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/number.h"
 #include "base/text.h"
 #include "base/units.h"
 
@@ -50,8 +51,10 @@ uint64_t cert_time_sure(uint64_t clock_ms, uint64_t heard_ms)
                                                               : heard;
 }
 
-uint64_t cert_time_agreed(uint64_t clock_ms, uint64_t heard_ms)
+uint64_t cert_time_agreed(uint64_t clock_ms, uint64_t counted_ms,
+                          uint64_t heard_ms)
 {
-    return clock_ms < CERT_TIME_FLOOR_MS ? CERT_TIME_FLOOR_MS
-                                         : cert_time_sure(clock_ms, heard_ms);
+    uint64_t own = clock_ms >= CERT_TIME_FLOOR_MS ? clock_ms : counted_ms;
+
+    return cert_time_sure(larger_u64(own, CERT_TIME_FLOOR_MS), heard_ms);
 }

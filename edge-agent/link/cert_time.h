@@ -30,8 +30,10 @@ uint64_t cert_time_sure(uint64_t clock_ms, uint64_t heard_ms);
 
 /* Returns the time by which a store's certificates expire. Either clock may be
  * years ahead, and a refused store cannot correct what was heard from it. So
- * this is later than CERT_TIME_FLOOR_MS only as far as both clocks agree. */
-uint64_t cert_time_agreed(uint64_t clock_ms, uint64_t heard_ms);
+ * this is later than CERT_TIME_FLOOR_MS only as far as both clocks agree.
+ * A clock that is not set is replaced by @counted_ms (struct sync_memory). */
+uint64_t cert_time_agreed(uint64_t clock_ms, uint64_t counted_ms,
+                          uint64_t heard_ms);
 
 /* Returns true if a device's certificate is to be renewed: after two thirds of
  * its life, which leaves more than a year (PKI_DEVICE_DAYS). Servers of release

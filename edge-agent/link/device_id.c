@@ -17,6 +17,7 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/reserve.h"
 #include "edge-agent/link/small_file.h"
+#include "edge-agent/link/state_file.h"
 
 #define CODE_PREFIX "gwe1."
 #define CODE_LEN (5 + 43 + 1 + DEVICE_ID_SECRET_TEXT)
@@ -31,7 +32,7 @@ static int read_file(const char *data, const char *folder, const char *name,
                      struct buf *out, struct err *err)
 {
     char *path = path_in(data, folder, name);
-    int code = fs_read(path, DEVICE_ID_JSON_MAX, out, err);
+    int code = state_file_read(path, DEVICE_ID_JSON_MAX, NULL, NULL, out, err);
 
     free(path);
     return code;
@@ -520,6 +521,7 @@ void sync_memory_load(const char *data, struct sync_memory *out)
     out->number = json_u64_or(root, "number", 0);
     out->skew_ms = skew != NULL ? strtoll(skew->text, NULL, 10) : 0;
     out->seen_ms = json_u64_or(root, "seen_ms", 0);
+    out->counted_ms = json_u64_or(root, "counted_ms", 0);
     out->sequence = json_u64_or(root, "sequence", 0);
     out->refused = json_u64_or(root, "refused", 0);
     out->data = (struct data_used){
@@ -540,6 +542,7 @@ int sync_memory_save(const char *data, const struct sync_memory *m,
     json_write_u64(&w, "number", m->number);
     json_write_i64(&w, "skew_ms", m->skew_ms);
     json_write_u64(&w, "seen_ms", m->seen_ms);
+    json_write_u64(&w, "counted_ms", m->counted_ms);
     json_write_u64(&w, "sequence", m->sequence);
     json_write_u64(&w, "refused", m->refused);
     json_write_u64(&w, "day", m->data.day);
@@ -547,7 +550,8 @@ int sync_memory_save(const char *data, const struct sync_memory *m,
     json_write_u64(&w, "day_bytes", m->data.day_bytes);
     json_write_u64(&w, "month_bytes", m->data.month_bytes);
     /* A restart on a full disk must not renew the data budget. */
-    code = small_file_save_json(path, SMALL_JSON_SECTOR, &w, err);
+    code = small_file_save_json(path, SMALL_JSON_SECTOR | SMALL_JSON_COPIED, &w,
+                                err);
     free(path);
     return code;
 }

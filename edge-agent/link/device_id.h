@@ -129,9 +129,12 @@ struct data_used {
 };
 
 struct sync_memory {
-    uint64_t number;   /* the device's; of another one nothing counts */
-    int64_t skew_ms;   /* cluster's time - the system's clock */
-    uint64_t seen_ms;  /* the cluster's time, when last heard */
+    uint64_t number;  /* the device's; of another one nothing counts */
+    int64_t skew_ms;  /* cluster's time - the system's clock */
+    uint64_t seen_ms; /* the cluster's time, when last heard */
+    /* The start of the device's first certificate, plus the time for which the
+     * agent has run since. No answer of a store moves it. 0: not begun. */
+    uint64_t counted_ms;
     uint64_t sequence; /* at least this one was used */
     uint64_t refused;  /* objects that the cluster refused for good */
     struct data_used data;

@@ -14,6 +14,7 @@
 #include "base/wire.h"
 #include "crypto/digest.h"
 #include "edge-agent/link/reserve.h"
+#include "edge-agent/link/state_file.h"
 
 #define VERSION 1
 #define WORD sizeof(uint32_t)
@@ -58,20 +59,29 @@ static void wrap(const struct small_format *f, const struct buf *body,
     }
 }
 
+static bool has_right_sum(const void *format, const struct buf *file)
+{
+    const struct small_format *f = format;
+    const uint8_t *p = file->data;
+    size_t summed = file->len - WORD;
+
+    if (f->sum == SMALL_FILE_NO_SUM || file->len < WORD) {
+        return f->sum == SMALL_FILE_NO_SUM;
+    }
+    return f->sum == SMALL_FILE_SUM_FIRST
+               ? load_u32(p) == crc32c(0, p + WORD, summed)
+               : load_u32(p + summed) == crc32c(0, p, summed);
+}
+
 /* Leaves the body in @file. */
 static int unwrap(const struct small_format *f, struct buf *file)
 {
     size_t first = f->sum == SMALL_FILE_SUM_FIRST ? WORD : 0;
     size_t last = f->sum == SMALL_FILE_SUM_LAST ? WORD : 0;
-    size_t start = first + (f->magic != 0 ? 2 * WORD : 0), summed;
+    size_t start = first + (f->magic != 0 ? 2 * WORD : 0);
     uint8_t *p = file->data;
 
-    if (file->len < start + f->head_bytes + last) {
-        return ERR_CORRUPT;
-    }
-    summed = file->len - first - last;
-    if (f->sum != SMALL_FILE_NO_SUM &&
-        load_u32(last != 0 ? p + summed : p) != crc32c(0, p + first, summed)) {
+    if (file->len < start + f->head_bytes + last || !has_right_sum(f, file)) {
         return ERR_CORRUPT;
     }
     if (f->magic != 0 && load_u32(p + first) != f->magic) {
@@ -91,7 +101,7 @@ int small_file_load(const struct small_format *f, const char *path,
     int code;
 
     CHECK(body->len == 0);
-    code = fs_read(path, f->bytes_max, body, err);
+    code = state_file_read(path, f->bytes_max, has_right_sum, f, body, err);
     if (code == 0) {
         code = unwrap(f, body);
     }
@@ -130,6 +140,9 @@ int small_file_save(const struct small_format *f, const char *data,
     code = file.len <= f->reserve_bytes_max && f->reserve_bytes_max > 0
                ? reserve_write(data, path, &file, 0600, err)
                : fs_write(path, file.data, file.len, 0600, err);
+    if (code == 0 && f->has_copy) {
+        state_file_copy(path, &file);
+    }
     buf_wipe(&file);
     return code;
 }
@@ -162,33 +175,46 @@ uint64_t small_file_number(struct small_codec *c, uint64_t value, uint64_t max)
 
 /* ---- JSON files ---- */
 
+static bool is_json(const void *arg, const struct buf *file)
+{
+    struct json_tree *tree = json_tree_of((const char *)file->data);
+    bool parsed = tree != NULL;
+
+    (void)arg;
+    json_tree_free(tree);
+    return parsed;
+}
+
 struct json_tree *small_file_load_json(const char *path, size_t bytes_max)
 {
     struct buf b = {0};
     struct json_tree *tree = NULL;
 
-    if (fs_read(path, bytes_max, &b, NULL) == 0) {
+    if (state_file_read(path, bytes_max, is_json, NULL, &b, NULL) == 0) {
         tree = json_tree_of((const char *)b.data);
     }
     buf_free(&b);
     return tree;
 }
 
-int small_file_save_json(const char *path, enum small_json_kind kind,
-                         struct json_writer *w, struct err *err)
+int small_file_save_json(const char *path, unsigned kind, struct json_writer *w,
+                         struct err *err)
 {
     struct buf *text = w->out;
     int code;
 
     json_write_finish(w);
-    if (kind == SMALL_JSON_SECTOR) {
+    if ((kind & SMALL_JSON_SECTOR) != 0) {
         CHECK(text->len < SECTOR_BYTES);
         buf_printf(text, "%*s", (int)(SECTOR_BYTES - 1 - text->len), "");
     }
     buf_char(text, '\n');
     code = fs_write(path, text->data, text->len, 0600, err);
-    if (code == ERR_FULL && kind == SMALL_JSON_SECTOR) {
+    if (code == ERR_FULL && (kind & SMALL_JSON_SECTOR) != 0) {
         code = overwrite(path, 0, text, true, err);
+    }
+    if (code == 0 && (kind & SMALL_JSON_COPIED) != 0) {
+        state_file_copy(path, text);
     }
     buf_free(text);
     return code;

@@ -40,6 +40,7 @@ struct small_format {
     size_t entry_bytes; /* if not 0, such entries follow the head */
     /* Up to this size, the file may use a full disk's reserve (reserve.h). */
     size_t reserve_bytes_max;
+    bool has_copy; /* see state_file.h */
 };
 
 /* Fills the empty @body, and ends it with a NUL beyond its length. Returns
@@ -70,19 +71,20 @@ uint64_t small_file_number(struct small_codec *c, uint64_t value, uint64_t max);
 
 enum small_json_kind {
     /* It is only ever replaced, so a full disk leaves it as it was. */
-    SMALL_JSON_REPLACED,
+    SMALL_JSON_REPLACED = 0,
     /* It is padded to one sector, and overwritten on a full disk. That needs no
      * new space, and a disk writes all of a sector or nothing. The document
      * must be shorter than the sector. The file has no checksum, so this is for
      * counters, where a card that breaks that rule does little harm. */
-    SMALL_JSON_SECTOR,
+    SMALL_JSON_SECTOR = 1,
+    SMALL_JSON_COPIED = 2, /* is added to either; see state_file.h */
 };
 
 /* Returns NULL if the file cannot be read, has more than @bytes_max or is
  * not JSON. The member `raw` of the tree's nodes must not be used. */
 struct json_tree *small_file_load_json(const char *path, size_t bytes_max);
 /* Finishes the document of @w, saves it as @path, and frees its buffer. */
-int small_file_save_json(const char *path, enum small_json_kind kind,
-                         struct json_writer *w, struct err *err);
+int small_file_save_json(const char *path, unsigned kind, struct json_writer *w,
+                         struct err *err);
 
 #endif

@@ -22,7 +22,8 @@ static const struct small_format format = {
         "the MQTT session is damaged; the broker may keep its queue for the "
         "former client identifier",
     .bytes_max = FILE_MAX,
-    .head_bytes = MQTT_SECRET + 2};
+    .head_bytes = MQTT_SECRET + 2,
+    .has_copy = true};
 
 static char *default_client(bool unique)
 {
@@ -77,15 +78,16 @@ void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
     char *path = mem_printf("%s/mqtt-session", data);
     struct buf now = {0};
     struct err err = {{0}};
-    bool known;
+    int code;
 
     *s = (struct mqtt_session){.topics = topics};
-    known = load(path, &s->file) == 0;
-    if (known) {
+    code = load(path, &s->file);
+    if (code == 0) {
         decode(s);
     } else {
         rng_bytes(s->secret, MQTT_SECRET);
-        s->client = default_client(is_new);
+        /* A lost identifier is not guessed: that may be another board's. */
+        s->client = default_client(is_new || code == ERR_IO);
     }
     encode(s, &now);
     if ((now.len != s->file.len ||
@@ -93,7 +95,8 @@ void mqtt_session_open(struct mqtt_session *s, const char *data, bool is_new,
         small_file_save(&format, data, path, &now, &err) != 0) {
         log_line(LOG_WARN, "could not save the MQTT session", "err", err.text,
                  NULL);
-        if (!known) { /* the next start must find the same session */
+        /* The next start must find the same session. */
+        if (code != 0 && code != ERR_IO) {
             free(s->client);
             s->client = default_client(false);
         }

@@ -91,6 +91,7 @@ struct ring_options {
     /* For so long, an object or an index that cannot be read is only tried
      * again, past the cache. Then it counts as damaged. */
     uint64_t patience_ms;
+    bool gives_up_state; /* a state that cannot be read counts as damaged */
     /* The object @id is durable (@code 0), or lost. It may not call the ring,
      * and may be NULL. */
     void (*settled)(void *arg, uint64_t id, int code, const char *why);

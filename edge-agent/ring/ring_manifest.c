@@ -75,8 +75,8 @@ int ring_manifest_load(struct ring *r, struct err *err)
         decode(r, &in);
     } else if (found == ERR_VERSION) {
         code = err_set(err, found, "a newer agent has written the ring");
-    } else if (bad >
-               0) { /* Without its rules, recordings would be delivered. */
+    } else if (bad > 0 && !r->options.gives_up_state) {
+        /* Without it, the recordings lose their dates and their rules. */
         code =
             err_set(err, ERR_IO, "neither copy in ring/" NAME " can be read");
     }

@@ -12,6 +12,7 @@
 #include "edge-agent/agent.h"
 #include "edge-agent/intake/intake_keep.h"
 #include "edge-agent/intake/unspooled.h"
+#include "edge-agent/link/state_file.h"
 #include "edge-agent/source/line_stream.h"
 #include "edge-agent/source/lines.h"
 #include "edge-agent/source/outage.h"
@@ -25,7 +26,7 @@
 #define INTERVAL_MIN_MS 100
 #define INTERVAL_MAX_MS ((uint64_t)30 * 86400 * 1000)
 
-/* One of the three kinds is set. */
+/* One of the three kinds is set, unless a log waits for its saved state. */
 struct source {
     char name[SOURCE_NAME_MAX + 1];
     struct lines *lines; /* NULL for the second and later syslog servers */
@@ -33,9 +34,13 @@ struct source {
     struct tail *tail;
     struct program *program;
     struct syslog_server *syslog;
+    const char *path; /* of a log */
+    struct state_wait state;
 };
 
 struct sources {
+    struct lines_options options; /* without their place */
+    const char *data;
     size_t count;
     struct source items[];
 };
@@ -73,8 +78,21 @@ static const char *add_named(struct sources *s, const struct lines_options *o,
     return option + len;
 }
 
+static void open_tail(const struct sources *s, struct source *it)
+{
+    char *folder = mem_printf("%s/tail", s->data);
+
+    if (state_files_wait(&it->state, folder, it->name, '.')) {
+        lines_account(it->lines)->is_recovering = true;
+    } else {
+        it->tail =
+            tail_new(&s->options, it->lines, s->data, it->name, it->path);
+    }
+    free(folder);
+}
+
 static int add_tail(struct sources *s, const struct lines_options *o,
-                    const char *data, const char *option, struct err *err)
+                    const char *option, struct err *err)
 {
     struct source *source = &s->items[s->count];
     const char *rest = add_named(s, o, SOURCE_TAIL, option, err);
@@ -92,7 +110,8 @@ static int add_tail(struct sources *s, const struct lines_options *o,
                  "a followed file is not decompressed; name the log itself",
                  "path", rest + 1, NULL);
     }
-    source->tail = tail_new(o, source->lines, data, source->name, rest + 1);
+    source->path = rest + 1;
+    open_tail(s, source);
     return 0;
 }
 
@@ -149,7 +168,7 @@ static int add_all(struct sources *s, const struct lines_options *o,
         }
     }
     for (size_t i = 0; i < c->tail.count; i++) {
-        code = add_tail(s, o, data, c->tail.items[i], err);
+        code = add_tail(s, o, c->tail.items[i], err);
         if (code != 0) {
             return err_wrap(err, code, "--tail %.100s", c->tail.items[i]);
         }
@@ -188,6 +207,9 @@ int sources_new(struct loop *loop, struct intake *in, const char *data,
     }
     tail_places_settle(data, in);
     s = mem_alloc(sizeof *s + count * sizeof s->items[0]);
+    s->options = o;
+    s->options.place = NULL;
+    s->data = data;
     code = add_all(s, &o, data, c, err);
     if (code != 0) {
         sources_free(s);
@@ -195,6 +217,19 @@ int sources_new(struct loop *loop, struct intake *in, const char *data,
     }
     *out = s;
     return 0;
+}
+
+bool sources_open_waiting(struct sources *s)
+{
+    bool waits = false;
+
+    for (size_t i = 0; i < s->count; i++) {
+        if (s->items[i].state.waits) {
+            open_tail(s, &s->items[i]);
+        }
+        waits |= s->items[i].state.waits;
+    }
+    return waits;
 }
 
 /* Returns false once every command has closed its output, and no socket has
@@ -252,12 +287,12 @@ void sources_flush(struct sources *s)
 {
     for (size_t i = 0; i < s->count; i++) {
         struct source *it = &s->items[i];
-        it->owes = it->lines != NULL;
+        it->owes = it->lines != NULL && !it->state.waits;
         if (it->tail != NULL) {
             tail_flush(it->tail);
         } else if (it->program != NULL) {
             line_stream_flush(program_output(it->program));
-        } else {
+        } else if (it->syslog != NULL) {
             syslog_server_flush(it->syslog);
         }
     }
@@ -301,6 +336,9 @@ void sources_collect(struct sources *s, struct unspooled_debt *debt)
         if (it->owes) {
             collect(it, is_behind(s, it), debt);
         }
+        if (it->state.waits) {
+            debt->stuck = STATE_UNREADABLE;
+        }
         if (it->tail != NULL && tail_hides_lines(it->tail)) {
             debt->stuck =
                 "a followed file cannot be read, and lines may wait there; see "
@@ -338,7 +376,9 @@ void sources_outages(const struct sources *s, struct outages *out)
 {
     for (size_t i = 0; i < s->count; i++) {
         const struct source *it = &s->items[i];
-        if (it->tail != NULL) {
+        if (it->state.waits) {
+            outages_add(out, "tail", it->name, STATE_UNREADABLE);
+        } else if (it->tail != NULL) {
             outages_add(out, "tail", it->name, tail_outage(it->tail));
         } else if (it->program != NULL) {
             outages_add(out, "command", it->name, program_outage(it->program));

@@ -5,6 +5,7 @@
 #ifndef GODWIT_EDGE_SOURCES_H
 #define GODWIT_EDGE_SOURCES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct err;
@@ -20,11 +21,15 @@ struct unspooled_debt;
 #define SOURCE_NAME_MAX 64
 
 /* Call at every start, also without sources, before an object is accepted.
- * Objects go below @place, which is "BUCKET/PREFIX". Returns ERR_BAD_INPUT with
- * the option's name, or the error of a socket. */
+ * Objects go below @place, which is "BUCKET/PREFIX". @data and @c must outlive
+ * the sources. Returns ERR_BAD_INPUT with the option's name, or the error of a
+ * socket. */
 int sources_new(struct loop *loop, struct intake *in, const char *data,
                 const char *place, const struct sources_config *c,
                 struct sources **out, struct err *err);
+/* Tries again to open the logs whose saved state could not be read. Returns
+ * true if any still waits. */
+bool sources_open_waiting(struct sources *s);
 /* Ends the commands, and stores what was collected, with what the commands and
  * the senders still give within PROGRAM_GRACE_MS. Accepts NULL. */
 void sources_free(struct sources *s);

@@ -21,10 +21,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "edge-agent/link/state_file.h"
+
 struct spool;
 
-#define SPOOL_READINGS 6
-#define SPOOL_AGAIN_MS (10 * 60 * 1000)
+#define SPOOL_READINGS STATE_READINGS
+#define SPOOL_AGAIN_MS STATE_AGAIN_MS
 
 /* Notes that reading the held object @id has failed just now. Returns true if
  * it is to be given up. Otherwise the caller sets it aside. */

@@ -8,7 +8,6 @@
 #include "base/buf.h"
 #include "base/decimal.h"
 #include "base/err.h"
-#include "base/files/fs.h"
 #include "base/json/json_tree.h"
 #include "base/json/json_write.h"
 #include "base/log.h"
@@ -21,6 +20,7 @@
 #include "edge-agent/link/edge_tls.h"
 #include "edge-agent/link/reserve.h"
 #include "edge-agent/link/small_file.h"
+#include "edge-agent/link/state_file.h"
 #include "fleet/obedience.h"
 
 #define COPIES 2
@@ -239,7 +239,8 @@ static void read_copy(const char *path, uint64_t number, const struct buf *ca,
                       struct saved *out)
 {
     struct buf text = {0};
-    int code = fs_read(path, DEVICE_ID_JSON_MAX, &text, NULL);
+    int code =
+        state_file_read(path, DEVICE_ID_JSON_MAX, NULL, NULL, &text, NULL);
     struct json_tree *tree = code == 0 ? json_tree_of((char *)text.data) : NULL;
     const struct json_node *root = json_tree_root(tree);
     uint64_t version = json_u64_or(root, "version", 0);

@@ -53,21 +53,6 @@ uint64_t sync_now(const struct sync *s, bool *known)
                          known);
 }
 
-/* Another store's authority is not pinned, so the best guess of its time counts
- * even before it was heard. */
-void sync_set_trust_time(struct sync *s)
-{
-    bool known;
-    uint64_t now = sync_now(s, &known);
-
-    if (s->store == NULL && !s->heard) {
-        now = s->memory.seen_ms;
-    }
-    if (s->trust != NULL) {
-        edge_tls_trust_time(s->trust, cert_time_agreed(clock_real_ms(), now));
-    }
-}
-
 /* From an answer's Date, which is at most @took_ms old. */
 static void sync_learn(struct sync *s, const struct http_head *head,
                        uint64_t took_ms)
@@ -99,6 +84,7 @@ void sync_remember(struct sync *s, bool now)
     int64_t moved;
 
     s->memory.number = s->id.number;
+    sync_count_time(s);
     moved = s->memory.skew_ms - old->skew_ms;
     if (!now && moved < SKEW_NEWS_MS && moved > -SKEW_NEWS_MS &&
         s->memory.sequence - old->sequence < SEQUENCE_NEWS &&

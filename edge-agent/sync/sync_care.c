@@ -276,6 +276,42 @@ static void on_renewed(void *arg, int code, const struct uplink_answer *a,
     sync_pump(s);
 }
 
+void sync_count_time(struct sync *s)
+{
+    uint64_t now = clock_elapsed_ms();
+    struct edge_tls_cert c;
+
+    if (s->store != NULL) {
+        return;
+    }
+    if (s->memory.counted_ms == 0 &&
+        edge_tls_cert_read(&s->id.cert, &c, NULL) == 0) {
+        s->memory.counted_ms = c.not_before_ms;
+    }
+    s->memory.counted_ms += s->counted_at_ms != 0 ? now - s->counted_at_ms : 0;
+    s->counted_at_ms = now;
+}
+
+/* Another store's authority is not pinned, and its expired certificates may be
+ * anybody's. So the best guess of its time counts unless a set clock is
+ * earlier. */
+void sync_set_trust_time(struct sync *s)
+{
+    bool known;
+    uint64_t now = sync_now(s, &known);
+
+    sync_count_time(s);
+    if (s->store != NULL) {
+        now = cert_time_sure(clock_real_ms(), now);
+    } else {
+        now = cert_time_agreed(clock_real_ms(), s->memory.counted_ms,
+                               s->heard ? now : s->memory.seen_ms);
+    }
+    if (s->trust != NULL) {
+        edge_tls_trust_time(s->trust, now);
+    }
+}
+
 /* By a clock that is known. The first answer makes it so (sync_learn). */
 static bool is_old(const struct sync *s)
 {

@@ -194,6 +194,7 @@ struct sync {
     struct sync_memory memory, stored;
     bool heard; /* the cluster's time, since the start */
     uint64_t heard_at_ms, heard_ms;
+    uint64_t counted_at_ms; /* of memory.counted_ms; 0 before the first time */
     uint64_t memory_saved_ms;
     uint64_t batches, repeated;
     uint64_t untarred; /* ids up to this go into no tar: one was refused */
@@ -203,6 +204,8 @@ struct sync {
 uint64_t sync_now(const struct sync *s, bool *known);
 /* Sets the time by which the next handshake checks certificates. */
 void sync_set_trust_time(struct sync *s);
+/* Brings memory.counted_ms up to date. */
+void sync_count_time(struct sync *s);
 void sync_remember(struct sync *s, bool now);
 /* Appends the name under which a held object is delivered. */
 int sync_object_name(const struct sync *s, const struct spool_object *o,

@@ -545,7 +545,9 @@ static void settle_doubt(struct sync *s, const struct uplink_answer *a)
     if (arrived) {
         spool_count(s->spool, SPOOL_DELIVERED, 0);
     }
-    s->files.settle(s->files.arg, arrived);
+    if (s->files.settle != NULL) { /* or the file may be delivered again */
+        s->files.settle(s->files.arg, arrived);
+    }
     end_large(s);
 }
 
@@ -785,7 +787,8 @@ bool sync_large_start_file(struct flight *f, uint64_t rival_ms)
         sync_large_step(f);
         return true;
     }
-    if (!s->files.open(s->files.arg, rival_ms, &l.file, &l.identity)) {
+    if (s->files.open == NULL ||
+        !s->files.open(s->files.arg, rival_ms, &l.file, &l.identity)) {
         return false;
     }
     if (abandon_kept(s, FILE_ID)) {

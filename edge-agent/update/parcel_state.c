@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "edge-agent/link/device_id.h"
 #include "edge-agent/link/reserve.h"
+#include "edge-agent/link/state_file.h"
 #include "edge-agent/update/update_state.h"
 
 #define HEAD_MAX 128 /* a number and a digest */
@@ -41,12 +42,24 @@ static int take_file(char *text, uint64_t number, struct parcel *out)
     return 0;
 }
 
+static bool is_sound(const void *number, const struct buf *file)
+{
+    char *text = mem_strdup((const char *)file->data);
+    struct parcel p = {.serial = 0};
+    int code = take_file(text, *(const uint64_t *)number, &p);
+
+    parcel_free(&p);
+    free(text);
+    return code == 0;
+}
+
 static int load_held(const char *data, uint64_t number, struct parcel *out,
                      struct err *err)
 {
     char *path = mem_printf("%s/parcel", data);
     struct buf b = {0};
-    int code = fs_read(path, HEAD_MAX + PARCEL_TEXT_MAX, &b, err);
+    int code = state_file_read(path, HEAD_MAX + PARCEL_TEXT_MAX, is_sound,
+                               &number, &b, err);
 
     if (code == 0 && take_file((char *)b.data, number, out) != 0) {
         code = err_set(err, ERR_CORRUPT,
@@ -173,6 +186,9 @@ int parcel_state_save(const char *data, uint64_t number, const struct parcel *p,
                p->text);
     /* A full disk must not keep a retired key in use. */
     code = reserve_write(data, path, &b, 0600, err);
+    if (code == 0) {
+        state_file_copy(path, &b);
+    }
     buf_free(&b);
     free(path);
     return code;

@@ -173,7 +173,8 @@ int update_state_save(const char *data, const struct update_state *s,
     json_write_text(&w, "error", s->phase == UPDATE_FAILED ? s->error : "");
     /* It can span sectors. Torn, it would read as no update at all, and the
      * next save would remove the programs that it named. */
-    code = small_file_save_json(path, SMALL_JSON_REPLACED, &w, err);
+    code = small_file_save_json(path, SMALL_JSON_REPLACED | SMALL_JSON_COPIED,
+                                &w, err);
     if (code == 0) {
         remove_others(data, s);
     }

@@ -2,6 +2,7 @@
 
 Method: an agent at a fake gateway, with a library that makes its reads and writes fail, and with a clock that skips.
 """
+import datetime
 import pathlib
 import subprocess
 
@@ -10,6 +11,10 @@ import pytest
 from rig import util
 from rig.edge import edge_gateway
 from rig.edge.edge_agent import FakeDevice
+from rig.edge.edge_device import AGE
+from rig.edge.edge_mqtt import Broker
+from rig.edge.edge_parcels import Post, signed
+from rig.edge.edge_updates import Owner
 from rig.edge.failing_card import FailingCard
 from rig.edge.skip_clock import SkipClock
 
@@ -134,6 +139,122 @@ def test_a_folder_that_has_worked_is_only_down_without_inotify(device, tmp_path)
     device.card.mend()
     device.flush()
     assert device.status()["sources_down"] == 0
+
+
+def test_a_device_without_a_clock_believes_only_the_time_that_it_has_counted(device):
+    def serve(days_from_now):
+        start = datetime.datetime.utcnow() + datetime.timedelta(days_from_now - 10)
+        gateway.context.load_cert_chain(gateway.ca.server(start=start, days=10))
+        device.restart()
+        device.put("inbox/a", b"a")
+        return device.command("flush")
+
+    gateway = device.gateway
+    gateway.ahead = 200 * 86400
+    device.card.fail("clock")
+    assert serve(300).returncode == 0
+    assert serve(20).returncode == 0  # The store's word alone ends no certificate.
+    device.clock.skip(30 * 86400)
+    refusal = serve(20).stderr
+    device.clock.skip(-30 * 86400)  # Other tests share this clock.
+    assert "has expired" in refusal
+
+
+# ---- the agent's own files ----
+
+def test_an_unreadable_parcel_brings_back_no_retired_key(device, tmp_path):
+    owner = Owner(tmp_path)
+    device.restart("--update-key", owner.public)
+    Post(device.gateway).offer(signed(owner, 5, {}, [AGE]), {})
+    device.flush()
+    device.wait(lambda: device.status()["recipients"] == [AGE])
+    device.card.fail("unreadable", "/parcel$")
+    device.restart(*NOWHERE)
+    assert device.status()["recipients"] == [AGE]
+    device.stop()
+    pathlib.Path(device.data, "parcel").touch()  # So an older agent leaves the copy behind.
+    out = subprocess.run(device.arguments(), capture_output=True, text=True, timeout=60)
+    assert out.returncode == 1 and "parcel: read: Input/output error" in out.stderr
+
+
+def test_an_unreadable_memory_is_restored(device):
+    device.gateway.ahead = 3600
+    device.flush()
+    device.restart(*NOWHERE)
+    skew = device.status()["skew_ms"]
+    device.card.fail("unreadable", "/sync.json$")
+    device.restart(*NOWHERE)
+    assert device.status()["skew_ms"] == skew != 0
+
+
+def record(device):
+    device.gateway.order_policy(5, {"keep": [{"prefix": "cam/", "size": "16MiB"}]})
+    device.flush()
+    device.wait(lambda: device.status()["policy_version"] == 5)
+    device.put("inbox/cam/clip", b"clip")
+    device.stop()
+
+
+def test_an_unreadable_state_of_the_ring_stops_only_five_starts(device):
+    record(device)
+    device.card.fail("unreadable", "/ring/state$", size=1 << 20)
+    for _ in range(5):
+        out = subprocess.run(device.arguments(), capture_output=True, text=True, timeout=60)
+        assert out.returncode == 1 and "neither copy in ring/state" in out.stderr
+    device.start()
+    device.put("inbox/cam/next", b"clip")
+    device.flush()
+    assert device.status()["kept_objects"] == 2 and not device.gateway.objects
+
+
+@pytest.mark.parametrize("way_out", ["the error passes", "it is given up"])
+@pytest.mark.parametrize("source", ["log", "folder"])
+def test_a_source_waits_for_its_state_while_the_rest_goes_on(device, tmp_path, source, way_out):
+    def deliveries():
+        return sum(device.open(body).count(b"first") for versions in device.gateway.objects.values() for _, body, *_ in versions)
+
+    folder = tmp_path / "camera"
+    folder.mkdir()
+    (folder / "log").write_text("first\n")
+    flags = ("--tail", f"app={folder}/log") if source == "log" else ("--watch", str(folder), "--watch-leave")
+    device.restart(*flags)
+    device.flush()
+    device.stop()
+    device.card.fail("unreadable", "/tail/app$" if source == "log" else "/watch-taken$")
+    device.start()
+    device.put("inbox/other", b"other")
+    for _ in range(5):
+        assert "the saved state of a source cannot be read" in device.command("flush").stderr
+        assert (deliveries(), device.status()["sources_down"]) == (1, 1) and "inbox/other" in device.gateway.objects
+        if way_out == "the error passes":
+            device.card.mend()
+            device.clock.skip(10)
+            break
+        device.clock.skip(600)
+    device.wait(lambda: device.status()["sources_down"] == 0)
+    device.flush()
+    assert deliveries() == (1 if way_out == "the error passes" else 2)
+
+
+@pytest.mark.parametrize("name", ["/mqtt-session$", "/mqtt-session"])
+def test_an_unreadable_session_is_not_replaced(device, tmp_path, name):
+    broker = Broker(tmp_path)
+    try:
+        (tmp_path / "login").write_text("edge\nsecret\n")
+        device.restart("--mqtt", f"mqtt://127.0.0.1:{broker.port}", "--mqtt-topic", "sensors/#",
+                       "--mqtt-login-file", str(tmp_path / "login"))
+        device.wait(lambda: device.status()["mqtt"] == "up")
+        device.stop()
+        broker.publish("sensors/a", ["queued"])
+        device.card.fail("unreadable", name)
+        device.start()
+        if name == "/mqtt-session":  # The copy fails, too.
+            assert "the saved state of a source cannot be read" in device.status()["source_error"]
+            device.card.mend()
+            device.clock.skip(10)
+        device.wait(lambda: b"queued" in device.stored().values(), 20)
+    finally:
+        broker.stop()
 
 
 # ---- objects ----

@@ -21,6 +21,7 @@ from rig.edge import edge_at_store, edge_device
 from rig.edge.accounts import finding
 from rig.edge.edge_agent import Device, enroll, versioned_bucket
 from rig.edge.edge_device import STORED, Item
+from rig.edge.failing_card import FailingCard
 from rig.edge.fetching import fetch, keep, record, trigger
 from rig.edge.ring_files import all_bytes
 from rig.remotes.site_group import Site, wait_until_synced
@@ -266,6 +267,18 @@ def test_a_hold_postpones_an_erasure_and_the_maximum(store, make_device, set_rul
     d.start()
     await_gap(d, number)
     assert fetch_all(d) == {"cam/other"}
+
+
+def test_erasures_that_cannot_be_read_come_from_their_copy(store, make_device, tmp_path):
+    d, card = keep(make_device()), FailingCard(tmp_path)
+    record(d, "cam/clip", 10)
+    await_gap(d, erase(store, key=d.key("cam/other")))
+    for name, damaged in ("/erasures$", False), ("/erasures", True):
+        d.stop()
+        card.fail("unreadable", name)
+        with mock.patch.dict(os.environ, card.env()):
+            d.start()
+        assert ("erasures_damaged" in d.status()) == damaged
 
 
 def test_damaged_erasures_are_reported_until_their_file_is_removed(store, make_device):

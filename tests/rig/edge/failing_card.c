@@ -1,8 +1,10 @@
 /* failing_card.c: a library for LD_PRELOAD that gives an agent a failing card,
- * a faulty cipher, or no inotify. What the files store stays intact.
+ * a faulty cipher, no inotify, or a clock that is not set. What the files store
+ * stays intact.
  *
  * For as long as the file $FAILING_CARD exists, it says "KIND NAME FROM TO".
- * The fault then affects those bytes of the files whose path contains NAME.
+ * The fault then affects those bytes of the files whose path contains NAME,
+ * in which "$" stands for the end.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -13,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #define NEXT(name) (__extension__(__typeof__(&name)) dlsym(RTLD_NEXT, #name))
@@ -45,8 +48,8 @@ static bool hits(const char *kind, int fd, off64_t at, size_t len,
 
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     return is_active(kind, f) && at < f->to && at + (off64_t)len > f->from &&
-           readlink(link, path, sizeof path - 1) > 0 &&
-           strstr(path, f->name) != NULL;
+           readlink(link, path, sizeof path - 2) > 0 &&
+           strstr(strcat(path, "$"), f->name) != NULL;
 }
 
 ssize_t pread64(int fd, void *p, size_t len, off64_t at)
@@ -86,6 +89,26 @@ ssize_t pwrite64(int fd, const void *p, size_t len, off64_t at)
         return -1;
     }
     return NEXT(pwrite64)(fd, p, len, at);
+}
+
+static __typeof__(clock_gettime) *next_gettime;
+static time_t behind_s;
+
+__attribute__((constructor)) static void boot(void)
+{
+    struct fault f;
+
+    behind_s = is_active("clock", &f) ? time(NULL) - 86400 : 0;
+    next_gettime = NEXT(clock_gettime);
+}
+
+int clock_gettime(clockid_t id, struct timespec *out)
+{
+    int rc = next_gettime != NULL ? next_gettime(id, out)
+                                  : (int)syscall(SYS_clock_gettime, id, out);
+
+    out->tv_sec -= id == CLOCK_REALTIME ? behind_s : 0;
+    return rc;
 }
 
 int inotify_init1(int flags);

@@ -18,7 +18,7 @@ class FailingCard:
         return {"LD_PRELOAD": preload(self.library), "FAILING_CARD": str(self.path)}
 
     def fail(self, kind, name="-", at=0, size=BLOCK):
-        """@kind is unreadable, garbled (one bit), unwritable, cipher or inotify."""
+        """@kind is unreadable, garbled (one bit), unwritable, cipher, inotify, or clock (from the next start on)."""
         new = self.path.with_suffix(".new")
         new.write_text(f"{kind} {name} {at} {at + size}")
         new.rename(self.path)

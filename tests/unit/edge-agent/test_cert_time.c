@@ -79,10 +79,14 @@ static void one_clock_that_is_ahead_ends_no_certificate(void **state)
     assert_int_equal(cert_time_sure(FLOOR + DAY, FLOOR + 3650 * DAY),
                      FLOOR + DAY);
     assert_int_equal(cert_time_sure(12345, FLOOR + DAY), FLOOR + DAY);
-    assert_int_equal(cert_time_agreed(12345, FLOOR + 200 * DAY), FLOOR);
-    assert_int_equal(cert_time_agreed(FLOOR + DAY, FLOOR + 200 * DAY),
+    assert_int_equal(cert_time_agreed(12345, 0, FLOOR + 200 * DAY), FLOOR);
+    assert_int_equal(cert_time_agreed(12345, FLOOR + DAY, FLOOR + 200 * DAY),
                      FLOOR + DAY);
-    assert_int_equal(cert_time_agreed(FLOOR + 200 * DAY, FLOOR + DAY),
+    assert_int_equal(cert_time_agreed(12345, FLOOR + 200 * DAY, FLOOR + DAY),
+                     FLOOR + DAY);
+    assert_int_equal(cert_time_agreed(FLOOR + DAY, 0, FLOOR + 200 * DAY),
+                     FLOOR + DAY);
+    assert_int_equal(cert_time_agreed(FLOOR + 200 * DAY, 0, FLOOR + DAY),
                      FLOOR + DAY);
 }
 
