@@ -460,6 +460,7 @@ static int enroll_locked(struct enrolment *e, const char *data,
     if (code == 0) {
         (void)sync_memory_save(data, &e->memory, NULL);
         policy_handover_warn(e->policy, &e->id);
+        policy_handover_end(e->policy, data, &e->id);
         buf_str(name, e->id.device);
     }
     return code;

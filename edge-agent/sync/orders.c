@@ -181,6 +181,16 @@ static void note_ignored(struct orders *o, const struct buf *json)
     }
 }
 
+void orders_remove_saved(const char *data)
+{
+    for (size_t i = 0; i < COPIES; i++) {
+        char *path = mem_printf("%s/%s", data, copy_names[i]);
+
+        (void)unlink(path);
+        free(path);
+    }
+}
+
 static bool take_settings(struct orders *o, const struct buf *settings,
                           bool of_enrolment)
 {
@@ -204,9 +214,7 @@ static bool take_settings(struct orders *o, const struct buf *settings,
     } else if (sheet != NULL) {
         o->refused[0] = '\0';
     } else if (o->lost && !of_enrolment) { /* the device has no policy */
-        for (size_t i = 0; i < COPIES; i++) {
-            (void)unlink(o->paths[i]);
-        }
+        orders_remove_saved(o->data);
         o->lost = false;
         changed = true;
     }

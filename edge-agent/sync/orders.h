@@ -53,6 +53,9 @@ void orders_load(struct orders *o);
  * caller frees it. */
 char *orders_stored_document(const char *data, const struct device_id *id);
 
+/* Removes both copies of the saved policy. */
+void orders_remove_saved(const char *data);
+
 /* Settings came (JSON, with a NUL). True: another policy counts from now on. */
 bool orders_take(struct orders *o, const struct buf *settings);
 

@@ -124,3 +124,12 @@ void policy_handover_warn(const struct policy_handover *h,
     json_tree_free(settings);
     free(after);
 }
+
+void policy_handover_end(const struct policy_handover *h, const char *data,
+                         const struct device_id *next)
+{
+    if (h != NULL && strcmp((const char *)h->former.ca.data,
+                            (const char *)next->ca.data) != 0) {
+        orders_remove_saved(data);
+    }
+}

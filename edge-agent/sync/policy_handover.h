@@ -23,5 +23,9 @@ void policy_handover_ask(const struct policy_handover *h,
 /* Logs the settings that the enrolment @next does not have. */
 void policy_handover_warn(const struct policy_handover *h,
                           const struct device_id *next);
+/* Call it once the enrolment @next is saved. It removes a policy that another
+ * CA has signed, which the next start could not tell from a damaged one. */
+void policy_handover_end(const struct policy_handover *h, const char *data,
+                         const struct device_id *next);
 
 #endif

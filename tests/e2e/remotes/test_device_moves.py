@@ -77,6 +77,24 @@ def test_a_redaction_stays_or_its_end_is_named(stores, relate, tmp_path):
         d.kill()
 
 
+def test_the_policy_of_another_store_is_not_taken_for_a_damaged_one(stores, tmp_path):
+    """Both stores give the device the same number. The new one is away when the agent starts."""
+    old, new = stores
+    d = Device(tmp_path, old)
+    try:
+        post_policy(old, {"rate": "9M"}, name=d.name)
+        eventually(lambda: d.flush() or d.status()["policy_version"], timeout=60)
+        d.stop()
+        d.store = new
+        assert enroll(d.data, new.endpoint, d.code()).returncode == 0
+        new.stop()
+        d.start()
+        d.give("fix.json", b"{}")
+        assert "policy_error" not in d.status()
+    finally:
+        d.kill()
+
+
 def test_a_first_policy_names_the_keep_rule_of_the_last_enrolment(stores, tmp_path):
     old, new = stores
     d = keep(Device(tmp_path, old))
