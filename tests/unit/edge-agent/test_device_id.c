@@ -249,7 +249,7 @@ static void settings_name_a_bucket(void **state)
 static void memory_is_kept_or_empty(void **state)
 {
     char *data = temp_dir_new();
-    struct sync_memory m = {7, -12345, 99, 4, 5, {6, 7, 8, 9}}, back;
+    struct sync_memory m = {7, -12345, 99, 88, 4, 5, {6, 7, 8, 9}}, back;
 
     (void)state;
     sync_memory_load(data, &back);
