@@ -84,6 +84,9 @@ void spool_drop(struct spool *s, uint64_t id, enum spool_fate fate)
         spool_refuse(s, id, "the device's disk has failed");
         return;
     }
+    if (fate == SPOOL_DELIVERED) {
+        spool_note_delivery(s, e);
+    }
     spool_count(s, fate, e->stored_size);
     s->refused[e->class_id].count -= e->refusal != 0;
     s->misread_count -= e->misreads != 0;

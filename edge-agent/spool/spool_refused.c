@@ -11,10 +11,8 @@
 #include "crypto/digest.h"
 #include "edge-agent/spool/spool_state.h"
 
-#define LIST_SLOT (32U * 1024) /* room for 4,092 runs of ids */
 #define LIST_HEAD 32U
 #define LIST_RUN 8U
-#define LISTS_END (2 * SPOOL_BLOCK + 2 * LIST_SLOT)
 
 /* ---- refusals ---- */
 
@@ -168,7 +166,7 @@ const struct index_entry *spool_refused_oldest(struct spool *s,
 
 static uint64_t list_place(uint64_t generation)
 {
-    return 2 * SPOOL_BLOCK + (generation & 1) * LIST_SLOT;
+    return 2 * SPOOL_BLOCK + (generation & 1) * SPOOL_LIST_SLOT;
 }
 
 /* Appends the runs of held and hidden ids to @out, which holds the head.
@@ -189,7 +187,7 @@ static uint64_t put_runs(struct spool *s, struct buf *out)
             hidden = spool_hidden_after(s, id);
         }
         if (first == 0 || id != last + 1) {
-            if (out->len == LIST_SLOT ||
+            if (out->len == SPOOL_LIST_SLOT ||
                 (first != 0 && id - last > UINT32_MAX)) {
                 return id - 1;
             }
@@ -215,15 +213,15 @@ void spool_list_save(struct spool *s)
 
     if ((spool_refused_count(s) == 0 && s->doubt.seen == NULL) ||
         s->disk.size(s->disk.data, s->cursor_file, &size, NULL) != 0 ||
-        (size < LISTS_END &&
-         spool_zero(s, s->cursor_file, size, LISTS_END, NULL) != 0)) {
+        (size < SPOOL_LISTS_END &&
+         spool_zero(s, s->cursor_file, size, SPOOL_LISTS_END, NULL) != 0)) {
         return;
     }
     buf_append(&b, head, sizeof head);
     through = put_runs(s, &b);
     store_u64(b.data + 8, s->cursor.generation);
     store_u64(b.data + 16, through);
-    len = mem_round_up(b.len + (b.len < LIST_SLOT), SPOOL_BLOCK);
+    len = mem_round_up(b.len + (b.len < SPOOL_LIST_SLOT), SPOOL_BLOCK);
     store_u32(b.data + 4, crc32c(0, b.data + 8, b.len - 8));
     while (b.len < len) {
         put_u64(&b, 0); /* an empty run ends the list */
@@ -242,7 +240,7 @@ static size_t check_list(const uint8_t *p)
 {
     size_t len = LIST_HEAD;
 
-    while (len < LIST_SLOT && load_u32(p + len + 4) != 0) {
+    while (len < SPOOL_LIST_SLOT && load_u32(p + len + 4) != 0) {
         len += LIST_RUN;
     }
     return memcmp(p, "GWSH", 4) == 0 &&
@@ -285,11 +283,11 @@ void spool_list_load(struct spool *s)
         return;
     }
     (void)s->disk.size(s->disk.data, file, &size, NULL);
-    p = size >= LISTS_END ? mem_alloc(LIST_SLOT) : NULL;
+    p = size >= SPOOL_LISTS_END ? mem_alloc(SPOOL_LIST_SLOT) : NULL;
     /* What a list says stays true for ever, so both count. */
     for (uint64_t i = 0; p != NULL && i < 2; i++) {
         size_t len = s->disk.read(s->disk.data, file, list_place(i), p,
-                                  LIST_SLOT, NULL) == 0
+                                  SPOOL_LIST_SLOT, NULL) == 0
                          ? check_list(p)
                          : 0;
         /* An older cursor would take the list's gaps for lost objects. */

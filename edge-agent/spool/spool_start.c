@@ -634,6 +634,7 @@ int spool_start(struct spool *s, struct err *err)
         skip_ids(s, &scan);
         adopt_all(s);
         spool_doubt_begin(s);
+        spool_drop_overtaken(s);
     }
     if (scan.cursor_lost) {
         s->cursor.floor_max = s->next_id;
@@ -667,6 +668,7 @@ void spool_scan_again(struct spool *s)
     }
     if (scan.disorder) {
         spool_index_sort(s->index, prefer, s);
+        spool_drop_overtaken(s);
     }
     s->cursor.hides_newest &= scan.headless;
     free(found);

@@ -7,6 +7,9 @@
 
 #define SPOOL_ROUND (256U * 1024) /* bytes that wait for one write */
 
+#define SPOOL_LIST_SLOT (32U * 1024) /* room for 4,092 runs of held ids */
+#define SPOOL_LISTS_END (2 * SPOOL_BLOCK + 2 * SPOOL_LIST_SLOT)
+
 /* A segment's file. */
 struct spool_slot {
     uint64_t sequence; /* 0: holds nothing */
@@ -176,6 +179,11 @@ void spool_doubt_mark(struct spool *s, uint64_t id, bool seen);
 bool spool_is_hidden(const struct spool *s, uint64_t id);
 /* Returns the next hidden id after @id, or UINT64_MAX. */
 uint64_t spool_hidden_after(const struct spool *s, uint64_t id);
+
+/* spool_overtaken.c */
+void spool_note_delivery(struct spool *s, const struct index_entry *e);
+/* Call this when hidden objects may have come to light. */
+void spool_drop_overtaken(struct spool *s);
 
 /* spool_lane.c */
 /* For a start that found a damaged cursor: takes the wholes that only the lost

@@ -207,8 +207,8 @@ def test_an_unreadable_state_of_the_ring_stops_only_five_starts(device):
     assert device.status()["kept_objects"] == 2 and not device.gateway.objects
 
 
-@pytest.mark.parametrize("way_out", ["the error passes", "it is given up"])
-@pytest.mark.parametrize("source", ["log", "folder"])
+@pytest.mark.parametrize("source, way_out", [("log", "the error passes"), ("log", "it is given up"), ("folder", "the error passes"),
+                                             pytest.param("folder", "it is given up", marks=pytest.mark.slow)])
 def test_a_source_waits_for_its_state_while_the_rest_goes_on(device, tmp_path, source, way_out):
     def deliveries():
         return sum(device.open(body).count(b"first") for versions in device.gateway.objects.values() for _, body, *_ in versions)
@@ -287,6 +287,25 @@ def test_an_object_that_cannot_be_read_waits_until_it_can(device, kind, count):
     device.flush()
     device.proper(sent)
     assert device.status()["damaged_objects"] == 0
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_hidden_object_does_not_replace_a_newer_one(device, restarts):
+    sent = fill(device, 5, 60 * KIB)
+    device.card.fail("unreadable", "segment-00000")
+    device.restart()
+    sent["inbox/002"] = b"newer"
+    device.put("inbox/002", b"newer")
+    assert "cannot read some objects" in device.command("flush").stderr
+    if restarts:
+        device.stop()
+    device.card.mend()
+    if restarts:
+        device.start()
+    device.flush()
+    device.proper(sent)
+    device.restart()
+    assert device.status()["damaged_objects"] == 1
 
 
 def test_an_object_in_a_bad_block_is_given_up_and_its_key_goes_on(device):
