@@ -656,6 +656,18 @@ static int plan_rules(void *arg, const struct meta_bucket *bucket,
     return rc;
 }
 
+int lifecycle_scan_is_due(struct store *store, const struct classes *classes,
+                          const struct meta_bucket *bucket, bool *is_due,
+                          struct err *err)
+{
+    struct lifecycle_walks w = {.store = store, .classes = classes};
+    uint64_t tag;
+    int rc = plan_rules(&w, bucket, &tag, err);
+
+    *is_due = rc == 0 && tag != 0;
+    return rc;
+}
+
 /* Such a walk can take hours, so its progress is shown. */
 static int count_versions(struct walk_step *s, struct err *err)
 {
@@ -756,12 +768,8 @@ static int plan_uploads(void *arg, const struct meta_bucket *bucket,
     struct bucket_expiry by = expiry_of(arg, bucket);
 
     (void)err;
-    *tag = 0;
-    for (size_t i = 0; i < by.rules.count && *tag == 0; i++) {
-        if (by.rules.rules[i].enabled && by.rules.rules[i].abort_days > 0) {
-            *tag = crc64nvme(0, c->value, c->len) | 1;
-        }
-    }
+    *tag =
+        upload_end_has_rule(&by.rules) ? crc64nvme(0, c->value, c->len) | 1 : 0;
     expiry_free(&by);
     return 0;
 }

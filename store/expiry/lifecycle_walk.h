@@ -52,5 +52,9 @@ struct lifecycle_walks {
 /* Adds the walks that @bucket needs. */
 void lifecycle_walks_add(struct walker *walker,
                          const struct meta_bucket *bucket);
+/* Sets *@is_due if the walk for new rules has not ended in @bucket. */
+int lifecycle_scan_is_due(struct store *store, const struct classes *classes,
+                          const struct meta_bucket *bucket, bool *is_due,
+                          struct err *err);
 
 #endif

@@ -50,6 +50,8 @@ static uint64_t period_ms(const struct server_options *o, enum due_job job)
             return o->lifecycle_interval_ms + MINUTE_MS;
         case DUE_JANITOR: /* looks at uploads each minute */
             return larger_u64(o->gc_interval_ms, MINUTE_MS);
+        case DUE_RECODE:
+            return DAY_MS;
         default: /* It has no interval, but one item can be much work. */
             return HOUR_MS;
     }

@@ -6,24 +6,32 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/number.h"
+#include "meta/tables/classes/meta_away.h"
 #include "meta/tables/erasures/meta_erase.h"
+#include "meta/tables/events/meta_event.h"
 #include "meta/tables/expiry/command_expiry.h"
 #include "meta/tables/expiry/meta_due.h"
 #include "meta/tables/objects/meta_cursor.h"
 #include "store/documents/bucket_policy.h"
 #include "store/documents/s3_replication.h"
+#include "store/expiry/lifecycle_walk.h"
 #include "store/expiry/version_end.h"
 #include "store/garbage/garbage.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/policy_walk.h"
+#include "store/jobs/walk_place.h"
 #include "store/objects/link_status.h"
 #include "store/objects/tiering/class_plan.h"
 #include "store/objects/upload_end.h"
+#include "store/remotes/classes/away_sweep.h"
 #include "store/remotes/guard/expiry_gate.h"
 #include "store/remotes/links/link_backlog.h"
+#include "store/rewrite/recode_ages.h"
 #include "store/store.h"
 
 #define SAMPLE 64 /* versions from the head of each list */
+/* Uploads are in the order of their keys, so more of them are read. */
+#define SAMPLE_UPLOADS 10000
 
 const struct job_kind *due_job_kind(enum due_job job)
 {
@@ -32,7 +40,10 @@ const struct job_kind *due_job_kind(enum due_job job)
         [DUE_LIFECYCLE] = &lifecycle_job,
         [DUE_TRANSITION] = &transition_job,
         [DUE_ERASER] = &eraser_job,
-        [DUE_LINKS] = &links_job};
+        [DUE_LINKS] = &links_job,
+        [DUE_RECODE] = &recode_job,
+        [DUE_AWAY] = &away_job,
+        [DUE_EVENTS] = &events_job};
 
     return kinds[job];
 }
@@ -72,7 +83,7 @@ static void note_error(struct survey *s, int rc, const struct err *err)
     }
 }
 
-/* ---- versions: the jobs lifecycle and transition ---- */
+/* ---- buckets: the jobs lifecycle, transition and recode ---- */
 
 struct bucket_survey {
     struct survey *survey;
@@ -80,6 +91,7 @@ struct bucket_survey {
     struct s3_lifecycle rules;
     struct s3_replication links;
     bool has_links;
+    bool is_scanned; /* the walk for its new rules has not ended */
     struct policy_walk walk;
     uint64_t key_written_ms; /* the time of the key's current version */
 };
@@ -94,6 +106,18 @@ static uint64_t due_since_ms(const struct bucket_survey *b,
                                   : seen->entry->modified_ms);
 }
 
+static enum due_wait wait_of_bucket(const struct bucket_survey *b)
+{
+    const struct survey *s = b->survey;
+
+    if (!s->may_delete) {
+        return DUE_WAITS_PAUSE;
+    }
+    return expiry_gate_waits(s->store->expiry_gate, &b->bucket)
+               ? DUE_WAITS_REMOTE
+               : DUE_WAITS_NOT;
+}
+
 static int wait_of_expiry(struct bucket_survey *b,
                           const struct policy_seen *seen, bool erases,
                           enum due_wait *out, struct err *err)
@@ -105,11 +129,10 @@ static int wait_of_expiry(struct bucket_survey *b,
                               &is_unsent, err)
                  : 0;
 
-    *out = DUE_WAITS_NOT;
-    if (!s->may_delete || (erases && s->is_paused[DUE_ERASER])) {
+    *out = wait_of_bucket(b);
+    if (erases && s->is_paused[DUE_ERASER]) {
         *out = DUE_WAITS_PAUSE;
-    } else if (is_unsent ||
-               expiry_gate_waits(s->store->expiry_gate, &b->bucket)) {
+    } else if (is_unsent && *out == DUE_WAITS_NOT) {
         *out = DUE_WAITS_REMOTE;
     }
     return rc;
@@ -218,7 +241,31 @@ static int see_head(struct bucket_survey *b, enum meta_due_by by, uint64_t from,
     return rc;
 }
 
-static int see_partition(struct bucket_survey *b, struct err *err)
+/* Looks at the keys that the walk for new rules will reach next. */
+static int see_unscanned(struct bucket_survey *b, struct err *err)
+{
+    const struct walk_site site = {b->walk.part, b->bucket.name,
+                                   WALK_EXPIRY_RULES};
+    struct meta_list_query q = {
+        .bucket = b->bucket.name, .prefix = "", .delimiter = "", .max = SAMPLE};
+    struct meta_list list = {0};
+    struct walk_place place;
+    int rc = walk_place_get(&site, &place, err);
+
+    q.after = place.key;
+    if (rc == 0) {
+        rc = meta_list_versions(site.part, &q, &list, err);
+    }
+    b->walk.by = META_DUE_BY_CHANGE; /* The key may have just changed. */
+    if (rc == 0) {
+        rc = policy_walk_list(&b->walk, &list, err);
+    }
+    meta_list_free(&list);
+    walk_place_free(&place);
+    return rc;
+}
+
+static int see_index(struct bucket_survey *b, struct err *err)
 {
     uint64_t changes = 0;
     /* The keys that wait for a transition have the time 1, and must not hide
@@ -240,14 +287,10 @@ static int see_partition(struct bucket_survey *b, struct err *err)
 
 static void see_partitions(struct bucket_survey *b)
 {
-    const struct meta_config *rules = &b->bucket.config[META_CONFIG_LIFECYCLE];
     const struct meta_config *link = &b->bucket.config[META_CONFIG_REPLICATION];
     struct store_policy *policy = policy_of_bucket(&b->bucket);
     struct survey *s = b->survey;
 
-    if (rules->value != NULL) {
-        s3_lifecycle_read(rules->value, rules->len, &b->rules, NULL);
-    }
     b->has_links = s3_replication_read(link->value, link->len, &b->links);
     b->walk = (struct policy_walk){.store = s->store,
                                    .bucket = b->bucket.name,
@@ -259,29 +302,130 @@ static void see_partitions(struct bucket_survey *b)
         struct err err = {{0}};
 
         b->walk.part = meta_partition(s->store->meta, i);
-        note_error(s, see_partition(b, &err), &err);
+        note_error(s, see_index(b, &err), &err);
+        if (b->is_scanned) {
+            note_error(s, see_unscanned(b, &err), &err);
+        }
     }
-    s3_lifecycle_free(&b->rules);
     s3_replication_free(&b->links);
     store_policy_free(policy);
 }
 
+/* What --upload-expiry ends first is left to the job janitor. */
+static int see_aborts(struct bucket_survey *b, struct err *err)
+{
+    struct survey *s = b->survey;
+    uint64_t expiry_ms = s->store->options->upload_expiry_ms;
+    struct meta_cursor c =
+        meta_cursor_uploads(s->store->meta, b->bucket.name, "");
+    enum due_wait wait = wait_of_bucket(b);
+    const struct meta_list_entry *e;
+
+    for (size_t n = 0; n < SAMPLE_UPLOADS && (e = meta_cursor_next(&c)) != NULL;
+         n++) {
+        uint64_t at_ms =
+            upload_end_of(&b->rules, expiry_ms, e->name, e->modified_ms).at_ms;
+
+        if (at_ms < e->modified_ms + expiry_ms) {
+            note(s, DUE_LIFECYCLE, wait, b->bucket.name, at_ms);
+        }
+    }
+    meta_cursor_skip_rest(&c);
+    return meta_cursor_close(&c, 0, err);
+}
+
+static void see_rules(struct bucket_survey *b)
+{
+    const struct meta_config *rules = &b->bucket.config[META_CONFIG_LIFECYCLE];
+    struct survey *s = b->survey;
+    struct err err = {{0}};
+    uint64_t due_ms;
+
+    if (rules->value != NULL) {
+        s3_lifecycle_read(rules->value, rules->len, &b->rules, NULL);
+    }
+    note_error(s,
+               lifecycle_scan_is_due(s->store, &s->classes, &b->bucket,
+                                     &b->is_scanned, &err),
+               &err);
+    if (b->bucket.due != META_DUE_NONE || b->is_scanned) {
+        see_partitions(b);
+    }
+    if (upload_end_has_rule(&b->rules)) {
+        note_error(s, see_aborts(b, &err), &err);
+    }
+    note_error(s, recode_ages_due(s->store, &b->bucket, &due_ms, &err), &err);
+    note(s, DUE_RECODE, DUE_WAITS_NOT, b->bucket.name, due_ms);
+    s3_lifecycle_free(&b->rules);
+}
+
+/* A bucket that cannot be read hides no other. */
 static int see_bucket(void *arg, const char *name, struct err *err)
 {
     struct bucket_survey b = {.survey = arg};
     int rc = meta_bucket_get(b.survey->store->meta, name, &b.bucket, err);
 
-    if (rc == 0 && b.bucket.due != META_DUE_NONE) {
-        see_partitions(&b);
+    note_error(b.survey, rc, err);
+    if (rc == 0) {
+        see_rules(&b);
     }
     meta_bucket_free(&b.bucket);
-    return job_goes_on(b.survey->job) ? rc : ERR_CLOSED;
+    return job_goes_on(b.survey->job) ? 0 : ERR_CLOSED;
 }
 
-static int see_versions(struct survey *s, struct err *err)
+/* ---- the job away ---- */
+
+/* An erasure dooms a row before its time. */
+static uint64_t unused_due_ms(const struct survey *s,
+                              const struct storage_class *c,
+                              const struct meta_away_row *row)
+{
+    uint64_t due_ms = row->since_ms + away_keep_ms(s->store, c);
+
+    return row->state == META_AWAY_DOOMED && due_ms > s->now_ms ? row->since_ms
+                                                                : due_ms;
+}
+
+static void see_unused(struct survey *s, const struct storage_class *c,
+                       enum meta_away_state state, enum due_wait wait)
+{
+    struct meta *m = s->store->meta;
+
+    if (!s->may_delete || !store_may_send(s->store, NULL)) {
+        wait = DUE_WAITS_PAUSE;
+    }
+    for (unsigned i = 0; i < meta_partitions(m); i++) {
+        struct meta_away_row *rows = NULL;
+        struct err err = {{0}};
+        size_t count = 0;
+
+        note_error(s,
+                   meta_away_unused(meta_partition(m, i), c->name, state, 0,
+                                    UINT64_MAX, 1, &rows, &count, &err),
+                   &err);
+        if (count > 0) {
+            note(s, DUE_AWAY, wait, "", unused_due_ms(s, c, rows));
+        }
+        meta_away_rows_free(rows, count);
+    }
+}
+
+/* The job dooms a row by itself, and then only the remote can delete it. */
+static void see_class(struct survey *s, const struct storage_class *c)
+{
+    if (class_is_remote(c)) {
+        see_unused(s, c, META_AWAY_RELEASED, DUE_WAITS_NOT);
+        see_unused(s, c, META_AWAY_DOOMED, DUE_WAITS_REMOTE);
+    }
+}
+
+static int see_classes_and_buckets(struct survey *s, struct err *err)
 {
     int rc = classes_read(s->store, false, &s->classes, err);
 
+    for (size_t i = 0; rc == 0 && i < s->classes.count; i++) {
+        see_class(s, &s->classes.items[i]);
+    }
     if (rc == 0) {
         rc = meta_each_bucket(s->store->meta, see_bucket, s, err);
     }
@@ -382,11 +526,58 @@ static int see_links(struct survey *s, struct err *err)
     return link_backlog_each(s->store, NULL, see_link, s, err);
 }
 
+/* ---- the job events ---- */
+
+/* As with links, the target sets the pace, and has alarms of its own. */
+static int see_queue(struct survey *s, struct meta *part,
+                     const struct meta_event_target *t, struct err *err)
+{
+    enum due_wait wait =
+        store_may_send(s->store, NULL) ? DUE_WAITS_REMOTE : DUE_WAITS_PAUSE;
+    struct meta_event *first = NULL;
+    struct event e;
+    size_t count = 0;
+    int rc = meta_events(part, t->name, 1, &first, &count, err);
+
+    if (count > 0 && event_read(first->content, first->len, &e)) {
+        char bucket[META_BUCKET_MAX + 1];
+
+        snprintf(bucket, sizeof bucket, "%.*s", (int)e.bucket.len,
+                 (const char *)e.bucket.p);
+        note(s, DUE_EVENTS, wait, bucket, e.time_ms);
+    }
+    meta_events_free(first, count);
+    return rc;
+}
+
+static int see_events(struct survey *s, struct err *err)
+{
+    int rc = 0;
+
+    for (unsigned i = 0; i < meta_partitions(s->store->meta) && rc == 0; i++) {
+        struct meta *part = meta_partition(s->store->meta, i);
+        struct meta_event_target *list = NULL;
+        size_t count = 0;
+
+        rc = meta_event_targets(part, &list, &count, err);
+        for (size_t n = 0; n < count && rc == 0; n++) {
+            rc = list[n].waiting > 0 ? see_queue(s, part, &list[n], err) : 0;
+        }
+        meta_event_targets_free(list, count);
+    }
+    return rc;
+}
+
 int oldest_due_measure(struct store *store, struct job *job,
                        struct oldest_due *out, struct err *err)
 {
     static int (*const parts[])(struct survey *, struct err *) = {
-        see_versions, see_uploads, see_garbage, see_erasures, see_links};
+        see_classes_and_buckets,
+        see_uploads,
+        see_garbage,
+        see_erasures,
+        see_links,
+        see_events};
     struct survey s = {.store = store,
                        .job = job,
                        .out = out,

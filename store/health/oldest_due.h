@@ -2,8 +2,8 @@
  *
  * It reads the catalogue and does not ask the jobs, so it also sees the items
  * of a job that is stuck. Of each list it reads only the first few entries,
- * which are the oldest. So it cannot see a version that the walk for a new rule
- * has not reached yet.
+ * which are the oldest. Of the versions that the walk for a new rule has not
+ * reached yet, it reads the next few.
  *
  * Threads: a job's; the call waits for the catalogue.
  */
@@ -26,6 +26,9 @@ enum due_job {
     DUE_TRANSITION,
     DUE_ERASER,
     DUE_LINKS,
+    DUE_RECODE,
+    DUE_AWAY,
+    DUE_EVENTS,
     DUE_JOBS
 };
 const struct job_kind *due_job_kind(enum due_job job);
@@ -42,7 +45,7 @@ enum due_wait {
 struct due_item {
     bool exists;
     uint64_t age_ms;
-    char bucket[META_BUCKET_MAX + 1]; /* "" for garbage, which has none */
+    char bucket[META_BUCKET_MAX + 1]; /* "" for deleted data */
 };
 
 struct oldest_due {

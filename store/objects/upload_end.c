@@ -29,3 +29,8 @@ const struct s3_lifecycle_rule *upload_end_rule_too_long(
     }
     return NULL;
 }
+
+bool upload_end_has_rule(const struct s3_lifecycle *rules)
+{
+    return upload_end_rule_too_long(rules, 0) != NULL;
+}

@@ -6,6 +6,7 @@
 #ifndef GODWIT_STORE_UPLOAD_END_H
 #define GODWIT_STORE_UPLOAD_END_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct s3_lifecycle;
@@ -21,6 +22,8 @@ struct upload_end upload_end_of(const struct s3_lifecycle *rules,
                                 uint64_t expiry_ms, const char *key,
                                 uint64_t begun_ms);
 
+/* Returns true if one of @rules aborts uploads. */
+bool upload_end_has_rule(const struct s3_lifecycle *rules);
 /* Returns a rule that gives uploads more days than @expiry_ms, or NULL. */
 const struct s3_lifecycle_rule *upload_end_rule_too_long(
     const struct s3_lifecycle *rules, uint64_t expiry_ms);

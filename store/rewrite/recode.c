@@ -22,6 +22,7 @@
 #include "store/jobs/jobs.h"
 #include "store/jobs/walk_keys.h"
 #include "store/objects/bucket_rules.h"
+#include "store/rewrite/recode_ages.h"
 #include "store/rewrite/recode_note.h"
 #include "store/rewrite/recode_version.h"
 #include "store/rewrite/small_shards.h"
@@ -322,7 +323,7 @@ static uint64_t request_of(void *arg, const struct meta_bucket *b)
     return crc64nvme(0, note, strlen(note));
 }
 
-static int count_versions(struct walk_step *s, struct err *err)
+static int begin_walk(struct walk_step *s, struct err *err)
 {
     struct recode_memory *memory = s->state;
     struct recode *r = s->arg;
@@ -338,7 +339,7 @@ static int count_versions(struct walk_step *s, struct err *err)
         }
     }
     free(all);
-    return rc;
+    return rc == 0 ? recode_ages_note(r->store, s->bucket, false, err) : rc;
 }
 
 /* Records what a walk into the bucket's zones has left outside them. A bucket
@@ -361,6 +362,7 @@ static int mark_traces(struct recode *r, const struct walk_step *s,
 static int end_walk(struct walk_step *s, struct err *err)
 {
     struct recode *r = s->arg;
+    int rc;
 
     if (s->counts.failed == 0 &&
         strcmp(r->shortage.bucket, s->bucket->name) == 0) {
@@ -370,7 +372,10 @@ static int end_walk(struct walk_step *s, struct err *err)
         r->count_at_ms = 0;
     }
     show_nothing(r);
-    return mark_traces(r, s, err);
+    rc = mark_traces(r, s, err);
+    return rc == 0 && s->counts.failed == 0
+               ? recode_ages_note(r->store, s->bucket, true, err)
+               : rc;
 }
 
 /* ---- the walk for a new rule ---- */
@@ -393,7 +398,7 @@ static int begin_rule(struct walk_step *s, struct err *err)
     if (!job_rest(s->job, SETTLE_MS)) {
         return err_set(err, ERR_CLOSED, "stopping");
     }
-    return count_versions(s, err);
+    return begin_walk(s, err);
 }
 
 static int step_rule(struct walk_step *s, struct err *err)
@@ -464,7 +469,7 @@ static const struct walk_kind ages_walk = {
     .state_size = sizeof(struct recode_memory),
     .plan = plan_ages,
     .request = request_of,
-    .begin = count_versions,
+    .begin = begin_walk,
     .step = step_ages,
     .end = end_walk,
 };

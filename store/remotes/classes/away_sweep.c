@@ -269,12 +269,16 @@ static int delete_doomed(struct deleting *d, uint64_t unused, struct err *err)
     return rc;
 }
 
+uint64_t away_keep_ms(const struct store *store, const struct storage_class *c)
+{
+    return larger_u64(c->keep_ms, store->options->gc_delay_ms);
+}
+
 static int delete_unused(struct sweep *s, const struct storage_class *c,
                          struct err *err)
 {
     struct meta *m = s->store->meta;
-    uint64_t delay_ms = s->store->options->gc_delay_ms;
-    uint64_t keep_ms = c->keep_ms > delay_ms ? c->keep_ms : delay_ms;
+    uint64_t keep_ms = away_keep_ms(s->store, c);
     uint64_t now_ms = timekeeper_now_ms(s->store);
     const struct unused released = {
         .store = s->store,

@@ -11,6 +11,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct err;
 struct job;
@@ -40,5 +41,8 @@ int away_try_listing(struct store *store, const struct storage_class *c,
 int away_compare(struct store *store, struct job *job,
                  const struct storage_class *c, size_t number, bool *has_ended,
                  struct err *err);
+
+/* Returns how long data stays at the remote after its last use. */
+uint64_t away_keep_ms(const struct store *store, const struct storage_class *c);
 
 #endif

@@ -2,6 +2,7 @@
 a job that waits for nothing is called late. Method: the time of day jumps while the jobs sleep."""
 import json
 import os
+import time
 
 import pytest
 
@@ -66,6 +67,84 @@ def test_expiry_that_is_behind_is_measured_and_a_pause_is_shown_as_that(store):
     store.cli("job", "resume", "lifecycle")
     run_job(store.server, "lifecycle")
     assert store.oldest("lifecycle") == {}
+
+
+def test_what_a_new_rule_has_not_reached_is_measured(store):
+    store.s3.create_bucket(Bucket="unread")
+    store.s3.put_object(Bucket="unread", Key="k", Body=b"x")
+    store.cli("job", "pause", "lifecycle")
+    store.s3.put_bucket_lifecycle_configuration(Bucket="unread", LifecycleConfiguration={"Rules": [{
+        "Status": "Enabled", "Filter": {}, "Expiration": {"Date": "2020-01-01T00:00:00Z"}}]})
+    store.jump()
+    item = store.oldest("lifecycle")["pause"]
+    assert item["bucket"] == "unread" and JUMP - 60 <= item["age_s"] < 86400
+
+
+def test_aborts_and_the_walk_for_ages_are_measured(make_server, tmp_path):
+    """Both are due after days, so the requests are signed at the server's time."""
+    def ask(method, path, *query):
+        reply = server.raw().request(method, path=path, query=query, now=time.time() + days * 86400)
+        assert reply.status == 200, reply
+        return json.loads(reply.body)
+
+    def run(*jobs):
+        for job in jobs:
+            answer = ask("POST", "/-/jobs/run", ("name", job), ("wait", "true"))
+            while not answer["done"]:
+                answer = ask("POST", "/-/jobs/run", ("name", job), ("wait", "true"), ("request", str(answer["request"])))
+
+    def oldest():
+        run("lateness")
+        return {item["job"]: item for item in ask("GET", "/-/status")["oldest_due"]}
+
+    wall, days = WallClock(str(tmp_path)), 0
+    server = make_server(env=wall.env())
+    s3 = server.client()
+    s3.create_bucket(Bucket="daily")
+    (tmp_path / "policy").write_text(json.dumps({"version": 1, "bucket": "daily", "rules": [
+        {"name": "cold", "recode": {"after": "30d", "ec": "3+3"}}]}))
+    server.cli("policy", "apply", str(tmp_path / "policy"))
+    s3.put_bucket_lifecycle_configuration(Bucket="daily", LifecycleConfiguration={"Rules": [{
+        "Status": "Enabled", "Filter": {}, "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1}}]})
+    s3.create_multipart_upload(Bucket="daily", Key="k")
+    run("recode")
+    for job in "recode", "lifecycle":
+        server.cli("job", "pause", job)
+    days = 4
+    wall.set(days * 86400)
+    wall.sync()
+    run("timekeeper")
+    found = oldest()
+    for job, least_days in ("recode", 3), ("lifecycle", 2):
+        assert (found[job]["bucket"], found[job]["waits_for"]) == ("daily", "pause")
+        assert least_days * 86400 - 60 <= found[job]["age_s"] <= (least_days + 1) * 86400 + 600
+        ask("POST", "/-/jobs", ("name", job), ("paused", "false"))
+    run("recode", "lifecycle")
+    assert all(item["job"] == "recode" and item["age_s"] < 600 for item in oldest().values())  # if midnight has just passed
+
+
+def test_events_and_deletions_at_a_remote_are_measured(store, make_server, tmp_path):
+    far = make_server()
+    far.cli("bucket", "add", "cold")
+    (tmp_path / "secret").write_text(far.credentials[1])
+    store.cli("remote", "add", "far", "--url", far.endpoint, "--access-key", far.credentials[0], "--secret-file", str(tmp_path / "secret"))
+    store.cli("class", "add", "COLD", "--remote", "far", "--bucket", "cold", "--keep", "0")
+    store.cli("event", "target", "add", "hook", "--url", far.endpoint)  # It refuses every event.
+    store.cli("bucket", "add", "tiered")
+    store.s3.put_object(Bucket="tiered", Key="k", Body=bytes(1 << 18), StorageClass="COLD")
+    run_job(store.server, "lifecycle", "transition")
+    store.s3.put_bucket_notification_configuration(Bucket="tiered", NotificationConfiguration={"QueueConfigurations": [
+        {"QueueArn": "arn:aws:sqs:::hook", "Events": ["s3:ObjectRemoved:*"]}]})
+    store.cli("job", "pause", "away")
+    store.s3.delete_object(Bucket="tiered", Key="k")
+    store.jump()
+    item = store.oldest("events")["remote"]
+    assert item["bucket"] == "tiered" and item["age_s"] >= JUMP - 60
+    assert store.oldest("away")["pause"]["age_s"] >= JUMP - 60
+    far.stop()
+    store.cli("job", "resume", "away")
+    run_job(store.server, "away")
+    assert list(store.oldest("away")) == ["remote"]
 
 
 def test_an_erasure_waits_for_a_lock(store):
