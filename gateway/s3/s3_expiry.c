@@ -1,8 +1,11 @@
 #include "gateway/s3/s3_expiry.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
+#include "base/mem.h"
+#include "base/settings/typed.h"
 #include "base/text.h"
 #include "gateway/http/request.h"
 #include "store/documents/s3_lifecycle.h"
@@ -73,19 +76,38 @@ void s3_expiry_reply_upload(struct request *r, uint64_t begun_ms)
     buf_free(&id);
 }
 
-void s3_expiry_warn(const struct request *r, const struct buf *document)
+char *s3_expiry_warning(const struct request *r, const struct buf *document)
 {
+    uint64_t expiry_ms = r->store->options->upload_expiry_ms;
     const struct s3_lifecycle_rule *rule;
     struct s3_lifecycle rules = {0};
+    char words[TYPED_WORDS_MAX], *warning = NULL;
 
     s3_lifecycle_read(document->data, document->len, &rules, NULL);
-    rule =
-        upload_end_rule_too_long(&rules, r->store->options->upload_expiry_ms);
+    rule = upload_end_rule_too_long(&rules, expiry_ms);
     if (rule != NULL) {
-        log_line(LOG_WARN,
-                 "a lifecycle rule gives unfinished uploads more time than "
-                 "--upload-expiry, which aborts them first",
-                 "bucket", r->bucket, "rule", rule->id, NULL);
+        warning = mem_printf(
+            "the lifecycle rule \"%s\" gives unfinished uploads more time than "
+            "the "
+            "server's --upload-expiry, which aborts them after %s",
+            rule->id, typed_duration_words(expiry_ms, words));
     }
     s3_lifecycle_free(&rules);
+    return warning;
+}
+
+void s3_expiry_warn(struct request *r, const struct buf *document)
+{
+    char *warning = s3_expiry_warning(r, document);
+    struct buf encoded = {0};
+
+    if (warning == NULL) {
+        return;
+    }
+    log_line(LOG_WARN, "a lifecycle rule cannot take effect", "bucket",
+             r->bucket, "reason", warning, NULL);
+    text_uri_encode(&encoded, warning, strlen(warning), false);
+    reply_header_text(r, "x-godwit-warning", (const char *)encoded.data);
+    buf_free(&encoded);
+    free(warning);
 }

@@ -22,8 +22,10 @@
 #include "gateway/access/users/user_policies.h"
 #include "gateway/admin/admin.h"
 #include "gateway/admin/buckets/rule_retention.h"
+#include "gateway/http/notices.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/s3_class.h"
+#include "gateway/s3/s3_expiry.h"
 #include "meta/meta.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/acl.h"
@@ -140,7 +142,7 @@ static void put_unknown_principals(struct request *r)
     principals_free(&all);
 }
 
-/* Only the store knows its storage classes. */
+/* Only the store knows its storage classes and its --upload-expiry. */
 static int judge_lifecycle(struct request *r, struct err *err)
 {
     const struct json_node *n = json_at(r->body, rules_json_lifecycle.sub);
@@ -150,6 +152,13 @@ static int judge_lifecycle(struct request *r, struct err *err)
 
     if (rc == 0 && rules.len > 0 && !s3_class_rules_fit(r, &rules)) {
         rc = ADMIN_REPLIED;
+    } else if (rc == 0 && rules.len > 0) {
+        char *warning = s3_expiry_warning(r, &rules);
+
+        if (warning != NULL) {
+            notices_add(r, "%s", warning);
+        }
+        free(warning);
     }
     buf_free(&rules);
     return rc;
