@@ -76,9 +76,10 @@ static void go_over(struct eraser *e, struct meta_erase *erase)
 static bool may_expire(struct eraser *e, const char *name)
 {
     struct meta_bucket bucket = {0};
-    int rc = meta_bucket_get(e->store->meta, name, &bucket, NULL);
+    struct err err = {{0}};
+    int rc = meta_bucket_get(e->store->meta, name, &bucket, &err);
     bool may = rc == ERR_NO_BUCKET ||
-               (rc == 0 &&
+               (!job_fails(e->job, "read a request's bucket", rc, &err) &&
                 store_may_expire(e->store, e->job, &bucket, clock_mono_ms()));
 
     meta_bucket_free(&bucket);
@@ -125,7 +126,8 @@ static void see_request(struct eraser *e, struct meta_erase *erase, bool again)
     }
 }
 
-static void see_requests(struct eraser *e, bool again)
+/* Returns false if they could not be listed. */
+static bool see_requests(struct eraser *e, bool again)
 {
     struct meta *m = e->store->meta;
     bool all = again || e->until_ms <= meta_clock_ms(m);
@@ -137,10 +139,12 @@ static void see_requests(struct eraser *e, bool again)
     }
     while (count == PAGE && job_goes_on(e->job)) {
         struct meta_erase *list = NULL;
-        int rc = all ? meta_erase_pending(m, after, PAGE, &list, &count, NULL)
-                     : meta_erase_running(m, after, PAGE, &list, &count, NULL);
-        if (rc != 0) {
-            return;
+        struct err err = {{0}};
+        int rc = all ? meta_erase_pending(m, after, PAGE, &list, &count, &err)
+                     : meta_erase_running(m, after, PAGE, &list, &count, &err);
+        if (job_fails(e->job, "list the requests", rc, &err)) {
+            e->until_ms = 0; /* The next round looks at all. */
+            return false;
         }
         for (size_t i = 0; i < count && job_goes_on(e->job); i++) {
             after = list[i].id;
@@ -148,6 +152,7 @@ static void see_requests(struct eraser *e, bool again)
         }
         meta_erase_free_all(list, count);
     }
+    return true;
 }
 
 static uint64_t eraser_round(void *state)
@@ -157,7 +162,9 @@ static uint64_t eraser_round(void *state)
     bool again = job_is_due(e->job, e->again_ms);
 
     e->blocked_us = 0;
-    see_requests(e, again);
+    if (!see_requests(e, again)) {
+        return AGAIN_MS;
+    }
     if (again) {
         uint64_t rest_ms = e->blocked_us * AGAIN_TIMES / 1000;
         uint64_t most_ms = e->store->options->erase_interval_ms;

@@ -706,9 +706,11 @@ static void poll_targets(struct sender *base, struct meta *part, uint64_t term,
     struct meta_event_target *list = NULL;
     uint64_t failing = 0;
     size_t count = 0;
+    struct err err = {{0}};
+    int rc = meta_event_targets(part, &list, &count, &err);
 
     (void)term;
-    if (meta_event_targets(part, &list, &count, NULL) != 0) {
+    if (job_fails(base->job, "list the targets", rc, &err)) {
         seen->unread = true;
         return;
     }

@@ -182,12 +182,16 @@ static void abandon(struct orphans *o, struct buf *runs)
 /* Returns the number of deleted shards. */
 static uint64_t search_drives(struct orphans *o)
 {
+    struct err err = {{0}};
+    int rc;
+
     job_begin(o->job, 0, "searching the drives for orphans");
     o->refused = false;
     o->searched_drives = 0;
     o->was_paused = !store_may_delete(o->store, NULL);
     buf_free(&o->unknown);
-    if (meta_runs_forgotten(o->store->meta, &o->forgotten, NULL) != 0) {
+    rc = meta_runs_forgotten(o->store->meta, &o->forgotten, &err);
+    if (job_fails(o->job, "read the catalogue", rc, &err)) {
         return 0;
     }
     return object_collect_orphans(o->store->objects, ask_catalogue, may_delete,

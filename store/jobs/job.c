@@ -8,6 +8,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/monitor/metrics.h"
 #include "base/threads/latch.h"
@@ -101,6 +103,15 @@ void job_use_client(struct job *j, struct s3_client *client)
         s3_client_break(client);
     }
     pthread_mutex_unlock(&j->mutex);
+}
+
+bool job_fails(struct job *job, const char *what, int rc, const struct err *err)
+{
+    if (rc != 0 && rc != ERR_CLOSED) {
+        log_errf(LOG_WARN, job_kind(job)->name, "could not %s: %s", what,
+                 err->text[0] != '\0' ? err->text : err_text(rc));
+    }
+    return rc != 0;
 }
 
 void job_begin(struct job *j, uint64_t total, const char *fmt, ...)

@@ -37,6 +37,7 @@ enum job_place {
     JOB_EACH_PARTITION,
 };
 
+struct err;
 struct job;
 struct s3_client;
 
@@ -129,6 +130,10 @@ bool job_rest(struct job *job, uint64_t ms);
 /* Has a stop of the job end the requests of @client, until this is called
  * again. Pass NULL before freeing the client. */
 void job_use_client(struct job *job, struct s3_client *client);
+/* Logs that the round could not do @what, unless @rc is 0 or comes from a stop.
+ * Returns true if @rc is not 0. */
+bool job_fails(struct job *job, const char *what, int rc,
+               const struct err *err);
 /* Reports the start of a task, such as "recoding photos". @total is its size in
  * steps or bytes, or 0 if that is unknown. The task ends when the round
  * ends. */

@@ -57,17 +57,17 @@
     X(lifecycle, RULES, "changed keys, due keys and uploads; all keys after a new rule", "what was there or due at its start", "It stays due, and the walk goes on.") \
     X(transition, RULES, "the due keys of all buckets", "what was due at its start", "It is set aside for a growing pause, and raises an alarm.") \
     X(away, RULES, "the unused data of remote classes; each class beside its remote", "the rows at its start; a comparison keeps its place", "It is set aside, and raises an alarm.") \
-    X(eraser, OWN, "the open requests, and the versions that each selects", "the versions from before the request", "Its request stays open, and the other requests go on.") \
+    X(eraser, OWN, "the open requests, and the versions that each selects", "the listing, at the speed of reading; only versions from before the request are erased", "Its request stays open, and begins again in the next round. The other requests go on.") \
     X(purge, OWN, "the shared chunks and the garbage", "what was dead at its start", "The receipts wait and say why, because the bytes are still there.") \
     X(events, OWN, "each target's queue, in order", "a message", "If it is invalid, it is set aside for an operator. Otherwise its target waits.") \
     X(sites, OWN, "the items of the site group", "their number", "It is reported, and tried in the next round.") \
     X(links, OWN, "each link's queue, in the order of each key; a new link's bucket", "a page; the catalogue keeps the place", "It gets a growing pause, and other keys go on.") \
     X(link_checks, RULES, "a linked bucket beside its remote", "the keys at its start; the catalogue keeps the place", "It counts as different, and the check goes on.") \
     X(link_alarms, NOTHING, "", "", "") \
-    X(inventory, OWN, "the versions of buckets with a due report", "the listing, at the speed of reading", "Its report is written again an hour later.") \
+    X(inventory, OWN, "the versions of buckets with a due report", "the listing, at the speed of reading", "Its report is written again an hour later, or stays due if it lacks a right.") \
     X(tasks, NOTHING, "", "", "") \
     X(lateness, OWN, "the heads of the lists of what is due, in every bucket", "a few entries of each list", "The next round looks again.") \
-    X(usage, OWN, "once, the rows that an earlier release has not counted", "the catalogue's size; the catalogue keeps the place", "The count waits, and is shown as unfinished.") \
+    X(usage, OWN, "the limits; once, the rows that an earlier release has not counted", "the catalogue's size; the catalogue keeps the place", "The count waits, and is shown as unfinished.") \
     X(move_names, OWN, "the old store's listing", "that listing; the catalogue keeps the place", "It is counted as failed, and the pass goes on.") \
     X(move_bytes, OWN, "the versions whose bytes are in the old store", "the count of those bytes", "It is counted as failed, and the next walk tries it.") \
     X(move_proof, OWN, "a moved bucket beside the old store", "that listing; the catalogue keeps the place", "It is counted in the proof, and the pass goes on.") \
@@ -77,7 +77,7 @@
     X(audit, OWN, "its buffer, in order", "the buffer's size", "Entries wait. Those that find no room are dropped and counted.") \
     X(access_log, OWN, "each bucket's buffered lines", "the buffer's size", "They wait, and are dropped and counted when the buffer is full.") \
     X(root_key, NOTHING, "", "", "") \
-    X(secrets, OWN, "once, the secrets that are in plaintext", "their number", "It is tried in the next round.") \
+    X(secrets, OWN, "the stored secrets, while some are in plaintext", "their number", "It is tried in the next round.") \
     X(timekeeper, NOTHING, "", "", "")
 /* clang-format on */
 

@@ -42,7 +42,8 @@
 #include "store/tasks/task.h"
 
 #define LOOK_MS 500
-#define READ_MS 60000 /* between two reads of records that did not change */
+#define READ_MS 60000   /* between two reads of records that did not change */
+#define UNREAD_MS 10000 /* after a read of them that has failed */
 #define RETRY_MS 3600000
 #define FILE_BYTES ((size_t)16 << 20) /* of CSV, which is held in memory */
 
@@ -284,7 +285,7 @@ static void report_if_due(struct inventory *v, const char *bucket,
                                               .arg = &p};
     struct err err = {{0}};
     struct s3_inventory c;
-    int rc;
+    int rc, saved;
 
     /* A time that is over a week ahead comes from a wrong clock. */
     if ((e->due_ms > now_ms && e->due_ms <= now_ms + WEEK_MS) ||
@@ -306,7 +307,10 @@ static void report_if_due(struct inventory *v, const char *bucket,
     }
     p.due_ms = rc == 0 ? s3_inventory_next_ms(c.weekly, now_ms)
                        : store_date_ms(v->store) + RETRY_MS;
-    meta_record_change(v->store->meta, &change, NULL);
+    saved = meta_record_change(v->store->meta, &change, &err);
+    if (saved != ERR_NOT_FOUND && saved != ERR_NO_BUCKET) {
+        job_fails(v->job, "record when a report is due next", saved, &err);
+    }
     metric_add(rc == 0 ? v->reports : v->failures, 1);
 }
 
@@ -315,13 +319,17 @@ static uint64_t inventory_round(void *state)
     struct inventory *v = state;
     uint64_t revision = meta_access_revision(v->store->meta);
     struct meta_record *list = NULL;
+    struct err err = {{0}};
     size_t count = 0;
+    int rc;
 
-    if ((revision == v->revision &&
-         !job_is_due(v->job, v->read_ms + READ_MS)) ||
-        meta_records(v->store->meta, META_RECORD_INVENTORY, &list, &count,
-                     NULL) != 0) {
+    if (revision == v->revision && !job_is_due(v->job, v->read_ms + READ_MS)) {
         return LOOK_MS;
+    }
+    rc = meta_records(v->store->meta, META_RECORD_INVENTORY, &list, &count,
+                      &err);
+    if (job_fails(v->job, "list the configurations", rc, &err)) {
+        return UNREAD_MS;
     }
     v->revision = revision;
     v->read_ms = job_clock_ms();

@@ -394,9 +394,11 @@ static void sweep_class(struct sweep *s, const struct storage_class *c,
 static void sweep_classes(struct sweep *s)
 {
     struct classes all = {0};
+    struct err err = {{0}};
 
     if (store_leads(s->store) && store_may_delete(s->store, NULL) &&
-        classes_read(s->store, true, &all, NULL) != 0) {
+        job_fails(s->job, "list the classes",
+                  classes_read(s->store, true, &all, &err), &err)) {
         return;
     }
     for (size_t i = 0; i < META_CLASSES_MAX && job_goes_on(s->job); i++) {

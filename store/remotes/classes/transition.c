@@ -520,11 +520,15 @@ static uint64_t transition_round(void *state)
     struct transition *t = state;
     uint64_t now_ms = job_clock_ms(), before = t->digest;
     uint64_t rest_ms = smaller_u64(tick_ms(t), ROUND_MS);
+    struct err err = {{0}};
+    int rc = classes_read(t->store, true, &t->classes, &err);
 
-    if (classes_read(t->store, true, &t->classes, NULL) == 0) {
-        t->digest = classes_digest(&t->classes);
-        reserve_drives(t, t->digest != before);
+    if (job_fails(t->job, "list the classes", rc, &err)) {
+        classes_free(&t->classes);
+        return tick_ms(t);
     }
+    t->digest = classes_digest(&t->classes);
+    reserve_drives(t, t->digest != before);
     if (t->classes.count > 0) {
         bool ticks = job_is_due(t->job, t->tick_at_ms) || t->digest != before;
         bool moves = lifecycle_take_moves(t->store->lifecycle);

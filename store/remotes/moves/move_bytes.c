@@ -299,9 +299,10 @@ static int fetch_page(struct bytes *b, struct walk *w,
                          .bucket = w->bucket,
                          .state = s,
                          .end_ms = clock_mono_ms() + TURN_MS};
-    int rc = meta_list_versions(b->job.store->meta, &q, &f.list, NULL);
+    struct err err = {{0}};
+    int rc = meta_list_versions(b->job.store->meta, &q, &f.list, &err);
 
-    if (rc == 0) {
+    if (!job_fails(b->job.job, "list a bucket", rc, &err)) {
         rc = move_job_each(&b->job, f.list.count, threads_for(&f.list, w),
                            fetch_one, &f, &w->tally, NULL);
     }
