@@ -7,6 +7,7 @@ a server drains, which must empty it of the slots of all maps.
 """
 import json
 import random
+import re
 import time
 
 import pytest
@@ -69,6 +70,38 @@ def test_each_bucket_has_its_policy_and_the_mover_sees_to_all():
         reads(members)
         drained.kill9()
         reads(members[:3])
+
+
+@pytest.mark.slow
+def test_a_new_leader_goes_on_from_the_place_of_the_walk():
+    """The place has the count of rewritten objects, so the new leader shows more than it has rewritten itself."""
+    def shown(member):
+        return member.status()["recoding"]["runs_recoded"]
+
+    def rewritten(member):
+        text = member.raw().request("GET", path="/-/metrics").body.decode()
+        return int(re.search(r"^godwit_runs_recoded_total (\d+)", text, re.MULTILINE)[1])
+
+    with Cluster(3, flags=["--drives", "2", "--segment-bytes", "16MiB", "--partitions", "1", "--recode-rate", "1"]) as c:
+        keys = [f"k{i:02}" for i in range(16)]
+        assert c.raw(0).request("PUT", "bkt").status == 200
+        for key in keys:
+            assert c.raw(0).put("bkt", key, body(key)).status == 200
+        leader = c.leader()
+        others = [member for member in c.live() if member is not leader]
+        for member in others:
+            assert member.cli("job", "pause", "recode").returncode == 0
+        assert leader.cli("bucket", "set", "bkt", "--ec", "1+1").returncode == 0
+        until(lambda: shown(leader) >= 4)
+        leader.kill9()
+        heir = c.leader()
+        leader.start()
+        for member in others:
+            assert member.cli("job", "resume", "recode").returncode == 0
+        until(lambda: shown(heir) >= rewritten(heir) + 2)
+        until(lambda: not json.loads(heir.cli("bucket", "show", "bkt", "--json").stdout)["recoding"]["wanted"])
+        for key in keys:
+            assert policies(heir, "bkt", key) == {"1+1"} and heir.raw().get("bkt", key).body == body(key)
 
 
 def test_recoding_goes_on_under_a_new_leader():

@@ -10,15 +10,16 @@ import json
 import shutil
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
 
 from rig.cluster import cluster as cluster_module
-from rig.cluster.cluster import Cluster, Member
+from rig.cluster.cluster import Cluster, Member, persist
 from rig.cluster.history import first_write_after, gap, judge
 from rig.cluster.mirrored_cluster import await_shares, restore, three_mirrored
-from rig.releases.release import RELEASES, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, Release
+from rig.releases.release import RELEASES, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, Release
 from rig.s3.s3http import S3
 from rig.server import GODWIT
 from rig.storage.mistakes import assert_has, fill
@@ -401,3 +402,57 @@ def test_a_cluster_is_recovered_from_the_drives_of_the_release(released: str) ->
         eventually(lambda: first.cli("catalogue", "resume", "--yes").returncode == 0, timeout=90)
         c.settle(timeout=120)
         assert_has(others[0], bodies)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("old", [V0_7], ids=[V0_7.name])
+def test_walks_keep_no_place_until_all_servers_are_upgraded(old: Release, released: str) -> None:
+    """The walks take several steps. The release could neither apply a place, nor open a catalogue that has one."""
+    def run_as(member: Member, program: str) -> None:
+        member.stop()
+        member.program = program
+        member.start()
+
+    def ask(*words: str) -> str:
+        result = first.cli(*words, timeout=120)
+        assert result.returncode == 0, result
+        return result.stdout
+
+    def walk(name: str, code: str) -> None:
+        key = f"z-{name}"
+        assert persist(lambda: first.raw().put("walked", key, b"x")).status == 200
+        rules = (f"<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>{key}</Prefix></Filter>"
+                 "<Expiration><Date>2020-01-01T00:00:00Z</Date></Expiration></Rule></LifecycleConfiguration>")
+        persist(lambda: first.raw().request("PUT", "walked", query=[("lifecycle", "")], body=rules.encode()))
+        ask("bucket", "set", "walked", "--ec", code)
+        ask("job", "run", "lifecycle", "--wait")
+        eventually(lambda: not json.loads(ask("bucket", "show", "walked", "--json"))["recoding"]["wanted"], timeout=120)
+        assert f"code {code}" in ask("explain", "s3://walked/large")
+        for member in three.members:
+            assert member.raw().get("walked", key).status == 404
+            assert_has(member, kept, "walked")
+
+    with Cluster(3, start=False, flags=["--segment-bytes", "16MiB"]) as three:
+        for member in three.members:
+            member.program = released
+        three.start()
+        first, second, third = three.members
+        kept = {"k0000": b"x", "k2399": b"x", "large": blob(300_000)}
+        assert first.raw().request("PUT", "walked").status == 200
+        with ThreadPoolExecutor(16) as pool:
+            assert set(pool.map(lambda n: first.raw().put("walked", f"k{n:04}", b"x").status, range(2400))) == {200}
+        assert first.raw().put("walked", "large", kept["large"]).status == 200
+        for member in first, second:
+            run_as(member, GODWIT)
+        while three.leader() is third:
+            third.stop()
+            three.leader()
+            third.start()
+        walk("mixed", "1+1")
+        for member in first, second:
+            run_as(member, released)
+        walk("released", "1+2")
+        for member in three.members:
+            run_as(member, GODWIT)
+        await_upgraded(three, old, first, True, True, True)
+        walk("upgraded", "1+1")
