@@ -468,7 +468,6 @@ static const struct walk_kind ages_walk = {
     .name = WALK_RECODE_AGES,
     .state_size = sizeof(struct recode_memory),
     .plan = plan_ages,
-    .request = request_of,
     .begin = begin_walk,
     .step = step_ages,
     .end = end_walk,
