@@ -27,7 +27,6 @@ ALLOWED = {
 ON_REQUEST = {
     "tests/model/subjects/stalls.py:stall_log_reader": "log-level",
     "tests/rig/edge/edge_at_store.py:offline": "hours",
-    "tests/rig/remotes/linked.py:Linked": "region",  # that of a remote
     "tests/rig/remotes/site_copies.py:restored": "accept-new-drives",
     "tests/rig/server.py:partitions_of_this_run": "partitions",
     "tests/rig/setups/stores.py:SetUp": "admin-listen trusted-proxy",

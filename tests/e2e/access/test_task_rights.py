@@ -77,7 +77,7 @@ def add_loop(pair, name):
     secret = pair.here.data + "/own-secret"
     with open(secret, "w") as file:
         file.write(pair.here.credentials[1])
-    pair.here.cli("remote", "add", name, "--url", pair.here.endpoint_as_remote, "--region", REGION, "--users", "*",
+    pair.here.cli("remote", "add", name, "--url", pair.here.endpoint_as_remote, "--remote-region", REGION, "--users", "*",
                   "--access-key", pair.here.credentials[0], "--secret-file", secret)
 
 

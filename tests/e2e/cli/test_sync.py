@@ -731,7 +731,7 @@ def test_mv_does_not_replace_a_replica_at_the_end_of_a_chain(tmp, s3, server):
         server.cli("bucket", "add", "third", "--versioning", "on")
         pair.here.cli("link", "add", "first", "dr/second")
         pathlib.Path(tmp, "secret").write_text(server.credentials[1])
-        pair.there.cli("remote", "add", "end", "--url", server.endpoint_as_remote, "--region", REGION, "--access-key",
+        pair.there.cli("remote", "add", "end", "--url", server.endpoint_as_remote, "--remote-region", REGION, "--access-key",
                        server.credentials[0], "--secret-file", f"{tmp}/secret")
         pair.there.cli("link", "add", "second", "end/third")
         t = Site(pair.here, "first", tmp)

@@ -37,7 +37,7 @@ class Linked:
         path = os.path.join(self.here.data, "remote-secret")
         with open(path, "w") as file:
             file.write(keys[1])
-        return self.here.cli("remote", "add", name, "--url", self.there.endpoint_as_remote, "--region", REGION,
+        return self.here.cli("remote", "add", name, "--url", self.there.endpoint_as_remote, "--remote-region", REGION,
                              "--access-key", keys[0], "--secret-file", path, *flags)
 
     def state(self, bucket):
