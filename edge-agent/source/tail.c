@@ -18,6 +18,8 @@
 #include "edge-agent/source/tail_hole.h"
 
 #define TICK_MS 20 /* by which a file's time may lag behind the clock */
+/* A program may begin each log with the same lines, but hardly with so many. */
+#define HEADING_BYTES_MAX 4096
 #define READ_BYTES (2 * LINES_TEXT_MAX)
 
 _Static_assert(TAIL_CHECK_BYTES + READ_BYTES <= GUNZIP_WINDOW_BYTES,
@@ -109,6 +111,17 @@ static void go_to(struct tail *t, const struct log_file *f, bool from_start)
     t->at.born_ns = f->born_ns;
 }
 
+/* Returns true if @f, which has stored lines up to @end, is no new log that
+ * begins alike. No cut after a flush ends a file within its heading. */
+static bool is_same_log(const struct tail *t, const struct log_file *f,
+                        uint64_t end)
+{
+    if (f->inode == t->at.inode && f->born_ns == t->at.born_ns) {
+        return end >= HEADING_BYTES_MAX;
+    }
+    return end == f->size && f->changed_ns <= t->at.changed_ns;
+}
+
 /* Call if no file has the saved place. Goes on after the last line that was
  * stored and is still there, and returns true, if the log has lost its end, or
  * is an earlier one. */
@@ -140,9 +153,7 @@ static bool resume(struct tail *t)
             "a followed file has lost its end; going on after the last stored "
             "line that it still has",
             "path", t->path, NULL);
-        account_note_lost_end(
-            account, (f->inode == t->at.inode && f->born_ns == t->at.born_ns) ||
-                         f->changed_ns <= t->at.changed_ns);
+        account_note_lost_end(account, is_same_log(t, f, place.offset));
     }
     if (t->unread > 0) {
         lose_file(t, t->unread);
@@ -314,7 +325,7 @@ static enum progress read_some(struct tail *t)
     } else if (was_truncated(t, bytes, (size_t)n)) {
         progress = READ_LOST;
     } else {
-        bool has_more;
+        bool has_more, is_in_heading = t->at.offset < HEADING_BYTES_MAX;
 
         /* The time of a compression may be later than that of the next file. */
         if (t->file.gzip == NULL) {
@@ -322,6 +333,10 @@ static enum progress read_some(struct tail *t)
         }
         progress = take_lines(t, bytes, back, (size_t)n,
                               t->leaving && (size_t)n < back + READ_BYTES);
+        if (is_in_heading &&
+            (t->flushing || t->at.offset >= HEADING_BYTES_MAX)) {
+            (void)fdatasync(t->file.fd); /* for is_same_log */
+        }
         /* NULs may be room that the writer has reserved. */
         has_more = progress == READ_BLOCKED ||
                    (progress == READ_MORE && (size_t)n == back + READ_BYTES &&

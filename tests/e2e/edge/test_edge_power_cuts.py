@@ -192,6 +192,24 @@ def test_a_log_goes_on_after_the_lines_that_a_cut_has_left(make_device, make_car
     assert sorted(lines_of(d)) == sorted(wanted) and "possible_losses" not in d.status()
 
 
+@pytest.mark.parametrize("is_rewritten", (False, True))
+def test_only_a_log_that_repeats_its_heading_is_reported_after_a_flush(make_device, make_card, tmp_path, is_rewritten):
+    card = make_card(commit_s=600)
+    card.hold_agent(tmp_path)
+    log, heading = card.path / "app.log", ["booted", "self-test passed", "door open"]
+    append(log, *heading)
+    cards.system("sync", log, card.path)
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    append(log, "first")
+    flush(d)
+    card.cut_power(d)
+    if is_rewritten:
+        log.write_text("\n".join(heading) + "\n")
+    append(log, "second")
+    d.start()
+    assert ("may have lost" in flush(d)) == is_rewritten and lines_of(d) == heading + ["first", "second"]
+
+
 def test_a_cut_after_a_clean_stop_takes_no_stored_line_from_a_log(make_device, make_card):
     card = make_card(commit_s=600)
     log, wanted = card.path / "app.log", [f"line {n}" for n in range(20)]
