@@ -144,10 +144,16 @@ static int likelihood(const char *model, size_t at, const char *own)
     return at > 0 && isalpha((unsigned char)p[-1]) ? 1 : 2;
 }
 
+/* Returns the length of the stem of @own if @model begins with it, or 0. */
+static size_t kept_len(const char *model, const char *own)
+{
+    return strncmp(model, own, stem_len(own)) == 0 ? stem_len(own) : 0;
+}
+
 /* If two numbers are equally likely, the result is empty. */
 static struct counter find_counter(const char *model, const char *own)
 {
-    size_t at = strncmp(model, own, stem_len(own)) == 0 ? stem_len(own) : 0;
+    size_t at = kept_len(model, own);
     struct counter best = {0};
 
     for (int most = 0; model[at] != '\0';) {
@@ -178,6 +184,27 @@ static bool differ_only_in_numbers(const char *a, const char *b)
         b += are_numbers ? theirs : 1;
     }
     return *a == *b;
+}
+
+bool log_name_may_count_on(const char *name, const char *own, const char *model)
+{
+    struct counter c = find_counter(model, own);
+
+    if (!differ_only_in_numbers(name, model) ||
+        strncmp(name, own, kept_len(model, own)) != 0) {
+        return false;
+    }
+    for (size_t at = 0; model[at] != '\0';) {
+        size_t len = strspn(model + at, DIGITS), theirs = strspn(name, DIGITS);
+
+        if ((len != theirs || memcmp(name, model + at, len) != 0) &&
+            at - c.start >= c.len && likelihood(model, at, own) < 2) {
+            return false;
+        }
+        name += theirs + (len == 0);
+        at += len + (len == 0);
+    }
+    return true;
 }
 
 enum log_name log_name_classify(const char *name, const char *base,

@@ -5,6 +5,8 @@
 #ifndef GODWIT_EDGE_LOG_NAME_H
 #define GODWIT_EDGE_LOG_NAME_H
 
+#include <stdbool.h>
+
 enum log_name {
     NAME_OTHER,
     NAME_NEIGHBOUR,  /* cam2-DATE.log, if the log's own name begins with cam1 */
@@ -18,5 +20,9 @@ enum log_name {
  * links lead. @model is the name that a file of the log has got, or "". */
 enum log_name log_name_classify(const char *name, const char *base,
                                 const char *own, const char *model);
+/* Returns true if @name differs from @model only in numbers that may all count
+ * rotations, as a date and an index do. A camera's number may be among them. */
+bool log_name_may_count_on(const char *name, const char *own,
+                           const char *model);
 
 #endif

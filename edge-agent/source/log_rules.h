@@ -26,12 +26,14 @@ struct log_facts {
     bool sudden : 1;    /* the previous run has ended in a kill or a cut */
     bool rotated : 1;   /* the log was rotated, and not emptied or deleted */
     bool usual_name : 1; /* a file since the place has one of the log's names */
+    bool one_series : 1; /* the alike files were written one after another */
     /* Of the file's name (log_name.h). */
     bool live : 1;    /* the log's path leads to it */
     bool named : 1;   /* live, suffixed, or of the log's series */
     bool infixed : 1; /* of any series */
     bool renumbered : 1;
     bool neighbour : 1;
+    bool alike : 1; /* not named, but it may count on from the open file's */
     /* Of its identity and content. The live file is compared with no other. */
     bool same_inode : 1; /* as the place's file */
     bool same_size : 1;  /* as the place's offset */

@@ -181,7 +181,9 @@ static void visit_entry(const struct rotated_visitor *v, int folder,
     if (is_packed && c.kind == NAME_RENUMBERED) {
         c.kind = NAME_OTHER; /* The old files do not list such names. */
     }
-    if ((c.kind >= NAME_RENUMBERED || v->wants_all || e->d_ino == v->inode) &&
+    c.is_alike = !is_packed && log_name_may_count_on(plain, own, v->model);
+    if ((c.kind >= NAME_RENUMBERED || c.is_alike || v->wants_all ||
+         e->d_ino == v->inode) &&
         (!is_packed || faccessat(folder, plain, F_OK, 0) != 0)) {
         open_candidate(&c, folder, e->d_name);
     }

@@ -57,6 +57,7 @@ struct candidate {
     struct log_file file;
     const char *name; /* without the suffix of its compression */
     enum log_name kind;
+    bool is_alike;     /* see log_name_may_count_on */
     bool is_denied;    /* it may not be read */
     bool is_opaque;    /* it is compressed, and not with gzip */
     bool has_own_time; /* it cannot be read, and has its compression's time */
@@ -68,7 +69,7 @@ struct rotated_visitor {
     void *arg;
     const char *model; /* see log_name_classify */
     uint64_t inode;    /* of a file that is wanted under any name, or 0 */
-    bool wants_all;    /* and not only the names from NAME_RENUMBERED on */
+    bool wants_all;    /* and not only the names that may be the log's */
 };
 
 /* Visits the files beside the absolute @path, and beside its target if it is a

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -24,6 +25,10 @@ struct search {
     struct tail_found found;
     uint64_t order; /* of that file, among those with its verdict */
     size_t lost;
+    /* Of the alike files after the open one: the first to be finished, and the
+     * earliest birth of any other. */
+    struct log_file first;
+    uint64_t second_ns;
     bool met_copy, met_inode, doubts;
 };
 
@@ -80,6 +85,7 @@ static struct log_facts describe(const struct search *s,
     is.named = is.live || c->kind >= NAME_SERIES;
     is.infixed = c->kind == NAME_INFIXED || c->kind == NAME_SERIES;
     is.renumbered = c->kind == NAME_RENUMBERED;
+    is.alike = c->is_alike && !is.named;
     is.neighbour = c->kind == NAME_NEIGHBOUR;
     is.same_inode =
         is.reading ? tail_has_open_inode(t, f) : f->inode == t->at.inode;
@@ -150,6 +156,25 @@ static struct trail_match read_content(const struct search *s,
     return m;
 }
 
+/* A log has one file at a time, which lasts from its birth until it is last
+ * written or renamed. So files that overlap belong to two logs, as do all whose
+ * births are not known. */
+static void note_alike(struct search *s, const struct log_file *f)
+{
+    struct log_file other = *f;
+
+    if (f->named_ns <= s->tail->at.born_ns || f->inode == s->first.inode) {
+        return;
+    }
+    if (f->named_ns < s->first.named_ns) {
+        other = s->first;
+        s->first = *f;
+    }
+    s->second_ns = smaller_u64(s->second_ns, other.born_ns);
+    s->log.one_series =
+        s->first.born_ns >= s->named_ns && s->second_ns >= s->first.named_ns;
+}
+
 /* Gathers the facts of the log that only its other files show. */
 static void survey(void *arg, struct candidate *c)
 {
@@ -163,6 +188,9 @@ static void survey(void *arg, struct candidate *c)
 
     if (is_same || (is_copy && !s->met_inode)) {
         snprintf(t->model, sizeof t->model, "%s", c->name);
+    }
+    if (c->is_alike && !is_same && c->kind != NAME_NEIGHBOUR) {
+        note_alike(s, &c->file);
     }
     s->met_inode |= is_same;
     s->log.vanished &= !is_copy && !(has_log_name && is.same_inode);
@@ -185,6 +213,8 @@ static struct search begin(struct tail *t, const struct log_file *live,
         .next = next,
         .place = t->at,
         .named_ns = reading && log_file_stat(&now) ? now.named_ns : 0,
+        .first = {.named_ns = UINT64_MAX, .born_ns = UINT64_MAX},
+        .second_ns = UINT64_MAX,
         .gap_start_ns = larger_u64(t->at.changed_ns, t->unrotated_ns),
         /* A log that was truncated has no new birth to show when it began. */
         .gap_end_ns = born_ns > t->at.born_ns ? born_ns : next->changed_ns,
@@ -292,6 +322,20 @@ static bool visit(struct search *s, void (*fn)(void *, struct candidate *))
     return rotated_each(t->path, &v);
 }
 
+/* The survey judges names by the model, which it may also find. */
+static void survey_all(struct search *s)
+{
+    const struct search before = *s;
+    char model[sizeof s->tail->model];
+
+    strcpy(model, s->tail->model);
+    visit(s, survey);
+    if (strcmp(model, s->tail->model) != 0) {
+        *s = before;
+        visit(s, survey);
+    }
+}
+
 struct tail_found tail_find(struct tail *t, const struct log_file *live,
                             bool with_marks)
 {
@@ -299,7 +343,7 @@ struct tail_found tail_find(struct tail *t, const struct log_file *live,
     struct candidate own = {.file = *live};
 
     s.with_marks = with_marks;
-    visit(&s, survey);
+    survey_all(&s);
     own.file.fd = fcntl(live->fd, F_DUPFD_CLOEXEC, 0);
     if (own.file.fd >= 0) {
         consider(&s, &own);
@@ -318,7 +362,7 @@ size_t tail_pass_gap(struct tail *t, const struct log_file *live,
     struct search s = begin(t, live, next);
 
     s.passes_gap = true;
-    visit(&s, survey);
+    survey_all(&s);
     if (!visit(&s, consider) && !s.log.reading && !s.log.at_start) {
         s.doubts = true;
         log_line(

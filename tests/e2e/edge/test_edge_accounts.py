@@ -227,21 +227,46 @@ def test_rotated_names_that_differ_only_in_numbers_are_read(make_device, tmp_pat
     assert flush(d) == "" and lines_of(d) == ["read"] + written
 
 
-@pytest.mark.parametrize("is_link", (True, False))
-def test_the_files_of_a_neighbouring_log_are_not_read(make_device, tmp_path, is_link):
+def begin_file(log, previous, name, is_link, line):
+    """Rotates by switching a link to the new name, or by giving the old file the previous name."""
+    next_tick(log.parent.parent)
+    if is_link:
+        log.unlink(missing_ok=True)
+        log.symlink_to(name)
+    elif previous:
+        log.rename(log.with_name(previous))
+    append(log, line)
+
+
+@pytest.mark.parametrize("is_link, names", [
+    (True, "app-20200301.1.log app-20200301.2.log app-20200302.1.log app-20200302.3.log"),
+    (False, "app20200301.1.log app20200301.2.log app20200302.1.log -"),
+    (False, "log-1-20200301.txt log-2-20200301.txt log-3-20200302.txt -"),
+    (False, "cam-1.3.log cam-1.4.log cam-2.0.log -")])
+def test_several_numbers_of_a_rotated_name_may_change(make_device, tmp_path, is_link, names):
+    log, names = tmp_path / "logs/log.txt", names.split()
+    log.parent.mkdir()
+    begin_file(log, None, names[0], is_link, names[0])
+    d = make_device(f"--tail=app={log}", seal="cluster")
+    flush(d)
+    d.stop()
+    for previous, name in zip(names, names[1:]):
+        begin_file(log, previous, name, is_link, name)
+    d.start()
+    assert flush(d) == "" and lines_of(d) == names
+
+
+@pytest.mark.parametrize("is_link, stem, first_day", [(True, "cam", 1), (False, "cam", 1), (False, "cam-", 1), (False, "cam-", 2)])
+def test_the_files_of_a_neighbouring_log_are_not_read(make_device, tmp_path, is_link, stem, first_day):
     """Only a link shows that the other camera's number is no part of the log's own names."""
     logs = tmp_path / "logs"
     logs.mkdir()
 
     def begin_day(day):
-        for camera, name in ("cam1", "front.log"), ("cam2", "back.log"):
-            next_tick(tmp_path)
-            if is_link:
-                (logs / name).unlink(missing_ok=True)
-                (logs / name).symlink_to(f"{camera}-2020030{day}.log")
-            elif day > 1:
-                (logs / name).rename(logs / f"{camera}-2020030{day - 1}.log")
-            append(logs / name, f"{camera} on day {day}")
+        for n, name, first in (2, "back.log", first_day), (1, "front.log", 1):
+            if day >= first:
+                begin_file(logs / name, day > first and f"{stem}{n}-2020030{day - 1}.log", f"{stem}{n}-2020030{day}.log",
+                           is_link, f"cam{n} on day {day}")
 
     begin_day(1)
     d = make_device(f"--tail=app={logs}/front.log", seal="cluster")

@@ -87,9 +87,23 @@ static void names_are_classified(void **state)
     }
 }
 
+static void only_numbers_that_stand_alone_may_count(void **state)
+{
+    (void)state;
+    assert_true(log_name_may_count_on("c-2.10", "a.log", "c-1.9"));
+    assert_true(log_name_may_count_on("c20270102.1", "a.log", "c20270101.2"));
+    assert_false(log_name_may_count_on("c2.4", "a.log", "c1.3"));
+    assert_false(log_name_may_count_on("c-2.4", "c-1.5", "c-1.3"));
+    assert_false(log_name_may_count_on("c-2-4", "c-1.log", "c-1-3"));
+    assert_false(log_name_may_count_on("d-1.4", "a.log", "c-1.3"));
+    assert_false(log_name_may_count_on("c-1.4", "a.log", ""));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(names_are_classified)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(names_are_classified),
+        cmocka_unit_test(only_numbers_that_stand_alone_may_count)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,6 +89,12 @@ static const struct {
       .near_gap = 1}},
     {"stranger", LOG_SKIP,
      {.reading = 1, .rotated = 1, .renumbered = 1, .later = 1, .near_gap = 1}},
+    {"alike, one series", LOG_NEXT,
+     {.reading = 1, .rotated = 1, .alike = 1, .one_series = 1, .later = 1,
+      .follows = 1, .in_gap = 1}},
+    {"unknown name", LOG_DOUBTFUL,
+     {.reading = 1, .rotated = 1, .alike = 1, .later = 1, .follows = 1,
+      .in_gap = 1}},
     {"unknown copy", LOG_SKIP,
      {.rotated = 1, .later = 1, .follows = 1, .in_gap = 1, .has_place = 1,
       .same_size = 1}},
@@ -212,7 +218,7 @@ static void no_times_let_a_stranger_be_read(void **state)
         bits ^= bits >> 7;
         bits ^= bits << 17;
         memcpy(&is, &bits, sizeof is);
-        is.live = is.named = is.renumbered = false;
+        is.live = is.named = is.renumbered = is.alike = false;
         is.has_place = is.marked = is.all_marked = false;
         is.opaque &= is.unreadable;
         assert_true(log_rules_decide(&is)->verdict >= LOG_SKIP);
