@@ -47,28 +47,46 @@ static struct shape scan(unsigned depth, const char *p, size_t len)
     return s;
 }
 
+/* Returns true if the line shows that the open value was broken off. */
+static bool ends_value(uint8_t state, const char *p, size_t len)
+{
+    if ((state & FLAT) != 0) { /* It is a record, since no item is due. */
+        return is_one_of(*p, "{[") && (state & AWAITS) == 0;
+    }
+    /* A whole record may come from another writer. */
+    return len == 1 ? is_one_of(*p, "}]")
+                    : p[0] == '{' && p[1] == '"' && p[len - 1] != '}';
+}
+
+/* A first line that ends like {"a":1, is rather a record that was torn. */
+static bool awaits_value(uint8_t state, struct shape s)
+{
+    if (s.last == ',') {
+        return s.depth > 0 && (state != 0 || s.depth > 1);
+    }
+    return s.last == '[' || (s.last == ':' && s.has_member);
+}
+
 enum line_part line_nesting_step(uint8_t *state, const char *p, size_t len)
 {
     bool is_indented = len > 0 && is_one_of(*p, " \t");
     bool is_item;
     struct shape s;
 
-    /* A new record ends a value that was broken off, and so does the last line
-     * of an indented one. */
-    if ((len > 1 && p[0] == '{' && p[1] == '"') ||
-        (len == 1 && is_one_of(*p, "}]") && (*state & FLAT) == 0)) {
+    if (len > 0 && ends_value(*state, p, len)) {
         *state = 0;
     }
     s = scan(*state & DEPTH, p, len);
     if (s.first == '\0') {
         return LINE_WHOLE;
     }
-    is_item = s.has_value && !s.has_text && *state != 0 &&
-              (is_indented || (*state & FLAT) != 0);
+    is_item =
+        s.has_value && !s.has_text &&
+        (is_indented ? *state != 0 || s.first == ',' : (*state & FLAT) != 0);
     if (*state != 0 || (s.has_member && is_one_of(s.last, "{[,:"))) {
         bool is_flat =
             *state == 0 ? !is_indented : (*state & FLAT) != 0 && !s.has_text;
-        unsigned open = s.depth | (s.last == ':' && s.has_member ? AWAITS : 0);
+        unsigned open = s.depth | (awaits_value(*state, s) ? AWAITS : 0);
 
         *state = (uint8_t)(open | (open != 0 && is_flat ? FLAT : 0));
     }

@@ -4,7 +4,7 @@
  * is an item of the member "gps". So one byte of state follows the brackets
  * that members have left open. It is 0 outside them. Its low six bits count the
  * brackets, bit 6 says that the value is not indented, and bit 7 that a
- * member's value is still to come.
+ * value is still to come.
  *
  * Threads: any; it is pure.
  */

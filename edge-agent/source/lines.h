@@ -45,8 +45,9 @@ struct lines_options {
 /* Some bytes of a source, without the end of the line. */
 struct line {
     const char *text;
-    size_t len; /* at most LINES_TEXT_MAX */
-    bool split; /* it is a piece of a longer line */
+    size_t len;    /* at most LINES_TEXT_MAX */
+    bool split;    /* it is a piece of a longer line */
+    bool is_aside; /* It is no part of a value that other lines have begun. */
 };
 
 /* Settles what the previous run had in memory, so call it before an object is

@@ -78,7 +78,8 @@ static void take_message(struct lines *lines, const struct line *line)
     }
     for (int f = 0; f < SYSLOG_FIELDS && allowed; f++) {
         const struct line field = {m.fields[f].text, m.fields[f].len,
-                                   line->split && f == SYSLOG_MESSAGE};
+                                   line->split && f == SYSLOG_MESSAGE,
+                                   f != SYSLOG_MESSAGE};
         if (field.len > 0 && f >= SYSLOG_DATA) { /* free text */
             allowed =
                 lines_put_text(lines, names[f], &field, percent, &members);

@@ -474,6 +474,16 @@ def test_indented_json_carries_no_value_past_redaction(make_device, tmp_path):
         assert [line["line"].strip() for line in wait_for(d, name, 7)] == ["modem ready", "{", "{", "},", "]", "}", "7"]
 
 
+def test_other_fields_of_syslog_do_not_end_a_redacted_value(make_device, tmp_path):
+    path = str(tmp_path / "syslog")
+    d = make_device("--syslog", path)
+    set_policy(d, tmp_path, {"redact": {"json": ["gps"]}})
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+        for line in json.dumps({"gps": [52.52, 13.41]}, indent=0).splitlines() + ["done"]:
+            sender.sendto(f'<13>1 - host app - - [timeQuality tzKnown="1"] {line}'.encode(), path)
+    assert [line["message"] for line in wait_for(d, "syslog", 4)] == ["{", "]", "}", "done"]
+
+
 @pytest.mark.parametrize("flags, reason", [
     (("--tail", "a=relative"), "absolute path"),
     (("--tail", "/no/name"), "must begin with a name"),

@@ -26,8 +26,13 @@ static const char *const cases[][2] = {
     {"  \"gps\": [\nwarning: weak signal\n    1\n  ]\n", "mwiw"},
     {"got {\"gps\": [\n  1\n]}\n  2\n", "wiww"},
     {"  \"gps\": unquoted\n\"ls\": command not found\n", "mw"},
-    /* A value that is broken off holds up nothing else. */
-    {"{\"gps\": [1,\n{\"a\": 1}\n21.5\n", "mmw"},
+    {"{\"gps\": [\n[1],\n{\"a\": 2},\n{\"a\": 3}\n]}\n", "miiiw"},
+    {"  \"gps\": [\n{\"a\": 1}\n{\"a\": 2}\n    1\n  ]\n", "mmmiw"},
+    {"{ \"gps\": [ 1\n  , 2\n  ]\n}\n  3\n", "miwww"},
+    /* A value that is broken off costs at most the record that could go on. */
+    {"{\"b\": 1,\n{\"a\": 1}\n21.5\n", "mmw"},
+    {"{\"gps\": [1,\n{\"a\": 1}\n{\"a\": 2}\n21.5\n", "mimw"},
+    {"{ \"a\": 1,\n{ \"a\": 2 }\n{ \"a\": 3 }\n[4]\n", "mmmw"},
     {"  \"gps\": [\n21.5\n  at main()\n", "mww"},
     {"  \"gps\": [\n{\n  \"a\": 1\n}\n  7\n", "mwiww"},
     {"got {\"gps\": [1,\nnext line\n21.5\n", "www"},
