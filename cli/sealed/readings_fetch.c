@@ -203,9 +203,7 @@ static int visit(struct readings_fetcher *f, const struct slot *s,
     }
     if (outcome == READINGS_UNREADABLE && s->rc == 0 && v->period != NULL &&
         (s->last_ms < v->period->since_ms ||
-         s->first_ms >= v->period->until_ms ||
-         (s->is_log &&
-          readings_object_ends_before(s->object, v->period->since_ms)))) {
+         s->first_ms >= v->period->until_ms)) {
         outcome = READINGS_READ;
     }
     if (line.len > 0 && readings_single_is_like_file(s->object)) {

@@ -34,8 +34,7 @@ struct readings_visitor {
                   enum readings_outcome outcome, struct err *err);
     void *arg;
     /* If this is set, an object that cannot be opened counts as read if its
-     * metadata shows that it has no reading of this period, or if it has log
-     * lines from before it. */
+     * metadata shows that it has no reading of this period. */
     const struct readings_source *period;
 };
 

@@ -266,6 +266,16 @@ static int take_reading(void *arg, const struct reading *r, struct err *err)
     return rc;
 }
 
+/* Such an object is fetched only in case its lines' own times are ahead. */
+static bool is_earlier(const struct readings_job *job,
+                       const struct readings_object *o)
+{
+    return !job->source.whole_hours &&
+           readings_object_ends_before(o, job->by_time.is_set
+                                              ? job->by_time.since_ms
+                                              : job->source.since_ms);
+}
+
 static bool stops_hour(const struct readings_job *job,
                        const struct readings_object *o,
                        enum readings_outcome outcome)
@@ -276,10 +286,7 @@ static bool stops_hour(const struct readings_job *job,
     if (outcome != READINGS_UNREADABLE) {
         return outcome == READINGS_FAILED || outcome == READINGS_DENIED;
     }
-    /* An earlier object is fetched only in case its lines' times are ahead. */
-    return !job->skip_unreadable &&
-           !(job->by_time.is_set &&
-             readings_object_ends_before(o, job->by_time.since_ms));
+    return !job->skip_unreadable && !is_earlier(job, o);
 }
 
 /* Only an object with readings of the period may fail its hour. With
@@ -748,7 +755,8 @@ static void print_counts(const struct run *run)
     fflush(stdout);
 }
 
-/* Returns true if objects were unreadable, and none is known to have opened. */
+/* Returns true if objects were unreadable, and none is known to have opened.
+ * Without --skip-unreadable, only earlier objects of lines are omitted. */
 static bool opened_nothing(const struct run *run)
 {
     const struct omitted *omitted = &run->omitted;
@@ -758,6 +766,8 @@ static bool opened_nothing(const struct run *run)
         gathered += run->plan.objects[i].kind == READINGS_LINES;
     }
     return omitted->objects > 0 && run->readings == 0 &&
+           (run->job->skip_unreadable ||
+            omitted->objects == omitted->singles) &&
            omitted->objects - omitted->singles >= gathered &&
            omitted->objects + run->plan.puts >= run->plan.count;
 }

@@ -636,9 +636,11 @@ def test_log_lines_from_before_the_period_need_no_key(place, store, tmp_path):
     for more in (), ("--by-time",):
         done = place.run("--identity", owner.key, "--since", iso(NINE + 4000), *more)
         assert [json.loads(line)["time"] for line in done.stdout.splitlines()] == [iso(NINE + 9000)]
-        assert (b"skipped 1 unreadable object" in done.stderr) == bool(more)
+        assert b"skipped 1 unreadable object" in done.stderr, "a line's own time could be in the period"
         failed = place.run("--identity", owner.key, "--since", iso(NINE + 3999), *more, status=1)
         assert b"not encrypted for this identity" in failed.stderr
+        third = Owner(tmp_path / f"third{len(more)}")
+        assert place.run("--identity", third.key, "--since", iso(NINE + 20000), *more).stdout == b""
 
 
 def test_an_unreadable_object_fails_its_hour_alone(place, store, tmp_path):
