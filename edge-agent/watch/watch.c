@@ -375,6 +375,15 @@ static bool place(struct watched *f, enum aim aim, int dir, const char *last)
     return true;
 }
 
+/* Tells of a clip's writer where no lease does: the clip has grown, and the
+ * kernel, which would tell of its close, has not. */
+static bool is_recorded(const struct watched *f)
+{
+    return watch_writing_is_open(f->watch->keep.writing, &f->seen) ||
+           (f->has_grown && !f->closed && watch_is_kept(f) &&
+            watch_tree_hears_all(f->watch->tree) && file_lease_is_local(f->fd));
+}
+
 /* It is as it was for a while: read it, or delete it, or wait for its writer.
  * Returns false if @f is freed. */
 static bool step(struct watched *f, enum aim aim, int dir, const char *last)
@@ -392,7 +401,7 @@ static bool step(struct watched *f, enum aim aim, int dir, const char *last)
     }
     writer = file_lease_probe(f->fd, &f->seen);
     if (writer == FILE_WRITER_UNKNOWN && f->state == WATCHED_STORED &&
-        watch_writing_is_open(f->watch->keep.writing, &f->seen)) {
+        is_recorded(f)) {
         writer = FILE_WRITER_OPEN;
     }
     /* A stored file is not deleted while it is open, so this takes a copy. */

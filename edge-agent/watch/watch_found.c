@@ -43,15 +43,21 @@ static enum watched_event recognize(const struct watched *f)
     return FOUND_UNKNOWN;
 }
 
-/* Returns false if the file keeps its name. */
+/* Returns false if the file keeps its name. It may be a clip that is still
+ * open, of which only a copy is stored. */
 static bool hide(const struct watched *f)
 {
     const char *last = NULL;
     int dir = watch_file_folder(watch_dir(f), f->name, &last);
+    int fd = watch_file_open(watch_dir(f), f->name);
     char *path = mem_strdup(f->name);
     bool hidden = dir >= 0 && last[0] != '.' &&
+                  file_lease_probe(fd, &f->seen) != FILE_WRITER_OPEN &&
                   watch_file_set_aside(dir, &path, &f->seen);
 
+    if (fd >= 0) {
+        close(fd);
+    }
     if (hidden) {
         watch_sync_note(&f->watch->syncs, watch_dir(f), f->name);
     }
@@ -100,6 +106,9 @@ void watch_note_change(struct watched *f, const struct stat *now,
     if (watch_loss_is_overwritten(f)) {
         (void)watch_apply(f, FILE_OVERWRITTEN, 0);
     }
+    f->has_grown =
+        (now->st_size > f->seen.st_size || (f->has_grown && !f->closed)) &&
+        now->st_ino == f->seen.st_ino && !f->rewritten;
     watch_queue_update(&f->watch->queue, f, now);
     f->closed = f->rewritten = f->sampled = f->wants_copy = false;
     f->changed_ms = clock_mono_ms();
@@ -156,6 +165,7 @@ static void enqueue(const struct watched *found, enum watch_event event)
     }
     if (f != NULL && f->state == WATCHED_OPEN) {
         f->rewritten = !file_is_same(&found->seen, &f->seen);
+        f->closed |= event != WATCH_LISTED;
     } else if (f != NULL) {
         update(f, found, event);
     }

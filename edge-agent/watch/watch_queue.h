@@ -35,9 +35,10 @@ struct watched {
     bool leaves, is_latest; /* as in struct watch_case */
     bool is_repeated;       /* an earlier run may have stored it too */
     bool is_news;           /* this run has stored it, and no other has */
-    bool closed; /* it was renamed to its name, or its writer closed it */
-    bool listed; /* by the latest scan, or since */
-    bool late;   /* it came after the latest flush began, whatever its time */
+    bool closed;    /* it was renamed to its name, or its writer closed it */
+    bool has_grown; /* in this run, and since its last close */
+    bool listed;    /* by the latest scan, or since */
+    bool late; /* it came after the latest flush began, whatever its time */
     bool rewritten;  /* a scan or an event found it changed while it was open */
     bool sampled;    /* it is complete and not stored, and has a ... */
     uint32_t sample; /* ... hash of some bytes (watch_loss.c) */

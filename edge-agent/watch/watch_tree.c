@@ -659,6 +659,11 @@ void watch_tree_tell_writes(struct watch_tree *t)
     }
 }
 
+bool watch_tree_hears_all(const struct watch_tree *t)
+{
+    return !t->may_miss && t->branch_count < WATCH_BRANCHES_MAX;
+}
+
 unsigned watch_tree_count(const struct watch_tree *t)
 {
     return t->root_count;

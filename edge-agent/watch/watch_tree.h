@@ -77,6 +77,8 @@ void watch_tree_free(struct watch_tree *t);
  * the folder @data has never watched it. ERR_LIMIT. */
 int watch_tree_add(struct watch_tree *t, const char *data, const char *dir,
                    struct err *err);
+/* Returns true if each folder has a watch of the kernel. */
+bool watch_tree_hears_all(const struct watch_tree *t);
 unsigned watch_tree_count(const struct watch_tree *t);
 const char *watch_tree_dir(const struct watch_tree *t, unsigned root);
 /* Returns why the last scan could not read all of the folder, or NULL. */

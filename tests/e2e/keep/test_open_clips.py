@@ -26,9 +26,12 @@ class Recorder:
     def __init__(self, make_device, tmp_path, *more, wrapper=()):
         self.folder, self.clock = tmp_path / "in/cam", SkipClock(tmp_path)
         self.folder.mkdir(parents=True)
-        flags = ["--watch", str(tmp_path / "in"), "--watch-subfolders", *more]
-        self.device = keep(make_device(*flags))
-        restart(self.device, flags, [*wrapper, *self.clock.command([])])
+        self.flags, self.wrapper = ["--watch", str(tmp_path / "in"), "--watch-subfolders", *more], wrapper
+        self.device = keep(make_device(*self.flags))
+        self.restart()
+
+    def restart(self):
+        restart(self.device, self.flags, [*self.wrapper, *self.clock.command([])])
 
     def wait(self, seconds):
         """The agent's loop turns once before that time, and once after it."""
@@ -70,11 +73,38 @@ def test_a_trigger_copies_the_clip_of_a_dead_camera(make_device, tmp_path, resum
     assert sorted(d.read(name)[0] for name in d.versions()) == [b"crash", b"crash and the rest"][:1 + resumes]
 
 
+@pytest.mark.parametrize("ending", [None, "stop", "kill"])
+def test_a_request_copies_the_clip_of_a_dead_camera(make_device, tmp_path, ending):
+    r = Recorder(make_device, tmp_path)
+    d = r.device
+    with open(r.folder / "a.ts", "wb", 0) as file:
+        r.wait(3)
+        r.write(file, b"crash")
+        r.wait(3)
+        asked = fetch(d, until_ms=int((time.time() + r.clock.passed) * 1000))
+        r.until(r.kept)
+        r.until(d.versions)
+        assert d.read("cam/a.ts")[0] == b"crash" and asked.done()["delivered_objects"] == 1
+        if ending:
+            getattr(d, ending)()
+            d.start()
+        r.wait(20)
+        assert os.listdir(r.folder) == ["a.ts"]
+        r.write(file, b" and the rest")
+    r.until(lambda: r.kept() == 2 and not os.listdir(r.folder))
+    fetch(d, until_ms=int((time.time() + r.clock.passed) * 1000))
+    r.until(lambda: len(d.versions()) == 2)
+    assert sorted(d.read(name)[0] for name in d.versions()) == [b"crash", b"crash and the rest"]
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file to another user")
-def test_an_open_clip_stays_although_no_lease_tells_of_its_writer(make_device, tmp_path):
+@pytest.mark.parametrize("is_older_than_agent", (False, True))
+def test_an_open_clip_stays_although_no_lease_tells_of_its_writer(make_device, tmp_path, is_older_than_agent):
     r = Recorder(make_device, tmp_path, wrapper=[util.need("setpriv"), "--bounding-set", "-lease"])
     with open(r.folder / "a.ts", "wb", 0) as file:
         os.fchown(file.fileno(), 1, 1)
+        if is_older_than_agent:
+            r.restart()
         r.wait(3)
         r.write(file, b"crash")
         r.until(r.kept)
