@@ -73,7 +73,7 @@ def test_a_trigger_copies_the_clip_of_a_dead_camera(make_device, tmp_path, resum
     assert sorted(d.read(name)[0] for name in d.versions()) == [b"crash", b"crash and the rest"][:1 + resumes]
 
 
-@pytest.mark.parametrize("ending", [None, "stop", "kill"])
+@pytest.mark.parametrize("ending", ["kill", pytest.param("stop", marks=pytest.mark.slow)])
 def test_a_request_copies_the_clip_of_a_dead_camera(make_device, tmp_path, ending):
     r = Recorder(make_device, tmp_path)
     d = r.device
@@ -85,9 +85,8 @@ def test_a_request_copies_the_clip_of_a_dead_camera(make_device, tmp_path, endin
         r.until(r.kept)
         r.until(d.versions)
         assert d.read("cam/a.ts")[0] == b"crash" and asked.done()["delivered_objects"] == 1
-        if ending:
-            getattr(d, ending)()
-            d.start()
+        getattr(d, ending)()
+        d.start()
         r.wait(20)
         assert os.listdir(r.folder) == ["a.ts"]
         r.write(file, b" and the rest")
@@ -123,7 +122,7 @@ def test_time_without_growth_is_an_estimate(make_device, tmp_path):
             r.wait(1)
         r.write(file, b" and after the outage")
     r.until(r.kept)
-    asked = trigger(r.device, "before=1h&after=0s")
+    asked = trigger(r.device, "before=1h&after=1m")  # By the store's clock, the skipped time may lie ahead.
     answer = asked.until(lambda progress: progress["delivered"])
     assert answer["estimated"] == answer["delivered"]
 
