@@ -3,10 +3,12 @@
 Method: real agents at a real store.
 """
 import json
+import os
 import pathlib
 import struct
 import subprocess
 import time
+from unittest import mock
 
 import pytest
 
@@ -15,6 +17,7 @@ from rig.edge import edge_at_store
 from rig.edge.edge_at_store import offline
 from rig.edge.edge_device import crc32c
 from rig.edge.edge_mqtt import Broker
+from rig.edge.failing_card import FailingCard
 from rig.edge.fetching import keep, record, trigger
 
 store = edge_at_store.store
@@ -145,6 +148,19 @@ def test_the_file_of_requests_is_as_documented_and_its_damage_loses_nothing(make
     d.flush()
     assert "are damaged" in d.text()
     d.proper(clips)
+
+
+def test_requests_that_cannot_be_read_come_from_their_copy(make_device, tmp_path):
+    d, card = keep(make_device()), FailingCard(tmp_path)
+    offline(d)
+    record(d, "cam/", 10)
+    trigger(d)
+    for name, damaged in ("/requests$", False), ("/requests", True):
+        d.stop()
+        card.fail("unreadable", name)
+        with mock.patch.dict(os.environ, card.env()):
+            d.start()
+        assert ("are damaged" in d.text()) == damaged
 
 
 @pytest.mark.slow
