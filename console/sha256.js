@@ -39,17 +39,21 @@ function block(state, view, at, w) {
   [a, b, c, d, e, f, g, h].forEach((v, i) => { state[i] += v; });
 }
 
+// Whole blocks of 64 bytes, which end in the number of bits.
+export function padded(bytes, isLittleEndian = false) {
+  const blocks = new Uint8Array(((bytes.length + 72) >> 6) << 6);
+  const view = new DataView(blocks.buffer);
+  blocks.set(bytes);
+  blocks[bytes.length] = 0x80;
+  view.setBigUint64(blocks.length - 8, BigInt(8 * bytes.length), isLittleEndian);
+  return view;
+}
+
 export function sha256(data) {
-  const bytes = bytesOf(data);
-  const padded = new Uint8Array(((bytes.length + 72) >> 6) << 6);
-  const view = new DataView(padded.buffer);
+  const view = padded(bytesOf(data));
   const state = START.slice();
   const w = new Uint32Array(64);
-  padded.set(bytes);
-  padded[bytes.length] = 0x80;
-  view.setUint32(padded.length - 8, Math.floor(bytes.length / 2 ** 29));
-  view.setUint32(padded.length - 4, bytes.length << 3);
-  for (let at = 0; at < padded.length; at += 64) block(state, view, at, w);
+  for (let at = 0; at < view.byteLength; at += 64) block(state, view, at, w);
   const out = new DataView(new ArrayBuffer(32));
   state.forEach((v, i) => out.setUint32(4 * i, v));
   return new Uint8Array(out.buffer);

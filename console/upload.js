@@ -6,6 +6,7 @@ import { all, failed, parseXml, pathOf, prepare, retrying, s3, send, text, xml, 
 import { ask, para, say, transfer } from "./dom.js";
 import { size, some } from "./format.js";
 import { exists } from "./listing.js";
+import { md5 } from "./md5.js";
 import { firstNames, undoNote } from "./undo.js";
 
 const MIB = 1 << 20;
@@ -91,27 +92,31 @@ async function beginOrResume(task) {
   return resumes ? { ...old, have } : { ...fresh, have: new Map() };
 }
 
+// Another file can have the same name, size and time, so only a part's content shows whose it is.
+const isStored = async (blob, etag) =>
+  etag?.includes(md5(new Uint8Array(await blob.arrayBuffer())));
+
 async function inParts(task) {
   const { file } = task;
   const upload = await retrying(task, () => beginOrResume(task));
   const count = Math.ceil(file.size / upload.part);
   const blobs = Array.from({ length: count },
     (_, i) => file.slice(i * upload.part, (i + 1) * upload.part));
-  const sent = blobs.map((blob, i) => upload.have.has(i + 1) ? blob.size : 0);
-  const tell = () => task.progress(sent.reduce((a, b) => a + b, 0));
+  const sent = blobs.map(() => 0);
 
   task.abandon = () => {
     localStorage.removeItem(keptAs(task));
     return abortUpload(task, upload.id);
   };
-  tell();
   await each(blobs, async (blob, i) => {
-    if (upload.have.has(i + 1)) return;
     const query = { uploadId: upload.id, partNumber: i + 1 };
-    upload.have.set(i + 1, await put(task, { query }, blob, (n) => {
-      sent[i] = n;
-      tell();
-    }));
+    const progress = (bytes) => {
+      sent[i] = bytes;
+      task.progress(sent.reduce((a, b) => a + b, 0));
+    };
+    if (await isStored(blob, upload.have.get(i + 1))) progress(blob.size);
+    else upload.have.set(i + 1, await put(task, { query }, blob, progress));
+    task.signal.throwIfAborted();
   });
   await retrying(task, () => s3("POST", task.bucket, task.key, {
     query: { uploadId: upload.id },

@@ -5,7 +5,9 @@ browser complained of, which must be nothing. Pictures go to build/console/.
 """
 import base64
 import gzip
+import hashlib
 import os
+import re
 import urllib.request
 import zipfile
 
@@ -48,6 +50,7 @@ def test_a_bucket_is_made_filled_and_read(page, store, tmp):
 
 @pytest.mark.parametrize("encryption", [None, "AES256"])
 def test_a_large_file_goes_in_parts_and_on_where_it_stopped(page, store, tmp, encryption):
+    """Part 2 is of another file with the same size and time, as an archive's or a disk image's can be."""
     s3 = store.client()
     bucket = "large-encrypted" if encryption else "large"
     s3.create_bucket(Bucket=bucket)
@@ -56,8 +59,8 @@ def test_a_large_file_goes_in_parts_and_on_where_it_stopped(page, store, tmp, en
     with open(path, "wb") as file:
         file.write(content)
     upload = s3.create_multipart_upload(Bucket=bucket, Key="film.bin")["UploadId"]
-    s3.upload_part(Bucket=bucket, Key="film.bin", UploadId=upload,
-                   PartNumber=2, Body=bytes(8 << 20))
+    for number, part in enumerate([content[:8 << 20], bytes(8 << 20), content[16 << 20:]], 1):
+        s3.upload_part(Bucket=bucket, Key="film.bin", UploadId=upload, PartNumber=number, Body=part)
     if encryption:  # the upload has none, so it must begin again
         store.cli("bucket", "set", bucket, "--encryption", "on")
     page.go(f"#/objects/{bucket}")
@@ -65,15 +68,27 @@ def test_a_large_file_goes_in_parts_and_on_where_it_stopped(page, store, tmp, en
              "JSON.stringify(arguments[0]))",
              {"id": upload, "size": len(content), "part": 8 << 20,
               "modified": os.stat(path).st_mtime_ns // 1000000})
+    page.run("performance.clearResourceTimings()")
     page.find("input[type=file]").send_keys(path)
     page.press("film.bin")
     page.sees("17.0 MiB")
     stored = s3.get_object(Bucket=bucket, Key="film.bin")
-    resumed = content[:8 << 20] + bytes(8 << 20) + content[16 << 20:]
+    sent = re.findall(r"partNumber=(\d)", page.run("return performance.getEntriesByType('resource').map((r) => r.name).join()"))
     assert stored.get("ServerSideEncryption") == encryption
-    assert stored["Body"].read() == (content if encryption else resumed)
+    assert hashlib.md5(stored["Body"].read()).digest() == hashlib.md5(content).digest()
+    assert sorted(sent) == (["1", "2", "3"] if encryption else ["2"])
     assert stored["ETag"].endswith('-3"')
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
+
+
+def test_the_digest_of_a_part_is_right_at_every_edge_of_a_block(page):
+    page.go("#/buckets")
+    sizes = [0, 1, 55, 56, 63, 64, 65, 119, 120, 1000]
+    assert page.driver.execute_async_script("""
+        const [sizes, done] = arguments;
+        import("/-/console/md5.js").then(({ md5 }) =>
+            done(sizes.map((length) => md5(Uint8Array.from({ length }, (_, i) => 7 * i)))));""", sizes
+    ) == [hashlib.md5(bytes(7 * i % 256 for i in range(size))).hexdigest() for size in sizes]
 
 
 def test_editing_tags_keeps_stored_keys_and_untouched_values(page, store):
