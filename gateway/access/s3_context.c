@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "gateway/access/s3_effect.h"
 #include "gateway/access/untrusted_proxy.h"
@@ -161,7 +162,7 @@ static struct decision judge_in_context(const struct request *r,
     c.asks = asks;
     add_request(&c, r);
     if ((asks & action_key_bit(KEY_SOURCE_IP)) != 0) {
-        untrusted_proxy_note(r);
+        untrusted_proxy_note(r, clock_mono_ms());
     }
     if (r->existing != NULL && access_needs_tags(q)) {
         s3_values_tags(&existing, KEY_EXISTING_TAG, KEY_UNKNOWN, r->existing);

@@ -166,6 +166,14 @@ def test_a_trusted_proxy_needs_no_advice(behind):
     assert advice_on_proxies(behind) == [] and "proxy-untrusted" not in behind.log()
 
 
+def test_a_trusted_proxy_that_sends_another_header_is_pointed_out(make_server):
+    store = make_server("--trusted-proxy", "127.0.0.1")
+    guarded(store)
+    assert get(store, "near", "X-Real-IP", CLIENT) == 403
+    [advice] = eventually(lambda: advice_on_proxies(store))
+    assert "let the proxy send X-Forwarded-For" in json.dumps(advice)
+
+
 def test_a_proxy_is_named_by_its_address(tmp):
     done = run_godwit("server", "--data", tmp, "--trusted-proxy", "nginx")
     assert done.returncode == 2
