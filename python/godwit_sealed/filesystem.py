@@ -94,7 +94,7 @@ class SealedFileSystem(AbstractFileSystem):
         for name, value in ("allow_unsealed", allow_unsealed), ("get_like_fsspec", get_like_fsspec):
             if not isinstance(value, bool):  # such as "false", from fsspec's variables
                 raise TypeError(f"{name}: it must be True or False")
-        if "version_id" in options:
+        if options.pop("version_id", None):
             raise TypeError("version_id: give it to a method such as open, and not to the file system")
         # Zarr asks every file system to be asynchronous, and wraps those without `async_impl`.
         options.pop("asynchronous", None)
@@ -172,10 +172,11 @@ class SealedFileSystem(AbstractFileSystem):
         except FileNotFoundError:
             return None
 
-    def _with_size(self, info: Info, version_id: str | None = None) -> Info:
+    def _with_size(self, info: Info, asked: str, version_id: str | None = None) -> Info:
+        """`asked` is the caller's path, which may name a version."""
         if info["type"] != "file":
             return info
-        with self._open_object(info["name"], version_id) as file:
+        with self._open_object(info["name"], self._split_version(asked, version_id)[1]) as file:
             return info | {"size": file.size}
 
     def _below(self, path: str, depth: int | None, unopened: list[str] | None = None) -> list[Info]:
@@ -209,7 +210,7 @@ class SealedFileSystem(AbstractFileSystem):
         found = self._below(path, 1)
         if found[0]["type"] == "directory":
             del found[0]
-        return [(self._with_size(info) if sizes else info) if detail else info["name"] for info in found]
+        return [(self._with_size(info, path) if sizes else info) if detail else info["name"] for info in found]
 
     def find(self, path: str, maxdepth: int | None = None, withdirs: bool = False, detail: bool = False,
              sizes: bool = False, unopened: list[str] | None = None, listed: list[str] | None = None,
@@ -229,7 +230,7 @@ class SealedFileSystem(AbstractFileSystem):
             listed += found
         if not detail:
             return sorted(found)
-        return {name: self._with_size(found[name]) if sizes else found[name] for name in sorted(found)}
+        return {name: self._with_size(found[name], path) if sizes else found[name] for name in sorted(found)}
 
     def glob(self, path: str, maxdepth: int | None = None, detail: bool = False, sizes: bool = False,
              withdirs: bool = True, unopened: list[str] | None = None, **kwargs: Any) -> Any:
@@ -248,7 +249,7 @@ class SealedFileSystem(AbstractFileSystem):
             self._listing.warn_of_sealed(bucket, _top_names(listed) - _top_names(found))
         if not detail:
             return list(found)
-        return {name: self._with_size(info) if sizes else info for name, info in found.items()}
+        return {name: self._with_size(info, path) if sizes else info for name, info in found.items()}
 
     def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None,
                     assume_literal: bool = False, **kwargs: Any) -> Any:
@@ -262,8 +263,7 @@ class SealedFileSystem(AbstractFileSystem):
 
     def info(self, path: str, version_id: str | None = None, **kwargs: Any) -> Info:
         _warn_of_ignored(kwargs)
-        path, version_id = self._split_version(path, version_id)
-        return self._with_size(self._lookup(path, version_id), version_id)
+        return self._with_size(self._lookup(path, version_id), path, version_id)
 
     def exists(self, path: str, version_id: str | None = None, **kwargs: Any) -> bool:
         _warn_of_ignored(kwargs)

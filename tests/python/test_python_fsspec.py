@@ -139,12 +139,15 @@ def test_a_version_is_read_even_if_the_object_is_deleted(options, s3, put, bucke
     put("a", b"new", names=names)
     new, named = aware.info(path)["VersionId"], f"{path}?versionId={old}"
     assert fs.cat(path) == fs.cat(path, version_id=new) == b"new"
+    assert with_options(options, names=names, version_id=None).cat(path) == b"new"
     for _ in "replaced", "deleted":
         copy = pickle.loads(pickle.dumps(fs.open(path, version_id=old)))
         assert copy.read() == aware.open(named).read() == aware.cat_file(named) == TEXT
         assert fs.cat(path, version_id=old) == fs.read_bytes(path, version_id=old) == TEXT
         assert fs.cat_ranges([path], [-5], [None], version_id=old) == [TEXT[-5:]]
         assert fs.info(path, version_id=old)["size"] == aware.size(named) == copy.info()["size"] == len(TEXT)
+        assert aware.ls(named, detail=True, sizes=True)[0]["size"] == len(TEXT)
+        assert aware.find(named, detail=True, sizes=True)[path]["size"] == len(TEXT)
         assert fs.exists(path, version_id=old) and fs.modified(path, old) <= fs.modified(path, new)
         fs.get(path, tmp_path / "1", version_id=old)
         fs.get(path, f"{tmp_path}/2/", version_id=old)
