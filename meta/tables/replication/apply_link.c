@@ -619,24 +619,18 @@ static uint64_t queue_of(uint64_t bucket, uint64_t named)
     return META_QUEUE_ID(bucket, (named & META_OWED_SECOND) != 0);
 }
 
-/* Marks the command's version as unsent, or as confirmed in full. */
+/* Sets or clears the flag VERSION_IS_UNSENT of the command's version. */
 static int mark_unsent(struct step *s, const struct command_owed_told *c,
                        uint64_t bucket, bool unsent)
 {
-    const uint64_t doubts = VERSION_IS_UNSENT | VERSION_IS_LACKING;
     struct version_row v;
-    uint64_t flags;
     int rc = version_find_number(s, bucket, &s->c->key,
                                  c->owed.version & ~META_OWED_SECOND, &v);
 
-    if (rc != 0 || !v.there) {
+    if (rc != 0 || !v.there || ((v.flags & VERSION_IS_UNSENT) != 0) == unsent) {
         return rc;
     }
-    flags = unsent ? v.flags | VERSION_IS_UNSENT : v.flags & ~doubts;
-    if (flags == v.flags) {
-        return 0;
-    }
-    v.flags = flags;
+    v.flags ^= VERSION_IS_UNSENT;
     return version_write(s, bucket, &s->c->key, &v, NULL);
 }
 

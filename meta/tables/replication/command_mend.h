@@ -35,8 +35,9 @@ FIELD_LIST(owed_again, FIELD_BUCKET(bucket), FIELD_STRUCT(again, again),
            FIELD_TIME(time_ms))
 
 /* Records whether the destination lacks a version that is not queued, if that
- * still exists. The confirmation of a later transfer ends the record too. Fails
- * with ERR_NO_BUCKET. */
+ * still exists. No transfer ends the record, because that of a scan also
+ * succeeds if the destination passes over the version. Fails with
+ * ERR_NO_BUCKET. */
 struct command_replica_lacking {
     struct command_bytes bucket, key;
     uint64_t version; /* its name */

@@ -118,6 +118,9 @@ def test_a_check_that_cannot_mend_a_loss_ends_the_confirmation(ends):
     assert status_of(here, old) == "COMPLETED"
     assert check(here) == {"compared": 2, "different": 1}
     assert (status_of(here, old), status_of(here, new)) == ("FAILED", "COMPLETED")
+    set_rule(here, "Enabled", "plain")
+    settle(here)
+    assert status_of(here, old) == "FAILED", "the scan of the new rules has not sent it either"
     lose(there, newer)
     assert check(here) == {"compared": 2, "sent": 2}
     assert status_of(here, old) == "COMPLETED"
