@@ -22,6 +22,7 @@
 #include "crypto/requests/sigv4.h"
 #include "meta/meta.h"
 #include "meta/tables/replication/meta_link.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/documents/s3_attrs.h"
 #include "store/documents/s3_replication.h"
 #include "store/documents/version_id.h"
@@ -100,26 +101,59 @@ bool link_plain_read_source(const struct store *store, const char *source,
     return true;
 }
 
-/* Returns true if the replica with the metadata @attrs was made here, and has
- * come back from where it was sent. Ask this only of what another store has
- * replicated: a client or a migration copies that metadata with the object. */
-static bool came_back(const struct link_transfer *t, const void *attrs,
-                      size_t attrs_len)
+/* Returns true if the destination is named like another bucket of this store
+ * that replicates to this one. Behind a proxy that hides Godwit, the two links
+ * are plain, and each takes what the other delivers for a client's write. */
+static bool has_opposite_link(const struct link_transfer *t)
+{
+    struct meta_bucket other = {0};
+    const struct meta_config *c = &other.config[META_CONFIG_REPLICATION];
+    struct s3_replication rules = {.count = 0};
+    bool has = strcmp(t->rules->bucket, t->bucket) != 0 &&
+               meta_bucket_local(t->store->meta, t->rules->bucket, &other,
+                                 &(struct err){{0}}) == 0 &&
+               s3_replication_read(c->value, c->len, &rules) &&
+               strcmp(rules.bucket, t->bucket) == 0;
+
+    s3_replication_free(&rules);
+    meta_bucket_free(&other);
+    return has;
+}
+
+static bool has_version(const struct link_transfer *t, uint64_t name,
+                        uint64_t modified_ms)
+{
+    struct meta_object o = {0};
+    bool has = meta_version_get(t->store->meta, t->bucket, t->owed->key, name,
+                                false, &o, &(struct err){{0}}) == 0 &&
+               o.modified_ms == modified_ms;
+
+    meta_object_free(&o);
+    return has;
+}
+
+/* Returns true if the version with the metadata @attrs was made in this store,
+ * and replication has brought it back. The metadata alone does not tell,
+ * because a client or a migration copies it with the object. */
+static bool came_back(const struct link_transfer *t, bool is_replicated,
+                      const void *attrs, size_t attrs_len)
 {
     char *source = s3_attrs_get(attrs, attrs_len, LINK_SOURCE);
-    char cluster[CLUSTER_TEXT];
-    bool is;
+    uint64_t name, modified_ms;
+    bool is_ours =
+        link_plain_read_source(t->store, source, &name, &modified_ms);
 
-    cluster_text(t->store, cluster);
-    is = source != NULL && text_starts(source, cluster);
     free(source);
-    return is;
+    if (!is_ours || is_replicated) {
+        return is_ours;
+    }
+    return has_opposite_link(t) && !has_version(t, name, modified_ms);
 }
 
 bool link_plain_takes(const struct link_transfer *t,
                       const struct meta_list_entry *e, bool is_moved)
 {
-    return !e->is_replica || is_moved || !came_back(t, e->attrs, e->attrs_len);
+    return !came_back(t, e->is_replica && !is_moved, e->attrs, e->attrs_len);
 }
 
 /* ---- finding it there ---- */
@@ -454,7 +488,7 @@ static int send_object(const struct link_transfer *t,
     struct search s = {.id = NULL};
     int rc;
 
-    if (o->is_replica && !o->is_moved && came_back(t, o->attrs, o->attrs_len)) {
+    if (came_back(t, o->is_replica && !o->is_moved, o->attrs, o->attrs_len)) {
         return 0;
     }
     source_text(t, o->version, o->modified_ms, s.source);
@@ -489,7 +523,8 @@ static int is_newest(const struct link_transfer *t, const struct meta_object *o,
 }
 
 /* A marker has no metadata. After a lost response it counts as sent if the key
- * is deleted there, because a second marker would hide nothing more. One that
+ * is deleted there, because a second marker would hide nothing more. That also
+ * keeps opposite links from passing markers to and fro for ever. One that
  * earlier rules have skipped is sent only if it would hide no later version. */
 static int send_marker(const struct link_transfer *t,
                        const struct meta_object *o, struct err *err)
@@ -501,7 +536,7 @@ static int send_marker(const struct link_transfer *t,
     if (rc != 0 || !wanted || !owes(t, META_OWED_NEW)) {
         return rc;
     }
-    if (t->tried || owes(t, META_OWED_WALK)) {
+    if (t->tried || owes(t, META_OWED_WALK) || has_opposite_link(t)) {
         rc = s3_client_head_object(t->client, t->rules->bucket, t->owed->key,
                                    &info, err);
         if (rc != 0) {

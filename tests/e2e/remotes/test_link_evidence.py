@@ -62,6 +62,34 @@ def test_a_copy_of_a_replica_is_replicated_and_checked(ends):
     assert check(here) == {"compared": 3, "sent": 1}
 
 
+def test_opposite_plain_links_in_one_store_come_to_rest(ends):
+    end, names = ends.there, ("left", "right")
+    with open(f"{end.server.data}/own-secret", "w") as file:
+        file.write(end.server.credentials[1])
+    end.cli("remote", "add", "itself", "--url", f"http://127.0.0.1:{end.lines['plain'].port}",
+            "--access-key", end.server.credentials[0], "--secret-file", file.name, "--accept", "ids,times")
+
+    def at_rest(kind):
+        counts = []
+        for name in names * 2:
+            end.bucket = {"Bucket": name}
+            end.drain()
+            counts.append(len(end.rows(kind)))
+        return counts[2:]
+
+    for name in names:
+        end.s3.create_bucket(Bucket=name, ObjectLockEnabledForBucket=True)
+    for name, other in names, names[::-1]:
+        end.cli("link", "add", name, f"itself/{other}")
+    end.s3.put_object(Bucket="left", Key="k", Body=b"x")
+    assert at_rest("Versions") == [1, 1]
+    end.s3.copy_object(Bucket="left", Key="k", CopySource="right/k")
+    assert at_rest("Versions") == [2, 2]
+    assert check(end) == {}
+    end.s3.delete_object(Bucket="left", Key="k")
+    assert at_rest("DeleteMarkers") == [1, 1]
+
+
 def lose(there, row):
     there.s3.delete_object(**there.bucket, Key=row["Key"], VersionId=row["VersionId"])
 
