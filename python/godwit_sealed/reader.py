@@ -14,15 +14,21 @@ from .source import FileSource, Source
 from .text import END, CompressedText, Piece, open_text
 
 
+def _is_native_thread() -> bool:
+    """Returns true if a library has started this thread without Python's module `threading`."""
+    return isinstance(threading.current_thread(), threading._DummyThread)
+
+
 class PlainFile(io.BufferedIOBase):
     """A binary file that can only be read. It owns its source.
 
     Every byte that it returns is authentic. It reports its end or its size only after it has
     authenticated the last chunk. A read that fails returns nothing, and keeps the position.
 
-    Threads share the position, and their calls take turns. But DuckDB's threads each seek and then
-    read, without a lock around the pair. So a read begins where its own thread has just sought,
-    unless a thread has since read on from the shared position, as one does that takes the file over.
+    Threads share the position, and their calls take turns. But DuckDB's native threads each seek
+    and then read, without a lock around the pair. So once a native thread has sought, a read
+    begins where its own thread has just sought. Python's threads alone never get that rule,
+    because a program may hand a file from one of them to another between a seek and a read.
     """
 
     mode = "rb"
@@ -34,8 +40,8 @@ class PlainFile(io.BufferedIOBase):
         self._position, self._piece = 0, Piece(0, b"", False)
         self._size: int | None = None
         self._lock = threading.RLock()
-        self._thread = threading.local()  # Its `sought` has a position, and the `_reads_on` of that time.
-        self._reads_on = 0
+        self._thread = threading.local()  # Its `sought` is the position of a seek that no read has followed.
+        self._has_native_threads = False
         try:
             with about(label):
                 self._text = open_text(source, identities, allow_unsealed)
@@ -76,11 +82,9 @@ class PlainFile(io.BufferedIOBase):
 
     def _resume(self) -> None:
         """Moves to where this thread's call begins."""
-        position, reads_on = self._thread.__dict__.pop("sought", (0, None))
-        if reads_on == self._reads_on:
-            self._position = position
-        else:
-            self._reads_on += 1
+        sought = self._thread.__dict__.pop("sought", None)
+        if sought is not None and self._has_native_threads:
+            self._position = sought
 
     def _begin_read(self, size: int | None) -> tuple[int, int]:
         """Returns the start and the end of a read."""
@@ -149,7 +153,8 @@ class PlainFile(io.BufferedIOBase):
                 raise ValueError(f"{self._label}: there is no position {position}")
             self._position = position
             asks_size = (offset, whence) == (0, io.SEEK_END)  # No read belongs to such a seek.
-            self._thread.sought = position, None if asks_size else self._reads_on
+            self._thread.sought = None if asks_size else position
+            self._has_native_threads |= _is_native_thread()
             return position
 
     def tell(self) -> int:

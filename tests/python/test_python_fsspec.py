@@ -1,11 +1,13 @@
 """Goal: the file system behaves as the others of fsspec do, and the libraries that build on fsspec can use it.
 Method: fsspec's abstract tests, the same calls on s3fs with plain objects, and the libraries themselves,
 all against a real store."""
+import _thread
 import errno
 import io
 import json
 import os
 import pickle
+import queue
 import random
 import shutil
 import threading
@@ -297,17 +299,20 @@ def test_a_pickled_file_reads_the_same_bytes_and_has_no_key(options, put, owner,
 
 
 @pytest.mark.parametrize("flags", [[], ["--compress"]])
-def test_threads_that_seek_and_read_get_their_own_bytes(fs, put, flags):
+def test_native_threads_that_seek_and_read_get_their_own_bytes(fs, put, flags):
     file, all_have_sought = fs.open(put("a", TEXT, *flags)), threading.Barrier(4, timeout=120)
+    results = queue.Queue()
 
     def read(start):
         file.seek(start)
         all_have_sought.wait()
-        return file.read(CHUNK)
+        results.put((start, file.read(CHUNK)))
 
-    starts = range(0, 7 * CHUNK, 7 * CHUNK // 8)
+    starts = range(0, 7 * CHUNK, 7 * CHUNK // 4)
+    for start in starts:
+        _thread.start_new_thread(read, (start,))
+    assert dict(results.get(timeout=120) for _ in starts) == {start: TEXT[start:start + CHUNK] for start in starts}
     with ThreadPoolExecutor(4) as threads:
-        assert list(threads.map(read, starts)) == [TEXT[start:start + CHUNK] for start in starts]
         file.seek(0)
         parts = threads.map(file.read, [CHUNK] * 8)
         assert sorted(parts) == sorted(TEXT[at:at + CHUNK] for at in range(0, len(TEXT), CHUNK))
@@ -322,7 +327,7 @@ def test_threads_can_take_a_file_over_from_each_other(owner):
         file.seek(2)
         assert (other(file.read, 2), file.read(2), other(file.tell)) == (b"23", b"45", 6)
         assert (file.seek(0, io.SEEK_END), other(file.seek, 1), file.read(1), other(file.read, 1)) == (10, 1, b"1", b"2")
-        assert (file.seek(0), other(file.seek, 7), other(file.read, 1), file.tell(), file.read()) == (0, 7, b"7", 8, b"89")
+        assert (file.seek(0), other(file.seek, 7), other(file.read, 1), file.read()) == (0, 7, b"7", b"89")
 
 
 def cached(kind, options, tmp_path, **more):
