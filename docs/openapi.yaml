@@ -1161,6 +1161,7 @@ paths:
       summary: Buckets that are being moved in from other stores
       parameters:
         - {name: bucket, in: query, description: "Only the move of this bucket", schema: {type: string}}
+        - {name: migration, in: query, description: "The name of a remote, which need not exist. The answer then has migration too", schema: {type: string}}
       responses:
         "200":
           description: "docs/start/MOVE.md"
@@ -1171,6 +1172,8 @@ paths:
                 required: [moves]
                 properties:
                   moves: {type: array, items: {$ref: "#/components/schemas/Move"}}
+                  migration: {$ref: "#/components/schemas/Migration"}
+        "412": {$ref: "#/components/responses/Error"}
     post:
       operationId: AdminMove
       tags: [buckets]
@@ -1182,10 +1185,13 @@ paths:
         has set caught_up, cutover switches the bucket at once.
         keep-key makes the remote's key a further key of root, which only root may do, and
         answers with access_key and added; that is false if the key works here already.
+        record stores that the migration from the remote has reached a stage, and is refused
+        unless its moves show that.
       parameters:
-        - {name: action, in: query, required: true, schema: {type: string, enum: [start, catch-up, cutover, switch, prove, end, keep-key]}}
+        - {name: action, in: query, required: true, schema: {type: string, enum: [start, catch-up, cutover, switch, prove, end, keep-key, record]}}
+        - {name: stage, in: query, description: "record: the stage, as in Migration. An earlier one than the recorded changes nothing", schema: {type: string, enum: [open, proved, complete]}}
         - {name: remote, in: query, required: true, schema: {type: string}}
-        - {name: bucket, in: query, description: "Required, except for keep-key", schema: {type: string}}
+        - {name: bucket, in: query, description: "Required, except for keep-key and record", schema: {type: string}}
         - {name: force, in: query, description: "start: the caller has copied the settings again; switch: even if versions fail or settings have changed; prove: accept this store's side of conflicts; end: without a last pass", schema: {type: boolean}}
         - {name: rate, in: query, description: "start: the bytes a second that fetching and proofs may read; 0: any. Without it, the rate stays", schema: {type: integer, minimum: 0, maximum: 1099511627776}}
         - {name: all, in: query, description: "start: all buckets of the remote are being moved, so a new one stops the switch", schema: {type: boolean}}
@@ -1229,12 +1235,13 @@ paths:
         - {name: bucket, in: query, schema: {type: string}}
         - {name: setting, in: query, description: "Required with bucket", schema: {type: string, enum: [versioning, object-lock, policy, lifecycle, cors, tagging, website, encryption, notification, replication, quota, acl, publicAccessBlock, ownershipControls, logging, inventory, uploads, rules]}}
         - {name: space, in: query, description: "In place of setting: measure the space that the move of the bucket needs here", schema: {type: boolean}}
+        - {name: count, in: query, description: "In place of setting: compare MinIO's own count of the bucket's objects with the last pass of its move", schema: {type: boolean}}
         - {name: list, in: query, description: "In place of bucket: the document is another Godwit's answer to GET /-/LIST", schema: {type: string, enum: [usage, erasures, devices, devices/groups]}}
         - {name: after, in: query, description: "With list: where its page begins", schema: {type: string}}
         - {name: id, in: query, description: "With list: one erasure, and the versions that it waits for", schema: {type: integer}}
       responses:
         "200":
-          description: With space it has needed_bytes. Without bucket and list it has buckets, and otherwise document
+          description: With space it has needed_bytes, and with count it has late and counted_ms. Without bucket and list it has buckets, and otherwise document
           content:
             application/json:
               schema:
@@ -1243,6 +1250,8 @@ paths:
                   buckets: {type: array, items: {type: object, properties: {name: {type: string}}}}
                   document: {type: string, description: "As S3 gives it, or for quota and rules as the store's admin API does; empty if there is none"}
                   minio: {type: boolean, description: "Present and true if the document is a policy from MinIO"}
+                  late: {type: boolean, description: "The old store gives a count, and a proof would fail because of it"}
+                  counted_ms: {type: integer, description: "The time of that count by the old store's clock, or 0"}
                   needed_bytes: {type: integer, description: "What the move has yet to store, including parity. Until its first pass has finished, this is an estimate that may be too low"}
                   spare_bytes: {type: integer, description: "What the drives can take before only the space for uploads is left. It is absent if a drive's space is unknown"}
         "404": {$ref: "#/components/responses/Error"}
@@ -3055,6 +3064,14 @@ components:
         due_ms: {type: integer, description: "It rests until this time"}
         reached: {type: string, description: "The last key that is counted"}
         trouble: {type: string, description: "Why it does not get on"}
+    Migration:
+      type: object
+      description: How far godwit move all has come with a remote. The record outlasts the remote and its buckets.
+      required: [stage, time_ms, ended]
+      properties:
+        stage: {type: string, enum: [open, proved, complete], description: "proved: all buckets were switched and proved with their bytes; complete: their moves have ended too"}
+        time_ms: {type: integer, description: "When it reached that stage, or 0 if it is open"}
+        ended: {type: array, items: {type: string}, description: "The buckets that are not empty, and whose move from any remote has ended"}
     Move:
       type: object
       required: [bucket, state, away_bytes, remote, started_ms, switched_ms, mirrors, order, force, pass, last, proof, proof_bytes, fetched]
@@ -3062,6 +3079,7 @@ components:
         bucket: {type: string}
         state: {type: string, enum: [listing, incomplete, ready, switching, switched, ending]}
         away_bytes: {type: integer, description: "Still to be fetched from the old store"}
+        proved: {type: boolean, description: "A proof that began after the switch has compared all bytes without a fault, and no later pass has found more versions"}
         remote: {type: string}
         started_ms: {$ref: "#/components/schemas/Ms"}
         switched_ms: {$ref: "#/components/schemas/Ms"}

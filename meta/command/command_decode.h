@@ -29,6 +29,7 @@
 #include "meta/tables/keys/command_master_key.h"
 #include "meta/tables/keys/command_secret.h"
 #include "meta/tables/keys/command_shares.h"
+#include "meta/tables/moves/command_migration.h"
 #include "meta/tables/moves/command_move.h"
 #include "meta/tables/objects/command_bundle.h"
 #include "meta/tables/objects/command_object.h"

@@ -200,6 +200,7 @@ enum command_effect {
     X(RECEIPT_RESULT, 217, 11, receipt_result, receipt_result, CHANGE, FITS, ONE, OTHER) \
     X(REMOTE_PUT_CA, 220, 9, remote_put_ca, remote_put_ca, AUDITED, FITS, ONE, OTHER) \
     X(REMOTE_IDENTITY, 221, 10, remote_identity, remote_identity, AUDITED, FITS, ONE, OTHER) \
+    X(MIGRATION_SET, 225, 14, migration_set, migration_set, CHANGE, FITS, ONE, OTHER) \
     X(SERVER_RETURN, 230, 9, server_return, server_return, AUDITED, FITS, ONE, OTHER) \
     X(FOLLOW_SET, 235, 9, follow_set, follow_set, AUDITED, FITS, ONE, OTHER) \
     X(FOLLOW_STOP, 236, 9, follow_stop, follow_stop, AUDITED, FITS, ONE, OTHER) \

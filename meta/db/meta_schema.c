@@ -645,6 +645,12 @@ static const char *const walks =
     " bucket INTEGER NOT NULL, kind INTEGER NOT NULL, key BLOB NOT NULL,"
     " state BLOB NOT NULL, PRIMARY KEY (bucket, kind)) STRICT, WITHOUT ROWID;";
 
+/* Format 17. meta/tables/moves/command_migration.h. */
+static const char *const migrations =
+    "CREATE TABLE migration ("
+    " remote TEXT PRIMARY KEY, url TEXT NOT NULL, stage INTEGER NOT NULL,"
+    " time INTEGER NOT NULL) STRICT, WITHOUT ROWID;";
+
 static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&tables},
     {&registry},
@@ -665,7 +671,7 @@ static const char *const *const steps[DB_FORMAT][STEP_MAX] = {
     {&erasure_work, &erased_keys, &remote_marks, &undone},
     {&revocations, &rule_locks, &ledger},
     {&lock_setters, &fetches},
-    {&proofs, &walks, &erased_copies}};
+    {&proofs, &walks, &erased_copies, &migrations}};
 
 const char *meta_sql_step(int format, int n)
 {

@@ -379,6 +379,23 @@ bool move_state_has_open_conflicts(const struct move_state *s)
     return s->last.tally.count[MOVE_CONFLICTS] > 0 && !accepted;
 }
 
+bool move_state_is_proved(const struct move_state *s)
+{
+    const struct move_tally *proof = &s->proof.tally, *last = &s->last.tally;
+    const uint64_t *count = proof->count;
+    bool is_timely = s->switched_ms != 0 && s->proof.done_ms != 0 &&
+                     s->proof.began_ms >= s->switched_ms;
+    bool has_all_bytes = s->proof_bytes && count[MOVE_AWAY] == 0;
+    bool is_faultless =
+        count[MOVE_MISSING] + count[MOVE_DIFFERENT] + count[MOVE_FAILED] == 0 &&
+        (count[MOVE_CONFLICTS] == 0 || s->conflicts_accepted);
+    bool is_outdated = s->last.done_ms > s->proof.done_ms &&
+                       (last->newest_ms > proof->newest_ms ||
+                        last->count[MOVE_VERSIONS] > count[MOVE_VERSIONS]);
+
+    return is_timely && has_all_bytes && is_faultless && !is_outdated;
+}
+
 /* Carries out or drops the order for which the pass s->last was made. */
 static void follow_order(struct move_state *s, uint64_t away, uint64_t now_ms)
 {

@@ -213,6 +213,9 @@ bool move_state_is_cutting_over(const struct move_state *s);
 bool move_state_follows_deletions(const struct move_state *s);
 /* Returns true if the last pass found conflicts that no proof has accepted. */
 bool move_state_has_open_conflicts(const struct move_state *s);
+/* Returns true if a proof that began after the switch has compared all bytes
+ * without a fault, and no pass has seen other versions in the old store. */
+bool move_state_is_proved(const struct move_state *s);
 
 /* Restarts the scan @w from the first key. If a job is working on a page of the
  * listing, the results for that page are discarded. */

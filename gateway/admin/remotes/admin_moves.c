@@ -18,6 +18,7 @@
 #include "store/identity/access.h"
 #include "store/keys/remote.h"
 #include "store/keys/secret.h"
+#include "store/remotes/moves/migration.h"
 #include "store/remotes/moves/move.h"
 #include "store/remotes/moves/move_trouble.h"
 #include "store/store.h"
@@ -41,6 +42,7 @@ static int put_move(struct request *r, const char *bucket, const void *record,
         json_write_text(w, "state", move_state_name(&s));
         json_write_u64(w, "away_bytes", away.bytes);
         json_write_bool(w, "conflicts_open", move_state_has_open_conflicts(&s));
+        json_write_bool(w, "proved", move_state_is_proved(&s));
         move_state_members(&s, w);
         json_write_end(w);
     }
@@ -61,13 +63,27 @@ static int put_move_of(struct request *r, const char *bucket, struct err *err)
     return rc == ERR_NO_BUCKET ? 0 : rc;
 }
 
+static int put_migration(struct request *r, const char *remote, struct err *err)
+{
+    int rc;
+
+    json_write_object(r->json, "migration");
+    rc = migration_describe(r->store, remote, r->json, err);
+    json_write_end(r->json);
+    return admin_show_error(r, rc, err);
+}
+
 int admin_moves(struct request *r, struct err *err)
 {
     struct meta_record *list = NULL;
     size_t count = 0;
     const char *bucket = request_param(r, "bucket");
-    int rc;
+    const char *remote = request_param(r, "migration");
+    int rc = remote != NULL ? put_migration(r, remote, err) : 0;
 
+    if (rc != 0) {
+        return rc;
+    }
     json_write_array(r->json, "moves");
     if (bucket != NULL) {
         return put_move_of(r, bucket, err);
@@ -284,11 +300,33 @@ static int order_move(struct request *r, struct err *err)
     return admin_show_error(r, rc, err);
 }
 
+static int record_stage(struct request *r, struct err *err)
+{
+    const char *remote = remote_of(r);
+    size_t stage;
+
+    if (remote == NULL ||
+        !choose(r, "stage", migration_stages, META_MIGRATION_STAGES, &stage)) {
+        return ADMIN_REPLIED;
+    }
+    return admin_show_error(
+        r,
+        migration_advance(r->store, remote, (enum meta_migration_stage)stage,
+                          err),
+        err);
+}
+
 int admin_move(struct request *r, struct err *err)
 {
-    return strcmp(request_param_text(r, "action"), "keep-key") == 0
-               ? keep_key(r, err)
-               : order_move(r, err);
+    const char *action = request_param_text(r, "action");
+
+    if (strcmp(action, "keep-key") == 0) {
+        return keep_key(r, err);
+    }
+    if (strcmp(action, "record") == 0) {
+        return record_stage(r, err);
+    }
+    return order_move(r, err);
 }
 
 int admin_move_proof(struct request *r, struct err *err)
@@ -347,6 +385,17 @@ static int put_size(struct request *r, struct err *err)
     return 0;
 }
 
+static int put_count(struct request *r, struct err *err)
+{
+    const char *bucket = bucket_of(r);
+
+    if (bucket == NULL) {
+        return ADMIN_REPLIED;
+    }
+    return admin_show_error(
+        r, migration_describe_count(r->store, bucket, r->json, err), err);
+}
+
 int admin_move_source(struct request *r, struct err *err)
 {
     static const char *const settings[] = {"versioning",
@@ -374,6 +423,9 @@ int admin_move_source(struct request *r, struct err *err)
 
     if (admin_param_is_true(r, "space")) {
         return put_size(r, err);
+    }
+    if (admin_param_is_true(r, "count")) {
+        return put_count(r, err);
     }
     if ((remote = remote_of(r)) == NULL ||
         (bucket != NULL &&

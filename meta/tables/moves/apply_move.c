@@ -3,6 +3,7 @@
 #include "meta/tables/moves/apply_move.h"
 
 #include "base/err.h"
+#include "meta/tables/moves/command_migration.h"
 
 #define CLEAR_MAX 5000 /* rows; nothing else is applied meanwhile */
 
@@ -90,4 +91,13 @@ int apply_move_watch(struct step *s, const struct command_move_watch *c)
     }
     return step_run(
         s, SQL("INSERT OR IGNORE INTO gone VALUES (?1, 0, 0, 0)", U64(bucket)));
+}
+
+int apply_migration_set(struct step *s, const struct command_migration_set *c)
+{
+    return step_run(
+        s, SQL("INSERT OR REPLACE INTO migration SELECT ?1, ?2, ?3, ?4"
+               " WHERE NOT EXISTS (SELECT 1 FROM migration"
+               " WHERE remote = ?1 AND stage >= ?3)",
+               TEXT(c->remote), TEXT(c->url), U64(c->stage), U64(c->time_ms)));
 }

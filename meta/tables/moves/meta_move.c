@@ -1,7 +1,9 @@
 #include "meta/tables/moves/meta_move.h"
 
 #include <string.h>
+#include <sys/param.h>
 
+#include "meta/propose.h"
 #include "meta/read/meta_internal.h"
 #include "meta/tables/moves/command_move.h"
 #include "meta/tables/replication/command_link.h"
@@ -77,4 +79,29 @@ int meta_move_last_copy(struct meta *m, const char *bucket, const char *key,
     rc = QUERY_ROW(q, &out->found, TO(out->modified_ms), TO(out->removed_ms));
     meta_read_end(one, db);
     return rc;
+}
+
+int meta_migration_get(struct meta *m, const char *remote,
+                       struct meta_migration *out, struct err *err)
+{
+    struct query q = meta_query_as(
+        m, false, err,
+        SQL("SELECT stage, time, url FROM migration WHERE remote = ?1",
+            TEXT(bytes_of(remote))));
+    uint64_t stage = META_MIGRATION_OPEN;
+    bool found;
+    int rc;
+
+    *out = (struct meta_migration){.stage = META_MIGRATION_OPEN};
+    rc = QUERY_ROW(q, &found, TO(stage), TO(out->time_ms), TO(out->url));
+    out->stage = (enum meta_migration_stage)MIN(stage, META_MIGRATION_COMPLETE);
+    return rc;
+}
+
+int meta_migration_set(struct meta *m, const char *remote, const char *url,
+                       enum meta_migration_stage stage, uint64_t time_ms,
+                       struct err *err)
+{
+    return PROPOSE(m, err, MIGRATION_SET, .remote = bytes_of(remote),
+                   .url = bytes_of(url), .stage = stage, .time_ms = time_ms);
 }

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "meta/tables/moves/command_migration.h"
+
 struct err;
 struct meta;
 
@@ -35,5 +37,18 @@ struct meta_move_copy {
 };
 int meta_move_last_copy(struct meta *m, const char *bucket, const char *key,
                         struct meta_move_copy *out, struct err *err);
+
+/* The record of meta/tables/moves/command_migration.h. */
+struct meta_migration {
+    enum meta_migration_stage stage;
+    uint64_t time_ms; /* when it reached that stage */
+    char url[META_REMOTE_URL_MAX + 1];
+};
+/* Without a record, *@out is all zeroes. */
+int meta_migration_get(struct meta *m, const char *remote,
+                       struct meta_migration *out, struct err *err);
+int meta_migration_set(struct meta *m, const char *remote, const char *url,
+                       enum meta_migration_stage stage, uint64_t time_ms,
+                       struct err *err);
 
 #endif

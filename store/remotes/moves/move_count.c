@@ -60,6 +60,30 @@ uint64_t move_count_bytes(const struct move_source *s)
     return c.bytes;
 }
 
+static bool agrees(const struct count *c, const struct move_tally *walk)
+{
+    return c->keys == walk->count[MOVE_KEYS] && c->time_ms >= walk->newest_ms;
+}
+
+static bool is_counted(const struct move_source *s,
+                       const struct move_tally *walk)
+{
+    return s->kind == REMOTE_MINIO && walk->count[MOVE_KEYS] > 0;
+}
+
+bool move_count_is_late(const struct move_source *s,
+                        const struct move_tally *walk, uint64_t *counted_ms)
+{
+    struct json_tree *usage = NULL;
+    struct count c = {0};
+    bool has_count = is_counted(s, walk) &&
+                     ask_count(s, &usage, &c, &(struct err){{0}}) == 0;
+
+    json_tree_free(usage);
+    *counted_ms = c.time_ms;
+    return has_count && !agrees(&c, walk);
+}
+
 static void judge_count(const struct count *c, bool is_proof,
                         const struct move_tally *walk, struct move_tally *t)
 {
@@ -74,7 +98,7 @@ static void judge_count(const struct count *c, bool is_proof,
                        "others were deleted since, or are hidden: " HIDDEN ".",
                        (unsigned long long)c->keys, time,
                        (unsigned long long)listed);
-    } else if (is_proof && (c->keys < listed || c->time_ms < walk->newest_ms)) {
+    } else if (is_proof && !agrees(c, walk)) {
         t->count[MOVE_FAILED]++;
         move_lines_add(t->problems,
                        "MinIO has not yet counted the latest objects, so "
@@ -100,7 +124,7 @@ void move_count_check(const struct move_source *s, struct json_tree **usage,
                        "Not known: objects that are in neither of the old "
                        "store's listings. It gives no count of its own.");
     }
-    if (s->kind != REMOTE_MINIO || walk->count[MOVE_KEYS] == 0) {
+    if (!is_counted(s, walk)) {
         return;
     }
     rc = ask_count(s, usage, &c, &err);

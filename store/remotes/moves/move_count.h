@@ -26,6 +26,12 @@ void move_count_check(const struct move_source *s, struct json_tree **usage,
                       bool is_proof, const struct move_tally *walk,
                       struct move_tally *t);
 
+/* Returns true if the old store gives a count, and it does not agree with @walk
+ * or is older than its versions. *@counted_ms is the time of that count, or 0.
+ * The call blocks. */
+bool move_count_is_late(const struct move_source *s,
+                        const struct move_tally *walk, uint64_t *counted_ms);
+
 /* Returns the size of all versions of the bucket by the old store's count, or 0
  * if it gives none. The call blocks. */
 uint64_t move_count_bytes(const struct move_source *s);

@@ -653,6 +653,10 @@ static void the_samples_are_those_of_the_golden_file(void **state)
     COMMAND(out, WALK_SET, .bucket = bytes_of("bucket"), .kind = 1,
             .key = bytes_of("key"), .state = bytes_of("state"));
     sample();
+    COMMAND(out, MIGRATION_SET, .remote = bytes_of("old"),
+            .url = bytes_of("http://old"), .stage = META_MIGRATION_COMPLETE,
+            .time_ms = TIME);
+    sample();
     assert_samples(GOLDEN);
 }
 

@@ -163,10 +163,41 @@ static void digests_are_those_of_release_0_4(void **state)
         1773017823712573);
 }
 
+static void only_a_whole_and_current_proof_counts(void **state)
+{
+    const struct move_state good = {.switched_ms = 10,
+                                    .proof_bytes = true,
+                                    .proof = {.began_ms = 10, .done_ms = 20},
+                                    .last = {.done_ms = 30}};
+    struct move_state s;
+
+#define ASSERT_AFTER(change, is_proved) \
+    (s = good, change, assert_int_equal(move_state_is_proved(&s), is_proved))
+    (void)state;
+    assert_true(move_state_is_proved(&good));
+    ASSERT_AFTER(s.switched_ms = 0, false);
+    ASSERT_AFTER(s.switched_ms = 11, false);
+    ASSERT_AFTER(s.proof.done_ms = 0, false);
+    ASSERT_AFTER(s.proof_bytes = false, false);
+    ASSERT_AFTER(s.proof.tally.count[MOVE_AWAY] = 1, false);
+    ASSERT_AFTER(s.proof.tally.count[MOVE_MISSING] = 1, false);
+    ASSERT_AFTER(s.proof.tally.count[MOVE_DIFFERENT] = 1, false);
+    ASSERT_AFTER(s.proof.tally.count[MOVE_FAILED] = 1, false);
+    ASSERT_AFTER(s.proof.tally.count[MOVE_CONFLICTS] = 1, false);
+    ASSERT_AFTER(
+        s.proof.tally.count[MOVE_CONFLICTS] = s.conflicts_accepted = true,
+        true);
+    ASSERT_AFTER(s.last.tally.newest_ms = 1, false);
+    ASSERT_AFTER(s.last.tally.count[MOVE_VERSIONS] = 1, false);
+    ASSERT_AFTER(s.last.tally.newest_ms = s.last.done_ms = 5, true);
+#undef ASSERT_AFTER
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_step_waits_for_a_good_pass),
+        cmocka_unit_test(only_a_whole_and_current_proof_counts),
         cmocka_unit_test(the_record_keeps_any_key),
         cmocka_unit_test(facts_are_compared_by_their_meaning),
         cmocka_unit_test(digests_are_those_of_release_0_4),
