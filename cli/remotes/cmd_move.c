@@ -1,725 +1,117 @@
 /* godwit move: has the server move buckets in from another store. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/clock.h"
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/files/text_file.h"
-#include "base/files/whole_file.h"
-#include "base/mem.h"
 #include "base/settings/typed.h"
-#include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/result.h"
-#include "cli/frame/summary.h"
-#include "cli/remotes/move_compare.h"
-#include "cli/remotes/move_godwit.h"
-#include "cli/remotes/move_left_out.h"
+#include "cli/remotes/move_all.h"
 #include "cli/remotes/move_report.h"
-#include "cli/remotes/move_settings.h"
-#include "cli/remotes/move_space.h"
-#include "cli/remotes/move_users.h"
+#include "cli/remotes/move_steps.h"
 #include "cli/remotes/remote_ca.h"
-#include "client/s3_address.h"
 #include "client/s3_client.h"
 #include "store/documents/move_state.h"
 
 #define NAMED_MAX 1000               /* buckets on one command line */
 #define PROOF_MAX ((size_t)64 << 10) /* one has about 12 KiB at most */
-#define POLL_FIRST_MS 20
-#define POLL_MAX_MS 1000
 
-struct options {
-    struct cli_options common;
-    char *users, *source, *key, *proofs, *rate, *remote_ca;
-    bool force, bytes, check, keep_key, frozen, rules, root_keys, skip_removed;
-    bool no_events, allows_wider, policies;
-};
+#define MOVE_TEXT(key, field, arg, help) \
+    CLI_ROW(struct move_options, key, STRING, field, NULL, 0, 0, arg, help)
+#define MOVE_FLAG(key, field, help) \
+    CLI_ROW(struct move_options, key, BOOL, field, NULL, 0, 0, NULL, help)
 
 static const struct config_row table[] = {
-    CLI_ROW_DATA(struct options),
-    CLI_TEXT("rate", rate, "SIZE",
-             "start: fetch at most this many bytes a second, such as 10MiB, or "
-             "0 for no limit. The limit also applies to prove --bytes, but not "
-             "to clients' reads. Run start again to change the limit."),
-    CLI_FLAG("keep-key", keep_key,
-             "start: make the remote's access key also a root access key of "
-             "this store. Use this option if clients sign with MinIO's root "
-             "key, which MinIO's export of users does not include."),
-    CLI_FLAG("rules", rules,
-             "start: from another Godwit, also copy the buckets' "
-             "rules, the devices' policies, and the waiting erasures."),
-    CLI_FLAG("no-events", no_events,
-             "start: raise no events for anything that the move copies from "
-             "the old store. Writes of clients to this store still raise them. "
-             "The option holds until the move ends."),
-    CLI_TEXT("remote-ca", remote_ca, "FILE",
-             "start: first replace the CA certificates (PEM) that the servers "
-             "trust for the old store, as godwit remote trust does."),
-    CLI_FLAG(
+    CLI_ROW_DATA(struct move_options),
+    MOVE_TEXT(
+        "rate", rate, "SIZE",
+        "all, start: fetch at most this many bytes a second, such as 10MiB, or "
+        "0 for no limit. The limit also applies to prove --bytes, but not "
+        "to clients' reads. Run start again to change the limit."),
+    MOVE_FLAG(
+        "keep-key", keep_key,
+        "all, start: make the remote's access key also a root access key of "
+        "this store. Use this option if clients sign with MinIO's root "
+        "key, which MinIO's export of users does not include."),
+    MOVE_FLAG("rules", rules,
+              "all, start: from another Godwit, also copy the buckets' "
+              "rules, the devices' policies, and the waiting erasures."),
+    MOVE_FLAG(
+        "no-events", no_events,
+        "start: raise no events for anything that the move copies from "
+        "the old store. Writes of clients to this store still raise them. "
+        "The option holds until the move ends."),
+    MOVE_TEXT(
+        "remote-ca", remote_ca, "FILE",
+        "all, start: first replace the CA certificates (PEM) that the servers "
+        "trust for the old store, as godwit remote trust does."),
+    MOVE_FLAG(
         "frozen", frozen,
+        "all: nothing writes to the old store any more, so complete the "
+        "migration.\n"
         "cutover: nothing writes to the old store any more, so do not ask."),
-    CLI_FLAG("force", force,
-             "With --users, disable the users that the export lacks, even if "
-             "it lacks all of them.\n"
-             "start: copy the settings again, in place of those here.\n"
-             "switch: proceed even if not everything could be copied.\n"
-             "prove: accept this store's side of each conflict.\n"
-             "end: skip the final check of the old store, and do not wait "
-             "until all Expires headers and checksums have been copied. Those "
-             "that have not been copied are lost."),
-    CLI_FLAG("allow-wider-access", allows_wider,
-             "With --users, accept the users and groups that were made here "
-             "and have more rights than in MinIO.\n"
-             "cutover: accept the buckets that are public only here."),
-    CLI_FLAG("bytes", bytes,
-             "prove: also read and compare all bytes of both stores."),
-    CLI_ROW(struct options, "output", STRING, proofs, ".", 0, 0, "DIR",
-            "prove: write the files BUCKET.proof into this folder."),
-    CLI_TEXT("key", key, "HEX",
-             "verify: require a signature by this public key. `godwit audit "
-             "level` shows the store's key."),
-    CLI_ROW_JSON(struct options),
-    CLI_TEXT(
+    MOVE_FLAG("force", force,
+              "With --users, disable the users that the export lacks, even if "
+              "it lacks all of them.\n"
+              "start: copy the settings again, in place of those here.\n"
+              "switch: proceed even if not everything could be copied.\n"
+              "prove: accept this store's side of each conflict.\n"
+              "end: skip the final check of the old store, and do not wait "
+              "until all Expires headers and checksums have been copied. Those "
+              "that have not been copied are lost."),
+    MOVE_FLAG(
+        "allow-wider-access", allows_wider,
+        "With --users, accept the users and groups that were made here "
+        "and have more rights than in MinIO.\n"
+        "cutover: accept the buckets that are public only here.\n"
+        "all: accept both the users with more rights and the buckets that "
+        "are public only here."),
+    MOVE_FLAG("bytes", bytes,
+              "prove: also read and compare all bytes of both stores."),
+    CLI_ROW(struct move_options, "output", STRING, proofs, ".", 0, 0, "DIR",
+            "all, prove: write the files BUCKET.proof into this folder."),
+    MOVE_TEXT("key", key, "HEX",
+              "verify: require a signature by this public key. `godwit audit "
+              "level` shows the store's key."),
+    CLI_ROW_JSON(struct move_options),
+    MOVE_TEXT(
         "users", users, "DIR",
         "Create MinIO's users, groups and access keys here. DIR is the "
         "unzipped output of `mc admin cluster iam export`. A later import "
         "carries over what MinIO has changed or revoked since. Add --root-keys "
-        "if applications use keys that MinIO's root has made."),
-    CLI_FLAG("root-keys", root_keys,
-             "With --users: also import the access keys that MinIO's root has "
-             "made, with their policies and with rights to S3 only. The name "
-             "of MinIO's root must be an access key of root here."),
-    CLI_FLAG("policies", policies,
-             "With --users: also create the named policies that are missing."),
-    CLI_TEXT("source", source, "NAME",
-             "With --users: a name for this MinIO, if you import from several. "
-             "An import revokes only what came under the same name. By "
-             "default, a MinIO is recognized by its users."),
-    CLI_FLAG(
+        "if applications use keys that MinIO's root has made.\n"
+        "all: import the users, groups and access keys from DIR, which is the "
+        "unzipped output of `mc admin cluster iam export`."),
+    MOVE_FLAG("root-keys", root_keys,
+              "With --users: also import the access keys that MinIO's root has "
+              "made, with their policies and with rights to S3 only. The name "
+              "of MinIO's root must be an access key of root here.\n"
+              "all: also import the access keys that MinIO's root has made."),
+    MOVE_FLAG("policies", policies,
+              "With --users: also create the named policies that are missing."),
+    MOVE_TEXT(
+        "source", source, "NAME",
+        "With --users: a name for this MinIO, if you import from several. "
+        "An import revokes only what came under the same name. By "
+        "default, a MinIO is recognized by its users.\n"
+        "all: a name for this MinIO, if you import users from several."),
+    MOVE_FLAG(
         "skip-removed", skip_removed,
-        "With --users: leave out the users and keys that were removed here."),
-    CLI_FLAG("check", check,
-             "With --users: change nothing, but list what an import would "
-             "change. Exits with 1 if there is anything."),
-    CLI_ROWS(struct options),
+        "With --users: leave out the users and keys that were removed here.\n"
+        "all: leave out the users and keys that were removed here."),
+    MOVE_FLAG("check", check,
+              "With --users: change nothing, but list what an import would "
+              "change. Exits with 1 if there is anything.\n"
+              "all: change nothing, and exit with 1 unless the migration is "
+              "complete."),
+    CLI_ROWS(struct move_options),
     CLI_ROWS_END,
 };
 
-/* One command on its buckets. */
-struct run {
-    const struct options *o;
-    struct s3_client *client;
-    const char *action, *remote;
-    char rate[24];        /* in bytes, or "" */
-    struct answer before; /* /-/moves when the command began */
-    bool whole;           /* nothing has failed */
-    bool all;             /* no bucket was named */
-    struct old_godwit *old;
-};
-
-static int read_moves(const struct run *r, struct answer *out, struct err *err)
-{
-    return answer_ask(r->client, "GET", "/-/moves", NULL, out, err);
-}
-
-/* Returns the item of @bucket in @moves, or NULL. */
-static const struct json_node *find_move(const struct answer *moves,
-                                         const char *bucket)
-{
-    return answer_find(moves->root, "moves", "bucket", bucket);
-}
-
-static bool was_switched(const struct run *r, const char *bucket)
-{
-    return json_u64_or(find_move(&r->before, bucket), "switched_ms", 0) != 0;
-}
-
-static int request_with(struct run *r, const char *bucket, const char *left_out,
-                        struct err *err)
-{
-    const char *const pairs[] = {
-        "action",
-        r->action,
-        "remote",
-        r->remote,
-        "bucket",
-        bucket,
-        "force",
-        r->o->force ? "true" : NULL,
-        "bytes",
-        r->o->bytes ? "true" : NULL,
-        "rate",
-        r->rate[0] != '\0' ? r->rate : NULL,
-        "left_out",
-        left_out,
-        "rules",
-        r->o->rules ? "true" : NULL,
-        "no_events",
-        r->o->no_events && strcmp(r->action, "start") == 0 ? "true" : NULL,
-        "all",
-        r->all ? "true" : NULL,
-        NULL};
-
-    return answer_ask(r->client, "POST", "/-/moves", pairs, NULL, err);
-}
-
-static int request(struct run *r, const char *bucket, struct err *err)
-{
-    return request_with(r, bucket, NULL, err);
-}
-
-/* Polls until the server has carried out the request. *@move is then the
- * bucket's item in @moves, or NULL if its move has ended. */
-static int await(const struct run *r, const char *bucket, struct answer *moves,
-                 const struct json_node **move, struct err *err)
-{
-    bool proof = strcmp(r->action, "prove") == 0;
-
-    for (uint64_t ms = POLL_FIRST_MS;; ms += ms < POLL_MAX_MS ? ms / 4 : 0) {
-        const char *trouble;
-        int rc = answer_ask(r->client, "GET", "/-/moves",
-                            STRINGS("bucket", bucket), moves, err);
-        if (rc != 0 || (*move = find_move(moves, bucket)) == NULL ||
-            (proof ? answer_u64(*move, "proof.done_ms") != 0
-                   : answer_is(*move, "order", ""))) {
-            return rc;
-        }
-        trouble = answer_text(*move, proof ? "proof.trouble" : "pass.trouble");
-        if (trouble[0] != '\0') {
-            return err_set(
-                err, ERR_UNAVAILABLE,
-                "the server will keep trying%s; its last error was: %s",
-                strcmp(r->action, "end") == 0 && !r->o->force
-                    ? ", and --force ends the move without the old store"
-                    : "",
-                trouble);
-        }
-        clock_sleep_ms(ms);
-    }
-}
-
-/* ---- the actions: each begins on all buckets before it waits for one ---- */
-
-/* Copies or names what only a Godwit has. @is_switched says that all objects
- * have arrived, and @replaces that the rules here give way. */
-static int bring_rules(const struct run *r, const struct move_bucket *b,
-                       bool is_switched, bool replaces, struct err *err)
-{
-    const struct json_node *move = find_move(&r->before, b->name);
-    /* What the operator removes here after the switch must not come back. */
-    const struct move_godwit_how how = {
-        .copies = r->o->rules || (json_is_true(move, "copies_rules") &&
-                                  !was_switched(r, b->name)),
-        .replaces = replaces,
-        .has_objects = is_switched || was_switched(r, b->name)};
-
-    return move_godwit_bring(r->old, b, how, err);
-}
-
-/* Until the switch, copied rules follow those of the old store. */
-static int renew_rules(const struct run *r, const char *bucket, struct err *err)
-{
-    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
-    const struct json_node *move = find_move(&r->before, bucket);
-
-    if (!json_is_true(move, "copies_rules") ||
-        json_u64_or(move, "switched_ms", 0) != 0) {
-        return 0;
-    }
-    return move_godwit_renew_rules(&b, json_u64_or(move, "rules", 0), err);
-}
-
-/* After the switch, rules delete without asking the old store. */
-static int begin_last_pass(struct run *r, const char *bucket, struct err *err)
-{
-    int rc = renew_rules(r, bucket, err);
-
-    return rc == 0 || r->o->force ? request(r, bucket, err) : rc;
-}
-
-/* Only --force copies the settings again, so that later changes here stay. */
-static int begin_start(struct run *r, const char *bucket, struct err *err)
-{
-    struct buf left_out = {0};
-    const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
-    char kept[MOVE_PROBLEMS_SIZE] = "";
-    bool is_new = find_move(&r->before, bucket) == NULL;
-    int rc = is_new || r->o->force ? move_bucket(&b, err) : 0;
-
-    if (rc != 0 && strstr(err->text, S3_OTHER_REGION) != NULL) {
-        return err_wrap(err, rc,
-                        "skipped; move it through a remote for its region");
-    }
-    /* No object may arrive before the rules that restrict it. */
-    if (rc == 0) {
-        rc = renew_rules(r, bucket, err);
-    }
-    if (rc == 0) {
-        rc = bring_rules(r, &b, false, r->o->force, err);
-    }
-    if (rc == 0 && (is_new || r->o->force)) {
-        r->whole = move_settings(&b, !is_new) && r->whole;
-        move_compare_settings(&b);
-        move_find_left_out(&b, move_godwit_usage(r->old, &b));
-        move_lifecycle(&b, MOVE_RULES_PREVIEW, &(struct err){{0}});
-    }
-    if (rc == 0) {
-        move_lines_merge(kept, left_out.len > 0 ? (char *)left_out.data : "");
-        rc = request_with(r, bucket, kept[0] != '\0' ? kept : NULL, err);
-    }
-    if (rc == 0) {
-        result_texts(r->o->common.json,
-                     STRINGS("bucket", bucket, "state",
-                             is_new ? "started" : "looking again", "left_out",
-                             (char *)left_out.data));
-        printf("%s: %s\n", bucket, is_new ? "started" : "looking again");
-        move_report_left_out((char *)left_out.data);
-    }
-    buf_free(&left_out);
-    return rc;
-}
-
-static int no_move(struct err *err)
-{
-    return err_set(err, ERR_NOT_FOUND,
-                   "the bucket is not being moved from another store");
-}
-
-static bool needs_attention(const struct json_node *move)
-{
-    static const char *const texts[] = {"left_out?", "read_trouble?",
-                                        "pass.trouble", "last.problems",
-                                        "fetched.problems"};
-
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        if (!answer_is(move, texts[i], "")) {
-            return true;
-        }
-    }
-    return answer_u64(move, "last.done_ms") == 0;
-}
-
-static int show_status(struct run *r, const char *bucket, struct err *err)
-{
-    const struct json_node *move = find_move(&r->before, bucket);
-
-    if (move == NULL) {
-        return no_move(err);
-    }
-    if (r->o->common.json) {
-        answer_print_raw(move);
-    } else if (needs_attention(move) ||
-               summary_shows("buckets without problems")) {
-        move_report_row(move);
-    }
-    return 0;
-}
-
-static int refuse_failures(const struct json_node *move, struct err *err)
-{
-    move_report_lines(move, "last.problems");
-    return err_set(err, ERR_IO,
-                   "%llu versions could not be copied, or the old store has "
-                   "changed as shown; try again, or use --force",
-                   answer_u64(move, "last.failed"));
-}
-
-/* Copies what has had to wait until the bucket is switched. */
-static int complete_switch(const struct run *r, const char *bucket,
-                           struct err *err)
-{
-    struct buf left_out = {0};
-    const struct move_bucket b = {r->client, r->remote, bucket, &left_out};
-    const struct json_node *before = find_move(&r->before, bucket);
-    bool is_first = before != NULL && answer_u64(before, "switched_ms") == 0;
-    struct err of_rules = {{0}};
-    int rc =
-        move_lifecycle(&b, is_first ? MOVE_RULES_COPY : MOVE_RULES_REMIND, err);
-
-    if (bring_rules(r, &b, true, false, &of_rules) != 0 && rc == 0) {
-        rc = err_set(err, ERR_IO, "%s", of_rules.text);
-    }
-
-    move_report_left_out((char *)left_out.data);
-    if (rc == 0) {
-        result_texts(r->o->common.json,
-                     STRINGS("bucket", bucket, "state", "switched", "left_out",
-                             (char *)left_out.data));
-    }
-    buf_free(&left_out);
-    return rc;
-}
-
-/* After the switch, the settings here are the operator's own. */
-static void compare_until_switched(const struct run *r, const char *bucket)
-{
-    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
-
-    if (!was_switched(r, bucket)) {
-        move_compare_settings(&b);
-    }
-}
-
-static int finish_switch(const struct run *r, const char *bucket,
-                         const struct json_node *move, struct err *err)
-{
-    if (answer_u64(move, "switched_ms") == 0 ||
-        (answer_u64(move, "last.failed") > 0 && !r->o->force)) {
-        return refuse_failures(move, err);
-    }
-    printf(
-        "%s: switched; the last check of the old store found %llu new versions "
-        "and %llu deletions\n",
-        bucket, answer_u64(move, "last.taken"),
-        answer_u64(move, "last.removed"));
-    move_report_lines(move, "last.problems");
-    move_report_newly_left_out(find_move(&r->before, bucket), move);
-    move_report_deleted(bucket, answer_at(move, "last"));
-    compare_until_switched(r, bucket);
-    return complete_switch(r, bucket, err);
-}
-
-/* Shows what is known to be wrong before the operator stops any application. */
-static int preview_cutover(struct run *r, const char *bucket, struct err *err)
-{
-    const struct json_node *move = find_move(&r->before, bucket);
-
-    if (move == NULL) {
-        return no_move(err);
-    }
-    move_report_row(move);
-    if (answer_u64(move, "last.done_ms") == 0) {
-        return err_set(err, ERR_PRECONDITION,
-                       "wait until godwit move status shows it as ready");
-    }
-    compare_until_switched(r, bucket);
-    return 0;
-}
-
-static int finish_catch_up(const struct run *r, const char *bucket,
-                           const struct json_node *move, struct err *err)
-{
-    const struct move_bucket b = {r->client, r->remote, bucket, NULL};
-    const char *unreadable = answer_text(move, "read_trouble");
-
-    move_report_problems(answer_at(move, "last"));
-    move_report_newly_left_out(find_move(&r->before, bucket), move);
-    move_report_deleted(bucket, answer_at(move, "last"));
-    if (unreadable[0] != '\0') {
-        return err_set(err, ERR_UNAVAILABLE,
-                       "objects that are not fetched yet cannot be read: %s",
-                       unreadable);
-    }
-    if (answer_bool(move, "caught_up")) {
-        printf("%s: up to date\n", bucket);
-        /* Only now, because the last pass may have restricted the bucket. */
-        return r->o->allows_wider || was_switched(r, bucket)
-                   ? 0
-                   : move_compare_public(&b, err);
-    }
-    if (answer_u64(move, "last.failed") + answer_u64(move, "last.different") >
-        0) {
-        return err_set(err, ERR_IO,
-                       "the stores differ as shown; put that right, or accept "
-                       "it with godwit move switch --force");
-    }
-    if (answer_bool(move, "conflicts_open")) {
-        return err_set(err, ERR_PRECONDITION, MOVE_CONFLICT_ADVICE);
-    }
-    return err_set(
-        err, ERR_BUSY,
-        "something still writes to the old store; stop it, and try again");
-}
-
-static int begin_cutover(struct run *r, const char *bucket, struct err *err)
-{
-    int rc = request(r, bucket, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    printf("%s: switched\n", bucket);
-    return complete_switch(r, bucket, err);
-}
-
-static int write_proof(const char *path, const struct buf *token,
-                       struct err *err)
-{
-    struct whole_file file;
-    int rc = whole_file_open(path, &file, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-    rc = whole_file_write(&file, token->data, token->len, err);
-    return whole_file_end(&file, rc, err);
-}
-
-static int finish_prove(const struct run *r, const char *bucket,
-                        const struct json_node *move, struct err *err)
-{
-    char *path = mem_printf("%s/%s.proof", r->o->proofs, bucket);
-    struct buf token = {0};
-    int rc = s3_client_ask(r->client, "GET", "/-/moves/proof",
-                           STRINGS("bucket", bucket), &token, err);
-
-    if (rc == 0) {
-        rc = write_proof(path, &token, err);
-    }
-    if (rc == 0) {
-        rc = move_report_proof(&token, NULL, r->o->common.json, err);
-        printf("Written to: %s\n", path);
-    }
-    /* New versions may have come, or another command may have begun a proof. */
-    if (rc == 0 && r->o->bytes &&
-        (!answer_bool(move, "proof_bytes") ||
-         answer_u64(move, "proof.away") > 0)) {
-        rc = err_set(err, ERR_PRECONDITION,
-                     "not all bytes were compared between the two stores; run "
-                     "prove --bytes again");
-    }
-    buf_free(&token);
-    free(path);
-    return rc;
-}
-
-/* A forced end does not wait for the pass that adds what a listing omits. */
-static int begin_end(struct run *r, const char *bucket, struct err *err)
-{
-    const struct json_node *move = find_move(&r->before, bucket);
-    int rc = request(r, bucket, err);
-    uint64_t listed = 0;
-
-    if (rc == 0 && r->o->force && move != NULL) {
-        listed = answer_u64(move, answer_u64(move, "last.done_ms") != 0
-                                      ? "last.only_listed"
-                                      : "pass.only_listed");
-    }
-    if (listed > 0) {
-        printf(
-            "%s: the Expires headers and checksums of up to %llu versions have "
-            "not been copied\n",
-            bucket, (unsigned long long)listed);
-    }
-    return rc;
-}
-
-/* It is called only if the move is still there. */
-static int finish_end(const struct run *r, const char *bucket,
-                      const struct json_node *move, struct err *err)
-{
-    (void)bucket;
-    if (answer_u64(move, "last.failed") > 0 && !r->o->force) {
-        return refuse_failures(move, err);
-    }
-    if (answer_bool(move, "conflicts_open?") && !r->o->force) {
-        move_report_lines(move, "last.problems");
-        return err_set(err, ERR_PRECONDITION, MOVE_CONFLICT_ADVICE);
-    }
-    return err_set(err, ERR_IO,
-                   "new versions were found in the old store; stop the "
-                   "clients that write to it, and try again once these "
-                   "versions have been fetched; --force ends the move without "
-                   "this last check");
-}
-
-static const struct action {
-    const char *name;
-    int (*begin)(struct run *r, const char *bucket, struct err *err);
-    int (*finish)(const struct run *r, const char *bucket,
-                  const struct json_node *move, struct err *err);
-} actions[] = {
-    {"start", begin_start, NULL},
-    {"status", show_status, NULL},
-    {"switch", begin_last_pass, finish_switch},
-    {"prove", request, finish_prove},
-    {"end", begin_end, finish_end},
-    {"cutover", begin_cutover, NULL},
-};
-
-static int finish(const struct run *r, const struct action *a,
-                  const char *bucket, struct err *err)
-{
-    struct answer moves = {0};
-    const struct json_node *move = NULL;
-    int rc = await(r, bucket, &moves, &move, err);
-
-    if (rc == 0 && move != NULL) {
-        rc = a->finish(r, bucket, move, err);
-    } else if (rc == 0 && a->finish == finish_end) {
-        result_texts(r->o->common.json,
-                     STRINGS("bucket", bucket, "state", "ended"));
-        printf("%s: ended\n", bucket);
-    } else if (rc == 0) {
-        rc = err_set(err, ERR_NOT_FOUND, "the bucket's move has already ended");
-    }
-    answer_free(&moves);
-    return rc;
-}
-
-/* Prints the error, if there is one, and returns false then. */
-static bool went_well(struct run *r, const char *bucket, int rc,
-                      struct err *err)
-{
-    fflush(stdout);
-    if (rc != 0) {
-        err_wrap(err, rc, "%s", bucket);
-        cli_fail(&cli_move, ERR_IO, err);
-        r->whole = false;
-    }
-    return rc == 0;
-}
-
-/* Each of the @names is followed by a NUL. */
-static void act_on_all(struct run *r, const struct action *a,
-                       const struct buf *names)
-{
-    struct buf begun = {0};
-    struct err err = {{0}};
-
-    r->action = a->name;
-    for (size_t at = 0; at < names->len;) {
-        const char *name = (const char *)names->data + at;
-        at += strlen(name) + 1;
-        if (went_well(r, name, a->begin(r, name, &err), &err)) {
-            buf_append(&begun, name, strlen(name) + 1);
-        }
-    }
-    for (size_t at = 0; a->finish != NULL && at < begun.len;) {
-        const char *name = (const char *)begun.data + at;
-        at += strlen(name) + 1;
-        went_well(r, name, finish(r, a, name, &err), &err);
-    }
-    buf_free(&begun);
-}
-
-/* Only the operator can freeze the old store: a move never writes to it, and no
- * bucket policy would stop MinIO's users. */
-static bool is_frozen(const struct options *o)
-{
-    fflush(stdout);
-    return o->frozen ||
-           (isatty(STDIN_FILENO) == 1 &&
-            cli_confirm("Stop everything that writes to these buckets in the "
-                        "old store. Have all writes stopped?"));
-}
-
-/* No bucket is switched until all have caught up, so that after a failure the
- * applications can go on with the old store. */
-static int cut_over(struct run *r, const struct action *cutover,
-                    const struct buf *names, struct err *err)
-{
-    static const struct action preview = {"status", preview_cutover, NULL};
-    static const struct action catch_up = {"catch-up", begin_last_pass,
-                                           finish_catch_up};
-
-    move_report_head();
-    act_on_all(r, &preview, names);
-    if (r->whole && !is_frozen(r->o)) {
-        return err_set(err, ERR_PRECONDITION,
-                       "stop everything that writes to the old store, and then "
-                       "run this command with --frozen");
-    }
-    if (r->whole) {
-        act_on_all(r, &catch_up, names);
-    }
-    if (!r->whole) {
-        return err_set(
-            err, ERR_PRECONDITION,
-            "no bucket was switched; keep the clients on the old store");
-    }
-    act_on_all(r, cutover, names);
-    if (r->whole && !r->old->has_failed) {
-        puts("This store has every write: clients may be switched.");
-    }
-    return 0;
-}
-
-/* Finds all buckets of the old store for start, and otherwise those that are
- * being moved in from it. */
-static int find_names(const struct run *r, bool starts, struct buf *out,
-                      struct err *err)
-{
-    struct answer source = {0};
-    int rc = starts ? answer_ask(r->client, "GET", "/-/moves/source",
-                                 STRINGS("remote", r->remote), &source, err)
-                    : 0;
-
-    if (rc != 0) {
-        return rc;
-    }
-    ANSWER_EACH (item, starts ? source.root : r->before.root,
-                 starts ? "buckets" : "moves") {
-        const char *name = answer_text(item, starts ? "name" : "bucket");
-        if (starts || r->remote == NULL ||
-            answer_is(item, "remote", r->remote)) {
-            buf_append(out, name, strlen(name) + 1);
-        }
-    }
-    answer_free(&source);
-    if (out->len == 0 && r->remote != NULL) {
-        rc = err_set(err, ERR_NOT_FOUND, "%s: %s", r->remote,
-                     starts ? "the remote has no buckets"
-                            : "no bucket is being moved from this remote");
-    }
-    return rc;
-}
-
-static int keep_key(const struct run *r, struct err *err)
-{
-    struct answer a = {0};
-    int rc =
-        answer_ask(r->client, "POST", "/-/moves",
-                   STRINGS("action", "keep-key", "remote", r->remote), &a, err);
-
-    if (rc == 0) {
-        printf("key %s: %s\n", answer_text(a.root, "access_key"),
-               answer_bool(a.root, "added")
-                   ? "is now a root access key of this store"
-                   : "works here already");
-    }
-    answer_free(&a);
-    return rc != 0 ? err_wrap(err, rc, "--keep-key") : 0;
-}
-
-static int run_action(struct run *r, const struct action *a, char **buckets,
-                      int count, struct err *err)
-{
-    struct buf names = {0};
-    int rc = read_moves(r, &r->before, err);
-
-    r->all = count == 0;
-    for (int i = 0; i < count; i++) {
-        const char *name = buckets[i] + (cli_is_remote(buckets[i]) ? 5 : 0);
-        buf_append(&names, name, strlen(name) + 1);
-    }
-    if (rc == 0 && count == 0) {
-        rc = find_names(r, a->begin == begin_start, &names, err);
-    }
-    if (rc == 0 && a->begin == begin_start) {
-        move_space_warn(r->client, r->remote, &names);
-    }
-    if (rc == 0 && r->o->keep_key) {
-        rc = keep_key(r, err);
-    }
-    if (rc == 0 && a->begin == show_status && !r->o->common.json) {
-        move_report_head();
-    }
-    if (rc == 0 && a->begin == begin_cutover) {
-        rc = cut_over(r, a, &names, err);
-    } else if (rc == 0) {
-        act_on_all(r, a, &names);
-    }
-    summary_end();
-    buf_free(&names);
-    answer_free(&r->before);
-    return rc;
-}
-
-static int verify(const struct options *o, const char *path, struct err *err)
+static int verify(const struct move_options *o, const char *path,
+                  struct err *err)
 {
     struct buf token = {0};
     int rc = text_file_value(path, PROOF_MAX, &token, err);
@@ -737,123 +129,138 @@ static int verify(const struct options *o, const char *path, struct err *err)
     return rc;
 }
 
-static const struct action *find_action(int rest, char **argv)
+/* @verb is "" for an import of users. */
+static int check_options(const struct move_options *o, const char *verb,
+                         struct err *err)
 {
-    for (size_t i = 0; rest > 0 && i < sizeof actions / sizeof *actions; i++) {
-        if (strcmp(argv[1], actions[i].name) == 0 &&
-            (rest > 1 || actions[i].begin == show_status)) {
-            return &actions[i];
+    const bool is_all = strcmp(verb, "all") == 0;
+    const bool starts = is_all || strcmp(verb, "start") == 0;
+    const bool cuts_over = is_all || strcmp(verb, "cutover") == 0;
+    const bool imports = o->users != NULL;
+    const struct {
+        bool is_refused;
+        const char *why;
+    } rows[] = {
+        {o->check && !imports && !is_all, "--check requires --users or all"},
+        {o->root_keys && !imports, "--root-keys requires --users"},
+        {o->source != NULL && !imports, "--source requires --users"},
+        {o->skip_removed && !imports, "--skip-removed requires --users"},
+        {o->policies && !imports, "--policies requires --users"},
+        {o->allows_wider && !imports && !cuts_over,
+         "--allow-wider-access requires --users or cutover"},
+        {o->frozen && !cuts_over, "--frozen requires cutover or all"},
+        {o->force && is_all,
+         "--force: a whole migration cannot be forced; force the step that "
+         "fails, and then run godwit move all again"},
+        {o->force && cuts_over,
+         "--force: a cut-over cannot be forced; use godwit move switch "
+         "--force"},
+        {o->keep_key && !starts, "--keep-key requires start or all"},
+        {o->rate != NULL && !starts, "--rate requires start or all"},
+        {o->remote_ca != NULL && !starts, "--remote-ca requires start or all"},
+        {o->remote_ca != NULL && o->check,
+         "--remote-ca changes the remote, which --check must not"},
+        {o->rules && !starts, "--rules requires start or all"},
+        {o->no_events && !starts, "--no-events requires start or all"},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        if (rows[i].is_refused) {
+            return err_set(err, ERR_BAD_INPUT, "%s", rows[i].why);
         }
     }
-    return NULL;
+    return 0;
 }
 
-static int read_start_options(struct run *r, const struct action *a,
-                              struct err *err)
+static int read_rate(struct move_options *o, struct err *err)
 {
     const char *cause;
     uint64_t rate;
 
-    if ((r->o->rate != NULL || r->o->keep_key || r->o->remote_ca != NULL) &&
-        (a == NULL || a->begin != begin_start)) {
-        return err_set(err, ERR_BAD_INPUT, "%s requires start",
-                       r->o->keep_key       ? "--keep-key"
-                       : r->o->rate != NULL ? "--rate"
-                                            : "--remote-ca");
-    }
-    if ((r->o->rules || r->o->no_events) &&
-        (a == NULL || a->begin != begin_start)) {
-        return err_set(err, ERR_BAD_INPUT, "%s requires start",
-                       r->o->rules ? "--rules" : "--no-events");
-    }
-    if (r->o->rate == NULL) {
+    if (o->rate == NULL) {
         return 0;
     }
-    cause = typed_size(r->o->rate, &rate);
+    cause = typed_size(o->rate, &rate);
     if (cause != NULL || rate > MOVE_RATE_MAX) {
         return err_set(
             err, ERR_BAD_INPUT,
             "--rate: expected a size of up to 1TiB, such as 10MiB%s%s",
             typed_colon(cause), cause != NULL ? cause : "");
     }
-    snprintf(r->rate, sizeof r->rate, "%llu", (unsigned long long)rate);
+    snprintf(o->rate_bytes, sizeof o->rate_bytes, "%llu",
+             (unsigned long long)rate);
     return 0;
+}
+
+static bool is_a_form(const struct move_options *o, const char *verb, int rest)
+{
+    if (strcmp(verb, "all") == 0) {
+        return rest == 2;
+    }
+    if (o->users != NULL) {
+        return rest == 0;
+    }
+    return move_steps_has(verb) && (rest > 1 || strcmp(verb, "status") == 0);
+}
+
+static int run_step(const struct move_options *o, const struct move_step *step,
+                    struct err *err)
+{
+    struct s3_client *client = NULL;
+    int rc = cli_open_admin(&o->common, &client, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    if (strcmp(step->action, "all") == 0) {
+        rc = move_all(o, client, step->remote, err);
+    } else if (o->users != NULL) {
+        rc = move_steps_users(o, client, err);
+    } else {
+        rc = move_steps_act(o, client, step, err);
+    }
+    s3_client_free(client);
+    return rc;
 }
 
 static int act(void *options, int rest, char **argv, struct err *err)
 {
-    const struct options *o = options;
-    const struct action *a = find_action(rest, argv);
-    bool cuts_over = a != NULL && a->begin == begin_cutover;
-    struct old_godwit old = {.has_failed = false};
-    struct run r = {.o = o, .whole = true, .old = &old};
+    struct move_options *o = options;
+    const struct move_step step = {.action = rest > 0 ? argv[1] : "",
+                                   .remote = rest > 1 ? argv[2] : NULL,
+                                   .buckets = rest > 2 ? argv + 3 : NULL,
+                                   .count = rest > 2 ? rest - 2 : 0};
     int rc;
 
-    result_only(o->common.json && (a == NULL || a->begin != show_status));
-    if (o->users == NULL && rest == 2 && strcmp(argv[1], "verify") == 0) {
+    result_only(o->common.json && strcmp(step.action, "status") != 0);
+    if (o->users == NULL && rest == 2 && strcmp(step.action, "verify") == 0) {
         return verify(o, argv[2], err);
     }
-    if (o->users != NULL ? rest > 0 : a == NULL) {
+    if (!is_a_form(o, step.action, rest)) {
         return err_set(err, ERR_BAD_INPUT,
                        "expected start|status|cutover|switch|prove|end REMOTE "
-                       "[BUCKET ...] | verify FILE | --users DIR");
+                       "[BUCKET ...] | verify FILE | --users DIR | all REMOTE");
     }
-    if (o->check && o->users == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "--check requires --users");
+    rc = check_options(o, step.action, err);
+    if (rc == 0) {
+        rc = read_rate(o, err);
     }
-    if ((o->source != NULL || o->root_keys) && o->users == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "%s requires --users",
-                       o->root_keys ? "--root-keys" : "--source");
-    }
-    if ((o->skip_removed || o->policies) && o->users == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "%s requires --users",
-                       o->policies ? "--policies" : "--skip-removed");
-    }
-    if (o->allows_wider && o->users == NULL && !cuts_over) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--allow-wider-access requires --users or cutover");
-    }
-    if (o->frozen && !cuts_over) {
-        return err_set(err, ERR_BAD_INPUT, "--frozen requires cutover");
-    }
-    if (o->force && cuts_over) {
-        return err_set(err, ERR_BAD_INPUT,
-                       "--force: a cut-over cannot be forced; use godwit move "
-                       "switch --force");
-    }
-    rc = read_start_options(&r, a, err);
     if (rc == 0 && o->remote_ca != NULL) {
         struct cli_options as_text = o->common;
         as_text.json = false; /* each line of JSON is about a bucket */
-        rc = remote_ca_replace(&as_text, argv[2], o->remote_ca, err);
+        rc = remote_ca_replace(&as_text, step.remote, o->remote_ca, err);
     }
-    if (rc == 0) {
-        rc = cli_open_admin(&o->common, &r.client, err);
-    }
-    if (rc == 0 && a == NULL) {
-        const struct move_users_options how = {.folder = o->users,
-                                               .source = o->source,
-                                               .check = o->check,
-                                               .force = o->force,
-                                               .skip_removed = o->skip_removed,
-                                               .root_keys = o->root_keys,
-                                               .policies = o->policies,
-                                               .allows_wider = o->allows_wider,
-                                               .json = o->common.json};
-        rc = move_users(&how, r.client, &r.whole, err);
-    } else if (rc == 0) {
-        r.remote = rest > 1 ? argv[2] : NULL;
-        rc = run_action(&r, a, argv + 3, rest > 2 ? rest - 2 : 0, err);
-    }
-    r.whole = r.whole && !old.has_failed;
-    move_godwit_free(&old);
-    s3_client_free(r.client);
-    return rc == 0 && !r.whole
-               ? err_set(err, ERR_IO, "the move is incomplete: see above")
-               : rc;
+    return rc == 0 ? run_step(o, &step, err) : rc;
 }
 
 static const struct cli_verb verbs[] = {
+    {"all REMOTE",
+     "Take all steps of a migration, and wait for each. It checks the space, "
+     "imports the users and their named policies, and copies all buckets "
+     "without raising events. With "
+     "--frozen, it then imports the users again, cuts over, proves all bytes, "
+     "and ends the moves. It stops at a failure, and resumes when you run it "
+     "again. Once the migration is complete, it imports and copies nothing."},
     {"start REMOTE [BUCKET ...]",
      "Create the buckets with their settings, and begin to copy. The command "
      "does not wait. Until it has fetched a version's bytes, the server serves "
@@ -889,7 +296,7 @@ const struct cli_command cli_move = {
     "godwit remote). Versions keep their ids, times, ETags, metadata, tags and "
     "locks. The old store is never changed.",
     table,
-    CLI_ACT(act, struct options, 0, NAMED_MAX + 2),
+    CLI_ACT(act, struct move_options, 0, NAMED_MAX + 2),
     CLI_OTHER_NAMES("proofs", "output"),
     .verbs = verbs,
 };

@@ -144,6 +144,19 @@ static int judge_groups(const struct mover *m, const char *user,
     return 0;
 }
 
+static bool is_shut_out(const struct mover *m, const char *user)
+{
+    const struct json_node *node =
+        name_index_node(&m->named[MINIO_USERS], user);
+    bool is = node != NULL && !is_enabled(node);
+
+    for (const struct name_entry *g = name_index_find(&m->groups_of, user);
+         g != NULL; g = name_index_next(&m->groups_of, g)) {
+        is = is || !is_enabled(g->node);
+    }
+    return is;
+}
+
 /* Returns when @key expires, or "". MinIO writes "never" as 1970 or the year 1.
  */
 static const char *expiry_of(const struct json_node *key)
@@ -651,6 +664,14 @@ static bool move_item(struct mover *m, const struct item *item)
         revoke_item(m, item,
                     has_expired(item->node) ? "because it has expired"
                                             : "because it is disabled");
+        return false;
+    }
+    if (m->o->skips_shut_out && item->file != MINIO_GROUPS &&
+        is_shut_out(m, item->file == MINIO_KEYS ? item->user : item->name)) {
+        revoke_item(m, item,
+                    item->file == MINIO_KEYS
+                        ? "because its user may do nothing in MinIO"
+                        : "because it is in a disabled group");
         return false;
     }
     if (item->file == MINIO_KEYS &&

@@ -24,6 +24,9 @@ struct move_users_options {
     bool root_keys;    /* also import the service accounts of root */
     bool allows_wider; /* accept who has more rights here, and was made here */
     bool policies;     /* also create the named policies */
+    /* It is no failure to leave out a member of a disabled group, or a key of a
+     * user who is disabled or such a member. MinIO allows them nothing. */
+    bool skips_shut_out;
     bool json;
 };
 

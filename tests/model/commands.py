@@ -18,6 +18,7 @@ EXCUSED = {
         "bench put", "bench get", "bench list", "bench delete", "bench mixed"},
     "It may lose acknowledged writes by design. tests/cluster/test_recovery.py has it.": {"catalogue recover"},
     "It needs all clocks to have been ahead. tests/e2e/server/test_clock.py has it.": {"clock set-back"},
+    "It only takes the steps of a move, which are drawn. tests/e2e/remotes/test_move_all.py has it.": {"move all"},
     "It is meant for the accounts of old releases.": {"account kind"},
     "No history has an identity provider.": {
         "provider add", "provider set", "provider map", "provider unmap", "provider sign-out", "provider rm"},

@@ -1,0 +1,331 @@
+#include "cli/remotes/move_all.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "cli/frame/answer.h"
+#include "cli/frame/result.h"
+#include "cli/frame/warnings.h"
+#include "cli/remotes/move_space.h"
+#include "cli/remotes/move_steps.h"
+#include "cli/remotes/move_wait.h"
+
+#define THEN_AGAIN ", and then run this command again"
+
+bool move_all_needs(enum move_all_step step, struct move_all_facts f)
+{
+    CHECK(step < MOVE_ALL_STEPS);
+    switch (step) {
+        case MOVE_ALL_SPACE:
+        case MOVE_ALL_START:
+        case MOVE_ALL_COPY:
+            /* A start would begin the moves anew that have ended. */
+            return !f.is_proved;
+        case MOVE_ALL_USERS:
+            /* After the switch, the users here are the operator's own. */
+            return f.has_users && !f.is_proved && !f.is_switched;
+        case MOVE_ALL_USERS_AGAIN:
+            return f.is_frozen && f.has_users && !f.is_proved && !f.is_switched;
+        case MOVE_ALL_CUT_OVER:
+            return f.is_frozen && f.has_moves && !f.is_switched;
+        case MOVE_ALL_RECORD:
+            return f.is_frozen;
+        default:
+            return f.is_frozen && f.has_moves;
+    }
+}
+
+struct migration {
+    const struct move_options *o;
+    struct s3_client *client;
+    const char *remote;
+    struct answer now; /* /-/moves before the current step */
+};
+
+static int read_state(struct migration *m, struct err *err)
+{
+    int rc = answer_ask(m->client, "GET", "/-/moves",
+                        STRINGS("migration", m->remote), &m->now, err);
+
+    if (rc == 0 && answer_at(m->now.root, "migration?") == NULL) {
+        return err_set(err, ERR_UNSUPPORTED,
+                       "the server cannot record a migration; upgrade it, or "
+                       "migrate step by step");
+    }
+    return rc;
+}
+
+static struct move_all_facts facts_of(const struct migration *m)
+{
+    struct move_all_facts f = {
+        .has_users = m->o->users != NULL,
+        .is_frozen = m->o->frozen,
+        .is_proved = answer_is(m->now.root, "migration.stage", "proved")};
+    bool has_unswitched = false;
+
+    ANSWER_EACH (move, m->now.root, "moves") {
+        if (answer_is(move, "remote", m->remote)) {
+            f.has_moves = true;
+            has_unswitched |= answer_u64(move, "switched_ms") == 0;
+        }
+    }
+    f.is_switched = f.has_moves && !has_unswitched;
+    return f;
+}
+
+/* ---- the steps ---- */
+
+/* Returns the options that all actions share. The others belong to one. */
+static struct move_options shared_options(const struct migration *m)
+{
+    return (struct move_options){.common = m->o->common,
+                                 .proofs = m->o->proofs,
+                                 .allows_wider = m->o->allows_wider,
+                                 .resumes = true};
+}
+
+static int act(const struct migration *m, const struct move_options *o,
+               const char *action, struct err *err)
+{
+    const struct move_step step = {.action = action, .remote = m->remote};
+
+    return move_steps_act(o, m->client, &step, err);
+}
+
+static int record(const struct migration *m, const char *stage, struct err *err)
+{
+    return answer_ask(
+        m->client, "POST", "/-/moves",
+        STRINGS("action", "record", "remote", m->remote, "stage", stage), NULL,
+        err);
+}
+
+/* A move that was ended by hand left no evidence that it was complete, and a
+ * new one could bring back what was deleted here since. */
+static int refuse_ended(const struct migration *m, const struct buf *names,
+                        struct err *err)
+{
+    for (size_t at = 0; at < names->len;) {
+        const char *name = (const char *)names->data + at;
+        at += strlen(name) + 1;
+        ANSWER_EACH (ended, m->now.root, "migration.ended") {
+            if (answer_is(ended, "", name)) {
+                return err_set(
+                    err, ERR_PRECONDITION,
+                    "%s was moved in before, and a new move can bring back "
+                    "what was deleted here; to accept that, run godwit move "
+                    "start %s %s",
+                    name, m->remote, name);
+            }
+        }
+    }
+    return 0;
+}
+
+static int refuse_lack_of_space(const struct migration *m,
+                                const struct buf *names, struct err *err)
+{
+    const struct move_space space =
+        move_space_measure(m->client, m->remote, names);
+    struct buf text = {0};
+    int rc = 0;
+
+    /* The start warns of data that barely fits. */
+    if (move_space_fit(space) == MOVE_DOES_NOT_FIT) {
+        move_space_describe(space, &text);
+        rc = err_set(err, ERR_PRECONDITION, "%s", (const char *)text.data);
+    }
+    buf_free(&text);
+    return rc;
+}
+
+static int check_buckets(const struct migration *m, struct err *err)
+{
+    struct buf names = {0};
+    int rc = move_steps_buckets(m->client, m->remote, &names, err);
+
+    if (rc == 0) {
+        rc = refuse_ended(m, &names, err);
+    }
+    if (rc == 0) {
+        rc = refuse_lack_of_space(m, &names, err);
+    }
+    buf_free(&names);
+    return rc;
+}
+
+static int import_users(const struct migration *m, struct err *err)
+{
+    struct move_options o = *m->o;
+    /* The service accounts of MinIO's root need root's key to be here. */
+    int rc = o.keep_key ? move_steps_keep_key(m->client, m->remote, err) : 0;
+
+    o.resumes = o.policies = true;
+    return rc == 0 ? move_steps_users(&o, m->client, err) : rc;
+}
+
+static int start(const struct migration *m, struct err *err)
+{
+    struct move_options o = shared_options(m);
+
+    o.no_events = true;
+    o.keep_key = m->o->keep_key;
+    o.rules = m->o->rules;
+    memcpy(o.rate_bytes, m->o->rate_bytes, sizeof o.rate_bytes);
+    return act(m, &o, "start", err);
+}
+
+static int await_copy(const struct migration *m, struct err *err)
+{
+    return move_wait_for_copy(m->client, m->remote, true, err);
+}
+
+static int cut_over(const struct migration *m, struct err *err)
+{
+    struct move_options o = shared_options(m);
+
+    o.frozen = true;
+    return act(m, &o, "cutover", err);
+}
+
+static int await_last_bytes(const struct migration *m, struct err *err)
+{
+    return move_wait_for_copy(m->client, m->remote, false, err);
+}
+
+static int await_count(const struct migration *m, struct err *err)
+{
+    return move_wait_for_count(m->client, m->remote, err);
+}
+
+/* The record comes before any move ends, because an ended move leaves no proof
+ * in the store. */
+static int prove(const struct migration *m, struct err *err)
+{
+    struct move_options o = shared_options(m);
+    int rc;
+
+    o.bytes = true;
+    rc = act(m, &o, "prove", err);
+    return rc == 0 ? record(m, "proved", err) : rc;
+}
+
+static int end(const struct migration *m, struct err *err)
+{
+    const struct move_options o = shared_options(m);
+
+    return act(m, &o, "end", err);
+}
+
+static int record_completion(const struct migration *m, struct err *err)
+{
+    return record(m, "complete", err);
+}
+
+#define USERS_ADVICE                                                    \
+    "correct or disable in MinIO each user, group or key that was not " \
+    "moved, or do what its line says; export the users again"
+#define COPY_ADVICE "the server keeps trying; remove the cause"
+
+static const struct step {
+    int (*take)(const struct migration *m, struct err *err);
+    const char *name;
+    const char *advice; /* after a failure */
+} steps[MOVE_ALL_STEPS] = {
+    [MOVE_ALL_SPACE] = {check_buckets, "the check of buckets and space",
+                        "remove the cause"},
+    [MOVE_ALL_USERS] = {import_users, "the import of users", USERS_ADVICE},
+    [MOVE_ALL_START] = {start, "the start",
+                        "remove the cause, or set up here each setting that "
+                        "was not copied, because the next run goes on without "
+                        "it"},
+    [MOVE_ALL_COPY] = {await_copy, "the copy", COPY_ADVICE},
+    [MOVE_ALL_USERS_AGAIN] = {import_users, "the second import of users",
+                              USERS_ADVICE},
+    [MOVE_ALL_CUT_OVER] = {cut_over, "the cut-over", "remove the cause"},
+    [MOVE_ALL_LAST_BYTES] = {await_last_bytes, "the copy of the last writes",
+                             COPY_ADVICE},
+    [MOVE_ALL_COUNT] = {await_count, "the wait for MinIO's count",
+                        "remove the cause"},
+    [MOVE_ALL_PROVE] = {prove, "the proof",
+                        "keep the old store, put right what the proof names"},
+    [MOVE_ALL_END] = {end, "the end", "keep the old store, remove the cause"},
+    [MOVE_ALL_RECORD] = {record_completion, "the record of its completion",
+                         "remove the cause"},
+};
+
+/* ---- the command ---- */
+
+static int take_step(const struct migration *m, const struct step *step,
+                     struct err *err)
+{
+    int rc = step->take(m, err);
+
+    fflush(stdout);
+    if (rc == 0) {
+        return 0;
+    }
+    cli_fail(&cli_move, rc, err);
+    return err_set(err, rc, "the migration has stopped at %s; %s" THEN_AGAIN,
+                   step->name, step->advice);
+}
+
+static void report(const struct migration *m, const char *state,
+                   const char *template)
+{
+    result_texts(m->o->common.json,
+                 STRINGS("remote", m->remote, "state", state));
+    printf("%s: ", m->remote);
+    answer_print(m->now.root, template);
+}
+
+static int take_steps(struct migration *m, struct err *err)
+{
+    int rc = 0;
+
+    for (enum move_all_step s = 0; rc == 0 && s < MOVE_ALL_STEPS; s++) {
+        if (!move_all_needs(s, facts_of(m))) {
+            continue;
+        }
+        rc = take_step(m, &steps[s], err);
+        if (rc == 0) {
+            rc = read_state(m, err);
+        }
+    }
+    if (rc == 0 && m->o->frozen) {
+        report(m, "complete",
+               "the migration is complete, and the old store may be shut "
+               "down\n");
+    } else if (rc == 0) {
+        report(m, "copied",
+               "the data is copied, but the migration is not complete. Stop "
+               "everything that writes to the old store, export its users "
+               "again, and run this command with --frozen.\n");
+    }
+    return rc;
+}
+
+int move_all(const struct move_options *o, struct s3_client *client,
+             const char *remote, struct err *err)
+{
+    struct migration m = {.o = o, .client = client, .remote = remote};
+    int rc = read_state(&m, err);
+
+    if (rc == 0 && answer_is(m.now.root, "migration.stage", "complete")) {
+        report(&m, "complete",
+               "the migration was completed at {migration.time_ms:time}, so "
+               "nothing is imported or copied\n");
+    } else if (rc == 0 && o->check) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "%s: the migration is not complete yet", remote);
+    } else if (rc == 0) {
+        if (o->users == NULL) {
+            warnings_show("without --users, no users or keys are imported");
+        }
+        rc = take_steps(&m, err);
+    }
+    answer_free(&m.now);
+    return rc;
+}
