@@ -46,7 +46,7 @@ CMD ["run", "--listen", "127.0.0.1:9080"]
 # In MinIO's place (docs/start/DROPIN.md): as root, and without a health check.
 FROM base AS minio
 COPY --from=build /out/server.packages /tmp/packages
-RUN echo curl minio-client >>/tmp/packages && install-packages /tmp/packages \
+RUN echo curl minio-client unzip >>/tmp/packages && install-packages /tmp/packages \
  && ln -s godwit /usr/bin/minio && ln -s minio-client /usr/bin/mc
 COPY --from=build /out/server/ /
 COPY packaging/container/docker-entrypoint.sh /usr/bin/

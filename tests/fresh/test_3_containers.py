@@ -15,6 +15,7 @@ import pytest
 import debian
 import images
 import kube
+from model import peers
 from rig import minio_setups
 from rig.documented import ROOT
 from reference import read
@@ -148,6 +149,55 @@ def test_compose_carries_an_object_from_the_device_to_the_cluster(docs, compose,
     compose.sh(arrived)
     assert not re.search(r"gw[je]1\.", compose.sh(f"{project} logs"))
     compose.sh(down)
+
+
+@pytest.fixture(scope="module")
+def real_minio(built, machine):
+    """The peer's program stands in for MinIO's image."""
+    program = peers.find("minio") or pytest.skip("PATH must have minio")
+    image = "docker.io/minio/minio"
+    images.sh(f"mkdir /run/minio; cp -L {program} /run/minio; printf 'FROM {images.BASE}\\n"
+              f'COPY minio /usr/bin/\\nENTRYPOINT ["minio"]\\n\' | podman build -t {image} -f - /run/minio')
+    images.send(image, machine, "podman load")
+
+
+FORMER_FILE = """
+services:
+  minio:
+    image: minio/minio
+    command: server /data
+    environment: [MINIO_ROOT_USER, MINIO_ROOT_PASSWORD]
+    ports: ["127.0.0.1:9000:9000"]
+    volumes: ["minio-data:/data"]
+volumes:
+  minio-data:
+"""
+
+
+@needs_compose
+def test_compose_leaves_minio(docs, compose, minio_image, real_minio, container_logs):
+    def sh(command):
+        return compose.sh(f"cd shop; export MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=change-me; {command}")
+
+    def mc(script, keys="admin:change-me"):
+        return ("podman run --rm --network host --entrypoint sh "
+                f"-e MC_HOST_s=http://{keys}@127.0.0.1:9000 {minio_setups.IMAGE} -euc '{script}'")
+
+    up, down, log = (docs.take("MOVE.md", f"docker compose {verb}") for verb in ("up", "down", "logs"))
+    compose.sh("mkdir shop; cat > shop/compose.yaml", typed=FORMER_FILE)
+    sh(up)
+    compose.until(mc("mc mb --ignore-existing --with-lock s/shop"))
+    compose.sh(mc("mc cp /bin/ls /bin/cat s/shop; mc admin user add s app app-secret; "
+                  "mc admin policy attach s readwrite --user app"))
+    sh(f"{down}; cp ../packaging/container/from-minio.yaml compose.yaml; {up}")
+    assert "the migration is complete" in sh(log)
+    assert "This is Godwit" in sh("docker compose logs minio 2>&1")
+    compose.sh(mc("mc cat s/shop/ls | cmp - /bin/ls; mc rm --versions --force s/shop/cat", "app:app-secret"))
+
+    sh(f"{down}; {up}")
+    assert "nothing is imported or copied" in sh(log)
+    assert compose.sh(mc("mc find s/shop", "app:app-secret")).split() == ["s/shop/ls"]
+    sh(f"{down} --volumes")
 
 
 # ---- Kubernetes ----
