@@ -25,6 +25,8 @@ FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run",
 BUILD = os.path.dirname(os.path.abspath(server_module.GODWIT))
 PICTURES = os.path.join(BUILD, "console")
 CLONE_NEWNET = 0x40000000
+# Chromium says this of any page that comes by plain HTTP from a host name. The page for signing in warns of that itself.
+PLAIN_HTTP_NOTE = "The Cross-Origin-Opener-Policy header has been ignored"
 SIZES = {"desktop": (1440, 900), "phone": (390, 800)}
 
 
@@ -97,7 +99,7 @@ class Browser:
     def complaints(self):
         """What the browser's own console has heard since it was asked last."""
         return [line["message"] for line in self.driver.get_log("browser")
-                if line["level"] in ("SEVERE", "WARNING")]
+                if line["level"] in ("SEVERE", "WARNING") and PLAIN_HTTP_NOTE not in line["message"]]
 
     def heard_refusal(self, status):
         """Nothing but answers of this status, at least one."""
