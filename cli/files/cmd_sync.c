@@ -461,8 +461,8 @@ static void tell_hidden(const struct sync *s)
 
         if (sync_side_find(&s->source, e->name) == NULL &&
             sync_side_has_above(&s->source, e->name, true) &&
-            key_spelling(&b, NULL, e->key, &spelling, &(struct err){{0}}) ==
-                0 &&
+            key_spelling(&b, NULL, e->key, e->file.size, &spelling,
+                         &(struct err){{0}}) == 0 &&
             spelling == SPELLING_OTHER) {
             outcome_warn(s->c->outcome,
                          "s3://%s/%s%s: not deleted, and the store has stopped "

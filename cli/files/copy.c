@@ -464,7 +464,7 @@ static int look_at_copy(struct copy *c, struct copy_pair *i, struct err *err)
         return 0;
     }
     b = copy_objects(c, &c->to);
-    rc = key_spelling(&b, &c->listed, i->to, &i->spelling, err);
+    rc = key_spelling(&b, &c->listed, i->to, i->size, &i->spelling, err);
     if (rc != 0) {
         char *from = shown_name(c, &c->from, i->from);
         i->spelling = SPELLING_OTHER; /* it may be the rival of another copy */

@@ -196,7 +196,9 @@ int copy_check_apart(struct copy *c, const char *from, const char *to,
 static bool is_twin(const struct copy *c, const struct copy_pair *i,
                     const struct s3_info *there)
 {
-    return c->direction == COPY_ACROSS && !text_ends(i->to, "/") &&
+    const struct s3_object copy = {.key = i->to, .size = i->size};
+
+    return c->direction == COPY_ACROSS && !objects_is_mark(&copy) &&
            strcmp(c->from.bucket, c->to.bucket) == 0 &&
            strcmp(i->from, i->to) != 0 && i->etag != NULL &&
            strcmp(i->etag, there->etag) == 0 &&
@@ -219,13 +221,13 @@ static int read_names(struct copy *c, const struct copy_pair *i,
         return rc;
     }
     out->is_twin = is_twin(c, i, &there);
+    rc = key_spelling(&b, &c->listed, i->to, there.size, &out->target, err);
     s3_info_free(&there);
-    rc = key_spelling(&b, &c->listed, i->to, &out->target, err);
     if (rc != 0 || !out->is_twin) {
         return rc;
     }
     b = copy_objects(c, &c->from);
-    return key_spelling(&b, NULL, i->from, &out->source, err);
+    return key_spelling(&b, NULL, i->from, i->size, &out->source, err);
 }
 
 int copy_check_names(struct copy *c, const struct copy_pair *i, struct err *err)

@@ -88,11 +88,13 @@ static int find_folder(const struct objects *b, struct listed_folders *listed,
 }
 
 int key_spelling(const struct objects *b, struct listed_folders *listed,
-                 const char *key, enum spelling *out, struct err *err)
+                 const char *key, uint64_t size, enum spelling *out,
+                 struct err *err)
 {
     /* Stores list a folder's marker in many ways, and it has nothing to lose.
-     */
-    if (text_ends(key, "/")) {
+     * But the bytes that "a/" leads to may be those of "a". */
+    if (objects_is_mark(
+            &(struct s3_object){.key = (char *)key, .size = size})) {
         *out = SPELLING_ANY;
         return 0;
     }

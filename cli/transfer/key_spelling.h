@@ -26,9 +26,10 @@ struct listed_folders {
 /* No other thread may use @l meanwhile. */
 void listed_folders_forget(struct listed_folders *l);
 
-/* Examines @key, which leads to an object. *@out is SPELLING_ANY if the user
- * may not list it. @listed may be NULL. */
+/* Examines @key, which leads to an object of @size bytes. *@out is SPELLING_ANY
+ * if the user may not list it. @listed may be NULL. */
 int key_spelling(const struct objects *b, struct listed_folders *listed,
-                 const char *key, enum spelling *out, struct err *err);
+                 const char *key, uint64_t size, enum spelling *out,
+                 struct err *err);
 
 #endif

@@ -107,6 +107,15 @@ def test_keys_that_may_collide_lose_no_bytes_in_any_run(t, keys, parallel):
             assert f"body {number}".encode() in (t.read(key), t.there(f"to/{key}"))
 
 
+@pytest.mark.parametrize("objects", [{"a": b"file", "a/": b""}, {"a/": b"bytes", "a": b"file"}])
+def test_a_key_that_ends_in_a_slash_and_its_namesake_lose_no_bytes(t, objects):
+    for key, body in objects.items():
+        t.raw.put(t.bucket, key, body)
+        t.order("mv", "-r", t.url, f"{t.far}/to")
+    for key, body in objects.items():
+        assert body in (t.read(key), t.there(f"to/{key}"))
+
+
 @pytest.mark.parametrize("key,spelling", [("k", "/k"), (COMPOSED, DECOMPOSED), (f"{COMPOSED}/k", f"{DECOMPOSED}/k")])
 def test_a_move_between_two_spellings_keeps_the_object(t, key, spelling):
     for source, target in (spelling, key), (key, spelling):

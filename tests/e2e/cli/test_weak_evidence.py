@@ -81,6 +81,24 @@ def test_a_later_move_does_not_replace_an_earlier_one(t, names):
     assert t.files() == [names[1]] and t.read(names[0]).decode() == names[0]
 
 
+@pytest.mark.parametrize("first,second", [({"a": b"file"}, {"a/": b""}), ({"a/": b"bytes"}, {"a": b"file"})])
+def test_a_key_that_ends_in_a_slash_loses_no_bytes_where_the_slash_is_dropped(t, first, second):
+    class DropsSlash(Other):
+        def rewrite(self, request, headers):
+            if request.key.startswith("to/"):
+                request.key = request.key.rstrip("/")
+
+    with DropsSlash(t) as store:
+        def move(objects):
+            for key, body in objects.items():
+                t.raw.put(t.bucket, f"from/{key}", body)
+            return t.server.cli("mv", "-r", f"{t.url}/from", f"{t.url}/to", "--to-endpoint", store.url,
+                                check=False, text=True).stderr
+
+        assert "does not list to/a/" in move(first) + move(second)
+    assert {*first.values(), *second.values()} <= {t.read(key) for key in t.keys()}
+
+
 @pytest.mark.parametrize("upload", [True, False])
 def test_no_source_is_removed_before_its_rivals_are_written(t, upload):
     t.write("A", "a")
