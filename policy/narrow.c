@@ -631,6 +631,12 @@ enum narrow_excess narrow_find_excess(const struct buf *a, const struct buf *b,
     return excess;
 }
 
+bool narrow_is_for_everyone(const struct json_node *statement)
+{
+    return is_everyone(json_at(statement, "Principal")) ||
+           json_at(statement, "NotPrincipal") != NULL;
+}
+
 bool narrow_may_deny(const struct buf *set)
 {
     struct statements all;

@@ -14,6 +14,8 @@
 #include "base/buf.h"
 #include "policy/iam.h"
 
+struct json_node;
+
 static inline struct iam_text narrow_text(const struct buf *b)
 {
     return (struct iam_text){.p = b->data, .len = b->len};
@@ -67,6 +69,9 @@ enum narrow_excess {
 };
 enum narrow_excess narrow_find_excess(const struct buf *a, const struct buf *b,
                                       bool is_alone, struct buf *words);
+/* Returns true if a bucket policy's @statement names everyone, or all but some.
+ */
+bool narrow_is_for_everyone(const struct json_node *statement);
 /* Returns true if a policy of @set has a Deny, or cannot be read. */
 bool narrow_may_deny(const struct buf *set);
 /* Writes one policy with the Denies of both sets, and with what their Allows

@@ -5,12 +5,16 @@
 
 #include "base/err.h"
 #include "base/json/json_tree.h"
+#include "base/json/json_write.h"
 #include "cli/remotes/move_report.h"
 #include "policy/iam.h"
 #include "policy/narrow.h"
 #include "store/identity/minio_policy.h"
+#include "store/remotes/moves/move_freeze.h"
 
-#define ADVICE "make it private here, or cut over with --allow-wider-access"
+#define OVERRIDE "cut over with --allow-wider-access"
+#define ADVICE "make it private here, or " OVERRIDE
+#define UNKNOWN "it is not known whether the bucket is public here"
 
 /* ---- public access ---- */
 
@@ -19,14 +23,16 @@ static bool has_public_grant(const char *acl)
     return strstr(acl, "/groups/global/") != NULL;
 }
 
-/* Sets *@what to the setting that makes the bucket public here, or to NULL. */
-static int find_public_here(const struct move_bucket *b, const char **what,
+struct public_by {
+    bool policy, acl;
+};
+
+static int find_public_here(const struct move_bucket *b, struct public_by *out,
                             struct err *err)
 {
     char *status = NULL, *acl = NULL, *block = NULL;
     int rc = move_read_own_setting(b, "policyStatus", &status, err);
 
-    *what = NULL;
     if (rc == 0) {
         rc = move_read_own_setting(b, "acl", &acl, err);
     }
@@ -35,13 +41,9 @@ static int find_public_here(const struct move_bucket *b, const char **what,
     }
     if (rc == 0) {
         const struct iam_text flags = {.p = block, .len = strlen(block)};
-        if (strcasestr(status, "<IsPublic>true<") != NULL &&
-            !narrow_restricts_public_buckets(flags)) {
-            *what = "policy";
-        } else if (has_public_grant(acl) &&
-                   !narrow_ignores_public_acls(flags)) {
-            *what = "ACL";
-        }
+        out->policy = strcasestr(status, "<IsPublic>true<") != NULL &&
+                      !narrow_restricts_public_buckets(flags);
+        out->acl = has_public_grant(acl) && !narrow_ignores_public_acls(flags);
     }
     free(block);
     free(acl);
@@ -49,75 +51,185 @@ static int find_public_here(const struct move_bucket *b, const char **what,
     return rc;
 }
 
-static bool is_public_policy(const char *bucket, const char *document,
-                             bool of_minio)
+static bool is_public_policy(const struct buf *text)
 {
-    struct json_tree *tree = json_tree_of(document);
     struct iam_policy *policy = NULL;
-    struct err invalid = {{0}};
-    struct buf text = {0};
-    bool is;
+    const bool is = text->len > 0 &&
+                    iam_read(IAM_RESOURCE, NULL, text->data, text->len, &policy,
+                             &(struct err){{0}}) == 0 &&
+                    iam_is_public(policy);
 
-    if (tree != NULL && of_minio) {
-        (void)minio_policy_of_bucket(json_tree_root(tree), bucket, &text,
-                                     &invalid);
-    } else if (tree != NULL) {
-        buf_str(&text, document);
-    }
-    is = text.len > 0 &&
-         iam_read(IAM_RESOURCE, NULL, text.data, text.len, &policy, &invalid) ==
-             0 &&
-         iam_is_public(policy);
     iam_free(policy);
-    buf_free(&text);
-    json_tree_free(tree);
     return is;
 }
 
-static int is_public_there(const struct move_bucket *b, bool *is,
-                           struct err *err)
+/* Appends the policy that has here the effect that @document has there. */
+static void translate(const char *bucket, const char *document, bool of_minio,
+                      struct buf *out)
+{
+    struct json_tree *tree = json_tree_of(document);
+
+    if (tree != NULL && of_minio) {
+        (void)minio_policy_of_bucket(json_tree_root(tree), bucket, out,
+                                     &(struct err){{0}});
+    } else if (tree != NULL) {
+        buf_str(out, document);
+    }
+    json_tree_free(tree);
+}
+
+/* Adds to @set those statements of @policy that concern everyone and have the
+ * @effect. It leaves out the Denies of writes, which may be a freeze. */
+static void add_public(const char *policy, const char *effect, struct buf *set)
+{
+    struct json_tree *tree = json_tree_of(policy);
+    const struct json_node *root = json_tree_root(tree);
+    const struct json_node *list = json_at(root, "Statement");
+    const struct json_node *version = json_at(root, "Version");
+
+    for (const struct json_node *s = json_tree_first(list); s != NULL;
+         s = json_tree_next(list, s)) {
+        struct buf one = {0};
+        struct json_writer w;
+
+        if (!json_is_text(s, "Effect", effect) || !narrow_is_for_everyone(s) ||
+            move_freeze_is_deny_of_writes(s)) {
+            continue;
+        }
+        w = json_write_start(&one);
+        json_write_text(&w, "Version", version != NULL ? version->text : "");
+        buf_append(json_write_value(&w, "Statement"), s->raw, s->raw_len);
+        json_write_finish(&w);
+        narrow_add(set, (const char *)one.data);
+        buf_free(&one);
+    }
+    json_tree_free(tree);
+}
+
+/* A script that runs again may write the old store's policy in its own form, or
+ * add that form to the translation. So the grants of both @forms count, and the
+ * Denies of either one are enough. */
+static bool publishes_more(const char *here, const char *const forms[2],
+                           struct buf *words)
+{
+    struct buf own = {0};
+    bool more = true;
+
+    add_public(here, "Allow", &own);
+    add_public(here, "Deny", &own);
+    for (size_t i = 0; i < 2 && more; i++) {
+        struct buf there = {0};
+
+        add_public(forms[0], "Allow", &there);
+        add_public(forms[1], "Allow", &there);
+        add_public(forms[i], "Deny", &there);
+        buf_clear(words);
+        more =
+            narrow_find_excess(&own, &there, true, words) != NARROW_NO_EXCESS;
+        buf_free(&there);
+    }
+    buf_free(&own);
+    return more;
+}
+
+enum move_public move_compare_policies(const char *bucket, const char *here,
+                                       const char *there, bool of_minio,
+                                       struct buf *words)
+{
+    enum move_public outcome = MOVE_PUBLIC_NOT_THERE;
+    struct buf translation = {0};
+
+    translate(bucket, there, of_minio, &translation);
+    if (is_public_policy(&translation)) {
+        const char *const forms[] = {(const char *)translation.data, there};
+        outcome = publishes_more(here, forms, words) ? MOVE_PUBLIC_MORE_HERE
+                                                     : MOVE_PUBLIC_WITHIN;
+    }
+    buf_free(&translation);
+    return outcome;
+}
+
+struct public_there {
+    enum move_public policy;
+    bool acl;
+};
+
+static int find_public_there(const struct move_bucket *b, struct public_by here,
+                             const char *own_policy, struct public_there *out,
+                             struct buf *words, struct err *err)
 {
     char *policy = NULL, *acl = NULL;
     bool of_minio = false;
     int rc = move_read_setting(b, "policy", &policy, &of_minio, err);
 
-    *is = rc == 0 && is_public_policy(b->name, policy, of_minio);
-    if (rc == 0 && !*is) {
+    out->policy =
+        move_compare_policies(b->name, own_policy, policy, of_minio, words);
+    if (rc == 0 && (here.acl || out->policy == MOVE_PUBLIC_NOT_THERE)) {
         rc = move_read_setting(b, "acl", &acl, NULL, err);
-        *is = has_public_grant(acl);
+        out->acl = has_public_grant(acl);
     }
     free(acl);
     free(policy);
     return rc;
 }
 
+static int refuse_wider(const struct move_bucket *b, struct public_by here,
+                        const char *own_policy, struct err *err)
+{
+    const char *what = here.policy ? "policy" : "ACL";
+    struct public_there there = {.acl = false};
+    struct buf words = {0};
+    int rc = find_public_there(b, here, own_policy, &there, &words, err);
+
+    if (rc != 0) {
+        rc = err_wrap(err, ERR_PRECONDITION,
+                      "the bucket's %s makes it public here, and the old "
+                      "store does not say whether it is public there; " ADVICE,
+                      what);
+    } else if (there.policy == MOVE_PUBLIC_NOT_THERE && !there.acl) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the bucket's %s makes it public here, but it is "
+                     "private in the old store; " ADVICE,
+                     what);
+    } else if (here.acl && !there.acl) {
+        /* An ACL covers the whole bucket, and a policy may cover a part. */
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the bucket's ACL makes it public here, but not in the "
+                     "old store; make that ACL private, or " OVERRIDE);
+    } else if (here.policy && there.policy == MOVE_PUBLIC_MORE_HERE) {
+        rc = err_set(err, ERR_PRECONDITION,
+                     "the bucket's policy allows everyone %.160s here, but not "
+                     "on the same terms in the old store; restrict it here, "
+                     "or " OVERRIDE,
+                     words.len > 0 ? (const char *)words.data : "something");
+    }
+    buf_free(&words);
+    return rc;
+}
+
 int move_compare_public(const struct move_bucket *b, struct err *err)
 {
-    const char *what;
-    bool there = false;
+    struct public_by here = {.policy = false};
+    char *policy = NULL;
+    int rc = find_public_here(b, &here, err);
 
-    /* A user who may move buckets need not have these rights. */
-    if (find_public_here(b, &what, err) != 0) {
-        move_report_warning(
-            "%s: it is not known whether the bucket is public here: %s",
-            b->name, err->text);
-        return 0;
+    if (rc == 0 && here.policy) {
+        rc = move_read_own_setting(b, "policy", &policy, err);
     }
-    if (what == NULL) {
-        return 0;
+    if (rc == ERR_DENIED && here.policy) {
+        rc = 0; /* the old store can still show that it is private */
     }
-    if (is_public_there(b, &there, err) != 0) {
-        return err_wrap(
-            err, ERR_PRECONDITION,
-            "the bucket's %s makes it public here, and the old "
-            "store does not say whether it is public there; " ADVICE,
-            what);
+    if (rc == ERR_DENIED) {
+        /* A user who may move buckets need not have these rights. */
+        move_report_warning("%s: " UNKNOWN ": %s", b->name, err->text);
+        rc = 0;
+    } else if (rc != 0) {
+        err_wrap(err, rc, UNKNOWN);
+    } else if (here.policy || here.acl) {
+        rc = refuse_wider(b, here, policy != NULL ? policy : "", err);
     }
-    return there ? 0
-                 : err_set(err, ERR_PRECONDITION,
-                           "the bucket's %s makes it public here, but it is "
-                           "private in the old store; " ADVICE,
-                           what);
+    free(policy);
+    return rc;
 }
 
 /* ---- other settings ---- */

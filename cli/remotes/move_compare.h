@@ -17,7 +17,19 @@
 void move_compare_settings(const struct move_bucket *b);
 
 /* Returns ERR_PRECONDITION if the bucket is public here, unless it is seen to
- * be public in the old store too. */
+ * be as public in the old store. */
 int move_compare_public(const struct move_bucket *b, struct err *err);
+
+enum move_public {
+    MOVE_PUBLIC_NOT_THERE, /* the old store's policy is not public */
+    MOVE_PUBLIC_WITHIN,
+    MOVE_PUBLIC_MORE_HERE
+};
+
+/* Compares what the policies of @bucket allow everyone; "" is no policy. For
+ * MOVE_PUBLIC_MORE_HERE, it writes one such right into @words. Pure. */
+enum move_public move_compare_policies(const char *bucket, const char *here,
+                                       const char *there, bool of_minio,
+                                       struct buf *words);
 
 #endif

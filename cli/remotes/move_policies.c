@@ -24,6 +24,13 @@
     "{\"Effect\":\"Allow\",\"Action\":\"s3:*\",\"Resource\":\"arn:aws:s3:::*" \
     "\"}]}"
 
+/* Beyond this, Godwit's policy writeonly allows only what needs the id of an
+ * upload. Who has no other right learns no ids but those of its own uploads. */
+#define UPLOADER                                         \
+    "{\"Version\":\"2012-10-17\",\"Statement\":["        \
+    "{\"Effect\":\"Allow\",\"Action\":\"s3:PutObject\"," \
+    "\"Resource\":\"arn:aws:s3:::*\"}]}"
+
 /* ---- importing ---- */
 
 static void print_created(const struct move_users_options *o, const char *name)
@@ -152,6 +159,17 @@ static bool exceeds(const struct buf *a, const char *of_a, const struct buf *b,
     return excess != NARROW_NO_EXCESS;
 }
 
+static bool only_uploads(const struct buf *rights)
+{
+    struct buf writeonly = {0};
+    bool only;
+
+    narrow_add(&writeonly, ready_policies_find("writeonly"));
+    only = narrow_is_within(rights, &writeonly);
+    buf_free(&writeonly);
+    return only;
+}
+
 enum move_rights move_policies_compare(const struct buf *here,
                                        const struct buf *minio, bool of_user,
                                        struct buf *words)
@@ -164,6 +182,9 @@ enum move_rights move_policies_compare(const struct buf *here,
     }
     if (narrow_allows_no_more(ADMINISTRATOR, minio)) {
         narrow_add(&widest, ready_policies_find("consoleAdmin"));
+    }
+    if (only_uploads(here) && narrow_allows_no_more(UPLOADER, minio)) {
+        narrow_add(&widest, ready_policies_find("writeonly"));
     }
     if (exceeds(here, "here", &widest, "in MinIO", of_user, words)) {
         outcome = MOVE_RIGHTS_MORE;

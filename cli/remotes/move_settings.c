@@ -212,21 +212,21 @@ static bool has_elements_of(const char *a, const char *b)
     for (size_t i = 0; i < COUNT(tags); i++) {
         for (const char *at = strstr(b, tags[i]); at != NULL && has;
              at = strstr(at + 1, tags[i])) {
-            has = memmem(a, strlen(a), at, strcspn(at + 1, "<") + 1) != NULL;
+            has = memmem(a, strlen(a), at, strcspn(at + 1, "<") + 2) != NULL;
         }
     }
     return has;
 }
 
 /* Notifications are never copied, but they may have been set up here too. */
-static void compare_events(const struct move_bucket *b, const char *here,
-                           const char *there)
+static int compare_events(const char *here, const char *there, struct err *err)
 {
-    if (!has_elements_of(here, there) || !has_elements_of(there, here)) {
-        move_leave_out(b,
-                       "the event notifications: the bucket here has its own, "
-                       "which differ");
+    if (has_elements_of(here, there) && has_elements_of(there, here)) {
+        return 0;
     }
+    return err_set(err, ERR_UNSUPPORTED,
+                   "the bucket here has its own, which differ; compare them, "
+                   "and configure what is missing with godwit event");
 }
 
 bool move_settings(const struct move_bucket *b, bool again)
@@ -257,7 +257,7 @@ bool move_settings(const struct move_bucket *b, bool again)
         if (own != NULL && strcmp(rows[i].sub, "notification") == 0 &&
             strstr(own, rows[i].mark) != NULL &&
             strstr(document, rows[i].mark) != NULL) {
-            compare_events(b, own, document);
+            rc = compare_events(own, document, &err);
         } else if (rc == 0 && of_minio) {
             rc = put_minio_policy(b, document, again, &err);
         } else if (document[0] != '\0' && strcmp(rows[i].sub, "tagging") == 0) {

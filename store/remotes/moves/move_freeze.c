@@ -34,7 +34,7 @@ static bool lists(const struct json_node *list, const char *action)
     return n != NULL;
 }
 
-static bool denies_only_writes(const struct json_node *statement)
+bool move_freeze_is_deny_of_writes(const struct json_node *statement)
 {
     const struct json_node *actions = json_tree_member(statement, "Action");
     const struct json_node *spared = json_tree_member(statement, "NotAction");
@@ -63,7 +63,7 @@ static size_t omit(const char *policy, const struct json_node *list,
     buf_printf(out, "%.*s[", (int)(list->raw - policy), policy);
     for (const struct json_node *n = json_tree_first(list); n != NULL;
          n = json_tree_next(list, n)) {
-        if (denies_only_writes(n)) {
+        if (move_freeze_is_deny_of_writes(n)) {
             denies--;
             if (denies < DENIES_MAX && (omitted & 1u << denies) != 0) {
                 continue;
@@ -88,7 +88,7 @@ bool move_freeze_explains(const char *policy, move_freeze_fn *is_original,
 
     for (const struct json_node *n = json_tree_first(list); n != NULL;
          n = json_tree_next(list, n)) {
-        denies += denies_only_writes(n);
+        denies += move_freeze_is_deny_of_writes(n);
     }
     subsets = 1u << (denies < DENIES_MAX ? denies : DENIES_MAX);
     for (unsigned omitted = 1; omitted < subsets && !found; omitted++) {

@@ -11,6 +11,11 @@
 
 #include <stdbool.h>
 
+struct json_node;
+
+/* Returns true if @statement is a Deny that leaves all reads alone. */
+bool move_freeze_is_deny_of_writes(const struct json_node *statement);
+
 /* @text is a policy, or NULL for none. */
 typedef bool move_freeze_fn(void *arg, const char *text);
 

@@ -12,6 +12,7 @@ import pytest
 from rig.access.minio_admin import Admin
 from rig.as_minio import Minio
 from rig.events.receiver import Receiver
+from rig.remotes import disguises
 from rig.remotes.moving import Move
 from rig.remotes.old_store import OldStore
 from rig.s3.s3http import S3
@@ -90,7 +91,7 @@ def test_notifications_that_both_stores_have_are_compared(old, move, heard):
     old.documents["notification"] = move.new.raw().request("GET", "photos", query={"notification": ""}).body.decode()
     assert "notifications" not in move("start", "--no-events")
     old.documents["notification"] = old.documents["notification"].replace("ObjectTagging", "ObjectAcl")
-    assert "the bucket here has its own, which differ" in move("start", "--force")
+    assert "the bucket here has its own, which differ" in move("start", "--force", ok=False)
 
 
 def policy(*statements):
@@ -114,6 +115,37 @@ def test_a_bucket_that_is_public_only_here_stops_the_cut_over(move, setting):
     assert f"godwit move: photos: {difference}" in move("cutover", "--frozen", ok=False)
     assert move.state()["switched_ms"] == 0
     assert "has every write" in move("cutover", "--frozen", "--allow-wider-access")
+
+
+def test_a_part_that_is_public_only_here_stops_the_cut_over(old, move):
+    old.documents["policy"] = PUBLIC.replace("/*", "/open/*")
+    move("start")
+    move.s3.put_bucket_policy(**PHOTOS, Policy=PUBLIC)
+    move.look()
+    assert "allows everyone s3:GetObject on arn:aws:s3:::photos/* here" in move("cutover", "--frozen", ok=False)
+    move.s3.put_bucket_policy(**PHOTOS, Policy=old.documents["policy"])
+    assert "has every write" in move("cutover", "--frozen")
+
+
+def test_a_public_acl_needs_a_public_acl_in_the_old_store(old, move):
+    old.documents["policy"] = PUBLIC.replace("/*", "/open/*")
+    move.s3.put_bucket_acl(**PHOTOS, ACL="public-read")
+    move.new.cli("move", "start", "old", check=False)
+    move.look()
+    assert "the bucket's ACL makes it public here" in move("cutover", "--frozen", ok=False)
+
+
+def test_an_error_is_no_evidence_that_the_bucket_is_private(move):
+    class Fails(disguises.Plain):
+        def answer(self, request):
+            return disguises.error(400, "InvalidRequest") if "policyStatus" in request.query else None
+
+    move.s3.put_bucket_policy(**PHOTOS, Policy=PUBLIC)
+    move.look()
+    with Fails(move.new.port) as proxy:
+        said = move("cutover", "--frozen", "--endpoint", proxy.url, ok=False)
+    assert "godwit move: photos: it is not known whether the bucket is public here" in said
+    assert move.state()["switched_ms"] == 0
 
 
 def test_other_differences_get_a_warning_and_no_setting_is_removed(old, move):
