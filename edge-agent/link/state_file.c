@@ -88,11 +88,15 @@ void state_file_copy(const char *path, const struct buf *bytes)
     char *copy = mem_printf(COPY, path);
     struct stat st;
 
-    if (bytes->len == 0 || stat(path, &st) != 0 ||
-        fs_write(copy, bytes->data, bytes->len, 0600, NULL) != 0 ||
-        utimensat(AT_FDCWD, copy, (struct timespec[]){st.st_atim, st.st_mtim},
-                  0) != 0) {
+    if (bytes->len == 0 || stat(path, &st) != 0) {
         (void)unlink(copy);
+    } else if (fs_write(copy, bytes->data, bytes->len, 0600, NULL) != 0 ||
+               utimensat(AT_FDCWD, copy,
+                         (struct timespec[]){st.st_atim, st.st_mtim}, 0) != 0) {
+        /* An empty copy does not count, and keeps its inode on a full disk. */
+        if (truncate(copy, 0) != 0) {
+            (void)unlink(copy);
+        }
     }
     free(copy);
 }

@@ -36,7 +36,7 @@ int state_file_read(const char *path, size_t bytes_max,
                     const void *arg, struct buf *out, struct err *err);
 
 /* Call this after saving @bytes as @path. No bytes, or a failure, leave no
- * copy. */
+ * copy that counts. */
 void state_file_copy(const char *path, const struct buf *bytes);
 /* For a start: restores each such file in @data that is unreadable, and makes
  * the copies that are missing. */
