@@ -72,7 +72,7 @@ link add kept far | link ls | ~link check kept | link rm kept
 class add COLD --remote far --bucket cold | class ls | class check COLD | class empty COLD | ~class rm COLD
 move start far old | move status | ~move cutover far old --frozen
 ~move switch far old | move prove far old | move verify old.proof
-~move end far old | !move --users export
+~move end far old | !move all far --check | !move --users export
 catalogue follow far/cold/copy | catalogue follow | catalogue follow --stop | remote rm far
 catalogue rehearse | kms root confirm
 catalogue backup --output backup | catalogue shrink | catalogue resume --yes | kms root rotate

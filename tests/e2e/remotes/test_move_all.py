@@ -174,8 +174,10 @@ def test_it_waits_for_a_late_count_and_reads_the_bytes_once(old, move):
     old.admin["datausageinfo"] = {"lastUpdate": "2001-01-01T00:00:00Z", "bucketsUsageInfo": {}}
     old.before = count_late
     threading.Thread(target=count_soon, daemon=True).start()
-    said = move_all(move, "--frozen")
-    assert "waiting until MinIO has counted" in said and "agrees with its listing" in said
+    done = move.new.cli("move", "all", "old", "--frozen", "--json", text=True, cwd=move.folder, timeout=600)
+    assert "waiting until MinIO has counted" in done.stderr and "agrees with its listing" in done.stderr
+    assert [json.loads(line).get("state") for line in done.stdout.splitlines()] == [
+        "started", "switched", None, "ended", "complete"]
     assert downloads(old) == 2
 
 
