@@ -26,6 +26,9 @@ bool move_all_needs(enum move_all_step step, struct move_all_facts f)
         case MOVE_ALL_USERS:
             /* After the switch, the users here are the operator's own. */
             return f.has_users && !f.is_proved && !f.is_switched;
+        case MOVE_ALL_USERS_CHECK:
+            /* But the old store may have served again since an earlier run. */
+            return f.has_users && (f.is_proved || f.is_switched);
         case MOVE_ALL_USERS_AGAIN:
             return f.is_frozen && f.has_users && !f.is_proved && !f.is_switched;
         case MOVE_ALL_CUT_OVER:
@@ -166,6 +169,14 @@ static int import_users(const struct migration *m, struct err *err)
     return rc == 0 ? move_steps_users(&o, m->client, err) : rc;
 }
 
+static int check_users(const struct migration *m, struct err *err)
+{
+    struct move_options o = *m->o;
+
+    o.resumes = o.check = true;
+    return move_steps_users(&o, m->client, err);
+}
+
 static int start(const struct migration *m, struct err *err)
 {
     struct move_options o = shared_options(m);
@@ -237,6 +248,11 @@ static const struct step {
     [MOVE_ALL_SPACE] = {check_buckets, "the check of buckets and space",
                         "remove the cause"},
     [MOVE_ALL_USERS] = {import_users, "the import of users", USERS_ADVICE},
+    [MOVE_ALL_USERS_CHECK] =
+        {check_users, "the comparison of users",
+         "they differ since the cut-over, so import them "
+         "with godwit move --users, or omit that option to "
+         "keep those of this store"},
     [MOVE_ALL_START] = {start, "the start",
                         "remove the cause, or set up here each setting that "
                         "was not copied, because the next run goes on without "

@@ -19,6 +19,7 @@ struct s3_client;
 enum move_all_step {
     MOVE_ALL_SPACE,
     MOVE_ALL_USERS,
+    MOVE_ALL_USERS_CHECK,
     MOVE_ALL_START,
     MOVE_ALL_COPY,
     MOVE_ALL_USERS_AGAIN,

@@ -130,6 +130,17 @@ def test_it_resumes_after_a_kill_at_each_step(old, move):
     assert downloads(old) == 2, "the bytes are fetched once, and proved once"
 
 
+def test_a_run_after_the_cut_over_stops_if_the_users_have_changed(move):
+    """The operator has gone back to the old store for a while, and has disabled a user there."""
+    assert "stopped at the proof" in move_all(move, *export(move.folder), "--frozen", "--proofs", "none/such", ok=False)
+    options = export(move.folder, ann="disabled")
+    assert "stopped at the comparison of users" in move_all(move, *options, "--frozen", ok=False)
+    assert may_read(move, "ann")
+    move.new.cli("move", *options, check=False)
+    assert "the migration is complete" in move_all(move, *options, "--frozen")
+    assert not may_read(move, "ann")
+
+
 def test_it_stops_at_a_failure_and_says_what_to_do(old, move):
     def count(**usage):
         old.admin["datausageinfo"] = {"lastUpdate": "2099-01-01T00:00:00Z", "bucketsUsageInfo": {"photos": usage}}

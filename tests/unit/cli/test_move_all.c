@@ -18,9 +18,9 @@
 
 static void a_run_takes_the_steps_that_are_left(void **state)
 {
-    /* Space, Users, sTart, Copy, users Again, cut-Over, Last bytes, couNt,
-     * Prove, End, Record. */
-    static const char letters[MOVE_ALL_STEPS + 1] = "SUTCAOLNPER";
+    /* Space, Users, their checK, sTart, Copy, users Again, cut-Over, Last
+     * bytes, couNt, Prove, End, Record. */
+    static const char letters[MOVE_ALL_STEPS + 1] = "SUKTCAOLNPER";
     static const struct {
         struct move_all_facts facts;
         const char *steps;
@@ -34,15 +34,15 @@ static void a_run_takes_the_steps_that_are_left(void **state)
           .is_frozen = true,
           .has_moves = true,
           .is_switched = true},
-         "STCLNPER"},
+         "SKTCLNPER"},
         {{.has_users = true,
           .is_frozen = true,
           .is_proved = true,
           .has_moves = true,
           .is_switched = true},
-         "LNPER"},
-        {{.has_users = true, .is_frozen = true, .is_proved = true}, "R"},
-        {{.has_users = true, .is_proved = true}, ""},
+         "KLNPER"},
+        {{.has_users = true, .is_frozen = true, .is_proved = true}, "KR"},
+        {{.has_users = true, .is_proved = true}, "K"},
     };
 
     (void)state;
