@@ -295,8 +295,9 @@ static void redact_ending(struct lines *l, struct buf *text)
  * itself, so it is checked with an ending that no JSON has. */
 static bool redact(struct lines *l, const struct line *line, struct buf *out)
 {
+    uint8_t no_nesting = 0;
     enum line_part part = line_nesting_step(
-        line->is_aside ? &(uint8_t){0} : &l->nesting, line->text, line->len);
+        line->is_aside ? &no_nesting : &l->nesting, line->text, line->len);
     size_t ending = part == LINE_ITEM ? 2 : 0;
     struct buf text = {0};
     int code;
