@@ -160,6 +160,8 @@ def film(w, count, size, folder):
         name = f"{below}{content.name}.mp4"
         w.shell.must(f"mv card/recording card/camera/{name}")
         w.devices.add("file", name, size, content=content, recorded_under=w.devices.process)
+        # The next start cannot tell this file from one that the sudden stop has emptied.
+        w.devices.causes["power cuts"] += size == 0 and w.devices.was_killed and not w.devices.runs
 
 
 @step(weight=2, suffix=("jsonl", "json"))
