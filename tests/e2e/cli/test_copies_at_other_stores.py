@@ -15,7 +15,6 @@ from model.machines import Shell
 from rig.s3.site import Site
 from rig.util import MIB, blob, same_clock
 
-pytestmark = pytest.mark.slow
 PROGRAMS = {"minio": "minio", "garage": "garage", "seaweedfs": "weed", "rclone": "rclone"}
 IN_PARTS = "--multipart-min", "5MiB", "--part-size", "5MiB"
 COMPOSED, DECOMPOSED = "caf\u00e9", "cafe\u0301"
