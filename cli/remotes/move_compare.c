@@ -232,6 +232,79 @@ int move_compare_public(const struct move_bucket *b, struct err *err)
     return rc;
 }
 
+/* ---- the spelling of a policy ---- */
+
+static bool is_same_value(const struct json_node *a, const struct json_node *b);
+
+/* Returns the value of the member @m. For {"AWS":"*"} that is "*". */
+static const struct json_node *value_of(const struct json_node *m)
+{
+    const struct json_node *aws = json_tree_member(m, "AWS");
+
+    return aws != NULL && m->count == 1 ? aws : m;
+}
+
+/* mc writes an empty Sid, and MinIO leaves it out. */
+static bool has_members_of(const struct json_node *a, const struct json_node *b)
+{
+    for (const struct json_node *m = b->first; m != NULL; m = m->next) {
+        const struct json_node *own = json_tree_member(a, m->name);
+        const bool is_empty = m->kind == JSON_STRING && m->text[0] == '\0';
+
+        if (own == NULL && is_empty && strcmp(m->name, "Sid") == 0) {
+            continue;
+        }
+        if (own == NULL || !is_same_value(value_of(own), value_of(m))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_same_item(const struct json_node *a, const struct json_node *b)
+{
+    if (a->kind != b->kind || a->kind == JSON_ARRAY) {
+        return false;
+    }
+    if (a->kind == JSON_OBJECT) {
+        return has_members_of(a, b) && has_members_of(b, a);
+    }
+    return strcmp(a->text, b->text) == 0;
+}
+
+static bool has_items_of(const struct json_node *a, const struct json_node *b)
+{
+    for (const struct json_node *item = json_tree_first(b); item != NULL;
+         item = json_tree_next(b, item)) {
+        const struct json_node *own = json_tree_first(a);
+
+        while (own != NULL && !is_same_item(own, item)) {
+            own = json_tree_next(a, own);
+        }
+        if (own == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Each list of a policy is a set, and a single value is a list of one. */
+static bool is_same_value(const struct json_node *a, const struct json_node *b)
+{
+    return has_items_of(a, b) && has_items_of(b, a);
+}
+
+bool move_compare_is_same_policy(const char *here, const char *there)
+{
+    struct json_tree *a = json_tree_of(here), *b = json_tree_of(there);
+    const bool same = a != NULL && b != NULL &&
+                      is_same_item(json_tree_root(a), json_tree_root(b));
+
+    json_tree_free(b);
+    json_tree_free(a);
+    return same;
+}
+
 /* ---- other settings ---- */
 
 /* A bucket has a setting if its document contains @sign. */

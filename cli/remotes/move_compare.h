@@ -32,4 +32,8 @@ enum move_public move_compare_policies(const char *bucket, const char *here,
                                        const char *there, bool of_minio,
                                        struct buf *words);
 
+/* Returns true if two bucket policies differ at most in their spelling, which
+ * MinIO changes when it stores one. Pure. */
+bool move_compare_is_same_policy(const char *here, const char *there);
+
 #endif

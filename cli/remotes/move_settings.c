@@ -11,6 +11,7 @@
 #include "cli/frame/answer.h"
 #include "cli/frame/cli.h"
 #include "cli/frame/misspelt.h"
+#include "cli/remotes/move_compare.h"
 #include "cli/remotes/move_report.h"
 #include "client/s3_abilities.h"
 #include "client/s3_client.h"
@@ -182,6 +183,12 @@ static int put_tags(const struct move_bucket *b, const char *document,
     return rc;
 }
 
+static bool is_same_setting(const char *sub, const char *a, const char *b)
+{
+    return move_digest(a) == move_digest(b) ||
+           (strcmp(sub, "policy") == 0 && move_compare_is_same_policy(a, b));
+}
+
 /* @before is this store's document until the old store's, @there, was copied.
  * Both stores' forms count, because a policy may be shown untranslated. */
 static void warn_if_replaced(const struct move_bucket *b, const char *sub,
@@ -192,9 +199,9 @@ static void warn_if_replaced(const struct move_bucket *b, const char *sub,
     char *after = NULL;
 
     if (before[0] != '\0' && !is_bare_lock &&
-        move_digest(before) != move_digest(there) &&
+        !is_same_setting(sub, before, there) &&
         move_read_own_setting(b, sub, &after, &(struct err){{0}}) == 0 &&
-        move_digest(before) != move_digest(after)) {
+        !is_same_setting(sub, before, after)) {
         move_report_warning(
             "%s: the bucket's setting \"%s\" was replaced by the old store's",
             b->name, sub);

@@ -165,6 +165,15 @@ def test_other_differences_get_a_warning_and_no_setting_is_removed(old, move):
     assert move.s3.get_bucket_cors(**PHOTOS)["CORSRules"]
 
 
+@pytest.mark.parametrize("action, differs", [("s3:GetObject", False), ("s3:PutObject", True)])
+def test_only_a_policy_that_differs_is_said_to_be_replaced(old, move, action, differs):
+    everyone = "Principal", {"AWS": ["*"]}
+    old.documents["policy"] = json.dumps(policy(("Allow", "s3:GetObject", everyone)))
+    as_mc_writes = policy(("Allow", action, everyone, ("Sid", "")))
+    move.s3.put_bucket_policy(**PHOTOS, Policy=json.dumps(as_mc_writes))
+    assert ('setting "policy" was replaced' in move("start")) == differs
+
+
 @pytest.mark.parametrize("options, status", [("", 400), ("--ignore-public-acls", 200)])
 def test_the_start_names_the_option_for_uploads_with_a_public_acl(old, tmp_path, options, status):
     old.documents["policy"] = json.dumps(policy(("Allow", "s3:GetObject", ("Principal", "*")))).replace("/*", "/open/*")

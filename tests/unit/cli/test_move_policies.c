@@ -184,11 +184,43 @@ static void only_what_everyone_gains_is_more_public(void **state)
         MOVE_PUBLIC_WITHIN);
 }
 
+static void only_the_spelling_of_a_policy_may_differ(void **state)
+{
+    /* clang-format off */
+#define TERSE(more) "{\"Resource\":\"arn:aws:s3:::app/*\",\"Principal\":\"*\"," \
+    "\"Action\":\"s3:GetObject\",\"Effect\":\"Allow\"" more "}"
+    static const struct {
+        const char *a, *b;
+        bool same;
+    } rows[] = {
+        {OF(WHOLE), OF(TERSE("")), true},
+        {OF(WHOLE), OF(TERSE(",\"Sid\":\"\"")), true},
+        {OF(WHOLE "," SECRET), OF(SECRET "," WHOLE "," SECRET), true},
+        {OF(WHOLE), OF(OPEN), false},
+        {OF(WHOLE), OF(WHOLE "," SECRET), false},
+        {OF(WHOLE), OF(ANN("Allow", "app/*")), false},
+        {OF(WHOLE), OF(WHOLE "," ANN("Deny", "app/*")), false},
+        {OF(WHOLE), OF(TERSE(FROM("10.0.0.0/8"))), false},
+        {OF(TERSE(FROM("10.1.1.0/24"))), OF(TERSE(FROM("10.0.0.0/8"))), false},
+        {OF(WHOLE), "", false},
+    };
+    /* clang-format on */
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (move_compare_is_same_policy(rows[i].a, rows[i].b) != rows[i].same ||
+            move_compare_is_same_policy(rows[i].b, rows[i].a) != rows[i].same) {
+            fail_msg("row %zu", i);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_wider_rights_count_as_more),
         cmocka_unit_test(only_what_everyone_gains_is_more_public),
+        cmocka_unit_test(only_the_spelling_of_a_policy_may_differ),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
