@@ -67,7 +67,11 @@ services:
         trap 'rm -r "$$private"' EXIT
         export MC_CONFIG_DIR="$$private/mc"
         mc alias set -- old "$$OLD_URL" "$$MINIO_ROOT_USER" "$$MINIO_ROOT_PASSWORD"
-        mc admin cluster iam export old --output "$$private/users.zip"
+        mc admin cluster iam export old --output "$$private/users.zip" || {
+            echo "The old MinIO did not export its users. One known cause is a policy with NotAction;" \
+                "replace such a policy there, and start everything again." >&2
+            exit 1
+        }
         unzip -q "$$private/users.zip" -d "$$private/users"
 
         printf '%s\n' "$$MINIO_ROOT_PASSWORD" |

@@ -173,19 +173,29 @@ def test_the_command_survives_a_kill_at_each_step(old, new, tmp_path):
     assert_alike(old, new)
 
 
-def test_the_job_of_the_compose_file_migrates_once(old, new, tmp_path):
-    def up():
-        job = SERVICES["move"]
-        assert job["entrypoint"] == ["sh", "-euc"]
-        return sh(job["command"][0].replace("$$", "$"), tmp_path,
-                  **{**job["environment"], **ROOT_KEYS, "OLD_URL": old.url, "GODWIT_ENDPOINT": new.endpoint})
+def run_job(old, new, folder):
+    job = SERVICES["move"]
+    assert job["entrypoint"] == ["sh", "-euc"]
+    return sh(job["command"][0].replace("$$", "$"), folder,
+              **{**job["environment"], **ROOT_KEYS, "OLD_URL": old.url, "GODWIT_ENDPOINT": new.endpoint})
 
-    said = up()
+
+@pytest.mark.slow
+def test_the_job_says_what_to_do_if_minio_cannot_export(new, tmp_path):
+    (tmp_path / "odd.json").write_text(POLICIES["read"].replace("Action", "NotAction"))
+    with other_stores.minio(program("minio")) as old:
+        mc("mc admin policy create s odd odd.json", old.url, tmp_path)
+        with pytest.raises(AssertionError, match="did not export its users.*NotAction"):
+            run_job(old, new, tmp_path)
+
+
+def test_the_job_of_the_compose_file_migrates_once(old, new, tmp_path):
+    said = run_job(old, new, tmp_path)
     assert "the migration is complete" in said and other_stores.KEYS[1] not in said and SECRET not in said
     mc(INIT_JOB, new.endpoint, tmp_path)
     assert_alike(old, new)
 
     mc("mc rm s/uploads/a; mc admin user rm s cyd", new.endpoint, tmp_path)
-    assert up().endswith("so nothing is imported or copied\n")
+    assert run_job(old, new, tmp_path).endswith("so nothing is imported or copied\n")
     left = mc("mc ls s/uploads; mc admin user ls s", new.endpoint, tmp_path).split()
     assert "ann" in left and not {"a", "cyd"} & set(left)
