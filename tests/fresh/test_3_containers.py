@@ -11,6 +11,7 @@ import shutil
 import subprocess
 
 import pytest
+import yaml
 
 import debian
 import images
@@ -176,8 +177,10 @@ volumes:
 
 @needs_compose
 def test_compose_leaves_minio(docs, compose, minio_image, real_minio, container_logs):
+    in_shop = "cd shop; export MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=change-me; "
+
     def sh(command):
-        return compose.sh(f"cd shop; export MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=change-me; {command}")
+        return compose.sh(in_shop + command)
 
     def mc(script, keys="admin:change-me"):
         return ("podman run --rm --network host --entrypoint sh "
@@ -192,11 +195,19 @@ def test_compose_leaves_minio(docs, compose, minio_image, real_minio, container_
     sh(f"{down}; cp ../packaging/container/from-minio.yaml compose.yaml; {up}")
     assert "the migration is complete" in sh(log)
     assert "This is Godwit" in sh("docker compose logs minio 2>&1")
+    compose.until(in_shop + "docker compose logs app | grep ' shop/'")
     compose.sh(mc("mc cat s/shop/ls | cmp - /bin/ls; mc rm --versions --force s/shop/cat", "app:app-secret"))
 
     sh(f"{down}; {up}")
     assert "nothing is imported or copied" in sh(log)
     assert compose.sh(mc("mc find s/shop", "app:app-secret")).split() == ["s/shop/ls"]
+
+    final = yaml.safe_load(read("packaging/container/from-minio.yaml"))
+    del final["services"]["old-minio"], final["services"]["move"], final["services"]["app"]["depends_on"]
+    sh(down)
+    compose.sh("cat > shop/compose.yaml", typed=yaml.safe_dump(final))
+    sh(f"{up}; podman volume rm shop_minio-data")
+    compose.until(mc("mc cat s/shop/ls | cmp - /bin/ls", "app:app-secret"))
     sh(f"{down} --volumes")
 
 
