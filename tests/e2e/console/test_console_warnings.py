@@ -172,13 +172,13 @@ STORE_ACTIONS = [
     action("audit-level", "ls", "audit level writes --keys hashed --keep 9d", "audit",
            ["Settings", {"level": "writes", "keys": "hashed", "days": "9"}, "Save"], "audit level | ^(?:level|keys|keep) .*", 0),
 ]
-CHANGE = re.compile(r'"(?:PUT|POST|DELETE)"|\b(?:put|drop|post|act|update|deleteObjects)\(')
+CHANGE = re.compile(r'"(?:PUT|POST|DELETE)"|\b(?:put|drop|post|act|update|deleteObjects|saveSetting)\(')
 # For each script, its calls of that form: those that are compared above, and the number of others.
 # A plus joins the rows of one call. The others are helpers, have no command, or have no comparison yet.
 CHANGES = {
-    "api": ("", 6),
+    "api": ("", 8),
     "audit": ("audit-level", 0),
-    "bucket": ("ec versioning+suspend lock encrypt encrypt-off limits public public-off", 3),
+    "bucket": ("ec versioning+suspend lock encrypt encrypt-off limits public+public-off", 1),
     "bucket_fields": ("", 2),
     "buckets": ("bucket-rm lock-new", 0),
     "calendar": ("", 3),
@@ -193,15 +193,15 @@ CHANGES = {
     "fetches": ("", 1),  # test_console_recordings.py compares it
     "groups": ("group-rm member-rm group-add member-add group-policy", 0),
     "keys": ("key-rm key-add key-expiring key-rotate", 1),
-    "link": ("link-add+link-narrow+link-unlocked+link-two-warnings link-check", 3),
+    "link": ("link-add+link-narrow+link-unlocked+link-two-warnings link-check", 2),
     "notify": ("", 1),
     "object": ("object-rm", 9),
     "objects": ("folder-rm", 4),
     "recordings": ("", 1),  # test_console_recordings.py compares it
     "replication": ("remote-rm link-rm remote-add+remote-narrow", 0),
-    "rules": ("", 5),
+    "rules": ("", 4),
     "servers": ("drive-drain+server-drain drive-resume+server-resume drive-rm+server-rm token-add token-rm", 4),
-    "upload": ("", 8),
+    "upload": ("", 7),
     "users": ("user-rm user-add+tenant-add user-policy user-detach", 2),
 }
 # Gathers every warning that appears, because dialogs close.
