@@ -134,7 +134,7 @@ def run(*command, timeout=120, env=None, check=True, **more):
                             errors="replace", **more)
     if check:
         assert result.returncode == 0, (
-            f"{' '.join(command)}: status {result.returncode}\n"
+            f"{' '.join(map(str, command))}: status {result.returncode}\n"
             f"{result.stdout[-3000:]}")
     return result
 

@@ -12,6 +12,7 @@ import pytest
 from rig import ROOT
 from rig.edge import readers
 from rig.server import environment
+from rig.setups import REGION
 from rig.util import run
 
 
@@ -29,7 +30,7 @@ def test_every_operation_is_answered_as_itself_or_with_501(make_server):
     newest = readers.need(ROOT / "build/pypi/botocore")
     s = make_server("--log-level", "debug")
     present = set(re.findall(r'godwit_requests_total{op="(\w+)"', " ".join(s.metrics())))
-    printed = run(sys.executable, ROOT / "tests/rig/s3/every_operation.py", s.endpoint,
+    printed = run(sys.executable, ROOT / "tests/rig/s3/every_operation.py", s.endpoint, REGION,
                   *s.credentials, env=environment(PYTHONPATH=newest)).stdout
     s.stop()
     taken_for = dict(re.findall(r" req=(\S+) .*?\bop=(\S+)", s.log(100000)))

@@ -1,6 +1,6 @@
 """Calls every S3 operation that botocore knows, and prints a line of JSON for each.
 
-usage: every_operation.py ENDPOINT ACCESS_KEY SECRET_KEY
+usage: every_operation.py ENDPOINT REGION ACCESS_KEY SECRET_KEY
 
 It is a program of its own, so that it can use a newer botocore than the tests do. Each call has
 a new bucket with an object and an upload, and only its required arguments.
@@ -10,8 +10,6 @@ import sys
 
 import botocore.config
 import botocore.session
-
-from rig.setups import REGION
 
 
 class Answered(Exception):
@@ -30,12 +28,12 @@ def stop(response_dict, **_):
     raise Answered(response_dict["status_code"], response_dict["headers"]["x-amz-request-id"])
 
 
-def main(endpoint, access, secret):
+def main(endpoint, region, access, secret):
     session = botocore.session.get_session()
     config = botocore.config.Config(inject_host_prefix=False, parameter_validation=False,
                                     s3={"addressing_style": "path"})
     plain, probing = (session.create_client(
-        "s3", REGION, endpoint_url=endpoint, aws_access_key_id=access,
+        "s3", region, endpoint_url=endpoint, aws_access_key_id=access,
         aws_secret_access_key=secret, config=config) for _ in range(2))
     probing.meta.events.register_first("before-parse.s3", stop)
     for number, (method, name) in enumerate(probing.meta.method_to_api_mapping.items()):
