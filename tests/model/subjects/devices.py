@@ -190,7 +190,8 @@ def reuse_clip_name(w):
     """The recorder's counter or clock has gone back. The newer clip replaces the other, and the agent says so."""
     device = w.devices
     need(not w.troubles and not may_be_full(w))
-    old = need([item for item in device.arrived("file") if item.recorded_under is device.process])[-1]
+    # Any content continues an empty original, so the agent takes such a file for one that has grown.
+    old = need([item for item in device.arrived("file") if item.recorded_under is device.process and item.size > 0])[-1]
     need(wait_for(lambda: has_taken_all(w)))  # A file that was set aside for deletion can outlast a flush.
     before, content = device.status().get("replaced_files", 0), w.ledger.content(1000)
     w.shell.write("card/recording", content)
