@@ -30,6 +30,9 @@
 #include "store/store.h"
 
 #define SAMPLE 64 /* versions from the head of each list */
+/* A step of expiry deletes its keys before it takes them off the list of
+ * changes. So the sample may lie behind as many entries as a few steps have. */
+#define SAMPLE_CHANGES (4 * META_DELETE_MAX)
 /* Uploads are in the order of their keys, so more of them are read. */
 #define SAMPLE_UPLOADS 10000
 
@@ -276,8 +279,8 @@ static int see_index(struct bucket_survey *b, struct err *err)
         rc = see_head(b, META_DUE_BY_TIME, 2, b->survey->now_ms, err);
     }
     if (rc == 0) {
-        rc = meta_due_changes(b->walk.part, b->bucket.name, SAMPLE, &changes,
-                              err);
+        rc = meta_due_changes(b->walk.part, b->bucket.name, SAMPLE_CHANGES,
+                              &changes, err);
     }
     if (rc == 0 && changes > 0) {
         rc = see_head(b, META_DUE_BY_CHANGE, 0, changes, err);
