@@ -69,6 +69,19 @@ def test_expiry_that_is_behind_is_measured_and_a_pause_is_shown_as_that(store):
     assert store.oldest("lifecycle") == {}
 
 
+def test_keys_that_are_gone_do_not_hide_the_due_ones_behind_them(store):
+    store.s3.create_bucket(Bucket="short")
+    store.expire_after_a_minute("short")
+    store.cli("job", "pause", "lifecycle")
+    gone = [{"Key": f"gone{n}"} for n in range(100)]
+    for each in gone:
+        store.s3.put_object(Bucket="short", **each)
+    store.s3.put_object(Bucket="short", Key="due")
+    store.s3.delete_objects(Bucket="short", Delete={"Objects": gone})
+    store.jump()
+    assert store.oldest("lifecycle")["pause"]["age_s"] >= JUMP - 60
+
+
 def test_what_a_new_rule_has_not_reached_is_measured(store):
     store.s3.create_bucket(Bucket="unread")
     store.s3.put_object(Bucket="unread", Key="k", Body=b"x")
