@@ -14,6 +14,7 @@
 #include "cli/bench/load.h"
 #include "cli/bench/server_cost.h"
 #include "cli/frame/cli.h"
+#include "cli/frame/syntax.h"
 #include "client/credentials.h"
 #include "client/http_client.h"
 #include "client/http_endpoint.h"
@@ -23,8 +24,9 @@
 #define PREPARED_BYTES (256 * MIB) /* to read, unless --objects says more */
 #define PREPARED_MAX 1000
 #define DELETED_MAX 50000
-#define LARGE MIB       /* from here PUTs go round few keys */
-#define LARGE_OBJECTS 4 /* for each connection */
+#define LARGE MIB        /* from here PUTs go round few keys */
+#define LARGE_OBJECTS 4  /* for each connection */
+#define WARP_OBJECTS 250 /* warp's own 2,500 would take 25 GiB */
 #define PREPARE_CONNECTIONS 64
 #define ERRORS_SHARE 100 /* more than 1 of so many: the run failed */
 
@@ -70,7 +72,8 @@ static const struct config_row table[] = {
              "such as nginx."),
     CLI_ROW(
         struct options, "payload", STRING, payload, "unsigned", 0, 0, "KIND",
-        "Whether the signature of a PUT covers its body: unsigned or sha256."),
+        "Whether the signature of a PUT covers its body: unsigned or sha256. "
+        "With sha256, each thread sends the same body again and again."),
     CLI_ROW(struct options, "pid", UINT, pid, "0", 0, 4194304, "PID",
             "Report the resource use of the process with this id. Use it for "
             "servers other than Godwit."),
@@ -80,15 +83,16 @@ static const struct config_row table[] = {
     CLI_FLAG(
         "reuse", reuse,
         "Read the objects of an earlier run with the same options, instead "
-        "of writing them first."),
+        "of writing them first. Since warp deletes objects, its earlier run "
+        "needs --requests 1."),
     CLI_FLAG("cleanup", cleanup, "Remove the objects afterwards."),
     CLI_FLAG("json", json, "Print one line of JSON."),
     CLI_ROWS(struct options),
     CLI_ROWS_END,
 };
 
-static const char *const op_names[] = {"put",    "get",   "list",
-                                       "delete", "mixed", NULL};
+static const char *const op_names[] = {"put",   "get",  "list", "delete",
+                                       "mixed", "warp", NULL};
 
 /* ---- a run ---- */
 
@@ -172,6 +176,9 @@ static uint64_t objects_of(const struct options *o, enum load_op op)
     }
     if (op == LOAD_LIST) {
         return PREPARED_MAX;
+    }
+    if (op == LOAD_WARP) {
+        return o->concurrency > WARP_OBJECTS ? o->concurrency : WARP_OBJECTS;
     }
     fit = smaller_u64(fit, op == LOAD_DELETE ? DELETED_MAX : PREPARED_MAX);
     return fit < o->concurrency ? o->concurrency : fit;
@@ -264,6 +271,9 @@ static int cleanup(struct bench *b, struct err *err)
     l.requests = l.objects != 0 ? l.objects
                                 : b->result.requests + b->result.errors +
                                       2 * l.connections;
+    if (b->op == LOAD_WARP) {
+        l.requests = l.objects = b->result.keys;
+    }
     return load_run(&l, &r, err);
 }
 
@@ -351,7 +361,7 @@ static void print_json(const struct bench *b, const struct figures *f)
 
     printf(
         "{\"op\":\"%s\",\"size\":%llu,\"concurrency\":%llu,\"seconds\":%.3f,"
-        "\"ops\":%llu,\"errors\":%llu,\"bytes\":%llu,\"ops_per_s\":%.1f,"
+        "\"ops\":%llu,\"errors\":%llu,\"bytes\":%llu,\"ops_per_s\":%.2f,"
         "\"mb_per_s\":%.2f,\"p50_ms\":%.3f,\"p99_ms\":%.3f,\"max_ms\":%.3f,"
         "\"client_cpu_us_per_op\":%.2f",
         op_names[b->op], (unsigned long long)o->size,
@@ -410,7 +420,8 @@ static int find_op(const char *name, enum load_op *op, struct err *err)
 {
     if (!names_have(op_names, name)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "\"%s\" is not put, get, list, delete or mixed", name);
+                       "\"%s\" is not put, get, list, delete, mixed or warp",
+                       name);
     }
     *op = (enum load_op)names_find(op_names, name);
     return 0;
@@ -432,7 +443,7 @@ static int check_options(const struct options *o, enum load_op op,
     }
     if (o->reuse && (op == LOAD_PUT || op == LOAD_DELETE)) {
         return err_set(err, ERR_BAD_INPUT,
-                       "--reuse works only with get, list and mixed");
+                       "--reuse works only with get, list, mixed and warp");
     }
     if (o->pid != 0 && o->servers != NULL) {
         return err_set(err, ERR_BAD_INPUT,
@@ -541,8 +552,41 @@ static const struct cli_verb verbs[] = {
     {"list", "Measure listings."},
     {"delete", "Measure deletions."},
     {"mixed", "Measure a mix of three GETs for each PUT."},
+    {"warp",
+     "Measure the default mix of MinIO's benchmark warp: 45 % GET, 30 % HEAD, "
+     "15 % PUT and 10 % DELETE. "
+     "Here --size is 10MiB by default, and --parallel is 20. Each PUT adds a "
+     "new object, and the other requests "
+     "choose an object at random. This imitates warp, and is not warp: it "
+     "begins with 250 objects instead of 2,500, "
+     "runs for seconds instead of minutes, and has a lighter client. Do not "
+     "compare its figures with those of warp."},
     {NULL, NULL},
 };
+
+/* The verb warp has other defaults, so it reads its options by another table.
+ */
+static int run(int argc, char **argv)
+{
+    const struct cli_verb *verb =
+        syntax_find_verb(&cli_bench, argv + 1, argc - 1);
+    struct config_row rows[sizeof table / sizeof *table];
+    struct cli_command command = cli_bench;
+
+    if (verb == NULL || strcmp(verb->usage, "warp") != 0) {
+        return cli_do(&cli_bench, argc, argv);
+    }
+    memcpy(rows, table, sizeof rows);
+    for (struct config_row *row = rows; row->key != NULL; row++) {
+        if (strcmp(row->key, "size") == 0) {
+            row->deflt = "10MiB";
+        } else if (strcmp(row->key, "parallel") == 0) {
+            row->deflt = "20";
+        }
+    }
+    command.table = rows;
+    return cli_do(&command, argc, argv);
+}
 
 const struct cli_command cli_bench = {
     "bench",
@@ -553,10 +597,12 @@ const struct cli_command cli_bench = {
     "time per request, and the bytes written to disk per byte stored. These "
     "come from the server's metrics, so they include its other work.\n\n"
     "Objects that are read, listed or deleted are written before the "
-    "measurement begins. The command itself uses little processor time, except "
+    "measurement begins. Each PUT sends a body that differs from all others in "
+    "every 4 KiB. The command itself uses little processor time, except "
     "for the cipher of https. Exits with 1 if more than 1 % of the requests "
     "failed.",
     table,
+    .run = run,
     CLI_ACT(act, struct options, 1, 1),
     CLI_OTHER_NAMES("concurrency", "parallel"),
     .verbs = verbs,

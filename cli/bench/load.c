@@ -12,8 +12,6 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/epoll.h>
-#include <sys/mman.h>
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -22,21 +20,19 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/rng.h"
 #include "base/text.h"
+#include "cli/bench/load_body.h"
+#include "cli/bench/load_mix.h"
 #include "client/http_endpoint.h"
 #include "client/tls_socket.h"
 #include "crypto/digest.h"
 #include "crypto/requests/sigv4.h"
 
-#define HEAD_MAX 8192                  /* a small object comes in one recv */
-#define JOIN_MAX ((uint64_t)128 << 10) /* bodies that go with their head */
-#define DISCARD ((size_t)4 << 20)      /* asked of one recv */
+#define HEAD_MAX 8192             /* a small object comes in one recv */
+#define DISCARD ((size_t)4 << 20) /* asked of one recv */
 #define EVENTS 256
 #define TICK_MS 100
 #define FAILURES_MAX 100 /* connections lost in a row: give up */
-
-enum kind { PUT, GET, LIST, DELETE, KINDS };
 
 /* A connection and its request in flight. */
 struct conn {
@@ -44,7 +40,8 @@ struct conn {
     struct tls_socket *tls; /* NULL: plain HTTP */
     unsigned index;
     uint64_t turn; /* requests begun */
-    enum kind kind;
+    struct load_step step;
+    uint64_t serial; /* of a PUT's body */
     bool busy;
     uint64_t start_us;
     char *out; /* rest of the request's head */
@@ -63,10 +60,7 @@ struct conn {
 struct load {
     const struct load_options *o;
     struct addrinfo *addresses;
-    int body_fd;
-    uint8_t *body;                 /* mapped */
-    uint64_t body_file;            /* its size */
-    char payload[72];              /* x-amz-content-sha256 of a PUT */
+    struct load_mix *mix;          /* NULL unless the load is LOAD_WARP */
     atomic_uint_fast64_t taken;    /* requests begun */
     atomic_uint_fast64_t progress; /* bytes or answers; for stalls */
     atomic_int failures;           /* connections lost since the last answer */
@@ -83,6 +77,9 @@ struct loader {
     uint64_t start_us;
     uint64_t end_us; /* when the last answer came */
     uint64_t second; /* that the templates are for */
+    struct load_body body;
+    uint64_t bodies;  /* begun */
+    char payload[72]; /* x-amz-content-sha256 of a PUT */
     struct load_request templates[KINDS];
     struct load_result result;
     int rc;
@@ -143,16 +140,20 @@ static void note_error(struct load_result *r, const char *fmt, const char *text,
 
 static void make_templates(struct loader *l, uint64_t now_ms)
 {
-    static const char *const methods[KINDS] = {"PUT", "GET", "GET", "DELETE"};
+    static const char *const methods[KINDS] = {[KIND_PUT] = "PUT",
+                                               [KIND_GET] = "GET",
+                                               [KIND_HEAD] = "HEAD",
+                                               [KIND_LIST] = "GET",
+                                               [KIND_DELETE] = "DELETE"};
     const struct load_options *o = l->load->o;
     char *path = mem_printf("/%s/%s", o->bucket, o->prefix);
     char *bucket = mem_printf("/%s", o->bucket);
 
-    for (enum kind k = PUT; k < KINDS; k++) {
+    for (enum load_kind k = KIND_PUT; k < KINDS; k++) {
         load_request_init(&l->templates[k], &o->identity, methods[k],
-                          k == LIST ? bucket : path, k != LIST,
-                          k == LIST ? "list-type=2&max-keys=1000" : "",
-                          k == PUT ? l->load->payload : SIGV4_EMPTY_SHA256,
+                          k == KIND_LIST ? bucket : path, k != KIND_LIST,
+                          k == KIND_LIST ? "list-type=2&max-keys=1000" : "",
+                          k == KIND_PUT ? l->payload : SIGV4_EMPTY_SHA256,
                           o->size, now_ms);
     }
     free(path);
@@ -172,27 +173,41 @@ static void set_time(struct loader *l)
         make_templates(l, now_ms);
         return;
     }
-    for (enum kind k = PUT; k < KINDS; k++) {
+    for (enum load_kind k = KIND_PUT; k < KINDS; k++) {
         load_request_set_time(&l->templates[k], now_ms);
     }
     l->second = now_ms / 1000;
 }
 
-static enum kind kind_of(const struct load_options *o, uint64_t turn)
+static struct load_step step_of(struct load *load, uint64_t turn,
+                                uint64_t number)
 {
-    switch (o->op) {
+    switch (load->o->op) {
         case LOAD_PUT:
-            return PUT;
+            return (struct load_step){KIND_PUT, number};
         case LOAD_GET:
-            return GET;
+            return (struct load_step){KIND_GET, number};
         case LOAD_LIST:
-            return LIST;
+            return (struct load_step){KIND_LIST, number};
         case LOAD_DELETE:
-            return DELETE;
+            return (struct load_step){KIND_DELETE, number};
+        case LOAD_WARP:
+            return load_mix_begin(load->mix);
         case LOAD_MIXED:
             break;
     }
-    return turn % 4 == 3 ? PUT : GET;
+    return (struct load_step){turn % 4 == 3 ? KIND_PUT : KIND_GET, number};
+}
+
+/* Ends the request of @c, whether or not it has been answered. */
+static void end_request(struct loader *l, struct conn *c, bool succeeded)
+{
+    CHECK(c->busy && l->busy > 0);
+    c->busy = false;
+    l->busy--;
+    if (l->load->mix != NULL) {
+        load_mix_end(l->load->mix, c->step, succeeded);
+    }
 }
 
 /* Begin another request? *@number is its key's: with a bound on requests each
@@ -270,15 +285,15 @@ static bool sending(const struct conn *c)
     return c->out_len > 0 || c->body_left > 0;
 }
 
-/* Send head and body together; false: the connection is lost. */
-static bool send_joined(struct load *load, struct conn *c)
+/* Send what is left of the request; false: the connection is lost. */
+static bool send_rest(struct loader *l, struct conn *c)
 {
+    struct load *load = l->load;
+
     while (sending(c)) {
-        uint64_t at = (load->o->size - c->body_left) % load->body_file;
-        uint64_t max = load->body_file - at;
         struct iovec iov[2] = {
             {c->out, c->out_len},
-            {load->body + at, c->body_left < max ? c->body_left : max}};
+            load_body_piece(&l->body, c->serial, l->body.size - c->body_left)};
         struct msghdr m = {.msg_iov = iov, .msg_iovlen = 2};
         ssize_t n = c->tls != NULL ? tls_socket_send(c->tls, iov)
                                    : sendmsg(c->fd, &m, MSG_NOSIGNAL);
@@ -295,37 +310,6 @@ static bool send_joined(struct load *load, struct conn *c)
     return true;
 }
 
-/* Send what is left of the request; false: the connection is lost. */
-static bool send_rest(struct load *load, struct conn *c)
-{
-    if (load->o->size <= JOIN_MAX || c->tls != NULL) {
-        return send_joined(load, c);
-    }
-    while (c->out_len > 0) {
-        ssize_t n = send(c->fd, c->out, c->out_len,
-                         MSG_NOSIGNAL | (c->body_left > 0 ? MSG_MORE : 0));
-        if (n < 0) {
-            return errno == EAGAIN || errno == EINTR;
-        }
-        c->out += n;
-        c->out_len -= (size_t)n;
-    }
-    while (c->body_left > 0) {
-        uint64_t done = load->o->size - c->body_left;
-        off_t at = (off_t)(done % load->body_file);
-        uint64_t max = load->body_file - (uint64_t)at;
-        ssize_t n;
-        max = c->body_left < max ? c->body_left : max;
-        n = sendfile(c->fd, load->body_fd, &at, (size_t)max);
-        if (n <= 0) {
-            return n < 0 && (errno == EAGAIN || errno == EINTR);
-        }
-        c->body_left -= (uint64_t)n;
-        atomic_fetch_add_explicit(&load->progress, 1, memory_order_relaxed);
-    }
-    return true;
-}
-
 /* Begin the next request of @c; false: the connection is lost. */
 static bool begin(struct loader *l, struct conn *c, uint64_t now_us)
 {
@@ -337,9 +321,10 @@ static bool begin(struct loader *l, struct conn *c, uint64_t now_us)
         c->busy = false;
         return true;
     }
-    c->kind = kind_of(o, c->turn);
-    t = &l->templates[c->kind];
-    load_request_set(t, number);
+    c->step = step_of(l->load, c->turn, number);
+    c->serial = o->hash_payload ? 0 : l->bodies++;
+    t = &l->templates[c->step.kind];
+    load_request_set(t, c->step.number);
     c->turn++;
     c->busy = true;
     l->busy++;
@@ -347,10 +332,10 @@ static bool begin(struct loader *l, struct conn *c, uint64_t now_us)
     memcpy(c->request, t->text, t->len);
     c->out = c->request;
     c->out_len = t->len;
-    c->body_left = c->kind == PUT ? o->size : 0;
+    c->body_left = c->step.kind == KIND_PUT ? o->size : 0;
     c->head_len = 0;
     c->head_done = false;
-    return send_rest(l->load, c);
+    return send_rest(l, c);
 }
 
 /* ---- answers ---- */
@@ -389,42 +374,55 @@ static bool parse_head(struct conn *c, const char *end, size_t *body)
         if (!text_u64_n(length, strspn(length, "0123456789"), &n)) {
             return false;
         }
-    } else if (c->status != 204 && c->status != 304) {
+    } else if (c->status != 204 && c->status != 304 &&
+               c->step.kind != KIND_HEAD) {
         return false;
     }
     connection = find_header(head, "connection");
     c->keep_alive =
         connection == NULL || strncasecmp(connection, "close", 5) != 0;
     *body = c->head_len - (size_t)(end + 4 - head);
+    c->in_length = n;
+    if (c->step.kind == KIND_HEAD) {
+        n = 0; /* the length is that of a body which is not sent */
+    }
     if (*body > n) {
         return false; /* an answer to nothing */
     }
-    c->in_length = n;
     c->in_left = n - *body;
     c->head_done = true;
     return true;
 }
 
-static void count(struct loader *l, struct conn *c, uint64_t now_us)
+/* Counts a whole answer, and returns whether it was the expected one. */
+static bool count(struct loader *l, struct conn *c, uint64_t now_us)
 {
     const struct load_options *o = l->load->o;
     struct load_result *r = &l->result;
     uint64_t us = now_us - c->start_us;
+    enum load_kind kind = c->step.kind;
 
-    if (c->status >= 300) {
-        note_error(r, "the server answered %s%d", "", c->status);
-    } else if (c->kind == GET && c->in_length != o->size) {
-        note_error(r, "%s of %d bytes",
-                   "a response did not have the expected size", (int)o->size);
-    } else {
-        r->requests++;
-        r->bytes += c->kind == PUT ? o->size : c->in_length;
-        r->stored += c->kind == PUT ? o->size : 0;
-        r->buckets[load_bucket(us)]++;
-        r->max_us = us > r->max_us ? us : r->max_us;
-    }
     atomic_store_explicit(&l->load->failures, 0, memory_order_relaxed);
     atomic_fetch_add_explicit(&l->load->progress, 1, memory_order_relaxed);
+    if (c->status >= 300) {
+        note_error(r, "the server answered %s%d", "", c->status);
+        return false;
+    }
+    if ((kind == KIND_GET || kind == KIND_HEAD) && c->in_length != o->size) {
+        note_error(r, "%s of %d bytes",
+                   "a response did not have the expected size", (int)o->size);
+        return false;
+    }
+    r->requests++;
+    if (kind == KIND_PUT) {
+        r->bytes += o->size;
+        r->stored += o->size;
+    } else if (kind != KIND_HEAD) {
+        r->bytes += c->in_length;
+    }
+    r->buckets[load_bucket(us)]++;
+    r->max_us = us > r->max_us ? us : r->max_us;
+    return true;
 }
 
 enum got { MORE, WHOLE, LOST };
@@ -504,7 +502,7 @@ static bool reconnect(struct loader *l, struct conn *c)
 static bool next_request(struct loader *l, struct conn *c, uint64_t now_us)
 {
     while (!begin(l, c, now_us)) {
-        l->busy--;
+        end_request(l, c, false);
         note_error(&l->result, "%s", "the server closed a connection", 0);
         if (!reconnect(l, c)) {
             return false;
@@ -522,7 +520,7 @@ static bool serve(struct loader *l, struct conn *c, uint32_t events)
     if (!c->busy) {
         return true; /* an end after the last answer */
     }
-    if (sending(c) && !send_rest(l->load, c)) {
+    if (sending(c) && !send_rest(l, c)) {
         g = receive(l, c) == WHOLE ? WHOLE : LOST; /* it may have told why */
     } else if (!sending(c) || (events & ~(uint32_t)EPOLLOUT)) {
         g = receive(l, c);
@@ -531,11 +529,10 @@ static bool serve(struct loader *l, struct conn *c, uint32_t events)
         return true;
     }
     now_us = clock_mono_us();
-    l->busy--;
-    c->busy = false;
     if (g == WHOLE) {
-        count(l, c, now_us);
+        end_request(l, c, count(l, c, now_us));
     } else {
+        end_request(l, c, false);
         note_error(&l->result, "%s", "the server closed a connection", 0);
     }
     /* An answer before the whole request was sent leaves a torn stream. */
@@ -582,6 +579,29 @@ static void run_loop(struct loader *l)
     }
 }
 
+/* Prepares the thread's bodies, and their x-amz-content-sha256. */
+static void make_body(struct loader *l)
+{
+    const struct load_options *o = l->load->o;
+    bool sends = o->op == LOAD_PUT || o->op == LOAD_MIXED || o->op == LOAD_WARP;
+    struct digest sha = {0};
+    uint8_t hash[DIGEST_MAX];
+
+    load_body_init(&l->body, sends ? o->size : 0);
+    strcpy(l->payload, SIGV4_UNSIGNED);
+    if (!o->hash_payload) {
+        return;
+    }
+    digest_init(&sha, DIGEST_SHA256);
+    for (uint64_t at = 0; at < l->body.size;) {
+        struct iovec piece = load_body_piece(&l->body, 0, at);
+        digest_update(&sha, piece.iov_base, piece.iov_len);
+        at += piece.iov_len;
+    }
+    digest_final(&sha, hash);
+    text_hex(hash, 32, l->payload);
+}
+
 static void *run_loader(void *arg)
 {
     struct loader *l = arg;
@@ -589,6 +609,7 @@ static void *run_loader(void *arg)
     l->conns = mem_calloc(l->count, sizeof *l->conns);
     l->epoll = epoll_create1(EPOLL_CLOEXEC);
     CHECK(l->epoll >= 0);
+    make_body(l);
     make_templates(l, clock_real_ms());
     for (unsigned i = 0; i < l->count; i++) {
         l->conns[i].index = l->first + i;
@@ -611,69 +632,12 @@ static void *run_loader(void *arg)
     }
     close(l->epoll);
     free(l->conns);
+    load_body_free(&l->body);
     atomic_fetch_sub(&l->load->running, 1);
     return NULL;
 }
 
 /* ---- a run ---- */
-
-/* Fills @p with bytes that do not compress, much faster than rng_bytes would.
- * The generator is SplitMix64. */
-static void fill_random(uint8_t *p, size_t len)
-{
-    uint64_t state = rng_u64();
-
-    for (size_t at = 0; at < len; at += sizeof state) {
-        uint64_t v = state += 0x9e3779b97f4a7c15u;
-        v = (v ^ v >> 30) * 0xbf58476d1ce4e5b9u;
-        v = (v ^ v >> 27) * 0x94d049bb133111ebu;
-        v ^= v >> 31;
-        if (len - at >= sizeof v) {
-            memcpy(p + at, &v, sizeof v);
-        } else {
-            memcpy(p + at, &v, len - at);
-        }
-    }
-}
-
-/* Random bytes in a memory file, and their hash as the payload's. */
-static int make_body(struct load *load, struct err *err)
-{
-    const struct load_options *o = load->o;
-    struct digest sha = {0};
-    uint8_t hash[DIGEST_MAX];
-
-    load->body_file =
-        o->size < LOAD_BODY_FILE_MAX ? o->size : LOAD_BODY_FILE_MAX;
-    load->body_file = load->body_file == 0 ? 1 : load->body_file;
-    strcpy(load->payload, SIGV4_UNSIGNED);
-    load->body_fd = memfd_create("godwit-bench", MFD_CLOEXEC);
-    if (load->body_fd < 0 ||
-        ftruncate(load->body_fd, (off_t)load->body_file) != 0) {
-        return err_errno(err, "could not allocate the request body");
-    }
-    load->body = mmap(NULL, load->body_file, PROT_READ | PROT_WRITE, MAP_SHARED,
-                      load->body_fd, 0);
-    if (load->body == MAP_FAILED) {
-        load->body = NULL;
-        return err_errno(err, "could not allocate the request body");
-    }
-    if (o->op != LOAD_PUT && o->op != LOAD_MIXED) {
-        return 0; /* no body is sent, so its pages are never touched */
-    }
-    fill_random(load->body, load->body_file);
-    if (o->hash_payload) {
-        digest_init(&sha, DIGEST_SHA256);
-        for (uint64_t left = o->size; left > 0;) {
-            uint64_t n = left < load->body_file ? left : load->body_file;
-            digest_update(&sha, load->body, n);
-            left -= n;
-        }
-        digest_final(&sha, hash);
-        text_hex(hash, 32, load->payload);
-    }
-    return 0;
-}
 
 static void merge(struct load_result *into, const struct load_result *r)
 {
@@ -743,7 +707,7 @@ static int run_threads(struct load *load, struct load_result *out,
 int load_run(const struct load_options *o, struct load_result *out,
              struct err *err)
 {
-    struct load load = {.o = o, .body_fd = -1};
+    struct load load = {.o = o};
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     int rc;
 
@@ -756,16 +720,10 @@ int load_run(const struct load_options *o, struct load_result *out,
         return err_set(err, ERR_UNAVAILABLE, "connect %s: %s",
                        o->endpoint->authority, gai_strerror(rc));
     }
-    rc = make_body(&load, err);
-    if (rc == 0) {
-        rc = run_threads(&load, out, err);
-    }
-    if (load.body != NULL) {
-        munmap(load.body, load.body_file);
-    }
-    if (load.body_fd >= 0) {
-        close(load.body_fd);
-    }
+    load.mix = o->op == LOAD_WARP ? load_mix_new(o->objects) : NULL;
+    rc = run_threads(&load, out, err);
+    out->keys = load.mix != NULL ? load_mix_keys(load.mix) : 0;
+    load_mix_free(load.mix);
     freeaddrinfo(load.addresses);
     return rc;
 }

@@ -1,7 +1,7 @@
 /* load.h: many requests at once, at little cost to the machine they load.
  *
  * Each thread has an epoll set of connections with one request in flight on
- * each. Bodies go out by sendfile from one memory file, and what comes in is
+ * each. Bodies go out from one buffer (load_body.h), and what comes in is
  * thrown away by the kernel (MSG_TRUNC), so that generating the load costs the
  * server's cores as little as can be. With TLS, every byte has to pass through
  * the cipher instead.
@@ -22,10 +22,16 @@ struct tls_dialer;
 
 #define LOAD_CONNECTIONS_MAX 10000
 #define LOAD_THREADS_MAX 64
-#define LOAD_BODY_FILE_MAX ((uint64_t)64 << 20) /* larger bodies repeat it */
 #define LOAD_STALL_MS 60000 /* without a byte on any connection: give up */
 
-enum load_op { LOAD_PUT, LOAD_GET, LOAD_LIST, LOAD_DELETE, LOAD_MIXED };
+enum load_op {
+    LOAD_PUT,
+    LOAD_GET,
+    LOAD_LIST,
+    LOAD_DELETE,
+    LOAD_MIXED,
+    LOAD_WARP, /* see load_mix.h; it begins with @objects objects */
+};
 
 struct load_options {
     const struct http_endpoint *endpoint;
@@ -35,7 +41,9 @@ struct load_options {
     const char *bucket;
     const char *prefix; /* keys are prefix and a number; "" or ends in '/' */
     uint64_t size;      /* of an object */
-    bool hash_payload;  /* x-amz-content-sha256 of bodies */
+    /* Sign the bodies. A thread then sends the same body each time, because a
+     * new hash for each would cost as much as the server's work. */
+    bool hash_payload;
     unsigned connections;
     unsigned threads;
     uint64_t objects;     /* numbers go round below it; 0: never */
@@ -54,6 +62,7 @@ struct load_result {
     uint64_t errors;
     uint64_t bytes;  /* of bodies of those that went well, both ways */
     uint64_t stored; /* of them, those of PUTs */
+    uint64_t keys;   /* LOAD_WARP: all its keys have lower numbers */
     uint64_t elapsed_us;
     uint64_t max_us;
     uint64_t buckets[LOAD_BUCKETS];

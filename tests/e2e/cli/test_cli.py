@@ -282,6 +282,18 @@ def test_bench_prints_figures_and_json(server):
     assert "ops/s" in text and "p99" in text
 
 
+def test_bench_imitates_warp(server):
+    def warp(bucket, *flags):
+        figures = json.loads(server.cli("bench", "warp", "--bucket", bucket, "--duration", "1m", "--json", *flags).stdout)
+        assert figures["errors"] == 0
+        return figures, server.client().list_objects_v2(Bucket=bucket).get("Contents", [])
+    figures, left = warp("warp-small", "--size", "5KiB", "--objects", "20", "--requests", "100", "--threads", "2")
+    assert (figures["concurrency"], figures["bytes"]) == (20, (45 + 15) * 5120)
+    assert len({one["ETag"] for one in left}) == len(left) == 20 + 15 - 10
+    figures, left = warp("warp-large", "--parallel", "1", "--objects", "1", "--requests", "5", "--cleanup", "--payload", "sha256")
+    assert (figures["size"], figures["concurrency"], left) == (10 * MIB, 1, [])
+
+
 @pytest.fixture
 def on_disk():
     """A folder beside the program: scratch folders may be in memory, where

@@ -40,6 +40,7 @@ rm s3://data/folder/file | mb s3://gone | rb s3://gone
 bucket add kept --versioning on | bucket set kept --encryption on | bucket show kept | bucket ls
 bucket add brief | bucket rm brief | apply declared
 bench put {bench} | bench get {bench} | bench list {bench} | bench mixed {bench} | bench delete {bench}
+bench warp --size 1KiB {bench}
 account add lab | account ls | account kind | account kind lab colleague | account rm lab
 user add ann | user policy ann --policy readonly | user show ann | user ls
 key = key add ann | key ls | key rotate {key[access_key]} | key rm {key[access_key]}

@@ -17,6 +17,8 @@
 
 #include "base/err.h"
 #include "cli/bench/load.h"
+#include "cli/bench/load_body.h"
+#include "cli/bench/load_mix.h"
 #include "client/http_endpoint.h"
 #include "tests/lib/canned_server.h"
 
@@ -91,6 +93,123 @@ static void puts_send_their_bodies(void **state)
         canned_stop(s);
         free(r);
     }
+}
+
+/* Collects a body in steps of at most @step bytes, as a socket takes it.
+ * Another body is sent in between, as by another connection. */
+static void collect(struct load_body *b, uint64_t serial, size_t step,
+                    uint8_t *out)
+{
+    for (uint64_t at = 0; at < b->size;) {
+        struct iovec piece = load_body_piece(b, serial, at);
+        size_t len = piece.iov_len < step ? piece.iov_len : step;
+        memcpy(out + at, piece.iov_base, len);
+        load_body_piece(b, serial + 7, at);
+        at += len;
+    }
+    assert_int_equal(load_body_piece(b, serial, b->size).iov_len, 0);
+}
+
+static int by_block(const void *a, const void *b)
+{
+    return memcmp(a, b, LOAD_BODY_BLOCK);
+}
+
+static void no_two_blocks_of_any_bodies_are_equal(void **state)
+{
+    const uint64_t size = LOAD_BODY_RANDOM_MAX + 3 * LOAD_BODY_BLOCK;
+    uint8_t *both = malloc(2 * size);
+    struct load_body b;
+
+    (void)state;
+    load_body_init(&b, size);
+    collect(&b, 0, SIZE_MAX, both);
+    collect(&b, 1, SIZE_MAX, both + size);
+    qsort(both, 2 * size / LOAD_BODY_BLOCK, LOAD_BODY_BLOCK, by_block);
+    for (uint64_t at = LOAD_BODY_BLOCK; at < 2 * size; at += LOAD_BODY_BLOCK) {
+        assert_int_not_equal(by_block(both + at - LOAD_BODY_BLOCK, both + at),
+                             0);
+    }
+    load_body_free(&b);
+    free(both);
+}
+
+static void a_body_does_not_depend_on_how_it_is_cut(void **state)
+{
+    uint8_t whole[2 * LOAD_BODY_BLOCK + 5], cut[sizeof whole];
+    struct load_body b;
+
+    (void)state;
+    load_body_init(&b, sizeof whole);
+    collect(&b, 3, SIZE_MAX, whole);
+    collect(&b, 3, 3, cut);
+    assert_memory_equal(whole, cut, sizeof whole);
+    load_body_free(&b);
+}
+
+static void the_mix_has_warps_shares_and_uses_only_idle_objects(void **state)
+{
+    enum { CONNECTIONS = 20, REQUESTS = 1000 };
+    struct load_mix *m = load_mix_new(CONNECTIONS);
+    struct load_step flying[CONNECTIONS];
+    unsigned counts[KINDS] = {0};
+    bool idle[REQUESTS] = {0};
+
+    (void)state;
+    memset(idle, true, CONNECTIONS);
+    for (unsigned i = 0; i < REQUESTS; i++) {
+        struct load_step *step = &flying[i % CONNECTIONS];
+        if (i >= CONNECTIONS) {
+            load_mix_end(m, *step, true);
+            idle[step->number] = step->kind != KIND_DELETE;
+        }
+        *step = load_mix_begin(m);
+        assert_int_equal(idle[step->number], step->kind != KIND_PUT);
+        idle[step->number] = false;
+        counts[step->kind]++;
+    }
+    assert_int_equal(counts[KIND_GET], 450);
+    assert_int_equal(counts[KIND_HEAD], 300);
+    assert_int_equal(counts[KIND_PUT], 150);
+    assert_int_equal(counts[KIND_DELETE], 100);
+    assert_int_equal(load_mix_keys(m), CONNECTIONS + 150);
+    load_mix_free(m);
+}
+
+static void the_mix_does_not_read_what_failed_puts_left(void **state)
+{
+    struct load_mix *m = load_mix_new(0);
+
+    (void)state;
+    for (unsigned i = 0; i < 5; i++) {
+        struct load_step step = load_mix_begin(m);
+        assert_int_equal(step.kind, KIND_PUT);
+        load_mix_end(m, step, false);
+    }
+    load_mix_free(m);
+}
+
+static void the_answer_to_a_head_has_a_length_but_no_body(void **state)
+{
+    const struct canned_reply replies[] = {
+        {.text = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"},
+        {.text = FIVE},
+        {.text = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n"},
+        {.text = FIVE},
+        {.text = "HTTP/1.1 204 No Content\r\n\r\n"},
+    };
+    struct load_result *r = calloc(1, sizeof *r);
+    struct canned_server *s;
+
+    (void)state;
+    assert_int_equal(run(replies, 5, LOAD_WARP, 5, 5, &s, r), 0);
+    assert_int_equal(r->requests, 5);
+    assert_int_equal(r->bytes, 15);
+    assert_int_equal(r->stored, 5);
+    assert_non_null(strstr(canned_request(s, 2), "HEAD /b/p/0000000000 "));
+    assert_non_null(strstr(canned_request(s, 4), "DELETE /b/p/0000000000 "));
+    canned_stop(s);
+    free(r);
 }
 
 static void refusals_and_wrong_sizes_are_errors(void **state)
@@ -203,6 +322,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(gets_are_counted_and_numbered),
         cmocka_unit_test(puts_send_their_bodies),
+        cmocka_unit_test(no_two_blocks_of_any_bodies_are_equal),
+        cmocka_unit_test(a_body_does_not_depend_on_how_it_is_cut),
+        cmocka_unit_test(the_mix_has_warps_shares_and_uses_only_idle_objects),
+        cmocka_unit_test(the_mix_does_not_read_what_failed_puts_left),
+        cmocka_unit_test(the_answer_to_a_head_has_a_length_but_no_body),
         cmocka_unit_test(refusals_and_wrong_sizes_are_errors),
         cmocka_unit_test(lost_connections_are_errors_and_replaced),
         cmocka_unit_test(no_server_is_unavailable),
