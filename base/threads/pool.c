@@ -12,6 +12,14 @@
 
 /* Free buffers are kept in as many size classes as the data path has. */
 #define CLASSES_MAX 12
+/* A slab is three huge pages, which the data path's sizes divide without a
+ * rest: powers of two, and those with the parity of 4+2. */
+#define SLAB_BYTES (3 * POOL_HUGE_PAGE)
+/* A drive copies shards of smaller buffers together before it writes them. */
+#define SLAB_BUFFER_MIN ((size_t)32 << 10)
+/* Until so much is in use, nobody waits for a huge page to be zeroed, and a
+ * quiet server stays small. */
+#define BUSY_BYTES ((size_t)1 << 20)
 
 struct free_block {
     struct free_block *next;
@@ -20,6 +28,10 @@ struct free_block {
 struct size_class {
     size_t size_bytes;
     struct free_block *free;
+    /* The rest of the newest slab, in whole buffers. They are not on @free,
+     * because a link in each would fault the slab in under the lock. */
+    uint8_t *uncut;
+    size_t uncut_bytes;
 };
 
 struct pool {
@@ -60,6 +72,27 @@ void pool_free(struct pool *p)
     free(p);
 }
 
+static bool has_kept(const struct size_class *c)
+{
+    return c->free != NULL || c->uncut_bytes > 0;
+}
+
+/* The caller subtracts the buffer from @kept. */
+static void *take_kept(struct size_class *c)
+{
+    void *ptr = c->free;
+
+    if (ptr != NULL) {
+        c->free = c->free->next;
+        return ptr;
+    }
+    CHECK(c->uncut_bytes >= c->size_bytes);
+    ptr = c->uncut;
+    c->uncut += c->size_bytes;
+    c->uncut_bytes -= c->size_bytes;
+    return ptr;
+}
+
 /* The class of @size; an unused one is taken for it when @make. */
 static struct size_class *class_of(struct pool *p, size_t size, bool make)
 {
@@ -70,7 +103,7 @@ static struct size_class *class_of(struct pool *p, size_t size, bool make)
         if (c->size_bytes == size) {
             return c;
         }
-        if (c->free == NULL && unused == NULL) {
+        if (!has_kept(c) && unused == NULL) {
             unused = c;
         }
     }
@@ -84,10 +117,8 @@ static struct size_class *class_of(struct pool *p, size_t size, bool make)
 static void free_blocks(struct size_class classes[CLASSES_MAX])
 {
     for (struct size_class *c = classes; c < classes + CLASSES_MAX; c++) {
-        while (c->free != NULL) {
-            struct free_block *block = c->free;
-            c->free = block->next;
-            mem_pages_free(block, c->size_bytes);
+        while (has_kept(c)) {
+            mem_pages_free(take_kept(c), c->size_bytes);
         }
     }
 }
@@ -97,10 +128,8 @@ static void free_blocks(struct size_class classes[CLASSES_MAX])
 static void make_way_locked(struct pool *p, size_t size)
 {
     for (struct size_class *c = p->classes; c < p->classes + CLASSES_MAX; c++) {
-        while (c->free != NULL && p->used + p->kept + size > p->budget) {
-            struct free_block *block = c->free;
-            c->free = block->next;
-            mem_pages_free(block, c->size_bytes);
+        while (has_kept(c) && p->used + p->kept + size > p->budget) {
+            mem_pages_free(take_kept(c), c->size_bytes);
             p->kept -= c->size_bytes;
         }
     }
@@ -124,21 +153,48 @@ static void *map_aligned(size_t size)
     return all + before;
 }
 
-/* A large buffer is filled whole, so huge pages save it most of its page faults
- * and of the work of pinning it for direct I/O. A disk also gets it in one
- * piece instead of hundreds. The kernel may refuse. */
-static void *new_buffer(size_t size)
+/* Huge pages save most of the page faults, and of the work of pinning memory
+ * for direct I/O. The kernel may refuse them. */
+static void *map_huge(size_t size)
 {
-    void *ptr;
+    void *ptr = map_aligned(size);
 
-    if (size < POOL_HUGE_PAGE) {
-        return mem_pages(size);
-    }
-    ptr = map_aligned(size);
     if (ptr != NULL) {
         madvise(ptr, size, MADV_HUGEPAGE);
     }
     return ptr;
+}
+
+/* Lock held. Buffers are unmapped one by one, so each must have whole pages of
+ * the system. */
+static bool wants_slab(const struct pool *p, size_t size)
+{
+    return size >= SLAB_BUFFER_MIN && size < POOL_HUGE_PAGE &&
+           size % (size_t)sysconf(_SC_PAGESIZE) == 0 && p->used >= BUSY_BYTES &&
+           p->used + p->kept + SLAB_BYTES <= p->budget;
+}
+
+/* Lock held. Returns a new buffer. If that is the first of a slab, the others
+ * are kept. */
+static void *new_buffer_locked(struct pool *p, size_t size)
+{
+    struct size_class *c = wants_slab(p, size) ? class_of(p, size, true) : NULL;
+    size_t slab_bytes = SLAB_BYTES / size * size;
+    uint8_t *slab;
+
+    if (c == NULL) {
+        make_way_locked(p, size);
+        return size < POOL_HUGE_PAGE ? mem_pages(size) : map_huge(size);
+    }
+    CHECK(!has_kept(c));
+    slab = map_huge(slab_bytes);
+    if (slab == NULL) {
+        return NULL;
+    }
+    c->uncut = slab + size;
+    c->uncut_bytes = slab_bytes - size;
+    p->kept += c->uncut_bytes;
+    return slab;
 }
 
 static bool is_large(size_t size)
@@ -162,13 +218,11 @@ static void *take_locked(struct pool *p, size_t size)
         return NULL;
     }
     c = class_of(p, size, false);
-    if (c != NULL && c->free != NULL) {
-        ptr = c->free;
-        c->free = c->free->next;
+    if (c != NULL && has_kept(c)) {
+        ptr = take_kept(c);
         p->kept -= size;
     } else {
-        make_way_locked(p, size);
-        ptr = new_buffer(size);
+        ptr = new_buffer_locked(p, size);
         if (ptr == NULL) {
             return NULL;
         }

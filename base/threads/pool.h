@@ -10,6 +10,10 @@
  * claims together get only three quarters of the budget, so that small requests
  * do not wait for large ones. Within that limit, large buffers come first.
  *
+ * A disk takes each scattered page as a segment of its own, and a request has
+ * few segments: 254 with virtio, which then fill its whole queue. So large
+ * buffers have huge pages, and a busy pool cuts the others from slabs of them.
+ *
  * New pages are expensive, so large buffers at first get only
  * POOL_FIRST_ALLOWANCE_BYTES, and are used in turns. A caller who sees that
  * more of them would get more done calls pool_widen.

@@ -88,6 +88,57 @@ static void large_buffers_begin_at_a_huge_page(void **state)
     pool_free(p);
 }
 
+static bool is_mapped(void *ptr)
+{
+    return msync(ptr, PAGE, MS_ASYNC) == 0;
+}
+
+static void a_busy_pool_cuts_buffers_from_huge_pages(void **state)
+{
+    const size_t size = 384 << 10; /* 256 KiB with its parity */
+    struct pool *p = pool_new(64 * MIB);
+    void *busy = pool_get(p, MIB);
+    uint8_t *ptrs[17];
+
+    (void)state;
+    for (size_t i = 0; i < 17; i++) {
+        ptrs[i] = pool_get(p, size);
+        memset(ptrs[i], (int)i, size);
+        assert_ptr_equal(ptrs[i], ptrs[i / 16 * 16] + i % 16 * size);
+    }
+    assert_int_equal((uintptr_t)ptrs[0] % POOL_HUGE_PAGE, 0);
+    assert_int_equal((uintptr_t)ptrs[16] % POOL_HUGE_PAGE, 0);
+    assert_int_equal(pool_used(p), MIB + 17 * size);
+    for (size_t i = 1; i < 17; i++) {
+        pool_put(p, ptrs[i], size);
+    }
+    pool_trim(p);
+    assert_false(is_mapped(ptrs[1]));
+    assert_false(is_mapped(ptrs[16] + 15 * size)); /* was never handed out */
+    assert_int_equal(ptrs[0][size - 1], 0);
+    pool_put(p, ptrs[0], size);
+    pool_put(p, busy, MIB);
+    pool_free(p);
+}
+
+static void the_rest_of_a_slab_gives_way_to_the_budget(void **state)
+{
+    struct pool *p = pool_new(7 * MIB);
+    void *busy = pool_get(p, MIB);
+    uint8_t *first = pool_get(p, MIB);
+
+    (void)state;
+    assert_true(is_mapped(first + 5 * MIB));
+    assert_true(pool_claim(p, 3 * MIB));
+    for (size_t i = 1; i <= 5; i++) {
+        assert_int_equal(is_mapped(first + i * MIB), i > 3);
+    }
+    pool_unclaim(p, 3 * MIB);
+    pool_put(p, first, MIB);
+    pool_put(p, busy, MIB);
+    pool_free(p);
+}
+
 static void the_budget_is_the_end(void **state)
 {
     struct pool *p = pool_new(4 * PAGE);
@@ -461,11 +512,6 @@ static void a_large_budget_is_used_only_on_demand(void **state)
     pool_free(p);
 }
 
-static bool is_mapped(void *ptr)
-{
-    return msync(ptr, PAGE, MS_ASYNC) == 0;
-}
-
 static void a_light_load_does_not_keep_the_memory_of_a_burst(void **state)
 {
     struct pool *p = pool_new(16 * MIB);
@@ -486,6 +532,8 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(buffers_are_pages_that_can_be_written),
         cmocka_unit_test(large_buffers_begin_at_a_huge_page),
+        cmocka_unit_test(a_busy_pool_cuts_buffers_from_huge_pages),
+        cmocka_unit_test(the_rest_of_a_slab_gives_way_to_the_budget),
         cmocka_unit_test(the_budget_is_the_end),
         cmocka_unit_test(the_whole_budget_is_usable_after_other_sizes),
         cmocka_unit_test(a_given_back_buffer_is_given_out_again),
