@@ -119,8 +119,10 @@ static void a_full_drive_says_so_after_a_restart_without_a_put(void **state)
     (void)state;
     fake_disk_set_size(disk, 4 * MIB);
     open_store(2 * MIB);
-    fill_up(0, NULL);
+    assert_int_equal(shard_put_wait(store, key(0), data, LENGTH, NULL), 0);
     shard_store_close(store);
+    /* Above the reserve, but less than the first step of a segment. */
+    fake_disk_set_size(disk, fake_disk_used(disk) + 2 * MIB + MIB / 8);
     open_store(2 * MIB);
     assert_true(shard_wait_state(store, DRIVE_FULL, reason));
     assert_non_null(strstr(reason, "leaves no room above the reserve"));
