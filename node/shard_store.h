@@ -2,7 +2,8 @@
  *
  * A drive is a folder of log-structured segments (docs/internals/DISK.md). Puts
  * and deletes are queued. One writer thread writes all waiting requests with
- * one pwritev and one fdatasync, and then calls their done(). Reads run on the
+ * one pwritev and one fdatasync, and then calls their done(). On a shared disk,
+ * a busy writer first lets its batch grow (writer_pace.h). Reads run on the
  * drive's reader threads, and check every 64 KiB block that they touch. The
  * caller owns a request, and must keep it valid until done() is called. done()
  * runs on a thread of the drive and must not block.

@@ -237,6 +237,19 @@ int note_attach(struct shard_store *s, const struct volume *v, struct err *err);
  * and returns whether it had. */
 bool note_flush(struct shard_store *s);
 
+/* Beside error codes: the batch must be written before it takes more. */
+#define BATCH_FLUSH (-1)
+
+struct room_need {
+    uint64_t batch_end; /* its offset in the segment; 0 if the batch is empty */
+    uint32_t span;      /* of the next record */
+    uint32_t entries;   /* of the batch with that record, for the footer */
+    bool inner; /* a delete, compaction or put that frees may use the reserve */
+};
+/* writer_room.c. Writer, no lock held: makes sure that the active segment has
+ * room, and gives that segment. Returns 0, BATCH_FLUSH or an error. */
+int writer_room(struct shard_store *s, const struct room_need *need,
+                struct segment **out, struct err *err);
 /* Lock held: end the active segment; the keeper gives it a footer. */
 void writer_retire(struct shard_store *s);
 /* Write the footers of retired segments. */

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/rng.h"
+#include "node/writer_pace.h"
 
 /* Bounds of one batch: what is in flight when a crash comes, and how long the
  * first waits for the last. */
@@ -46,6 +46,8 @@ struct batch {
     uint64_t bytes;   /* of all records */
     uint64_t written; /* of them; the iovs have the rest */
     uint32_t entries;
+    unsigned
+        client_chunks; /* that its puts belong to, but for background work */
     bool sync;
     struct item items[BATCH_ITEMS_MAX];
     unsigned count;
@@ -58,10 +60,8 @@ struct batch {
     uint32_t tomb_unit;
     uint32_t tomb_count;
     struct record_header header; /* scratch */
+    struct writer_pace pace;
 };
-
-/* What batch_* give beside error codes. */
-#define BATCH_FLUSH (-1) /* write what is there first */
 
 static void put_done(struct shard_store *s, struct shard_put *p, int status,
                      const struct err *err)
@@ -117,143 +117,18 @@ static void fail_taken(struct batch *b, int status, const struct err *err)
     }
 }
 
-void writer_retire(struct shard_store *s)
+/* Finds the segment for @span more bytes and one more entry. Returns 0,
+ * BATCH_FLUSH or an error. */
+static int room(struct batch *b, uint32_t span, bool inner, struct err *err)
 {
-    struct segment *g = s->volume->active;
-
-    s->volume->active = NULL;
-    g->state = SEGMENT_RETIRED;
-    g->tail = g->tail == 0 ? SEGMENT_UNIT : g->tail;
-    list_push(&s->volume->retired, &g->node);
-    pthread_cond_signal(&s->keeper_cond);
-}
-
-/* Begin to append to a free segment. Called and returns with the lock held. */
-static int activate(struct shard_store *s, struct err *err)
-{
-    struct volume *v = s->volume;
-    struct segment *g = volume_pop_free(v);
-    int status;
-
-    g->header = (struct segment_header){
-        .sequence = v->next_sequence++,
-        .salt = rng_u64(),
-        .segment_bytes = s->segment_bytes,
-        .drive = s->drive,
-        .in_use = true,
+    struct room_need need = {
+        .batch_end = b->count > 0 ? b->start + b->bytes : 0,
+        .span = span,
+        .entries = b->entries + 1,
+        .inner = inner,
     };
-    memcpy(g->header.cluster, s->cluster, 16);
-    pthread_mutex_unlock(&s->mutex);
-    status = s->ops->open(s->ops->data, v->dir, g->name,
-                          DRIVE_WRITE | DRIVE_DIRECT, &g->writer, err);
-    if (status != 0) {
-        err_wrap(err, status, "%s", g->name);
-    }
-    pthread_mutex_lock(&s->mutex);
-    if (status != 0) {
-        volume_push_free(v, g);
-        if (store_is_fatal(status)) {
-            store_fail_locked(s, err);
-            status = ERR_IO;
-        } else if (status == ERR_FULL) { /* no file can be opened to write */
-            store_become(s, DRIVE_FULL, err->text);
-        }
-        return status;
-    }
-    g->state = SEGMENT_ACTIVE;
-    g->tail = 0; /* the header goes out with the first batch */
-    g->count = 0;
-    g->wiped = 0;
-    v->used_bytes += g->file_bytes;
-    v->active = g;
-    return 0;
-}
 
-/* Ask the supply thread and wait for its answer, lock held. */
-static int demand(struct shard_store *s, enum supply_demand what, bool inner,
-                  uint64_t end, struct err *err)
-{
-    s->demand = what;
-    s->demand_inner = inner;
-    s->demand_end = end;
-    pthread_cond_signal(&s->supply_cond);
-    while (s->demand != SUPPLY_NONE && s->state != DRIVE_FAILED) {
-        pthread_cond_wait(&s->supplied_cond, &s->mutex);
-    }
-    s->demand = SUPPLY_NONE;
-    if (s->state == DRIVE_FAILED) {
-        return store_failed(s, err);
-    }
-    if (s->denied != 0) {
-        *err = s->denied_err;
-    }
-    return s->denied;
-}
-
-/* Could the next free segment take @span bytes as it is? Lock held. */
-static bool free_takes(const struct shard_store *s, uint32_t span)
-{
-    const struct list_node *node = s->volume->free_segments.next;
-
-    return s->volume->free_count > 0 &&
-           LIST_OF(node, struct segment, node)->file_bytes >=
-               SEGMENT_UNIT + span + segment_footer_bytes(1);
-}
-
-static uint64_t batch_tail(const struct batch *b, const struct segment *g)
-{
-    return b->count > 0 ? b->start + b->bytes
-                        : (g->tail == 0 ? SEGMENT_UNIT : g->tail);
-}
-
-/* Make sure that the active segment takes @span more bytes and one more entry
- * for each of @entries: 0, BATCH_FLUSH, or an error. @inner: for deletes,
- * compaction and puts that free more, which may use the reserve. */
-static int room(struct batch *b, uint32_t span, uint32_t entries, bool inner,
-                struct err *err)
-{
-    struct shard_store *s = b->s;
-    int status = 0;
-
-    pthread_mutex_lock(&s->mutex);
-    while (status == 0) {
-        struct segment *g = s->volume->active;
-        if (s->state == DRIVE_FAILED) {
-            status = store_failed(s, err);
-            break;
-        }
-        if (g != NULL) {
-            uint64_t end = batch_tail(b, g) + span;
-            bool fits =
-                end + segment_footer_bytes(g->count + b->entries + entries) <=
-                g->header.segment_bytes;
-            if (fits && end <= g->file_bytes) {
-                b->g = g;
-                break;
-            }
-            if (b->count > 0) {
-                status = BATCH_FLUSH;
-                break;
-            }
-            if (fits) {
-                status = demand(s, SUPPLY_GROW, inner, end, err);
-                if (status != ERR_FULL || !free_takes(s, span)) {
-                    continue;
-                }
-                status = 0; /* without taking more of the disk */
-            }
-        }
-        if (s->volume->free_count == 0) {
-            status = demand(s, SUPPLY_SEGMENT, inner, 0, err);
-            continue;
-        }
-        if (g != NULL) {
-            writer_retire(s);
-        }
-        status = activate(s, err);
-    }
-    pthread_mutex_unlock(&s->mutex);
-    return status;
+    return writer_room(b->s, &need, &b->g, err);
 }
 
 /* Room in stage for @bytes: 0, BATCH_FLUSH or ERR_NOMEM. */
@@ -397,7 +272,7 @@ static int add_record(struct batch *b, struct item *item, const uint8_t *data,
 {
     struct segment_entry *e = &item->entry;
     uint32_t span = record_span(e->length);
-    int status = room(b, span, 1, inner, err);
+    int status = room(b, span, inner, err);
 
     if (status == 0) {
         status = stage_room(b, stage_need(e->length, data), err);
@@ -432,12 +307,12 @@ static int add_tombstone(struct batch *b, struct item *item, struct err *err)
 
     e->type = RECORD_TOMBSTONES;
     if (b->tombs != NULL && b->tomb_count < TOMBSTONES_MAX) {
-        status = room(b, 0, 1, true, err);
+        status = room(b, 0, true, err);
         if (status != 0) {
             return status;
         }
     } else {
-        status = room(b, SEGMENT_UNIT, 1, true, err);
+        status = room(b, SEGMENT_UNIT, true, err);
         if (status == 0) {
             status = stage_room(b, SEGMENT_UNIT, err);
         }
@@ -461,10 +336,24 @@ static int add_tombstone(struct batch *b, struct item *item, struct err *err)
     return 0;
 }
 
+/* With few drives, one takes several shards of a chunk, one after another. */
+static bool continues_chunk(const struct batch *b, const struct shard_key *key)
+{
+    const struct shard_key *last;
+
+    if (b->count == 0) {
+        return false;
+    }
+    last = &b->items[b->count - 1].entry.key;
+    return last->hi == key->hi && last->lo == key->lo;
+}
+
 static int add_put(struct batch *b, struct shard_put *p, struct err *err)
 {
     struct item item = {.kind = ITEM_PUT, .put = p};
+    bool is_client_chunk = !p->background && !continues_chunk(b, &p->key);
     uint64_t most;
+    int status;
 
     if (p->length == 0 || p->length > SHARD_BYTES_MAX) {
         return err_set(err, ERR_LIMIT,
@@ -485,7 +374,9 @@ static int add_put(struct batch *b, struct shard_put *p, struct err *err)
         .group = p->group,
         .length = p->length,
     };
-    return add_record(b, &item, p->data, p->frees, err);
+    status = add_record(b, &item, p->data, p->frees, err);
+    b->client_chunks += status == 0 && is_client_chunk;
+    return status;
 }
 
 static int add_delete(struct batch *b, struct shard_delete *d, struct err *err)
@@ -797,6 +688,7 @@ static void run_batch(struct batch *b)
     b->bytes = 0;
     b->written = 0;
     b->entries = 0;
+    b->client_chunks = 0;
     b->sync = false;
     b->count = 0;
     b->stage_used = 0;
@@ -806,6 +698,44 @@ static void run_batch(struct batch *b)
     } while (open && status == 0 && take_more(b));
     if (b->count > 0) {
         commit(b, status, &err);
+    }
+}
+
+/* Lock held, let go for the batch. */
+static void write_taken(struct batch *b)
+{
+    struct shard_store *s = b->s;
+
+    s->writer_busy = true;
+    pthread_mutex_unlock(&s->mutex);
+    run_batch(b);
+    pthread_mutex_lock(&s->mutex);
+    s->writer_busy = false;
+    if (s->retire_asked && s->state != DRIVE_FAILED &&
+        s->volume->active != NULL) {
+        writer_retire(s);
+    }
+    s->retire_asked = false;
+    pthread_cond_broadcast(&s->quiet_cond);
+}
+
+/* Lock held, let go for the wait. There is no wait for requests that the last
+ * batch had no room for. */
+static void let_batch_grow(struct batch *b)
+{
+    struct shard_store *s = b->s;
+    struct writer_facts facts = {.chunks = b->client_chunks};
+    uint64_t wait_ms;
+
+    writer_pace_end(&b->pace, &facts);
+    LIST_EACH (node, &s->puts) {
+        facts.waiting_bytes += put_of(node)->length;
+    }
+    wait_ms = has_next(b) ? 0 : writer_pace_wait_ms(&facts);
+    if (wait_ms > 0) {
+        pthread_mutex_unlock(&s->mutex);
+        clock_sleep_ms(wait_ms);
+        pthread_mutex_lock(&s->mutex);
     }
 }
 
@@ -851,17 +781,9 @@ void *writer_main(void *arg)
             pthread_mutex_lock(&s->mutex);
             continue;
         }
-        s->writer_busy = true;
-        pthread_mutex_unlock(&s->mutex);
-        run_batch(b);
-        pthread_mutex_lock(&s->mutex);
-        s->writer_busy = false;
-        if (s->retire_asked && s->state != DRIVE_FAILED &&
-            s->volume->active != NULL) {
-            writer_retire(s);
-        }
-        s->retire_asked = false;
-        pthread_cond_broadcast(&s->quiet_cond);
+        writer_pace_begin(&b->pace, s->disk.file_system);
+        write_taken(b);
+        let_batch_grow(b);
     }
     pthread_mutex_unlock(&s->mutex);
     mem_pages_free(b->stage, b->stage_bytes);
