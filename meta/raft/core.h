@@ -22,6 +22,13 @@
  * members that catch up before they vote 4.2.1, leaders that hear no majority
  * 6.2. Sections are of D. Ongaro, "Consensus: Bridging Theory and Practice".
  *
+ * An election waits for two disks in turn, which may take longer than its
+ * timeout. It must end all the same.
+ *
+ * E1  A member's timeout begins only when the vote that it has cast is stored.
+ * E2  A candidate that has timed out asks for pre-votes, and so stays in its
+ *     term. It still wins that term if a majority's votes arrive meanwhile.
+ *
  * Only the end of the log is in memory. Older entries may still be in its
  * files, and spare a member that lags a snapshot.
  *

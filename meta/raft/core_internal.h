@@ -31,7 +31,8 @@ struct core_peer {
     uint64_t id;
     enum core_peer_state state;
     bool votes, gets; /* ... entries */
-    bool granted;     /* its vote */
+    bool granted;     /* its vote or pre-vote, whichever was asked for last */
+    bool voted;       /* for this member, in the term in which it last stood */
     bool now;         /* ask at once */
     uint64_t next, match;
     uint64_t sure; /* what is in flight began behind this */
@@ -104,7 +105,8 @@ struct raft_core {
     /* To be stored. */
     uint64_t term, vote;
     bool unsaved;
-    bool found; /* at the start, and not saved since */
+    bool found;     /* at the start, and not saved since */
+    bool is_voting; /* it has cast a vote that is not saved yet (E1) */
     struct raft_message held[CORE_HELD_MAX]; /* until that is */
     unsigned held_count;
     struct core_log log;
@@ -137,6 +139,7 @@ struct raft_core {
     struct core_peer *peers;
     unsigned peer_count;
     bool pre_vote, own_vote;
+    bool has_stood; /* in this term, and has been a candidate ever since (E2) */
 
     /* Leading. */
     uint64_t first;           /* index of this term */

@@ -1,4 +1,5 @@
 /* Elections: dissertation 3.4, 3.6.1, 4.2.3, 9.6. */
+#include "base/check.h"
 #include "meta/raft/core_internal.h"
 
 /* ---- standing ---- */
@@ -9,6 +10,12 @@ static bool may_stand(const struct raft_core *c)
 {
     return !c->installing && raft_servers_vote(raft_core_servers(c), c->o.id) &&
            (c->forgot.nonce == 0 || !core_holds(c, RAFT_RULE_FORGOT_STAND));
+}
+
+static void cast_vote(struct raft_core *c, uint64_t term, uint64_t candidate)
+{
+    core_save(c, term, candidate);
+    c->is_voting = true;
 }
 
 /* A pre-vote that is won begins the election, an election that is won makes a
@@ -38,17 +45,19 @@ static void begin(struct raft_core *c, bool pre_vote, bool disrupt)
 {
     bool ask_all = raft_servers_voters(raft_core_servers(c)) == 2; /* F4 */
 
+    c->has_stood = !pre_vote || (c->has_stood && c->state == RAFT_CANDIDATE);
     c->state = RAFT_CANDIDATE;
     c->leader = 0;
     c->pre_vote = pre_vote;
     if (!pre_vote) {
-        core_save(c, c->term + 1, c->o.id);
+        cast_vote(c, c->term + 1, c->o.id);
     }
     c->own_vote = pre_vote || !core_holds(c, RAFT_RULE_STORED_VOTE);
     core_wait(c);
     core_make_peers(c);
     for (unsigned i = 0; i < c->peer_count; i++) {
         c->peers[i].granted = false;
+        c->peers[i].voted = c->peers[i].voted && pre_vote;
         c->peers[i].abstains = 0;
         if (c->peers[i].votes || ask_all) {
             core_send(c, &(struct raft_message){
@@ -69,13 +78,17 @@ static void begin(struct raft_core *c, bool pre_vote, bool disrupt)
 
 void core_vote_time(struct raft_core *c)
 {
-    if (c->now >= c->deadline_ms && may_stand(c)) {
+    if (c->now >= c->deadline_ms && !c->is_voting && may_stand(c)) {
         begin(c, true, false);
     }
 }
 
 void core_vote_saved(struct raft_core *c)
 {
+    if (c->is_voting) { /* E1 */
+        c->is_voting = false;
+        core_wait(c);
+    }
     if (c->state == RAFT_CANDIDATE && !c->pre_vote && c->vote == c->o.id &&
         !c->own_vote) {
         c->own_vote = true;
@@ -83,20 +96,41 @@ void core_vote_saved(struct raft_core *c)
     }
 }
 
+/* E2. The winner keeps @pre_vote, so that it does not take the answers to its
+ * pre-vote for news of a higher term. */
+static void count_late_votes(struct raft_core *c)
+{
+    unsigned votes = 0;
+
+    CHECK(c->state == RAFT_CANDIDATE && c->has_stood);
+    for (unsigned i = 0; i < c->peer_count; i++) {
+        votes += c->peers[i].votes && c->peers[i].voted;
+    }
+    if (core_majority(c, votes, !c->unsaved)) {
+        core_lead_begin(c, false);
+    }
+}
+
 void core_vote_got(struct raft_core *c, const struct raft_message *m)
 {
     struct core_peer *p = core_peer(c, m->peer);
     uint64_t asked = c->term + (c->pre_vote ? 1 : 0);
+    bool is_for_term = c->has_stood && !m->pre_vote && m->term == c->term;
 
     if (m->term > asked) { /* C2: how we learn of a higher one */
         core_step_down(c, m->term);
         return;
     }
-    if (c->state == RAFT_CANDIDATE && p != NULL && m->term == asked &&
-        m->pre_vote == c->pre_vote) {
+    if (c->state != RAFT_CANDIDATE || p == NULL) {
+        return;
+    }
+    p->voted = p->voted || (is_for_term && m->granted);
+    if (m->term == asked && m->pre_vote == c->pre_vote) {
         p->granted = p->granted || m->granted;
         p->abstains = m->note.forgot;
         count_votes(c);
+    } else if (is_for_term) {
+        count_late_votes(c);
     }
 }
 
@@ -147,7 +181,7 @@ static bool grant(struct raft_core *c, const struct raft_message *m)
         return false;
     }
     if (c->vote != m->candidate) {
-        core_save(c, c->term, m->candidate);
+        cast_vote(c, c->term, m->candidate);
     }
     core_wait(c);
     return true;
