@@ -177,33 +177,44 @@ int raft_log_prepare(struct raft_log *l, struct err *err)
     return rc;
 }
 
-/* A segment's file is no longer needed: keep it as a spare or remove it. What
- * is to be forgotten gets another name before it is written over, as a start
- * would miss it by its old one. */
-static int recycle(struct raft_log *l, const struct raft_log_segment *g,
-                   struct err *err)
+/* Gives the file of @g the name of a spare. */
+static int retire(struct raft_log *l, struct raft_log_segment *g,
+                  struct err *err)
 {
     char from[RAFT_LOG_PATH_MAX];
     char to[RAFT_LOG_PATH_MAX];
-    bool forget = g->sequence <= l->forget;
-    uint64_t id;
-    int rc = 0;
 
-    raft_log_segment_path(l, g->sequence, from);
     pthread_mutex_lock(&l->mutex);
-    id = l->spare_next++;
+    g->spare = l->spare_next++;
     pthread_mutex_unlock(&l->mutex);
-    raft_log_spare_path(l, id, to);
+    raft_log_segment_path(l, g->sequence, from);
+    raft_log_spare_path(l, g->spare, to);
     if (l->files->rename(l->files->data, from, to) != 0) {
         return err_errno(err, "%s: rename", from);
     }
-    if (forget) {
+    g->is_retired = true;
+    return 0;
+}
+
+/* A segment's file is no longer needed: keep it as a spare or remove it. What
+ * is to be forgotten gets another name before it is written over, as a start
+ * would miss it by its old one. If the disk has no room for that, the next call
+ * goes on under the new name. */
+static int recycle(struct raft_log *l, struct raft_log_segment *g,
+                   struct err *err)
+{
+    char path[RAFT_LOG_PATH_MAX];
+    bool forget = g->sequence <= l->forget;
+    int rc = g->is_retired ? 0 : retire(l, g, err);
+
+    if (rc == 0 && forget) {
         rc = raft_log_sync_dir(l, err);
     }
     if (rc == 0 && forget) {
-        rc = write_zeros(l, to, 0, g->bytes, err);
+        raft_log_spare_path(l, g->spare, path);
+        rc = write_zeros(l, path, 0, g->bytes, err);
     }
-    return rc == 0 ? spare_give(l, id, g->bytes, err) : rc;
+    return rc == 0 ? spare_give(l, g->spare, g->bytes, err) : rc;
 }
 
 /* What spares were recycled may have is written over. They stay in the list

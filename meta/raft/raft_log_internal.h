@@ -20,6 +20,9 @@ struct raft_log_segment {
     uint64_t first; /* index of its first record */
     uint64_t salt;
     uint64_t bytes; /* of the file */
+    /* It is being recycled, and its file has the name of this spare already. */
+    bool is_retired;
+    uint64_t spare;
 };
 
 struct raft_log {

@@ -8,6 +8,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -18,8 +19,10 @@
 
 #include <cmocka.h>
 
+#include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/files/fs.h"
 #include "base/mem.h"
 #include "base/threads/workers.h"
 #include "meta/disk/meta_reserve.h"
@@ -135,6 +138,23 @@ static int append(struct raft_log *l, uint64_t first, size_t n)
     return times;
 }
 
+static void expect_wiped_spares(const char *dir)
+{
+    static const uint8_t zeros[SEGMENT];
+    char *pattern = mem_printf("%s/spare-*", dir);
+    glob_t found;
+
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        struct buf b = {0};
+        assert_int_equal(fs_read(found.gl_pathv[i], SEGMENT, &b, NULL), 0);
+        assert_memory_equal(b.data, zeros, b.len);
+        buf_free(&b);
+    }
+    globfree(&found);
+    free(pattern);
+}
+
 /* ---- tests ---- */
 
 static void an_append_finds_room_later(void **state)
@@ -215,6 +235,35 @@ static void nothing_is_stored_before_the_log_was_cut(void **state)
     assert_int_equal(raft_log_append(l, &e, 1, NULL), ERR_FULL);
     raft_log_close(l);
     temp_dir_free(dir);
+}
+
+/* On a file system that copies on write, even zeros over a file need room. */
+static void a_cut_that_wipes_finds_room_later(void **state)
+{
+    static const int numbers[] = {ENOSPC, EROFS};
+
+    (void)state;
+    for (int i = 0; i < 12; i++) {
+        char *dir = temp_dir_new();
+        struct raft_log *l;
+        int rc;
+        has_room();
+        l = must_open(dir, 0);
+        append(l, 1, 10); /* two segments */
+        assert_int_equal(raft_log_forget(l, NULL), 0);
+        number = numbers[i % 2];
+        good = i / 2;
+        refused = 3;
+        do {
+            rc = raft_log_cut(l, 10, NULL);
+        } while (err_is_no_room(rc));
+        assert_int_equal(rc, 0);
+        assert_true(raft_log_forgot(l));
+        assert_int_equal(raft_log_spares(l), 2);
+        expect_wiped_spares(dir);
+        raft_log_close(l);
+        temp_dir_free(dir);
+    }
 }
 
 static void a_new_log_needs_room(void **state)
@@ -321,6 +370,7 @@ int main(void)
         cmocka_unit_test(an_append_finds_room_later),
         cmocka_unit_test(a_log_opens_without_room_and_is_written_later),
         cmocka_unit_test(nothing_is_stored_before_the_log_was_cut),
+        cmocka_unit_test(a_cut_that_wipes_finds_room_later),
         cmocka_unit_test(a_new_log_needs_room),
         cmocka_unit_test(a_write_waits_until_there_is_room_or_the_end),
         cmocka_unit_test(the_reserve_is_used_before_anybody_waits),
