@@ -22,6 +22,7 @@
 #ifndef GODWIT_META_RAFT_LOG_H
 #define GODWIT_META_RAFT_LOG_H
 
+#include <dirent.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -49,6 +50,7 @@ struct raft_log_files {
     int (*rename)(void *data, const char *from, const char *to);
     int (*unlink)(void *data, const char *path);
     int (*sync_dir)(void *data, const char *path);
+    struct dirent *(*readdir)(void *data, DIR *d);
 };
 extern const struct raft_log_files raft_log_files_posix;
 

@@ -66,6 +66,12 @@ static int posix_sync_dir(void *data, const char *path)
     return rc;
 }
 
+static struct dirent *posix_readdir(void *data, DIR *d)
+{
+    (void)data;
+    return readdir(d);
+}
+
 const struct raft_log_files raft_log_files_posix = {
     .open = posix_open,
     .close = posix_close,
@@ -74,4 +80,5 @@ const struct raft_log_files raft_log_files_posix = {
     .rename = posix_rename,
     .unlink = posix_unlink,
     .sync_dir = posix_sync_dir,
+    .readdir = posix_readdir,
 };

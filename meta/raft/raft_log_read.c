@@ -51,16 +51,23 @@ static void found_spare(struct raft_log *l, uint64_t id)
     }
 }
 
+/* A segment that the list lacks would be replaced by the next one to begin. */
 int raft_log_list(struct raft_log *l, struct err *err)
 {
     DIR *d = opendir(l->dir);
-    struct dirent *e;
+    int rc;
 
     if (d == NULL) {
         return err_errno(err, "%s: opendir", l->dir);
     }
-    while ((e = readdir(d)) != NULL) {
+    for (;;) {
+        const struct dirent *e;
         uint64_t n;
+        errno = 0;
+        e = l->files->readdir(l->files->data, d);
+        if (e == NULL) {
+            break;
+        }
         if (parse_name(e->d_name, RAFT_LOG_SPARE_PREFIX, &n)) {
             found_spare(l, n);
         } else if (parse_name(e->d_name, RAFT_LOG_SEGMENT_PREFIX, &n)) {
@@ -69,11 +76,12 @@ int raft_log_list(struct raft_log *l, struct err *err)
             l->segments[l->count++] = (struct raft_log_segment){.sequence = n};
         }
     }
+    rc = errno != 0 ? err_errno(err, "%s: readdir", l->dir) : 0;
     closedir(d);
     if (l->count > 0) {
         qsort(l->segments, l->count, sizeof *l->segments, by_sequence);
     }
-    return 0;
+    return rc;
 }
 
 static int read_head(struct raft_log *l, struct raft_log_segment *g,

@@ -316,6 +316,7 @@ struct power_files *power_files_new(uint64_t seed)
         .rename = pf_rename,
         .unlink = pf_unlink,
         .sync_dir = pf_sync_dir,
+        .readdir = raft_log_files_posix.readdir,
     };
     return p;
 }

@@ -3,6 +3,7 @@
  * Goal: damage that can be told from a torn tail is reported with file and
  * offset and never skipped over. Method: bytes of real files changed by hand.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -145,6 +146,33 @@ static void a_missing_middle_segment_is_reported(void **state)
     temp_dir_free(dir);
 }
 
+static struct dirent *fail_readdir(void *data, DIR *d)
+{
+    (void)data;
+    (void)d;
+    errno = EIO;
+    return NULL;
+}
+
+static void a_folder_that_cannot_be_listed_is_no_empty_log(void **state)
+{
+    struct raft_log_files files = raft_log_files_posix;
+    char *dir = temp_dir_new();
+    struct model *m = model_new();
+    struct raft_log *l;
+    struct seen s;
+    struct err err = {0};
+
+    (void)state;
+    build(dir, m, 3);
+    files.readdir = fail_readdir;
+    assert_int_equal(open_log(dir, &files, m, 0, &s, &l, &err), ERR_IO);
+    assert_non_null(strstr(err.text, "readdir"));
+    raft_log_close(must_open(dir, m));
+    free(m);
+    temp_dir_free(dir);
+}
+
 static void an_unknown_version_is_refused(void **state)
 {
     char *dir = temp_dir_new();
@@ -209,6 +237,7 @@ int main(void)
         cmocka_unit_test(damage_that_a_later_segment_counts_on_is_reported),
         cmocka_unit_test(damaged_short_and_missing_files_are_reported),
         cmocka_unit_test(a_missing_middle_segment_is_reported),
+        cmocka_unit_test(a_folder_that_cannot_be_listed_is_no_empty_log),
         cmocka_unit_test(an_unknown_version_is_refused),
         cmocka_unit_test(what_a_user_wrote_never_looks_like_a_record),
     };
