@@ -74,9 +74,9 @@ int meta_apply_write_state(struct meta_apply *a, struct err *err);
 int meta_apply_rollback(struct meta_apply *a, struct err *err);
 
 /* Applies one log entry, unless its index is at or below the applied index.
- * @results is NULL or has room for each command. A command that cannot be
- * decoded gets the result ERR_BAD_INPUT and changes nothing. Returns
- * ERR_CORRUPT if the entry is not a batch of commands. */
+ * @results is NULL or has room for each command. Returns ERR_VERSION if a
+ * command cannot be decoded, and ERR_CORRUPT if the entry is not a batch of
+ * commands. */
 int meta_apply_entry(struct meta_apply *a, uint64_t index, const void *entry,
                      size_t len, struct meta_result *results, struct err *err);
 /* Applies an entry without commands: a barrier or a configuration change. */
