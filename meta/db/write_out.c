@@ -24,7 +24,7 @@ int write_out_add(struct write_out *w, uint64_t at, size_t n)
     w->from = w->bytes == 0 || at < w->from ? at : w->from;
     w->to = w->bytes == 0 || at + n > w->to ? at + n : w->to;
     w->bytes += n;
-    return w->bytes >= PIECE_BYTES ? write_piece(w) : 0;
+    return w->fd >= 0 && w->bytes >= PIECE_BYTES ? write_piece(w) : 0;
 }
 
 int write_out_file(const char *path)

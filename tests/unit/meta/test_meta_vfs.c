@@ -22,6 +22,7 @@
 #include "base/mem.h"
 #include "meta/db/meta_vfs.h"
 #include "meta/db/tree_page.h"
+#include "meta/db/write_out.h"
 #include "tests/lib/temp_dir.h"
 
 #define PAGE ((size_t)8192)
@@ -193,6 +194,16 @@ static void rows_beyond_256_gib_are_left_alone(void **state)
     expect_rows(s, ROWS);
 }
 
+/* A failure of write_out_add ends the process, as a write that the disk has
+ * lost must. A lack of descriptors is no such failure. */
+static void a_checkpoint_needs_no_descriptor_of_its_own(void **state)
+{
+    struct write_out without = {.fd = -1};
+
+    (void)state;
+    assert_int_equal(write_out_add(&without, 0, 1 << 20), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -200,6 +211,7 @@ int main(void)
             the_middle_of_tree_pages_is_zeros_on_disk, set_up, tear_down),
         cmocka_unit_test_setup_teardown(rows_beyond_256_gib_are_left_alone,
                                         set_up, tear_down),
+        cmocka_unit_test(a_checkpoint_needs_no_descriptor_of_its_own),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
