@@ -21,9 +21,11 @@
 #include "meta/damage/meta_damage.h"
 #include "meta/db/db_files.h"
 #include "meta/db/page_file.h"
+#include "meta/disk/meta_reserve.h"
 #include "meta/meta_core.h"
 #include "meta/meta_net_internal.h"
 #include "meta/read/meta_internal.h"
+#include "meta/read/meta_size.h"
 
 #define PIECE_BYTES ((size_t)1 << 20)
 /* If a large database takes longer, the next request gets the same copy. */
@@ -127,13 +129,34 @@ static int copy_database(struct meta_copy *c, struct err *err)
     return rc;
 }
 
+/* A copy that cannot fit would fill the disk at each attempt. One that fits is
+ * made even if it takes the reserve, because a server cannot do without it. */
+static int check_room(struct meta *m, struct err *err)
+{
+    uint64_t needed_bytes, free_bytes, size_bytes;
+    char needed[TEXT_SIZE_MAX], has[TEXT_SIZE_MAX];
+    int rc = meta_size_local(m, &needed_bytes, err);
+
+    if (rc != 0 || fs_space(m->dir, &free_bytes, &size_bytes, NULL) != 0 ||
+        needed_bytes <= free_bytes + meta_reserve_left(m->dir)) {
+        return rc;
+    }
+    return err_set(err, ERR_FULL,
+                   "%s: a copy of the catalogue needs %s, but %s are free",
+                   m->dir, text_size_human(needed_bytes, needed),
+                   text_size_human(free_bytes, has));
+}
+
 static int make_source(struct meta_copy *c, struct err *err)
 {
     struct source s = {.file.fd = -1, .made_ms = clock_mono_ms()};
     int rc;
 
     forget_source(c);
-    rc = copy_database(c, err);
+    rc = check_room(c->m, err);
+    if (rc == 0) {
+        rc = copy_database(c, err);
+    }
     if (rc == 0) {
         rc = meta_backup_applied(c->out_path, &s.applied, err);
     }
@@ -299,8 +322,12 @@ void meta_copy_serve(struct meta_copy *c, struct net_request *r)
 
 void meta_copy_tick(struct meta_copy *c)
 {
+    /* On a full disk, the copy may be why writes are refused. */
+    uint64_t keep_ms =
+        atomic_load(&c->m->room) == META_ROOM ? KEEP_MS : READ_TIMEOUT_MS;
+
     if (c->serving == 0 && c->served_ms != 0 &&
-        clock_mono_ms() - c->served_ms > KEEP_MS) {
+        clock_mono_ms() - c->served_ms > keep_ms) {
         hand_to_giver(c, NULL);
     }
 }

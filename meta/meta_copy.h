@@ -56,8 +56,8 @@ int meta_copy_take(struct meta_copy *c, uint32_t from, uint64_t index,
  * one is, it is wiped soon; but one that another member is fetching only when
  * that has all of it. Loop. */
 bool meta_copy_wiped(struct meta_copy *c, uint64_t index);
-/* Removes the copy for others once nobody has asked for it for ten minutes.
- * Loop. */
+/* Removes the copy for others once nobody has asked for it for ten minutes, or
+ * for 20 seconds if the disk is short of space. Loop. */
 void meta_copy_tick(struct meta_copy *c);
 /* Nothing is being fetched, given or wiped. Loop. */
 bool meta_copy_idle(const struct meta_copy *c);

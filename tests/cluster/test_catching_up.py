@@ -87,3 +87,19 @@ def test_one_copy_is_enough(tmp_path):
         assert new.log(1000).count("copy taken") == 1
         erase(new, "after", "--wait")
         assert new.log(1000).count("copy taken") == 1
+
+
+@pytest.mark.slow
+def test_a_copy_that_was_given_does_not_keep_a_disk_full():
+    with Cluster(1, flags=["--orphan-age", "0s"]) as c:
+        [leader] = c.members
+        assert leader.raw().request("PUT", "bkt").status == 200
+        erase(leader, "before", "--wait")
+        leader.stop()
+        leader.more = ["--reserve", "1TiB"]
+        leader.spawn()
+        eventually(lambda: "only deletes are accepted" in leader.log(1000))
+        eventually(lambda: leader.cli("token", "ls").returncode == 0)
+        new = c.add("new").spawn(leader.peer_address, leader.token())
+        eventually(lambda: "copy taken" in new.log(1000), timeout=120)
+        eventually(lambda: not pathlib.Path(leader.data, "meta/copy.out").exists(), timeout=120)
