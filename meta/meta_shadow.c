@@ -279,6 +279,35 @@ static int delete_bucket(struct meta *m, const char *bucket, struct command *c,
     return rc;
 }
 
+/* ---- creating ---- */
+
+/* After a restore, a shadow can hold the objects of a bucket that the first
+ * partition lacks. A new bucket of that name gets them, so the name is taken
+ * for everybody but their owner. */
+static int check_name_free(struct meta *m, const char *bucket,
+                           struct command_bytes owner, struct err *err)
+{
+    int rc = meta_barrier(m, err);
+
+    for (unsigned i = 1; i < meta_partitions(m) && rc == 0; i++) {
+        struct meta *one = meta_partition(m, i);
+        struct row shadow;
+
+        rc = read_row(one, bucket, false, &shadow, err);
+        if (rc == 0 && shadow.owner[0] != '\0' &&
+            !bytes_same(bytes_of(shadow.owner), owner)) {
+            rc = look_empty(one, bucket, err);
+            rc = rc == ERR_NO_BUCKET ? 0 : rc; /* It has just been removed. */
+        }
+        row_free(&shadow);
+    }
+    if (rc == ERR_BUCKET_NOT_EMPTY) {
+        return err_set(err, ERR_BUCKET_EXISTS, "%s",
+                       err_text(ERR_BUCKET_EXISTS));
+    }
+    return rc;
+}
+
 int meta_shadow_propose(struct meta *m, const struct buf *command,
                         struct meta_proposal *p, struct err *err)
 {
@@ -291,6 +320,12 @@ int meta_shadow_propose(struct meta *m, const struct buf *command,
     memcpy(bucket, c.bucket.p, c.bucket.len);
     if (c.type == COMMAND_BUCKET_DELETE) {
         return delete_bucket(m, bucket, &c, err);
+    }
+    if (c.type == COMMAND_BUCKET_CREATE) {
+        rc = check_name_free(m, bucket, c.as_BUCKET_CREATE.owner, err);
+        if (rc != 0) {
+            return rc;
+        }
     }
     rc = meta_propose_wait(meta_first(m), command, p, err);
     /* One that is there may be so by somebody who has not told yet. */

@@ -207,6 +207,40 @@ static void a_new_bucket_is_not_told_when_to_look_at_keys(void **state)
     store_free(&s);
 }
 
+/* A restored backup is like this if the bucket was made after the first
+ * partition was copied. */
+static void only_their_owner_gets_objects_that_lack_a_bucket(void **state)
+{
+    struct store s = store_new(PARTITIONS);
+    struct meta *first = meta_partition(s.m, 0);
+    struct meta_object o;
+    struct buf b = {0};
+    char key[] = "a";
+
+    (void)state;
+    while (meta_partition_of(s.m, "b", key) == 0) {
+        key[0]++;
+    }
+    assert_int_equal(bucket_create(s.m, "b"), 0);
+    assert_int_equal(put(s.m, key, "x"), 0);
+    assert_int_equal(bucket_delete(first, "b"), 0);
+    assert_int_equal(meta_settle_buckets(s.m, NULL), 0);
+    COMMAND(&b, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("stranger"), .time_ms = 1);
+    assert_int_equal(ask(s.m, &b, NULL), ERR_BUCKET_EXISTS);
+    assert_int_equal(bucket_create(s.m, "b"), 0);
+    assert_int_equal(meta_object_get(s.m, "b", key, false, &o, NULL), 0);
+    meta_object_free(&o);
+    /* Empty shadows, as a deletion leaves them, reserve no name. */
+    assert_int_equal(bucket_create(s.m, "c"), 0);
+    assert_int_equal(bucket_delete(first, "c"), 0);
+    COMMAND(&b, BUCKET_CREATE, .bucket = bytes_of("c"),
+            .owner = bytes_of("stranger"), .time_ms = 1);
+    assert_int_equal(ask(s.m, &b, NULL), 0);
+    buf_free(&b);
+    store_free(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +248,7 @@ int main(void)
         cmocka_unit_test(no_bucket_is_deleted_over_a_put),
         cmocka_unit_test(what_a_gateway_left_is_ended),
         cmocka_unit_test(a_new_bucket_is_not_told_when_to_look_at_keys),
+        cmocka_unit_test(only_their_owner_gets_objects_that_lack_a_bucket),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
