@@ -7,11 +7,16 @@
  * appends them: so each is there once, whoever does this, and however often.
  * Then their partition lets go of them: how long they are kept, and whether
  * keys can be read in them, is said of the first.
+ *
+ * After a restore, the partitions can be of different ages. If the first is the
+ * older one, gather goes on with the entries that are left. If it is the newer
+ * one, the restore calls meta_gather_rewind.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/number.h"
 #include "base/wire.h"
 #include "meta/meta_core.h"
 #include "meta/meta_groups.h"
@@ -57,8 +62,8 @@ static bool put_draft(struct buf *out, const struct meta_audit_row *row,
 }
 
 static int take_over(struct meta *m, unsigned partition, uint64_t after,
-                     const struct meta_audit_row *rows, size_t count,
-                     struct err *err)
+                     uint64_t upto, const struct meta_audit_row *rows,
+                     size_t count, struct err *err)
 {
     struct buf command = {0}, drafts = {0};
     struct meta_audit_state state = {0};
@@ -71,9 +76,9 @@ static int take_over(struct meta *m, unsigned partition, uint64_t after,
     if (rc == 0) {
         COMMAND(&command, AUDIT_APPEND,
                 .drafts = {.count = good, .encoded = bytes_of_buf(&drafts)});
-        command_add_more(&command, 0,
-                         &(struct command_more){
-                             .origin = {partition, after, after + count}});
+        command_add_more(
+            &command, 0,
+            &(struct command_more){.origin = {partition, after, upto}});
         rc = meta_propose_wait(m, &command, NULL, err);
     }
     buf_free(&drafts);
@@ -97,7 +102,7 @@ static int gather(struct meta *m, unsigned partition, struct err *err)
     struct meta *one = meta_partition(m, partition);
     struct meta_audit_row *rows = NULL;
     struct meta_audit_state state;
-    uint64_t taken;
+    uint64_t taken, upto;
     size_t count = 0;
     int rc = meta_audit_state_local(one, &state, err);
 
@@ -113,11 +118,12 @@ static int gather(struct meta *m, unsigned partition, struct err *err)
         rc = meta_audit_list(one, taken, META_AUDIT_BATCH_MAX, &rows, &count,
                              err);
     }
+    upto = larger_u64(taken, state.base) + count;
     if (rc == 0 && count > 0) {
-        rc = take_over(m, partition, taken, rows, count, err);
+        rc = take_over(m, partition, taken, upto, rows, count, err);
     }
     if (rc == 0 && count < META_AUDIT_BATCH_MAX) {
-        m->groups->gathered[partition] = taken + count;
+        m->groups->gathered[partition] = upto;
     }
     for (size_t i = 0; i < count; i++) {
         free(rows[i].content);
@@ -132,6 +138,27 @@ int meta_gather_audit(struct meta *m, struct err *err)
 
     for (unsigned i = 1; i < meta_partitions(m) && rc == 0; i++) {
         rc = gather(m, i, err);
+    }
+    return rc;
+}
+
+int meta_gather_rewind(struct meta_db *first, const uint64_t *ends,
+                       unsigned partitions, struct err *err)
+{
+    int rc = 0;
+
+    for (unsigned i = 1; i < partitions && rc == 0; i++) {
+        uint8_t value[sizeof *ends];
+        size_t len = 0;
+
+        rc = meta_config_on(first, 0, i, value, sizeof value, &len, err);
+        if (rc == 0 && len == sizeof value && load_u64(value) > ends[i]) {
+            store_u64(value, ends[i]);
+            rc = sql_run(first, err,
+                         SQL("UPDATE bucket_config SET value = ?2"
+                             " WHERE bucket = 0 AND kind = ?1",
+                             U64(i), BLOB_OF(value, sizeof value)));
+        }
     }
     return rc;
 }

@@ -37,4 +37,10 @@ struct meta_db;
 int meta_config_on(struct meta_db *db, uint64_t bucket, unsigned kind,
                    uint8_t *out, size_t max, size_t *len, struct err *err);
 
+/* For a restore: each of the @partitions has its last audit entry in @ends.
+ * Makes the database of the @first forget that it has gathered any later ones,
+ * because their numbers will be used again. */
+int meta_gather_rewind(struct meta_db *first, const uint64_t *ends,
+                       unsigned partitions, struct err *err);
+
 #endif

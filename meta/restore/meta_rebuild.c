@@ -197,6 +197,7 @@ struct making {
         as_of_ms[META_PARTITIONS_MAX]; /* each has the changes up to then */
     struct era_used used[META_PARTITIONS_MAX];
     struct copy_reach reach[META_PARTITIONS_MAX];
+    uint64_t audit_ends[META_PARTITIONS_MAX]; /* for meta_gather_rewind */
     /* These two are as in struct window_query. */
     enum replay_end ends[META_PARTITIONS_MAX];
     uint64_t next_changes[META_PARTITIONS_MAX];
@@ -227,6 +228,10 @@ static int inspect_database(struct meta_rebuild *r, struct making *m,
     }
     if (rc == 0) {
         rc = compare_drives(r, &db, partition, &m->used[partition], err);
+    }
+    if (rc == 0) {
+        rc = sql_number(&db, err, &m->audit_ends[partition],
+                        SQL("SELECT number FROM audit_state"));
     }
     if (r->from == NULL) {
         m->as_of_ms[partition] =
@@ -263,6 +268,9 @@ static int begin_era(const struct meta_rebuild *r, const struct making *m,
     if (rc == 0 && (rc = meta_apply_begin(&apply, err)) == 0) {
         rc = era_begin(&apply, &start, err);
         rc = rc == 0 && partition > 0 ? forget_revision(&db, err) : rc;
+        if (rc == 0 && partition == 0) {
+            rc = meta_gather_rewind(&db, m->audit_ends, r->partitions, err);
+        }
         rc = rc == 0 ? meta_apply_commit(&apply, err) : rc;
         *index = apply.state.applied;
     }

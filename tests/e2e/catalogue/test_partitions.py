@@ -1,6 +1,9 @@
 """Goal: a store whose catalogue is in partitions is a store like any other.
 Method: a real server with five; all that names several keys at once; kill -9.
 PARTITIONS=5 runs every other file of these tests so, too."""
+import collections
+import re
+import shutil
 import subprocess
 
 import pytest
@@ -119,6 +122,40 @@ def test_kill_9_loses_nothing_and_the_number_stays(make_server, tmp):
     raw = s.raw()
     for i in range(20):
         assert raw.head("kept", f"k{i}").headers["etag"] == etag(blob(5000, i))
+
+
+def hold(server, keys):
+    """Puts these keys on hold, and counts each key's audit entries once all have one."""
+    s3 = server.client()
+    for key in keys:
+        s3.put_object(Bucket="held", Key=key, Body=b"")
+        s3.put_object_legal_hold(Bucket="held", Key=key, LegalHold={"Status": "ON"})
+
+    def counted():
+        log = server.cli("audit", "ls").stdout.decode()
+        counts = collections.Counter(re.findall(r"OBJECT_HOLD +held/(\w+)", log))
+        return all(counts[key] for key in keys) and counts
+
+    return eventually(counted, what="an audit entry for each hold")
+
+
+@pytest.mark.parametrize("older", ["first", "second"])
+def test_the_audit_log_goes_on_after_partitions_of_different_ages(make_server, tmp_path, older):
+    s = make_server("--partitions", "2")
+    s.client().create_bucket(Bucket="held", ObjectLockEnabledForBucket=True)
+    s.stop()
+    meta, old, new = f"{s.data}/meta", tmp_path / "old", tmp_path / "new"
+    shutil.copytree(meta, old)
+    hold(s.start(), [f"early{i}" for i in range(12)])
+    hold(s, [f"later{i}" for i in range(4)])  # The second partition forgets the early ones.
+    s.stop()
+    shutil.move(meta, new)
+    first, second = (old, new) if older == "first" else (new, old)
+    shutil.copytree(first, meta, ignore=shutil.ignore_patterns("partition-1"))
+    shutil.copytree(second / "partition-1", f"{meta}/partition-1")
+    assert catalogue("recover", "--data", s.data, "--yes", "--accept-loss") == 0
+    hold(s.start(), [f"new{i}" for i in range(4)])
+    assert set(hold(s, [f"last{i}" for i in range(4)]).values()) == {1}
 
 
 def test_a_device_delivers_each_once_to_all_partitions():
