@@ -269,10 +269,17 @@ void meta_wait_ready(struct meta *m)
  * known (meta_shrink.h). */
 static int open_files(struct meta *m, bool look_only, struct err *err)
 {
-    int rc = fs_mkdirs(m->dir, err);
+    int rc = look_only ? 0 : fs_mkdirs(m->dir, err);
 
     if (rc == 0) {
         rc = db_files_recover(m->db_path, err);
+    }
+    /* SQLite would make an empty database, in which nothing is wrong. */
+    if (rc == 0 && look_only && meta_file_bytes(m->db_path) == 0) {
+        rc = err_set(err, ERR_NOT_FOUND,
+                     "%s: the database is missing or empty; run \"godwit "
+                     "diagnose\"",
+                     m->db_path);
     }
     if (rc == 0 && m->net == NULL && !look_only) {
         rc = meta_db_create(m->db_path, err);

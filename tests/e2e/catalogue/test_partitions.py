@@ -2,6 +2,7 @@
 Method: a real server with five; all that names several keys at once; kill -9.
 PARTITIONS=5 runs every other file of these tests so, too."""
 import collections
+import os
 import re
 import shutil
 import subprocess
@@ -156,6 +157,18 @@ def test_the_audit_log_goes_on_after_partitions_of_different_ages(make_server, t
     assert catalogue("recover", "--data", s.data, "--yes", "--accept-loss") == 0
     hold(s.start(), [f"new{i}" for i in range(4)])
     assert set(hold(s, [f"last{i}" for i in range(4)]).values()) == {1}
+
+
+def test_verify_does_not_take_a_missing_database_for_an_empty_one(make_server):
+    """A single server applies its log first, but a cluster's server only reads."""
+    s = make_server("--partitions", "2", "--cluster", f"127.0.0.1:{free_port()}")
+    s.stop()
+    for path in (f"{s.data}/meta/partition-1/catalogue.db", f"{s.data}/meta/catalogue.db"):
+        os.unlink(path)
+        result = s.verify(check=False)
+        assert result.returncode != 0
+        assert f"{path}: the database is missing or empty" in result.stdout.decode()
+        assert not os.path.exists(path)
 
 
 def test_a_device_delivers_each_once_to_all_partitions():
