@@ -581,6 +581,7 @@ static int see_changes(struct round *r, struct err *err)
         meta_due_changes(r->part, r->bucket->name, PAGE, &r->walk.until, err);
 
     r->walk.by = META_DUE_BY_CHANGE;
+    r->walk.horizon = place->position;
     if (rc == 0 && r->walk.until > 0) {
         rc = policy_walk(&r->walk, err);
         rc = rc == 0 ? flush_all(r, r->walk.until, err) : rc;

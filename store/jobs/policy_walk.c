@@ -250,7 +250,7 @@ int policy_walk(const struct policy_walk *w, struct err *err)
 {
     struct policy_place own = {.key = NULL};
     struct policy_place *at = w->place != NULL ? w->place : &own;
-    struct meta_due_place due = {.at = 0};
+    struct meta_due_place due = {.horizon = w->horizon};
     bool more = true;
     int rc = 0;
 

@@ -63,6 +63,7 @@ struct policy_walk {
     bool due;
     enum meta_due_by by;
     uint64_t until;
+    uint64_t horizon; /* as in struct meta_due_place */
     /* The position from which the walk resumes. The walk updates this position
      * when it returns. If the field is NULL, the walk starts at the first
      * key. */

@@ -33,18 +33,38 @@ int meta_due_changes(struct meta *one, const char *bucket, size_t count,
 struct reader {
     struct meta_db *db;
     const char *bucket;
+    uint64_t bucket_id;
     enum meta_due_by by;
     size_t max;
     struct meta_due_place *place;
     struct meta_list *out;
 };
 
-/* Was the key put once more after the change that the place is at? */
-static bool is_old(const struct reader *r, const struct meta_list *page)
+/* Sets *@later to whether the caller will come to another change of the key,
+ * because it was put once more. @page has its newest versions. */
+static int comes_later(const struct reader *r, const struct meta_list *page,
+                       bool *later, struct err *err)
 {
-    return r->by == META_DUE_BY_CHANGE && r->place->version == 0 &&
-           page->count > 0 &&
-           version_is_later(page->entries[0].order, r->place->at);
+    const struct meta_due_place *place = r->place;
+    uint64_t last = 0;
+    int rc;
+
+    *later = r->by == META_DUE_BY_CHANGE && place->version == 0 &&
+             page->count > 0 &&
+             version_is_later(page->entries[0].order, place->at);
+    if (!*later || place->horizon == 0 ||
+        page->entries[0].order < place->horizon) {
+        return 0;
+    }
+    /* A key that is written all the time always has a version beyond the
+     * horizon, so no walk may leave it to the next one for that reason. */
+    rc = sql_number(
+        r->db, err, &last,
+        SQL("SELECT max(seq) FROM history WHERE bucket = ?1"
+            " AND key = ?2 AND seq < ?3",
+            U64(r->bucket_id), STRING_BLOB(place->key), U64(place->horizon)));
+    *later = version_is_later(last, place->at);
+    return rc;
 }
 
 /* Append the versions of the place's key behind its version, as far as there is
@@ -58,6 +78,7 @@ static int add_key(struct reader *r, struct err *err)
                                 .delimiter = "",
                                 .exact = true};
     struct meta_list page;
+    bool later = false;
     int rc;
 
     do {
@@ -67,7 +88,10 @@ static int add_key(struct reader *r, struct err *err)
         q.after_version = place->version;
         q.max = room < KEY_PAGE ? room : KEY_PAGE;
         rc = meta_list_versions_on(r->db, &q, &page, err);
-        if (rc != 0 || is_old(r, &page)) {
+        if (rc == 0) {
+            rc = comes_later(r, &page, &later, err);
+        }
+        if (rc != 0 || later) {
             meta_list_free(&page);
             return rc;
         }
@@ -84,9 +108,8 @@ static int add_key(struct reader *r, struct err *err)
 static int read_keys(struct reader *r, uint64_t until, struct err *err)
 {
     struct meta_due_place *place = r->place;
-    uint64_t id;
     struct query q;
-    int rc = meta_read_bucket(r->db, r->bucket, &id, err);
+    int rc = meta_read_bucket(r->db, r->bucket, &r->bucket_id, err);
 
     if (rc == 0 && place->version != 0) {
         rc = add_key(r, err);
@@ -100,11 +123,12 @@ static int read_keys(struct reader *r, uint64_t until, struct err *err)
         r->by == META_DUE_BY_TIME
             ? SQL("SELECT at, key FROM due WHERE bucket = ?1 AND at <= ?2"
                   " AND (at, key) > (?3, ?4) ORDER BY at, key",
-                  U64(id), U64(until), U64(place->at), STRING_BLOB(place->key))
+                  U64(r->bucket_id), U64(until), U64(place->at),
+                  STRING_BLOB(place->key))
             : SQL("SELECT max(number), key FROM changed WHERE bucket = ?1"
                   " AND number <= ?2 GROUP BY key HAVING max(number) > ?3"
                   " ORDER BY 1",
-                  U64(id), U64(until), U64(place->at)));
+                  U64(r->bucket_id), U64(until), U64(place->at)));
     while (r->out->count < r->max && query_next(&q)) {
         place->at = column_u64(q.row, 0);
         column_text(q.row, 1, place->key, sizeof place->key - 1);

@@ -43,6 +43,10 @@ struct meta_due_place {
     /* The last version of @key that was listed, or 0 if all its versions were
      * listed. */
     uint64_t version;
+    /* With META_DUE_BY_CHANGE, the caller may set this to a position in the log
+     * (meta_position). It then reads all changes before that position, but
+     * perhaps no later one. */
+    uint64_t horizon;
 };
 /* Lists up to @max versions that the lifecycle job must check, and advances the
  * cursor @place. All versions of each selected key are listed, as by
@@ -52,7 +56,8 @@ struct meta_due_place {
  * are due for a check at or before the time @until, earliest first.
  * META_DUE_BY_CHANGE reads the numbered list of changed keys in order, up to
  * entry number @until. A key that has changed again is listed only at the
- * position of its later change.
+ * position of its later change, unless that is beyond both @until and the
+ * place's horizon.
  *
  * An empty list marks the end. @out->truncated is set if the last key in the
  * list has more versions than were listed. The next list then has only versions

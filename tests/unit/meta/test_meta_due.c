@@ -128,6 +128,44 @@ static void a_changed_key_comes_once_with_all_its_versions(void **state)
     temp_dir_free(dir);
 }
 
+/* Counts the versions that the first @changes give to a walk that ends at
+ * @horizon. */
+static size_t count_before(struct meta *m, size_t changes, uint64_t horizon)
+{
+    struct meta_due_place place = {.horizon = horizon};
+    struct meta_list l;
+    uint64_t until;
+    size_t count;
+
+    assert_int_equal(meta_due_changes(m, "b", changes, &until, NULL), 0);
+    assert_int_equal(meta_due_list(m, "b", META_DUE_BY_CHANGE, until, 1000,
+                                   &place, &l, NULL),
+                     0);
+    count = l.count;
+    meta_list_free(&l);
+    return count;
+}
+
+static void a_key_that_is_written_during_each_walk_comes_once(void **state)
+{
+    char *dir = temp_dir_new();
+    struct meta *m = open_bucket(dir);
+    uint64_t horizon;
+
+    (void)state;
+    put(m, "a", "x");
+    put(m, "a", "x");
+    horizon = position(m);
+    assert_int_equal(count_before(m, 1, horizon), 0);
+    put(m, "a", "x");
+    put(m, "a", "x");
+    assert_int_equal(count_before(m, 1, horizon), 0);
+    assert_int_equal(count_before(m, 2, horizon), 4);
+    assert_int_equal(count_before(m, 3, horizon), 4);
+    meta_close(m);
+    temp_dir_free(dir);
+}
+
 static void keys_come_by_their_time(void **state)
 {
     const struct command_due times[] = {{BYTES("a"), 30},
@@ -176,6 +214,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_changed_key_comes_once_with_all_its_versions),
+        cmocka_unit_test(a_key_that_is_written_during_each_walk_comes_once),
         cmocka_unit_test(keys_come_by_their_time),
         cmocka_unit_test(a_closing_catalogue_refuses_to_list_changes),
     };
