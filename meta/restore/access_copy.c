@@ -121,8 +121,8 @@ static bool descends(struct survivor *s, struct meta_db *made)
            (state.timeline != 0 || era == s->era);
 }
 
-static void add_copy(struct survivors *r, const char *dir, struct survivor *s,
-                     struct meta_db *made)
+static void add_copy(struct survivors *r, const char *dir, bool is_in_use,
+                     struct survivor *s, struct meta_db *made)
 {
     struct access_copy copy;
 
@@ -131,12 +131,13 @@ static void add_copy(struct survivors *r, const char *dir, struct survivor *s,
         return;
     }
     copy.dir = dir;
+    copy.is_in_use = is_in_use;
     copy.descends = descends(s, made);
     r->copies = array_grow(r->copies, r->count, sizeof copy);
     r->copies[r->count++] = copy;
 }
 
-void survivors_add(struct survivors *r, const char *dir)
+void survivors_add(struct survivors *r, const char *dir, bool is_in_use)
 {
     char *first = meta_partition_dir(dir, 0);
     char *made_first = meta_partition_dir(r->made, 0);
@@ -148,7 +149,7 @@ void survivors_add(struct survivors *r, const char *dir)
     if (survivor_open(&s, first, 0, path, &err) == 0) {
         if (meta_db_open(&made, path, META_DB_READER, &err) == 0 &&
             survivor_is_related(&s, &made)) {
-            add_copy(r, dir, &s, &made);
+            add_copy(r, dir, is_in_use, &s, &made);
         }
         meta_db_close(&made);
         survivor_close(&s);
@@ -205,10 +206,29 @@ static bool is_of_revival(const struct survivors *r,
     return false;
 }
 
+/* Returns true if an earlier era has been put back in the place of @copy. */
+static bool was_undone(const struct survivors *r,
+                       const struct access_copy *copy)
+{
+    bool has_successor = false;
+
+    for (size_t i = 0; i < r->count; i++) {
+        if (r->copies[i].is_in_use && r->copies[i].era >= copy->era) {
+            return false;
+        }
+        has_successor |= r->copies[i].is_in_use;
+    }
+    return has_successor;
+}
+
 void survivors_discount_revivals(struct survivors *r)
 {
-    const bool has_heir = survivors_heir(r) != NULL;
+    bool has_heir;
 
+    for (size_t i = 0; i < r->count; i++) {
+        r->copies[i].is_tentative |= was_undone(r, &r->copies[i]);
+    }
+    has_heir = survivors_heir(r) != NULL;
     for (size_t i = 0; i < r->count; i++) {
         struct access_copy *copy = &r->copies[i];
         copy->is_tentative = copy->is_tentative && has_heir;

@@ -7,6 +7,9 @@
  * the tentative one only what was changed there. One fact in the ledger tells
  * whether a catalogue's last restore has revived users.
  *
+ * A restore that was undone stays tentative. Its catalogue is of a later era
+ * than the one in use, but lacks all that was withdrawn since.
+ *
  * Threads: one.
  */
 #ifndef GODWIT_META_ACCESS_COPY_H
@@ -27,7 +30,8 @@ struct survivor;
 struct access_copy {
     const char *dir; /* of a survivor */
     uint64_t era, applied;
-    bool descends; /* from the new catalogue */
+    bool descends;  /* from the new catalogue */
+    bool is_in_use; /* it is the server's own, or the newest state of a copy */
     bool is_tentative;
     struct site_items present, stored;
     struct site_items devices, revoked_devices; /* named "NUMBER\nNAME" */
@@ -54,7 +58,7 @@ bool access_copy_is_newer(const struct access_copy *a,
 
 /* Adds the catalogue in @dir, unless it is unreadable or of another store. It
  * keeps @dir. */
-void survivors_add(struct survivors *r, const char *dir);
+void survivors_add(struct survivors *r, const char *dir, bool is_in_use);
 /* Call this after the last survivors_add. Tentative copies lose the facts that
  * their restores have made, or count as accepted if no other copy descends. */
 void survivors_discount_revivals(struct survivors *r);

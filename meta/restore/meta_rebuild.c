@@ -759,7 +759,7 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
         m->has_later = g.added > 0;
     }
     if (rc == 0) {
-        rc = revoked_carry(r, s->made, &renames, &s->report, err);
+        rc = revoked_carry(r, s->made, s->newest, &renames, &s->report, err);
     }
     if (rc == 0) {
         rc = survey_all(s->newest != NULL ? &n->rebuild : r, s, err);

@@ -865,18 +865,21 @@ static int carry(const struct survivors *r, struct renames *renames,
 }
 
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
-                  struct renames *renames, struct buf *report, struct err *err)
+                  const char *newest, struct renames *renames,
+                  struct buf *report, struct err *err)
 {
     struct survivors r = {.rebuild = rebuild, .made = made};
     struct asides found = {0};
     int rc = meta_aside_list(rebuild->dir, &found, err);
 
     if (rebuild->from != NULL && !fs_lacks(rebuild->dir)) {
-        survivors_add(&r, rebuild->dir);
+        survivors_add(&r, rebuild->dir, true);
     }
     for (size_t i = 0; i < found.count; i++) {
         if (strcmp(found.paths[i], made) != 0) {
-            survivors_add(&r, found.paths[i]);
+            survivors_add(
+                &r, found.paths[i],
+                newest != NULL && strcmp(found.paths[i], newest) == 0);
         }
     }
     survivors_discount_revivals(&r);

@@ -23,10 +23,12 @@ struct renames;
 
 /* Changes the new catalogue in the folder @made, and appends lines for the
  * operator to @report. The survivors are in @rebuild->dir and the folders
- * beside it, which include the newest state of a mirror or a followed copy. It
- * passes over one that is unreadable or of another store, which the survey
- * reports. The caller frees the @renames that it has made. */
+ * beside it, which include the @newest state of a mirror or a followed copy,
+ * unless that is NULL. It passes over one that is unreadable or of another
+ * store, which the survey reports. The caller frees the @renames that it has
+ * made. */
 int revoked_carry(const struct meta_rebuild *rebuild, const char *made,
-                  struct renames *renames, struct buf *report, struct err *err);
+                  const char *newest, struct renames *renames,
+                  struct buf *report, struct err *err);
 
 #endif

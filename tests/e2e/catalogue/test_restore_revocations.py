@@ -3,6 +3,7 @@
 Method: one user for each way. Each restore removes the catalogue that it has set aside.
 """
 import json
+import os
 
 import pytest
 
@@ -14,6 +15,7 @@ from rig.ports import free_port
 from rig.remotes.link_ends import restore
 from rig.s3.s3http import S3
 from rig.server import run_godwit
+from rig.storage.mistakes import asides
 
 DENY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]})
 
@@ -105,6 +107,39 @@ def test_a_revival_that_was_not_accepted_does_not_outlast_the_next_restore(make_
     restore_only("--revive-users")
     s.cli("catalogue", "resume", "--yes")
     assert restore_only() == dict.fromkeys(expected, "OK")
+
+
+def test_a_restore_that_was_undone_hides_no_later_withdrawal(make_server, tmp_path):
+    def restore_only():
+        result = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "backup"), "--force")
+        assert result.returncode == 0, result
+
+    s = make_server()
+    users, s3 = iam(s), s.client()
+    s3.create_bucket(Bucket="bkt")
+    expected = {"/barred": DENIED, "/confined": DENIED, "/renamed": "OK", "same": "OK"}
+    for name in expected:
+        add_user(s, name)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s.stop()
+    restore_only()
+    [original] = asides(s.data)
+    restore_only()
+    # The catalogue of the first restore stays among the folders that are set aside.
+    os.rename(s.data + "/meta", tmp_path / "undone")
+    os.rename(original, s.data + "/meta")
+    s.start()
+    s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
+        "Effect": "Deny", "Principal": {"AWS": users.get_user(UserName="barred")["User"]["Arn"]},
+        "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::bkt"}}))
+    users.create_group(GroupName="outside")
+    users.put_group_policy(GroupName="outside", PolicyName="p", PolicyDocument=DENY)
+    users.add_user_to_group(GroupName="outside", UserName="confined")
+    users.update_user(UserName="renamed", NewUserName="other")
+    s.stop()
+    restore_only()
+    s.start()
+    assert {name: answer(s, keys_of(name)) for name in expected} == expected
 
 
 def test_what_is_carried_over_gives_nobody_a_new_right(make_server, tmp_path):
