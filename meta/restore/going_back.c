@@ -145,7 +145,7 @@ static int keep_lock(struct going_back *g, enum adding adding,
             (rc = find(made, row, &then, err)) != 0) {
             return rc;
         }
-        g->added += then.row.there;
+        g->kept.added += then.row.there;
     }
     if (!then.row.there || then.row.body != now.row.body ||
         then.row.modified_ms != now.row.modified_ms) {
@@ -159,7 +159,7 @@ static int keep_lock(struct going_back *g, enum adding adding,
         note_unlocked(g, row);
         return 0;
     }
-    g->carried++;
+    g->kept.carried++;
     return version_write(&then.step, then.bucket, &key, &locked, NULL);
 }
 
@@ -311,18 +311,19 @@ static int carry_over(struct going_back *g, enum adding adding,
 
     CHECK(!sqlite3_get_autocommit(made->db.sqlite));
     if (adds && keeps(g, CHANGE_LOCKED_BUCKET)) {
-        rc = carry_buckets(later, made, partition == 0 ? &g->buckets : &shadows,
-                           err);
+        rc = carry_buckets(later, made,
+                           partition == 0 ? &g->kept.buckets : &shadows, err);
     }
     /* A choice is refused instead, so that it changes no rules unasked. */
     if (rc == 0 && adds && keeps(g, CHANGE_BUCKET_LOCK)) {
-        rc = carry_bucket_locks(later, made,
-                                partition == 0 ? &g->policies : &shadows, err);
+        rc = carry_bucket_locks(
+            later, made, partition == 0 ? &g->kept.policies : &shadows, err);
     }
     if (rc == 0 && adds && partition == 0) {
         uint64_t count = 0;
-        rc = carry_namesakes(later, made, &count, &g->disowned, err);
-        g->namesakes = count > g->namesakes ? count : g->namesakes;
+        rc = carry_namesakes(later, made, &count, &g->kept.disowned, err);
+        g->kept.namesakes =
+            count > g->kept.namesakes ? count : g->kept.namesakes;
     }
     if (rc == 0 && adds && keeps(g, CHANGE_MASTER_KEY)) {
         rc = carry_master_keys(later, made, &g->keyless, err);
@@ -384,7 +385,28 @@ static int compare(struct going_back *g, struct visit *v, unsigned partition,
     if (rc != 0) {
         return rc;
     }
-    return meta_apply_commit(&made->apply, err);
+    return survivor_finish(made, err);
+}
+
+/* A failure rolls the partition back, and so its counts too. */
+static int carry_partition(struct going_back *g, struct visit *v,
+                           unsigned partition, struct survivor *later,
+                           const char *made_dir, struct err *err)
+{
+    const struct going_back_kept before = g->kept;
+    struct survivor made;
+    int rc = survivor_open(&made, made_dir, partition, NULL, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+    rc = compare(g, v, partition, later, &made, err);
+    survivor_close(&made);
+    if (rc != 0) {
+        g->kept = before;
+        return err_wrap(err, rc, "carrying later locks over to %s", made_dir);
+    }
+    return 0;
 }
 
 static int visit_partition(struct going_back *g, struct visit *v,
@@ -392,18 +414,16 @@ static int visit_partition(struct going_back *g, struct visit *v,
 {
     char *dir = meta_partition_dir(v->dir, partition);
     char *made_dir = meta_partition_dir(g->made, partition);
-    struct survivor later, made;
-    int rc = survivor_open(&later, dir, partition, NULL, err);
+    struct survivor later;
+    int rc = ERR_CORRUPT;
 
-    if (rc == 0) {
-        rc = survivor_open(&made, made_dir, partition, NULL, err);
-        if (rc == 0) {
-            rc = compare(g, v, partition, &later, &made, err);
-            survivor_close(&made);
+    if (survivor_open(&later, dir, partition, NULL, err) == 0) {
+        rc = carry_partition(g, v, partition, &later, made_dir, err);
+        /* A damaged page and a failed write give the same error. */
+        if (rc != 0 && !survivor_is_sound(&later)) {
+            rc = ERR_CORRUPT;
         }
         survivor_close(&later);
-    } else {
-        rc = ERR_NOT_FOUND;
     }
     free(made_dir);
     free(dir);
@@ -414,7 +434,7 @@ int going_back_add(struct going_back *g, const char *dir, bool is_present,
                    struct err *err)
 {
     struct visit v = {.dir = dir, .is_present = is_present, .continues = true};
-    uint64_t erased = g->erased, added = g->added;
+    uint64_t erased = g->erased, added = g->kept.added;
     int rc = 0;
 
     CHECK(g->partitions > 0);
@@ -431,7 +451,7 @@ int going_back_add(struct going_back *g, const char *dir, bool is_present,
         survivor_includes(g->giver, dir, g->partitions)) {
         v.collected = 0;
     }
-    g->giver = g->added > added ? dir : g->giver;
+    g->giver = g->kept.added > added ? dir : g->giver;
     g->collected = v.collected > g->collected ? v.collected : g->collected;
     g->compared = g->compared || (rc == 0 && v.continues);
     return rc;
@@ -447,22 +467,23 @@ static void print_count(struct buf *out, const char *what, uint64_t count)
 void going_back_print(const struct going_back *g, struct buf *out)
 {
     print_count(out, "Versions that keep a later retention or legal hold",
-                g->carried);
+                g->kept.carried);
     print_count(out,
                 "Later versions that stay, because they are under retention or "
                 "legal hold",
-                g->added);
+                g->kept.added);
     print_count(
         out,
         "Later buckets that stay, because they have Object Lock or a policy",
-        g->buckets);
+        g->kept.buckets);
     print_count(out,
                 "Buckets that were made anew with Object Lock, and allow only "
                 "what both the old and the new one did",
-                g->namesakes);
+                g->kept.namesakes);
     print_count(out, "Those that go to root, because they had two owners",
-                g->disowned);
-    print_count(out, "Policies that keep a later hold or minimum", g->policies);
+                g->kept.disowned);
+    print_count(out, "Policies that keep a later hold or minimum",
+                g->kept.policies);
     print_count(out, "Versions that stay erased", g->erased);
     if (g->unlocked > 0) {
         buf_printf(out,
@@ -512,7 +533,7 @@ int going_back_judge(const struct going_back *g, bool incomplete,
             "%llu versions that cannot be carried over: choose a later time",
             (unsigned long long)g->unlocked);
     }
-    if (g->added > 0 && (g->moved || g->keyless)) {
+    if (g->kept.added > 0 && (g->moved || g->keyless)) {
         return err_set(
             err, ERR_PRECONDITION,
             "--until: later versions under retention or legal hold would be "

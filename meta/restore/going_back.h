@@ -20,6 +20,14 @@
 
 struct err;
 
+/* What has been written to the earlier state. */
+struct going_back_kept {
+    uint64_t added, buckets;      /* later ones that were carried over */
+    uint64_t namesakes, disowned; /* as in carry_namesakes */
+    uint64_t carried;             /* versions that got a later lock */
+    uint64_t policies;            /* of buckets, likewise */
+};
+
 struct going_back {
     const char *made; /* the folder of the earlier state, which may change */
     unsigned partitions;
@@ -27,12 +35,9 @@ struct going_back {
     bool is_member; /* of a cluster, which the earlier state may predate */
     enum window_verdict window;
     /* The results, which start zeroed: */
-    uint64_t added, buckets;      /* later ones that were carried over */
-    uint64_t namesakes, disowned; /* as in carry_namesakes */
+    struct going_back_kept kept;
     uint64_t erased;   /* versions of the earlier state that stay erased */
     bool keyless;      /* later master keys could not be carried over */
-    uint64_t carried;  /* versions that got a later lock */
-    uint64_t policies; /* of buckets, likewise */
     uint64_t unlocked; /* versions that would lose their protection */
     struct buf names;  /* of the first few of those */
     uint64_t erasure;  /* the number of one that would be undone, or 0 */
@@ -47,8 +52,9 @@ struct going_back {
 
 /* Compares with the catalogue in @dir. Its locks count if it continues the
  * earlier state, or if it @is_present and has changes which that state lacks.
- * It keeps @dir until the last call. Returns ERR_NOT_FOUND if it cannot be
- * opened. */
+ * It keeps @dir until the last call. Returns ERR_CORRUPT if that catalogue is
+ * missing or damaged. Any other error is a failure to write the earlier state,
+ * which then lacks locks that could have been kept. */
 int going_back_add(struct going_back *g, const char *dir, bool is_present,
                    struct err *err);
 /* Appends lines for the operator. */

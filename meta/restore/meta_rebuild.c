@@ -636,7 +636,12 @@ static enum window_verdict check_window(const struct meta_rebuild *r,
                                .newest_reach = newest->reach});
 }
 
-/* The survey reports the catalogues here that cannot be read. */
+/* The survey reports a catalogue that cannot be read, and what it loses. */
+static int unless_unreadable(int rc)
+{
+    return rc == ERR_CORRUPT ? 0 : rc;
+}
+
 static int go_back(const struct meta_rebuild *r, const struct survey *s,
                    struct going_back *g, struct err *err)
 {
@@ -648,14 +653,15 @@ static int go_back(const struct meta_rebuild *r, const struct survey *s,
     g->partitions = r->partitions;
     if (rc == 0 && s->newest != NULL) {
         int of_newest = going_back_add(g, s->newest, true, err);
-        rc = g->is_choice ? of_newest : 0; /* the survey names what is lost */
+        rc = g->is_choice ? of_newest : unless_unreadable(of_newest);
     }
     if (rc == 0) {
-        going_back_add(g, r->dir, true, NULL);
+        rc = unless_unreadable(going_back_add(g, r->dir, true, err));
     }
     for (size_t i = 0; i < found.count && rc == 0; i++) {
         if (!is_own(s, found.paths[i])) {
-            going_back_add(g, found.paths[i], false, NULL);
+            rc = unless_unreadable(
+                going_back_add(g, found.paths[i], false, err));
         }
     }
     names_free(found.paths, found.count);
@@ -756,7 +762,7 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
     if (rc == 0 && r->from != NULL) {
         g.window = back ? check_window(r, m, &n->making) : WINDOW_COVERS;
         rc = go_back(r, s, &g, err);
-        m->has_later = g.added > 0;
+        m->has_later = g.kept.added > 0;
     }
     if (rc == 0) {
         rc = revoked_carry(r, s->made, s->newest, &renames, &s->report, err);

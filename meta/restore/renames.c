@@ -188,7 +188,7 @@ int renames_keep_folders(const struct renames *all, const char *made,
     }
     rc = keep_folders(&step, arns_of, all, report);
     if (rc == 0) {
-        rc = meta_apply_commit(&s.apply, err);
+        rc = survivor_finish(&s, err);
     }
     survivor_close(&s);
     return rc;

@@ -812,7 +812,7 @@ static int carry_into(const struct survivors *r, struct survivor *made,
         rc = keep_root_retired(&c, report);
     }
     if (rc == 0) {
-        rc = meta_apply_commit(&made->apply, err);
+        rc = survivor_finish(made, err);
     }
     for (size_t i = 0; i < OUTCOMES; i++) {
         if (c.counts[i] > 0) {

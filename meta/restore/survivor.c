@@ -95,9 +95,26 @@ int survivor_edit(struct survivor *s, const char *top, struct err *err)
     return rc;
 }
 
+int survivor_finish(struct survivor *s, struct err *err)
+{
+    int rc = meta_apply_commit(&s->apply, err);
+
+    return rc == 0 ? meta_db_finish(&s->db, err) : rc;
+}
+
 void survivor_close(struct survivor *s)
 {
     meta_db_close(&s->db); /* which rolls back */
+}
+
+bool survivor_is_sound(struct survivor *s)
+{
+    struct query q = sql_open_once(&s->db, NULL, "PRAGMA quick_check(1)");
+    const struct command_bytes ok = bytes_of("ok");
+    const bool is_sound = query_next(&q) && column_is(q.row, 0, &ok);
+
+    query_close(&q);
+    return is_sound;
 }
 
 int survivor_join(struct meta_db *from, const char *select, struct meta_db *in,

@@ -27,7 +27,12 @@ int survivor_open(struct survivor *s, const char *dir, unsigned partition,
 /* Opens the first partition of the new catalogue in @top, in a transaction that
  * the caller may commit. */
 int survivor_edit(struct survivor *s, const char *top, struct err *err);
+/* Commits, and ends the use of the database. On a full disk a commit succeeds
+ * in memory alone, so this returns ERR_FULL then. Call survivor_close too. */
+int survivor_finish(struct survivor *s, struct err *err);
 void survivor_close(struct survivor *s);
+/* Reads all tables and indexes, and returns false if any of them is damaged. */
+bool survivor_is_sound(struct survivor *s);
 
 /* A cluster has five, and more only in passing. */
 #define SURVIVOR_VOTERS_MAX 8

@@ -460,7 +460,7 @@ static int write_changes(const struct work *w, const char *dir,
         }
     }
     if (rc == 0) {
-        rc = meta_apply_commit(&made.apply, err);
+        rc = survivor_finish(&made, err);
     }
     survivor_close(&made);
     return rc;

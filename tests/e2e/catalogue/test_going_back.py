@@ -1,5 +1,6 @@
 """Going back in time ends no retention or hold, and brings nothing erased back. P7, P8."""
 import json
+import resource
 import shutil
 import signal
 import socket
@@ -9,6 +10,7 @@ import pytest
 
 from rig.access.users import KEYS
 from rig.server import free_port, run_godwit
+from rig.storage.damage import flip_in, fold
 from rig.storage.following import moment
 from rig.storage.mirrored import NO_MIRROR, Mirrored, await_one_base
 from rig.storage.mistakes import asides, assert_has, fill, status
@@ -84,6 +86,35 @@ def test_later_protected_versions_stay(make):
         version = s3.head_object(Bucket=bucket, Key=key)["VersionId"]
         with pytest.raises(s3.exceptions.ClientError, match="AccessDenied"):
             s3.delete_object(Bucket=bucket, Key=key, VersionId=version)
+
+
+def test_a_restore_claims_no_lock_that_it_has_failed_to_keep(make, tmp_path):
+    def restore(**more):
+        return run_godwit("catalogue", "restore", "--data", s.data, "--from", str(backup), "--force", **more)
+
+    def limit_files():
+        """The backup's database still fits, but the later versions do not."""
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (backup.stat().st_size,) * 2)
+
+    s, backup = make(*NO_MIRROR), tmp_path / "backup"
+    s3 = s.client()
+    s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+    s.cli("catalogue", "backup", "--output", str(backup))
+    count = backup.stat().st_size // 3000
+    for i in range(count):
+        s3.put_object(Bucket="locked", Key=f"k{i:04}", Body=blob(3000, i), **FAR)
+    s.stop()
+    fold(s.data, *s.flags)
+    said = restore(preexec_fn=limit_files)
+    assert said.returncode == 1 and "carrying later locks over" in said.stderr, said
+    assert not asides(s.data)
+
+    # Damage to the present catalogue must not prevent its restore.
+    flip_in(s.data, blob(3000, count - 1))
+    said = restore()
+    assert said.returncode == 0 and f"legal hold is lost: {count} " in said.stdout, said
+    assert "Later versions that stay" not in said.stdout
 
 
 def test_later_protected_versions_keep_their_shared_chunk(make):
