@@ -7,6 +7,11 @@
  * server is asked which slots it has not finished rebuilding. If placement
  * groups would become unreadable, the removal needs a proof that they are
  * unused. That comes last, so that it is fresh when the removal is proposed.
+ *
+ * Nothing keeps two removals, perhaps on two servers, from being judged at the
+ * same moment. Each counts what is gone as lost, but a drive that is being
+ * drained may be removed while it works. So the removal of such a drive counts
+ * all others that are being drained as lost too.
  */
 #include <stdio.h>
 #include <string.h>
@@ -207,15 +212,36 @@ static int not_yet_known(struct err *err)
                    "answered yet: try again in a few seconds");
 }
 
+static void lose_fellow_drains(struct plan_drives *now, const struct view *v,
+                               const struct leaver *l)
+{
+    bool works = false;
+
+    for (size_t i = 0; i < now->count; i++) {
+        works |= now->list[i].state == MAP_DRIVE_DRAINING &&
+                 leaves(l, meta_registry_drive(&v->r, now->list[i].id));
+    }
+    for (size_t i = 0; i < now->count && works; i++) {
+        if (now->list[i].state == MAP_DRIVE_DRAINING) {
+            now->list[i].state = MAP_DRIVE_GONE;
+        }
+    }
+}
+
+enum company { ALONE, WITH_FELLOW_DRAINS };
+
 /* Lists and counts the groups of the layout that could not be read without
  * @l. */
 static unsigned lost_without(struct cluster *c, struct view *v,
-                             const struct leaver *l)
+                             const struct leaver *l, enum company company)
 {
     struct plan_drives now = {0};
     unsigned lost;
 
     plan_drives_look(&now, &v->r, c->drive_peers, 0, clock_mono_ms());
+    if (company == WITH_FELLOW_DRAINS) {
+        lose_fellow_drains(&now, v, l);
+    }
     set_state(&now, v, l, MAP_DRIVE_GONE);
     lost = plan_drives_list_lost(&now, &v->maps, &v->stakes.groups);
     plan_drives_free(&now);
@@ -242,17 +268,18 @@ static int check_loss(struct cluster *c, struct view *v, const struct leaver *l,
                       struct err *err)
 {
     struct cluster_owed owed;
-    unsigned by_layout, lost;
+    unsigned by_layout, alone, lost;
 
     if (v->maps.count == 0) {
         return 0;
     }
-    by_layout = lost_without(c, v, l);
+    by_layout = lost_without(c, v, l, ALONE);
     if (by_layout > 0 && cluster_is_starting(c)) {
         return not_yet_known(err);
     }
     cluster_take_out_owed(c, &v->r, l->server, &v->maps, &owed);
-    lost = lost_without(c, v, l);
+    alone = lost_without(c, v, l, ALONE);
+    lost = lost_without(c, v, l, WITH_FELLOW_DRAINS);
     if (lost == 0) {
         return cluster_check_chunks_lost(owed.chunks_lost, err);
     }
@@ -262,13 +289,20 @@ static int check_loss(struct cluster *c, struct view *v, const struct leaver *l,
                 "unreadable: bring other servers or drives back first, or use "
                 "--accept-loss if those are lost too",
                 by_layout, map_list_groups(&v->maps));
+    } else if (alone == 0) {
+        err_set(&v->stakes.why, 0,
+                "together with the other drained drives, this removal would "
+                "make %u of %u placement groups unreadable: wait for the "
+                "drains, resume the others, or first stop or disconnect what "
+                "you want to remove",
+                lost, map_list_groups(&v->maps));
     } else {
         err_set(&v->stakes.why, 0,
                 "this removal would make %u of %u placement groups "
                 "unreadable, because lost shards are still being found or "
                 "rebuilt%s%.80s. Wait for the repair, bring the server or "
                 "drive back, or use --accept-loss",
-                lost, map_list_groups(&v->maps),
+                alone, map_list_groups(&v->maps),
                 owed.why.text[0] != '\0' ? "; " : "", owed.why.text);
     }
     return owed.chunks_lost > 0

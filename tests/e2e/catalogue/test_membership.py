@@ -86,6 +86,20 @@ def test_a_voter_stays_while_the_others_need_it():
         serves(first)
 
 
+def test_a_forced_removal_does_not_count_on_drives_that_may_be_removed_with_it():
+    """The only server is drained, so no shard can move. Any one of its drives could be spared."""
+    with Cluster(1, flags=["--drives", "3"]) as c:
+        [only] = c.members
+        stock(only)
+        run(only, "node", "drain", "1")
+        until(lambda: "together with the other drained drives" in only.cli("drive", "rm", "0", "--force").stderr,
+              lambda: only.cli("drive", "ls").stdout, timeout=20)
+        run(only, "node", "resume", "1")
+        run(only, "drive", "drain", "0")
+        until(lambda: only.cli("drive", "rm", "0", "--force").returncode == 0)
+        serves(only)
+
+
 def test_servers_find_each_other_after_all_addresses_have_changed(tmp_path):
     with Cluster(3, flags=FLAGS) as c:
         stock(c.members[0])
