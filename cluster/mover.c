@@ -5,9 +5,10 @@
  *
  * The plan is erasure/map_space.h's; it is kept while the drives stay as they
  * were, so that no slot moves twice. A slot of a drive that is gone moves at
- * once (its new server rebuilds it: object/repair/object_mend.h); all others
- * are copied first (copiers.h), while the mover goes on with its rounds and
- * writes down those that have arrived.
+ * once, in whichever map it is (its new server rebuilds it:
+ * object/repair/object_mend.h). All others are copied first (copiers.h), one
+ * map after the other, while the mover goes on with its rounds and writes down
+ * those that have arrived.
  */
 #include <string.h>
 
@@ -95,36 +96,19 @@ static int make_first(struct mover *v, const struct meta_registry *r,
 
 /* ---- carrying out ---- */
 
-static const struct map_drive *drive_of(const struct mover *v, uint16_t id)
-{
-    for (size_t i = 0; i < v->drives.count; i++) {
-        if (v->drives.list[i].id == id) {
-            return &v->drives.list[i];
-        }
-    }
-    return NULL;
-}
-
-static bool is_gone(const struct mover *v, uint16_t id)
-{
-    const struct map_drive *d = drive_of(v, id);
-
-    return d == NULL || d->state == MAP_DRIVE_GONE;
-}
-
 /* The next moves: all that leave drives that are gone, or as many others as the
  * servers can be told of. */
 static size_t next_batch(const struct mover *v)
 {
     const struct map_move *first = &v->plan.moves[v->done];
-    bool gone = is_gone(v, first->from);
+    bool gone = plan_drives_is_gone(&v->drives, first->from);
     size_t max = v->plan.count - v->done;
     size_t n = 1;
 
     if (!gone && max > OBJECT_ARRIVALS_MAX) {
         max = OBJECT_ARRIVALS_MAX;
     }
-    while (n < max && is_gone(v, first[n].from) == gone) {
+    while (n < max && plan_drives_is_gone(&v->drives, first[n].from) == gone) {
         n++;
     }
     return n;
@@ -138,7 +122,8 @@ static size_t carry(struct mover *v, struct placement_map *map, struct err *err)
 
     if (v->copiers == NULL) {
         size_t n = next_batch(v);
-        if (is_gone(v, moves->from)) { /* there is nothing to copy */
+        if (plan_drives_is_gone(&v->drives,
+                                moves->from)) { /* there is nothing to copy */
             for (size_t i = 0; i < n; i++) {
                 map_apply(map, &moves[i], err);
             }
@@ -172,28 +157,51 @@ static void drop_plan(struct mover *v)
     show_progress(v, 0);
 }
 
-/* Of the first map of which anything is to move. */
+/* Fills @plans with the moves of each map that may be made now. After an error,
+ * only those of the earlier maps are there. */
+static int plan_maps(struct mover *v, const struct map_list *maps,
+                     struct map_plan *plans, struct err *err)
+{
+    size_t moves = 0;
+    int rc = 0;
+
+    for (unsigned i = 0; i < maps->count && rc == 0; i++) {
+        rc = map_space_plan(maps, i, v->drives.list, v->drives.count, &plans[i],
+                            err);
+        plans[i].count -= plans[i].deferred;
+        moves += plans[i].count;
+    }
+    if (moves > 0) {
+        v->pending = pending_maps(v->c->meta, false, maps);
+    }
+    for (unsigned i = 0; i < maps->count; i++) {
+        if (plans[i].count > 0) {
+            map_hold(maps, v->pending, v->drives.list, v->drives.count,
+                     &plans[i]);
+        }
+    }
+    return rc;
+}
+
+/* Plans all maps, and keeps the most urgent plan. */
 static int make_plan(struct mover *v, const struct map_list *maps,
                      uint64_t revision, struct err *err)
 {
+    struct map_plan plans[MAP_LIST_MAX] = {{0}};
     size_t homeless = 0;
-    int rc = 0;
+    int rc;
 
     drop_plan(v);
     v->outdated = false;
-    for (v->map = 0; v->map < maps->count && rc == 0; v->map++) {
-        map_plan_free(&v->plan);
-        rc = map_space_plan(maps, v->map, v->drives.list, v->drives.count,
-                            &v->plan, err);
-        homeless += rc == 0 ? v->plan.homeless : 0;
-        v->plan.count -= rc == 0 ? v->plan.deferred : 0;
-        if (v->plan.count > 0) {
-            v->pending = pending_maps(v->c->meta, false, maps);
-            map_hold(maps, v->pending, v->drives.list, v->drives.count,
-                     &v->plan);
-        }
-        if (v->plan.count > 0) {
-            break;
+    rc = plan_maps(v, maps, plans, err);
+    v->map = plan_drives_choose(&v->drives, plans, maps->count);
+    rc = v->map < maps->count ? 0 : rc; /* A later map holds up no other. */
+    for (unsigned i = 0; i < maps->count; i++) {
+        homeless += plans[i].homeless;
+        if (i == v->map) {
+            v->plan = plans[i];
+        } else {
+            map_plan_free(&plans[i]);
         }
     }
     if (rc == 0) {

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "erasure/map_label.h"
+#include "erasure/map_plan.h"
 #include "node/peers.h"
 #include "object/object_space.h"
 
@@ -161,6 +162,49 @@ unsigned plan_drives_list_lost(const struct plan_drives *p,
         }
     }
     return (unsigned)(out->len / sizeof(uint32_t));
+}
+
+bool plan_drives_is_gone(const struct plan_drives *p, uint16_t id)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        if (p->list[i].id == id) {
+            return p->list[i].state == MAP_DRIVE_GONE;
+        }
+    }
+    return true;
+}
+
+/* They are the first moves of a plan. */
+static size_t count_lost_slots(const struct plan_drives *p,
+                               const struct map_plan *plan)
+{
+    size_t n = 0;
+
+    while (n < plan->count && plan_drives_is_gone(p, plan->moves[n].from)) {
+        n++;
+    }
+    return n;
+}
+
+unsigned plan_drives_choose(const struct plan_drives *p, struct map_plan *plans,
+                            unsigned count)
+{
+    unsigned moves = count, rebuilds = count;
+
+    for (unsigned i = 0; i < count; i++) {
+        if (moves == count && plans[i].count > 0) {
+            moves = i;
+        }
+        if (count_lost_slots(p, &plans[i]) == 0) {
+            continue;
+        }
+        if (rebuilds < count) { /* Its copies would hold this map up. */
+            plans[rebuilds].count = count_lost_slots(p, &plans[rebuilds]);
+            break;
+        }
+        rebuilds = i;
+    }
+    return rebuilds < count ? rebuilds : moves;
 }
 
 void plan_drives_warn_of_drain(const char *name,

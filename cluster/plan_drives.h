@@ -18,6 +18,7 @@
 
 struct buf;
 struct map_list;
+struct map_plan;
 struct peers;
 
 struct plan_silence {
@@ -51,6 +52,14 @@ void plan_drives_free(struct plan_drives *p);
  * of @maps that these drives cannot read, and returns how many there are. */
 unsigned plan_drives_list_lost(const struct plan_drives *p,
                                const struct map_list *maps, struct buf *out);
+
+/* Returns true if the drive @id is gone or removed. */
+bool plan_drives_is_gone(const struct plan_drives *p, uint16_t id);
+/* Returns which of the @count @plans, one for each map, is to be carried out
+ * next, or @count if none has a move. The lost slots of all maps come before
+ * any copy, so that plan may be cut short. */
+unsigned plan_drives_choose(const struct plan_drives *p, struct map_plan *plans,
+                            unsigned count);
 
 /* Writes the warning for a drain of @name, or "" if it needs none. @homeless is
  * the number of slots that no other drive can take. */

@@ -1,4 +1,5 @@
-/* test_plan_drives.c: a drain warns if the data will survive fewer failures. */
+/* test_plan_drives.c: a drain warns if the data will survive fewer failures,
+ * and no copy holds up a rebuild. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +8,7 @@
 #include <cmocka.h>
 
 #include "cluster/plan_drives.h"
+#include "erasure/map_plan.h"
 
 static void a_drain_warns_only_if_fewer_drives_are_survived(void **state)
 {
@@ -25,10 +27,42 @@ static void a_drain_warns_only_if_fewer_drives_are_survived(void **state)
     assert_string_equal(warning, "");
 }
 
+static void lost_slots_of_all_maps_come_before_any_copy(void **state)
+{
+    struct map_drive list[] = {{.id = 0, .state = MAP_DRIVE_GONE},
+                               {.id = 1, .state = MAP_DRIVE_DRAINING}};
+    const struct plan_drives drives = {.list = list, .count = 2};
+    /* Drive 9 was removed. */
+    struct map_move moves[] = {{.from = 0}, {.from = 9}, {.from = 1}};
+    /* Each plan has the last @counts moves. The very last is a copy. */
+    static const struct {
+        size_t counts[3];
+        unsigned chosen;
+        size_t kept;
+    } cases[] = {
+        {{0, 1, 1}, 1, 1}, {{1, 0, 3}, 2, 3}, {{3, 1, 0}, 0, 3},
+        {{3, 1, 3}, 0, 2}, {{0, 0, 0}, 3, 0},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct map_plan plans[4] = {{0}};
+
+        for (size_t n = 0; n < 3; n++) {
+            plans[n].count = cases[i].counts[n];
+            plans[n].moves = moves + 3 - plans[n].count;
+        }
+        assert_int_equal(plan_drives_choose(&drives, plans, 3),
+                         cases[i].chosen);
+        assert_int_equal(plans[cases[i].chosen].count, cases[i].kept);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_drain_warns_only_if_fewer_drives_are_survived),
+        cmocka_unit_test(lost_slots_of_all_maps_come_before_any_copy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
