@@ -130,6 +130,7 @@ static void cluster_free(struct cluster *c)
     identity_free(&c->identity);
     ca_certs_free(&c->ca);
     pthread_cond_destroy(&c->cond);
+    pthread_cond_destroy(&c->pinger_cond);
     pthread_cond_destroy(&c->mover_cond);
     pthread_cond_destroy(&c->unused);
     cluster_surveyor_free(c->surveyor);
@@ -309,6 +310,7 @@ int cluster_open(const struct cluster_options *o, struct cluster **out,
     CHECK(pthread_mutex_init(&c->following, NULL) == 0);
     CHECK(pthread_mutex_init(&c->mutex, NULL) == 0);
     latch_cond_init(&c->cond);
+    latch_cond_init(&c->pinger_cond);
     latch_cond_init(&c->mover_cond);
     latch_cond_init(&c->unused);
     c->zone_given = o->zone != NULL;
@@ -433,6 +435,8 @@ void cluster_start(struct cluster *c, struct meta *m, struct workers *workers,
     c->search.last_ms = clock_mono_ms(); /* the known addresses come first */
     atomic_store(&c->start_ms, clock_mono_ms());
     meta_on_layout(m, on_layout, c);
+    c->pinged_ms = c->pinged_before_ms = clock_mono_ms();
+    CHECK(pthread_create(&c->pinger, NULL, cluster_pinger_main, c) == 0);
     CHECK(pthread_create(&c->keeper, NULL, cluster_keeper_main, c) == 0);
     CHECK(pthread_create(&c->mover, NULL, cluster_mover_main, c) == 0);
 }
@@ -492,8 +496,10 @@ void cluster_stop(struct cluster *c)
     pthread_mutex_lock(&c->mutex);
     c->stopping = true;
     pthread_cond_signal(&c->cond);
+    pthread_cond_signal(&c->pinger_cond);
     pthread_cond_signal(&c->mover_cond);
     pthread_mutex_unlock(&c->mutex);
+    pthread_join(c->pinger, NULL);
     pthread_join(c->keeper, NULL);
     pthread_join(c->mover, NULL);
     answer_others(c);

@@ -16,8 +16,9 @@
  *     cluster_close
  *
  * Threads: call the functions in the list above from one thread. The module
- * runs two background threads of its own. The keeper thread tracks the other
- * servers, and the mover thread moves shards between drives.
+ * runs three background threads of its own. The pinger finds out which servers
+ * answer, the keeper follows the registry and chooses the voters, and the mover
+ * moves shards between drives.
  */
 #ifndef GODWIT_CLUSTER_CLUSTER_H
 #define GODWIT_CLUSTER_CLUSTER_H

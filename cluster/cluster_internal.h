@@ -30,7 +30,7 @@ struct peer {
     uint32_t id;
     uint64_t met_ms; /* clock_mono_ms; since then it is asked */
     char address[META_ADDRESS_MAX + 1];
-    bool removed;                   /* the keeper sets it under the mutex */
+    atomic_bool removed;            /* the keeper sets it under the mutex */
     atomic_uint_least64_t heard_ms; /* clock_mono_ms of its last answer */
     atomic_uint_least64_t clock_ms; /* what its clock said then */
     char version[CLUSTER_VERSION_MAX + 1]; /* of its program; the mutex's */
@@ -125,8 +125,7 @@ struct cluster {
     uint64_t revision;  /* of the registry that was last looked at */
     unsigned led;       /* partitions, and since when so many */
     uint64_t led_ms;
-    struct buf ping; /* what a ping says */
-    uint64_t pinged_ms, vote_at_ms;
+    uint64_t vote_at_ms;
     bool tried;  /* to found the cluster */
     bool is_new; /* it joined at this start, and has not caught up since */
     /* This server was: it is so, or the own copy of the registry says so. Any
@@ -136,6 +135,10 @@ struct cluster {
     atomic_uint_least64_t certificate_until_ms; /* for other threads */
     struct address_search search;
     uint64_t ca_again_ms; /* not before */
+
+    /* The pinger's. */
+    pthread_t pinger;
+    struct buf ping; /* what a ping says; others read it too */
 
     /* The mover's. */
     pthread_t mover;
@@ -147,7 +150,8 @@ struct cluster {
     pthread_mutex_t following; /* one at a time follows the registry */
     uint64_t followed;         /* its revision; guarded by it */
     pthread_mutex_t mutex;     /* guards all below */
-    pthread_cond_t cond, mover_cond, unused;
+    pthread_cond_t cond, pinger_cond, mover_cond, unused;
+    uint64_t pinged_ms, pinged_before_ms; /* the last two rounds of pings */
     struct object_store *objects;
     uint32_t epoch; /* of the layout that they go by */
     unsigned objects_used;
@@ -426,6 +430,7 @@ _Static_assert(CLUSTER_FLIGHT != CLUSTER_REPLAN &&
 /* ---- keeper.c ---- */
 
 void *cluster_keeper_main(void *arg);
+void *cluster_pinger_main(void *arg);
 /* cluster_is_starting, by the times of struct cluster. Pure. */
 bool cluster_start_lasts(uint64_t start_ms, uint64_t leader_ms,
                          uint64_t now_ms);

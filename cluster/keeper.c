@@ -1,5 +1,8 @@
 /* The keeper: a thread that keeps true here what the catalogue says of the
- * servers, hears who lives, and, where the catalogue is led, sees to who votes.
+ * servers, and, where the catalogue is led, sees to who votes.
+ *
+ * The keeper may wait for long, such as for a new voter to catch up. So another
+ * thread, the pinger, finds out who lives. It waits for nothing.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -216,8 +219,12 @@ static void on_pong(struct net_call *call)
 
 static void ping_all(struct cluster *c)
 {
-    c->pinged_ms = clock_mono_ms();
-    for (struct peer *p = c->peers; p != NULL; p = p->next) {
+    struct peer *first;
+
+    pthread_mutex_lock(&c->mutex);
+    first = c->peers;
+    pthread_mutex_unlock(&c->mutex);
+    for (struct peer *p = first; p != NULL; p = p->next) {
         if (p->removed || atomic_exchange(&p->asked, true)) {
             continue;
         }
@@ -229,6 +236,38 @@ static void ping_all(struct cluster *c)
                                     .done = on_pong};
         net_call(c->net, p->id, &p->ping);
     }
+}
+
+void *cluster_pinger_main(void *arg)
+{
+    struct cluster *c = arg;
+
+    pthread_setname_np(pthread_self(), "pinger");
+    pthread_mutex_lock(&c->mutex);
+    while (!c->stopping) {
+        c->pinged_before_ms = c->pinged_ms;
+        c->pinged_ms = clock_mono_ms();
+        pthread_mutex_unlock(&c->mutex);
+        ping_all(c);
+        pthread_mutex_lock(&c->mutex);
+        if (!c->stopping) {
+            latch_cond_wait(&c->pinger_cond, &c->mutex, ROUND_MS);
+        }
+    }
+    pthread_mutex_unlock(&c->mutex);
+    return NULL;
+}
+
+/* Returns false just after the whole process was held up, because servers that
+ * were not asked could not be heard. */
+static bool has_pinged_steadily(struct cluster *c)
+{
+    bool has;
+
+    pthread_mutex_lock(&c->mutex);
+    has = clock_mono_ms() - c->pinged_before_ms < CLUSTER_HEARD_MS / 2;
+    pthread_mutex_unlock(&c->mutex);
+    return has;
 }
 
 /* ---- the registry ---- */
@@ -656,13 +695,10 @@ static bool round_of(struct cluster *c)
 {
     struct meta_registry r = {0};
     struct meta_stats stats;
-    uint64_t before = c->pinged_ms;
     bool more = false;
     struct err err;
     int rc;
 
-    /* First: all below may wait for a leader, and the leader for a ping. */
-    ping_all(c);
     meta_set_clock_outvoted(c->meta, cluster_clock_is_outvoted(c));
     cluster_renew(c);
     rc = meta_registry_local(c->meta, &r, &err);
@@ -700,8 +736,7 @@ static bool round_of(struct cluster *c)
             c->revision = r.cluster.revision;
             save_addresses(c, &r);
         }
-        /* Who was not asked for long could not be heard. */
-        if (c->pinged_ms - before < CLUSTER_HEARD_MS / 2) {
+        if (has_pinged_steadily(c)) {
             more = care_for_partitions(c, &r);
             if (stats.leader && clock_mono_ms() >= c->vote_at_ms) {
                 vote_on_time(c, &r);

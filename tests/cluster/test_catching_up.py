@@ -8,6 +8,7 @@ import json
 import pathlib
 import re
 import subprocess
+import time
 import urllib.error
 
 import pytest
@@ -49,10 +50,35 @@ def snapshots_go_on(leader, making):
         making.unlink()
 
 
-def test_one_copy_is_enough(tmp_path):
-    library, hold = tmp_path / "held_copy.so", tmp_path / "hold"
-    subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+@pytest.fixture(scope="module")
+def library(tmp_path_factory):
+    path = tmp_path_factory.mktemp("library") / "held_copy.so"
+    subprocess.run(["gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", path,
                     ROOT / "tests/rig/cluster/held_copy.c"], check=True)
+    return path
+
+
+def test_the_leader_hears_all_servers_while_a_new_voter_catches_up(tmp_path, library):
+    with Cluster(2, flags=["--orphan-age", "0s", "--drives", "1"]) as c:
+        leader, hold = c.members[0], tmp_path / "hold"
+        assert leader.raw().request("PUT", "bkt").status == 200
+        erase(leader, "before", "--wait")
+        hold.touch()
+        new = c.add("new")
+        new.env = {"LD_PRELOAD": preload(library), "GODWIT_TEST_HOLD": str(hold)}
+        new.spawn(leader.peer_address, leader.token())
+        try:
+            eventually(lambda: "server 3: stands by" in leader.log(1000), timeout=120)
+            time.sleep(6)  # A server counts as silent after five seconds.
+            assert "server 3: votes" not in leader.log(1000).replace("server 3: votes: ", "")
+            assert leader.status()["cluster"]["servers"][1]["heard"]
+            assert "drive 1 is healthy" in leader.cli("drive", "rm", "1", "--force", "--accept-loss").stderr
+        finally:
+            hold.unlink()
+
+
+def test_one_copy_is_enough(tmp_path, library):
+    hold = tmp_path / "hold"
     with Cluster(1, flags=["--orphan-age", "0s"], start=False) as c:
         [leader] = c.members
         making = tmp_path / "making"
