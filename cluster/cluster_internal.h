@@ -126,6 +126,7 @@ struct cluster {
     unsigned led;       /* partitions, and since when so many */
     uint64_t led_ms;
     uint64_t vote_at_ms;
+    bool drive_was_refused;
     bool tried;  /* to found the cluster */
     bool is_new; /* it joined at this start, and has not caught up since */
     /* This server was: it is so, or the own copy of the registry says so. Any

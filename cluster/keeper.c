@@ -537,13 +537,23 @@ static void announce_zone(struct cluster *c, const struct meta_server *own)
     }
 }
 
+/* Each round asks again, so a refusal is logged only once. */
 void cluster_add_drive(struct cluster *c, const struct command_drive *drive)
 {
     struct buf command = {0};
+    struct err err = {{0}};
+    bool is_refused;
+    int rc;
 
     COMMAND(&command, DRIVE_ADD, .server = c->identity.server, .drive = *drive,
             .time_ms = clock_real_ms());
-    tell(c, &command, LOG_DEBUG, "could not add a drive");
+    rc = cluster_propose(c, &command, NULL, NULL, &err);
+    is_refused = rc == ERR_PRECONDITION || rc == ERR_LIMIT;
+    if (rc != 0) {
+        log_errf(is_refused && !c->drive_was_refused ? LOG_ERROR : LOG_DEBUG,
+                 "could not add a drive", "%s", err.text);
+    }
+    c->drive_was_refused |= is_refused;
 }
 
 static bool found_cluster(struct cluster *c)
