@@ -10,6 +10,7 @@
 #include "erasure/hash.h"
 #include "erasure/lrc.h"
 #include "erasure/map_balancing.h"
+#include "erasure/map_group.h"
 #include "erasure/map_shares.h"
 #include "erasure/map_state.h"
 
@@ -217,6 +218,9 @@ static uint32_t *place_the_rest(struct planner *p, size_t *count)
         rest = array_grow(rest, *count, sizeof *rest);
         rest[(*count)++] = ref;
         d = state_neediest(p->st, ref);
+        if (d == MAP_NO_NUMBER) {
+            d = state_neediest_by_caps(p->st, ref);
+        }
         if (d != MAP_NO_NUMBER) {
             state_put(p->st, ref, d);
         } else {
@@ -224,6 +228,20 @@ static uint32_t *place_the_rest(struct planner *p, size_t *count)
         }
     }
     return rest;
+}
+
+/* Moves slots out of the zones and nodes that their groups could not lose. */
+static void spread_local_groups(struct map_state *st)
+{
+    for (uint32_t ref = 0; ref < st->groups * st->slots; ref++) {
+        uint32_t from = st->at[ref], to;
+        if (!state_is_exposed(st, ref)) {
+            continue;
+        }
+        state_take(st, ref); /* so that its own domain is barred too */
+        to = state_neediest(st, ref);
+        state_put(st, ref, to != MAP_NO_NUMBER ? to : from);
+    }
 }
 
 static void add_move(struct planner *p, const struct map_move *move)
@@ -265,24 +283,64 @@ static unsigned changes(const struct planner *p, uint32_t group,
     return leaves;
 }
 
-/* Which of @coming slot @s of @group takes: one of its own zone if it can, so
- * that the group stays spread between its moves. */
-static unsigned match(const struct planner *p, uint16_t from,
-                      const uint32_t *coming, unsigned comes)
+/* Rates the move of @slot of @g to the drive with the number @to. What the
+ * group then survives counts first. Among equals, the drive that was chosen for
+ * this very slot is best, and then the nearest one. */
+static uint64_t rate_move(const struct planner *p, struct placement_group g,
+                          unsigned slot, uint32_t to)
 {
-    const struct map_drive *d = p->by_id[from];
+    const struct map_drive *from = p->by_id[g.slots[slot]];
+    const struct map_drive *d = p->by_id[p->st->shares.drives[to].id];
+    bool in_zone = from != NULL && from->zone == d->zone;
+    bool in_node = in_zone && from->node == d->node;
+    bool is_own =
+        p->st->was != NULL && p->st->at[g.id * p->st->slots + slot] == to;
+    struct map_survival s;
 
-    for (unsigned i = 0; d != NULL && i < comes; i++) {
-        if (p->by_id[p->st->shares.drives[coming[i]].id]->zone == d->zone) {
-            return i;
+    g.slots[slot] = d->id;
+    s = map_group_survives(p->map->policy, &g, p->by_id);
+    return (uint64_t)(s.zones + s.nodes + s.drives) << 8 | is_own << 2 |
+           in_node << 1 | in_zone;
+}
+
+/* Returns which of the drives @coming is to take @slot of @g. New objects are
+ * written to the group as it stands between its moves, which can be hours. */
+static unsigned match(const struct planner *p, const struct placement_group *g,
+                      unsigned slot, const uint32_t *coming, unsigned comes)
+{
+    uint64_t best_rating = 0;
+    unsigned best = 0;
+
+    for (unsigned i = 0; comes > 1 && i < comes; i++) {
+        uint64_t rating = rate_move(p, *g, slot, coming[i]);
+        if (rating > best_rating) {
+            best_rating = rating;
+            best = i;
         }
     }
-    return 0;
+    return best;
+}
+
+/* Returns true if, because of its local groups, @g would no longer survive the
+ * loss of a zone or a node once @slot is on the drive @to. */
+static bool exposes(const struct planner *p, struct placement_group g,
+                    unsigned slot, uint16_t to)
+{
+    struct map_survival before, after;
+
+    if (p->st->was == NULL) {
+        return false;
+    }
+    before = map_group_survives(p->map->policy, &g, p->by_id);
+    g.slots[slot] = to;
+    after = map_group_survives(p->map->policy, &g, p->by_id);
+    return (before.zones > 0 && after.zones == 0) ||
+           (before.nodes > 0 && after.nodes == 0);
 }
 
 static void plan_group(struct planner *p, uint32_t group)
 {
-    const struct placement_group *g = &p->map->groups[group];
+    struct placement_group g = p->map->groups[group]; /* after each move */
     unsigned leaving[GEOMETRY_SLOTS_MAX], comes;
     uint32_t coming[GEOMETRY_SLOTS_MAX];
     unsigned leaves = changes(p, group, leaving, coming, &comes);
@@ -291,18 +349,22 @@ static void plan_group(struct planner *p, uint32_t group)
     for (int urgency = URGENCY_LOST; urgency <= URGENCY_REST; urgency++) {
         bool any = false;
         for (unsigned i = 0; i < leaves && comes > 0; i++) {
-            uint16_t from = g->slots[leaving[i]];
-            unsigned to;
+            unsigned slot = leaving[i], to;
+            uint16_t from = p->map->groups[group].slots[slot], id;
             if ((int)urgency_of(p, from) != urgency) {
                 continue;
             }
-            to = match(p, from, coming, comes);
-            add_move(
-                p, &(struct map_move){.group = group,
-                                      .slot = (uint8_t)leaving[i],
-                                      .from = from,
-                                      .to = p->st->shares.drives[coming[to]].id,
-                                      .wave = wave});
+            to = match(p, &g, slot, coming, comes);
+            id = p->st->shares.drives[coming[to]].id;
+            if (urgency == URGENCY_REST && exposes(p, g, slot, id)) {
+                continue; /* A later plan evens out the load in another way. */
+            }
+            g.slots[slot] = id;
+            add_move(p, &(struct map_move){.group = group,
+                                           .slot = (uint8_t)slot,
+                                           .from = from,
+                                           .to = id,
+                                           .wave = wave});
             coming[to] = coming[--comes];
             any = true;
             wave += urgency != URGENCY_LOST;
@@ -386,7 +448,9 @@ static int plan_over(const struct placement_map *map,
     for (uint32_t g = 0; g < map->count; g++) {
         keep_what_fits(&p, g);
     }
+    state_mind_local_groups(p.st, map->policy, p.was);
     loose = place_the_rest(&p, &b.loose_count);
+    spread_local_groups(p.st);
     b.st = p.st;
     b.was = p.was;
     b.loose = loose;

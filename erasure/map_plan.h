@@ -24,6 +24,11 @@
  * the rest. Apart from the slots on lost drives, each group moves at most one
  * slot per wave. The mover (cluster/mover.c) must finish a group's moves in
  * wave order, so that at most one readable slot of the group is in transit.
+ * Each slot gets that one of its group's new drives with which the group
+ * survives most, so that no zone or node is crowded between the waves.
+ *
+ * With local groups, it also matters which slots share a zone or a node
+ * (map_state.h). A plan may then leave a few moves to the next one.
  *
  * The same map and the same drives always give the same plan, whatever the
  * order in which the drives are listed.

@@ -5,7 +5,9 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "erasure/hash.h"
+#include "erasure/lrc.h"
 
 #define HASH_BITS 20
 
@@ -192,29 +194,115 @@ void state_take(struct map_state *st, uint32_t ref)
     refresh(st, drive);
 }
 
-bool state_fits(const struct map_state *st, uint32_t ref, uint32_t drive)
+static bool cap_needs_care(struct ec_policy policy, unsigned cap)
+{
+    return cap > ec_policy_tolerates(policy) && cap <= policy.m;
+}
+
+void state_mind_local_groups(struct map_state *st, struct ec_policy policy,
+                             const uint32_t *was)
+{
+    if (cap_needs_care(policy, st->shares.caps.zone) ||
+        cap_needs_care(policy, st->shares.caps.node)) {
+        st->policy = policy;
+        st->was = was;
+    }
+}
+
+/* The slots of a group that share a drive, a node or a zone, as masks. */
+struct neighbours {
+    uint32_t drive, node, zone;
+};
+
+/* Returns them as they would be with @ref on @drive, so they include @ref. */
+static struct neighbours neighbours_of(const struct map_state *st, uint32_t ref,
+                                       uint32_t drive)
 {
     const struct map_usable *d = &st->shares.drives[drive];
-    const struct map_caps *caps = &st->shares.caps;
     uint32_t first = ref - ref % st->slots;
-    unsigned in_drive = 0, in_node = 0, in_zone = 0;
+    struct neighbours n = {0};
 
-    for (uint32_t r = first; r < first + st->slots; r++) {
-        uint32_t o = st->at[r];
-        if (r == ref || o == MAP_NO_NUMBER) {
-            continue;
-        }
-        in_drive += o == drive;
-        in_node += o >= d->node_first && o < d->node_end;
-        in_zone += o >= d->zone_first && o < d->zone_end;
+    for (unsigned s = 0; s < st->slots; s++) {
+        uint32_t o = first + s == ref ? drive : st->at[first + s];
+        n.drive |= (uint32_t)(o == drive) << s;
+        n.node |= (uint32_t)(o >= d->node_first && o < d->node_end) << s;
+        n.zone |= (uint32_t)(o >= d->zone_first && o < d->zone_end) << s;
     }
-    return in_drive < caps->drive && in_node < caps->node &&
-           in_zone < caps->zone;
+    return n;
+}
+
+/* Returns true if a domain with this @cap should not hold the mask @slots. */
+static bool is_vital(const struct map_state *st, unsigned cap, uint32_t slots)
+{
+    struct ec_policy p = st->policy;
+
+    return st->was != NULL && cap_needs_care(p, cap) &&
+           !lrc_decodes(p.k, p.l, (unsigned)p.m - p.l, ~slots);
+}
+
+static bool was_taken(const struct map_state *st, uint32_t ref, uint32_t drive)
+{
+    uint32_t first = ref - ref % st->slots;
+
+    if (st->was == NULL || st->was[ref] == drive) {
+        return false;
+    }
+    for (uint32_t r = first; r < first + st->slots; r++) {
+        if (st->was[r] == drive) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct span {
     uint32_t first, end;
 };
+
+/* Returns the widest domain of @drive that is barred to @ref, or no drives. */
+static struct span bar_at(const struct map_state *st, uint32_t ref,
+                          uint32_t drive)
+{
+    const struct map_usable *d = &st->shares.drives[drive];
+    const struct map_caps *caps = &st->shares.caps;
+    const struct neighbours n = neighbours_of(st, ref, drive);
+    bool enters_zone =
+        st->at[ref] < d->zone_first || st->at[ref] >= d->zone_end;
+    bool enters_node =
+        st->at[ref] < d->node_first || st->at[ref] >= d->node_end;
+
+    if (count_bits(n.zone) > caps->zone ||
+        (enters_zone && is_vital(st, caps->zone, n.zone))) {
+        return (struct span){d->zone_first, d->zone_end};
+    }
+    if (count_bits(n.node) > caps->node ||
+        (enters_node && is_vital(st, caps->node, n.node))) {
+        return (struct span){d->node_first, d->node_end};
+    }
+    if (count_bits(n.drive) > caps->drive || was_taken(st, ref, drive)) {
+        return (struct span){drive, drive + 1};
+    }
+    return (struct span){drive, drive};
+}
+
+bool state_fits(const struct map_state *st, uint32_t ref, uint32_t drive)
+{
+    const struct span bar = bar_at(st, ref, drive);
+
+    return bar.first == bar.end;
+}
+
+bool state_is_exposed(const struct map_state *st, uint32_t ref)
+{
+    const struct map_caps *caps = &st->shares.caps;
+    struct neighbours n;
+
+    if (st->was == NULL || st->at[ref] == MAP_NO_NUMBER) {
+        return false;
+    }
+    n = neighbours_of(st, ref, st->at[ref]);
+    return is_vital(st, caps->zone, n.zone) || is_vital(st, caps->node, n.node);
+}
 
 static int by_first(const void *a, const void *b)
 {
@@ -224,7 +312,7 @@ static int by_first(const void *a, const void *b)
 }
 
 /* The drives that the other slots of the group bar to @ref, as ranges in order
- * (they lie within each other or apart). */
+ * (they lie within each other or apart, and some are empty). */
 static unsigned barred(const struct map_state *st, uint32_t ref,
                        struct span *out)
 {
@@ -232,26 +320,11 @@ static unsigned barred(const struct map_state *st, uint32_t ref,
     unsigned count = 0;
 
     for (uint32_t r = first; r < first + st->slots; r++) {
-        const struct map_usable *d;
-        unsigned in_drive = 0, in_node = 0, in_zone = 0;
-        if (r == ref || st->at[r] == MAP_NO_NUMBER) {
-            continue;
+        if (r != ref && st->at[r] != MAP_NO_NUMBER) {
+            out[count++] = bar_at(st, ref, st->at[r]);
         }
-        d = &st->shares.drives[st->at[r]];
-        for (uint32_t q = first; q < first + st->slots; q++) {
-            uint32_t o = st->at[q];
-            if (q != ref && o != MAP_NO_NUMBER) {
-                in_drive += o == st->at[r];
-                in_node += o >= d->node_first && o < d->node_end;
-                in_zone += o >= d->zone_first && o < d->zone_end;
-            }
-        }
-        if (in_zone >= st->shares.caps.zone) {
-            out[count++] = (struct span){d->zone_first, d->zone_end};
-        } else if (in_node >= st->shares.caps.node) {
-            out[count++] = (struct span){d->node_first, d->node_end};
-        } else if (in_drive >= st->shares.caps.drive) {
-            out[count++] = (struct span){st->at[r], st->at[r] + 1};
+        if (st->was != NULL && st->was[r] != MAP_NO_NUMBER) {
+            out[count++] = bar_at(st, ref, st->was[r]);
         }
     }
     if (st->at[ref] != MAP_NO_NUMBER) {
@@ -264,7 +337,7 @@ static unsigned barred(const struct map_state *st, uint32_t ref,
 uint32_t state_neediest(const struct map_state *st, uint32_t ref)
 {
     uint32_t best = tree_best(&st->need, 0, st->shares.count);
-    struct span bars[GEOMETRY_SLOTS_MAX];
+    struct span bars[2 * GEOMETRY_SLOTS_MAX];
     unsigned count;
     uint32_t from = 0;
 
@@ -285,6 +358,14 @@ uint32_t state_neediest(const struct map_state *st, uint32_t ref)
         }
     }
     return best;
+}
+
+uint32_t state_neediest_by_caps(const struct map_state *st, uint32_t ref)
+{
+    struct map_state plain = *st;
+
+    plain.was = NULL;
+    return state_neediest(&plain, ref);
 }
 
 uint32_t state_richest(const struct map_state *st, uint32_t first, uint32_t end)

@@ -40,6 +40,9 @@ struct map_state {
     struct state_held *held;
     int64_t *low, *high; /* the band */
     struct state_tree need, give;
+    /* These two are set only while the local groups of the code matter. */
+    struct ec_policy policy;
+    const uint32_t *was; /* [ref] drive before the plan */
 };
 
 /* Takes @shares; all slots begin on no drive. */
@@ -59,12 +62,24 @@ int64_t state_need(const struct map_state *st, uint32_t drive);
 /* The same upwards: how many slots above, 0 when it can spare one. */
 int64_t state_surplus(const struct map_state *st, uint32_t drive);
 
-/* Whether @ref may go to @drive by the caps, the other slots of its group
- * staying where they are. */
+/* With local groups, a zone or node within its cap may still hold slots that
+ * the group cannot lose together. If the caps allow both that and a better
+ * choice, this adds two rules. No slot goes where it would make such a set. And
+ * none goes to a drive on which another slot of its group @was, because that
+ * other slot would then stay there. */
+void state_mind_local_groups(struct map_state *st, struct ec_policy policy,
+                             const uint32_t *was);
+/* Returns true if @ref is part of such a set. */
+bool state_is_exposed(const struct map_state *st, uint32_t ref);
+
+/* Whether @ref may go to @drive by the caps and those rules, the other slots of
+ * its group staying where they are. */
 bool state_fits(const struct map_state *st, uint32_t ref, uint32_t drive);
 /* The most needy of all drives to which @ref may go, but for where it is;
  * MAP_NO_NUMBER when there is none. */
 uint32_t state_neediest(const struct map_state *st, uint32_t ref);
+/* The same without the rules for local groups. */
+uint32_t state_neediest_by_caps(const struct map_state *st, uint32_t ref);
 
 /* The drive of @first..@end-1 that most should give, MAP_NO_NUMBER when none is
  * left; state_hide takes one out of the choice until state_show. */

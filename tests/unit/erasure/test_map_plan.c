@@ -18,6 +18,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "erasure/map_group.h"
 #include "erasure/map_plan.h"
 #include "erasure/map_shares.h"
 
@@ -587,6 +588,88 @@ static void local_groups_are_numbered_so_that_a_zone_may_go(void **state)
     map_free(&map);
 }
 
+/* Carries out plans until none is left. Returns the fewest nodes that a group
+ * has survived just after one of its moves. */
+static unsigned settle(struct placement_map *map, const struct fleet *f)
+{
+    const struct map_drive *by_id[FLEET_MAX];
+    unsigned fewest = UINT32_MAX;
+    size_t moves = 1;
+
+    for (size_t i = 0; i < f->count; i++) {
+        by_id[i] = &f->drives[i];
+    }
+    for (int plans = 0; moves > 0; plans++) {
+        struct map_plan plan;
+        assert_true(plans < 5);
+        assert_int_equal(map_plan(map, f->drives, f->count, &plan, NULL), 0);
+        assert_waves(map, &plan, f);
+        moves = plan.count;
+        for (const struct map_move *m = plan.moves;
+             moves > 0 && m < plan.moves + moves; m++) {
+            unsigned nodes;
+            assert_int_equal(map_apply(map, m, NULL), 0);
+            nodes =
+                map_group_survives(map->policy, &map->groups[m->group], by_id)
+                    .nodes;
+            fewest = nodes < fewest ? nodes : fewest;
+        }
+        map_plan_free(&plan);
+    }
+    assert_keeps_the_rules(map, f, false);
+    return fewest;
+}
+
+static void a_node_may_go_while_each_gets_more_drives(void **state)
+{
+    static const struct ec_policy policies[] = {
+        {4, 2, 0}, {6, 4, 0}, {6, 4, 2}, {4, 3, 2}};
+    static struct fleet f;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof policies / sizeof policies[0]; i++) {
+        for (uint16_t nodes = 3; nodes <= 4; nodes++) {
+            struct placement_map map;
+            even_fleet(&f, 1, nodes, 6);
+            make(&f, policies[i], &map);
+            for (uint16_t n = 0; n < 2 * nodes; n++) {
+                add(&f, 0, n % nodes, 8);
+            }
+            assert_int_equal(settle(&map, &f), 1);
+            map_free(&map);
+        }
+    }
+}
+
+/* A node holds four slots of 6+2+2, and not any four may be lost. */
+static void local_groups_outlast_a_node_once_there_are_three(void **state)
+{
+    static struct fleet f;
+    struct placement_map map;
+
+    (void)state;
+    even_fleet(&f, 1, 1, 4);
+    assert_int_equal(map_make((struct ec_policy){6, 4, 2}, 256, f.drives,
+                              f.count, &map, NULL),
+                     0);
+    for (uint16_t nodes = 2; nodes <= 3; nodes++) {
+        even_fleet(&f, 1, nodes, 4);
+        settle(&map, &f);
+    }
+    assert_int_equal(map_survives(&map, f.drives, f.count).nodes, 1);
+
+    /* Earlier releases have left such groups. */
+    for (uint32_t g = 0; g < map.count; g++) {
+        uint16_t *slots = map.groups[g].slots, first = slots[0];
+        slots[0] = slots[g % 10];
+        slots[g % 10] = first;
+    }
+    assert_int_equal(map_survives(&map, f.drives, f.count).nodes, 0);
+    settle(&map, &f);
+    assert_int_equal(map_survives(&map, f.drives, f.count).nodes, 1);
+    map_free(&map);
+}
+
 static void full_drives_take_nothing(void **state)
 {
     static struct fleet f;
@@ -676,6 +759,8 @@ int main(void)
         cmocka_unit_test(the_groups_of_a_drive_spread_over_all_others),
         cmocka_unit_test(balance_at_a_hundred_groups_a_drive_is_near_perfect),
         cmocka_unit_test(local_groups_are_numbered_so_that_a_zone_may_go),
+        cmocka_unit_test(a_node_may_go_while_each_gets_more_drives),
+        cmocka_unit_test(local_groups_outlast_a_node_once_there_are_three),
         cmocka_unit_test(full_drives_take_nothing),
         cmocka_unit_test(a_map_of_one_machine_grows_into_a_cluster),
         cmocka_unit_test(no_usable_drive_is_an_error),
