@@ -52,7 +52,7 @@ struct sim {
     uint64_t draws, rebuilt;
     double slot_bytes, missing_s;
     double exposed[GEOMETRY_SLOTS_MAX + 1]; /* group-seconds without so many */
-    double fatal_s; /* slot-seconds in which its loss would be one too many */
+    double risk; /* the losses of groups that were to be expected */
 };
 
 /* Above 0 and below 1. */
@@ -77,27 +77,45 @@ static bool reads(const struct sim *s, uint32_t missing)
     return lrc_decodes(p.k, p.l, p.m - p.l, ((1u << s->slots) - 1) & ~missing);
 }
 
-static unsigned fatal(const struct sim *s, uint32_t missing)
+/* Groups the slots of @group by their drives' ids divided by @per, so by drive
+ * or by node. Returns how many of those the group could not lose now. */
+static unsigned count_vital(const struct sim *s, uint32_t group, unsigned per)
 {
-    unsigned n = 0;
+    const uint16_t *ids = s->map.groups[group].slots;
+    uint32_t missing = s->missing[group], seen = missing;
+    unsigned vital = 0;
 
-    if (count_bits(missing) < ec_policy_tolerates(s->in->policy)) {
-        return 0;
-    }
     for (unsigned i = 0; i < s->slots; i++) {
-        n += (missing & 1u << i) == 0 && !reads(s, missing | 1u << i);
+        uint32_t together = 0;
+        if (seen >> i & 1) {
+            continue;
+        }
+        for (unsigned j = i; j < s->slots; j++) {
+            together |= (uint32_t)(ids[j] / per == ids[i] / per) << j;
+        }
+        seen |= together;
+        vital += !reads(s, missing | together);
     }
-    return n;
+    return vital;
+}
+
+/* Accounts for the time since the last change of @group. Call it before each.
+ */
+static void note_time(struct sim *s, uint32_t group)
+{
+    const struct durability_input *in = s->in;
+    double time = s->now - s->changed_at[group];
+
+    s->exposed[count_bits(s->missing[group])] += time;
+    s->risk += time / YEAR_S *
+               (count_vital(s, group, 1) * in->drive_rate +
+                count_vital(s, group, in->drives) * in->node_rate);
+    s->changed_at[group] = s->now;
 }
 
 static void set_missing(struct sim *s, uint32_t group, uint32_t missing)
 {
-    uint32_t was = s->missing[group];
-    double time = s->now - s->changed_at[group];
-
-    s->exposed[count_bits(was)] += time;
-    s->fatal_s += fatal(s, was) * time;
-    s->changed_at[group] = s->now;
+    note_time(s, group);
     if (!reads(s, missing)) {
         s->out->groups_lost++;
         missing = 0;
@@ -222,6 +240,7 @@ static int replan(struct sim *s, struct err *err)
     }
     for (size_t i = 0; i < p.count && rc == 0; i++) {
         const struct map_move *m = &p.moves[i];
+        note_time(s, m->group);
         rc = map_apply(&s->map, m, err);
         if ((s->missing[m->group] & 1u << m->slot) == 0) {
             s->out->copied_bytes += s->slot_bytes;
@@ -311,12 +330,12 @@ static void conclude(struct sim *s)
     double share;
 
     for (uint32_t g = 0; g < s->map.count; g++) {
-        set_missing(s, g, s->missing[g]);
+        note_time(s, g);
     }
     s->out->missing_mean_s =
         s->rebuilt > 0 ? s->missing_s / (double)s->rebuilt : 0;
-    if (s->fatal_s > 0) {
-        s->out->loss_rate = s->fatal_s / total * rate;
+    if (s->risk > 0) {
+        s->out->loss_rate = s->risk / total * YEAR_S;
         return;
     }
     for (seen = last; seen > 0 && s->exposed[seen] == 0; seen--) {

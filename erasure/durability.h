@@ -9,12 +9,12 @@
  *
  * Actual data loss is too rare to count: with a durability of eleven nines, a
  * group is lost once in 10^11 years. So the simulation adds up the time during
- * which a group would lose data if one more of its n slots (shard positions)
- * failed, and multiplies that time by the failure rate of slots. If no group
- * ever gets within one failure of losing data, that time is extrapolated from
- * the worst state that did occur. The extrapolation assumes that a group that
- * is missing j slots for a time t loses another slot with probability
- * (n - j) * rate * t.
+ * which a group would lose data if one more drive or node failed, and
+ * multiplies that time by the rate of such failures. If no group ever gets
+ * within one failure of losing data, that time is extrapolated from the worst
+ * state that did occur. The extrapolation assumes that a group that is missing
+ * j of its n slots (shard positions) for a time t loses another slot with
+ * probability (n - j) * rate * t.
  *
  * Damaged blocks, the loss of whole sites and human error are not modelled.
  *

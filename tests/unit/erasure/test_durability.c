@@ -137,6 +137,24 @@ static void whole_nodes_and_growth(void **state)
     assert_true(simulate(&in).groups_lost > in.groups);
 }
 
+/* Each of two nodes holds three slots of 4+2, so either takes all with it. */
+static void slots_that_share_a_node_are_lost_together(void **state)
+{
+    struct durability_input in =
+        fleet((struct ec_policy){.k = 4, .m = 2}, 0.01);
+    struct durability d;
+
+    (void)state;
+    in.zones = 1;
+    in.nodes = 2;
+    in.drives = 6;
+    in.node_rate = 0.005;
+    in.rebuild_bytes_s = 1e8;
+    d = simulate(&in);
+    assert_int_equal(d.calculated, 0);
+    is_near(d.loss_rate, 2 * in.node_rate, 0.05);
+}
+
 static bool not_on(void *arg, double share)
 {
     *(double *)arg = share;
@@ -167,6 +185,7 @@ int main(void)
         cmocka_unit_test(what_is_too_rare_is_calculated),
         cmocka_unit_test(repair_reads_what_the_code_needs),
         cmocka_unit_test(whole_nodes_and_growth),
+        cmocka_unit_test(slots_that_share_a_node_are_lost_together),
         cmocka_unit_test(bad_numbers_are_refused_and_it_can_be_ended),
     };
 
