@@ -109,30 +109,37 @@ static void read_pages(struct scrubber *s)
     free(path);
 }
 
+/* Returns when a pass is due that would follow after @ms. With an interval of
+ * 0, only an operator's request begins one. */
+static uint64_t due_after(const struct scrubber *s, uint64_t ms)
+{
+    return s->store->options->scrub_interval_ms == 0 ? UINT64_MAX
+                                                     : job_clock_ms() + ms;
+}
+
 static uint64_t scrubber_round(void *state)
 {
     struct scrubber *s = state;
-    uint64_t interval_ms = s->store->options->scrub_interval_ms, now_ms;
+    uint64_t now_ms, rest_ms;
 
-    if (interval_ms == 0) {
-        return NEVER_MS;
-    }
     if (job_is_due(s->job, s->due_ms)) {
-        s->due_ms = job_clock_ms() + interval_ms;
+        s->due_ms = due_after(s, s->store->options->scrub_interval_ms);
         read_pages(s);
         copy_scrub_run(s->copies);
     } else {
         copy_scrub_resume(s->copies);
     }
     now_ms = job_clock_ms();
-    return smaller_u64(s->due_ms > now_ms ? s->due_ms - now_ms : 0,
-                       copy_scrub_rest_ms(s->copies));
+    rest_ms =
+        smaller_u64(s->due_ms > now_ms ? s->due_ms - now_ms : 0, NEVER_MS);
+    return smaller_u64(rest_ms, copy_scrub_rest_ms(s->copies));
 }
 
 static void scrubber_begin(void *state)
 {
     struct scrubber *s = state;
 
+    s->due_ms = due_after(s, 0);
     s->copies = copy_scrub_new(s->store, s->job, BYTES_PER_MS);
 }
 

@@ -36,6 +36,14 @@ def filled(s):
     return s.start()
 
 
+def test_an_operator_gets_a_scrub_even_without_an_interval(make_server):
+    s = filled(make_server("--scrub-interval", "0"))
+    flip_in(s.data, BODIES["k3"])
+    assert "catalogue-damaged" not in alarms(status(s))
+    s.cli("job", "run", "scrubber", "--wait")
+    assert "catalogue-damaged" in alarms(status(s))
+
+
 def test_a_flipped_bit_is_found_and_never_served(make_server, tmp_path):
     s = filled(make_server("--scrub-interval", "200ms"))
     assert status(s)["catalogue"]["checksums"]
