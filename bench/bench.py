@@ -24,6 +24,7 @@ from contextlib import ExitStack, closing
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../tests"))
 
+import of_peers  # noqa: E402
 import pages  # noqa: E402
 from peers import Nginx, bench, ratio  # noqa: E402
 from rig.server import GODWIT, Server, environment  # noqa: E402
@@ -32,6 +33,8 @@ from rig.s3.s3http import head_bytes, read_reply  # noqa: E402
 BESIDE = os.path.join(os.path.dirname(GODWIT), "bench")
 SECONDS = float(os.environ.get("BENCH_SECONDS", "5"))
 SHORT = float(os.environ.get("BENCH_SECONDS", "2"))  # where much is measured
+PEERS_SECONDS = float(os.environ.get("BENCH_SECONDS", of_peers.README_SECONDS))
+README = os.path.join(HERE, "../README.md")
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
 KEYS = int(os.environ.get("BENCH_KEYS", "1000000"))
 UPLOAD_MIB = int(os.environ.get("BENCH_UPLOAD_MIB", "128"))
@@ -70,7 +73,7 @@ def commit():
     root = os.path.join(HERE, "..")
     name = first_line(["git", "-C", root, "rev-parse", "--short", "HEAD"])
     changed = first_line(["git", "-C", root, "status", "--porcelain",
-                          "--untracked-files=no"])
+                          "--untracked-files=no", "--", ":!bench/results", ":!README.md"])
     return name + (" with changes" if changed else "")
 
 
@@ -94,6 +97,11 @@ class Result:
         self.rows.append((what, f"{value:.3g}{unit}"))
         print(f"  {what}: {value:.3g}{unit} (wanted {sign} {bound:g}{unit}) "
               f"{'reached' if good else 'MISSED'}", flush=True)
+
+    def ratio(self, what, values, bound):
+        """A figure that is the median of the rounds' @values, with their range."""
+        self.figure(what, statistics.median(values), bound)
+        self.rows[-1] = (what, of_peers.with_spread(values))
 
     def measured(self, what, values, unit):
         text = ", ".join(f"{v:.4g}" for v in values)
@@ -572,24 +580,19 @@ def bench_audit():
 def bench_peers():
     """Godwit beside MinIO, SeaweedFS, Garage and nginx, as far as they are on
     this machine; writes the README's figures too."""
-    import of_peers
-    seconds = float(os.environ.get("BENCH_SECONDS", of_peers.README_SECONDS))
-    rounds = int(os.environ.get("BENCH_ROUNDS", of_peers.README_ROUNDS))
-    of_peers.bench_tls(Result("peers", "Godwit beside other object stores, with TLS", seconds, rounds),
-                       rounds, seconds, os.path.join(HERE, "../README.md"))
+    of_peers.bench_tls(Result("peers", "Godwit beside other object stores, with TLS", PEERS_SECONDS),
+                       ROUNDS, PEERS_SECONDS, README)
 
 
 def bench_peers_plain():
     """The same without TLS."""
-    import of_peers
     plain = os.environ.get("BENCH_PLAIN")
-    of_peers.bench_plain(Result("peers-plain", "Without TLS"), ROUNDS, SECONDS,
+    of_peers.bench_plain(Result("peers-plain", "Without TLS", PEERS_SECONDS), ROUNDS, PEERS_SECONDS,
                          plain.split(",") if plain else None)
 
 
 def bench_peers_costs():
     """What one curl costs Godwit and MinIO."""
-    import of_peers
     of_peers.bench_costs(Result("peers-costs", "Processor time over TLS"), ROUNDS, SECONDS,
                          int(os.environ.get("BENCH_LARGE_MIB", "1024")) * MIB)
 
@@ -631,8 +634,14 @@ def bench_peers_cluster():
     """Three servers, at two distances from each other."""
     import of_peers_cluster
     of_peers_cluster.measure(
-        Result("peers-cluster", "Three servers, near and far", SHORT),
-        ROUNDS, SHORT)
+        Result("peers-cluster", "Three servers, near and far", PEERS_SECONDS),
+        ROUNDS, PEERS_SECONDS, README)
+
+
+def bench_put_sizes():
+    import of_put_sizes
+    of_put_sizes.measure(Result("put-sizes", "PUTs of three sizes, and their writes to the disk"),
+                         os.environ.get("BENCH_PREVIOUS"))
 
 
 def bench_fleet():
@@ -743,7 +752,7 @@ def bench_size(part):
 
 SIZE = {f"size-{path.stem[3:]}": functools.partial(bench_size, path.stem[3:])
         for path in sorted(pathlib.Path(HERE, "size").glob("of_*.py"))}
-BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large,
+BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large, "put-sizes": bench_put_sizes,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
            "consensus": bench_consensus, "compression": bench_compression,

@@ -24,10 +24,10 @@ from typing import NamedTuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../tests"))
 
-from peers import bench  # noqa: E402
+from peers import ServerOf, bench  # noqa: E402
 from rig.cluster.cluster import ACCESS, SECRET, Cluster  # noqa: E402
 from rig.releases.release import RELEASES  # noqa: E402
-from rig.server import GODWIT, Server  # noqa: E402
+from rig.server import GODWIT  # noqa: E402
 
 FLAGS = ["--segment-bytes", "0", "--gc-delay", "1s"]  # A user's segments; large PUTs fill no disk.
 ROUNDS_MIN = 3  # Fewer say nothing about the noise.
@@ -75,20 +75,11 @@ class Change:
         return "slower" if self.ratio < 1 else "faster"
 
 
-class ServerOf(Server):
-    def __init__(self, program: str) -> None:
-        self.program = program
-        super().__init__(flags=FLAGS)
-
-    def command(self, *more: str) -> list[str]:
-        return [self.program, *super().command(*more)[1:]]
-
-
 @contextlib.contextmanager
 def new_store(program: str, servers: int) -> Iterator[tuple[str, tuple[str, str]]]:
     """Yields the store's endpoint and keys."""
     if servers == 1:
-        with contextlib.closing(ServerOf(program)) as server:
+        with contextlib.closing(ServerOf(program, flags=FLAGS)) as server:
             yield server.endpoint, server.credentials
         return
     with Cluster(servers, flags=FLAGS, start=False) as cluster:

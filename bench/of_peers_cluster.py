@@ -14,36 +14,40 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import artefacts
+import machine
+import of_peers
 from rig.cluster import netlab
 from rig.authorities import Holder
 from rig.cluster.cluster import ACCESS, SECRET, Cluster
-from of_peers import text_of
-from peers import START_S, Certificate, MinIO, bench
+from of_peers import MIXED, text_of
+from peers import START_S, Certificate, Godwit, MinIO, bench, duration, sync
 from rig.s3.s3http import S3
 from rig.server import GODWIT, environment
 from threads import Watch, total, written
 
-ROUND_TRIPS_MS = (0.2, 5.0)
+NEAR_MS, FAR_MS = 0.2, 5.0  # round trips
 SERVERS = 3
 # Flags of godwit bench; as many connections to each server.
 CASES = {f"{what} {size}": (what.lower(), "--size", size.replace(" ", ""),
                             "--concurrency", connections, "--objects",
                             put if what == "PUT" else got)
          for size, connections, put, got in (
-             ("4 KiB", "11", "0", "1000"), ("64 KiB", "11", "0", "1000"),
+             ("4 KiB", "11", "0", "1000"),
              ("1 MiB", "5", "32", "32"), ("64 MiB", "1", "2", "2"))
          for what in ("PUT", "GET")}
 # So many that small objects share chunks.
 CASES["PUT 4 KiB, busy"] = ("put", "--size", "4KiB", "--concurrency", "32")
 CASES["LIST 1,000 keys"] = ("list", "--concurrency", "3", "--bucket",
                             "bench-list")
+CASES[MIXED] = ("warp", "--objects", str(of_peers.MIXED_OBJECTS // SERVERS))
+CASES_AT = {NEAR_MS: list(CASES), FAR_MS: ["PUT 4 KiB", "GET 4 KiB", "PUT 64 MiB", "GET 64 MiB"]}
 WIRE = os.path.join(os.path.dirname(GODWIT), "bench", "bench_wire")
-PUTS = [case for case in CASES if case.startswith("PUT")]
 SHOWN = 0.01  # of the time or the bytes: threads with less are left out
 # Servers are quiet when they have used less than this part of a core for so
 # long. A case waits for that at most SETTLE_S.
-QUIET_SHARE, QUIET_S, SETTLE_S = 0.15, 0.3, 20.0
-RATE_GOALS = {"GET 64 MiB": 1.2, "PUT 64 MiB": 1.4}  # times MinIO's rate
+QUIET_SHARE, QUIET_S, SETTLE_S = 0.15, 0.3, 5.0
+RATE_GOALS = {"GET 64 MiB": 1.2, "PUT 64 MiB": 1.4, MIXED: 1.3}  # times MinIO's rate
 WRITTEN_GOAL = 10  # bytes on the disks for each byte of a small object
 PAIRS = 30  # of a PUT and a GET, through each server
 
@@ -151,9 +155,23 @@ class MinIOServers(Servers):
 
 def prepare(servers: Servers) -> None:
     """One writes what all read."""
-    for what, *flags in CASES.values():
-        if what != "put":
-            servers.bench(servers.endpoints[0], what, *flags, "--duration", "10ms")
+    for case, flags in CASES.items():
+        if flags[0] != "put" and case != MIXED:
+            servers.bench(servers.endpoints[0], *of_peers.preparation(flags))
+
+
+def flags_of(case: str, server: int) -> tuple[str, ...]:
+    """The mixed load deletes objects, so each server's part of it has its own."""
+    if case != MIXED:
+        return CASES[case]
+    connections = len(range(server, of_peers.MIXED_CONNECTIONS, SERVERS))
+    return (*CASES[case], "--concurrency", str(connections), "--bucket", f"bench-mixed-{server}")
+
+
+def load_all(servers: Servers, flags: Callable[[int], tuple[str, ...]]) -> list[dict[str, float]]:
+    """Loads all servers at once, each with the @flags for its number."""
+    with ThreadPoolExecutor(SERVERS) as pool:
+        return list(pool.map(lambda n: servers.bench(servers.endpoints[n], *flags(n)), range(SERVERS)))
 
 
 def settle(running: list[Servers]) -> None:
@@ -168,26 +186,33 @@ def settle(running: list[Servers]) -> None:
     print("  the servers did not become quiet", flush=True)
 
 
-def run(servers: Servers, case: str, seconds: float) -> Figures | None:
-    """All servers are loaded at once. None: one failed."""
-    what, *flags = CASES[case]
-    if what != "put":
-        flags.append("--reuse")
-    before, watch, disks = servers.sent(), Watch(servers.pids), Watch(servers.pids, written)
+def take_turn(servers: Servers, running: list[Servers], case: str, seconds: float) -> Figures | None:
+    """One measurement; None: a server failed."""
     try:
-        with ThreadPoolExecutor(SERVERS) as pool:
-            done = list(pool.map(lambda endpoint: servers.bench(
-                endpoint, what, *flags, "--duration",
-                f"{seconds * 1000:.0f}ms"), servers.endpoints))
-    except (RuntimeError, subprocess.TimeoutExpired) as error:
+        if case == MIXED:
+            load_all(servers, lambda n: of_peers.preparation(flags_of(case, n)))
+        sync(servers.folder)
+        settle(running)
+        return run(servers, case, of_peers.seconds_of(case, seconds))
+    except (RuntimeError, OSError, subprocess.TimeoutExpired) as error:
         print(f"  {servers.name} {case}: {error}", flush=True)
         return None
+
+
+def run(servers: Servers, case: str, seconds: float) -> Figures | None:
+    """All servers are loaded at once."""
+    more = (*duration(seconds), *(() if case.startswith("PUT") else ("--reuse",)))
+    before, watch, disks = servers.sent(), Watch(servers.pids), Watch(servers.pids, written)
+    began = machine.counters(servers.folder)
+    done = load_all(servers, lambda n: (*flags_of(case, n), *more))
+    of_machine = machine.used(began, machine.counters(servers.folder))
     kinds, writes, after = watch.used(), disks.used(), servers.sent()
     ops, moved = (sum(d[name] for d in done) for name in ("ops", "bytes"))
     if ops == 0:
         print(f"  {servers.name} {case}: no operation ended in time", flush=True)
         return None
-    return {"ops_per_s": sum(d["ops_per_s"] for d in done),
+    return {**of_machine, "ops_per_s": sum(d["ops_per_s"] for d in done),
+            "p50_ms": statistics.median(d["p50_ms"] for d in done),
             "p99_ms": max(d["p99_ms"] for d in done),
             "cpu_us": total(kinds) * 1e6 / ops,
             "cpu_by_thread": {name: sum(each) * 1e6 / ops for name, each in kinds.items()},
@@ -224,6 +249,11 @@ def middle(rounds: list[Figures | None],
     return statistics.median(known) if known else None
 
 
+def at(got: Got, trip: float) -> of_peers.Got:
+    """The rounds at one distance, by case and store."""
+    return {(case, name): rounds for (distance, case, name), rounds in got.items() if distance == trip}
+
+
 def by_thread(got: Got, trip: float, key: str, cases: list[str]) -> list[str]:
     """A table of Godwit's figure @key for each kind of thread."""
     def spent(name: str, case: str) -> float:
@@ -245,7 +275,7 @@ def by_thread(got: Got, trip: float, key: str, cases: list[str]) -> list[str]:
 
 def page(got: Got, pairs: Pairs, names: list[str]) -> list[str]:
     out = []
-    for trip in ROUND_TRIPS_MS:
+    for trip, cases in CASES_AT.items():
         columns = [(f"{name}, {title}", name, key) for key, title in (
             ("ops_per_s", "operations a second"), ("p99_ms", "p99 in ms"),
             ("cpu_us", "µs of processor for each"),
@@ -253,40 +283,49 @@ def page(got: Got, pairs: Pairs, names: list[str]) -> list[str]:
             for name in names] + [
             ("Godwit, bytes between servers for each byte", "Godwit", "sent")]
         out += [f"## A round trip of {trip:g} ms between servers", "",
+                *of_peers.ratios(at(got, trip), names[1:], cases), *of_peers.flagged(at(got, trip)),
                 "| | " + " | ".join(title for title, _, _ in columns) + " |",
                 "|---" * (len(columns) + 1) + "|"]
-        for case in CASES:
+        for case in cases:
             out.append(f"| {case} | " + " | ".join(text_of(middle(
                 got[trip, case, name], lambda r, key=key: r.get(key)))
                 for _, name, key in columns) + " |")
-        out += ["", "A GET right after the PUT of its object, on an otherwise "
+        out += ["", "The idle share of the cores / of the disk:", "",
+                *of_peers.table(names, lambda case, name, trip=trip: of_peers.idle_cell(got[trip, case, name]), "", cases)]
+        out += ["A GET right after the PUT of its object, on an otherwise "
                 "idle cluster; the median in ms for each server:", "",
                 *[f"- {name}: " + ", ".join(map(text_of, pairs[trip, name]))
                   for name in names]]
         out += ["", "Godwit's processor time for each operation by thread, in "
                 "µs, all servers together:", "",
-                *by_thread(got, trip, "cpu_by_thread", list(CASES)),
+                *by_thread(got, trip, "cpu_by_thread", cases),
                 "The bytes that Godwit writes to disks for each byte, by thread:", "",
-                *by_thread(got, trip, "written_by_thread", PUTS)]
+                *by_thread(got, trip, "written_by_thread", [case for case in cases if case.startswith("PUT")])]
     return out
 
 
 def goals(result: Any, got: Got) -> None:
-    for trip in ROUND_TRIPS_MS:
-        for case, goal in RATE_GOALS.items():
-            ratios = [ours["ops_per_s"] / theirs["ops_per_s"] for ours, theirs in zip(
-                got[trip, case, "Godwit"], got.get((trip, case, "MinIO"), [])) if ours and theirs]
-            if ratios:
-                what = f"{case} at {trip:g} ms, operations a second over MinIO's"
-                result.figure(what, statistics.median(ratios), goal)
-                result.measured(what, ratios, "times")
+    for trip, cases in CASES_AT.items():
+        for case in (case for case in RATE_GOALS if case in cases):
+            ratios = of_peers.round_ratios(at(got, trip), case, "MinIO")
+            if ratios and of_peers.is_comparable(at(got, trip), case, "MinIO"):
+                result.ratio(f"{case} at {trip:g} ms, operations a second over MinIO's", ratios, RATE_GOALS[case])
         for case in ("PUT 4 KiB", "PUT 4 KiB, busy"):
-            if small := middle(got[trip, case, "Godwit"], lambda r: r["written"]):
+            if small := middle(got.get((trip, case, "Godwit"), []), lambda r: r["written"]):
                 result.figure(f"{case}, at {trip:g} ms, bytes written for each byte", small,
                               WRITTEN_GOAL, at_least=False)
 
 
-def measure(result: Any, rounds: int, seconds: float) -> None:
+def readme_lines(got: Got, rounds: int, version: str) -> list[str]:
+    near = at(got, NEAR_MS)
+    return ["", f"The next table compares three servers with three of MinIO. Both have 4+2 and TLS, and {NEAR_MS:g} ms between their servers, "
+            "which all share one disk and its cores.", "",
+            *of_peers.table(list(of_peers.README_CASES), lambda _, case: of_peers.ratio_cell(near, case, "MinIO"),
+                            "three servers", ["to MinIO"]),
+            of_peers.readme_caption(rounds, version), ""]
+
+
+def measure(result: Any, rounds: int, seconds: float, readme: str) -> None:
     got: Got = {}
     pairs: Pairs = {}
     kinds: list[type[Servers]] = [GodwitServers]
@@ -303,7 +342,7 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
             for kind in kinds:
                 running.append(kind(lab))
                 prepare(running[-1])
-            for trip in ROUND_TRIPS_MS:
+            for trip, cases in CASES_AT.items():
                 for a in lab.hosts:
                     for b in lab.hosts:
                         if a is not b:
@@ -312,11 +351,10 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
                     settle(running)
                     pairs[trip, servers.name] = read_after_write(servers)
                 for turn in range(rounds):
-                    for case in CASES:
-                        for servers in running:
-                            settle(running)
-                            got.setdefault((trip, case, servers.name), []
-                                           ).append(run(servers, case, seconds))
+                    for case in cases:
+                        for servers in reversed(running) if turn % 2 else running:
+                            got.setdefault((trip, case, servers.name), []).append(
+                                take_turn(servers, running, case, seconds))
                     print(f"  {trip:g} ms: round {turn + 1} of {rounds} is "
                           "done", flush=True)
         finally:
@@ -328,11 +366,16 @@ def measure(result: Any, rounds: int, seconds: float) -> None:
         "and the wires share this machine's cores. Bytes between servers are "
         "counted before TLS. Each case begins when all servers are quiet, so "
         "reclaiming the space of replaced objects is mostly not counted.", "",
-        "Each server has 11 connections for objects of up to 64 KiB, and 32 when it is busy. "
+        "Each server has 11 connections for objects of 4 KiB, and 32 when it is busy. "
         "The objects of 4 KiB that are read were written by a busy server, so most are in "
         "shared chunks.", "",
+        of_peers.ABOUT_MIXED, artefacts.METHOD,
         "Both stores use TLS 1.3, to their clients and between their servers.", "",
         "Of Godwit's threads, raft-log writes the catalogue's log, meta-apply its WAL, "
         "meta-keeper its database, mirror-fast its mirror on the drives, drive-writer the "
         "shards, and drive-supply the zeros of new segments.", "", *page(got, pairs, [s.name for s in running])]
     result.write()
+    if len(running) > 1 and of_peers.is_for_readme(rounds, seconds):
+        of_peers.write_readme(readme, result.name, readme_lines(got, rounds, Godwit.says_build().split()[1]))
+    else:
+        print("  The README is left alone, because MinIO is missing, or the rounds are too few or too short.")

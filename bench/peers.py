@@ -4,6 +4,7 @@ only HTTPS."""
 from __future__ import annotations
 
 import contextlib
+import glob
 import json
 import os
 import re
@@ -11,9 +12,11 @@ import shutil
 import statistics
 import subprocess
 import time
+import urllib.request
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 
+import machine
 from rig.authorities import Holder
 from rig.server import GODWIT, Server, environment, free_port
 
@@ -123,7 +126,7 @@ class Peer:
 
     def large_files(self) -> list[str]:
         """The files that may hold the data of objects of 1 MiB or more."""
-        subprocess.run(["sync", "-f", self.folder], check=False)
+        sync(self.folder)
         found = []
         for folder, _, names in os.walk(self.folder):
             for path in (os.path.join(folder, name) for name in names):
@@ -145,6 +148,11 @@ class Peer:
         trust = ["--ca", self.tls.ca] if self.tls else []
         return bench(self.endpoint, self.keys, *flags, *self.flags(), *trust)
 
+    def watched_bench(self, *flags: str) -> dict[str, float]:
+        """The load's figures, with those of the machine meanwhile."""
+        before = machine.counters(self.folder)
+        return self.bench(*flags) | machine.used(before, machine.counters(self.folder))
+
     def ask(self, *command: str) -> str:
         return subprocess.run(
             command, text=True, timeout=20, stdout=subprocess.PIPE,
@@ -158,6 +166,15 @@ class Peer:
             match = re.search(r"\tmod\t\S+\t(\S+)",
                               self.ask("go", "version", "-m", self.path))
         return match[1] if match else "unknown"
+
+
+def sync(folder: str) -> None:
+    """What one turn has left unwritten is not to burden the next one."""
+    subprocess.run(["sync", "-f", folder], check=False)
+
+
+def duration(seconds: float) -> tuple[str, str]:
+    return "--duration", f"{seconds * 1000:.0f}ms"
 
 
 def uncache(paths: list[str]) -> None:
@@ -187,6 +204,17 @@ def bench(endpoint: str, keys: tuple[str, str],
     return figures
 
 
+class ServerOf(Server):
+    """A server of any build."""
+
+    def __init__(self, program: str, **options: Any) -> None:
+        self.program = program
+        super().__init__(**options)
+
+    def command(self, *more: str) -> list[str]:
+        return [self.program, *super().command(*more)[1:]]
+
+
 class Godwit(Peer):
     name = "Godwit"
     install = "make"
@@ -194,19 +222,23 @@ class Godwit(Peer):
     source = "promise P1 in docs/internals/ARCHITECTURE.md"
     keeps = "4+2 over six folders; small ones once, in the catalogue"
 
-    def __init__(self, folder: str, tls: Certificate | None = None) -> None:
+    def __init__(self, folder: str, tls: Certificate | None = None, program: str = GODWIT) -> None:
         self.folder = folder
         self.tls = tls
         os.makedirs(folder)
         https = ["--tls-cert", tls.cert, "--tls-key", tls.key] if tls else []
-        self.server = Server(data=os.path.join(folder, "data"),
-                             flags=["--segment-bytes", "0", *https],
-                             tls_ca=tls and tls.ca)
+        self.server = ServerOf(program, data=os.path.join(folder, "data"),
+                               flags=["--segment-bytes", "0", *https], tls_ca=tls and tls.ca)
         self.process = self.server.process
         self.port = self.server.port
         self.endpoint = self.server.endpoint
         self.keys = self.server.credentials
-        self.path = GODWIT
+        self.path = program
+
+    @staticmethod
+    def says_build(program: str = GODWIT) -> str:
+        """The first line of its --version."""
+        return subprocess.check_output([program, "--version"], text=True).partition("\n")[0]
 
     def flags(self) -> list[str]:
         return []  # the server's own metrics say what it uses
@@ -275,9 +307,30 @@ class SeaweedFS(Peer):
                 if flag in known]
         for part in ("filer", "s3"):
             out.append(f"-{part}.localSocket={self.folder}/{part}.sock")
-        for part in ("master", "volume", "filer"):
-            out += [f"-{part}.port={free_port()}", f"-{part}.port.grpc={free_port()}"]
-        return [*out, f"-s3.port.grpc={free_port()}"]
+        self.ports = {f"{part}.port{kind}": free_port()
+                      for part in ("master", "volume", "filer") for kind in ("", ".grpc")}
+        self.ports["s3.port.grpc"] = free_port()
+        return [*out, *(f"-{name}={port}" for name, port in self.ports.items())]
+
+    def wait(self) -> None:
+        """A new master creates volumes only after some seconds, and uploads fail or wait meanwhile.
+        So the volumes of the load's bucket are created beforehand, one for each folder."""
+        def grow() -> None:
+            url = f"http://127.0.0.1:{self.ports['master.port']}/vol/grow?collection=godwit-bench&count=6"
+            try:
+                urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=START_S).close()
+            except OSError as error:
+                raise RuntimeError(f"{url}: {error}") from None
+        self.once_it_serves(grow)
+        super().wait()
+
+    def stop(self) -> None:
+        """An orderly stop takes 20 seconds, and its data is not needed again."""
+        self.process.kill()
+        self.process.wait()
+        for port in self.ports.values():
+            for path in glob.glob(f"/tmp/seaweedfs-*-grpc-{port}.sock"):
+                os.unlink(path)
 
 
 class Nginx(Peer):
@@ -334,6 +387,7 @@ http {{
     tcp_nopush on;
     keepalive_requests 1000000;
     client_max_body_size 0;
+    client_body_buffer_size 128k;
     {temporary}
     {in_http}
     server {{
@@ -347,9 +401,9 @@ http {{
 
 
 class Proxy(Nginx):
-    """nginx with TLS in front of the port @to, and no buffering."""
+    """nginx with TLS in front of the Unix socket @to, and no buffering."""
 
-    def __init__(self, folder: str, tls: Certificate, to: int) -> None:
+    def __init__(self, folder: str, tls: Certificate, to: str) -> None:
         self.to = to
         super().__init__(folder, tls)
 
@@ -357,7 +411,7 @@ class Proxy(Nginx):
         """The store behind it is asked."""
 
     def serves(self) -> tuple[str, str]:
-        return (f"upstream store {{ server 127.0.0.1:{self.to}; keepalive 64; }}", """
+        return (f"upstream store {{ server unix:{self.to}; keepalive 64; }}", """
         location / {
             proxy_pass http://store;
             proxy_http_version 1.1;
@@ -367,13 +421,16 @@ class Proxy(Nginx):
             proxy_buffer_size 128k;
             proxy_buffers 4 128k;
             proxy_request_buffering off;
-            client_body_buffer_size 128k;
         }""")
 
 
 class Garage(Peer):
     """One server that keeps one copy, with its settings for fsync on. It has no TLS of
-    its own, so nginx stands in front, as its manual advises."""
+    its own, so nginx stands in front, as its manual advises.
+
+    Garage leaves Nagle's algorithm on, and writes an answer's head and body separately. Over TCP, a
+    small body thus waits 40 ms for the acknowledgement of the head. A Unix socket has no such wait.
+    Its manual recommends blocks of 10 MiB for large files on a fast network."""
 
     name = "Garage"
     program = "garage"
@@ -387,8 +444,10 @@ class Garage(Peer):
 
     def command(self) -> list[str]:
         self.keys = self.KEYS
+        address = f"127.0.0.1:{self.port}"
         if self.tls:
-            self.proxy = Proxy(os.path.join(self.folder, "proxy"), self.tls, self.port)
+            address = os.path.join(self.folder, "s3.sock")
+            self.proxy = Proxy(os.path.join(self.folder, "proxy"), self.tls, address)
             self.endpoint = self.proxy.endpoint
         self.config = os.path.join(self.folder, "garage.toml")
         drives = ", ".join(
@@ -401,12 +460,13 @@ data_dir = [{drives}]
 metadata_fsync = true
 data_fsync = true
 replication_factor = 1
+block_size = "10MiB"
 compression_level = "none"
 rpc_bind_addr = "127.0.0.1:{free_port()}"
 rpc_secret = "{os.urandom(32).hex()}"
 [s3_api]
 s3_region = "us-east-1"
-api_bind_addr = "127.0.0.1:{self.port}"
+api_bind_addr = "{address}"
 """)
         return [self.path, "-c", self.config, "server"]
 

@@ -2,23 +2,23 @@
 # Measure the project's figures; see bench/bench.py.
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
-# NAME: codec small large memory listing parts cluster consensus compression
+# NAME: codec small large put-sizes memory listing parts cluster consensus compression
 # encryption seal audit cores bundles erasure links moves copies peers peers-plain
 # peers-costs peers-cluster ceilings growth readings proxy python sync checksums hardening fleet
 # fetch listening listeners failures rebalancing proof level;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
 # bench_files, bench_load and others) are built by `make bench`.
-# peers starts minio, weed and garage if they are on PATH, and writes the README's
-# figures, too; peers-cluster needs root, for network namespaces. Each leaves up
-# to 10 GB below /tmp until it ends.
-# BENCH_SECONDS (5; of ceilings, cores, bundles, links and peers-cluster 2; of peers 10) is
-# the length of one measurement, BENCH_ROUNDS (3; of peers 5) how often the peers take turns, BENCH_KEYS
+# peers starts minio, weed and garage if they are on PATH; peers-cluster needs root, for
+# network namespaces. Each writes its table in the README, unless a peer is missing or its rounds
+# are fewer or shorter than by default. Each takes less than 10 minutes, and up to 25 GB below /tmp.
+# BENCH_SECONDS (5; of ceilings, cores, bundles, links, peers, peers-plain and peers-cluster 2) is
+# the length of one measurement, BENCH_ROUNDS (3) how often the peers take turns, BENCH_KEYS
 # (1000000) the keys of the large bucket, BENCH_UPLOAD_MIB (128) what each of 64
 # uploads sends for the memory figure. BENCH_RELEASE names a build of release 0.2.0
 # for checksums, which otherwise builds one; it also needs perf.
-# peers takes about 50 minutes, and leaves the README alone if its rounds are fewer or
-# shorter than by default. BENCH_PLAIN (all; for example MinIO,nginx) names the peers of
+# BENCH_PREVIOUS names a second build, with which put-sizes takes turns.
+# BENCH_PLAIN (all; for example MinIO,nginx) names the peers of
 # peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
 # copies needs minio, rclone and 16 GB below /tmp. It copies BENCH_OBJECTS (20000) small objects,
 # and BENCH_LARGE_MIB (2048) of large ones.

@@ -14,9 +14,13 @@ from rig.server import GODWIT, environment
 
 sys.path.insert(1, os.path.join(ROOT, "bench"))
 
+import artefacts  # noqa: E402
 import bench  # noqa: E402
 import compare  # noqa: E402
+import machine  # noqa: E402
 import of_peers  # noqa: E402
+import of_peers_cluster  # noqa: E402
+import of_put_sizes  # noqa: E402
 import pages  # noqa: E402
 import peers  # noqa: E402
 import threads  # noqa: E402
@@ -38,7 +42,7 @@ def test_a_ratio_is_the_median_of_the_rounds_ratios():
     assert of_peers.ratio(got, case, "MinIO", "SeaweedFS") == 0.5
     assert of_peers.ratio(got, case, "nobody") is None
     running = [peers.Godwit, peers.MinIO, peers.SeaweedFS, peers.Nginx]
-    lines = of_peers.ratios(got, running[1:])
+    lines = of_peers.ratios(got, [peer.name for peer in running[1:]])
     assert lines[0].endswith("| to MinIO | to SeaweedFS | to nginx |")
     assert f"| {case} | 4.00 (2.00 to 10.0) | 0.50 (0.50 to 2.00) | - |" in lines
     assert lines[3].endswith("| - | - | - |")
@@ -47,16 +51,69 @@ def test_a_ratio_is_the_median_of_the_rounds_ratios():
                    running)
     assert judged == [(f"{case} without TLS, to the fastest other store", 0.5, 10)]
     readme = of_peers.readme_lines(got, running, "1.2.3")
-    assert f"| {case} | 4.00 | 0.50 | - |" in readme
+    assert f"| {case} | 4.00 (2.00 to 10.0) | 0.50 (0.50 to 2.00) | - |" in readme
     assert f"| on disk when a PUT is answered (Godwit: data and metadata) | {peers.MinIO.syncs} | nothing | nothing |" in readme
-    assert "Godwit 1.2.3." in readme[-2]
+    assert "Godwit 1.2.3." in "".join(readme)
 
 
-def test_small_gets_have_no_ratio_to_garage():
-    got = {(case, name): rounds(rate) for case in of_peers.CASES for name, rate in (("Godwit", 6), ("Garage", 2))}
-    running = [peers.Godwit, peers.Garage]
-    for lines in of_peers.ratios(got, running[1:]), of_peers.readme_lines(got, running, "1.2.3"):
-        assert {"| PUT 4 KiB | 3.00 |", "| GET 4 KiB | not comparable |"} <= set(lines)
+def cell(rates=(700, 760, 820), p50_ms=10, p99_ms=90, idle=0.3, disk=0.1):
+    return [{"ops_per_s": rate, "p50_ms": p50_ms, "p99_ms": p99_ms, "idle_share": idle, "disk_busy_share": disk}
+            for rate in rates]
+
+
+STALLED = cell((716, 715, 718), p50_ms=44.5, p99_ms=48.6, idle=0.6, disk=0)
+
+
+@pytest.mark.parametrize("measured, words", [
+    (cell(), []),
+    (STALLED, ["the same in all rounds", "40 ms", "the cores are 60% idle, and the disk is 100% idle"]),
+    (cell((716, 715, 718)), ["the same in all rounds"]),
+    (cell((716, 715)), []),  # Two rounds may agree by chance.
+    (cell((716, 715, 718), p50_ms=44, p99_ms=50, idle=0.02), []),  # Full cores explain it.
+    ([*cell(p50_ms=44, p99_ms=50), None], ["40 ms"]),
+    (cell(p50_ms=205, p99_ms=230), ["200 ms"]),
+    (cell(p50_ms=38, p99_ms=39), []),
+    (cell((700,), p50_ms=44, p99_ms=50) + cell((760, 820)), []),
+    (cell(p50_ms=44, p99_ms=90), []),  # a queue
+    (cell((15, 16, 17), p50_ms=245, p99_ms=258), []),  # large objects
+    (cell(p50_ms=44, p99_ms=47, disk=0.95), ["40 ms"]),
+    (cell(idle=0.7), ["70% idle"]),
+    (cell(idle=0.7, disk=0.95), []),
+    ([{"ops_per_s": 5, "idle_share": 0.7}], []),  # Nothing is known of the disk.
+    ([None, None], [])])
+def test_the_signs_of_an_artefact(measured, words):
+    found = artefacts.signs(measured)
+    assert len(found) == len(words) and all(word in sign for word, sign in zip(words, found)), found
+
+
+@pytest.mark.parametrize("who", ("Godwit", "MinIO"))
+def test_an_artefact_is_named_and_gives_no_ratio(who):
+    got = {(case, name): cell() for case in of_peers.CASES for name in ("Godwit", "MinIO")}
+    got[of_peers.MIXED, who] = STALLED
+    running = [peers.Godwit, peers.MinIO]
+    for lines in of_peers.ratios(got, ["MinIO"]), of_peers.readme_lines(got, running, "1.2.3"):
+        assert {"| PUT 4 KiB | 1.00 (1.00 to 1.00) |", f"| {of_peers.MIXED} | not comparable |"} <= set(lines)
+    assert [line.split(":")[0] for line in of_peers.flagged(got) if line.startswith("- ")] == [f"- {who}, {of_peers.MIXED}"]
+    of_peers.judge_mixed(SimpleNamespace(), got, running)  # which has nothing to take a figure
+    near = {(of_peers_cluster.NEAR_MS, *key): value for key, value in got.items()}
+    assert f"| to MinIO | {'1.00 (1.00 to 1.00) | ' * 4}not comparable |" in of_peers_cluster.readme_lines(near, 3, "1.2.3")
+
+
+def test_the_machine_is_described_by_the_change_of_its_counters():
+    before = machine.Counters(10, 1000, 2000, (7,) * 17)
+    after = machine.Counters(12, 1100, 2400, (7, 7, 7, 7, 107, 7, 25607, 7, 7, 1507, 7, 7, 7, 7, 7, 47, 7))
+    assert machine.used(before, after) == {
+        "idle_share": 0.25, "disk_busy_share": 0.75, "disk_writes_per_s": 50, "disk_mb_per_s": 6.5536,
+        "disk_write_kib": 128, "disk_flushes_per_s": 20}
+    assert machine.used(before._replace(disk=()), after._replace(disk=())) == {"idle_share": 0.25}
+
+
+def test_puts_of_each_size_are_compared_within_their_round():
+    speeds = {"256 KiB": (100, 300), "1 MiB": (150, 400), "64 MiB": (200, 400)}
+    got = {(size, build): [{"mb_per_s": speed * factor, "idle_share": 0.5} for speed in speeds[size]]
+           for size in speeds for build, factor in ((of_put_sizes.PRESENT, 1), (of_put_sizes.PREVIOUS, 0.5))}
+    assert of_put_sizes.page(got, of_put_sizes.PRESENT)[2] == (
+        "| 256 KiB | 32 | 200 (100 to 300) | 0.62 (0.50 to 0.75) | 2.00 (2.00 to 2.00) | 50% | - | - | - | - | - |")
 
 
 def test_a_load_that_takes_most_of_the_machine_is_called_the_limit():
@@ -68,13 +125,18 @@ def test_a_load_that_takes_most_of_the_machine_is_called_the_limit():
 
 def test_the_readme_has_the_figures_of_the_last_run(tmp):
     path = os.path.join(tmp, "README.md")
-    start, end = of_peers.README_MARKS
+    start, end = of_peers.readme_mark("peers"), of_peers.README_END
     with open(path, "w") as file:
         file.write(f"before\n{start}\nold\n{end}\nafter\n")
     for _ in range(2):
-        of_peers.write_readme(path, ["| new |", ""])
+        of_peers.write_readme(path, "peers", ["| new |", ""])
     with open(path) as file:
         assert file.read() == f"before\n{start}\n| new |\n\n{end}\nafter\n"
+
+
+def test_the_readme_has_a_place_for_each_table():
+    text = (ROOT / "README.md").read_text(encoding="utf-8")
+    assert [text.count(of_peers.readme_mark(name)) for name in ("peers", "peers-cluster")] == [1, 1]
 
 
 def test_a_run_replaces_its_own_section_only(tmp_path):
@@ -111,14 +173,11 @@ def test_peers_are_measured_by_turns(tmp, monkeypatch, https):
     monkeypatch.setattr(of_peers, "CASES", {
         c: of_peers.CASES[c] for c in ("PUT 4 KiB", "GET 4 KiB",
                                        "LIST 1,000 keys")})
-    tls = peers.Certificate(os.path.join(tmp, "certificate")) if https else None
-    running, missing = of_peers.start(os.path.join(tmp, "peers"), tls)
-    try:
-        got = of_peers.measure(running, 2, 0.05)
-    finally:
-        for peer in running:
-            peer.stop()
-    assert len(running) + len(missing) == 2
+    monkeypatch.setattr(of_peers, "SCRATCH", tmp)
+    monkeypatch.setattr(of_peers, "sync", lambda folder: None)  # It would wait for the writes of all other tests.
+    run = of_peers.measure(https, 2, 0.05)
+    got, running = run.got, run.running
+    assert len(running) + len(run.missing) == 2
     for case in of_peers.CASES:
         assert len(got[case, "Godwit"]) == 2
         assert all(r["ops_per_s"] >= 0 and "server_cpu_us_per_op" in r
