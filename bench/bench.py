@@ -450,25 +450,9 @@ def bench_cluster():
         load, ROUNDS, (ACCESS, SECRET))
 
 
-def bench_consensus():
-    import of_consensus
-    of_consensus.bench(
-        Result("consensus", "The catalogue's log against release 0.1.0"), load,
-        ROUNDS, DEFAULTS)
-
-
 def bench_hardening():
     import of_hardening
     of_hardening.measure(Result("hardening", "The cost of the hardened build"), ROUNDS, DEFAULTS)
-
-
-def bench_checksums():
-    import of_checksums
-    from rig.releases import release
-    of_checksums.measure(
-        Result("checksums", "Checksums of the catalogue's pages"),
-        os.environ.get("BENCH_RELEASE") or release.V0_2.program("godwit", "-O2"),
-        ROUNDS, DEFAULTS)
 
 
 def bench_compression():
@@ -755,7 +739,7 @@ SIZE = {f"size-{path.stem[3:]}": functools.partial(bench_size, path.stem[3:])
 BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large, "put-sizes": bench_put_sizes,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
-           "consensus": bench_consensus, "compression": bench_compression,
+           "compression": bench_compression,
            "encryption": bench_encryption, "seal": bench_seal,
            "audit": bench_audit, "peers": bench_peers,
            "peers-plain": bench_peers_plain, "peers-costs": bench_peers_costs,
@@ -766,7 +750,7 @@ BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large, "pu
            "fetch": bench_fetch, "listening": bench_listening, "listeners": bench_listeners,
            "moves": bench_moves, "copies": bench_copies, "ceilings": bench_ceilings,
            "readings": bench_readings, "proxy": bench_proxy, "growth": bench_growth,
-           "python": bench_python, "sync": bench_sync, "checksums": bench_checksums,
+           "python": bench_python, "sync": bench_sync,
            "hardening": bench_hardening, "proof": bench_proof, "level": bench_level, **SIZE}
 
 

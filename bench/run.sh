@@ -2,9 +2,9 @@
 # Measure the project's figures; see bench/bench.py.
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
-# NAME: codec small large put-sizes memory listing parts cluster consensus compression
+# NAME: codec small large put-sizes memory listing parts cluster compression
 # encryption seal audit cores bundles erasure links moves copies peers peers-plain
-# peers-costs peers-cluster ceilings growth readings proxy python sync checksums hardening fleet
+# peers-costs peers-cluster ceilings growth readings proxy python sync hardening fleet
 # fetch listening listeners failures rebalancing proof level;
 # size, which stands for size-PART of each bench/size/of_PART.py; none: all of them.
 # Each replaces its section in bench/results. The programs beside GODWIT (bench/bench_codec,
@@ -15,8 +15,7 @@
 # BENCH_SECONDS (5; of ceilings, cores, bundles, links, peers, peers-plain and peers-cluster 2) is
 # the length of one measurement, BENCH_ROUNDS (3) how often the peers take turns, BENCH_KEYS
 # (1000000) the keys of the large bucket, BENCH_UPLOAD_MIB (128) what each of 64
-# uploads sends for the memory figure. BENCH_RELEASE names a build of release 0.2.0
-# for checksums, which otherwise builds one; it also needs perf.
+# uploads sends for the memory figure.
 # BENCH_PREVIOUS names a second build, with which put-sizes takes turns.
 # BENCH_PLAIN (all; for example MinIO,nginx) names the peers of
 # peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
