@@ -400,22 +400,24 @@ struct body_headers {
     char md5[TEXT_BASE64_MAX(16)];
 };
 
-/* One pass over the body for all digests that are owed. */
+/* Makes at most one pass over the body for the digests that a request needs. */
 static int digest_body(const struct s3_client *c, const struct s3_call *k,
                        struct body_headers *h, struct err *err)
 {
     const struct s3_body *b = k->body;
     bool sign = !c->tls && b->size <= SIGN_BODY_MAX;
+    bool has_md5 = k->md5 || h->plain;
+    bool reads = sign || has_md5 || b->crc64 == NULL;
     uint8_t out[DIGEST_MAX];
     struct digest sha = {0}, md5 = {0};
-    uint64_t crc = 0;
+    uint64_t crc = reads ? 0 : *b->crc64;
     uint8_t *piece = mem_realloc(NULL, PIECE);
     size_t len = 0;
     int rc = 0;
 
     digest_init(&sha, DIGEST_SHA256);
     digest_init(&md5, DIGEST_MD5);
-    for (uint64_t at = 0; at < b->size && rc == 0; at += len) {
+    for (uint64_t at = 0; reads && at < b->size; at += len) {
         rc = read_at(b, at, piece, PIECE, &len, err);
         if (rc != 0) {
             break;
@@ -424,7 +426,7 @@ static int digest_body(const struct s3_client *c, const struct s3_call *k,
         if (sign) {
             digest_update(&sha, piece, len);
         }
-        if (k->md5 || h->plain) {
+        if (has_md5) {
             digest_update(&md5, piece, len);
         }
     }

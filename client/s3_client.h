@@ -233,6 +233,9 @@ struct s3_body {
     /* An ETag, without quotes, that confirms an upload although it may not be
      * the body's MD5; or NULL. */
     const char *etag;
+    /* The body's CRC64NVME, or NULL if the client has to compute it. A body is
+     * read before it is sent only if the request needs a digest of it. */
+    const uint64_t *crc64;
 };
 
 struct s3_put {

@@ -43,9 +43,9 @@ const char *link_retention(const struct meta_object *o)
 struct source {
     struct link_shared *shared;
     const struct link_naming *naming;
-    bool sending; /* the pass that computes the checksum is over */
     struct store_get reader;
     uint64_t begin, size;
+    uint64_t crc64; /* of those bytes, if the body refers to it */
     /* For SSE-C the reader returns the encrypted bytes of one run, which is
      * described as an unencrypted object. */
     bool sealed;
@@ -92,8 +92,7 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
         return err_set(err, ERR_PRECONDITION,
                        "the bucket's link was changed during the transfer");
     }
-    if (s->sending && s->shared->rate != 0 &&
-        max > s->shared->rate / PIECES_A_SECOND) {
+    if (s->shared->rate != 0 && max > s->shared->rate / PIECES_A_SECOND) {
         max = (size_t)(s->shared->rate / PIECES_A_SECOND);
     }
     if (s->reader.offset != s->begin + at || at == 0) {
@@ -104,7 +103,6 @@ static int read_source(void *arg, uint64_t at, void *p, size_t max, size_t *len,
     }
     memcpy(p, b.p, b.len);
     *len = b.len;
-    s->sending = s->sending || at + b.len == s->size;
     if (s->hashing) {
         hash(s, p, b.len);
     }
@@ -131,18 +129,41 @@ static void wait_for_rate(void *arg, int64_t bytes)
     }
 }
 
+/* Returns true if the catalogue has the checksum of the bytes of @s, and sets
+ * s->crc64. That saves reading them from the drives a second time. */
+static bool find_crc64(struct source *s)
+{
+    const struct meta_object *o = s->reader.object;
+    struct meta_part part = {0};
+    bool found;
+
+    if (s->reader.key != NULL) { /* only its encrypted bytes have checksums */
+        return false;
+    }
+    if (o->parts == 0) {
+        return link_run_crc64(o->manifest, o->manifest_len, s->size, &s->crc64);
+    }
+    found =
+        meta_part_at(s->reader.store->meta, o->body, s->begin, &part, NULL) ==
+            0 &&
+        part.offset == s->begin &&
+        link_run_crc64(part.manifest, part.manifest_len, s->size, &s->crc64);
+    meta_part_free(&part);
+    return found;
+}
+
 static struct s3_body body_of(struct source *s, uint64_t begin, uint64_t size)
 {
     s->begin = begin;
     s->size = size;
-    s->sending = false;
     s->reader.offset = UINT64_MAX; /* to be opened */
     return (struct s3_body){.fd = -1,
                             .size = size,
                             .read = read_source,
                             .read_arg = s,
                             .progress = wait_for_rate,
-                            .progress_arg = s->shared};
+                            .progress_arg = s->shared,
+                            .crc64 = find_crc64(s) ? &s->crc64 : NULL};
 }
 
 static struct s3_body sealed_body_of(struct source *s, uint8_t *manifest,

@@ -8,6 +8,8 @@
 #include "base/text.h"
 #include "client/s3_client.h"
 #include "client/upload_part_size.h"
+#include "crypto/digest.h"
+#include "object/manifest.h"
 #include "store/documents/s3_attrs.h"
 #include "store/objects/sse.h"
 
@@ -60,6 +62,29 @@ struct link_parts link_parts_standard(uint64_t size_bytes)
     }
     CHECK(size_bytes == 0);
     return parts;
+}
+
+bool link_run_crc64(const uint8_t *manifest, size_t manifest_len,
+                    uint64_t size_bytes, uint64_t *out)
+{
+    struct manifest m;
+    bool known;
+
+    if (manifest == NULL ||
+        manifest_decode(manifest, manifest_len, &m, NULL) != 0) {
+        return false;
+    }
+    known = m.count > 0 && m.shift == 0 && m.slice.bytes == 0 &&
+            manifest_bytes(&m) == size_bytes;
+    if (known) {
+        *out = 0;
+        for (uint32_t i = 0; i < m.count; i++) {
+            *out =
+                crc64nvme_combine(*out, m.chunks[i].crc64, m.chunks[i].bytes);
+        }
+    }
+    manifest_free(&m);
+    return known;
 }
 
 bool link_etag_is_md5(const char *etag)

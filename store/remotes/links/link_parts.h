@@ -40,6 +40,12 @@ unsigned link_parts_refused_by(int rc);
 /* Returns parts without any of those traits for an object of @size_bytes. */
 struct link_parts link_parts_standard(uint64_t size_bytes);
 
+/* Gets the CRC64NVME of a run's bytes from its @manifest, which may be NULL.
+ * Returns false unless the run has exactly @size_bytes, and keeps them in its
+ * own chunks without compression. */
+bool link_run_crc64(const uint8_t *manifest, size_t manifest_len,
+                    uint64_t size_bytes, uint64_t *out);
+
 /* What the catalogue knows of a version's bytes. */
 struct link_content {
     uint64_t size_bytes;
