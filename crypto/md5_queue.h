@@ -17,10 +17,10 @@
  * - the maximum number of threads (half the number of processors) are already
  *   hashing.
  *
- * INVARIANT: the queue never stalls. Whenever buffers are waiting and there is
- * room for another hashing thread, at least one thread with a waiting buffer is
- * about to start hashing. That thread either will soon call md5_end, or has
- * already been woken inside md5_end.
+ * INVARIANT: the queue never stalls. Whenever threads sleep in md5_end for a
+ * waiting buffer and there is room for another hashing thread, one of them has
+ * already been woken. Nobody depends on a thread that has yet to call md5_end,
+ * so any time may pass between the two calls.
  *
  * Threads: any; only md5_end and md5_cancel block.
  */

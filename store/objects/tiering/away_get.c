@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/s3_client.h"
+#include "crypto/md5_queue.h"
 #include "meta/tables/classes/away_slice.h"
 #include "object/object_bytes.h"
 #include "store/keys/master_keys.h"
@@ -24,8 +25,8 @@
 #include "store/objects/tiering/storage_class.h"
 #include "store/store.h"
 
-/* The first request is small, so that the first byte comes soon. Later ones
- * grow, so that fewer round trips are needed. */
+/* A client's first request is small, so that the first byte comes soon. Later
+ * ones grow, so that fewer round trips are needed. */
 #define WINDOW_MIN ((size_t)1 << 20)
 #define WINDOW_MAX ((size_t)8 << 20)
 #define ATTEMPTS 2
@@ -42,6 +43,8 @@ struct away_get {
     struct aead_stream *stream; /* for sealed bytes */
     bool hashing;               /* all bytes are read, and their MD5 is known */
     struct digest md5;
+    bool is_queued; /* @queued has the window, for @md5 */
+    struct md5_bytes queued;
     size_t window_bytes;        /* for the next request */
     struct object_bytes window; /* fetched and checked */
     size_t window_at;           /* the next byte to return */
@@ -172,22 +175,37 @@ static int fill_plain(struct away_get *g, size_t room, struct err *err)
                 .length = g->left < room ? g->left : room},
         .object_bytes = a->object_bytes,
         .etag = a->etag[0] != '\0' ? a->etag : NULL};
-    uint8_t sum[DIGEST_MAX];
-    int rc = fetch(&f, err);
 
-    if (rc != 0 || !g->hashing) {
-        return rc;
+    return fetch(&f, err);
+}
+
+static void await_hash(struct away_get *g)
+{
+    if (g->is_queued) {
+        md5_end(&g->queued);
+        g->is_queued = false;
     }
-    digest_update(&g->md5, g->window.p, g->window.len);
-    if (g->window.len == g->left) {
-        g->hashing = false;
-        digest_final(&g->md5, sum);
-        if (memcmp(sum, a->md5, sizeof a->md5) != 0) {
-            return err_set(err, ERR_CORRUPT,
-                           "the bytes do not match their MD5");
-        }
+}
+
+/* A window stays in the MD5 queue until the next one has been fetched. So a
+ * migration has a window of each transfer there, and all are hashed in the time
+ * of one. The last window is checked before any of its bytes is returned. */
+static int hash_window(struct away_get *g, struct err *err)
+{
+    uint8_t sum[DIGEST_MAX];
+
+    CHECK(!g->is_queued);
+    md5_begin(&g->queued, &g->md5, g->window.p, g->window.len);
+    g->is_queued = true;
+    if (g->window.len < g->left) {
+        return 0;
     }
-    return 0;
+    await_hash(g);
+    g->hashing = false;
+    digest_final(&g->md5, sum);
+    return memcmp(sum, g->a.md5, sizeof g->a.md5) == 0
+               ? 0
+               : err_set(err, ERR_CORRUPT, "the bytes do not match their MD5");
 }
 
 /* Decrypts the window, which begins with segment @number, in place. */
@@ -262,7 +280,7 @@ static int prepare(struct away_get *g, struct err *err)
     return rc == 0 ? 0 : ERR_UNAVAILABLE;
 }
 
-static int fill(struct away_get *g, struct err *err)
+static int fetch_window(struct away_get *g, struct err *err)
 {
     /* The range may begin and end inside a segment. */
     uint64_t need = sse_sealed_bytes(g->left) + 2 * SSE_SEALED;
@@ -270,16 +288,32 @@ static int fill(struct away_get *g, struct err *err)
     size_t least = wanted < WINDOW_MIN ? wanted : WINDOW_MIN;
     int rc = g->client == NULL ? prepare(g, err) : 0;
 
-    away_buffer_free(g->store, &g->window);
-    g->window_at = 0;
     if (rc != 0) {
         return rc;
     }
     if (!away_buffer_new(g->store, least, wanted, &g->window)) {
         return err_set(err, ERR_NOMEM, "no memory for a read");
     }
-    rc = g->a.sealed ? fill_sealed(g, g->window.room, err)
-                     : fill_plain(g, g->window.room, err);
+    return g->a.sealed ? fill_sealed(g, g->window.room, err)
+                       : fill_plain(g, g->window.room, err);
+}
+
+static int fill(struct away_get *g, struct err *err)
+{
+    struct object_bytes previous = g->window;
+    int rc;
+
+    if (!g->is_queued) {
+        away_buffer_free(g->store, &previous);
+    }
+    g->window = (struct object_bytes){0};
+    g->window_at = 0;
+    rc = fetch_window(g, err);
+    await_hash(g);
+    away_buffer_free(g->store, &previous);
+    if (rc == 0 && g->hashing) {
+        rc = hash_window(g, err);
+    }
     if (rc != 0) {
         away_buffer_free(g->store, &g->window);
         g->window_at = 0;
@@ -355,6 +389,9 @@ int away_get_open(struct store *store, const struct meta_away *a,
         away_slice_widen(&g->a);
         offset += a->offset;
         g->window_bytes *= 2; /* so that a device's part takes one request */
+    }
+    if (reader == AWAY_FOR_STORE) { /* nobody waits for its first byte */
+        g->window_bytes = WINDOW_MAX;
     }
     g->at = g->next = offset;
     g->left = g->due = length;
@@ -477,6 +514,9 @@ void away_get_close(struct away_get *g)
 {
     if (g == NULL) {
         return;
+    }
+    if (g->is_queued) {
+        md5_cancel(&g->queued);
     }
     away_buffer_free(g->store, &g->window);
     away_client_put(g->store, g->client);

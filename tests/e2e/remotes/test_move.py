@@ -528,6 +528,22 @@ def test_a_kill_costs_the_part_under_way_and_forgets_no_failure(from_fake, tmp):
     assert set(old.ranges) == {("parts", 2000)} and read(move.s3, "parts") == blob(3000)
 
 
+def test_the_md5_covers_every_request_for_a_large_object(from_fake):
+    old, move = from_fake()
+    window = 8 << 20
+    data = blob(window + 100)
+    for key in "cut", "good", "wrong":
+        old.put(key, data)
+    old.versions["wrong"][0].body = bytes([data[0] ^ 1]) + data[1:]
+    old.before = lambda method, key, query: 503 if method == "GET" and key == "cut" and (key, 0) in old.ranges else None
+    move.look()
+    move.wait(lambda s: s["fetched"]["failed"] == 2 and s["away_bytes"] == 2 * len(data))
+    assert "wrong: remote old: the bytes do not match their MD5" in move.state()["fetched"]["problems"]
+    assert [first for key, first in old.ranges if key == "good"] == [0, window]
+    old.before = lambda *_: None
+    assert read(move.s3, "good") == read(move.s3, "cut") == data
+
+
 def test_failures_are_shown_and_stop_nothing_else(from_fake):
     old, move = from_fake()
     for key in "broken", "good", "phantom", "secret", "wrong":
