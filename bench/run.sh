@@ -19,7 +19,7 @@
 # BENCH_PREVIOUS names a second build, with which put-sizes takes turns.
 # BENCH_PLAIN (all; for example MinIO,nginx) names the peers of
 # peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
-# copies needs minio, rclone and 16 GB below /tmp. It copies BENCH_OBJECTS (20000) small objects,
+# copies needs minio, rclone and 16 GB below /tmp. It copies BENCH_OBJECTS (4000) small objects,
 # and BENCH_LARGE_MIB (2048) of large ones.
 # proxy and python need ffmpeg, and take BENCH_LARGE_MIB as the size of their video.
 # fleet needs root for its MinIO, and 12,000 open files. BENCH_DEVICES ("1000 10000") has
