@@ -1,5 +1,6 @@
 #include "tests/lib/power_files.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -297,6 +298,12 @@ static void forget_files(struct power_files *p)
     }
 }
 
+static struct dirent *pf_readdir(void *data, DIR *d)
+{
+    (void)data;
+    return readdir(d);
+}
+
 struct power_files *power_files_new(uint64_t seed)
 {
     struct power_files *p = mem_alloc(sizeof *p);
@@ -316,7 +323,7 @@ struct power_files *power_files_new(uint64_t seed)
         .rename = pf_rename,
         .unlink = pf_unlink,
         .sync_dir = pf_sync_dir,
-        .readdir = raft_log_files_posix.readdir,
+        .readdir = pf_readdir,
     };
     return p;
 }
