@@ -628,6 +628,15 @@ def bench_put_sizes():
                          os.environ.get("BENCH_PREVIOUS"))
 
 
+def bench_put_sizes_limited():
+    import of_put_sizes
+    if "BENCH_CGROUP" not in os.environ:
+        print("  It is left out, because BENCH_CGROUP names no cgroup that limits the disk's requests.")
+        return
+    of_put_sizes.measure(Result("put-sizes-limited", "PUTs of three sizes to a disk that takes few requests"),
+                         os.environ.get("BENCH_PREVIOUS"), pathlib.Path(os.environ["BENCH_CGROUP"]))
+
+
 def bench_fleet():
     """Thousands of devices against three servers."""
     import of_fleet
@@ -737,6 +746,7 @@ def bench_size(part):
 SIZE = {f"size-{path.stem[3:]}": functools.partial(bench_size, path.stem[3:])
         for path in sorted(pathlib.Path(HERE, "size").glob("of_*.py"))}
 BENCHES = {"codec": bench_codec, "small": bench_small, "large": bench_large, "put-sizes": bench_put_sizes,
+           "put-sizes-limited": bench_put_sizes_limited,
            "memory": bench_memory, "listing": bench_listing,
            "parts": bench_parts, "cluster": bench_cluster,
            "compression": bench_compression,

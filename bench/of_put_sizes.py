@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import pathlib
 from typing import Any
 
 import artefacts
@@ -25,14 +26,33 @@ Each PUT has a different body. A figure is the median of the rounds, and their r
 are those of the whole machine, as `iostat` shows them, so they include the load generator.
 """
 
+CAUSES = """\
+Two costs come on top of the bytes, and both weigh more the smaller the shards are.
+
+- A disk takes each run of adjacent pages as one segment, and a virtio disk takes at most 254 segments in a request, or in its whole queue.
+  So a busy server [takes its buffers from huge pages](../../base/threads/pool.h). The shards of a PUT of 1 MiB then have about 18 segments in each MiB instead of 256,
+  as counted in `/proc/self/pagemap` at each write. That needs transparent huge pages to be set to `madvise` or `always`.
+- Each sync of a drive makes ext4 write the file's inode and a block of its extents, as `perf record -e block:block_rq_issue` shows. So drives that share a disk
+  [let their batches grow](../../node/writer_pace.h), if a batch takes more than about a millisecond. [A limited disk](#put-sizes-limited) shows the effect.
+"""
+LIMIT_FILES = ("io.max", "blkio.throttle.write_iops_device")  # of cgroups, versions 2 and 1
+
 Got = dict[tuple[str, str], list[Figures | None]]  # by size and build
 
 
-def put(program: str, size: str, seconds: float) -> Figures:
+def about_limit(cgroup: pathlib.Path) -> str:
+    path, = (cgroup / name for name in LIMIT_FILES if (cgroup / name).exists())
+    return (f"The server is in a cgroup that limits its requests to the disk, as a cloud does for a small volume: `{path.name}` is `{path.read_text().strip()}`.\n"
+            "The kernel grants those requests in bursts. Otherwise the method is that of [the run without a limit](#put-sizes).\n")
+
+
+def put(program: str, size: str, seconds: float, cgroup: pathlib.Path | None) -> Figures:
     flags = ("put", "--size", size.replace(" ", ""), "--parallel", str(CONNECTIONS[size]))
     with scratch_folder() as folder, contextlib.ExitStack() as stack:
         server = Godwit(os.path.join(folder, "godwit"), program=program)
         stack.callback(server.stop)
+        if cgroup:
+            (cgroup / "cgroup.procs").write_text(str(server.pid))
         server.bench(*flags, *duration(min(WARM_UP_S, seconds)))
         return server.watched_bench(*flags, *duration(seconds))
 
@@ -65,13 +85,14 @@ def page(got: Got, build: str) -> list[str]:
                  cell, f"PUT, {build} build", CONNECTIONS)
 
 
-def measure(result: Any, previous: str | None) -> None:
+def measure(result: Any, previous: str | None, cgroup: pathlib.Path | None = None) -> None:
+    about = [about_limit(cgroup)] if cgroup else [METHOD, CAUSES]
     builds = [(PRESENT, GODWIT), *([(PREVIOUS, previous)] if previous else [])]
     got: Got = {}
     for turn in range(result.rounds):
         for size in CONNECTIONS:
             for build, program in reversed(builds) if turn % 2 else builds:
-                done = put(program, size, result.seconds)
+                done = put(program, size, result.seconds, cgroup)
                 got.setdefault((size, build), []).append(done)
                 print(f"  {size}, {build}: {done['mb_per_s']:.0f} MB/s", flush=True)
     for size, goal in GOALS.items():
@@ -81,5 +102,5 @@ def measure(result: Any, previous: str | None) -> None:
     lines += artefacts.report({f"{size}, {build} build": rounds for (size, build), rounds in got.items()})
     print("\n".join(lines), flush=True)
     said = [f"The previous build is `{Godwit.says_build(previous)}`. The two builds take turns.", ""] if previous else []
-    result.text += [METHOD, *said, *lines]
+    result.text += [*about, *said, *lines]
     result.write()

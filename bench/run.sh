@@ -2,7 +2,7 @@
 # Measure the project's figures; see bench/bench.py.
 # usage: GODWIT=build/godwit bench/run.sh [NAME ...]
 #
-# NAME: codec small large put-sizes memory listing parts cluster compression
+# NAME: codec small large put-sizes put-sizes-limited memory listing parts cluster compression
 # encryption seal audit cores bundles erasure links moves copies peers peers-plain
 # peers-costs peers-cluster ceilings growth readings proxy python sync hardening fleet
 # fetch listening listeners failures rebalancing proof level;
@@ -17,6 +17,7 @@
 # (1000000) the keys of the large bucket, BENCH_UPLOAD_MIB (128) what each of 64
 # uploads sends for the memory figure.
 # BENCH_PREVIOUS names a second build, with which put-sizes takes turns.
+# put-sizes-limited needs root, and in BENCH_CGROUP the folder of a cgroup that limits the disk's requests.
 # BENCH_PLAIN (all; for example MinIO,nginx) names the peers of
 # peers-plain, and BENCH_LARGE_MIB (1024) is the object that curl sends and gets in peers-costs.
 # copies needs minio, rclone and 16 GB below /tmp. It copies BENCH_OBJECTS (4000) small objects,
