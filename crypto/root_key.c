@@ -190,7 +190,8 @@ static int replace_file(const char *path, const struct root_keys *keys,
         rc = rc == 0 ? overwrite(old, err) : rc;
         close(old);
     }
-    return rc;
+    /* An interrupted save has left the keys of its time. */
+    return rc == 0 ? fs_wipe_leftovers(path, err) : rc;
 }
 
 static bool holds_exactly(const char *path, const struct root_keys *keys)

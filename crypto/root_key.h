@@ -54,7 +54,7 @@ void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY]);
 
 /* Writes the keys as lines of hex digits, with mode 0600. Once the new file is
  * durable, the contents of the replaced file are overwritten to erase the old
- * keys. */
+ * keys. So is whatever an interrupted call has left. */
 int root_keys_save(const char *path, const struct root_keys *keys,
                    struct err *err);
 

@@ -1,7 +1,9 @@
 #include "base/files/fs.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,8 +18,13 @@
 #include "base/err.h"
 #include "base/files/special.h"
 #include "base/mem.h"
+#include "base/names.h"
 #include "base/rng.h"
+#include "base/text.h"
 
+/* A temporary file of fs_write is called PATH.DIGITS.tmp. */
+#define TEMPORARY_DIGITS 16
+#define TEMPORARY_SUFFIX ".tmp"
 #define READ_STEP 65536
 #define REWRITE_STEP ((size_t)1 << 20)
 #define ZERO_STEP ((size_t)1 << 20)
@@ -210,7 +217,8 @@ static int replace(const char *path, const void *p, size_t len, mode_t mode,
                    struct err *err)
 {
     char *temporary =
-        mem_printf("%s.%016llx.tmp", path, (unsigned long long)rng_u64());
+        mem_printf("%s.%0*llx" TEMPORARY_SUFFIX, path, TEMPORARY_DIGITS,
+                   (unsigned long long)rng_u64());
     char *parent = parent_of(path);
     int rc = write_new(temporary, p, len, mode, err);
 
@@ -288,23 +296,82 @@ static int write_zeros(int fd, uint64_t bytes)
     return rc;
 }
 
+/* Returns 0 once the file durably holds only zeros, or -1 with errno set. */
+static int overwrite(int fd)
+{
+    struct stat st;
+
+    if (fstat(fd, &st) != 0 || write_zeros(fd, (uint64_t)st.st_size) != 0) {
+        return -1;
+    }
+    return fsync(fd);
+}
+
 int fs_wipe(const char *path, struct err *err)
 {
     int fd = open_retry(path, O_WRONLY, 0);
-    struct stat st;
     int rc = 0;
 
     if (fd < 0) {
         return errno == ENOENT ? 0 : err_errno(err, "%s: open", path);
     }
-    if (fstat(fd, &st) != 0 || write_zeros(fd, (uint64_t)st.st_size) != 0 ||
-        fsync(fd) != 0) {
+    if (overwrite(fd) != 0) {
         rc = err_errno(err, "%s: write", path);
     }
     close(fd);
     if (unlink(path) != 0 && rc == 0) {
         rc = err_errno(err, "%s: unlink", path);
     }
+    return rc;
+}
+
+static bool is_temporary_of(const char *name, const char *file)
+{
+    size_t len = strlen(file);
+
+    if (!text_starts(name, file) || name[len] != '.') {
+        return false;
+    }
+    name += len + 1;
+    return strspn(name, "0123456789abcdef") == TEMPORARY_DIGITS &&
+           strcmp(name + TEMPORARY_DIGITS, TEMPORARY_SUFFIX) == 0;
+}
+
+/* The name goes first. Otherwise a writer that is still at work could rename
+ * the zeros into place. */
+static int wipe_leftover(const char *path, struct err *err)
+{
+    int fd = open_retry(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK, 0), rc = 0;
+
+    if (unlink(path) != 0) {
+        rc = errno == ENOENT ? 0 : err_errno(err, "%s: unlink", path);
+    } else if (fd >= 0 && overwrite(fd) != 0) {
+        rc = err_errno(err, "%s: write", path);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    return rc;
+}
+
+int fs_wipe_leftovers(const char *path, struct err *err)
+{
+    char *parent = parent_of(path);
+    struct dirent **list = NULL;
+    int count = scandir(parent, &list, NULL, NULL);
+    int rc = count < 0 ? err_errno(err, "%s: list", parent) : 0;
+
+    for (int i = 0; i < count; i++) {
+        if (rc == 0 && is_temporary_of(list[i]->d_name, name_last(path))) {
+            char *leftover = mem_printf("%s/%s", parent, list[i]->d_name);
+            rc = wipe_leftover(leftover, err);
+            rc = rc == 0 ? fs_sync_dir(parent, err) : rc;
+            free(leftover);
+        }
+        free(list[i]);
+    }
+    free(list);
+    free(parent);
     return rc;
 }
 

@@ -43,6 +43,10 @@ int fs_rewrite(const char *path, struct err *err);
 /* Overwrites the file with zeros, syncs it, and removes it. The file is removed
  * even if overwriting it failed. A missing file is not an error. */
 int fs_wipe(const char *path, struct err *err);
+/* Removes and overwrites the temporary files that a crash in fs_write has left
+ * beside @path. A call of fs_write for @path that is under way may then fail,
+ * but leaves @path whole. */
+int fs_wipe_leftovers(const char *path, struct err *err);
 
 /* Atomically swaps two paths on one file system. Returns 0, or -1 with errno
  * set; EINVAL or ENOSYS means that the kernel or the file system does not

@@ -75,6 +75,41 @@ static void what_is_replaced_is_overwritten(void **state)
     free(path);
 }
 
+static void what_an_interrupted_save_left_is_overwritten(void **state)
+{
+    static const char *const strangers[] = {
+        "master.key.tmp", "master.key.my-copy-of-today.tmp",
+        "master.key.0123456789abcdef.tmp.kept",
+        "second.key.0123456789abcdef.tmp"};
+    char *dir = make_dir(), *path = mem_printf("%s/master.key", dir);
+    char *left = mem_printf("%s.0123456789abcdef.tmp", path);
+    char *link_path = mem_printf("%s/old", dir);
+    struct root_keys keys = {.count = 1, .key = {{1, 2, 3}}};
+    struct buf old = {0};
+
+    (void)state;
+    assert_int_equal(fs_write(left, "key", 3, 0600, NULL), 0);
+    assert_int_equal(link(left, link_path), 0); /* to look at it afterwards */
+    for (size_t i = 0; i < sizeof strangers / sizeof strangers[0]; i++) {
+        char *other = mem_printf("%s/%s", dir, strangers[i]);
+        assert_int_equal(fs_write(other, "key", 3, 0600, NULL), 0);
+        free(other);
+    }
+    assert_int_equal(root_keys_save(path, &keys, NULL), 0);
+    assert_true(fs_lacks(left));
+    assert_int_equal(fs_read(link_path, 100, &old, NULL), 0);
+    assert_int_equal(old.len, 3);
+    assert_memory_equal(old.data, "\0\0\0", 3);
+    for (size_t i = 0; i < sizeof strangers / sizeof strangers[0]; i++) {
+        assert_true(fs_has(dir, strangers[i]));
+    }
+    buf_free(&old);
+    temp_dir_free(dir);
+    free(link_path);
+    free(left);
+    free(path);
+}
+
 static int parse(const char *text, const uint8_t *salt, struct root_keys *out,
                  struct err *err)
 {
@@ -191,6 +226,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_come_back_as_they_were),
         cmocka_unit_test(what_is_replaced_is_overwritten),
+        cmocka_unit_test(what_an_interrupted_save_left_is_overwritten),
         cmocka_unit_test(lines_are_keys),
         cmocka_unit_test(a_marked_passphrase_is_the_plain_one_and_the_marked),
         cmocka_unit_test(what_is_no_key_is_refused),
