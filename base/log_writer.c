@@ -1,6 +1,5 @@
 #include "base/log_writer.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
@@ -11,6 +10,7 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/files/fs.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/threads/latch.h"
@@ -31,8 +31,7 @@ static void write_lines(const struct buf *lines)
     for (size_t at = 0, len; at < lines->len; at += len) {
         const char *line = (const char *)lines->data + at;
         len = strcspn(line, "\n") + 1;
-        while (write(STDERR_FILENO, line, len) < 0 && errno == EINTR) {
-        }
+        (void)fs_write_all(STDERR_FILENO, line, len);
     }
 }
 

@@ -169,6 +169,12 @@ int fs_write_all(int fd, const void *p, size_t len)
 
     while (len > 0) {
         ssize_t n = write(fd, from, len);
+        if (n < 0 && errno == EAGAIN) {
+            /* Any process that shares a pipe can make it non-blocking. */
+            n = poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, -1) < 0
+                    ? -1
+                    : 0;
+        }
         if (n < 0 && errno == EINTR) {
             continue;
         }

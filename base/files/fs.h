@@ -24,7 +24,8 @@ int fs_mkdirs(const char *path, struct err *err);
 int fs_read(const char *path, size_t size_max, struct buf *out,
             struct err *err);
 
-/* Writes all @len bytes. Returns 0, or -1 with errno set. */
+/* Writes all @len bytes, and waits for room even if @fd is non-blocking.
+ * Returns 0, or -1 with errno set. */
 int fs_write_all(int fd, const void *p, size_t len);
 
 /* Replaces @path atomically and durably: it writes and syncs a temporary file,

@@ -267,6 +267,32 @@ static void a_wiped_file_has_zeros_under_its_other_name(void **state)
     free(other);
 }
 
+static void a_full_pipe_is_waited_for_even_if_it_does_not_block(void **state)
+{
+    const size_t len = (size_t)1 << 20; /* many times what a pipe holds */
+    size_t got = 0;
+    int ends[2], status;
+    char piece[64];
+    pid_t writer;
+
+    (void)state;
+    assert_int_equal(pipe(ends), 0);
+    assert_int_equal(fcntl(ends[1], F_SETFL, O_NONBLOCK), 0);
+    writer = fork();
+    assert_true(writer >= 0);
+    if (writer == 0) {
+        _exit(fs_write_all(ends[1], mem_alloc(len), len) != 0);
+    }
+    close(ends[1]);
+    for (ssize_t n; (n = read(ends[0], piece, sizeof piece)) > 0;) {
+        got += (size_t)n;
+    }
+    close(ends[0]);
+    assert_int_equal(waitpid(writer, &status, 0), writer);
+    assert_int_equal(status, 0);
+    assert_int_equal(got, len);
+}
+
 static void two_folders_change_places(void **state)
 {
     struct fixture *f = *state;
@@ -383,6 +409,7 @@ int main(void)
         TEST(folders_are_no_files),
         TEST(a_failed_write_leaves_the_old_file),
         TEST(a_wiped_file_has_zeros_under_its_other_name),
+        TEST(a_full_pipe_is_waited_for_even_if_it_does_not_block),
         TEST(two_folders_change_places),
         TEST(mkdirs_makes_every_level),
         TEST(mkdirs_takes_relative_paths),
