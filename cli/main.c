@@ -342,8 +342,10 @@ int main(int argc, char **argv)
     code = argc > 0 && strcmp(basename(argv[0]), "minio") == 0
                ? cli_as_minio(argc, argv)
                : dispatch(argc - 1, argv + 1);
-    /* Output that did not arrive is a failure, as for a full disk. */
-    if ((fflush(stdout) != 0 || ferror(stdout)) && code == CLI_OK) {
+    /* Output that did not arrive is a failure, as for a full disk. NFS
+     * tells of that only when the file is closed. */
+    if ((fflush(stdout) != 0 || ferror(stdout) || close(STDOUT_FILENO) != 0) &&
+        code == CLI_OK) {
         if (!reader_left()) {
             fprintf(stderr, "godwit: standard output: write failed\n");
         }

@@ -189,16 +189,31 @@ int whole_file_write(void *file, const void *p, size_t len, struct err *err)
 
 static void end(struct whole_file *f)
 {
-    close(f->fd);
+    if (f->fd >= 0) {
+        close(f->fd);
+    }
     free(f->path);
     free(f->part);
     *f = (struct whole_file){.fd = -1};
 }
 
+/* Standard output may be a file on NFS, which tells of a refused write only
+ * when a descriptor is closed, and only once. */
+static int close_special(struct whole_file *f, struct err *err)
+{
+    struct stat st;
+    int fd = f->fd;
+
+    if (fstat(fd, &st) == 0 && S_ISBLK(st.st_mode) && fdatasync(fd) != 0) {
+        return err_errno(err, "%s", f->path);
+    }
+    f->fd = -1;
+    return close(fd) == 0 ? 0 : err_errno(err, "write to %s", f->path);
+}
+
 /* A disk may refuse only at a sync what was written. */
 int whole_file_commit(struct whole_file *f, struct err *err)
 {
-    struct stat st;
     int rc = 0;
 
     if (f->part != NULL) {
@@ -208,9 +223,8 @@ int whole_file_commit(struct whole_file *f, struct err *err)
         if (rc != 0) {
             unlink(f->part);
         }
-    } else if (fstat(f->fd, &st) == 0 && S_ISBLK(st.st_mode) &&
-               fdatasync(f->fd) != 0) {
-        rc = err_errno(err, "%s", f->path);
+    } else {
+        rc = close_special(f, err);
     }
     end(f);
     return rc;

@@ -10,7 +10,7 @@ import time
 import pytest
 
 from rig.server import GODWIT, environment, run_godwit
-from rig.util import MIB, blob, eventually
+from rig.util import MIB, blob, eventually, preload, run
 
 
 def test_mb_ls_cp_cat_stat_rm(server, raw, tmp):
@@ -378,6 +378,18 @@ def test_output_that_does_not_arrive(server):
         os.close(to)
         assert result.returncode == 1, (to, result)
         assert ("write failed" in result.stderr) == told, (to, result)
+
+
+def test_output_that_is_refused_only_at_its_close(server, tmp):
+    library = os.path.join(tmp, "failing_close.so")
+    run("gcc", "-std=c11", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+        os.path.join(os.path.dirname(__file__), "failing_close.c"))
+    server.cli("mb", "s3://cli-close")
+    server.client().put_object(Bucket="cli-close", Key="a", Body=b"only copy")
+    for command, reason in ((["cat", "s3://cli-close/a"], b"standard output: write failed"),
+                            (["cp", "s3://cli-close/a", "-"], b"Disk quota exceeded")):
+        done = server.cli(*command, check=False, env={"LD_PRELOAD": preload(library)})
+        assert done.returncode == 1 and reason in done.stderr, done
 
 
 def test_man_page_and_version(server):
