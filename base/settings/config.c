@@ -15,7 +15,8 @@
 #include "base/settings/typed.h"
 #include "base/text.h"
 
-#define ROWS_MAX 256 /* whose repetition in a file is noticed */
+#define ROWS_MAX 256    /* whose repetition in a file is noticed */
+#define KEY_ENDS " \t:" /* what other formats put after a key */
 #define CONFIG_FILE_MAX ((size_t)1 << 20)
 #define HELP_COLUMN 28 /* where help's sentences start */
 #define HELP_WIDTH 79  /* and where they end */
@@ -360,6 +361,24 @@ static void warn_of_slip(const struct config_row *row, const char *value)
     }
 }
 
+/* Returns true for a line such as "token abc==", whose '=' is in the value. */
+static bool has_value_before(const char *line, const char *equals)
+{
+    size_t len = (size_t)(equals - line);
+    const char *key = text_file_trim(line, &len);
+
+    return strcspn(key, KEY_ENDS) < len;
+}
+
+/* The message leaves out the value, which may be a secret. */
+static int refuse_line(const char *line, struct err *err)
+{
+    size_t len = strcspn(line, KEY_ENDS);
+
+    return err_set(err, ERR_BAD_INPUT, "\"%.*s%s\" is not \"key = value\"",
+                   (int)len, line, line[len] != '\0' ? " ..." : "");
+}
+
 /* @seen has a flag for each row of @table that the file has set. */
 static int set_line(const struct config_row *table, void *config, char *line,
                     bool *seen, struct err *err)
@@ -379,9 +398,8 @@ static int set_line(const struct config_row *table, void *config, char *line,
                        "a comment begins with #, not with a semicolon");
     }
     equals = strchr(line, '=');
-    if (equals == NULL) {
-        return err_set(err, ERR_BAD_INPUT, "\"%s\" is not \"key = value\"",
-                       line);
+    if (equals == NULL || has_value_before(line, equals)) {
+        return refuse_line(line, err);
     }
     *equals = 0;
     value = text_file_trim_line(equals + 1);

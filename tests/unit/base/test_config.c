@@ -347,6 +347,9 @@ static void file_errors_name_file_and_line(void **state)
         {"drives = 1\n\ndrives = x\n",
          ":3: drives: \"x\" is not a whole number"},
         {"tls\n", ":1: \"tls\" is not \"key = value\""},
+        /* A value may be a secret, and messages end up in logs. */
+        {"listen: secret\n", ":1: \"listen ...\" is not \"key = value\""},
+        {"listen secret==\n", ":1: \"listen ...\" is not \"key = value\""},
         {"lsiten = 1", ":1: unknown setting lsiten: did you mean listen?"},
         {"\n\n = 1", ":3: unknown setting "},
         {"drives = \"7\n", ":1: drives: \"\"7\" is not a whole number"},
