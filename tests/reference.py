@@ -31,6 +31,7 @@ MADE = "<!-- Made by tests/reference.py. -->"
 VALUES = """\
 Each option is a flag, or a line `key = value` in the file of `--config FILE`; flags win. Brackets
 give the default, then the range. In a file, only `#` begins a comment, and only double quotes enclose a value.
+So a command that itself begins and ends with a double quote needs a further pair around it.
 [Sizes and times](CLI.md#sizes-and-times) can have units."""
 # The page of each group in `godwit help`. The last group is described on the index itself.
 GROUP_PAGES = {
