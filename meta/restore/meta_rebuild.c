@@ -748,7 +748,9 @@ static int review(struct meta_rebuild *r, struct making *m, struct survey *s,
     if (!back && r->mirror != NULL) {
         struct err why;
         int status = fill_newest(r, n, &why);
-        if (status != 0) { /* that may be why a backup is needed */
+        if (status == ERR_FULL) { /* the mirror itself may be sound */
+            rc = err_set(err, status, "reading the mirror: %s", why.text);
+        } else if (status != 0) { /* that may be why a backup is needed */
             buf_printf(&s->report, "The mirror cannot be read: %s\n", why.text);
         }
         r->mirror_read =

@@ -4,6 +4,7 @@ Method: one user for each way. Each restore removes the catalogue that it has se
 """
 import json
 import os
+import shutil
 
 import pytest
 
@@ -15,7 +16,9 @@ from rig.ports import free_port
 from rig.remotes.link_ends import restore
 from rig.s3.s3http import S3
 from rig.server import run_godwit
+from rig.storage.hung_disk import build_library
 from rig.storage.mistakes import asides
+from rig.util import preload
 
 DENY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Action": "s3:*", "Resource": "*"}]})
 
@@ -516,3 +519,41 @@ def test_a_minimum_that_was_raised_stays_raised(make_server, tmp_path):
         restore(s, tmp_path / "backup")
         assert [retention(mode) for mode in modes] == raised
     demand("compliance", minimum="7y", mode="compliance")
+
+
+def test_a_disk_that_is_full_at_any_step_costs_no_lock_and_no_revocation(make_server, tmp_path):
+    def restore_with_full(folder, use):
+        result = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "backup"), "--force",
+                            env={"LD_PRELOAD": preload(library), "FULL_FILE": f"{folder}/catalogue.db-wal",
+                                 "FULL_USE": str(use)})
+        was_full = "a write has failed" in result.stderr
+        assert result.returncode == int(was_full), result
+        assert not was_full or ("too full" in result.stderr and not asides(s.data)), result
+        return was_full
+
+    library = build_library(tmp_path, "full_file")
+    s = make_server("--partitions", "1")
+    users, s3 = iam(s), s.client()
+    s3.create_bucket(Bucket="bkt", ObjectLockEnabledForBucket=True)
+    expected = {"/keyless": GONE, "/barred": DENIED, "/renamed": "OK"}
+    for name in expected:
+        add_user(s, name)
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "backup"))
+    s3.put_object(Bucket="bkt", Key="held", ObjectLockLegalHoldStatus="ON")
+    s.cli("key", "rm", "KEYLESS")
+    users.update_user(UserName="renamed", NewUserName="other")
+    s3.put_bucket_policy(Bucket="bkt", Policy=json.dumps({"Statement": {
+        "Effect": "Deny", "Principal": {"AWS": users.get_user(UserName="barred")["User"]["Arn"]},
+        "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::bkt"}}))
+    s.stop()
+
+    # Only the mirror knows the later changes, and it needs space too.
+    shutil.rmtree(s.data + "/meta")
+    assert restore_with_full("meta.newest", 1)
+    use = 1
+    while restore_with_full("meta.new", use):
+        use += 1
+    assert use > 4  # locks, revocations, bucket policies, and the new era
+    s.start()
+    assert {name: answer(s, keys_of(name)) for name in expected} == expected
+    assert s.raw().get("bkt", "held").status == 200
