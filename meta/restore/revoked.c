@@ -852,12 +852,12 @@ static int carry(const struct survivors *r, struct renames *renames,
     rc = carry_into(r, &made, renames, &then, report, err);
     survivor_close(&made);
     for (size_t i = 0; i < r->count && rc == 0; i++) {
-        if (survivors_is_latest(r, &r->copies[i])) {
+        if (survivors_is_latest(r, &r->copies[i]) || !r->copies[i].descends) {
             const struct rule_policies policies = {
                 rights_state(&then), rights_state(&r->copies[i].present),
                 r->rebuild->built_in_policy};
             rc = withdrawn_carry(mode_of(r), r->copies[i].dir, r->made,
-                                 &policies, report, err);
+                                 r->rebuild->made_ms, &policies, report, err);
         }
     }
     site_items_free(&then);

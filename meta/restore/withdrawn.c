@@ -1,6 +1,7 @@
 #include "meta/restore/withdrawn.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/array.h"
 #include "base/buf.h"
@@ -17,6 +18,7 @@
 #include "meta/restore/replay.h"
 #include "meta/restore/survivor.h"
 #include "meta/restore/version_acl.h"
+#include "meta/tables/audit/audit_entry.h"
 #include "meta/tables/users/command_user.h"
 #include "policy/provider_narrow.h"
 
@@ -72,6 +74,8 @@ _Static_assert(META_CONFIG_POLICY == 3 && META_CONFIG_ACL == 4 &&
 
 /* These kinds are found by policy/provider_narrow.h. */
 enum { PROVIDERS, RULE_POLICIES };
+/* These are the settings of a bucket. */
+enum { BUCKET_POLICIES = RULE_POLICIES + 1, BUCKET_ACLS, ACCESS_BLOCKS };
 
 static const struct kind kinds[] = {
     [PROVIDERS] =
@@ -96,12 +100,15 @@ static const struct kind kinds[] = {
           "INSERT OR REPLACE INTO site_item SELECT ?5, ?6, ?7, ?8, ?9, ''"
           " WHERE ?5 NOT NULL AND changes() > 0"
           " AND EXISTS (SELECT 1 FROM site_item)"}},
-    {CHANGE_BUCKET_ACCESS, "Bucket policies that keep later restrictions",
-     false, narrow_policy, SETTING(3)},
-    {CHANGE_BUCKET_ACCESS, "Bucket ACLs that keep later restrictions", false,
-     narrow_acl, SETTING(4)},
-    {CHANGE_BUCKET_ACCESS, "Public access blocks that keep later restrictions",
-     false, narrow_public_access, SETTING(6)},
+    [BUCKET_POLICIES] = {CHANGE_BUCKET_ACCESS,
+                         "Bucket policies that keep later restrictions", false,
+                         narrow_policy, SETTING(3)},
+    [BUCKET_ACLS] = {CHANGE_BUCKET_ACCESS,
+                     "Bucket ACLs that keep later restrictions", false,
+                     narrow_acl, SETTING(4)},
+    [ACCESS_BLOCKS] = {CHANGE_BUCKET_ACCESS,
+                       "Public access blocks that keep later restrictions",
+                       false, narrow_public_access, SETTING(6)},
     {CHANGE_BUCKET_ACCESS,
      "Object ACLs that keep later restrictions",
      true,
@@ -141,6 +148,12 @@ static const struct kind kinds[] = {
 
 #define KINDS (sizeof kinds / sizeof kinds[0])
 
+/* How the audit log names a change of each kind, if it names its bucket. */
+static const char *const audit_names[KINDS] = {
+    [BUCKET_POLICIES] = "kind=POLICY",
+    [BUCKET_ACLS] = "kind=ACL",
+    [ACCESS_BLOCKS] = "kind=PUBLIC_ACCESS"};
+
 struct change {
     const struct kind *kind;
     sqlite3_value *parameters[PARAMETERS]; /* but not VALUE */
@@ -151,12 +164,17 @@ struct change {
  * borrows the new one while it is open (survivor.h). */
 struct work {
     enum restore_mode mode;
+    uint64_t made_ms;
     const struct rule_policies *policies;
     struct survivor heir; /* open during find_changes */
     struct meta_db made;  /* the new catalogue; open during find_changes */
     /* The names of the buckets that ignore public ACLs in either catalogue. A
      * newline precedes and follows each name. */
     struct buf ignoring;
+    /* Set if the heir is of another history. Then only the buckets that are
+     * @edited there count, whose names are listed as in @ignoring. */
+    bool is_branch;
+    struct buf edited;
     struct change *changes;
     size_t count;
     uint64_t totals[KINDS];
@@ -354,6 +372,37 @@ static void compare(struct work *w, size_t kind, sqlite3_stmt *row,
     add_change(w, kind, row, c);
 }
 
+/* The audit log records each change of a setting, whatever its level is. */
+static void note_edited(struct work *w, const char *audited)
+{
+    struct query q =
+        sql_open(&w->heir.db, NULL,
+                 SQL("SELECT content FROM audit WHERE instr(content, ?1)",
+                     STRING_BLOB(audited)));
+
+    buf_clear(&w->edited);
+    buf_str(&w->edited, "\n");
+    while (query_next(&q)) {
+        const struct command_bytes content = column_bytes(q.row, 0);
+        struct audit_entry e;
+        if (audit_entry_read(content.p, content.len, &e, NULL) == 0 &&
+            audit_entry_is(&e, "BUCKET_CONFIG") && e.time_ms > w->made_ms) {
+            const struct audit_bytes bucket = e.text[AUDIT_TEXT_BUCKET];
+            buf_printf(&w->edited, "%.*s\n", (int)bucket.len, bucket.p);
+        }
+    }
+    query_close(&q);
+}
+
+static bool was_edited(const struct work *w, sqlite3_stmt *row)
+{
+    char *line = mem_printf("\n%s\n", sqlite3_column_text(row, NAME));
+    const bool was = strstr((const char *)w->edited.data, line) != NULL;
+
+    free(line);
+    return was;
+}
+
 static int find_of_kind(struct work *w, size_t kind, struct meta_db *heir,
                         struct meta_db *made, struct err *err)
 {
@@ -361,6 +410,9 @@ static int find_of_kind(struct work *w, size_t kind, struct meta_db *heir,
     struct query later = sql_open_once(heir, NULL, kinds[kind].probe);
 
     while (later.status == 0 && query_next(&rows)) {
+        if (w->is_branch && !was_edited(w, rows.row)) {
+            continue;
+        }
         sqlite3_reset(later.row);
         for (int i = FIRST_KEY; i <= VALUE; i++) {
             sqlite3_bind_value(later.row, i, sqlite3_column_value(rows.row, i));
@@ -385,6 +437,29 @@ static void copy_of_kind(struct work *w, size_t kind, struct meta_db *heir)
     query_close(&rows);
 }
 
+static int find_of_all_kinds(struct work *w, unsigned partition,
+                             struct err *err)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < KINDS && rc == 0; i++) {
+        if (i == RULE_POLICIES || (partition != 0 && !kinds[i].everywhere) ||
+            (w->is_branch && audit_names[i] == NULL) ||
+            !restore_keeps(w->mode, kinds[i].change)) {
+            continue;
+        }
+        if (w->is_branch) {
+            note_edited(w, audit_names[i]);
+        }
+        if (kinds[i].probe == NULL) {
+            copy_of_kind(w, i, &w->heir.db);
+        } else {
+            rc = find_of_kind(w, i, &w->heir.db, &w->made, err);
+        }
+    }
+    return rc;
+}
+
 static int find_changes(struct work *w, const char *dir, unsigned partition,
                         const char *made_path, struct err *err)
 {
@@ -397,23 +472,13 @@ static int find_changes(struct work *w, const char *dir, unsigned partition,
     }
     *made = (struct meta_db){0};
     rc = meta_db_open(made, made_path, META_DB_READER, err);
-    if (rc == 0 && survivor_continues(&w->heir, made)) {
-        if (partition == 0) {
-            note_ignoring(w, &w->heir.db, NULL);
-            rc = note_ignoring(w, made, err);
-        }
-        for (size_t i = 0; i < KINDS && rc == 0; i++) {
-            if (i == RULE_POLICIES ||
-                (partition != 0 && !kinds[i].everywhere) ||
-                !restore_keeps(w->mode, kinds[i].change)) {
-                continue;
-            }
-            if (kinds[i].probe == NULL) {
-                copy_of_kind(w, i, &w->heir.db);
-            } else {
-                rc = find_of_kind(w, i, &w->heir.db, made, err);
-            }
-        }
+    if (rc == 0 && partition == 0) {
+        note_ignoring(w, &w->heir.db, NULL);
+        rc = note_ignoring(w, made, err);
+    }
+    if (rc == 0) {
+        w->is_branch = !survivor_continues(&w->heir, made);
+        rc = find_of_all_kinds(w, partition, err);
     }
     meta_db_close(made);
     survivor_close(&w->heir);
@@ -495,10 +560,10 @@ static void print_total(struct work *w, size_t kind, struct buf *report)
 }
 
 int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
-                    const struct rule_policies *policies, struct buf *report,
-                    struct err *err)
+                    uint64_t made_ms, const struct rule_policies *policies,
+                    struct buf *report, struct err *err)
 {
-    struct work w = {.mode = mode, .policies = policies};
+    struct work w = {.mode = mode, .made_ms = made_ms, .policies = policies};
     bool exists = true;
     int rc = 0;
 
@@ -526,5 +591,6 @@ int withdrawn_carry(enum restore_mode mode, const char *heir, const char *made,
         buf_free(&w.names[i]);
     }
     buf_free(&w.ignoring);
+    buf_free(&w.edited);
     return rc;
 }

@@ -521,6 +521,28 @@ def test_a_minimum_that_was_raised_stays_raised(make_server, tmp_path):
     demand("compliance", minimum="7y", mode="compliance")
 
 
+def test_what_is_withdrawn_in_an_older_state_stays_withdrawn_in_a_newer_one(make_server, tmp_path):
+    def set_public(value, *names):
+        for name in names:
+            s.cli("bucket", "set", name, "--public-read", value)
+
+    s = make_server()
+    names = ["closed", "early", "opened"]
+    for name in names:
+        s.client().create_bucket(Bucket=name)
+        s.client().put_object(Bucket=name, Key="k")
+    set_public("on", "closed", "early")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "older"))
+    set_public("on", "opened")
+    s.cli("catalogue", "backup", "--output", str(tmp_path / "newer"))
+    restore(s, tmp_path / "older")
+    set_public("off", "closed")
+    # The older state lacks the grant of "opened" too, but nobody has withdrawn that.
+    for _ in range(2):
+        restore(s, tmp_path / "newer")
+        assert [s.raw().request("GET", name, "k", sign=False).status for name in names] == [403, 200, 200]
+
+
 def test_a_disk_that_is_full_at_any_step_costs_no_lock_and_no_revocation(make_server, tmp_path):
     def restore_with_full(folder, use):
         result = run_godwit("catalogue", "restore", "--data", s.data, "--from", str(tmp_path / "backup"), "--force",
