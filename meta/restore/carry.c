@@ -29,6 +29,24 @@ _Static_assert((BUCKET_LOCKED | BUCKET_RULED) == 36 &&
                    (BUCKET_VERSIONED | BUCKET_SUSPENDED) == 3,
                "they are in the queries below");
 
+/* Without its item, a site group would take a bucket for one that was created
+ * just now, which would beat a later deletion at another site. */
+static int carry_bucket_items(struct survivor *later, struct survivor *made,
+                              struct err *err)
+{
+    return survivor_join(
+        &later->db,
+        "SELECT 0, i.name, stamp, i.value, number, i.seen, b.name, id"
+        " FROM bucket b JOIN site_item i"
+        " ON i.name > 'bucket\n' || b.name || char(10)"
+        " AND i.name < 'bucket\n' || b.name || char(11) WHERE flags & 36",
+        &made->db,
+        "INSERT OR REPLACE INTO site_item SELECT ?1, ?2, ?3, ?4, ?5, ''"
+        " WHERE EXISTS (SELECT 1 FROM site_item)"
+        " AND NOT EXISTS (SELECT 1 FROM bucket WHERE name = ?6 OR id = ?7)",
+        NULL, NULL, err);
+}
+
 int carry_buckets(struct survivor *later, struct survivor *made,
                   uint64_t *count, struct err *err)
 {
@@ -43,6 +61,9 @@ int carry_buckets(struct survivor *later, struct survivor *made,
         " WHERE NOT EXISTS (SELECT 1 FROM bucket WHERE name = ?4 OR id = ?1)",
         NULL, NULL, err);
 
+    if (rc == 0) {
+        rc = carry_bucket_items(later, made, err);
+    }
     if (rc == 0) {
         rc = survivor_join(
             &later->db,

@@ -25,9 +25,13 @@ def test_a_restored_site_catches_up_or_says_that_it_cannot(make_server, tmp_path
         "Rules": [{"ID": "later", "Status": "Enabled", "Filter": {}, "Expiration": {"Days": 9}}]})
     p.cli("user", "rm", "alice")
     r.cli("user", "add", "bob")
+    p.s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
     latest = settle(*sites)
 
     q.server.stop()
+    # The restore keeps this bucket, but must not create it anew for the whole group.
+    p.s3.delete_bucket(Bucket="locked")
+    del latest["s3://locked"]
     done = run_godwit("catalogue", "restore", "--data", q.server.data, "--from", backup, "--force")
     assert done.returncode == 0, done
     p.line.down = r.line.down = True
