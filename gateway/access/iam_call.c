@@ -140,6 +140,10 @@ static bool require_all(struct iam_call *c, const char *action,
     access_arn(account, c->kind->type, path, c->name, arn);
     good =
         require(c, &keys, action, resource != NULL ? resource : arn, c->asked);
+    /* Another spelling must not get around a condition that guards a tag. */
+    if (good && iam_respell_tags(c, &tags)) {
+        good = require(c, &keys, action, arn, c->asked);
+    }
     if (good && creates && tags.count > 0) {
         snprintf(tagging, sizeof tagging, "iam:Tag%s", c->kind->name);
         good = require(c, &keys, tagging, arn, "");

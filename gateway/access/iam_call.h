@@ -217,6 +217,9 @@ struct iam_tags {
     const char *keys[IAM_TAGS_MAX + 1], *values[IAM_TAGS_MAX + 1];
 };
 void iam_read_tags(const struct iam_call *c, struct iam_tags *out);
+/* Spells the keys in @tags as the stored tags that they would replace or
+ * remove. Returns true if that has changed any of them. */
+bool iam_respell_tags(const struct iam_call *c, struct iam_tags *tags);
 /* Add condition keys for a tag of the resource, or for all in a record's list
  * @about. The names in @keys are allocated, and iam_free_keys frees them. */
 void iam_add_tag_keys(struct access_keys *keys, const char *name,

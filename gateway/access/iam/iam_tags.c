@@ -40,6 +40,49 @@ static bool judge(struct iam_call *c, const char *field, const char *key,
     return true;
 }
 
+/* Returns the entry of the tag @key that policies see, or NULL. The tags of
+ * users and roles ignore case, but earlier releases stored each spelling, and
+ * then the last one counts. */
+static const char *find_tag(const struct iam_call *c, const char *key)
+{
+    const struct iam_list *l = &c->record.about;
+    bool ignores_case = c->kind == &iam_users || c->kind == &iam_roles;
+
+    for (size_t i = l->count; i-- > 0;) {
+        const char *name = l->entries[i].name;
+        if (text_starts(name, IAM_TAG) &&
+            (ignores_case ? text_ieq(name + strlen(IAM_TAG), key)
+                          : strcmp(name + strlen(IAM_TAG), key) == 0)) {
+            return name;
+        }
+    }
+    return NULL;
+}
+
+static void remove_tag(struct iam_call *c, const char *key)
+{
+    const char *name;
+
+    while ((name = find_tag(c, key)) != NULL) {
+        iam_list_remove(&c->record.about, name);
+    }
+}
+
+bool iam_respell_tags(const struct iam_call *c, struct iam_tags *tags)
+{
+    bool changed = false;
+
+    for (size_t i = 0; i < tags->count; i++) {
+        const char *name = find_tag(c, tags->keys[i]);
+        if (name != NULL &&
+            strcmp(name + strlen(IAM_TAG), tags->keys[i]) != 0) {
+            tags->keys[i] = name + strlen(IAM_TAG);
+            changed = true;
+        }
+    }
+    return changed;
+}
+
 static bool take_tag(struct iam_call *c, const char *field, const char *key,
                      const char *value)
 {
@@ -48,8 +91,8 @@ static bool take_tag(struct iam_call *c, const char *field, const char *key,
     if (!judge(c, field, key, value, name)) {
         return false;
     }
-    if (iam_list_find(&c->record.about, name) == NULL &&
-        count_tags(&c->record.about) == IAM_TAGS_MAX) {
+    remove_tag(c, key);
+    if (count_tags(&c->record.about) >= IAM_TAGS_MAX) {
         return iam_call_refuse(c, S3_LimitExceeded, "%s: more than 50 tags",
                                c->name);
     }
@@ -68,10 +111,9 @@ static const char *field_of(size_t i, bool removed, char out[FIELD_SIZE])
 void iam_read_tags(const struct iam_call *c, struct iam_tags *out)
 {
     bool removed = c->action->run == iam_untag;
-    size_t max = removed ? IAM_TAGS_MAX : IAM_TAGS_MAX + 1;
     char field[FIELD_SIZE];
 
-    for (out->count = 0; out->count < max; out->count++) {
+    for (out->count = 0; out->count <= IAM_TAGS_MAX; out->count++) {
         size_t i = out->count;
         out->keys[i] = query_form_value(&c->form, field_of(i, removed, field));
         if (out->keys[i] == NULL) {
@@ -109,11 +151,15 @@ bool iam_untag(struct iam_call *c)
     struct iam_tags t;
 
     iam_read_tags(c, &t);
+    if (t.count > IAM_TAGS_MAX) {
+        return iam_call_refuse_value(c, IAM_TAG_KEYS,
+                                     "Member must have at most 50 keys");
+    }
     for (size_t i = 0; i < t.count; i++) {
         if (!judge(c, field_of(i, true, field), t.keys[i], "", name)) {
             return false;
         }
-        iam_list_remove(&c->record.about, name); /* or it was not there */
+        remove_tag(c, t.keys[i]);
     }
     return true;
 }

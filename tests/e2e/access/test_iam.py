@@ -698,6 +698,26 @@ def test_policies_know_the_tags_of_who_asks(store, root):
     store.cli("user", "remove", "/ann")
 
 
+def test_a_tag_is_replaced_and_removed_whatever_its_case(store, root):
+    def tags():
+        return root.list_user_tags(UserName="ann")["Tags"]
+    ops = [{"Key": "Team", "Value": "ops"}]
+    root.create_user(UserName="ann", Tags=[{"Key": "team", "Value": "pay"}])
+    root.put_user_policy(UserName="ann", PolicyName="p", PolicyDocument=document(
+        EVERYTHING, {"Effect": "Deny", "Action": "iam:*", "Resource": "*", "Condition":
+                     {"ForAnyValue:StringEquals": {"aws:TagKeys": "team"}}}))
+    ann = iam_of(store, *key_of(root, "ann"))
+    assert code(ann.tag_user, UserName="ann", Tags=ops) == "AccessDenied"
+    assert code(ann.untag_user, UserName="ann", TagKeys=["Team"]) == "AccessDenied"
+    root.tag_user(UserName="ann", Tags=ops)
+    assert tags() == ops
+    with pytest.raises(botocore.exceptions.ClientError, match="at most 50 keys"):
+        root.untag_user(UserName="ann", TagKeys=[f"k{i}" for i in range(50)] + ["Team"])
+    root.untag_user(UserName="ann", TagKeys=["TEAM"])
+    assert tags() == []
+    store.cli("user", "remove", "/ann")
+
+
 def test_who_may_call_it(store, root):
     root.create_user(UserName="eve")
     eve = iam_of(store, *key_of(root, "eve"))
