@@ -201,6 +201,28 @@ bool iam_call_refuse_value(struct iam_call *c, const char *field,
     return iam_call_refuse(c, e, "%s", err.text);
 }
 
+/* XML has no way to write the other control characters. */
+static bool fits_xml(const char *s)
+{
+    while ((uint8_t)*s >= ' ' || *s == '\t' || *s == '\n' || *s == '\r') {
+        s++;
+    }
+    return *s == '\0';
+}
+
+bool iam_call_put_about(struct iam_call *c, const char *field, const char *name,
+                        const char *text)
+{
+    if (!fits_xml(name) || !fits_xml(text)) {
+        return iam_call_refuse_value(c, field,
+                                     "Member must not have control characters");
+    }
+    return iam_list_put(&c->record.about, name, text) ||
+           reply_refuse(c->r, S3_LimitExceeded,
+                        "%s: %s can have at most %d tags and other settings",
+                        field, c->name, IAM_LIST_MAX);
+}
+
 /* ---- pages ---- */
 
 bool iam_call_take_page(struct iam_call *c)

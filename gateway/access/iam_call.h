@@ -115,6 +115,10 @@ bool iam_call_refuse(struct iam_call *c, enum s3_error e, const char *fmt,
 bool iam_call_refuse_value(struct iam_call *c, const char *field,
                            const char *why);
 
+/* Stores what the request's @field gave as an entry of the record's list
+ * "about". Refuses it if the list is full, or if XML could not show it. */
+bool iam_call_put_about(struct iam_call *c, const char *field, const char *name,
+                        const char *text);
 /* Marker and MaxItems. */
 bool iam_call_take_page(struct iam_call *c);
 /* Is @name, the next, to be shown? */

@@ -42,7 +42,7 @@ static bool take_trust(struct iam_call *c, const char *trust)
     if (iam_check(IAM_TRUST, trust, strlen(trust), &err) != 0) {
         return iam_call_refuse(c, S3_MalformedPolicyDocument, "%s", err.text);
     }
-    return iam_list_put(&c->record.about, IAM_TRUST_POLICY, trust);
+    return iam_call_put_about(c, TRUST, IAM_TRUST_POLICY, trust);
 }
 
 bool iam_update_trust(struct iam_call *c)
@@ -61,13 +61,12 @@ bool iam_take_about(struct iam_call *c)
         return iam_call_refuse_value(c, SECONDS,
                                      "Member must be from 3600 to 43200");
     }
-    if (seconds[0] != '\0') {
-        iam_list_put(&c->record.about, SECONDS, seconds);
+    if (seconds[0] != '\0' &&
+        !iam_call_put_about(c, SECONDS, SECONDS, seconds)) {
+        return false;
     }
-    if (description != NULL) {
-        iam_list_put(&c->record.about, DESCRIPTION, description);
-    }
-    return true;
+    return description == NULL ||
+           iam_call_put_about(c, DESCRIPTION, DESCRIPTION, description);
 }
 
 /* Takes the outcome of giving @name to a row. Returns false if an error reply

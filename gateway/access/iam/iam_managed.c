@@ -267,8 +267,9 @@ bool iam_first_version(struct iam_call *c)
 {
     const char *description = iam_call_arg(c, DESCRIPTION);
 
-    if (description[0] != '\0') {
-        iam_list_put(&c->record.about, DESCRIPTION, description);
+    if (description[0] != '\0' &&
+        !iam_call_put_about(c, DESCRIPTION, DESCRIPTION, description)) {
+        return false;
     }
     return add_version(c, true);
 }

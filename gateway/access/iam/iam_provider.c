@@ -96,10 +96,7 @@ static bool take_one(struct iam_call *c, const char *field, const char *prefix,
                                      "Member is too long or malformed");
     }
     snprintf(name, sizeof name, "%s%s", prefix, value);
-    return iam_list_put(&c->record.about, name, "") ||
-           reply_refuse(c->r, S3_LimitExceeded,
-                        "%s can have at most %d clients, thumbprints and tags",
-                        c->name, IAM_LIST_MAX);
+    return iam_call_put_about(c, field, name, "");
 }
 
 static bool take_list(struct iam_call *c, const char *list, const char *prefix)
@@ -120,7 +117,7 @@ bool iam_take_clients(struct iam_call *c)
 {
     return take_list(c, CLIENTS, WEB_CLIENT) &&
            take_list(c, THUMBPRINTS, WEB_THUMBPRINT) &&
-           iam_list_put(&c->record.about, WEB_URL, iam_call_arg(c, "Url"));
+           iam_call_put_about(c, "Url", WEB_URL, iam_call_arg(c, "Url"));
 }
 
 bool iam_add_client(struct iam_call *c)

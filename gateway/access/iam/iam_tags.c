@@ -96,7 +96,7 @@ static bool take_tag(struct iam_call *c, const char *field, const char *key,
         return iam_call_refuse(c, S3_LimitExceeded, "%s: more than 50 tags",
                                c->name);
     }
-    return iam_list_put(&c->record.about, name, value);
+    return iam_call_put_about(c, field, name, value);
 }
 
 /* Names the field with the key of the @i-th tag, which is set or removed. */

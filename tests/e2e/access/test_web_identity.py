@@ -122,6 +122,19 @@ def test_the_life_of_a_provider(root, issuer):
     root.delete_open_id_connect_provider(**other)
 
 
+def test_a_provider_without_room_gets_an_answer(root, issuer):
+    clients = [f"c{i}" for i in range(100)]
+    new = {"Url": issuer.url + "/full", "ThumbprintList": []}
+    with refused(409, "LimitExceeded"):
+        root.create_open_id_connect_provider(ClientIDList=clients, **new)
+    arn = root.create_open_id_connect_provider(ClientIDList=clients[1:], **new)[
+        "OpenIDConnectProviderArn"]
+    with refused(409, "LimitExceeded"):
+        root.tag_open_id_connect_provider(OpenIDConnectProviderArn=arn,
+                                          Tags=[{"Key": "k", "Value": "v"}])
+    root.delete_open_id_connect_provider(OpenIDConnectProviderArn=arn)
+
+
 @pytest.mark.parametrize("url", [
     "http://example.org", "https://example.org/?x=1", "ftp://example.org",
     "example.org", "https://", "https://example.org/" + "a" * 255])
