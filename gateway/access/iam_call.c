@@ -21,6 +21,9 @@
 #define PAGE 100
 #define PAGE_MAX 1000
 
+_Static_assert(ACCESS_ARN_MAX <= IAM_MARKER_SIZE,
+               "a cut marker repeats a page");
+
 /* ---- kinds ---- */
 
 #define OF_USERS                                                         \

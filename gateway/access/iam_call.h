@@ -31,13 +31,14 @@ struct request;
 
 #define IAM_TAGS_MAX 50
 #define IAM_POLICY_NAME_MAX 128
-#define IAM_VERSIONS_MAX 5 /* of a managed policy, as AWS has it */
+#define IAM_MARKER_SIZE 1024 /* a marker is a name or a whole ARN */
+#define IAM_VERSIONS_MAX 5   /* of a managed policy, as AWS has it */
 
 /* What Marker and MaxItems ask for, of things in the order of their names. */
 struct iam_page {
     const char *marker;
     uint64_t max, shown;
-    char last[META_ACCESS_KEY_MAX + 1];
+    char last[IAM_MARKER_SIZE];
     bool more;
 };
 

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/names.h"
 #include "base/text.h"
 #include "gateway/access/iam_call.h"
 #include "gateway/http/request.h"
@@ -110,13 +111,23 @@ bool iam_detach_policy(struct iam_call *c)
                            iam_call_arg(c, "PolicyArn"));
 }
 
+/* Returns true if the path in @arn, without the name, begins with @prefix. */
+static bool has_path(const char *arn, const char *prefix)
+{
+    const char *path = arn + strcspn(arn, "/");
+
+    return text_starts(path, prefix) &&
+           strlen(prefix) <= (size_t)(name_last(path) - path);
+}
+
 void iam_show_attached(struct iam_call *c, struct buf *b)
 {
     const struct iam_list *l = &c->record.attached;
 
     xml_open(b, "AttachedPolicies");
     for (size_t i = 0; i < l->count; i++) {
-        if (!iam_call_is_on_page(&c->page, l->entries[i].name)) {
+        if (!has_path(l->entries[i].name, iam_call_arg(c, "PathPrefix")) ||
+            !iam_call_is_on_page(&c->page, l->entries[i].name)) {
             continue;
         }
         xml_open(b, "member");

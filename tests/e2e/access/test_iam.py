@@ -584,6 +584,23 @@ def test_the_life_of_a_managed_policy(root, alice):
     assert alice.list_policies(Scope="Local")["Policies"] == []
 
 
+def test_attached_policies_are_listed_by_path_and_page(store, root):
+    def listed(**more):
+        return root.list_attached_user_policies(UserName="ann", **more)
+    root.create_user(UserName="ann")
+    arns = [root.create_policy(PolicyName=name, Path=path, PolicyDocument=document(
+        EVERYTHING))["Policy"]["Arn"] for name, path in (
+            ("first", "/" + "long/" * 30), ("second", "/team/"))]
+    for arn in arns:
+        root.attach_user_policy(UserName="ann", PolicyArn=arn)
+    second = [{"PolicyName": "second", "PolicyArn": arns[1]}]
+    assert listed(Marker=listed(MaxItems=1)["Marker"])["AttachedPolicies"] == second
+    assert listed(PathPrefix="/team/")["AttachedPolicies"] == second
+    store.cli("user", "remove", "/ann")
+    for arn in arns:
+        root.delete_policy(PolicyArn=arn)
+
+
 def test_policies_of_aws_are_listed_behind_ones_own(alice):
     own = alice.create_policy(PolicyName="zoo", PolicyDocument=document(
         EVERYTHING))["Policy"]["Arn"]
