@@ -130,6 +130,13 @@ bool iam_update_key(struct iam_call *c)
                      "account's users, not to those of the account itself",
                      c->action->name);
     }
+    if (rc == 0 && active &&
+        key_has_expired(key.terms.expires_ms, c->r->time_ms)) {
+        rc = err_set(&err, ERR_BAD_INPUT,
+                     "%.128s: the access key has expired, and cannot be made "
+                     "active; create a new one",
+                     id);
+    }
     if (rc == 0 && active && key.terms.disabled) {
         key.terms.disabled = false;
         rc = user_keys_change(c->r, &key, "", &err);

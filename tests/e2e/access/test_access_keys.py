@@ -154,6 +154,14 @@ def test_a_key_that_expires_cannot_extend_its_life(root):
     assert key.make(name="guest", expires="29d").put("a") == "OK"
 
 
+def test_an_expired_key_is_not_said_to_become_active(root):
+    root.make("users", name="late", account="root", attach="readwrite")
+    key, iam = root.make(name="late", expires="1s"), root.client("iam")
+    eventually(lambda: key.put("a") == UNKNOWN)
+    with pytest.raises(iam.exceptions.ClientError, match="has expired"):
+        iam.update_access_key(UserName="late", AccessKeyId=key.access, Status="Active")
+
+
 def test_a_session_says_that_it_ends_with_its_key(root):
     sts = root.make(name="root", expires="2h").client("sts")
     ends = [sts.get_session_token(DurationSeconds=hours * 3600)["Credentials"]["Expiration"]
