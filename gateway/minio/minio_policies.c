@@ -354,6 +354,13 @@ int minio_remove_policy(struct minio_call *c, struct err *err)
         rc = check_unused(c, kinds[i], name, exists, &may_stay, err);
     }
     if (rc == 0) {
+        rc = identities_check_policy_removal(c->r, row, err);
+    }
+    if (rc == ERR_PRECONDITION) {
+        c->code = "XMinioIAMPolicyInUse";
+        return ERR_BAD_INPUT;
+    }
+    if (rc == 0) {
         COMMAND(&c->r->command, USER_REMOVE, .name = bytes_of(row));
         rc = identities_propose(c->r, err);
     }

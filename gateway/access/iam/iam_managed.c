@@ -239,9 +239,15 @@ bool iam_delete_managed(struct iam_call *c)
             c->attachments > 0 ? "attached to entities"
                                : "that has more than one version");
     }
-    command_encode(&c->r->command, c->kind->remove,
-                   &(struct command_user_remove){bytes_of(c->row)});
-    rc = request_propose_wait(c->r, NULL, &err);
+    rc = identities_check_policy_removal(c->r, c->row, &err);
+    if (rc == ERR_PRECONDITION) {
+        return iam_call_refuse(c, S3_DeleteConflict, "%s", err.text);
+    }
+    if (rc == 0) {
+        command_encode(&c->r->command, c->kind->remove,
+                       &(struct command_user_remove){bytes_of(c->row)});
+        rc = request_propose_wait(c->r, NULL, &err);
+    }
     return request_ok(c->r, rc, &err);
 }
 

@@ -153,6 +153,9 @@ int account_life_remove(struct request *r, const char *row, struct err *err)
     } else if (rc == 0) { /* a damaged record must not keep its user */
         iam_record_read(found.policy, found.policy_len, &record, NULL);
     }
+    if (rc == 0) {
+        rc = identities_check_policy_removal(r, row, err);
+    }
     if (rc == 0 && strstr(row, "/" IAM_POLICY) == NULL) {
         rc = mentions_follow(r, &(struct mentioned){row, record.path}, NULL,
                              err);

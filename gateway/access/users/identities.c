@@ -16,6 +16,7 @@
 #include "meta/tables/users/user_row.h"
 #include "store/identity/accounts.h"
 #include "store/identity/iam_merge.h"
+#include "store/identity/provider.h"
 #include "store/identity/ready_policies.h"
 #include "store/identity/user_names.h"
 #include "store/store.h"
@@ -314,6 +315,10 @@ int identities_policy_arn(struct request *r, const char *account,
             iam_record_free(&record);
             rc = identities_read(r, &iam_policies, row, &found, &record, err);
         }
+        if (rc == ERR_NOT_FOUND) {
+            err_set(err, rc, "%s: a policy has this name in another case",
+                    name);
+        }
     }
     if (rc == 0) {
         rc = accounts_owner(r->store, account, owner, err);
@@ -325,6 +330,64 @@ int identities_policy_arn(struct request *r, const char *account,
     iam_record_free(&record);
     meta_user_free(&found);
     return rc;
+}
+
+static bool is_granted(const struct record_row *provider, const char *policy)
+{
+    struct provider_rule rule;
+
+    for (size_t at = 0; provider_next_rule(&provider->record, &at, &rule);) {
+        if (provider_list_has(rule.policies, policy)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int check_not_granted(struct request *r, const char *policy,
+                             struct err *err)
+{
+    struct record_row *rows = NULL;
+    size_t count = 0;
+    int rc = record_rows_read(r->store, PROVIDER_ROWS, &rows, &count, err);
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        if (is_granted(&rows[i], policy)) {
+            rc =
+                err_set(err, ERR_PRECONDITION,
+                        "%s: a rule of the provider %.100s grants this policy, "
+                        "and would grant the built-in one instead; change the "
+                        "rule first",
+                        policy, provider_label(&rows[i]));
+        }
+    }
+    record_rows_free(rows, count);
+    return rc;
+}
+
+int identities_check_policy_removal(struct request *r, const char *row,
+                                    struct err *err)
+{
+    const char *built_in, *own;
+    struct meta_user found;
+    struct iam_record record;
+    int rc;
+
+    if (!text_starts(row, "/" IAM_POLICY)) {
+        return 0;
+    }
+    built_in = ready_policies_built_in(short_name(&iam_policies, row));
+    if (built_in == NULL) {
+        return 0;
+    }
+    rc = identities_read(r, &iam_policies, row, &found, &record, err);
+    own = rc == 0 ? iam_record_document(&record) : NULL;
+    if (own != NULL && strcmp(own, built_in) != 0) {
+        rc = check_not_granted(r, short_name(&iam_policies, row), err);
+    }
+    iam_record_free(&record);
+    meta_user_free(&found);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
 void identities_reply_err(struct request *r, int rc, const struct err *err)

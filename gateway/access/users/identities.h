@@ -57,6 +57,11 @@ void identities_warn_of_group(struct request *r, const char *row);
 int identities_policy_arn(struct request *r, const char *account,
                           const char *name, char arn[ACCESS_ARN_MAX],
                           struct err *err);
+/* Call it before @row is removed. Returns ERR_PRECONDITION for a managed policy
+ * that a provider's rule grants, if a different built-in policy would take its
+ * place there. */
+int identities_check_policy_removal(struct request *r, const char *row,
+                                    struct err *err);
 /* Adds @document to the record of a managed policy as its next version. Returns
  * the version's name, which belongs to @record. */
 const char *identities_add_version(struct iam_record *record,

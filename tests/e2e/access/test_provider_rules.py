@@ -150,6 +150,19 @@ def test_changes_count_at_once(store, raw, iam, corp):
     assert reader.has_ended()
 
 
+def test_a_removed_policy_does_not_give_way_to_a_built_in_one(store, raw, iam, corp):
+    arn = iam.create_policy(PolicyName="readwrite", PolicyDocument=document(
+        {"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}))["Policy"]["Arn"]
+    rule(store, "groups=staff", "readwrite")
+    staff = session(raw, corp, groups=["staff"])
+    with pytest.raises(iam.exceptions.DeleteConflictException, match="provider corp"):
+        iam.delete_policy(PolicyArn=arn)
+    assert b"provider corp" in store.cli("user", "rm", "/policy:readwrite", check=False).stderr
+    assert staff.may() == "get"
+    store.cli("provider", "unmap", "corp", "--claim", "groups=staff")
+    iam.delete_policy(PolicyArn=arn)
+
+
 def test_sessions_end_with_their_provider(store, raw, corp):
     old = session(raw, corp, groups=["readers"])
     store.cli("provider", "rm", "corp")
