@@ -36,22 +36,46 @@
 
 struct finder {
     struct request *request;
+    const struct acl *old;   /* the list that is being replaced, or NULL */
     struct meta_user *users; /* all, once somebody was asked for */
     size_t count;
     bool read;
 };
+
+static bool has_id(const char *owner, const char *id)
+{
+    char known[65];
+
+    owner_id(owner, known);
+    return strcmp(known, id) == 0;
+}
+
+/* Clients send back the list that they have read, and it may name an account
+ * that has been removed. */
+static const char *find_in_list(const struct acl *acl, const char *id)
+{
+    for (size_t i = 0; i < acl->count; i++) {
+        const struct acl_grant *g = &acl->grants[i];
+        if (g->grantee == ACL_USER && has_id(g->name, id)) {
+            return g->name;
+        }
+    }
+    return acl->owner[0] != '\0' && has_id(acl->owner, id) ? acl->owner : NULL;
+}
 
 static int find_user(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
                      struct err *err)
 {
     struct finder *f = arg;
     struct store *store = f->request->store;
-    char known[65];
+    const char *known = f->old != NULL ? find_in_list(f->old, id) : NULL;
     int rc = 0;
 
-    owner_id(access_root_name(store), known);
-    if (strcmp(known, id) == 0) {
-        snprintf(name, ACL_NAME_MAX + 1, "%s", access_root_name(store));
+    if (known == NULL && has_id(access_root_name(store), id)) {
+        known = access_root_name(store);
+    }
+    if (known != NULL) {
+        snprintf(name, ACL_NAME_MAX + 1, "%s", known);
         return 0;
     }
     if (!f->read) {
@@ -65,8 +89,7 @@ static int find_user(void *arg, const char *id, char name[ACL_NAME_MAX + 1],
         if (user_row_is_account(user)) {
             rc = accounts_owner(store, user, owner, err);
         }
-        owner_id(owner, known);
-        if (rc == 0 && (strcmp(known, id) == 0 ||
+        if (rc == 0 && (has_id(owner, id) ||
                         (strchr(id, '@') != NULL && strcmp(user, id) == 0))) {
             strcpy(name, owner);
             return 0;
@@ -417,9 +440,9 @@ void s3_get_object_acl(struct request *r)
 /* The list of the document, whose owner must be the one of @p. False: a reply
  * was made. */
 static bool take_document(struct request *r, const struct place *p,
-                          struct acl *out)
+                          const struct acl *old, struct acl *out)
 {
-    struct finder f = {.request = r};
+    struct finder f = {.request = r, .old = old};
     struct s3_acl_names names = {find_user, &f};
     struct err err = {{0}};
     enum s3_error e =
@@ -437,7 +460,8 @@ static bool take_document(struct request *r, const struct place *p,
 }
 
 /* Of headers or a document, one of them. False: a reply was made. */
-static bool take_list(struct request *r, const struct place *p, struct acl *out)
+static bool take_list(struct request *r, const struct place *p,
+                      const struct acl *old, struct acl *out)
 {
     bool headers = s3_grants_asked(r);
 
@@ -447,7 +471,7 @@ static bool take_list(struct request *r, const struct place *p, struct acl *out)
     if (!headers && r->document.len == 0) {
         return reply_refuse(r, S3_MissingSecurityHeader, NULL);
     }
-    return headers ? take_headers(r, p, out) : take_document(r, p, out);
+    return headers ? take_headers(r, p, out) : take_document(r, p, old, out);
 }
 
 /* @acl without an owner is private. */
@@ -477,7 +501,7 @@ void s3_put_bucket_acl(struct request *r)
         return;
     }
     p = place_of(r->target, r->target->owner, NULL);
-    if (take_list(r, &p, &acl)) {
+    if (take_list(r, &p, &r->target->acl, &acl)) {
         if (!p.enforced) {
             rc = set_bucket_acl(r, &acl, &err);
         }
@@ -544,7 +568,7 @@ static int try_object_acl(struct request *r, uint64_t which)
     }
     list_of(r, &o, &old);
     p = place_of(b, old.owner, b->owner);
-    if (!take_list(r, &p, &acl) || !s3_target_allowed(r, &o)) {
+    if (!take_list(r, &p, &old, &acl) || !s3_target_allowed(r, &o)) {
         goto out;
     }
     with_list(&o, b->owner, &acl, &attrs);

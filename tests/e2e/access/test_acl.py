@@ -543,6 +543,23 @@ def test_lists_do_not_count_where_the_owner_is_enforced(who, ids, bucket):
     assert may(who["nobody"].get_object, Bucket=bucket, Key="open")
 
 
+def test_a_list_that_names_a_removed_account_can_be_edited(store, who, ids, bucket):
+    made = json.loads(store.cli("user", "add", "leaver", "--json").stdout)
+    root, leaver = who["root"], made["canonical_id"]
+    root.put_bucket_acl(Bucket=bucket, GrantWrite=f"id={leaver}", GrantRead=f"uri={ALL}")
+    store.client(made["access_key"], made["secret_key"]).put_object(
+        Bucket=bucket, Key="k", ACL="public-read")
+    store.cli("user", "remove", "leaver")
+    root.put_object_acl(Bucket=bucket, Key="k",
+                        AccessControlPolicy=document(leaver, (leaver, "FULL_CONTROL")))
+    assert not may(who["nobody"].get_object, Bucket=bucket, Key="k")
+    kept = document(ids["alice"], (leaver, "WRITE"))
+    root.put_bucket_acl(Bucket=bucket, AccessControlPolicy=kept)
+    assert not may(who["nobody"].list_objects, Bucket=bucket)
+    root.put_bucket_acl(Bucket=bucket, ACL="private")
+    assert code(root.put_bucket_acl, Bucket=bucket, AccessControlPolicy=kept) == "InvalidArgument"
+
+
 def test_ownership_is_told_when_a_bucket_is_made(who, bucket):
     alice = who["alice"]
     for kind in ("BucketOwnerEnforced", "BucketOwnerPreferred",
