@@ -551,6 +551,21 @@ static void with_list(const struct meta_object *o, const char *bucket_owner,
     s3_attrs_copy(o->attrs, o->attrs_len, true, out);
 }
 
+/* Where ACLs are disabled, a stored list counts again once they are enabled, so
+ * it must not outlast a request that makes the object private. As on AWS,
+ * bucket-owner-full-control changes nothing there. */
+static bool replaces_list(const struct request *r, const struct place *p,
+                          const struct meta_object *o)
+{
+    const char *canned = request_header(r, "x-amz-acl");
+
+    if (!p->enforced) {
+        return true;
+    }
+    return s3_attrs_has_acl(o->attrs, o->attrs_len) &&
+           (canned == NULL || strcmp(canned, FULL_CONTROL_OF_OWNER) != 0);
+}
+
 /* One try. ERR_PRECONDITION: the object has changed since it was read; else a
  * reply was made. */
 static int try_object_acl(struct request *r, uint64_t which)
@@ -576,7 +591,7 @@ static int try_object_acl(struct request *r, uint64_t which)
         reply_error(r, S3_MetadataTooLarge, NULL);
         goto out;
     }
-    if (!p.enforced) {
+    if (replaces_list(r, &p, &o)) {
         buf_clear(&r->command);
         COMMAND(&r->command, OBJECT_ATTRS, .bucket = bytes_of(r->bucket),
                 .key = bytes_of(r->key), .read = bytes_at(o.attrs, o.attrs_len),

@@ -560,6 +560,16 @@ def test_a_list_that_names_a_removed_account_can_be_edited(store, who, ids, buck
     assert code(root.put_bucket_acl, Bucket=bucket, AccessControlPolicy=kept) == "InvalidArgument"
 
 
+def test_an_object_made_private_stays_so_when_lists_count_again(who, bucket):
+    alice = who["alice"]
+    alice.put_object(Bucket=bucket, Key="k", ACL="public-read")
+    alice.put_bucket_ownership_controls(
+        Bucket=bucket, OwnershipControls=ownership("BucketOwnerEnforced"))
+    alice.put_object_acl(Bucket=bucket, Key="k", ACL="private")
+    alice.delete_bucket_ownership_controls(Bucket=bucket)
+    assert not may(who["nobody"].get_object, Bucket=bucket, Key="k")
+
+
 def test_ownership_is_told_when_a_bucket_is_made(who, bucket):
     alice = who["alice"]
     for kind in ("BucketOwnerEnforced", "BucketOwnerPreferred",
