@@ -417,13 +417,15 @@ static int find_missed(struct store *store, uint64_t after,
     return rc;
 }
 
-/* Signs the log up to the last entry of @state. */
+/* Signs the log up to the last entry of @state. Like an entry, a checkpoint has
+ * the latest time so far. With the time of a clock that has fallen back, it
+ * would make all entries before it expire once that clock is corrected. */
 static int sign(struct store *store, const struct meta_audit_state *state,
                 struct err *err)
 {
     struct audit_checkpoint missed = {.number = 0};
     struct audit_checkpoint c = {.number = state->number,
-                                 .clock_ms = meta_clock_ms(store->meta)};
+                                 .clock_ms = meta_latest_ms(store->meta)};
     int rc = find_missed(store, state->checkpoint, &missed, err);
 
     if (rc == 0 && missed.number != 0) {

@@ -325,6 +325,19 @@ def test_entries_expire_in_a_quiet_log(make_server, tmp_path, signed):
     assert b"are intact" in s.cli("audit", "verify", env=clock.env()).stdout
 
 
+def test_a_start_in_the_past_expires_no_entry(make_server, tmp_path):
+    clock = WallClock(str(tmp_path))
+    s = make_server(env=clock.env())
+    for name, days in ("before", -400), ("during", 0):
+        s.cli("user", "add", name, env=clock.env())
+        s.cli("audit", "verify", env=clock.env())
+        s.stop()
+        clock.set(days * 86400)
+        s.start()
+    s.cli("user", "add", "afterwards")
+    assert b"entries 1 to " in s.cli("audit", "verify").stdout
+
+
 def test_a_crash_loses_no_change_and_no_decision_of_a_second_ago(
         make_server, tmp_path):
     s = make_server()
