@@ -117,15 +117,16 @@ static void device_drop(void *row)
 
 #define SAID(field) \
     "iif(json_valid(said), json_extract(said, '$." field "'), 0)"
-#define SUM_SAID(field) "ifnull(sum(CAST(" SAID(field) " AS INTEGER)), 0)"
+/* Unlike sum(), this does not fail if a device reports a huge number. */
+#define SUM_SAID(field) "total(" SAID(field) ")"
 /* clang-format off */
 #define FLEET                                                                 \
     "WITH enrolled AS (SELECT seen, CAST(report AS TEXT) AS said"             \
     " FROM device LEFT JOIN device_report USING (number) WHERE state = 1)"    \
     " SELECT count(*), ifnull(sum(ifnull(seen, 0) < ?1), 0), "                \
     SUM_SAID("backlog_objects") ", " SUM_SAID("backlog_bytes") ","            \
-    " total(" SAID("shed") "), total(" SAID("rejected") "),"                  \
-    " total(" SAID("damaged") ") FROM enrolled"
+    SUM_SAID("shed") ", " SUM_SAID("rejected") ", "                           \
+    SUM_SAID("damaged") " FROM enrolled"
 /* clang-format on */
 
 int meta_fleet_local(struct meta *m, uint64_t since_ms, struct meta_fleet *out,

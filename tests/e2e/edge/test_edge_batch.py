@@ -276,6 +276,17 @@ def test_reports_and_settings(store, device):
     assert "backlog       7" in edge(store, "show", device.name)
 
 
+def test_huge_numbers_in_reports_do_not_hide_the_fleet():
+    with tls_server() as s:
+        s.client().create_bucket(Bucket="sensors")
+        for name in "one", "two":
+            d = Device(s, name, "sensors")
+            assert d.ask("POST", "report", json.dumps({"backlog_bytes": 2**62}))[0] == 204
+            d.close()
+        util.eventually(lambda: s.metrics()["godwit_devices_backlog_bytes"] > 2**62)
+        assert s.metrics()["godwit_devices"] == 2
+
+
 def test_each_arrives_once_though_the_server_is_killed(device, store):
     """The device sends all that it was not told about, again and again."""
     rng = random.Random(5)
