@@ -248,6 +248,11 @@ struct command_more {
     bool with_rules;
     /* The command raises no event. */
     bool silent;
+    /* CLOCK_FOLLOW: garbage does not age by the jump with which a slow
+     * clock is corrected (meta/tables/registry/apply_clock.c). */
+    bool keeps_ages;
+    /* FETCH_ASK: the audit entry does not show the prefix. */
+    bool hides_prefix;
     struct command_bytes actor; /* see command_add_actor */
 };
 /* Adds the optional fields @more to the last command in @out. That command

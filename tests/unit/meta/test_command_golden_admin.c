@@ -657,6 +657,14 @@ static void the_samples_are_those_of_the_golden_file(void **state)
             .url = bytes_of("http://old"), .stage = META_MIGRATION_COMPLETE,
             .time_ms = TIME);
     sample();
+    COMMAND(out, CLOCK_FOLLOW, .votes = {0});
+    command_add_more(out, 0, &(struct command_more){.keeps_ages = true});
+    sample();
+    COMMAND(out, FETCH_ASK, .id = 1, .target = bytes_of("target"),
+            .prefix = bytes_of("prefix"), .user = bytes_of("user"),
+            .user_arn = bytes_of("arn"), .time_ms = TIME);
+    command_add_more(out, 0, &(struct command_more){.hides_prefix = true});
+    sample();
     assert_samples(GOLDEN);
 }
 
