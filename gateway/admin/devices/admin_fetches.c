@@ -21,6 +21,7 @@
 #include "meta/tables/devices/meta_device_walk.h"
 #include "meta/tables/devices/meta_kept.h"
 #include "store/identity/access.h"
+#include "store/logs/audit.h"
 #include "store/store.h"
 
 #define PAGE 100
@@ -488,6 +489,12 @@ static int propose_ask(struct request *r, const struct asked *a, uint64_t id,
             /* Root's name is one of its access keys. */
             .user = bytes_of(r->user->root ? "root" : r->user->name),
             .user_arn = bytes_of(r->user->arn), .time_ms = r->time_ms);
+    /* A prefix can be the whole name of a recording. */
+    if (audit_hashes_keys(r->store->audit) &&
+        meta_format(r->store->meta) >= META_FORMAT_HIDES_PREFIX) {
+        command_add_more(&r->command, 0,
+                         &(struct command_more){.hides_prefix = true});
+    }
     rc = request_propose_wait(r, NULL, err);
     buf_clear(&r->command);
     if (rc == ERR_NOT_FOUND) {

@@ -180,7 +180,9 @@ static void audit_request(struct step *s, const struct command_fetch_ask *c)
                  text_iso8601(c->since_ms, since),
                  text_iso8601(c->until_ms, until), c->urgent ? " urgent" : "",
                  c->uncertain ? " uncertain" : "", c->again ? " again" : "");
-    if (c->prefix.len > 0) {
+    if (c->prefix.len > 0 && s->c->more.hides_prefix) {
+        audit_detail(s, "with_prefix");
+    } else if (c->prefix.len > 0) {
         /* The encoding keeps a prefix from passing for further words. */
         audit_detail(s, "prefix=");
         text_uri_encode(&s->audit.detail, c->prefix.p, c->prefix.len, true);

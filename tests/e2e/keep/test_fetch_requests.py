@@ -124,6 +124,17 @@ def test_a_request_goes_to_its_device_and_shows_the_answer(store, api, keeper):
             "prefix=cam/a%20b") in store.cli("audit", "ls", "--json", "--ca", store.tls_ca).stdout.decode()
 
 
+def test_an_audit_log_with_hashed_keys_shows_no_prefix(store, api, keeper):
+    keeper("taxi")
+    api("POST", "audit", keys="hashed")
+    try:
+        api.fetch(device="taxi", prefix="cam/anna.mp4")
+    finally:
+        api("POST", "audit", keys="plain")
+    log = store.cli("audit", "ls", "--json", "--ca", store.tls_ca).stdout
+    assert b" with_prefix" in log and b"anna.mp4" not in log
+
+
 def test_a_group_is_paged_and_a_cancellation_waits_for_each_device(api, keeper):
     api.group("buses", KEEP)
     first, second, _ = (keeper(f"bus{i}", policy={}, group="buses") for i in range(3))
