@@ -25,6 +25,7 @@
 #include "meta/members/meta_fitness.h"
 #include "meta/meta.h"
 #include "meta/tables/registry/command_clock.h"
+#include "meta/tables/registry/meta_clock.h"
 #include "node/peers.h"
 
 #define ROUND_MS 500
@@ -684,7 +685,7 @@ static void vote_on_time(struct cluster *c, const struct meta_registry *r)
             s->id, own ? clock_vouch_ms() : atomic_load(&p->clock_ms)};
     }
     if (format_of_cluster(r) >= format_of_command(COMMAND_CLOCK_FOLLOW)) {
-        COMMAND(&command, CLOCK_FOLLOW, .votes = COMMAND_LIST(votes, count));
+        meta_clock_follow(c->meta, votes, count, &command);
     } else {
         COMMAND(&command, CLOCK_VOTE, .votes = COMMAND_LIST(votes, count));
     }

@@ -328,7 +328,7 @@ static int propose_items(struct meta *m, const struct command *c,
 /* It is decided in the first partition; the others, which know of no servers,
  * take what they are told, so none is ahead of it. */
 static int propose_time(struct meta *m, const struct buf *command,
-                        enum command_type type, struct err *err)
+                        const struct command *c, struct err *err)
 {
     struct meta_piece *pieces;
     struct command_clock time = {0};
@@ -342,8 +342,12 @@ static int propose_time(struct meta *m, const struct buf *command,
     time.time_ms = stats.clock_ms;
     pieces = meta_pieces_new(m);
     for (unsigned i = 1; i < m->groups->count; i++) {
-        command_encode(&pieces[i].command, type,
+        command_encode(&pieces[i].command, c->type,
                        &(struct command_clock_vote){COMMAND_LIST(&time, 1)});
+        if (c->more.keeps_ages) {
+            command_add_more(&pieces[i].command, 0,
+                             &(struct command_more){.keeps_ages = true});
+        }
     }
     return meta_pieces_finish(m, pieces, err);
 }
@@ -485,7 +489,7 @@ static int propose_as(struct meta *m, const struct buf *command,
         case COMMAND_TO_SHADOWS:
             return meta_shadow_propose(m, command, p, err);
         case COMMAND_TO_CLOCK:
-            return propose_time(m, command, c->type, err);
+            return propose_time(m, command, c, err);
         case COMMAND_TO_DEVICE:
             return propose_device(m, command, p, err);
         case COMMAND_TO_ERASURE:

@@ -10,6 +10,7 @@
 #include "meta/meta.h"
 #include "meta/propose.h"
 #include "meta/tables/registry/command_clock.h"
+#include "meta/tables/registry/meta_clock.h"
 #include "store/jobs/jobs.h"
 #include "store/store.h"
 
@@ -105,11 +106,11 @@ void timekeeper_json(struct store *store, struct json_writer *w)
 
 /* ---- what is told ---- */
 
-static void put_own(struct buf *out)
+static void put_own(struct store *store, struct buf *out)
 {
     struct command_clock own = {.time_ms = clock_vouch_ms()};
 
-    COMMAND(out, CLOCK_FOLLOW, .votes = COMMAND_LIST(&own, 1));
+    meta_clock_follow(store->meta, &own, 1, out);
 }
 
 static void tell(struct store *store)
@@ -117,7 +118,7 @@ static void tell(struct store *store)
     struct buf command = {0};
     struct err err = {{0}};
 
-    put_own(&command);
+    put_own(store, &command);
     if (propose_and_free(store->meta, &command, &err) != 0) {
         log_errf(LOG_WARN, "could not record this server's clock reading", "%s",
                  err.text);
@@ -160,7 +161,7 @@ void timekeeper_tell_soon(struct store *store)
     for (unsigned i = 0; i < meta_partitions(store->meta); i++) {
         struct buf command = {0};
 
-        put_own(&command);
+        put_own(store, &command);
         propose_later(meta_partition(store->meta, i), &command);
     }
 }

@@ -14,8 +14,12 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "meta/db/meta_sql.h"
 #include "meta/tables/registry/apply_registry.h"
+
+/* A server reports the time far more often, so a longer step is a jump. */
+#define JUMP_MS ((uint64_t)60000)
 
 static int latest_first(const void *a, const void *b)
 {
@@ -84,12 +88,35 @@ static int set(struct step *s, uint64_t time_ms, uint64_t latest_ms)
     return rc;
 }
 
+/* When the time went back, set() dated the garbage back with it. If the clocks
+ * were wrong then and now return, no time has passed for that garbage, and its
+ * delay must not end at once. Ordinary steps do count, or nothing would be
+ * collected after the clocks had been ahead. */
+static int keep_ages(struct step *s, uint64_t time_ms)
+{
+    const struct meta_state *state = &s->a->state;
+    uint64_t regained_ms = smaller_u64(time_ms, state->latest_ms);
+
+    if (regained_ms <= state->clock_ms + JUMP_MS) {
+        return 0;
+    }
+    return step_run(
+        s, SQL("UPDATE garbage SET since = since + ?2"
+               " WHERE since % " META_SQL_KEPT " <= ?1",
+               U64(state->clock_ms), U64(regained_ms - state->clock_ms)));
+}
+
 static int take_time(struct step *s, uint64_t time_ms, bool follow)
 {
     const struct meta_state *state = &s->a->state;
+    int rc;
 
     if (time_ms < state->clock_ms && !follow) {
         return 0;
+    }
+    rc = s->c->more.keeps_ages ? keep_ages(s, time_ms) : 0;
+    if (rc != 0) {
+        return rc;
     }
     return set(s, time_ms,
                time_ms > state->latest_ms ? time_ms : state->latest_ms);

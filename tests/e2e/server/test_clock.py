@@ -163,3 +163,29 @@ def test_a_machine_without_a_battery_is_put_right(store):
     store.clock.sync()
     eventually(lambda: health(store)[0] == "ok")
     assert remove(store, "locked", "k", version)[0] == 204
+
+
+def test_a_start_in_the_past_ends_no_delay_for_deleted_data(tmp_path):
+    """The delay of a day still holds after the clock has returned, and it still ends."""
+    store = Year(str(tmp_path), "--gc-delay", "24h", "--partitions", "2")
+
+    def delete(keys):
+        for key in keys:
+            assert store.request("PUT", "plain", key, body=os.urandom(1 << 20)).status == 200
+            assert store.request("DELETE", "plain", key).status == 204
+
+    def collected():
+        return store.server.metrics()["godwit_garbage_runs_total"]
+
+    try:
+        assert store.request("PUT", "plain").status == 200
+        delete("abcd")
+        store.go_to(-3)
+        store.go_to(1 / 24)
+        delete("efgh")
+        store.go_to(2 / 24)
+        assert store.server.metrics()["godwit_catalogue_garbage"] == 8
+        store.go_to(24.5 / 24)
+        eventually(lambda: collected() == 4)
+    finally:
+        store.server.close()

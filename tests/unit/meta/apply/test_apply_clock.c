@@ -288,6 +288,43 @@ static void what_was_let_go_in_the_future_is_collected_soon(void **state)
     base_close(&b);
 }
 
+static void garbage_does_not_age_by_the_return_of_a_clock(void **state)
+{
+    static const struct {
+        uint64_t time_ms, since_ms;
+        bool keeps_ages;
+    } steps[] = {
+        {500, 500, true},                  /* the clock falls back */
+        {15500, 500, true},                /* time passes */
+        {900000, 500, false},              /* an older server reports a jump */
+        {YEARS + 7, YEARS - 899500, true}, /* the clock returns */
+        {2 * YEARS, YEARS - 899500, true}, /* the servers were stopped */
+    };
+    struct base b;
+
+    (void)state;
+    init(&b, 1);
+    COMMAND(&b.command, BUCKET_CREATE, .bucket = bytes_of("b"),
+            .owner = bytes_of("o"), .time_ms = 1);
+    assert_int_equal(go(&b), 0);
+    assert_int_equal(follow(&b, 1, (struct command_clock[]){{1, YEARS}}), 0);
+    put_manifest(&b, 1, YEARS);
+    put_manifest(&b, 2, YEARS);
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        const struct command_clock own = {1, steps[i].time_ms};
+        const struct command_more more = {.keeps_ages = steps[i].keeps_ages};
+
+        COMMAND(&b.command, CLOCK_FOLLOW, .votes = COMMAND_LIST(&own, 1));
+        if (more.keeps_ages) {
+            command_add_more(&b.command, 0, &more);
+        }
+        assert_int_equal(go(&b), 0);
+        assert_int_equal(number(&b, "SELECT since FROM garbage"),
+                         steps[i].since_ms);
+    }
+    base_close(&b);
+}
+
 static void a_slow_upload_does_not_shorten_the_delay(void **state)
 {
     struct base b;
@@ -332,6 +369,7 @@ int main(void)
         cmocka_unit_test(it_follows_a_majority_back_and_remembers_the_latest),
         cmocka_unit_test(an_operator_has_the_latest_forgotten),
         cmocka_unit_test(what_was_let_go_in_the_future_is_collected_soon),
+        cmocka_unit_test(garbage_does_not_age_by_the_return_of_a_clock),
         cmocka_unit_test(a_slow_upload_does_not_shorten_the_delay),
         cmocka_unit_test(it_is_read_again_with_the_database),
     };
