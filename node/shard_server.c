@@ -28,14 +28,22 @@
 #define NOW_BYTES_MAX POOL_HUGE_PAGE
 #define COUNTERS 256 /* drives with the same rest share one */
 
+/* The bytes of one budget that wait for drives. A drive that hangs keeps its
+ * bytes, so it may have only three quarters of what the others leave. */
+struct waiting {
+    size_t budget;
+    atomic_size_t bytes;
+    atomic_size_t drive_bytes[COUNTERS];
+};
+
 struct shard_server {
     struct net *net;
     struct peers *peers;
-    struct pool *pool; /* of gets */
-    struct workers *verifiers;
+    struct pool *pool;       /* of gets */
     atomic_size_t put_bytes; /* that wait for drives */
     atomic_size_t drive_bytes[COUNTERS];
     atomic_size_t background_bytes;
+    struct waiting gets, background;
     atomic_ullong refused;
     struct shard_relay relay;
 
@@ -43,6 +51,7 @@ struct shard_server {
     pthread_cond_t cond;
     size_t tasks; /* not answered */
     bool stopping;
+    struct workers *verifiers[COUNTERS]; /* by drive; NULL until needed */
 };
 
 /* The memory of a get, until its answer has been sent. */
@@ -125,6 +134,37 @@ static bool count_background(struct shard_server *s, size_t bytes)
            SHARD_SERVER_BACKGROUND_MAX;
 }
 
+static struct waiting *waiting_of(struct shard_server *s,
+                                  const struct shard_ask *a)
+{
+    return a->background ? &s->background : &s->gets;
+}
+
+/* Counts @bytes of a get or a background put in any case. Returns false if its
+ * drive has more than its share. */
+static bool begin_waiting(struct shard_server *s, const struct shard_ask *a,
+                          size_t bytes)
+{
+    struct waiting *w = waiting_of(s, a);
+    size_t all = atomic_fetch_add(&w->bytes, bytes) + bytes;
+    size_t own =
+        atomic_fetch_add(&w->drive_bytes[a->drive % COUNTERS], bytes) + bytes;
+    size_t left = all < w->budget ? w->budget - all : 0;
+    struct shard_store *second;
+    uint16_t id;
+
+    return own <= 3 * left || !peers_at(s->peers, 1, &id, &second);
+}
+
+static void end_waiting(struct shard_server *s, const struct shard_ask *a,
+                        size_t bytes)
+{
+    struct waiting *w = waiting_of(s, a);
+
+    atomic_fetch_sub(&w->drive_bytes[a->drive % COUNTERS], bytes);
+    CHECK(atomic_fetch_sub(&w->bytes, bytes) >= bytes);
+}
+
 /* ---- put, delete ---- */
 
 /* False: too many wait, for this drive or for all. */
@@ -134,7 +174,9 @@ static bool count_in(struct shard_server *s, const struct shard_ask *a)
     size_t all;
 
     if (a->background) {
-        return count_background(s, a->length);
+        bool has_share = begin_waiting(s, a, a->length);
+
+        return count_background(s, a->length) && has_share;
     }
     all = atomic_fetch_add(&s->put_bytes, a->length) + a->length;
     return atomic_fetch_add(own, a->length) + a->length <=
@@ -145,6 +187,7 @@ static bool count_in(struct shard_server *s, const struct shard_ask *a)
 static void count_out(struct shard_server *s, const struct shard_ask *a)
 {
     if (a->background) {
+        end_waiting(s, a, a->length);
         atomic_fetch_sub(&s->background_bytes, a->length);
         return;
     }
@@ -218,7 +261,7 @@ static void bytes_free(void *arg)
     free(x);
 }
 
-/* Returns NULL if too much is in use. */
+/* Returns NULL if too much is in use. Otherwise the bytes count as waiting. */
 static struct reply_bytes *bytes_new(struct shard_server *s,
                                      const struct shard_ask *a)
 {
@@ -235,7 +278,8 @@ static struct reply_bytes *bytes_new(struct shard_server *s,
         }
         x->p = pool_get(s->pool, x->size);
     }
-    if (x->p == NULL) {
+    if (!begin_waiting(s, a, x->size) || x->p == NULL) {
+        end_waiting(s, a, x->size);
         bytes_free(x);
         return NULL;
     }
@@ -296,6 +340,7 @@ static void on_got(struct shard_get *get, int status, const struct err *err)
     struct shard_server *s = t->server;
 
     CHECK_OBJ(t, TASK_MAGIC);
+    end_waiting(s, &t->ask, t->bytes->size);
     if (status == 0 && t->ask.verb == SHARD_SEND) {
         put_on_target(t);
         return;
@@ -390,10 +435,24 @@ static void run_verify(struct work *w)
     task_free(t);
 }
 
+/* Each drive has its own workers, because a drive that hangs keeps them. */
+static struct workers *verifiers_of(struct shard_server *s, uint16_t drive)
+{
+    struct workers **own = &s->verifiers[drive % COUNTERS];
+
+    pthread_mutex_lock(&s->mutex);
+    if (*own == NULL) {
+        *own = workers_new("shard-verify", SHARD_SERVER_VERIFIERS,
+                           SHARD_SERVER_VERIFIES_MAX);
+    }
+    pthread_mutex_unlock(&s->mutex);
+    return *own;
+}
+
 static int begin_verify(struct task *t, struct err *err)
 {
     t->work = (struct work){.fn = run_verify};
-    if (!workers_run(t->server->verifiers, &t->work)) {
+    if (!workers_run(verifiers_of(t->server, t->ask.drive), &t->work)) {
         return err_set(err, ERR_BUSY,
                        "shard verify: too many requests are queued");
     }
@@ -572,8 +631,8 @@ struct shard_server *shard_server_new(struct net *n, struct peers *p)
     s->relay = (struct shard_relay){
         .net = n, .peers = p, .on_replied = task_leave, .arg = s};
     s->pool = pool_new(SHARD_SERVER_GETS_MAX);
-    s->verifiers = workers_new("shard-verify", SHARD_SERVER_VERIFIERS,
-                               SHARD_SERVER_VERIFIES_MAX);
+    s->gets.budget = SHARD_SERVER_GETS_MAX;
+    s->background.budget = SHARD_SERVER_BACKGROUND_MAX;
     CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
     CHECK(pthread_cond_init(&s->cond, NULL) == 0);
     net_serve(n, NET_SHARD, on_request, s);
@@ -596,7 +655,11 @@ void shard_server_free(struct shard_server *s)
         return;
     }
     CHECK(s->stopping);
-    workers_free(s->verifiers);
+    for (unsigned i = 0; i < COUNTERS; i++) {
+        if (s->verifiers[i] != NULL) {
+            workers_free(s->verifiers[i]);
+        }
+    }
     pool_free(s->pool);
     pthread_cond_destroy(&s->cond);
     pthread_mutex_destroy(&s->mutex);

@@ -39,13 +39,13 @@ struct shard_server;
  * This limit keeps one hung drive from blocking the others. */
 #define SHARD_SERVER_DRIVE_MAX ((size_t)128 << 20)
 /* The maximum total size, in bytes, of the buffers that get requests may use at
- * one time. */
+ * one time. A drive that hangs cannot take all of this limit or the next. */
 #define SHARD_SERVER_GETS_MAX ((size_t)128 << 20)
 /* The maximum total size, in bytes, of background puts and gets. They count
  * towards none of the limits above, so they take no room from clients. */
 #define SHARD_SERVER_BACKGROUND_MAX ((size_t)512 << 20)
-#define SHARD_SERVER_VERIFIERS 2
-#define SHARD_SERVER_VERIFIES_MAX 64 /* queued verifies */
+#define SHARD_SERVER_VERIFIERS 2     /* for each drive */
+#define SHARD_SERVER_VERIFIES_MAX 64 /* queued verifies of one drive */
 
 /* Creates a server that lets other servers use the local drives of @p over the
  * network @n. Both @n and @p must stay valid, and @n must not be started

@@ -493,6 +493,7 @@ static void verifies_over_the_bound_are_told_to_wait(void **state)
     uint8_t head[SHARD_ASK_BYTES_MAX];
     size_t len = shard_ask_encode(&a, head);
     struct err err;
+    int other;
 
     (void)state;
     assert_int_equal(put(20, a.key, 1, bytes, 100, &err), 0);
@@ -511,12 +512,78 @@ static void verifies_over_the_bound_are_told_to_wait(void **state)
     /* 2 are worked on, 64 wait, one may be between. */
     assert_true(latch_wait(&v->latch, 100 - 67, SITE_WAIT_MS));
     assert_int_equal(v->good, 0);
+    a.drive = 21; /* which does not wait for them */
+    other = ask(&a, NULL, 0, &err);
     pthread_mutex_unlock(&reads);
     assert_true(latch_wait(&v->latch, 100, SITE_WAIT_MS));
+    assert_int_equal(other, ERR_NOT_FOUND);
     assert_int_equal(v->good + v->busy, 100);
     assert_true(v->good >= SHARD_SERVER_VERIFIES_MAX && v->busy >= 33);
     latch_close(&v->latch);
     free(v);
+}
+
+static struct latch gets_ended;
+static atomic_uint gets_refused;
+
+static void count_get(struct shard_get *g, int status, const struct err *err)
+{
+    (void)g;
+    if (status == ERR_BUSY && strstr(err->text, "too many bytes") != NULL) {
+        atomic_fetch_add(&gets_refused, 1);
+    }
+    latch_signal(&gets_ended);
+}
+
+/* The first two gets hang in the drive's threads. The others wait behind them,
+ * and ask for more than the shard has, so that they move no bytes in the end.
+ */
+static void check_gets_beside_a_hung_drive(bool background, size_t budget)
+{
+    const size_t count = 2 + budget / SHARD_BYTES_MAX + 1;
+    const struct shard_key key = {3, 3, 3};
+    struct shard_get *gets = mem_calloc(count, sizeof *gets);
+    struct shard_wait w;
+    bool is_full;
+    int rc;
+
+    latch_init(&gets_ended);
+    atomic_store(&gets_refused, 0);
+    pthread_mutex_lock(&reads);
+    for (size_t i = 0; i < count; i++) {
+        gets[i] = (struct shard_get){.key = key,
+                                     .length = i < 2 ? 1 : SHARD_BYTES_MAX,
+                                     .out = i < 2 ? back + i : back,
+                                     .background = background,
+                                     .done = count_get};
+        peers_get(near.peers, 20, &gets[i]);
+    }
+    is_full = latch_wait(&gets_ended, 2, SITE_WAIT_MS);
+    shard_wait_init(&w);
+    w.get = (struct shard_get){.key = key,
+                               .length = SHARD_BYTES_MAX,
+                               .out = back,
+                               .background = background,
+                               .done = shard_wait_get_done};
+    peers_get(near.peers, 21, &w.get);
+    rc = shard_wait_for(&w, NULL);
+    pthread_mutex_unlock(&reads);
+    assert_true(latch_wait(&gets_ended, count, SITE_WAIT_MS));
+    latch_close(&gets_ended);
+    free(gets);
+    assert_true(is_full && gets_refused >= 2);
+    assert_int_equal(rc, ERR_NOT_FOUND); /* the other drive has answered */
+}
+
+static void a_hung_drive_leaves_memory_for_the_others(void **state)
+{
+    const struct shard_key key = {3, 3, 3};
+
+    (void)state;
+    assert_int_equal(put(20, key, 1, bytes, 100, NULL), 0);
+    check_gets_beside_a_hung_drive(false, SHARD_SERVER_GETS_MAX);
+    check_gets_beside_a_hung_drive(true, SHARD_SERVER_BACKGROUND_MAX);
+    assert_int_equal(get(20, key, 0, 100, NULL), 0);
 }
 
 static void a_server_that_stops_refuses(void **state)
@@ -591,6 +658,8 @@ int main(void)
             what_comes_after_its_deadline_is_not_begun, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             verifies_over_the_bound_are_told_to_wait, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_hung_drive_leaves_memory_for_the_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_server_that_stops_refuses, set_up,
                                         tear_down),
     };
