@@ -419,8 +419,7 @@ static int set_free(struct shard_store *s, struct segment *g, struct err *err)
     if (status != 0) {
         return status;
     }
-    status = ops->open(ops->data, s->path, g->name, DRIVE_WRITE | DRIVE_DIRECT,
-                       &file, err);
+    status = store_open_segment(s, g, &file, err);
     if (status != 0) {
         return err_wrap(err, status, "%s", g->name);
     }
@@ -609,8 +608,7 @@ static int truncate_segment(struct shard_store *s, struct segment *g,
     CHECK(g->state == SEGMENT_LEAVING);
     CHECK(end >= SEGMENT_UNIT);
     if (status == 0) {
-        status = ops->open(ops->data, s->path, g->name,
-                           DRIVE_WRITE | DRIVE_DIRECT, &file, err);
+        status = store_open_segment(s, g, &file, err);
     }
     if (status != 0) {
         return status;

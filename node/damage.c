@@ -136,7 +136,7 @@ int damage_load_count(struct shard_store *s, bool is_new, struct err *err)
 static int open_own(struct shard_store *s, const char *name,
                     struct drive_file **out)
 {
-    int rc = drive_identity_check(s->ops, s->path, s->drive, s->cluster, NULL);
+    int rc = store_check_folder(s, NULL);
 
     if (rc != 0) {
         return rc;
@@ -238,7 +238,8 @@ void damage_save(struct shard_store *s)
         save_count(s);
     }
     pthread_mutex_unlock(&s->mutex);
-    if (obsolete) { /* if it stays, good shards are only rebuilt once more */
+    /* If the file stays, good shards are only rebuilt once more. */
+    if (obsolete && store_check_folder(s, NULL) == 0) {
         s->ops->unlink(s->ops->data, s->path, FILE_NAME, NULL);
     }
 }

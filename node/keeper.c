@@ -236,6 +236,47 @@ static int store_attach(struct shard_store *s, bool first, struct err *err)
     return 0;
 }
 
+/* A copy of the folder has the same identity, but in another file. */
+static bool is_replaced(struct shard_store *s)
+{
+    return s->ops->is_replaced != NULL &&
+           s->ops->is_replaced(s->ops->data, s->volume->lock, s->path,
+                               DRIVE_IDENTITY_NAME);
+}
+
+int store_check_folder(struct shard_store *s, struct err *err)
+{
+    int status =
+        drive_identity_check(s->ops, s->path, s->drive, s->cluster, err);
+
+    if (status == ERR_NOT_FOUND) {
+        return err_wrap(err, status, "the drive's folder is gone");
+    }
+    if (status == 0 && is_replaced(s)) {
+        return err_set(err, ERR_IO, "the drive's folder was replaced");
+    }
+    return status;
+}
+
+int store_open_segment(struct shard_store *s, const struct segment *g,
+                       struct drive_file **out, struct err *err)
+{
+    struct drive_file *file;
+    int status = s->ops->open(s->ops->data, s->path, g->name,
+                              DRIVE_WRITE | DRIVE_DIRECT, &file, err);
+
+    if (status != 0) {
+        return status;
+    }
+    status = store_check_folder(s, err);
+    if (status != 0) {
+        s->ops->close(s->ops->data, file);
+        return status;
+    }
+    *out = file;
+    return 0;
+}
+
 int store_check_length(struct shard_store *s, struct drive_file *file,
                        uint64_t bytes, struct err *err)
 {
@@ -270,8 +311,7 @@ static int write_footer(struct shard_store *s, struct segment *g,
     int status = 0;
 
     if (g->writer == NULL) {
-        status = ops->open(ops->data, s->path, g->name,
-                           DRIVE_WRITE | DRIVE_DIRECT, &g->writer, err);
+        status = store_open_segment(s, g, &g->writer, err);
         if (status != 0) {
             return err_wrap(err, status, "%s", g->name);
         }
@@ -398,14 +438,6 @@ static int watch_segments(struct shard_store *s, struct err *err)
     return status;
 }
 
-/* A copy of the folder has the same identity, but in another file. */
-static bool is_replaced(struct shard_store *s)
-{
-    return s->ops->is_replaced != NULL &&
-           s->ops->is_replaced(s->ops->data, s->volume->lock, s->path,
-                               DRIVE_IDENTITY_NAME);
-}
-
 /* A folder that was removed or replaced takes writes as before through the
  * open files; its identity tells. */
 static void probe(struct shard_store *s)
@@ -416,12 +448,8 @@ static void probe(struct shard_store *s)
     if (clock_mono_ms() - s->probe_ms < PROBE_MS) {
         return;
     }
-    status = drive_identity_check(s->ops, s->path, s->drive, s->cluster, &err);
-    if (status == ERR_NOT_FOUND) {
-        err_wrap(&err, status, "the drive's folder is gone");
-    } else if (status == 0 && is_replaced(s)) {
-        status = err_set(&err, ERR_IO, "the drive's folder was replaced");
-    } else if (status == 0) {
+    status = store_check_folder(s, &err);
+    if (status == 0) {
         status = watch_segments(s, &err);
     }
     if (status == 0 && store_can_read_more(s)) {

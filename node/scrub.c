@@ -249,7 +249,7 @@ void scrub_save(struct shard_store *s)
         return;
     }
     s->scrub.saved_ms = clock_mono_ms();
-    if (drive_identity_check(ops, s->path, s->drive, s->cluster, NULL) != 0 ||
+    if (store_check_folder(s, NULL) != 0 ||
         ops->open(ops->data, s->path, DRIVE_SCRUB_NAME, DRIVE_CREATE, &file,
                   NULL) != 0) {
         return;

@@ -201,7 +201,7 @@ static int create(struct shard_store *s, const char *name,
                   struct drive_file **file, struct err *err)
 {
     const struct drive_ops *ops = s->ops;
-    int status = drive_identity_check(ops, s->path, s->drive, s->cluster, err);
+    int status = store_check_folder(s, err);
 
     if (status == 0) {
         status = ops->open(ops->data, s->path, name,
@@ -210,7 +210,7 @@ static int create(struct shard_store *s, const char *name,
     if (status != 0) {
         return status;
     }
-    status = drive_identity_check(ops, s->path, s->drive, s->cluster, err);
+    status = store_check_folder(s, err);
     if (status != 0) {
         ops->close(ops->data, *file);
     }
@@ -399,7 +399,10 @@ int supply_remove(struct shard_store *s, struct segment *g, struct err *err)
     list_remove(&g->node);
     s->volume->free_count--;
     pthread_mutex_unlock(&s->mutex);
-    status = s->ops->unlink(s->ops->data, s->path, g->name, err);
+    status = store_check_folder(s, err);
+    if (status == 0) {
+        status = s->ops->unlink(s->ops->data, s->path, g->name, err);
+    }
     pthread_mutex_lock(&s->mutex);
     if (status == 0) {
         volume_drop_segment(s->volume, g);

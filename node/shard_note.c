@@ -41,12 +41,10 @@ bool note_flush(struct shard_store *s)
     s->writer_busy = true;
     pthread_mutex_unlock(&s->mutex);
     /* Another disk may have been mounted in the folder's place. */
-    status = drive_identity_check(s->ops, s->path, s->drive, s->cluster, &err);
+    status = store_check_folder(s, &err);
     if (status == 0) {
         status = drive_note_write(s->ops, s->path, &s->note_file, &bytes, sync,
                                   &err);
-    } else if (status == ERR_NOT_FOUND) {
-        err_wrap(&err, status, "the drive's folder is gone");
     }
     buf_free(&bytes);
     pthread_mutex_lock(&s->mutex);

@@ -199,6 +199,15 @@ bool store_is_fatal(int status);
 /* ERR_IO and the reason, lock held. */
 int store_failed(struct shard_store *s, struct err *err);
 
+/* Returns an error unless the drive's path still leads to the folder that was
+ * opened. Another disk may have been mounted there, whose files have the same
+ * names. So whatever is changed or removed by its name needs this check. The
+ * caller is the keeper or a busy thread, and holds no lock. */
+int store_check_folder(struct shard_store *s, struct err *err);
+/* Opens the file of @g to change it, and then makes that check. */
+int store_open_segment(struct shard_store *s, const struct segment *g,
+                       struct drive_file **out, struct err *err);
+
 /* Returns ERR_IO if @file has fewer than @bytes. Call it before a segment is
  * extended, which would hide that somebody has truncated it. */
 int store_check_length(struct shard_store *s, struct drive_file *file,

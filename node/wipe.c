@@ -174,8 +174,7 @@ static int wipe_sealed(struct shard_store *s, struct segment *g,
     if (w.window == NULL) {
         return err_set(err, ERR_NOMEM, "%s", err_text(ERR_NOMEM));
     }
-    status = ops->open(ops->data, s->path, g->name, DRIVE_WRITE | DRIVE_DIRECT,
-                       &w.file, err);
+    status = store_open_segment(s, g, &w.file, err);
     status = status == 0 ? plan(&w, err) : status;
     status = status == 0 ? wipe_gaps(&w, err) : status;
     if (status == 0 && w.written) {

@@ -32,8 +32,7 @@ static int activate(struct shard_store *s, struct err *err)
     };
     memcpy(g->header.cluster, s->cluster, 16);
     pthread_mutex_unlock(&s->mutex);
-    status = s->ops->open(s->ops->data, v->dir, g->name,
-                          DRIVE_WRITE | DRIVE_DIRECT, &g->writer, err);
+    status = store_open_segment(s, g, &g->writer, err);
     if (status != 0) {
         err_wrap(err, status, "%s", g->name);
     }

@@ -319,6 +319,80 @@ static void a_removed_folder_is_noticed_and_the_process_lives(void **state)
     assert_int_equal(system(text), 0);
 }
 
+/* Another drive takes the folder's place just before a segment is opened to be
+ * changed for the @swap_countdown-th time. */
+static atomic_int swap_countdown;
+
+static int open_after_swap(void *arg, const char *dir, const char *name,
+                           unsigned flags, struct drive_file **file,
+                           struct err *err)
+{
+    char command[200];
+
+    if ((flags & (DRIVE_WRITE | DRIVE_CREATE)) &&
+        strstr(name, ".seg") != NULL &&
+        atomic_fetch_sub(&swap_countdown, 1) == 1) {
+        snprintf(command, sizeof command,
+                 "cd %s/.. && mv own old && mv other own", dir);
+        CHECK(system(command) == 0);
+    }
+    return drive_posix()->open(arg, dir, name, flags, file, err);
+}
+
+static struct shard_store *open_with_a_shard(const char *path, uint16_t drive,
+                                             const struct drive_ops *ops)
+{
+    struct shard_store_options o = {
+        .path = path, .drive = drive, .segment_bytes = MIB, .ops = ops};
+    struct shard_store *s;
+
+    assert_int_equal(shard_store_open(&o, &s, NULL), 0);
+    for (int i = 0; i < 8; i++) { /* enough dead bytes for a compaction */
+        shard_put_wait(s, key(1), data, 9000, NULL);
+    }
+    return s;
+}
+
+/* The drive makes a segment, begins it, wipes it, and sets it free. */
+static void a_drive_in_the_folders_place_is_never_changed(void **state)
+{
+    static struct drive_ops ops;
+    bool has_swapped = true;
+    int turn = 0, status;
+
+    (void)state;
+    ops = *drive_posix();
+    ops.open = open_after_swap;
+    while (has_swapped) {
+        char dir[] = "/tmp/godwit-keeper.XXXXXX", path[100], command[200];
+        struct shard_store *s;
+
+        assert_non_null(mkdtemp(dir));
+        snprintf(path, sizeof path, "%s/other", dir);
+        shard_store_close(open_with_a_shard(path, 9, NULL));
+        snprintf(command, sizeof command, "cp %s/00000000.seg %s", path, dir);
+        assert_int_equal(system(command), 0);
+        atomic_store(&swap_countdown, ++turn);
+        snprintf(path, sizeof path, "%s/own", dir);
+        s = open_with_a_shard(path, 3, &ops);
+        shard_delete_wait(s, key(1), NULL);
+        shard_store_wipe(s);
+        while (!shard_store_wipe_ended(s, &status, NULL)) {
+            clock_sleep_ms(1);
+        }
+        shard_store_compact_now(s);
+        shard_store_close(s);
+        has_swapped = atomic_load(&swap_countdown) <= 0;
+        snprintf(command, sizeof command, "cmp %s/00000000.seg %s/00000000.seg",
+                 path, dir);
+        status = has_swapped ? system(command) : 0;
+        snprintf(command, sizeof command, "rm -rf %s", dir);
+        assert_int_equal(system(command), 0);
+        assert_int_equal(status, 0);
+    }
+    assert_true(turn > 3);
+}
+
 static void a_deleted_segment_is_noticed_without_a_read(void **state)
 {
     const struct drive_ops *ops = fake_disk_ops(disk);
@@ -375,6 +449,7 @@ int main(void)
         TEST(a_folder_that_comes_back_empty_begins_anew),
         TEST(another_drive_in_its_place_is_not_taken),
         TEST(a_drive_that_is_not_there_at_start_comes_later),
+        TEST(a_drive_in_the_folders_place_is_never_changed),
         TEST(bad_places_do_not_keep_a_drive_down),
         TEST(a_hung_drive_answers_when_it_wakes),
         TEST(a_removed_folder_is_noticed_and_the_process_lives),
