@@ -613,16 +613,18 @@ static bool cache_round(struct shard_store *s)
     return moved > 0 && keeper_pause(s, moved * 1000 / s->compact_bytes_per_s);
 }
 
-/* All that is due, once. No lock held. */
-static void work(struct shard_store *s, bool asked)
+/* Does all that is due, once. Returns true if the scrub has more to read. No
+ * lock held. */
+static bool work(struct shard_store *s, bool asked)
 {
-    bool idle, more;
+    bool idle, more, scrub_is_behind;
 
     do {
         keeper_housekeeping(s);
         more = compact_round(s, asked);
         more = cache_round(s) || more;
-        scrub_round(s); /* steady uploads may never let this loop end */
+        /* Steady uploads may never let this loop end. */
+        scrub_is_behind = scrub_round(s, asked);
     } while (wipe_round(s) || more);
     pthread_mutex_lock(&s->mutex);
     idle = store_idle(s) || asked;
@@ -630,6 +632,7 @@ static void work(struct shard_store *s, bool asked)
     /* Who writes again gets a new one made ahead of him, step by step. */
     supply_trim(s, idle ? 0 : FREE_SEGMENTS_KEPT);
     damage_save(s);
+    return scrub_is_behind;
 }
 
 void *keeper_main(void *arg)
@@ -639,19 +642,19 @@ void *keeper_main(void *arg)
     open_first(s);
     pthread_mutex_lock(&s->mutex);
     while (!s->keeper_stop) {
-        bool asked = s->compact_asked;
+        bool asked = s->compact_asked, more;
         if (s->state == DRIVE_FAILED) {
             revive(s);
             continue;
         }
         pthread_mutex_unlock(&s->mutex);
-        work(s, asked);
+        more = work(s, asked);
         pthread_mutex_lock(&s->mutex);
         if (asked) {
             s->compact_asked = false;
             pthread_cond_broadcast(&s->quiet_cond);
         }
-        if (running(s) && !s->compact_asked && !wipe_is_wanted(s)) {
+        if (running(s) && !more && !s->compact_asked && !wipe_is_wanted(s)) {
             latch_cond_wait(&s->keeper_cond, &s->mutex, tick_ms(s));
         }
     }

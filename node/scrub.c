@@ -46,6 +46,11 @@
 /* So many entries are passed over at a time, because clients wait for the
  * lock. */
 #define SKIPS_MAX 4096
+/* A disk may be too slow for the interval, and footers, compaction and wipes
+ * wait during a round. So a round lasts only as long as the time since the last
+ * one, within these bounds. */
+#define ROUND_MS_MIN 100
+#define ROUND_MS_MAX 10000
 #define SAVE_EVERY_MS_MAX ((uint64_t)3600 * 1000)
 
 #define MAGIC 0x43535747u /* "GWSC" */
@@ -206,7 +211,8 @@ int scrub_load(struct shard_store *s, struct volume *v, struct err *err)
                       .pass_ms = now,
                       .passed_ms = now,
                       .loaded_ms = now,
-                      .saved_ms = now};
+                      .saved_ms = now,
+                      .rested_ms = now};
     uint8_t record[RECORD_BYTES] = {0};
     struct iovec iov = {record, sizeof record};
     int status;
@@ -294,13 +300,14 @@ static uint64_t take_due_bytes(struct shard_store *s)
     double since_round = per_ms * (double)(now - c->round_ms);
     double since_start = per_ms * (double)(now - c->loaded_ms);
     double earned = MIN(since_round, since_start + (double)PART_BYTES);
-    double due = MIN(earned - (double)c->ahead_bytes, (double)all);
+    double due = MIN(earned + (double)c->owed_bytes - (double)c->ahead_bytes,
+                     (double)all);
 
     if (due < 1 || due < (double)MIN(left, PART_BYTES)) {
         return 0;
     }
     c->round_ms = now;
-    c->ahead_bytes = 0;
+    c->ahead_bytes = c->owed_bytes = 0;
     return (uint64_t)due;
 }
 
@@ -376,24 +383,34 @@ static bool step(struct shard_store *s, struct round *r)
     return true;
 }
 
-void scrub_round(struct shard_store *s)
+bool scrub_round(struct shard_store *s, bool asked)
 {
+    struct scrub *c = &s->scrub;
+    uint64_t began_ms = clock_mono_ms();
+    uint64_t turn_ms =
+        MIN(MAX(began_ms - c->rested_ms, ROUND_MS_MIN), ROUND_MS_MAX);
     struct round r = {0};
-    bool more = true;
+    bool more = true, is_over = false;
 
     if (s->scrub_interval_ms == 0) {
-        return;
+        return false;
     }
     pthread_mutex_lock(&s->mutex);
     r.due = take_due_bytes(s);
-    while (more && s->state != DRIVE_FAILED && !s->keeper_stop) {
+    while (more && !is_over && s->state != DRIVE_FAILED && !s->keeper_stop) {
         more = step(s, &r);
         pthread_mutex_unlock(&s->mutex);
         save_if_due(s);
+        is_over = more && !asked && clock_mono_ms() - began_ms >= turn_ms;
         pthread_mutex_lock(&s->mutex);
     }
-    s->scrub.ahead_bytes += r.done - MIN(r.due, r.done);
+    c->ahead_bytes += r.done - MIN(r.due, r.done);
+    if (is_over) {
+        c->owed_bytes += r.due - MIN(r.due, r.done);
+    }
+    c->rested_ms = clock_mono_ms();
     pthread_mutex_unlock(&s->mutex);
+    return is_over;
 }
 
 /* A shard that was put during this pass, and ahead of it, is first visited by

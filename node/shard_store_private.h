@@ -72,7 +72,9 @@ struct scrub {
     uint64_t pass_bytes;  /* that this pass has covered, */
     uint64_t total_bytes; /* of so many */
     uint64_t ahead_bytes; /* by which the last round exceeded what was due */
+    uint64_t owed_bytes;  /* that were due, but for which it had no time */
     uint64_t loaded_ms, saved_ms;
+    uint64_t rested_ms; /* since then the keeper has done other things */
     bool unsaved;
 };
 
@@ -373,8 +375,9 @@ bool wipe_is_wanted(const struct shard_store *s); /* lock held */
 int scrub_load(struct shard_store *s, struct volume *v, struct err *err);
 /* Writes that place down if it has changed. Failures only cost progress. */
 void scrub_save(struct shard_store *s);
-/* Read what is due. */
-void scrub_round(struct shard_store *s);
+/* Reads what is due. Unless it is @asked by a test, it stops when its turn is
+ * over, and then returns true. */
+bool scrub_round(struct shard_store *s, bool asked);
 /* Lock held: an examination has found the whole record @f intact. */
 void scrub_note_examined(struct shard_store *s, const struct found *f);
 uint8_t scrub_percent(const struct shard_store *s); /* lock held */

@@ -452,6 +452,52 @@ static void a_late_read_does_not_condemn_the_repaired_shard(void **state)
     assert_false(info.damaged);
 }
 
+static atomic_bool is_slow;
+static atomic_uint reads_during_wipe;
+
+static int read_slowly(void *data, struct drive_file *file,
+                       const struct iovec *iov, int count, uint64_t offset,
+                       size_t *got, struct err *err)
+{
+    int status;
+
+    if (atomic_load(&is_slow) && iov->iov_len == SPAN) {
+        reads_during_wipe += !shard_store_wipe_ended(store, &status, NULL);
+        clock_sleep_ms(30);
+    }
+    return fake_disk_ops(disk)->read(data, file, iov, count, offset, got, err);
+}
+
+/* A whole pass is due at every round, and a wipe takes three of the keeper's
+ * turns. */
+static void a_scrub_that_is_behind_lets_a_wipe_go_on(void **state)
+{
+    static struct drive_ops ops;
+    struct shard_store_options o = {.path = "fake",
+                                    .drive = 3,
+                                    .segment_bytes = MIB,
+                                    .scrub_interval_ms = 1,
+                                    .ops = &ops};
+    int status = 0;
+
+    (void)state;
+    shard_store_close(store);
+    ops = *fake_disk_ops(disk);
+    ops.read = read_slowly;
+    assert_int_equal(shard_store_open(&o, &store, NULL), 0);
+    atomic_store(&is_slow, true);
+    while (scrubbed() == 0) {
+        clock_sleep_ms(1);
+    }
+    shard_store_wipe(store);
+    while (!shard_store_wipe_ended(store, &status, NULL)) {
+        clock_sleep_ms(10);
+    }
+    atomic_store(&is_slow, false);
+    assert_int_equal(status, 0);
+    assert_in_range(reads_during_wipe, 0, 2 * 50 - 1);
+}
+
 static void quiet(const char *line, void *arg)
 {
     (void)line;
@@ -473,6 +519,7 @@ int main(void)
         TEST(a_pass_keeps_its_end_over_a_restart),
         TEST(examined_shards_are_not_read_twice),
         TEST(a_shard_that_was_not_checked_holds_the_pass_up),
+        TEST(a_scrub_that_is_behind_lets_a_wipe_go_on),
         TEST(the_golden_records_are_read),
         TEST(a_pass_of_version_1_is_not_reported_as_whole),
         TEST(a_late_read_does_not_condemn_the_repaired_shard),
