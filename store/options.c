@@ -172,7 +172,7 @@ const struct config_row server_table[] = {
         "--admin-listen, operators get 16 more."),
     ROW("connections-per-ip", UINT, connections_per_ip, "0", 0, 1000000, "N",
         "Maximum connections from one address; 0 means unlimited."),
-    ROW("segment-bytes", SIZE, segment_bytes, "0", 0, 4 * GIB, "BYTES",
+    ROW("segment-bytes", SIZE, segment_bytes, "0", 0, GIB, "BYTES",
         "Size of a drive's segment files, at least 1MiB and more than a shard, "
         "which has 8MiB divided by K of --ec; 0 chooses by disk size."),
     ROW("reserve", SIZE, reserve_bytes, "256MiB", 0, 1024 * GIB, "BYTES",

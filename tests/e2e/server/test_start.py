@@ -65,6 +65,7 @@ def test_bad_flags_are_refused_with_the_flag_and_the_reason(tmp):
         (["--data", tmp, "--memory", "12zz"], "12zz"),
         # No segment of this size holds a shard of 8 MiB / 4.
         (["--data", tmp, "--segment-bytes", "1MiB"], "segment-bytes"),
+        (["--data", tmp, "--segment-bytes", "2GiB"], "above the maximum of 1GiB"),
         (["--data", tmp, "--gc-interval", "soon"], "soon"),
         (["--data", tmp, "--listen", "nowhere"], "nowhere"),
         (["--data", tmp, "--listen", "127.0.0.1:99999"], "1 to 65535"),
