@@ -19,7 +19,7 @@ int net_names_find(const char *address, int flags, struct addrinfo **found)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = flags};
     const char *colon = strrchr(address, ':');
-    bool brackets = address[0] == '[';
+    bool brackets = address[0] == '[' && colon[-1] == ']';
     char *name = mem_strndup(address + brackets,
                              (size_t)(colon - address) - 2 * brackets);
     bool any = (flags & AI_PASSIVE) && dual_stack_is(address);

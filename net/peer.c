@@ -239,22 +239,49 @@ static int may_dial_locked(struct net *n, struct peer *p, struct dial *out,
     return 0;
 }
 
+/* An attempt has brought no answer. The next one comes after a pause, and looks
+ * the name up again. */
+static void back_off_locked(struct peer *p, const struct err *why)
+{
+    p->why = *why;
+    p->failed_ms = clock_mono_ms();
+    p->backoff_ms =
+        backoff_next_ms(p->backoff_ms, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
+}
+
+static int open_link(struct net *n, struct peer *p, unsigned slot,
+                     struct err *err)
+{
+    struct dial dial;
+    uint32_t generation;
+    int rc;
+
+    pthread_mutex_lock(&n->mutex);
+    generation = p->generation;
+    rc = may_dial_locked(n, p, &dial, err);
+    pthread_mutex_unlock(&n->mutex);
+    if (rc != 0) {
+        return rc;
+    }
+    p->links[slot] = link_connect(n, p, slot, &dial, err);
+    if (p->links[slot] != NULL) {
+        return 0;
+    }
+    pthread_mutex_lock(&n->mutex);
+    if (generation == p->generation) {
+        back_off_locked(p, err);
+    }
+    pthread_mutex_unlock(&n->mutex);
+    return ERR_UNAVAILABLE;
+}
+
 int peer_link(struct net *n, struct peer *p, unsigned slot, struct link **out,
               struct err *err)
 {
-    if (p->links[slot] == NULL) {
-        struct dial dial;
-        int rc;
-        pthread_mutex_lock(&n->mutex);
-        rc = may_dial_locked(n, p, &dial, err);
-        pthread_mutex_unlock(&n->mutex);
-        if (rc != 0) {
-            return rc;
-        }
-        p->links[slot] = link_connect(n, p, slot, &dial, err);
-    }
-    if (p->links[slot] == NULL) {
-        return ERR_UNAVAILABLE;
+    int rc = p->links[slot] == NULL ? open_link(n, p, slot, err) : 0;
+
+    if (rc != 0) {
+        return rc;
     }
     *out = p->links[slot];
     (*out)->spare = false;
@@ -307,13 +334,12 @@ void peer_failed(const struct link *l, const struct err *why)
     struct peer *p = l->peer;
 
     pthread_mutex_lock(&l->net->mutex);
-    if (l->dial.generation == p->generation) {
-        uint64_t next =
-            backoff_next_ms(p->backoff_ms, BACKOFF_MIN_MS, BACKOFF_MAX_MS);
-        p->why = *why;
-        p->failed_ms = l->used ? 0 : clock_mono_ms();
-        p->backoff_ms = l->used ? 0 : next;
-        if (!l->used && l->dial.failed < l->dial.count) {
+    if (l->dial.generation == p->generation && l->used) {
+        p->failed_ms = 0;
+        p->backoff_ms = 0;
+    } else if (l->dial.generation == p->generation) {
+        back_off_locked(p, why);
+        if (l->dial.failed < l->dial.count) {
             prefer_locked(p, dial_following(&l->dial));
         }
     }

@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -593,6 +594,40 @@ static void an_address_at_which_another_server_listens_is_passed_over(
     free(list);
 }
 
+/* No socket can be opened for the first answer, as for an address to which
+ * there is no route. */
+static int resolve_anew(const char *address, char **numeric, struct err *err)
+{
+    static atomic_uint answers;
+
+    if (atomic_fetch_add(&answers, 1) > 0) {
+        return resolve_to_list(address, numeric, err);
+    }
+    *numeric = mem_strdup("unusable:1");
+    return 0;
+}
+
+static void a_name_is_looked_up_again_if_no_connection_begins(void **state)
+{
+    struct world *w = *state;
+    struct net_options o = {
+        .server = 4, .tls = net_world_tls(&w->w, 4), .resolve = resolve_anew};
+    struct net_call c = question(ECHO, "x", 1);
+    struct net *n;
+    int rc;
+
+    addresses_of_name = net_address(w->two);
+    assert_int_equal(net_open(&o, &n, NULL), 0);
+    net_start(n);
+    net_peer(n, 2, "two:1");
+    do {
+        rc = net_call_wait(n, 2, &c);
+        forget(&c);
+    } while (rc == ERR_UNAVAILABLE);
+    assert_int_equal(rc, 0);
+    net_close(n);
+}
+
 static void the_names_of_this_machine_are_known(void **state)
 {
     struct world *w = *state;
@@ -759,6 +794,10 @@ static void an_address_that_is_none_is_refused(void **state)
     o.tls = net_world_tls(&w->w, 4);
     assert_int_equal(net_open(&o, &n, &err), ERR_BAD_INPUT);
     assert_non_null(strstr(err.text, "ADDR:PORT"));
+    o.listen = "[::1:0";
+    o.tls = net_world_tls(&w->w, 4);
+    assert_int_equal(net_open(&o, &n, &err), ERR_BAD_INPUT);
+    assert_non_null(strstr(err.text, "[::1:0: "));
     o.listen = net_address(w->two);
     o.tls = net_world_tls(&w->w, 4);
     assert_int_equal(net_open(&o, &n, &err), ERR_IO);
@@ -787,6 +826,7 @@ int main(void)
         TEST(one_call_tries_every_address_of_a_name),
         TEST(a_failure_names_each_address_of_a_name),
         TEST(an_address_at_which_another_server_listens_is_passed_over),
+        TEST(a_name_is_looked_up_again_if_no_connection_begins),
         TEST(the_names_of_this_machine_are_known),
         TEST(garbage_and_idle_strangers_do_not_disturb),
         TEST(too_much_at_once_is_refused),
