@@ -144,6 +144,30 @@ static bool is_of_shard(int status)
            status == ERR_RANGE;
 }
 
+/* ERR_IO may mean a failed drive, a broken connection or a bad sector. Returns
+ * true for the last, where the drive answers and still cannot read @key. */
+static bool has_bad_sector(struct object_store *s, uint16_t drive,
+                           const struct shard_key *key)
+{
+    struct peers *peers = s->options.peers;
+    struct shard_info info;
+
+    /* Only a local drive tells what it has marked as damaged. */
+    if (peers_store(peers, drive) != NULL) {
+        return peers_stat(peers, drive, key, &info, NULL) == 0 && info.damaged;
+    }
+    return peers_verify(peers, drive, key, &info, NULL) == ERR_IO &&
+           peers_stat(peers, drive, key, &info, NULL) == 0;
+}
+
+/* Returns true if the failed read of @item is no reason to end the batch. */
+static bool may_skip(const struct batch_item *item, uint16_t from)
+{
+    return is_of_shard(item->status) ||
+           (item->status == ERR_IO &&
+            has_bad_sector(item->all->store, from, &item->get.key));
+}
+
 /* Read all, then write what could be read: 0, or the first error that is not of
  * a single shard. */
 static int batch_run(struct batch *b, uint16_t from, uint16_t to,
@@ -170,7 +194,7 @@ static int batch_run(struct batch *b, uint16_t from, uint16_t to,
     for (unsigned i = 0; i < b->count; i++) {
         struct batch_item *item = &b->items[i];
         if (item->status != 0) {
-            if (!is_of_shard(item->status)) {
+            if (rc == 0 && !may_skip(item, from)) {
                 rc = err_set(err, item->status, "drive %u: %s", (unsigned)from,
                              item->err.text);
             }

@@ -57,9 +57,9 @@ struct object_copied {
 /* Copies every shard of @slot in placement group @group from drive @from to
  * drive @to. After each batch it calls @go_on(arg, bytes), and stops with
  * ERR_CLOSED if @go_on returns false. It also stops if either drive fails.
- * Damaged shards are skipped and counted in @out->missed; they are rebuilt
- * later. This server keeps the pace, but the shards pass through it only if the
- * server of @from cannot send them itself. */
+ * Damaged and unreadable shards are skipped and counted in @out->missed; they
+ * are rebuilt later. This server keeps the pace, but the shards pass through it
+ * only if the server of @from cannot send them itself. */
 int object_copy_slot(struct object_store *s, uint32_t group, unsigned slot,
                      uint16_t from, uint16_t to,
                      bool (*go_on)(void *arg, uint64_t bytes), void *arg,

@@ -688,6 +688,30 @@ static void a_stray_stays_if_deletion_is_paused_meanwhile(void **state)
     world_close(w);
 }
 
+static void a_bad_sector_does_not_stop_a_move(void **state)
+{
+    struct world *w = *state;
+    struct buf manifest = {0};
+    struct object_copied copied;
+    struct manifest m;
+    uint16_t from, to;
+
+    world_open(w, 0);
+    assert_int_equal(world_put(w, 1, 3 * MIB, MIB, &manifest, NULL), 0);
+    assert_int_equal(manifest_decode(manifest.data, manifest.len, &m, NULL), 0);
+    from = world_drive_of(w, &m, 0);
+    to = world_drive_of(w, &m, 1);
+    fake_disk_bad_place(w->disks[from], "00000000.seg", 100000);
+    assert_int_equal(object_copy_slot(w->objects, m.group, 0, from, to, go_on,
+                                      NULL, &copied, NULL),
+                     0);
+    assert_int_equal(copied.shards, 2);
+    assert_int_equal(copied.missed, 1);
+    manifest_free(&m);
+    buf_free(&manifest);
+    world_close(w);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -714,6 +738,7 @@ int main(void)
         TEST(groups_with_all_drives_up_are_preferred),
         TEST(puts_are_by_the_policy_that_they_name),
         TEST(a_stray_stays_if_deletion_is_paused_meanwhile),
+        TEST(a_bad_sector_does_not_stop_a_move),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
