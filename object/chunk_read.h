@@ -39,9 +39,9 @@ struct fetch {
 /* What is asked for more when pieces are bad: the same range of all shards. */
 struct rescue {
     uint32_t begin, end;
-    uint32_t late; /* asked, and not answered within hedge_ms */
-    bool looked;   /* for strays */
-    bool insists;  /* it has come to the last resort */
+    uint32_t late;   /* asked, and not answered within hedge_ms */
+    uint32_t sought; /* on other drives than their own */
+    bool insists;    /* it has come to the last resort */
     struct fetch fetches[GEOMETRY_SLOTS_MAX];
     struct object_bytes spans[GEOMETRY_SLOTS_MAX];
 };
@@ -112,8 +112,8 @@ int rescue_pieces(struct chunk_read *r, uint32_t bad, uint64_t deadline,
 /* Asks @drive for the rescue's range of @shard. The answer is padded. */
 void rescue_ask(struct chunk_read *r, unsigned shard, uint16_t drive);
 /* Lock held, let go to ask. Asks other drives for the shards that are not in
- * @have, none of which may still be awaited. It looks only once, and returns
- * false if it has found none. */
+ * @have, none of which may still be awaited. It seeks each shard only once, and
+ * returns false if none was left to seek. */
 bool rescue_ask_strays(struct chunk_read *r, uint32_t have);
 
 #endif

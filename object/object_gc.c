@@ -13,6 +13,7 @@
 #include "node/peers.h"
 #include "object/drive_pulse.h"
 #include "object/manifest.h"
+#include "object/object_compare.h"
 #include "object/object_handoff.h"
 #include "object/object_internal.h"
 
@@ -550,6 +551,14 @@ static uint32_t compare_shards(struct verify *v, const struct chunk_ref *chunk,
     return 0;
 }
 
+/* Unlike the check of each shard, this also finds those on substitutes. */
+static bool is_readable(struct object_store *s, const struct chunk_ref *chunk)
+{
+    struct shard_comparison found;
+
+    return object_compare_shards(s, chunk, false, &found, NULL) == 0;
+}
+
 static void verify_chunk(struct verify *v, const struct chunk_ref *chunk)
 {
     uint32_t good = 0, bad = 0, elsewhere = 0; /* slots */
@@ -563,7 +572,8 @@ static void verify_chunk(struct verify *v, const struct chunk_ref *chunk)
             bad |= 1u << slot;
         }
     }
-    if (!spread_decodes(&chunk->shape, good | elsewhere)) {
+    if (!spread_decodes(&chunk->shape, good | elsewhere) &&
+        !is_readable(v->store, chunk)) {
         report_chunk(v, chunk, OBJECT_CHUNK_LOST, "");
         return;
     }

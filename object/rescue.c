@@ -3,7 +3,8 @@
  *
  * A rescue asks for the same bytes of just those shards that it needs. It plans
  * anew whenever one fails, and without those that are slow whenever hedge_ms
- * passes again.
+ * passes again. It seeks shards on other drives than their own once nothing is
+ * left to ask, and what it awaits has failed, hangs, or is long overdue.
  *
  * No decoded byte leaves unchecked. What checks it depends on the read:
  *
@@ -85,7 +86,7 @@ struct rescue_view {
     uint32_t bad;  /* shards still wanted */
     uint32_t have; /* shards at hand */
     uint32_t open; /* asked in the rescue, not answered */
-    bool slow;     /* a piece may still come */
+    uint32_t slow; /* pieces that may still come */
 };
 
 /* Lock held. */
@@ -99,7 +100,7 @@ static struct rescue_view view(const struct chunk_read *r)
         v.open |= x->fetches[i].asked && !x->fetches[i].done ? 1u << i : 0;
     }
     for (unsigned i = r->first; i <= r->last; i++) {
-        v.slow = v.slow || !r->pieces[i].done;
+        v.slow |= r->pieces[i].done ? 0 : 1u << i;
     }
     return v;
 }
@@ -209,6 +210,21 @@ static uint32_t next_shards(const struct chunk_read *r,
     return others | poor;
 }
 
+/* Returns the drive to ask for @shard. A drive that hangs would occupy the
+ * shard's request for good, so a substitute that has the shard comes first. */
+static uint16_t drive_to_ask(const struct chunk_read *r, unsigned shard)
+{
+    const struct shard_key key =
+        chunk_key(&r->chunk, shard_slot(&r->chunk.shape, shard));
+    uint16_t home = chunk_read_drive(r, shard), other;
+
+    if (!chunk_read_is_hung(r, shard)) {
+        return home;
+    }
+    other = object_find_stray(r->store, &key, home);
+    return other != PLACEMENT_NO_DRIVE ? other : home;
+}
+
 /* Lock held, let go to ask. False when there is nothing to ask. */
 static bool ask_more(struct chunk_read *r, const struct rescue_view *v)
 {
@@ -217,7 +233,7 @@ static bool ask_more(struct chunk_read *r, const struct rescue_view *v)
     pthread_mutex_unlock(&r->mutex);
     for (uint32_t rest = shards; rest != 0; rest &= rest - 1) {
         unsigned shard = (unsigned)__builtin_ctz(rest);
-        rescue_ask(r, shard, chunk_read_drive(r, shard));
+        rescue_ask(r, shard, drive_to_ask(r, shard));
     }
     pthread_mutex_lock(&r->mutex);
     return shards != 0;
@@ -239,13 +255,12 @@ static uint16_t asked_drive(const struct chunk_read *r, unsigned shard)
 bool rescue_ask_strays(struct chunk_read *r, uint32_t have)
 {
     struct rescue *x = r->rescue;
-    uint32_t rest = shape_all_shards(&r->chunk.shape) & ~have;
-    bool found = false;
+    uint32_t rest = shape_all_shards(&r->chunk.shape) & ~have & ~x->sought;
 
-    if (x->looked) {
+    if (rest == 0) {
         return false;
     }
-    x->looked = true;
+    x->sought |= rest;
     pthread_mutex_unlock(&r->mutex);
     for (; rest != 0; rest &= rest - 1) {
         unsigned shard = (unsigned)__builtin_ctz(rest);
@@ -256,11 +271,10 @@ bool rescue_ask_strays(struct chunk_read *r, uint32_t have)
         if (drive != PLACEMENT_NO_DRIVE) {
             x->fetches[shard] = (struct fetch){0};
             rescue_ask(r, shard, drive);
-            found = true;
         }
     }
     pthread_mutex_lock(&r->mutex);
-    return found;
+    return true;
 }
 
 /* Asks once more where another server has given no answer, because that may
@@ -306,6 +320,17 @@ static int too_few(struct chunk_read *r, uint32_t have, int rc, struct err *err)
                    count, r->chunk.shape.pieces, why);
 }
 
+/* Returns true if none of the @awaited shards can be expected soon. */
+static bool is_stalled(const struct chunk_read *r, uint32_t awaited)
+{
+    EACH_BIT (i, awaited) {
+        if (!chunk_read_is_hung(r, i)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Ask and wait until nothing is bad any more or enough is at hand to decode:
  * then *@use. */
 static int gather(struct chunk_read *r, uint64_t deadline,
@@ -314,6 +339,8 @@ static int gather(struct chunk_read *r, uint64_t deadline,
     uint64_t hedge_ms = chunk_read_hedge_ms(r->store) + 1; /* never a spin */
     uint64_t now = clock_mono_ms();
     uint64_t hedge_at = now + hedge_ms;
+    uint64_t seek_at =
+        now + r->store->options.get_timeout_ms / HEDGE_WAIT_PARTS;
     int rc = 0;
 
     pthread_mutex_lock(&r->mutex);
@@ -334,8 +361,12 @@ static int gather(struct chunk_read *r, uint64_t deadline,
         if (ask_more(r, &v)) {
             continue; /* some may have answered already */
         }
-        if (v.open == 0 && !v.slow) {
-            if (rescue_ask_strays(r, v.have) || ask_absent_servers(r)) {
+        if ((now >= seek_at || is_stalled(r, v.open | v.slow)) &&
+            rescue_ask_strays(r, v.have | v.open | v.slow)) {
+            continue;
+        }
+        if (v.open == 0 && v.slow == 0) {
+            if (ask_absent_servers(r)) {
                 continue;
             }
             rc = too_few(r, v.have, ERR_UNAVAILABLE, err);

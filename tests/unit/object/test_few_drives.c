@@ -13,6 +13,7 @@
 #include <cmocka.h>
 
 #include "erasure/spread.h"
+#include "object/object_internal.h"
 #include "object/object_move.h"
 #include "tests/lib/object_world.h"
 
@@ -290,6 +291,92 @@ static void no_put_is_refused_because_a_drive_is_drained(void **state)
     assert_true(needed > 0);
 }
 
+/* Opens a store with the code 4+2 whose groups all have slot i on drive i. */
+static void open_in_order(struct world *w, uint32_t away)
+{
+    world_open(w, away);
+    for (uint32_t i = 0; i < WORLD_GROUPS; i++) {
+        for (uint16_t slot = 0; slot < WORLD_DRIVES; slot++) {
+            w->groups[i].slots[slot] = slot;
+        }
+    }
+    assert_int_equal(
+        object_store_set_groups(w->objects, w->groups, WORLD_GROUPS, NULL), 0);
+}
+
+/* Writes a chunk while the drives 0 to 2 are away, so that each of the others
+ * gets a second shard. The store is closed afterwards. */
+static struct world *write_to_substitutes(struct buf *manifest)
+{
+    struct world *w = new_world((struct ec_policy){4, 2, 0});
+
+    open_in_order(w, 07);
+    assert_int_equal(world_put(w, 1, 600000, MIB, manifest, NULL), 0);
+    world_close(w);
+    return w;
+}
+
+/* Makes the reads of @drive hang, and waits until the store knows that. */
+static void hang_reads(struct world *w, uint16_t drive, struct pulse_ask *ask)
+{
+    world_hold_reads(1u << drive);
+    pulse_begin(w->objects->pulse, ask, drive, PULSE_READ);
+    pulse_abandon(ask);
+    while (!drive_is_hung(w->objects->pulse, drive, PULSE_READ)) {
+        clock_sleep_ms(10);
+    }
+}
+
+static void a_drive_that_hangs_hides_no_substitute(void **state)
+{
+    struct buf manifest = {0};
+    struct world *w = write_to_substitutes(&manifest);
+    struct pulse_ask ask;
+
+    (void)state;
+    open_in_order(w, 07);
+    hang_reads(w, 3, &ask);
+    assert_int_equal(world_get_all(w, &manifest, 1, NULL), 0);
+    world_hold_reads(0);
+    buf_free(&manifest);
+    end_world(w);
+}
+
+static void count_lost(void *arg, enum object_defect defect,
+                       const struct shard_key *key, uint16_t drive,
+                       const char *why)
+{
+    (void)key;
+    (void)drive;
+    (void)why;
+    *(unsigned *)arg += defect == OBJECT_CHUNK_LOST;
+}
+
+static unsigned verify_lost(struct world *w, const struct buf *manifest)
+{
+    unsigned lost = 0;
+
+    object_verify_and_compare(w->objects, manifest->data, manifest->len, true,
+                              count_lost, &lost);
+    return lost;
+}
+
+static void a_chunk_on_substitutes_is_not_lost(void **state)
+{
+    struct buf manifest = {0};
+    struct world *w = write_to_substitutes(&manifest);
+
+    (void)state;
+    open_in_order(w, 030);
+    assert_int_equal(verify_lost(w, &manifest), 1);
+    world_close(w);
+    open_in_order(w, 0);
+    assert_int_equal(verify_lost(w, &manifest), 0);
+    assert_int_equal(world_defects(w, &manifest), 0);
+    buf_free(&manifest);
+    end_world(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +387,8 @@ int main(void)
         cmocka_unit_test(a_deletion_reaches_the_substitutes),
         cmocka_unit_test(a_retiring_drive_stays_empty_while_others_can_serve),
         cmocka_unit_test(no_put_is_refused_because_a_drive_is_drained),
+        cmocka_unit_test(a_drive_that_hangs_hides_no_substitute),
+        cmocka_unit_test(a_chunk_on_substitutes_is_not_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
