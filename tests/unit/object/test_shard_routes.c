@@ -273,6 +273,13 @@ static int tear_down_all(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_bad_sector_of_another_server_does_not_stop_a_move(void **state)
+{
+    (void)state;
+    fake_disk_bad_place(sites[1].disks[0], "00000000.seg", 100000);
+    assert_int_equal(copy(2, 2, 4).missed, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +287,7 @@ int main(void)
             a_read_asks_servers_that_the_polls_call_lost, set_up, tear_down,
             sites),
         TEST(a_cut_link_is_bridged_until_it_works_again),
+        TEST(a_bad_sector_of_another_server_does_not_stop_a_move),
         TEST(a_read_that_the_cut_interrupts_takes_the_relay),
         TEST(a_server_that_nobody_reaches_is_lost),
         TEST(a_moved_shard_goes_straight_to_its_target),
