@@ -169,10 +169,27 @@ static int overwrite(int fd, struct err *err)
     return 0;
 }
 
+/* Opens the file that is about to be replaced, so that it can be overwritten
+ * afterwards. Returns -1 if it is missing, or if it has a second name: that is
+ * the operator's copy, which older backups may need. */
+static int open_replaced(const char *path)
+{
+    struct stat st;
+
+    if (stat(path, &st) != 0 || st.st_nlink > 1) {
+        return -1;
+    }
+    /* Operators often make the file of a key read-only. */
+    if ((st.st_mode & S_IWUSR) == 0) {
+        (void)chmod(path, 0600);
+    }
+    return open(path, O_WRONLY | O_CLOEXEC);
+}
+
 static int replace_file(const char *path, const struct root_keys *keys,
                         struct err *err)
 {
-    int old = open(path, O_WRONLY | O_CLOEXEC);
+    int old = open_replaced(path);
     struct buf text = {0};
     char hex[DIGITS + 1];
     int rc;

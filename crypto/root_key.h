@@ -54,7 +54,8 @@ void root_keys_add(struct root_keys *keys, const uint8_t key[ROOT_KEY]);
 
 /* Writes the keys as lines of hex digits, with mode 0600. Once the new file is
  * durable, the contents of the replaced file are overwritten to erase the old
- * keys. So is whatever an interrupted call has left. */
+ * keys, unless a hard link still leads to that file. Whatever an interrupted
+ * call has left is overwritten too. */
 int root_keys_save(const char *path, const struct root_keys *keys,
                    struct err *err);
 

@@ -5,6 +5,8 @@
  * line. Method: files in a folder of the test's own; scrypt against a vector
  * that Python's hashlib gave.
  */
+#include <fcntl.h>
+#include <linux/capability.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -52,26 +55,58 @@ static void keys_come_back_as_they_were(void **state)
     free(path);
 }
 
+/* Replaces a file of this @mode, and returns whether its bytes are zeros. */
+static bool is_overwritten(mode_t mode)
+{
+    static const uint8_t zeros[65];
+    char *dir = make_dir(), *path = mem_printf("%s/master.key", dir);
+    struct root_keys keys = {.count = 1, .key = {{1, 2, 3}}};
+    uint8_t old[100];
+    int fd;
+
+    assert_int_equal(root_keys_save(path, &keys, NULL), 0);
+    assert_int_equal(chmod(path, mode), 0);
+    fd = open(path, O_RDONLY); /* to look at it afterwards */
+    keys.key[0][0] = 9;
+    assert_int_equal(root_keys_save(path, &keys, NULL), 0);
+    assert_int_equal(read(fd, old, sizeof old), sizeof zeros);
+    close(fd);
+    temp_dir_free(dir);
+    free(path);
+    return memcmp(old, zeros, sizeof zeros) == 0;
+}
+
+/* Root may write to any file, so the test gives up that right for a while. */
 static void what_is_replaced_is_overwritten(void **state)
 {
+    struct __user_cap_header_struct head = {_LINUX_CAPABILITY_VERSION_3, 0};
+    struct __user_cap_data_struct before[2], fewer[2];
+
+    (void)state;
+    assert_int_equal(syscall(SYS_capget, &head, before), 0);
+    memcpy(fewer, before, sizeof fewer);
+    fewer[0].effective &= ~(1u << CAP_DAC_OVERRIDE);
+    assert_int_equal(syscall(SYS_capset, &head, fewer), 0);
+    assert_true(is_overwritten(0600));
+    assert_true(is_overwritten(0400));
+    assert_int_equal(syscall(SYS_capset, &head, before), 0);
+}
+
+static void a_copy_by_a_hard_link_keeps_its_key(void **state)
+{
     char *dir = make_dir(), *path = mem_printf("%s/master.key", dir);
-    char *link_path = mem_printf("%s/old", dir);
-    struct root_keys keys = {.count = 1, .key = {{1, 2, 3}}};
-    struct buf old = {0};
+    char *copy = mem_printf("%s/copy", dir);
+    struct root_keys keys = {.count = 1, .key = {{1, 2, 3}}}, got;
 
     (void)state;
     assert_int_equal(root_keys_save(path, &keys, NULL), 0);
-    assert_int_equal(link(path, link_path), 0); /* to look at it afterwards */
+    assert_int_equal(link(path, copy), 0);
     keys.key[0][0] = 9;
     assert_int_equal(root_keys_save(path, &keys, NULL), 0);
-    assert_int_equal(fs_read(link_path, 100, &old, NULL), 0);
-    assert_int_equal(old.len, 65);
-    for (size_t i = 0; i < old.len; i++) {
-        assert_int_equal(old.data[i], 0);
-    }
-    buf_free(&old);
+    assert_int_equal(root_keys_load(copy, NULL, &got, NULL), 0);
+    assert_int_equal(got.key[0][0], 1);
     temp_dir_free(dir);
-    free(link_path);
+    free(copy);
     free(path);
 }
 
@@ -227,6 +262,7 @@ int main(void)
         cmocka_unit_test(keys_come_back_as_they_were),
         cmocka_unit_test(what_is_replaced_is_overwritten),
         cmocka_unit_test(what_an_interrupted_save_left_is_overwritten),
+        cmocka_unit_test(a_copy_by_a_hard_link_keeps_its_key),
         cmocka_unit_test(lines_are_keys),
         cmocka_unit_test(a_marked_passphrase_is_the_plain_one_and_the_marked),
         cmocka_unit_test(what_is_no_key_is_refused),
