@@ -457,9 +457,19 @@ int pki_issue_device(const struct buf *ca_key, const struct buf *ca_cert,
                     err);
 }
 
+/* OpenSSL ignores whatever follows a space behind an IPv4 address. */
+static bool is_one_word(const char *text)
+{
+    static const char spaces[] = " \t\n\v\f\r";
+
+    text += strspn(text, spaces);
+    text += strcspn(text, spaces);
+    return text[strspn(text, spaces)] == '\0';
+}
+
 static bool is_address(const char *name)
 {
-    ASN1_OCTET_STRING *ip = a2i_IPADDRESS(name);
+    ASN1_OCTET_STRING *ip = is_one_word(name) ? a2i_IPADDRESS(name) : NULL;
 
     ASN1_OCTET_STRING_free(ip);
     ERR_clear_error();

@@ -325,9 +325,20 @@ static void a_key_has_one_fingerprint_everywhere(void **state)
 
 static void an_https_certificate_holds_addresses_and_names(void **state)
 {
-    static const char *const bad[] = {
-        "",   "a b", "a,DNS:evil", "-a",  "a..b",    "*.",
-        ".a", "a*b", "1::2::3",    "a/b", "email:x", "\xc3\xa4"};
+    static const char *const bad[] = {"",
+                                      "a b",
+                                      "a,DNS:evil",
+                                      "-a",
+                                      "a..b",
+                                      "*.",
+                                      ".a",
+                                      "a*b",
+                                      "1::2::3",
+                                      "a/b",
+                                      "email:x",
+                                      "\xc3\xa4",
+                                      "10.0.0.1 10.0.0.2",
+                                      "10.0.0.1 , a"};
     static const char *const names[] = {"localhost", "127.0.0.1", "::1",
                                         "*.s3.example.org", "2001:db8::7"};
     struct world w;
