@@ -38,6 +38,10 @@ struct tls_stream {
     uint8_t cluster[PKI_CLUSTER_ID];
     uint8_t pin[PKI_FINGERPRINT];
     bool ready, failed;
+    /* A failure that tls_read has yet to report, because plaintext came before
+     * it. */
+    int owed;
+    struct err owed_reason;
     uint32_t peer;
     uint64_t peer_generation, peer_until_s;
 };
@@ -390,8 +394,11 @@ int tls_read(struct tls_stream *s, void *out, size_t max, size_t *got,
     int rc;
 
     CHECK_OBJ(s, STREAM_MAGIC);
-    CHECK(!s->failed);
     *got = 0;
+    if (s->owed != 0) {
+        return err_set(err, s->owed, "%s", s->owed_reason.text);
+    }
+    CHECK(!s->failed);
     ERR_clear_error();
     if (!s->ready) {
         rc = handshake(s, err);
@@ -402,13 +409,12 @@ int tls_read(struct tls_stream *s, void *out, size_t max, size_t *got,
     while (*got < max) {
         size_t n = 0;
         rc = SSL_read_ex(s->ssl, (char *)out + *got, max - *got, &n);
-        if (rc != 1) {
-            /* What came before an end is given first; it is asked again. */
-            if (*got > 0) {
-                ERR_clear_error();
-                return 0;
-            }
+        if (rc != 1 && *got == 0) {
             return why(s, rc, err);
+        }
+        if (rc != 1) {
+            s->owed = why(s, rc, &s->owed_reason);
+            return 0;
         }
         *got += n;
     }

@@ -383,11 +383,43 @@ static void neither_device_nor_https_port_passes_for_a_server(void **state)
     ca_free(&ca);
 }
 
+static void a_damaged_record_behind_a_good_one_keeps_its_reason(void **state)
+{
+    struct ca ca;
+    struct tls_context *one;
+    struct pair p;
+    uint8_t out[100], *wire;
+    const void *sent;
+    size_t len, got;
+
+    (void)state;
+    ca_make(&ca, 1);
+    one = server_of(&ca, 1, now_s());
+    shake(&p, one, one);
+    tls_write(p.a, "good", 4);
+    tls_write(p.a, "bad", 3);
+    sent = tls_pending(p.a, &len);
+    wire = tls_room(p.b, len);
+    memcpy(wire, sent, len);
+    wire[len - 1] ^= 1;
+    tls_received(p.b, len);
+    assert_int_equal(tls_read(p.b, out, sizeof out, &got, NULL), 0);
+    assert_int_equal(got, 4);
+    tls_write(p.b, "answer", 6); /* The caller knows of no failure yet. */
+    assert_int_equal(tls_read(p.b, out, sizeof out, &got, &p.err_b),
+                     ERR_CORRUPT);
+    assert_non_null(strstr(p.err_b.text, "bad record mac"));
+    part(&p);
+    tls_context_free(one);
+    ca_free(&ca);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(servers_of_a_cluster_know_each_other),
         cmocka_unit_test(bytes_arrive_as_they_were_sent),
+        cmocka_unit_test(a_damaged_record_behind_a_good_one_keeps_its_reason),
         cmocka_unit_test(another_cluster_is_refused),
         cmocka_unit_test(what_has_ended_is_refused_and_what_is_early_is_not),
         cmocka_unit_test(neither_device_nor_https_port_passes_for_a_server),
