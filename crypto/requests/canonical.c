@@ -268,31 +268,68 @@ bool canonical_same_name(const char *name, const char *other, size_t len)
            strncasecmp(name, other, len) == 0 && name[len] == '\0';
 }
 
-static bool is_blank(char c)
+/* The characters beyond ASCII that have Unicode's property White_Space. */
+static const char *const wide_spaces[] = {
+    "\xc2\x85",     "\xc2\xa0",     "\xe1\x9a\x80", "\xe2\x80\x80",
+    "\xe2\x80\x81", "\xe2\x80\x82", "\xe2\x80\x83", "\xe2\x80\x84",
+    "\xe2\x80\x85", "\xe2\x80\x86", "\xe2\x80\x87", "\xe2\x80\x88",
+    "\xe2\x80\x89", "\xe2\x80\x8a", "\xe2\x80\xa8", "\xe2\x80\xa9",
+    "\xe2\x80\xaf", "\xe2\x81\x9f", "\xe3\x80\x80"};
+
+/* Returns the length of the space at @p, or 0 if there is none. */
+static size_t space_at(const char *p, enum canonical_spaces spaces)
 {
-    return c == ' ' || c == '\t';
+    if (spaces == CANONICAL_ASCII_SPACES || (uint8_t)*p < 0x80) {
+        return *p == ' ' || *p == '\t';
+    }
+    for (size_t i = 0; i < sizeof wide_spaces / sizeof *wide_spaces; i++) {
+        if (text_starts(p, wide_spaces[i])) {
+            return strlen(wide_spaces[i]);
+        }
+    }
+    return 0;
 }
 
-static void put_value(struct sink *s, const char *v)
+static const char *skip_spaces(const char *p, enum canonical_spaces spaces)
 {
-    while (is_blank(*v)) {
-        v++;
+    size_t len;
+
+    while ((len = space_at(p, spaces)) > 0) {
+        p += len;
     }
+    return p;
+}
+
+static void put_value(struct sink *s, const char *v,
+                      enum canonical_spaces spaces)
+{
+    v = skip_spaces(v, spaces);
     while (*v != '\0') {
-        size_t len = strcspn(v, " \t");
-        put_bytes_of(s, v, len);
-        for (v += len; is_blank(*v); v++) {
+        size_t len = 1;
+
+        while (v[len] != '\0' && space_at(v + len, spaces) == 0) {
+            len++;
         }
+        put_bytes_of(s, v, len);
+        v = skip_spaces(v + len, spaces);
         if (*v != '\0') {
             put(s, ' ');
         }
     }
 }
 
+/* In any other header, another kind of space could name another object. */
+static bool is_free_text(const char *name)
+{
+    return strncasecmp(name, "x-amz-meta-", 11) == 0 ||
+           strcasecmp(name, "content-disposition") == 0;
+}
+
 /* A name that is signed but not sent counts as empty: no signer gives such a
  * one, so the signature will differ. */
 static void put_header(struct sink *s, const struct sigv4_request *r,
-                       const char *name, size_t len)
+                       const char *name, size_t len,
+                       enum canonical_spaces spaces)
 {
     bool found = false;
 
@@ -303,7 +340,11 @@ static void put_header(struct sink *s, const struct sigv4_request *r,
             if (found) {
                 put(s, ',');
             }
-            put_value(s, r->headers[i].value);
+            put_value(s, r->headers[i].value,
+                      spaces == CANONICAL_UNICODE_SPACES &&
+                              is_free_text(r->headers[i].name)
+                          ? spaces
+                          : CANONICAL_ASCII_SPACES);
             found = true;
         }
     }
@@ -311,7 +352,8 @@ static void put_header(struct sink *s, const struct sigv4_request *r,
 }
 
 void canonical_hash(const struct sigv4_request *r, const char *names,
-                    const char *payload, char hex[65])
+                    const char *payload, enum canonical_spaces spaces,
+                    char hex[65])
 {
     struct sink s;
     uint8_t sum[DIGEST_MAX];
@@ -327,7 +369,7 @@ void canonical_hash(const struct sigv4_request *r, const char *names,
     put_query(&s, r->query);
     for (const char *p = names; *p != '\0';) {
         size_t len = strcspn(p, ";");
-        put_header(&s, r, p, len);
+        put_header(&s, r, p, len, spaces);
         p += len;
         p += *p == ';';
     }

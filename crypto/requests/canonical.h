@@ -42,9 +42,15 @@ bool canonical_next_param(const char **p, struct canonical_param *out);
  * quickly. */
 bool canonical_same_name(const char *name, const char *other, size_t len);
 
+/* What counts as a space in x-amz-meta-* and Content-Disposition. Signers
+ * differ: mc and MinIO's Go SDK count all of Unicode's spaces, such as the one
+ * in the names of macOS's screenshots. */
+enum canonical_spaces { CANONICAL_ASCII_SPACES, CANONICAL_UNICODE_SPACES };
+
 /* Hashes the canonical request. @names holds the names of the signed headers,
  * joined by ';'. */
 void canonical_hash(const struct sigv4_request *r, const char *names,
-                    const char *payload, char hex[65]);
+                    const char *payload, enum canonical_spaces spaces,
+                    char hex[65]);
 
 #endif

@@ -589,13 +589,26 @@ static enum sigv4_status check_time(const struct sigv4_auth *a,
     return SIGV4_OK;
 }
 
+static bool matches(const struct sigv4_request *r, const struct sigv4_auth *a,
+                    const uint8_t key[32], const char *time,
+                    enum canonical_spaces spaces)
+{
+    char hash[65], want[65];
+
+    canonical_hash(r, a->signed_headers,
+                   a->payload_not_signed ? SIGV4_UNSIGNED : a->payload_text,
+                   spaces, hash);
+    sign_hash(key, time, a->date, a->region, a->service, hash, want);
+    return mem_diff(want, a->signature, SIGV4_SIGNATURE_HEX) == 0;
+}
+
 enum sigv4_status sigv4_verify(const struct sigv4_request *r,
                                const struct sigv4_auth *auth,
                                const char *region,
                                const uint8_t signing_key[32], uint64_t now_ms,
                                struct err *err)
 {
-    char time[TEXT_TIME_MAX], hash[65], want[65];
+    char time[TEXT_TIME_MAX];
     enum sigv4_status s;
 
     if (strcmp(auth->region, region) != 0) {
@@ -612,12 +625,8 @@ enum sigv4_status sigv4_verify(const struct sigv4_request *r,
     if (s != SIGV4_OK) {
         return s;
     }
-    canonical_hash(
-        r, auth->signed_headers,
-        auth->payload_not_signed ? SIGV4_UNSIGNED : auth->payload_text, hash);
-    sign_hash(signing_key, time, auth->date, auth->region, auth->service, hash,
-              want);
-    if (mem_diff(want, auth->signature, SIGV4_SIGNATURE_HEX) != 0) {
+    if (!matches(r, auth, signing_key, time, CANONICAL_ASCII_SPACES) &&
+        !matches(r, auth, signing_key, time, CANONICAL_UNICODE_SPACES)) {
         err_set(err, 0, "the signature does not match");
         return SIGV4_MISMATCH;
     }
@@ -818,7 +827,8 @@ void sigv4_sign(const struct sigv4_request *r, const char *access_key,
     snprintf(date, sizeof date, "%.8s", time);
     name_headers(r, &names);
     sigv4_signing_key(secret, date, region, service, key);
-    canonical_hash(r, (char *)names.data, payload, hash);
+    canonical_hash(r, (char *)names.data, payload, CANONICAL_ASCII_SPACES,
+                   hash);
     sign_hash(key, time, date, region, service, hash, signature);
     buf_printf(out,
                ALGORITHM
@@ -852,7 +862,7 @@ void sigv4_presign(const struct sigv4_request *r, const char *access_key,
                date, region, time, (unsigned long long)expires_s);
     q.query = (const char *)query.data;
     sigv4_signing_key(secret, date, region, "s3", key);
-    canonical_hash(&q, "host", SIGV4_UNSIGNED, hash);
+    canonical_hash(&q, "host", SIGV4_UNSIGNED, CANONICAL_ASCII_SPACES, hash);
     sign_hash(key, time, date, region, "s3", hash, signature);
     buf_append(out, query.data, query.len);
     buf_printf(out, "&X-Amz-Signature=%s", signature);

@@ -51,7 +51,7 @@ static void check_text(const struct sigv4_request *r, const char *names,
     char got[65], want[65];
     uint8_t sum[DIGEST_MAX];
 
-    canonical_hash(r, names, "P", got);
+    canonical_hash(r, names, "P", CANONICAL_ASCII_SPACES, got);
     digest_of(DIGEST_SHA256, text, strlen(text), sum);
     assert_string_equal(got, text_hex(sum, 32, want));
 }

@@ -670,7 +670,7 @@ static char *presign_payload(const char *names, const char *more,
     }
     /* The names in clear: the query has them escaped. */
     canonical_hash(&r, header != NULL ? "host;x-amz-content-sha256" : "host",
-                   payload, hash);
+                   payload, CANONICAL_ASCII_SPACES, hash);
     text = mem_printf("AWS4-HMAC-SHA256\n20130524T000000Z\n%s\n%s", &SCOPE[1],
                       hash);
     sigv4_signing_key(SECRET, "20130524", "us-east-1", "s3", key);
@@ -796,6 +796,44 @@ static void published_chunk_and_trailer_signatures_follow(void **state)
     free(bytes);
 }
 
+/* Signs the header @name with the value @as_signed, and sends it with @sent. */
+static enum sigv4_status judge_sent(const char *name, const char *as_signed,
+                                    const char *sent)
+{
+    struct sigv4_header h[5] = {HOST, DATE_AND(EMPTY), {name, as_signed}};
+    struct sigv4_request r = {.method = "PUT",
+                              .path = "/k",
+                              .query = "",
+                              .headers = h,
+                              .header_count = 4};
+    struct buf authorization = {0};
+    struct sigv4_auth auth;
+    enum sigv4_status s;
+
+    sigv4_sign(&r, ACCESS_KEY, SECRET, "us-east-1", NOW, &authorization);
+    h[3].value = sent;
+    h[r.header_count++] =
+        (struct sigv4_header){"Authorization", (char *)authorization.data};
+    s = judge(&r, "us-east-1", NOW, &auth, NULL);
+    buf_free(&authorization);
+    return s;
+}
+
+static void free_text_may_be_signed_with_plain_spaces(void **state)
+{
+    const char *sent = "\u3000a\u00a0 b\u202fc\u2003";
+
+    (void)state;
+    assert_int_equal(judge_sent("X-Amz-Meta-N", sent, sent), SIGV4_OK);
+    assert_int_equal(judge_sent("X-Amz-Meta-N", "a b c", sent), SIGV4_OK);
+    assert_int_equal(judge_sent("Content-Disposition", "a b c", sent),
+                     SIGV4_OK);
+    assert_int_equal(judge_sent("X-Amz-Meta-N", "a b", "a\u200bb"),
+                     SIGV4_MISMATCH);
+    assert_int_equal(judge_sent("X-Amz-Copy-Source", "a b c", sent),
+                     SIGV4_MISMATCH);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -804,6 +842,7 @@ int main(void)
         cmocka_unit_test(fields_may_come_in_any_order_with_or_without_blanks),
         cmocka_unit_test(malformed_authorization_is_refused_with_its_reason),
         cmocka_unit_test(access_key_may_hold_slashes),
+        cmocka_unit_test(free_text_may_be_signed_with_plain_spaces),
         cmocka_unit_test(each_status_of_the_header_form_has_its_cause),
         cmocka_unit_test(clock_may_differ_by_fifteen_minutes),
         cmocka_unit_test(another_service_signs_the_hash_of_its_body),
