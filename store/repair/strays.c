@@ -103,6 +103,16 @@ static bool may_delete(void *arg)
     return !w->keeps;
 }
 
+/* Returns true if the last search may have left strays that can go now. */
+static bool is_due(const struct strays *w)
+{
+    if (w->keeps && store_may_delete(w->store, NULL)) {
+        return true;
+    }
+    return epoch_of(w->store) != w->settled_epoch &&
+           clock_mono_ms() >= w->rest_until_ms;
+}
+
 /* Looked for while there are some since the layout changed, and now and then
  * @anyway: who still knew an older layout may have put some here. */
 static void settle(struct strays *w, bool anyway)
@@ -110,10 +120,8 @@ static void settle(struct strays *w, bool anyway)
     struct store *store = w->store;
     uint64_t strays, began_us;
     uint32_t own;
-    bool is_due = epoch_of(store) != w->settled_epoch &&
-                  clock_mono_ms() >= w->rest_until_ms;
 
-    if ((!anyway && !is_due) || still_waits(w) ||
+    if ((!anyway && !is_due(w)) || still_waits(w) ||
         (store->cluster != NULL &&
          cluster_follow_now(store->cluster, NULL) != 0)) {
         return;

@@ -15,6 +15,7 @@ from rig.edge import edge_device
 from rig.storage.mirrored import NO_MIRROR
 from rig.storage.mistakes import (HASTY, LARGE, alarms, asides, assert_has, fill,
                                   let_jobs_run, shards, status, undo_restore)
+from rig.jobs import run_job
 from rig.server import free_port, run_godwit
 from rig.access.users import code
 from rig.util import blob, eventually
@@ -186,6 +187,21 @@ def test_a_rotation_after_a_restore_makes_a_key_that_no_backup_has(store):
     store.cli("catalogue", "resume", "--yes")
     eventually(lambda: not earlier & keys())
     assert len(keys()) == 1 and not erasures(store)[number]["in_backups"]
+
+
+def test_resume_lets_a_drain_finish_before_the_next_periodic_search(make_server, tmp):
+    s = make_server("--drives", "7")
+    s.backup = os.path.join(tmp, "backup")
+    assert s.raw().request("PUT", "bkt").status == 200
+    fill(s, "old")
+    back_up(s)
+    restore(s, "--force")
+    fullest = max(status(s.start())["drives"], key=lambda drive: drive["shards"])
+    s.cli("drive", "drain", str(fullest["id"]))
+    eventually(lambda: shards(s) == 18 + fullest["shards"])
+    run_job(s, "strays")
+    s.cli("catalogue", "resume", "--yes")
+    eventually(lambda: shards(s) == 18, timeout=30)
 
 
 def test_resume_lets_rules_and_garbage_collection_run(store):
