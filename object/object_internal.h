@@ -87,10 +87,6 @@ struct object_store {
     size_t repair_count;
     size_t held_count; /* of them: only for drives that take nothing now */
     struct lost lost;
-    /* Of the lost chunks, those whose shards disagree and whose repairs were
-     * given up. It is an array, and may name a chunk more than once. */
-    struct chunk_ref *unsolved;
-    size_t unsolved_count;
     struct pace pace;        /* of repairs and moves */
     struct list_node gets;   /* open: struct object_get */
     struct list_node copies; /* struct object_copy, the oldest first */
@@ -320,8 +316,11 @@ void object_repair_forget_reads(struct object_store *s);
 /* Tries all queued repairs now. Any thread. */
 void object_repair_hurry(struct object_store *s);
 /* Things have changed: try all that is queued now, and find out anew what is
- * lost. Any thread. */
+ * lost. Unsolved chunks (lost.h) stay lost meanwhile. Any thread. */
 void object_repair_anew(struct object_store *s);
+/* Returns true if @chunk is unsolved (lost.h). Any thread. */
+bool object_repair_is_unsolved(struct object_store *s,
+                               const struct chunk_ref *chunk);
 /* Forget chunks that were called lost and that nobody wants any more. Asks the
  * catalogue. */
 void object_repair_check_lost(struct object_store *s);

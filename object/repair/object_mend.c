@@ -53,10 +53,13 @@ struct object_mend {
     atomic_uint_least64_t damage;   /* see struct causes */
     atomic_uint_least64_t gave_up;  /* see object_mend_mishaps */
     atomic_uint_least64_t alive_ms; /* when the mender last showed itself */
-    atomic_bool was_up[DRIVE_IDS];  /* the mender's */
-    bool was_away[DRIVE_IDS];       /* only the mender reads it */
+    atomic_bool was_up[DRIVE_IDS]; /* the mender's */
+    bool was_away[DRIVE_IDS];      /* only the mender reads it */
     /* Of each local drive, the opening whose slots have been sought. */
     atomic_uint sought_opening[DRIVE_IDS];
+    /* The mender's: the chunks that were unsolved when its walk began. */
+    struct lost_chunk *unsolved;
+    size_t unsolved_count;
 };
 
 /* On a drive's thread. */
@@ -102,6 +105,7 @@ void object_mend_free(struct object_mend *m)
     pthread_mutex_destroy(&m->mutex);
     free(m->came);
     free(m->sought);
+    free(m->unsolved);
     free(m);
 }
 
@@ -235,6 +239,42 @@ void object_owed_look(struct object_store *s, struct object_owed *out)
         out->chunks_lost = stats.chunks_lost;
     }
     out->idle = is_paused(m);
+}
+
+/* ---- unsolved chunks ---- */
+
+struct lost_chunk *object_unsolved_list(struct object_store *s, size_t *count)
+{
+    struct lost_chunk *all;
+
+    *count = 0;
+    pthread_mutex_lock(&s->mutex);
+    all = mem_calloc(s->lost.count + 1, sizeof *all);
+    for (unsigned i = 0; i < s->lost.count; i++) {
+        if (s->lost.chunks[i].is_unsolved) {
+            all[(*count)++] = s->lost.chunks[i];
+        }
+    }
+    pthread_mutex_unlock(&s->mutex);
+    qsort(all, *count, sizeof *all, lost_chunk_order);
+    return all;
+}
+
+void object_unsolved_add(struct object_store *s, uint64_t hi, uint64_t lo)
+{
+    pthread_mutex_lock(&s->mutex);
+    lost_set_unsolved(&s->lost, hi, lo);
+    pthread_mutex_unlock(&s->mutex);
+}
+
+static bool was_unsolved(const struct object_mend *m,
+                         const struct chunk_ref *chunk)
+{
+    const struct lost_chunk key = {.hi = chunk->id_hi, .lo = chunk->id_lo};
+
+    return m->unsolved_count > 0 &&
+           bsearch(&key, m->unsolved, m->unsolved_count, sizeof key,
+                   lost_chunk_order) != NULL;
 }
 
 /* ---- when to look ---- */
@@ -410,6 +450,8 @@ bool object_mend_wanted(struct object_store *s)
     if (wanted) {
         object_doubt_puts(s);
         object_repair_anew(s);
+        free(m->unsolved);
+        m->unsolved = object_unsolved_list(s, &m->unsolved_count);
     } else {
         object_repair_check_lost(s);
     }
@@ -581,6 +623,9 @@ static bool mend_run(struct object_store *s, const void *manifest, size_t len,
     for (uint32_t i = 0; i < m.count; i++) {
         struct chunk_ref chunk = object_chunk_ref(&m, i);
         uint32_t slots = wanting_slots(s, &chunk);
+        if (first && was_unsolved(s->mend, &chunk)) {
+            object_repair_dispute(s, &chunk);
+        }
         if (slots == 0) {
             continue;
         }

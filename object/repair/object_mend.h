@@ -24,6 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct lost_chunk;
 struct object_store;
 
 /* Returns true if it is time to check all manifests for shards that need
@@ -74,9 +75,16 @@ void object_mend(struct object_store *s, const void *manifest, size_t len,
 /* Like object_mend, but for a quick first pass that repairs the most endangered
  * chunks. While the repair queue is long, it skips chunks that are missing only
  * one shard. Returns true if it skipped any, in which case the caller must make
- * a second pass with object_mend. */
+ * a second pass with object_mend. It also has the shards of unsolved chunks
+ * (object/lost.h) compared again. */
 bool object_mend_urgent(struct object_store *s, const void *manifest,
                         size_t len, bool (*go_on)(void *arg), void *arg);
+
+/* Returns the unsolved chunks in the order of their ids. The caller frees the
+ * array. Any thread may call this function. */
+struct lost_chunk *object_unsolved_list(struct object_store *s, size_t *count);
+/* Counts a chunk as lost that was unsolved before this server started. */
+void object_unsolved_add(struct object_store *s, uint64_t hi, uint64_t lo);
 
 /* What this server knows of missing shards. If all fields but @paused are zero,
  * it knows of none, and has no reason to look for any. */

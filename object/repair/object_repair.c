@@ -439,21 +439,21 @@ void object_repair_hurry(struct object_store *s)
 
 void object_repair_anew(struct object_store *s)
 {
-    struct chunk_ref *unsolved;
-    size_t count;
+    pthread_mutex_lock(&s->mutex);
+    lost_keep_unsolved(&s->lost);
+    pthread_mutex_unlock(&s->mutex);
+    object_repair_hurry(s);
+}
+
+bool object_repair_is_unsolved(struct object_store *s,
+                               const struct chunk_ref *chunk)
+{
+    bool is_unsolved;
 
     pthread_mutex_lock(&s->mutex);
-    s->lost.count = 0;
-    unsolved = s->unsolved;
-    count = s->unsolved_count;
-    s->unsolved = NULL;
-    s->unsolved_count = 0;
+    is_unsolved = lost_is_unsolved(&s->lost, chunk->id_hi, chunk->id_lo);
     pthread_mutex_unlock(&s->mutex);
-    for (size_t i = 0; i < count; i++) {
-        object_repair_dispute(s, &unsolved[i]);
-    }
-    free(unsolved);
-    object_repair_hurry(s);
+    return is_unsolved;
 }
 
 /* Is the run named by the catalogue, or about to be? */
@@ -525,20 +525,6 @@ static bool has_local_slot(struct object_store *s, const struct repair *r)
     return false;
 }
 
-/* A walk over the manifests finds only shards that are missing. So a chunk that
- * is lost to wrong ones is kept for object_repair_anew to dispute again. */
-static void keep_unsolved(struct object_store *s, const struct chunk_ref *chunk)
-{
-    pthread_mutex_lock(&s->mutex);
-    if (s->unsolved == NULL) {
-        s->unsolved = mem_calloc(LOST_MAX, sizeof *s->unsolved);
-    }
-    if (s->unsolved_count < LOST_MAX) {
-        s->unsolved[s->unsolved_count++] = *chunk;
-    }
-    pthread_mutex_unlock(&s->mutex);
-}
-
 /* A chunk cannot be read. False: it is no use to try again, as it was deleted,
  * or is lost. What is lost is looked for again later, as a drive may bring it
  * back. */
@@ -562,8 +548,7 @@ static bool judge_unreadable(struct object_store *s, struct repair *r,
              got->err.text);
     object_mend_lost(s);
     if (got->is_undecided) {
-        keep_unsolved(s, c);
-        return false;
+        return false; /* It is unsolved, so the next walk disputes it again. */
     }
     /* This server's own walks would not find it again. */
     atomic_fetch_add(&s->repairs_dropped, !has_local_slot(s, r));
@@ -626,6 +611,23 @@ static struct repair *next_repair(struct object_store *s, uint64_t *wait_ms)
     return NULL;
 }
 
+/* Lock held. Notes what the try of @r has shown about the loss of its chunk. */
+static void note_loss(struct object_store *s, const struct repair *r,
+                      const struct rebuild_result *got)
+{
+    uint64_t hi = r->chunk.id_hi, lo = r->chunk.id_lo;
+    bool is_solved = r->is_comparing && !r->is_disputed && !got->is_undecided;
+
+    if (r->lost && got->is_undecided) {
+        lost_set_unsolved(&s->lost, hi, lo);
+        /* The chunk may belong to a part of an unfinished upload. */
+        atomic_store(&s->doubted_ms, clock_real_ms());
+    } else if (r->forgotten || is_solved ||
+               !lost_is_unsolved(&s->lost, hi, lo)) {
+        lost_set(&s->lost, hi, lo, r->lost);
+    }
+}
+
 /* Ends a try. What is left of @r is queued again, unless that is no use. */
 static void finish(struct object_store *s, struct repair *r)
 {
@@ -655,7 +657,7 @@ static void finish(struct object_store *s, struct repair *r)
         pthread_cond_broadcast(&s->cond); /* for object_repair_await */
     }
     dequeue(s, r);
-    lost_set(&s->lost, r->chunk.id_hi, r->chunk.id_lo, r->lost);
+    note_loss(s, r, &got);
     r->under_way = r->suspected = false;
     r->away = away;
     r->wrong &= ~got.written;
@@ -833,7 +835,4 @@ void object_repair_stop(struct object_store *s)
     pthread_cond_broadcast(&s->cond);
     pthread_mutex_unlock(&s->mutex);
     pthread_join(s->repair_thread, NULL);
-    free(s->unsolved);
-    s->unsolved = NULL;
-    s->unsolved_count = 0;
 }

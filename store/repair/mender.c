@@ -17,6 +17,7 @@
 #include "object/repair/object_outage.h"
 #include "store/jobs/jobs.h"
 #include "store/jobs/needed_runs.h"
+#include "store/repair/unsolved.h"
 #include "store/store.h"
 
 #define LOOK_MS 500
@@ -27,6 +28,7 @@
 struct mender {
     struct store *store;
     struct job *job;
+    struct unsolved_file unsolved;
     uint64_t looked_ms;
     uint64_t restart_until_ms;
     uint64_t manifests;  /* that an urgent walk has seen */
@@ -64,6 +66,7 @@ static bool is_wanted(struct mender *m)
     if (wanted) {
         cluster_check_begin(store->cluster);
     }
+    unsolved_save(&m->unsolved, store);
     m->looked_ms = clock_mono_ms();
     return wanted;
 }
@@ -76,9 +79,9 @@ static bool is_wanted_again(struct mender *m)
 static void walk(struct mender *m, meta_scan_fn fn)
 {
     struct err err = {{0}};
-    int rc = drives_count(m->store->drives) > 0
-                 ? needed_runs_scan_live(m->store, fn, m, &err)
-                 : 0;
+    bool has_work =
+        drives_count(m->store->drives) > 0 || m->unsolved.saved.len > 0;
+    int rc = has_work ? needed_runs_scan_live(m->store, fn, m, &err) : 0;
 
     if (rc != 0 && rc != ERR_CLOSED) {
         log_errf(LOG_WARN, "mend", "%s", err.text);
@@ -185,6 +188,7 @@ static void mender_begin(void *state)
 {
     struct mender *m = state;
 
+    unsolved_open(&m->unsolved, m->store);
     cluster_check_on_demand(m->store->cluster, wake, m->job);
 }
 
@@ -193,6 +197,7 @@ static void mender_close(void *state)
     struct mender *m = state;
 
     cluster_check_on_demand(m->store->cluster, NULL, NULL);
+    unsolved_close(&m->unsolved, m->store);
 }
 
 const struct job_kind mender_job = {

@@ -16,6 +16,7 @@
 #include "crypto/digest.h"
 #include "object/object_internal.h"
 #include "object/pack.h"
+#include "object/repair/object_mend.h"
 #include "tests/lib/object_world.h"
 
 #define PIECE (64 * KIB)
@@ -547,6 +548,15 @@ static bool is_always_wanted(void *arg, uint64_t hi, uint64_t lo)
     return true;
 }
 
+static void walk(const struct run *r)
+{
+    object_mend_request(r->w->objects);
+    assert_true(object_mend_wanted(r->w->objects));
+    assert_int_equal(world_stats(r->w).chunks_lost, 1);
+    object_mend_urgent(r->w->objects, r->bytes.data, r->bytes.len, NULL, NULL);
+    object_mend_ended(r->w->objects, true);
+}
+
 /* A walk over the manifests finds every shard of this chunk in its place. */
 static void a_chunk_without_a_right_decoding_stays_lost(void **state)
 {
@@ -563,12 +573,12 @@ static void a_chunk_without_a_right_decoding_stays_lost(void **state)
     assert_int_equal(drain(&r, NULL), ERR_CORRUPT);
     world_await_repairs(w);
     assert_int_equal(world_stats(w).chunks_lost, 1);
-    object_repair_anew(w->objects);
+    walk(&r);
     world_await_repairs(w);
     assert_int_equal(world_stats(w).chunks_lost, 1);
     assert_int_equal(world_stats(w).repairs_dropped, 0);
     spoil(&r, 0, 0); /* flips the bit back */
-    object_repair_anew(w->objects);
+    walk(&r);
     assert_mended(&r);
     assert_int_equal(world_stats(w).chunks_lost, 0);
     free_run(&r);
