@@ -227,6 +227,9 @@ uint64_t object_mend_due(uint64_t first_ms, uint64_t last_ms, uint64_t walk_ms);
 void object_mend_lost(struct object_store *s);
 /* Returns true while the live data is being checked. Any thread. */
 bool object_mend_is_walking(struct object_store *s);
+/* Returns true if the store has a mender, which has shown no recent activity.
+ */
+bool object_mend_is_absent(const struct object_store *s);
 
 /* ---- object_put.c ---- */
 

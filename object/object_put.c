@@ -440,7 +440,8 @@ int object_put_commit(struct object_put *p, uint64_t bytes,
     while (p->in_flight_count > 0) {
         settle_oldest(p, false);
     }
-    if (p->status == 0 && p->doubted) {
+    if (p->status == 0 &&
+        (p->doubted || object_is_unwatched(p->store, &p->manifest))) {
         p->status =
             object_recheck(p->store, &p->manifest,
                            clock_mono_ms() + RECHECK_REPAIR_MS, &p->err);

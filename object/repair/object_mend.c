@@ -53,6 +53,7 @@ struct object_mend {
     atomic_uint_least64_t damage;   /* see struct causes */
     atomic_uint_least64_t gave_up;  /* see object_mend_mishaps */
     atomic_uint_least64_t alive_ms; /* when the mender last showed itself */
+    atomic_bool has_mender;
     atomic_bool was_up[DRIVE_IDS]; /* the mender's */
     bool was_away[DRIVE_IDS];      /* only the mender reads it */
     /* Of each local drive, the opening whose slots have been sought. */
@@ -206,6 +207,16 @@ static bool seek_opened(struct object_mend *m)
 static bool is_paused(const struct object_mend *m)
 {
     return clock_mono_ms() > atomic_load(&m->alive_ms) + IDLE_MS;
+}
+
+void object_mend_attach(struct object_store *s)
+{
+    atomic_store(&s->mend->has_mender, true);
+}
+
+bool object_mend_is_absent(const struct object_store *s)
+{
+    return atomic_load(&s->mend->has_mender) && is_paused(s->mend);
 }
 
 void object_owed_look(struct object_store *s, struct object_owed *out)

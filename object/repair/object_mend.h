@@ -39,6 +39,10 @@ struct object_store;
  * If it returns true, it has called object_doubt_puts. */
 bool object_mend_wanted(struct object_store *s);
 
+/* Says that a job will poll object_mend_wanted. Whenever it stops doing so,
+ * uploads check their own shards (object_recheck.h). */
+void object_mend_attach(struct object_store *s);
+
 /* Asks for a walk at once. */
 void object_mend_request(struct object_store *s);
 

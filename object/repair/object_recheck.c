@@ -12,6 +12,9 @@
 #include "object/object_handoff.h"
 #include "object/object_internal.h"
 
+/* No drive is replaced during a put that is as brief as this. */
+#define BRIEF_MS 1000
+
 /* What the homes of a run's shards have said. The masks are of slots. */
 struct inventory {
     uint32_t away;   /* their drives have not answered */
@@ -20,7 +23,13 @@ struct inventory {
 
 uint64_t object_doubted_ms(const struct object_store *s)
 {
-    return atomic_load(&s->doubted_ms);
+    return object_mend_is_absent(s) ? UINT64_MAX : atomic_load(&s->doubted_ms);
+}
+
+bool object_is_unwatched(const struct object_store *s, const struct manifest *m)
+{
+    return object_mend_is_absent(s) &&
+           clock_real_ms() > (m->id_hi >> 16) + BRIEF_MS;
 }
 
 /* Notes the shards of the run that @drive has in @slots. Their keys are
@@ -79,6 +88,17 @@ static struct inventory take_inventory(struct object_store *s,
     return all;
 }
 
+static bool has_good_shard(struct object_store *s, uint16_t drive,
+                           const struct shard_key *key)
+{
+    struct shard_info info;
+
+    return drive != PLACEMENT_NO_DRIVE &&
+           object_drive_answers(s, drive, PULSE_READ) &&
+           peers_stat(s->options.peers, drive, key, &info, NULL) == 0 &&
+           !info.damaged;
+}
+
 /* Returns true if the shards in @present, with any strays, yield the chunk. */
 static bool can_rebuild(struct object_store *s, const struct chunk_ref *chunk,
                         uint32_t present)
@@ -89,8 +109,10 @@ static bool can_rebuild(struct object_store *s, const struct chunk_ref *chunk,
          missing &= missing - 1) {
         unsigned slot = (unsigned)__builtin_ctz(missing);
         struct shard_key key = chunk_key(chunk, slot);
-        if (object_find_stray(s, &key, PLACEMENT_NO_DRIVE) !=
-            PLACEMENT_NO_DRIVE) {
+        uint16_t home = object_drive(s, chunk, slot);
+        /* A stray may have gone home since the listing. */
+        if (has_good_shard(s, object_find_stray(s, &key, home), &key) ||
+            has_good_shard(s, home, &key)) {
             present |= 1u << slot;
         }
     }
@@ -120,12 +142,16 @@ int object_recheck(struct object_store *s, const struct manifest *m,
         struct chunk_ref chunk = object_chunk_ref(m, i);
         uint32_t slots = shape_slots(&chunk.shape);
         uint32_t present = (all.found[i] | all.away) & slots;
-        if (can_rebuild(s, &chunk, present)) {
+        if (object_repair_is_unsolved(s, &chunk)) {
+            rc = err_set(err, ERR_UNAVAILABLE,
+                         "its shards no longer match its checksum");
+        } else if (can_rebuild(s, &chunk, present)) {
             repair(s, &chunk, slots & ~present, repair_until_ms);
         } else {
-            rc = err_set(err, ERR_UNAVAILABLE,
-                         "too many of its shards were on drives that have "
-                         "been replaced or removed during the upload");
+            rc =
+                err_set(err, ERR_UNAVAILABLE,
+                        "too many of its shards are damaged, or were on drives "
+                        "that have been replaced or removed during the upload");
         }
     }
     free(all.found);

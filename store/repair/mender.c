@@ -188,6 +188,7 @@ static void mender_begin(void *state)
 {
     struct mender *m = state;
 
+    object_mend_attach(m->store->objects);
     unsolved_open(&m->unsolved, m->store);
     cluster_check_on_demand(m->store->cluster, wake, m->job);
 }

@@ -73,9 +73,14 @@ def test_uploads_outlast_three_replacements_one_after_the_other(s):
     assert_whole(s, "parts")
 
 
-def test_uploads_that_have_lost_a_chunk_are_refused(s):
+@pytest.mark.parametrize("is_paused", (False, True))
+def test_uploads_that_have_lost_a_chunk_are_refused(s, is_paused):
     upload, (multipart, parts) = begin_upload(s), begin_multipart(s)
+    if is_paused:
+        s.cli("job", "pause", "mender")
     replace_disks(s, 0, 1, 2)
+    if is_paused:
+        eventually(lambda: "is not running" in status(s)["redundancy"]["says"])
     upload.send(1)
     with upload.socket:
         assert read_reply(upload.socket).status == 503

@@ -7,7 +7,10 @@ import os
 import shutil
 import time
 
+import pytest
+
 from rig.jobs import run_job
+from rig.s3.multipart_calls import complete, create
 from rig.storage.mistakes import assert_has, status
 from rig.storage.proofs import proof, put_all, upload_part
 from rig.storage.records import flip_before_the_drive, records
@@ -103,6 +106,55 @@ def test_a_lost_chunk_prevents_the_proof_but_no_other_repair(make_server):
     assert proof(s)["proved_ms"] > 0
 
 
+def test_a_chunk_stays_lost_through_restarts_until_it_is_right_or_deleted(make_server):
+    def lost():
+        return status(s)["redundancy"]["chunks_lost"]
+
+    s = make_server("--scrub-interval", "0")
+    bodies = filled(s, healed=MIB, deleted=MIB)
+    s.stop()
+    healed, deleted = chunks_of(s)
+    for slot in range(3):
+        flip_before_the_drive(healed[slot], slot)
+        flip_before_the_drive(deleted[slot], slot)
+    run_job(s.start(), "prover")
+    eventually(lambda: lost() == 2)
+    run_job(s, "mender")
+    for kill in True, False:
+        s.restart(kill)
+        assert lost() == 2 and s.cli("status", check=False).returncode != 0
+    s.stop()
+    flip_before_the_drive(healed[0], 0)
+    s.start()
+    eventually(lambda: lost() == 1)
+    assert_has(s, {"healed": bodies["healed"]})
+    assert s.raw().delete("bkt", "deleted").status == 204
+    eventually(lambda: lost() == 0 and not os.path.exists(os.path.join(s.data, "unsolved")))
+
+
+def damage(record, offset=0):
+    with open(record.path, "r+b") as file:
+        file.seek(record.at + record.data_at + offset)
+        file.write(blob(64))
+        file.flush()
+        os.fsync(file.fileno())
+
+
+@pytest.mark.parametrize("spoil", (flip_before_the_drive, damage))
+def test_a_part_that_is_known_to_be_lost_completes_no_upload(make_server, spoil):
+    s = make_server("--scrub-interval", "0")
+    filled(s)
+    upload = create(s.raw(), "bkt", "parts", ())
+    part = s.raw().request("PUT", "bkt", "parts", {"uploadId": upload, "partNumber": "1"}, body=blob(MIB))
+    s.stop()
+    for slot in range(3):
+        spoil(chunks_of(s)[0][slot], slot)
+    run_job(s.start(), "prover")
+    eventually(lambda: status(s)["redundancy"]["chunks_lost"] == 1)
+    refused = complete(s.raw(), "bkt", "parts", upload, [(1, part.headers["etag"])])
+    assert refused.code == "InvalidPart" and b"upload it again" in refused.body, refused
+
+
 def test_a_pass_that_met_a_failed_drive_ends_after_a_restart_with_it(make_server, tmp_path):
     s = make_server()
     filled(s, whole=MIB)
@@ -124,12 +176,7 @@ def test_a_damaged_shard_is_proved_only_after_the_mender_has_rebuilt_it(make_ser
     filled(s, whole=MIB)
     before_ms = eventually(lambda: proof(s)["proved_ms"])
     s.cli("job", "pause", "mender")
-    record = chunks_of(s)[0][5]
-    with open(record.path, "r+b") as file:
-        file.seek(record.at + record.data_at)
-        file.write(blob(64))
-        file.flush()
-        os.fsync(file.fileno())
+    damage(chunks_of(s)[0][5])
     run_job(s, "prover")
     assert proof(s)["proved_ms"] == before_ms
     s.cli("job", "resume", "mender")
