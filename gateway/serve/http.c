@@ -431,15 +431,14 @@ static void cors_in_worker(struct work *w)
 
 /* Answers to pages of other origins say more, as the bucket's rules tell. In a
  * cluster to ask for them is work for a worker; true: one has the request. An
- * answer that the loop itself made there goes out as it is. */
+ * answer that the loop itself made there follows this server's copy. */
 static bool cors_takes(struct request *r, bool on_the_spot)
 {
-    if (r->store->cluster == NULL) {
+    if (r->store->cluster == NULL || on_the_spot) {
         s3_cors_answer(r);
         return false;
     }
-    if (on_the_spot || r->op == S3_OP_Preflight ||
-        request_header(r, "origin") == NULL) {
+    if (r->op == S3_OP_Preflight || request_header(r, "origin") == NULL) {
         return false;
     }
     r->work.fn = cors_in_worker;
@@ -638,7 +637,7 @@ static enum MHD_Result first_call(struct request *r)
         return MHD_YES;
     }
     request_move(r, REQUEST_DISCARDING);
-    if (r->store->cluster == NULL && atomic_load(&r->store->ready)) {
+    if (atomic_load(&r->store->ready)) {
         s3_cors_answer(r);
     }
     expect = request_header(r, "expect");

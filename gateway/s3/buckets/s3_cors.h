@@ -59,8 +59,8 @@ bool s3_cors_method(const char *method);
 
 /* ---- s3_preflight.c ---- */
 
-/* A reply was made: add the headers of the rule that fits, where one does. May
- * wait for the catalogue. */
+/* A reply was made: add the headers of the rule that fits, where one does. On a
+ * worker, it may wait for the catalogue. */
 void s3_cors_answer(struct request *r);
 
 /* These two serve an endpoint whose @rules do not come from a bucket. The first

@@ -13,6 +13,7 @@
 #include "gateway/http/dialect.h"
 #include "gateway/http/request.h"
 #include "gateway/s3/buckets/s3_cors.h"
+#include "meta/tables/users/meta_user.h"
 #include "store/store.h"
 
 /* MinIO lets every origin in. Requests still need their signatures. */
@@ -37,13 +38,16 @@ static void read_minios_rules(struct s3_cors *out)
     expose->items[expose->count++] = mem_strdup("*");
 }
 
-/* The rules of the bucket. ERR_NOT_FOUND: it has none. */
+/* The rules of the bucket. ERR_NOT_FOUND: it has none. A loop must not wait for
+ * the leader, so it reads this server's copy. */
 static int read_buckets_rules(struct request *r, struct s3_cors *out,
                               struct err *err)
 {
     struct meta_bucket bucket = {0};
     const struct meta_config *kept = &bucket.config[META_CONFIG_CORS];
-    int rc = meta_bucket_get(r->store->meta, r->bucket, &bucket, err);
+    int rc = request_on_loop(r)
+                 ? meta_bucket_local(r->store->meta, r->bucket, &bucket, err)
+                 : meta_bucket_get(r->store->meta, r->bucket, &bucket, err);
 
     if (rc != 0) {
         return rc;

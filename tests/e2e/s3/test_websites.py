@@ -6,7 +6,7 @@ import json
 import pytest
 
 from rig.nginx import nginx
-from rig.server import environment
+from rig.server import environment, free_port
 from rig.setups import REGION
 from rig.util import blob, etag, need, refused, run
 
@@ -255,3 +255,14 @@ def test_behind_nginx_with_tls(store, s3, tmp_path):
                     "-w", "%{url_effective}", "https://shop.test/docs",
                     env=environment()).stdout
     assert shown == "<h1>docs</h1>https://shop.test/docs/"
+
+
+def test_a_cluster_lets_a_page_of_another_origin_read_a_refusal(make_server):
+    store = make_server("--cluster", f"127.0.0.1:{free_port()}")
+    s3, raw, origin = store.client(), store.raw(), [("Origin", "http://app.test")]
+    s3.create_bucket(Bucket="pages")
+    s3.put_bucket_cors(Bucket="pages", CORSConfiguration={
+        "CORSRules": [{"AllowedOrigins": ["http://app.test"], "AllowedMethods": ["PUT"]}]})
+    for reply, code in ((raw.put("pages", "k", b"x", extra=origin, sign=False), "AccessDenied"),
+                        (raw.put("pages", "k", b"x", origin, payload="0" * 64), "XAmzContentSHA256Mismatch")):
+        assert (reply.code, reply.headers.get("access-control-allow-origin")) == (code, "http://app.test")
