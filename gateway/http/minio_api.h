@@ -28,7 +28,7 @@ bool minio_is(const struct request *r);
 /* Authenticates and authorizes such a request. @here is false on an address
  * that serves no administration. Returns false if an error reply was sent.
  * Because mc sends empty bodies chunked, a call that reads no body may be
- * chunked; the caller must discard that body. */
+ * chunked. */
 bool minio_judge(struct request *r, bool here);
 /* Returns the action of the @i-th call without "admin:", or NULL after the
  * last. */

@@ -586,6 +586,22 @@ static void take_object(struct request *r, const char *data, size_t *len)
     }
 }
 
+/* A chunked body does not announce its length, so the limit holds here. Devices
+ * have limits of their own, and what other sites send with root's key has none.
+ */
+static void take_document(struct request *r, const char *data, size_t len)
+{
+    if (s3_op_has(r->op, ROUTE_DEVICE | ROUTE_ROOT_KEY) ||
+        r->document.len + len <= REQUEST_DOCUMENT_MAX) {
+        buf_append(&r->document, data, len);
+        return;
+    }
+    reply_error(r, S3_MaxMessageLengthExceeded, "%s The limit is %d bytes.",
+                s3_error_message(S3_MaxMessageLengthExceeded),
+                REQUEST_DOCUMENT_MAX);
+    request_move(r, REQUEST_DISCARDING);
+}
+
 static enum MHD_Result take_body(struct request *r, const char *data,
                                  size_t *len)
 {
@@ -606,9 +622,7 @@ static enum MHD_Result take_body(struct request *r, const char *data,
             }
             break;
         case S3_BODY_XML:
-            if (!r->chunked) { /* such a body has no limit: see minio_judge */
-                buf_append(&r->document, data, given);
-            }
+            take_document(r, data, given);
             *len = 0;
             break;
         default:

@@ -1,12 +1,12 @@
 /* http.h: the listening sockets, and a request from its first byte to its last.
  *
  * Transfer-Encoding: chunked is accepted only for the data of objects and
- * parts, which SDKs and `curl -T -` send without a length. Other operations get
- * 501. A request that also has a Content-Length gets 400, which prevents
- * request smuggling. One gap remains: libmicrohttpd accepts a bare LF after a
- * chunk's length, and its caller cannot see that. The library also joins folded
- * headers (RFC 9112, section 5.2), so the signature is checked over the joined
- * line.
+ * parts, which SDKs and `curl -T -` send without a length, and by the admin
+ * API. Other operations get 501. A request that also has a Content-Length gets
+ * 400, which prevents request smuggling. One gap remains: libmicrohttpd accepts
+ * a bare LF after a chunk's length, and its caller cannot see that. The library
+ * also joins folded headers (RFC 9112, section 5.2), so the signature is
+ * checked over the joined line.
  *
  * The library zeroes a connection's memory between requests. So a connection
  * has only 44 KiB, which is enough for the longest accepted headers, and the
