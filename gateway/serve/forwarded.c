@@ -42,7 +42,7 @@ static void join_headers(const struct request *r, const char *name,
 }
 
 /* Removes the last entry from @list and returns it, or NULL if none is left. */
-static const char *pop_entry(struct buf *list)
+static char *pop_entry(struct buf *list)
 {
     char *text = (char *)list->data;
 
@@ -58,18 +58,37 @@ static const char *pop_entry(struct buf *list)
     return text + list->len + strspn(text + list->len, " \t");
 }
 
+/* Some proxies write "192.0.2.7:5123" or "[2001:db8::1]:5123". Cuts @entry down
+ * to its address, and returns that. */
+static const char *without_port(char *entry)
+{
+    char *colon = strrchr(entry, ':');
+    uint64_t port;
+
+    if (colon != NULL && text_u64(colon + 1, &port) &&
+        (colon == strchr(entry, ':') || colon[-1] == ']')) {
+        *colon = '\0';
+    }
+    if (entry[0] == '[' && text_ends(entry, "]")) {
+        entry[strlen(entry) - 1] = '\0';
+        return entry + 1;
+    }
+    return entry;
+}
+
 /* Returns false if a trusted proxy wrote an entry that is not an address. */
 static bool take_address(struct request *r, const struct config_list *proxies)
 {
     struct buf list = {0};
     struct condition_ip ip;
-    const char *entry;
+    char *entry;
     bool good = true;
 
     join_headers(r, "x-forwarded-for", &list);
     while (good && is_trusted(proxies, r->peer) &&
            (entry = pop_entry(&list)) != NULL) {
-        good = strchr(entry, '/') == NULL && condition_ip_parse(entry, &ip);
+        good = strchr(entry, '/') == NULL &&
+               condition_ip_parse(without_port(entry), &ip);
         if (good) {
             inet_ntop(ip.family, ip.bytes, r->peer, sizeof r->peer);
         }

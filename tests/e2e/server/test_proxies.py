@@ -59,6 +59,8 @@ def behind():
 @pytest.mark.parametrize("lines, status", [
     ([], 403), ([""], 403), ([CLIENT], 200), (["2001:db8::1"], 200),
     ([f"::ffff:{CLIENT}"], 200),
+    ([f"{CLIENT}:5123, 10.1.2.3:80"], 200), (["[2001:db8::1]:5123"], 200), (["[2001:db8::1]"], 200),
+    (["192.0.2.8:5123"], 403), ([f"{CLIENT}:x"], 400), ([":1"], 400),
     ([f"{CLIENT}, 10.1.2.3"], 200),  # through two trusted proxies
     ([CLIENT, "10.1.2.3"], 200),
     ([f"{CLIENT}, 10.2.2.3"], 403),  # 10.2.2.3 only claims to be a proxy
