@@ -98,27 +98,43 @@ static void add_interfaces(struct tls_auto *t)
     freeifaddrs(all);
 }
 
-/* With all names in front of it. */
-static void add_domain(struct tls_auto *t, const char *domain)
+/* With all names in front of it. The option may end with a port. */
+static void add_domain(struct tls_auto *t, const char *option)
 {
-    char *any = mem_printf("*.%s", domain);
+    char *domain = host_of(option), *any = mem_printf("*.%s", domain);
 
     add_name(t, domain);
     add_name(t, any);
+    free(domain);
     free(any);
+}
+
+/* Adds the host of @address, which may be NULL. Returns true if it stands for
+ * all addresses of this machine. */
+static bool add_host(struct tls_auto *t, const char *address)
+{
+    char *host;
+    bool is_any;
+
+    if (address == NULL) {
+        return false;
+    }
+    host = dual_stack_is(address) ? mem_strdup("0.0.0.0") : host_of(address);
+    add_name(t, host); /* also "0.0.0.0": the endpoint is called so */
+    is_any = names_have(STRINGS("", "0.0.0.0", "::"), host);
+    free(host);
+    return is_any;
 }
 
 static int collect_names(struct tls_auto *t, struct err *err)
 {
     const struct server_options *o = t->store->options;
-    char *listen =
-        dual_stack_is(o->listen) ? mem_strdup("0.0.0.0") : host_of(o->listen);
     char host[256] = {0};
+    bool listens_on_all;
 
     for (size_t i = 0; i < o->tls_name.count; i++) {
         int rc = add_name(t, o->tls_name.items[i]);
         if (rc != 0) {
-            free(listen);
             return err_set(err, rc,
                            "tls-name: %s is not an IP address or a host name, "
                            "or there are more than %d names",
@@ -128,12 +144,8 @@ static int collect_names(struct tls_auto *t, struct err *err)
     add_name(t, "localhost");
     add_name(t, "127.0.0.1");
     add_name(t, "::1");
-    add_name(t, listen); /* also "0.0.0.0": the endpoint is called so */
-    if (o->advertise != NULL) {
-        char *advertise = host_of(o->advertise);
-        add_name(t, advertise);
-        free(advertise);
-    }
+    listens_on_all = add_host(t, o->listen);
+    add_host(t, o->advertise);
     if (gethostname(host, sizeof host - 1) == 0) {
         add_name(t, host);
     }
@@ -143,11 +155,11 @@ static int collect_names(struct tls_auto *t, struct err *err)
     for (size_t i = 0; i < o->website_domain.count; i++) {
         add_domain(t, o->website_domain.items[i]);
     }
-    if (listen[0] == '\0' || strcmp(listen, "0.0.0.0") == 0 ||
-        strcmp(listen, "::") == 0) {
+    listens_on_all |= add_host(t, o->admin_listen);
+    listens_on_all |= add_host(t, o->minio.console);
+    if (listens_on_all) {
         add_interfaces(t);
     }
-    free(listen);
     return 0;
 }
 

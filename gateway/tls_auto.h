@@ -5,7 +5,7 @@
  * it a new one, and before its first one its port answers no handshake. It is
  * renewed when a third of its life is left; connections stay.
  *
- * The certificate holds what the port is reached by: the listen address (for
+ * The certificate holds what the ports are reached by: each listen address (for
  * all addresses: those of this machine), --advertise, the host's name,
  * localhost and its addresses, --domain with *.domain, each --website-domain
  * alike, and each --tls-name.

@@ -13,7 +13,7 @@ from rig.edge import edge_device
 from rig import util
 from rig.authorities import Holder
 from rig.storage.mistakes import alarms, status
-from rig.server import run_godwit
+from rig.server import free_port, run_godwit
 
 
 def issue(folder):
@@ -138,3 +138,9 @@ def test_an_agent_that_is_an_s3_client_gets_the_operators_certificate(store, tmp
         agent.flush()
     finally:
         agent.kill()
+
+
+def test_the_clusters_certificate_has_the_admin_address_and_a_domain_that_was_given_with_a_port():
+    with edge_device.tls_server(["--admin-listen", f"127.0.0.2:{free_port()}", "--domain", "s3.test:9000"]) as server:
+        assert is_trusted(server, "photos.s3.test", server.tls_ca)
+        run_godwit("user", "ls", "--data", server.data).check_returncode()
