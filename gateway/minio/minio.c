@@ -349,6 +349,7 @@ static int answer(struct minio_call *c, const struct route *route,
         } else {
             c->body = json_tree_root(tree);
             c->text = (const char *)text->data;
+            rc = minio_check_types(c, err);
         }
     }
     if (rc == 0 && (route->flags & SEALED_OUT) != 0) {

@@ -20,9 +20,36 @@
 const struct json_node *minio_member(const struct minio_call *c,
                                      const char *name)
 {
-    const struct json_node *m = json_tree_member(c->body, name);
+    const struct json_node *m = c->body != NULL ? c->body->first : NULL;
 
-    return m != NULL && m->kind != JSON_NULL ? m : NULL;
+    for (; m != NULL; m = m->next) {
+        if (text_ieq(m->name, name) && m->kind != JSON_NULL) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+int minio_check_types(const struct minio_call *c, struct err *err)
+{
+    static const char *const texts[] = {
+        "accessKey", "secretKey", "newSecretKey", "targetUser",
+        "user",      "group",     "status",       "newStatus",
+        "name",      "newName",   "description",  "newDescription",
+        "quotatype", NULL};
+    const struct json_node *m;
+
+    for (const char *const *name = texts; *name != NULL; name++) {
+        m = minio_member(c, *name);
+        if (m != NULL && m->kind != JSON_STRING && m->kind != JSON_NUMBER) {
+            return err_set(err, ERR_BAD_INPUT, "%s: must be a string", *name);
+        }
+    }
+    m = minio_member(c, "isRemove");
+    if (m != NULL && m->kind != JSON_TRUE && m->kind != JSON_FALSE) {
+        return err_set(err, ERR_BAD_INPUT, "isRemove: must be true or false");
+    }
+    return 0;
 }
 
 const char *minio_text(const struct minio_call *c, const char *name)

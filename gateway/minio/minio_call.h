@@ -45,9 +45,13 @@ struct minio_entities {
 
 /* ---- minio_call.c ---- */
 
-/* Returns a member of the body, or NULL if it is missing or null. */
+/* Returns a member of the body, or NULL if it is missing or null. As in MinIO,
+ * the case of its name does not matter. */
 const struct json_node *minio_member(const struct minio_call *c,
                                      const char *name);
+/* Returns ERR_BAD_INPUT if a member has a type that would be mistaken for
+ * another value, such as the empty text. */
+int minio_check_types(const struct minio_call *c, struct err *err);
 /* Returns the text of a member of the body, or "" if there is none. */
 const char *minio_text(const struct minio_call *c, const char *name);
 /* Returns @rc. If that is ERR_NOT_FOUND, sets the error code for a @kind. */

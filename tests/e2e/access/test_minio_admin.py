@@ -261,6 +261,9 @@ def test_quota_usage_and_drives(root):
     ("DELETE", "remove-canned-policy", None, {"name": "diagnostics"}, 400, "built-in"),
     ("PUT", "set-user-status", None, {"accessKey": "new", "status": "x"}, 400, "status: "),
     ("PUT", "set-bucket-quota", {"quota": -1}, {"bucket": "photos"}, 400, "quota: "),
+    ("PUT", "add-service-account", {"targetUser": ["new"]}, {}, 400, "targetUser: must be a string"),
+    ("PUT", "add-service-account", {"TargetUser": "new"}, {}, 404, "new"),
+    ("PUT", "update-group-members", {"group": "new", "isRemove": "false"}, {}, 400, "isRemove: must be true or false"),
     ("PUT", "add-tier", None, {}, 501, "godwit link")])
 def test_bad_input_is_refused_with_the_reason(root, method, call, body, query, status, why):
     reply = root.send(method, call, body, **query)
