@@ -20,6 +20,9 @@
  *     about        further settings by name, as listed below
  *     changed      optional: when its fields were changed (iam_merge.h)
  *
+ * An attached policy has the value "imported" instead if it stands for a part
+ * of an import (minio_parts.h).
+ *
  * The list "about" can have these entries:
  *
  *     tag:KEY             the value of a tag

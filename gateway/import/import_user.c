@@ -117,6 +117,18 @@ static int name_parts(struct iam_record *record, void *import_item,
                : 0;
 }
 
+/* mc has attached these in the place of parts that MinIO no longer gives. */
+static void detach_former_parts(struct iam_record *record)
+{
+    for (size_t i = record->attached.count; i-- > 0;) {
+        const struct iam_entry *policy = &record->attached.entries[i];
+        if (strcmp(policy->text, IAM_IMPORTED) == 0 &&
+            !minio_parts_have(record, name_last(policy->name))) {
+            iam_list_remove(&record->attached, policy->name);
+        }
+    }
+}
+
 static int complete(struct iam_record *record, void *import_item,
                     struct err *err)
 {
@@ -134,7 +146,13 @@ static int complete(struct iam_record *record, void *import_item,
     if (rc == 0) {
         rc = note(record, IAM_IMPORTED_RIGHTS, item->digest, err);
     }
-    return rc == 0 ? name_parts(record, import_item, err) : rc;
+    if (rc == 0) {
+        rc = name_parts(record, import_item, err);
+    }
+    if (rc == 0) {
+        detach_former_parts(record);
+    }
+    return rc;
 }
 
 /* Edits the entity's record, and creates it first if need be. */

@@ -47,10 +47,14 @@ static bool holds(const struct minio_entity *e, const char *policy)
     return names_include(e->held.names, e->held.count, policy);
 }
 
-static int attach_arn(struct iam_record *record, const char *arn,
+/* With @for_part, the policy stands for an imported part, and so a later import
+ * may take it away. What is attached already stays as it is. */
+static int attach_arn(struct iam_record *record, const char *arn, bool for_part,
                       struct err *err)
 {
-    return iam_list_put(&record->attached, arn, "")
+    return iam_list_find(&record->attached, arn) != NULL ||
+                   iam_list_put(&record->attached, arn,
+                                for_part ? IAM_IMPORTED : "")
                ? 0
                : err_set(err, ERR_LIMIT,
                          "policies: the user or group would have more than "
@@ -75,7 +79,7 @@ static int replace_part(struct iam_record *record, void *arg, struct err *err)
         return 0;
     }
     minio_parts_empty(record, s->name);
-    return attach_arn(record, s->arn, err);
+    return attach_arn(record, s->arn, true, err);
 }
 
 static int replace_parts_of(struct minio_call *c, const struct iam_sort *kind,
@@ -450,7 +454,8 @@ static int detach_one(struct iam_record *record, struct association *a,
                        "godwit user policy NAME --clear removes that",
                        name);
     }
-    if (there != NULL) {
+    /* One of AWS's policies and one of the account may share the name. */
+    for (; there != NULL; there = attached_as(record, name)) {
         iam_list_remove(&record->attached, there);
     }
     return 0;
@@ -463,6 +468,7 @@ static int attach_one(struct iam_record *record, struct association *a,
                       const struct iam_entry *policy, struct err *err)
 {
     const char *document = iam_list_find(&a->documents, policy->name);
+    bool for_part = minio_parts_have(record, policy->name);
 
     if (document != NULL &&
         minio_parts_hand_over(record, policy->name, document)) {
@@ -472,22 +478,23 @@ static int attach_one(struct iam_record *record, struct association *a,
         return 0;
     }
     iam_list_put(&a->changed, policy->name, "");
-    return attach_arn(record, policy->text, err);
+    return attach_arn(record, policy->text, for_part, err);
 }
 
-static void detach_others(struct iam_record *record,
-                          const struct iam_list *kept)
+/* Detaches all that mc shows, except what @a is to attach. */
+static int detach_others(struct iam_record *record, struct association *a,
+                         struct err *err)
 {
-    struct iam_list parts = {.count = 0};
+    struct minio_held held = minio_held_by(record);
+    int rc = 0;
 
-    iam_list_free(&record->attached);
-    minio_parts_of(record, &parts);
-    for (size_t i = 0; i < parts.count; i++) {
-        if (iam_list_find(kept, parts.entries[i].name) == NULL) {
-            minio_parts_detach(record, parts.entries[i].name);
+    for (size_t i = 0; i < held.count && rc == 0; i++) {
+        if (iam_list_find(&a->policies, held.names[i]) == NULL) {
+            rc = detach_one(record, a, held.names[i], err);
         }
     }
-    iam_list_free(&parts);
+    names_free(held.names, held.count);
+    return rc;
 }
 
 static int associate(struct iam_record *record, void *arg, struct err *err)
@@ -497,7 +504,7 @@ static int associate(struct iam_record *record, void *arg, struct err *err)
 
     iam_list_free(&a->changed);
     if (a->how == REPLACE) {
-        detach_others(record, &a->policies);
+        rc = detach_others(record, a, err);
     }
     for (size_t i = 0; i < a->policies.count && rc == 0; i++) {
         const struct iam_entry *p = &a->policies.entries[i];

@@ -353,6 +353,15 @@ static uint64_t bits_of(const struct parts *p, const char *name)
     return bits;
 }
 
+bool minio_parts_have(const struct iam_record *record, const char *name)
+{
+    struct parts p;
+    bool found = parts_in_force(record, &p) && bits_of(&p, name) != 0;
+
+    parts_free(&p);
+    return found;
+}
+
 /* Returns false if @p has no part @name. */
 static bool drop_part(struct parts *p, const char *name)
 {

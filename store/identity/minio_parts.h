@@ -56,6 +56,8 @@ int minio_parts_record(struct iam_record *record, const char *policy,
 /* Also adds the names of the parts to @names, which may be NULL. */
 enum minio_parts minio_parts_of(const struct iam_record *record,
                                 struct iam_list *names);
+/* Returns true if @record has a part @name, with or without grants. */
+bool minio_parts_have(const struct iam_record *record, const char *name);
 /* Takes the part @name out of the inline policy. Returns false if there is no
  * such part. */
 bool minio_parts_detach(struct iam_record *record, const char *name);

@@ -148,6 +148,21 @@ def test_a_created_policy_replaces_the_part_of_its_name_for_all_holders(store, t
     assert (shown(store, "both"), can(store, "both")) == ("", [False, False])
 
 
+def test_an_import_takes_away_what_stands_for_a_part_that_minio_has_detached(store, tmp_path):
+    parts = dict.fromkeys(["job", "task"], POLICIES["write"])
+    users = {"created": "task", "attached": "job", "reset-twice": "job", "stays": "job", "local": "logs"}
+    move(store, tmp_path, users=users, policies=parts)
+    create(store, "job", POLICIES["write"])
+    create(store, "task", policy(statement("PutObject", "photos/*")))
+    for name in "attached", "stays", "local":
+        assert attach(store, "job", user=name).status == 200
+    for _ in range(2):
+        store.root("PUT", "set-user-or-group-policy", policyName="job", userOrGroup="reset-twice", isGroup="false")
+    move(store, tmp_path, users=dict.fromkeys(users, "read") | {"created": "", "stays": "job,read"}, policies=parts)
+    assert [shown(store, name) for name in users] == ["", "read", "read", "job,read", "job,read"]
+    assert [name for name in users if can(store, name)[1]] == ["stays", "local"]
+
+
 def test_creating_the_same_policy_changes_no_part_and_the_parts_keep_it_in_use(store, tmp_path):
     parts = {"all": MIGHTY, "bar": policy({"Effect": "Deny", "Action": ["*"], "Resource": ["arn:aws:s3:::photos/b"]}),
              "idle": policy({"Effect": "Allow", "Action": ["admin:ServerInfo"]})}
@@ -193,6 +208,8 @@ def test_an_import_without_names_is_shown_and_advised_until_it_is_repeated(store
     assert send().status == 200
     assert shown(store, "old") == LEFT and can(store, "old") == [True, True]
     assert [detach(store, name, user="old").status for name in ("write", LEFT)] == [400, 400]
+    replaced = store.root.send("PUT", "set-user-or-group-policy", policyName="readonly", userOrGroup="old", isGroup="false")
+    assert replaced.status == 400 and b"can stay in force in an inline policy" in replaced.body
     eventually(lambda: "imported policies of /old" in advice(store))
     assert move(store, tmp_path, users={"model": "write", "old": "write"})["old"] == "here already"
     assert shown(store, "old") == "write"
