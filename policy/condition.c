@@ -164,19 +164,33 @@ bool condition_ip_within(const struct condition_ip *net,
            ((net->bytes[whole] ^ a->bytes[whole]) >> (8 - rest)) == 0;
 }
 
+/* Returns the first colon of @s, or NULL. With @vars, the colon in the name of
+ * a variable does not count. */
+static const char *next_colon(const char *s, bool vars)
+{
+    const char *colon = strchr(s, ':'), *variable;
+
+    while (vars && colon != NULL && (variable = strstr(s, "${")) != NULL &&
+           variable < colon && (s = strchr(variable, '}')) != NULL) {
+        colon = strchr(s, ':');
+    }
+    return colon;
+}
+
 /* The @i-th of the six parts of an ARN, the last with all that follows. */
-static bool arn_part(const char *s, unsigned i, const char **part, size_t *len)
+static bool arn_part(const char *s, bool vars, unsigned i, const char **part,
+                     size_t *len)
 {
     const char *colon = s;
 
     for (unsigned k = 0; k < i; k++) {
-        colon = strchr(s, ':');
+        colon = next_colon(s, vars);
         if (colon == NULL) {
             return false;
         }
         s = colon + 1;
     }
-    colon = i + 1 < ARN_PARTS ? strchr(s, ':') : NULL;
+    colon = i + 1 < ARN_PARTS ? next_colon(s, vars) : NULL;
     if (i + 1 < ARN_PARTS && colon == NULL) {
         return false;
     }
@@ -197,7 +211,7 @@ static int make_arn(struct value *v, const char *s, int flags, struct err *err)
         const char *part;
         size_t len;
         char *copy;
-        if (!arn_part(s, i, &part, &len)) {
+        if (!arn_part(s, (flags & PATTERN_VARS) != 0, i, &part, &len)) {
             return err_set(err, ERR_BAD_INPUT, "\"%.80s\" is not an ARN", s);
         }
         copy = mem_strndup(part, len);
@@ -271,15 +285,26 @@ static int find_operator(const char *name, struct condition *c, struct err *err)
     return 0;
 }
 
-/* @s is a master key's name, alias or ARN, or a pattern for them. */
+/* @s is a master key's name, alias or ARN, or a pattern for them. A name may
+ * contain slashes, but no colon. s3_sse_key_name reads the same spellings in
+ * requests. */
 static char *master_key_arn(const char *s)
 {
-    const char *name = s;
+    static const char *const heads[] = {"key/", "*key/", "*/", "*alias/",
+                                        "alias/"};
+    const char *colon;
 
-    for (const char *p = s; *p != '\0' && *p != '$'; p++) {
-        name = *p == '/' || *p == ':' ? p + 1 : name;
+    while ((colon = next_colon(s, true)) != NULL) {
+        s = colon + 1;
     }
-    return mem_printf(MASTER_KEY_ARN "%s", name);
+    for (size_t i = 0; i < sizeof heads / sizeof heads[0]; i++) {
+        s += text_starts(s, heads[i]) ? strlen(heads[i]) : 0;
+    }
+    /* Of AWS's own keys, only the one for S3 has a counterpart here. */
+    if (strcmp(s, "aws/s3") == 0 || strcmp(s, "aws/*") == 0) {
+        s = "s3";
+    }
+    return mem_printf(MASTER_KEY_ARN "%s", s);
 }
 
 static int add_value(struct condition *c, const struct json_node *n, bool vars,
@@ -387,7 +412,7 @@ static bool match_one(const struct operator* op, const struct value *v,
             for (unsigned i = 0; i < ARN_PARTS; i++) {
                 const char *part;
                 size_t len;
-                if (!arn_part(s, i, &part, &len) ||
+                if (!arn_part(s, false, i, &part, &len) ||
                     !pattern_match(&v->pattern[i], part, len, value, arg,
                                    unknown)) {
                     return false;

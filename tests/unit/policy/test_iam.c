@@ -37,6 +37,7 @@ static const char *const yes[] = {"true"};
 static const char *const ten[] = {"10"};
 static const char *const now[] = {"2026-11-23T10:00:00Z"};
 static const char *const arn[] = {"arn:aws:iam::111122223333:user/ann"};
+static const char *const account[] = {"111122223333"};
 static const char *const tags[] = {"a", "b"};
 static const char *const letters[] = {"ÖȺς€𐐀"};
 static const struct iam_key context[] = {
@@ -44,7 +45,7 @@ static const struct iam_key context[] = {
     {"aws:securetransport", yes, 1}, {"s3:max-keys", ten, 1},
     {"aws:currenttime", now, 1},     {"aws:principalarn", arn, 1},
     {"aws:tagkeys", tags, 2},        {"my:star", star_name, 1},
-    {"my:word", letters, 1},
+    {"my:word", letters, 1},         {"aws:principalaccount", account, 1},
 };
 static const struct iam_request ann_gets = {
     .principal = "arn:aws:iam::111122223333:user/ann",
@@ -88,6 +89,12 @@ static void conditions_hold_as_documented(void **state)
         {"\"StringNotEquals\":{\"aws:username\":[\"bob\",\"eve\"]}", true},
         {"\"ArnLike\":{\"aws:PrincipalArn\":\"*\"}", true},
         {"\"ArnLike\":{\"aws:username\":\"*\"}", false},
+        {"\"ArnLike\":{\"aws:PrincipalArn\":"
+         "\"arn:aws:iam::${aws:PrincipalAccount}:user/*\"}",
+         true},
+        {"\"ArnLike\":{\"aws:PrincipalArn\":"
+         "\"arn:aws:iam::${aws:username}:user/*\"}",
+         false},
         {"\"StringLike\":{\"aws:username\":\"a?n\"}", true},
         {"\"StringNotLike\":{\"aws:username\":\"a?n\"}", false},
         {"\"StringEquals\":{\"aws:none\":\"\"}", false},
@@ -169,6 +176,47 @@ static void conditions_hold_as_documented(void **state)
         if ((judge(IAM_IDENTITY, text, &ann_gets) == IAM_ALLOW) !=
             table[i].holds) {
             fail_msg("%s", table[i].condition);
+        }
+    }
+}
+
+static void a_master_key_keeps_the_slashes_of_its_name(void **state)
+{
+    static const struct {
+        const char *value, *matches, *misses;
+    } table[] = {
+        {"team/a", "team/a", "a"},
+        {"alias/team/a", "team/a", "a"},
+        {"arn:aws:kms:eu-1:1:key/team/a", "team/a", "a"},
+        {"arn:aws:kms:*:*:alias/team/*", "team/a", "other"},
+        {"arn:aws:kms:*:${aws:PrincipalAccount}:key/a", "a", "team/a"},
+        {"alias/home/${aws:username}", "home/ann", "ann"},
+        {"alias/${aws:username}/a", "ann/a", "a"},
+        {"*key/team/*", "team/a", "other"},
+        {"*/a", "a", "b"},
+        {"key/a", "a", "b"},
+        {"alias/aws/s3", "s3", "other"},
+        {"alias/aws/*", "s3", "other"},
+    };
+    char text[512], name[128];
+    const char *values[] = {name};
+    const struct iam_key keys[] = {{KEY_NAME_SSE "-aws-kms-key-id", values, 1},
+                                   {"aws:username", name_ann, 1}};
+    struct iam_request q = ann_gets;
+
+    (void)state;
+    q.keys = keys;
+    q.key_count = 2;
+    for (size_t i = 0; i < 2 * (sizeof table / sizeof table[0]); i++) {
+        const bool holds = i % 2 == 0;
+        snprintf(text, sizeof text,
+                 V12 ANY_GET
+                 ",\"Condition\":{\"StringLike\":{\"%s\":\"%s\"}}}" END,
+                 keys[0].name, table[i / 2].value);
+        snprintf(name, sizeof name, MASTER_KEY_ARN "%s",
+                 holds ? table[i / 2].matches : table[i / 2].misses);
+        if ((judge(IAM_IDENTITY, text, &q) == IAM_ALLOW) != holds) {
+            fail_msg("%s against %s", table[i / 2].value, name);
         }
     }
 }
@@ -776,6 +824,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(conditions_hold_as_documented),
+        cmocka_unit_test(a_master_key_keeps_the_slashes_of_its_name),
         cmocka_unit_test(actions_resources_and_principals_match),
         cmocka_unit_test(what_stands_behind_a_variable_counts),
         cmocka_unit_test(variables_are_text_in_the_old_version),
