@@ -54,6 +54,18 @@ static bool lets_in(const struct json_node *s, const char *issuer)
     return found && effect != NULL && strcmp(effect->text, "Allow") == 0;
 }
 
+/* Returns true if one of the @values consists of wildcards alone. */
+static bool admits_anything(const struct json_node *values)
+{
+    for (const struct json_node *n = json_tree_first(values); n != NULL;
+         n = json_tree_next(values, n)) {
+        if (n->text[0] != '\0' && n->text[strspn(n->text, "*?")] == '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Does a condition say what the key must be? */
 static bool holds_to(const struct json_node *s, const char *key)
 {
@@ -66,7 +78,7 @@ static bool holds_to(const struct json_node *s, const char *key)
                     strstr(op->name, "ForAllValues") == NULL;
         for (const struct json_node *k = op->first; k != NULL && says;
              k = k->next) {
-            if (strcasecmp(k->name, key) == 0) {
+            if (strcasecmp(k->name, key) == 0 && !admits_anything(k)) {
                 return true;
             }
         }
@@ -86,7 +98,8 @@ static int check_issuers(const struct json_node *s, struct err *err)
         snprintf(key, sizeof key, "%s:sub", issuers[i]);
         if (lets_in(s, issuers[i]) && !holds_to(s, key)) {
             return err_set(err, ERR_BAD_INPUT,
-                           "a trust policy for %s requires a condition on %s",
+                           "a trust policy for %s requires a condition on %s, "
+                           "with more than wildcards in each value",
                            issuers[i], key);
         }
     }

@@ -10,7 +10,7 @@
  *      exempt, because S3 accepts duplicate Sids.
  *   2. If a role trusts an identity provider that issues tokens to anyone, such
  *      as GitHub, the role's trust policy must have a condition on the token's
- *      subject.
+ *      subject. As on AWS, no value of it may consist of wildcards alone.
  *   3. Each resource must be a well-formed ARN.
  *
  * Source: AWS "IAM JSON policy elements: Sid".

@@ -221,6 +221,38 @@ static void a_master_key_keeps_the_slashes_of_its_name(void **state)
     }
 }
 
+static void a_wildcard_alone_is_no_subject_of_a_public_issuer(void **state)
+{
+#define GITHUB "token.actions.githubusercontent.com"
+    static const struct {
+        const char *operator, * values;
+        bool accepted;
+    } table[] = {
+        {"StringLike", "\"repo:acme/*\"", true},
+        {"StringEquals", "[\"repo:acme/a\",\"repo:acme/b\"]", true},
+        {"StringLike", "\"*\"", false},
+        {"StringLike", "\"?*\"", false},
+        {"ForAnyValue:StringLike", "[\"repo:acme/*\",\"*\"]", false},
+    };
+    char text[512];
+
+    (void)state;
+    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+        struct err err = {{0}};
+        snprintf(text, sizeof text,
+                 V12
+                 "{\"Effect\":\"Allow\",\"Action\":\"sts:*\","
+                 "\"Principal\":{\"Federated\":\"" GITHUB
+                 "\"},"
+                 "\"Condition\":{\"%s\":{\"" GITHUB ":sub\":%s}}}" END,
+                 table[i].operator, table[i].values);
+        assert_int_equal(iam_check(IAM_TRUST, text, strlen(text), &err),
+                         table[i].accepted ? 0 : ERR_BAD_INPUT);
+        assert_true(table[i].accepted ||
+                    strstr(err.text, "requires a condition on") != NULL);
+    }
+}
+
 static void actions_resources_and_principals_match(void **state)
 {
     static const struct {
@@ -825,6 +857,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(conditions_hold_as_documented),
         cmocka_unit_test(a_master_key_keeps_the_slashes_of_its_name),
+        cmocka_unit_test(a_wildcard_alone_is_no_subject_of_a_public_issuer),
         cmocka_unit_test(actions_resources_and_principals_match),
         cmocka_unit_test(what_stands_behind_a_variable_counts),
         cmocka_unit_test(variables_are_text_in_the_old_version),
