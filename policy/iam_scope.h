@@ -1,5 +1,5 @@
 /* iam_scope.h: what a statement of a policy can apply to, as it is written.
- * These functions serve warnings and advice. They decide no request.
+ * These functions serve warnings and comparisons. They decide no request.
  *
  * Threads: any; the functions are pure.
  */

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "policy/acl.h"
 #include "policy/iam.h"
+#include "policy/iam_scope.h"
 
 #define EACH_ITEM(item, list)                                                \
     for (const struct json_node *item = json_tree_first(list); item != NULL; \
@@ -145,55 +146,66 @@ static void statements_free(struct statements *s)
 
 /* ---- comparing policies ---- */
 
-static bool is_same(const struct json_node *a, const struct json_node *b)
-{
-    if (a == NULL || b == NULL) {
-        return a == b;
-    }
-    if (a->kind != b->kind || a->count != b->count ||
-        strcmp(a->text, b->text) != 0) {
-        return false;
-    }
-    for (const struct json_node *m = a->first, *n = b->first; m != NULL;
-         m = m->next, n = n->next) {
-        if (!is_same(m, m->name != NULL ? json_tree_member(b, m->name) : n)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static bool is_listed(const struct json_node *list,
                       const struct json_node *item)
 {
     EACH_ITEM (n, list) {
-        if (is_same(n, item)) {
+        if (n->kind == item->kind && strcmp(n->text, item->text) == 0) {
             return true;
         }
     }
     return false;
 }
 
-/* Of wildcards, it knows only a final star. */
-static bool pattern_covers(const char *wide, const char *part)
+static bool lists_all(const struct json_node *list,
+                      const struct json_node *items)
 {
-    size_t head;
-
-    if (!text_ends(wide, "*")) {
-        return strcmp(wide, part) == 0;
+    EACH_ITEM (n, items) {
+        if (n->first != NULL || !is_listed(list, n)) {
+            return false;
+        }
     }
-    head = strlen(wide) - 1;
-    if (strncmp(wide, part, head) != 0) {
+    return true;
+}
+
+/* Every list of a policy is a set, and a single value is a set of one. */
+static bool is_same(const struct json_node *a, const struct json_node *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    if (a->kind != JSON_OBJECT || b->kind != JSON_OBJECT) {
+        return lists_all(a, b) && lists_all(b, a);
+    }
+    for (const struct json_node *m = a->first; m != NULL; m = m->next) {
+        if (!is_same(m, json_tree_member(b, m->name))) {
+            return false;
+        }
+    }
+    return a->count == b->count;
+}
+
+/* Of wildcards, it knows only a final star. */
+static bool pattern_covers(const char *wide, const char *part, bool any_case)
+{
+    const bool is_open = text_ends(wide, "*");
+    /* Without a star, the comparison includes the end of the text. */
+    const size_t head = is_open ? strlen(wide) - 1 : strlen(wide) + 1;
+
+    if ((any_case ? strncasecmp : strncmp)(wide, part, head) != 0) {
         return false;
     }
     /* In "a$*" the dollar sign is literal, but in "a${key}" it is not. */
-    return head == 0 || !text_starts(part + head - 1, "${");
+    return !is_open || head == 0 || !text_starts(part + head - 1, "${");
 }
 
 static bool list_covers(const struct json_node *list, const char *pattern)
 {
+    const bool of_actions =
+        list != NULL && list->name != NULL && strcmp(list->name, "Action") == 0;
+
     EACH_ITEM (n, list) {
-        if (pattern_covers(n->text, pattern)) {
+        if (pattern_covers(n->text, pattern, of_actions)) {
             return true;
         }
     }
@@ -568,6 +580,14 @@ static bool may_be_allowed(const struct grant *g, const struct json_node *list)
     return false;
 }
 
+/* A statement pairs each of its actions with each of its resources, but no
+ * request reads a bucket as an object, or lists an object. */
+static bool is_void(const struct grant *g)
+{
+    return text_starts(g->action, "s3:") &&
+           !iam_scope_can_name(g->resource, g->action);
+}
+
 /* Describes the first grant of @s that @wholes lacks, and returns true if there
  * is one. With @if_allowed, only those count that @wholes may allow. */
 static bool find_uncovered(const struct json_node *s,
@@ -588,7 +608,7 @@ static bool find_uncovered(const struct json_node *s,
     EACH_ITEM (action, actions) {
         EACH_ITEM (resource, resources) {
             const struct grant g = {s, action->text, resource->text};
-            if (!is_grant_covered(&g, wholes) &&
+            if (!is_void(&g) && !is_grant_covered(&g, wholes) &&
                 (!if_allowed || may_be_allowed(&g, wholes))) {
                 buf_printf(words, "%s on %s", g.action, g.resource);
                 return true;

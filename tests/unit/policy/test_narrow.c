@@ -506,6 +506,61 @@ static void a_group_that_only_names_the_word_deny_does_not_deny(void **state)
         holder_may_deny(group, &(struct holder_state){find_row, &none}));
 }
 
+/* ---- migrations ---- */
+
+#define BUCKET "\"arn:aws:s3:::b\""
+#define LIST "\"s3:ListBucket\""
+#define GET "\"s3:GetObject\""
+#define RULE(effect, action, resource)                                        \
+    "{\"Effect\":\"" effect "\",\"Action\":" action ",\"Resource\":" resource \
+    "}"
+#define JOINED(effect) \
+    RULE(effect, "[" LIST "," GET "]", "[" BUCKET "," IN("*") "]")
+#define SPLIT(effect) RULE(effect, LIST, BUCKET) "," RULE(effect, GET, IN("*"))
+#define ALL RULE("Allow", "\"*\"", "\"*\"")
+#define PREFIXES(values) \
+    RULE("Allow", LIST,  \
+         BUCKET ",\"Condition\":{\"StringLike\":{\"s3:prefix\":" values "}}")
+
+static void only_a_difference_in_meaning_is_an_excess(void **state)
+{
+    static const struct {
+        const char *a, *b;
+        enum narrow_excess excess;
+    } table[] = {
+        {JOINED("Allow"), SPLIT("Allow"), NARROW_NO_EXCESS},
+        {ALL "," SPLIT("Deny"), ALL "," JOINED("Deny"), NARROW_NO_EXCESS},
+        {RULE("Allow", "\"s3:getobject\"", IN("*")), SPLIT("Allow"),
+         NARROW_NO_EXCESS},
+        {PREFIXES("\"a\""), PREFIXES("[\"a\"]"), NARROW_NO_EXCESS},
+        {PREFIXES("[\"a\",\"b\"]"), PREFIXES("[\"b\",\"a\"]"),
+         NARROW_NO_EXCESS},
+        {PREFIXES("[\"a\",\"b\"]"), PREFIXES("[\"a\",\"a\"]"),
+         NARROW_ALLOWS_MORE},
+        {JOINED("Allow"), RULE("Allow", GET, IN("*")), NARROW_ALLOWS_MORE},
+        {RULE("Allow", GET, IN("A")), RULE("Allow", GET, IN("a")),
+         NARROW_ALLOWS_MORE},
+        {RULE("Allow", "\"*\"", IN("*")), SPLIT("Allow"), NARROW_ALLOWS_MORE},
+        {RULE("Allow", LIST, "\"arn:aws:s3:::b*\""), SPLIT("Allow"),
+         NARROW_ALLOWS_MORE},
+        {ALL "," RULE("Deny", LIST, BUCKET), ALL "," JOINED("Deny"),
+         NARROW_DENIES_LESS},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < COUNT(table); i++) {
+        struct buf a = {0}, b = {0}, words = {0};
+        buf_printf(&a, "{\"Statement\":[%s]}", table[i].a);
+        buf_printf(&b, "{\"Statement\":[%s]}", table[i].b);
+        if (narrow_find_excess(&a, &b, true, &words) != table[i].excess) {
+            fail_msg("row %zu: %s", i, TEXT(words));
+        }
+        buf_free(&a);
+        buf_free(&b);
+        buf_free(&words);
+    }
+}
+
 /* ---- identity providers ---- */
 
 static const char *const matches[] = {"group=a", "group=b"};
@@ -609,6 +664,7 @@ int main(void)
         cmocka_unit_test(
             a_user_keeps_the_backups_policies_only_if_they_allow_less),
         cmocka_unit_test(a_group_that_only_names_the_word_deny_does_not_deny),
+        cmocka_unit_test(only_a_difference_in_meaning_is_an_excess),
         cmocka_unit_test(a_provider_allows_only_what_both_allow),
     };
 
