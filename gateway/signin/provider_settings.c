@@ -277,12 +277,12 @@ static const char *first_client(const struct json_node *body,
     return "";
 }
 
-/* Says whether a provider gets a button if @body does not ask for one. Given
- * keys and public issuers mostly serve programs, not people. */
-static bool has_console_by_default(const struct json_node *body,
-                                   const struct record_row *p)
+/* Says whether a provider has a button if the request does not say so. A button
+ * needs the discovery document, which an issuer may lack if its keys have to be
+ * given. Public issuers mostly serve programs, not people. */
+static bool has_console_by_default(const struct record_row *p, bool had_keys)
 {
-    if (json_text_or(body, PROVIDER_JWKS, "")[0] != '\0') {
+    if (!had_keys && record_row_has(p, PROVIDER_JWKS)) {
         return false;
     }
     if (p->stored.policy != NULL) {
@@ -292,7 +292,7 @@ static bool has_console_by_default(const struct json_node *body,
 }
 
 static int take_console(const struct json_node *body, struct record_row *p,
-                        struct err *err)
+                        bool had_keys, struct err *err)
 {
     const struct json_node *n = json_tree_member(body, PROVIDER_CONSOLE);
     const char *client = first_client(body, p);
@@ -300,7 +300,7 @@ static int take_console(const struct json_node *body, struct record_row *p,
                     provider_serves_people(p);
     bool had = record_row_has(p, PROVIDER_CONSOLE);
     bool wanted =
-        n != NULL ? n->kind == JSON_TRUE : has_console_by_default(body, p);
+        n != NULL ? n->kind == JSON_TRUE : has_console_by_default(p, had_keys);
 
     if (n != NULL && wanted && !possible) {
         return err_set(
@@ -339,6 +339,7 @@ static int check_oidc(const struct record_row *p, struct err *err)
 int provider_settings_apply(struct store *store, const struct json_node *body,
                             struct record_row *p, struct err *err)
 {
+    const bool had_keys = record_row_has(p, PROVIDER_JWKS);
     int rc = 0;
 
     if (body->kind != JSON_OBJECT) {
@@ -359,7 +360,7 @@ int provider_settings_apply(struct store *store, const struct json_node *body,
     }
     give_id(p);
     if (kind_of(p) == OIDC) {
-        rc = take_console(body, p, err);
+        rc = take_console(body, p, had_keys, err);
     }
     if (rc == 0) {
         rc = take_secret(store, body, p, err);

@@ -262,6 +262,9 @@ def test_private_certificates_and_keys_elsewhere(store, raw, provider, tmp_path)
     store.cli("provider", "set", "corp", "--jwks", provider.url + "/keys")
     assert session(raw, private, key=provider.key).may() == "get"
     assert "signature" in refusal(by_token(raw, private.token()))[1]
+    store.cli("provider", "set", "corp", "--console")
+    store.cli("provider", "set", "corp", "--jwks", provider.url + "/newer-keys")
+    assert json.loads(store.cli("provider", "ls", "--json").stdout)["providers"][0]["console"]
     store.cli("provider", "rm", private.url)
 
 
