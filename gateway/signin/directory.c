@@ -236,6 +236,13 @@ void directory_close(struct directory *d)
 
 enum { ACCOUNT_NAME, UID, CONTROL, EXPIRES, LOCK, LOCKED_SINCE };
 
+#define PERSON_ATTRIBUTES                                                 \
+    {                                                                     \
+        [ACCOUNT_NAME] = "sAMAccountName", [UID] = "uid",                 \
+        [CONTROL] = "userAccountControl", [EXPIRES] = "accountExpires",   \
+        [LOCK] = "nsAccountLock", [LOCKED_SINCE] = "pwdAccountLockedTime" \
+    }
+
 /* How OpenLDAP marks an entry that an administrator has locked. */
 #define LOCKED_FOR_EVER "000001010000Z"
 
@@ -287,12 +294,7 @@ static int find_user(struct directory *d, const char *login,
         &(struct ldap_link_search){
             .base = record_row_text(d->provider, PROVIDER_BASE),
             .filter = (const char *)filter.data,
-            .attributes = {[ACCOUNT_NAME] = "sAMAccountName",
-                           [UID] = "uid",
-                           [CONTROL] = "userAccountControl",
-                           [EXPIRES] = "accountExpires",
-                           [LOCK] = "nsAccountLock",
-                           [LOCKED_SINCE] = "pwdAccountLockedTime"},
+            .attributes = PERSON_ATTRIBUTES,
             .max = 1,
             .found = take_user,
             .arg = s},
@@ -477,34 +479,47 @@ int directory_find(struct directory *d, const char *login, const char *password,
     return rc;
 }
 
-static void count_entry(void *count, const char *dn, const char *const *values)
+enum entry_state {
+    ENTRY_UNKNOWN, /* the search failed, or the reader may not see the entry */
+    ENTRY_ABSENT,  /* or hidden so well that the directory denies it */
+    ENTRY_ENABLED,
+    ENTRY_DISABLED,
+};
+
+static void take_state(void *state, const char *dn, const char *const *values)
 {
     (void)dn;
-    (void)values;
-    ++*(unsigned *)count;
+    *(enum entry_state *)state =
+        is_disabled(values) ? ENTRY_DISABLED : ENTRY_ENABLED;
 }
 
-static int find_entry(struct directory *d, const char *dn, struct err *err)
+static enum entry_state read_state(struct directory *d, const char *dn)
 {
-    unsigned count = 0;
-    int rc =
-        ldap_link_search(d->link,
-                         &(struct ldap_link_search){.base = dn,
-                                                    .base_only = true,
-                                                    .filter = "(objectClass=*)",
-                                                    .max = 1,
-                                                    .found = count_entry,
-                                                    .arg = &count},
-                         err);
+    enum entry_state state = ENTRY_UNKNOWN;
+    int rc = ldap_link_search(
+        d->link,
+        &(struct ldap_link_search){.base = dn,
+                                   .base_only = true,
+                                   .filter = "(objectClass=*)",
+                                   .attributes = PERSON_ATTRIBUTES,
+                                   .max = 1,
+                                   .found = take_state,
+                                   .arg = &state},
+        NULL);
 
-    return rc == 0 && count == 0 ? ERR_NOT_FOUND : rc;
+    return rc == ERR_NOT_FOUND ? ENTRY_ABSENT : state;
 }
 
-bool directory_has_deleted(struct directory *d, const char *dn)
+bool directory_has_dropped(struct directory *d, const char *dn)
 {
-    return find_entry(d, dn, NULL) == ERR_NOT_FOUND &&
-           find_entry(d, record_row_text(d->provider, PROVIDER_BASE), NULL) ==
-               0;
+    /* In a canonical DN, every comma separates two parts. */
+    const char *comma = strchr(dn, ',');
+    const enum entry_state state = read_state(d, dn);
+
+    if (state != ENTRY_ABSENT) {
+        return state == ENTRY_DISABLED;
+    }
+    return comma != NULL && read_state(d, comma + 1) == ENTRY_ENABLED;
 }
 
 int directory_fit(const struct record_row *p,

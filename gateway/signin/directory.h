@@ -60,9 +60,10 @@ void directory_close(struct directory *d); /* accepts NULL */
 int directory_find(struct directory *d, const char *login, const char *password,
                    struct directory_person *out, struct err *err);
 
-/* Returns true only if the provider's base can be read and there is no entry
- * @dn. Unlike with directory_find, wrong settings cannot cause that answer. */
-bool directory_has_deleted(struct directory *d, const char *dn);
+/* Returns true if the entry with the canonical @dn is disabled, or is missing
+ * from a parent that the reader can see. Unlike with directory_find, the base
+ * and the user filter play no part in that answer. */
+bool directory_has_dropped(struct directory *d, const char *dn);
 
 /* Appends the person's condition keys, as a session's context has them. */
 void directory_context(const struct directory_person *who, struct buf *out);

@@ -100,12 +100,9 @@ static void confirm_keys(struct recheck *c, const struct record_row *p,
  * reason, such as a mistyped setting, they only pause. */
 static void end_keys(struct recheck *c, struct directory *d,
                      const struct record_row *p, struct record_row *row,
-                     const struct directory_person *who, const char *reason)
+                     const char *reason)
 {
-    const char *dn = record_row_text(row, PERSON_DN);
-
-    if ((who->disabled && strcmp(who->dn, dn) == 0) ||
-        directory_has_deleted(d, dn)) {
+    if (directory_has_dropped(d, record_row_text(row, PERSON_DN))) {
         log_end("removing the access keys of a person", p, row, reason);
         remove_row(c, row);
     } else if (person_keys_revise(row, NULL, clock_real_ms())) {
@@ -135,7 +132,7 @@ static int check_person(struct recheck *c, struct directory *d,
     if (keys && rc == 0) {
         confirm_keys(c, p, person, &who, (const char *)grant.data);
     } else if (keys && rc == ERR_NOT_FOUND) {
-        end_keys(c, d, p, person, &who, err->text);
+        end_keys(c, d, p, person, err->text);
     } else if (!keys && (rc == 0 || rc == ERR_NOT_FOUND) &&
                person_revise(p, person, (const char *)grant.data)) {
         log_end("ending a person's sessions", p, person,

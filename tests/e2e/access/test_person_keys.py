@@ -227,6 +227,28 @@ def test_keys_end_when_the_directory_drops_a_person(store, root, slapd):
     eventually(lambda: states(root, "office:stays") == [], 120)
 
 
+def test_only_evidence_about_an_entry_deletes_its_keys(store, root):
+    names = ["filtered", "unreadable", "hidden"]
+    with contextlib.closing(Slapd(free_port(), free_port())) as own:
+        outside = f"ou=outside,{BASE}"
+        dns = [person_dn("filtered"), person_dn("unreadable"), f"uid=hidden,{outside}"]
+        own.add({"dn": outside, "objectClass": "organizationalUnit", "ou": "outside"},
+                *map(person, names, dns), group("staff", *dns))
+        store.cli("provider", "add", "branch", *own.flags(), "--keys", "--recheck", "1s", *PATIENT,
+                  "--user-filter", "(&(uid=%s)(!(userAccountControl=514)))")
+        store.cli("provider", "map", "branch", "--group", group_dn("staff"), "--attach", "readonly")
+        keys = [key_in(store, post(Session(store.raw(), by_password(store.raw(), name, ConfigName="branch")))).raw
+                for name in names]
+
+        own.replace(dns[0], "userAccountControl", "514")
+        own.hide(f'dn.exact="{dns[1]}" attrs=objectClass,uid', f'dn.subtree="{outside}"')
+        eventually(lambda: [may(key) for key in keys] == [UNKNOWN] * 3, 120)
+        assert [states(root, f"branch:{name}") for name in names] == [[], ["disabled"], ["disabled"]]
+        own.hide()
+        eventually(lambda: [may(key) for key in keys] == [UNKNOWN, "get", "get"], 120)
+        store.cli("provider", "rm", "branch")
+
+
 # ---- three servers ----
 
 def served(ask):

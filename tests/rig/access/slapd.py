@@ -46,7 +46,7 @@ rootpw secret
 directory {folder}
 overlay ppolicy
 access to attrs=userPassword by anonymous auth by * none
-access to * by dn.exact="{reader}" read by anonymous auth by * none
+{hidden}access to * by dn.exact="{reader}" read by anonymous auth by * none
 """
 
 
@@ -141,9 +141,7 @@ class Slapd:
         self.password_file = f"{self.folder}/password"
         with open(self.password_file, "w") as file:
             file.write(READER_PASSWORD + "\n")
-        with open(f"{self.folder}/slapd.conf", "w") as file:
-            file.write(CONFIG.format(folder=self.folder, base=BASE, admin=ADMIN,
-                                     reader=READER, limit=SIZE_LIMIT))
+        self.configure()
         self.process = None
         self.start()
         self.add({"dn": BASE, "objectClass": ["dcObject", "organization"],
@@ -152,6 +150,18 @@ class Slapd:
                     "ou": ou} for ou in ("people", "groups")),
                  {"dn": READER, "objectClass": "person", "cn": "reader",
                   "sn": "reader", "userPassword": READER_PASSWORD})
+
+    def configure(self, *hidden):
+        with open(f"{self.folder}/slapd.conf", "w") as file:
+            file.write(CONFIG.format(folder=self.folder, base=BASE, admin=ADMIN,
+                                     reader=READER, limit=SIZE_LIMIT, hidden="".join(
+                                         f"access to {what} by * none\n" for what in hidden)))
+
+    def hide(self, *hidden):
+        """Starts again, and shows the reader all but these targets of access rules."""
+        self.stop()
+        self.configure(*hidden)
+        self.start()
 
     def start(self):
         self.process = subprocess.Popen(
